@@ -91,7 +91,7 @@ pair() { # JOB RECORDS KEYS
 peak() { sed -n 's/.*peak \([0-9]*\) bytes.*/\1/p' "$bin/log" | awk '{ printf "%d", $1 / 1048576 }'; }
 
 # state_pair runs lsm beside RocksDB. Flink gets a quarter of the limit as heap
-# and half of it for RocksDB; the JVM needs the rest. Weir gets three quarters.
+# and half of it for RocksDB; the JVM needs the rest. Weir gets half, too.
 state_pair() { # KEYS DIST CHECKPOINT_MS
   local limit=${LIMIT:-4294967296} n=${UPDATES:-6000000} flink weir fp wp every=() m=$((1 << 20))
   local heap=$((limit / 4 / m))m
@@ -100,7 +100,7 @@ state_pair() { # KEYS DIST CHECKPOINT_MS
   fp=$(peak)
   [ "$3" = 0 ] || every=(-checkpoint-interval "$3ms")
   weir=$(./limited.sh "$limit" "$bin/rate" -job keyed -value-bytes 100 -fill -records "$n" -keys "$1" -dist "$2" -parallelism 2 \
-    -backend lsm -memory "${MEMORY:-$((limit / 4 * 3))}" "${every[@]}" -json 2>"$bin/log" | tail -1 || true)
+    -backend lsm -memory "${MEMORY:-$((limit / 2))}" "${every[@]}" -json 2>"$bin/log" | tail -1 || true)
   wp=$(peak)
   awk -v k="$1" -v d="$2" -v c="$3" -v f="$(anchor rate <<< "$flink")" -v w="$(json records_per_second <<< "$weir")" \
     -v ff="$(anchor fill <<< "$flink")" -v wf="$(json fill_per_second <<< "$weir")" -v fc="$(anchor cpu <<< "$flink")" -v wc="$(json cpu_us_per_record <<< "$weir")" \

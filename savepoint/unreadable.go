@@ -21,7 +21,7 @@ func (e *UnreadableError) Error() string {
 // readable tells whether the keyed state of an operator can be read.
 func readable(op *snapshot.Operator) error {
 	for _, sub := range op.Subtasks {
-		if sub.Native != nil && sub.Native.Format != lsm.Format {
+		if sub.Native != nil && !lsm.Reads(sub.Native.Format) {
 			return &UnreadableError{op.ID, sub.Native.Format}
 		}
 	}

@@ -31,6 +31,7 @@ import (
 
 	"github.com/weirstream/weir/bench/dist"
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -63,7 +64,10 @@ func main() {
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints; 0 is none, and with Kafka jobs 1s, or 970ms with -rate")
 	flag.StringVar(&f.dir, "checkpoint-dir", "", "where checkpoints go (default: a temporary directory)")
 	flag.StringVar(&f.backend, "backend", "heap", "where state lives: heap or lsm")
-	flag.Int64Var(&f.memory, "memory", 0, "memory of the lsm backend, in bytes (default: 40 % of what there is)")
+	flag.Func("memory", "memory of the lsm backend, in `bytes` or as 2GB (default: 40 % of what there is)", func(s string) (err error) {
+		f.memory, err = config.ParseSize(s)
+		return err
+	})
 	flag.BoolVar(&f.batch, "batch", false, "run in batch mode")
 	flag.StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile to this file")
 	flag.BoolVar(&f.json, "json", false, "print one JSON object as the last line")

@@ -91,6 +91,15 @@ type value struct {
 	Rest [92]byte
 }
 
+func (v *value) count(key int64) {
+	if v.N == 0 { // bytes that cannot be compressed
+		for i := 0; i+8 <= len(v.Rest); i += 8 {
+			binary.LittleEndian.PutUint64(v.Rest[i:], dist.Mix64(uint64(key)^uint64(i)<<40))
+		}
+	}
+	v.N++
+}
+
 func (w *narrow) Process(_ *stream.Ctx[int64, int64], _ int64) error {
 	n, err := w.n.Get()
 	if err != nil {
@@ -112,12 +121,7 @@ func (w *wide) Process(_ *stream.Ctx[int64, int64], key int64) error {
 		w.told = true
 		w.c.first()
 	}
-	if v.N == 0 { // bytes that cannot be compressed
-		for i := 0; i+8 <= len(v.Rest); i += 8 {
-			binary.LittleEndian.PutUint64(v.Rest[i:], dist.Mix64(uint64(key)^uint64(i)<<40))
-		}
-	}
-	v.N++
+	v.count(key)
 	return w.v.Set(v)
 }
 
@@ -162,7 +166,7 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 		return nil, err
 	}
 	o := embedded.Options{
-		Parallelism: parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMDir: f.localDir, Logger: f.log,
+		Parallelism: parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMDir: f.localDir, Logger: f.log, RestorePath: f.from,
 		// Checkpoints are asked for.
 		Checkpoint: checkpoint.Options{Interval: 1000 * time.Hour, Timeout: time.Hour, Dir: f.dir},
 	}
@@ -172,6 +176,9 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 		o.HeapMemory = f.memory
 	}
 	r := &running{dir: f.dir, ended: make(chan struct{}), first: make(chan struct{}), seen: map[fileID]bool{}}
+	if _, err := r.written(); err != nil { // what is there was written before
+		return nil, err
+	}
 	if r.job, err = embedded.New(g, o); err != nil {
 		return nil, err
 	}

@@ -20,12 +20,14 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -37,6 +39,9 @@ type flags struct {
 	changed, restore []int
 	moving           bool
 	crash, goOn      bool
+	// generated says that the state comes from a savepoint, from is its path for that start.
+	generated bool
+	from      string
 	// updates are the distributions of which the rate is measured, during is how
 	// long, interval that of checkpoints meanwhile.
 	updates          []string
@@ -59,13 +64,17 @@ func main() {
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "measure each of -updates once more, with checkpoints this far apart")
 	restore := flag.String("restore", "3,1", "parallelisms to restore at, one after the other")
 	flag.StringVar(&f.backend, "backend", "lsm", "where state lives: heap or lsm")
-	flag.Int64Var(&f.memory, "memory", 0, "memory of the backend, in bytes (default: the backend's)")
+	flag.Func("memory", "memory of the backend, in `bytes` or as 2GB (default: the backend's)", func(s string) (err error) {
+		f.memory, err = config.ParseSize(s)
+		return err
+	})
 	flag.Int64Var(&f.keys, "keys", 10_000_000, "number of keys")
 	flag.IntVar(&f.valueBytes, "value-bytes", 100, "size of the values: 8 or 100")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator at first")
 	flag.BoolVar(&f.moving, "moving", false, "change other keys before each checkpoint, instead of the same; those changed during the one before count, too")
 	flag.BoolVar(&f.crash, "crash", false, "kill a process with that state and start it again")
 	flag.BoolVar(&f.goOn, "continue", false, "begin with the state that an earlier run with the same keys left in -checkpoint-dir, instead of writing it")
+	flag.BoolVar(&f.generated, "savepoint", false, "generate a canonical savepoint of the state and restore it, instead of writing keys in random order: many times as fast, and needs the room twice")
 	flag.StringVar(&f.dir, "checkpoint-dir", "", "where checkpoints go (default: a temporary directory)")
 	flag.StringVar(&f.localDir, "local-dir", "", "local directory of the lsm backend (default: the backend's)")
 	flag.BoolVar(&f.json, "json", false, "print one JSON object a line")
@@ -104,6 +113,8 @@ func (f *flags) complete(changed, restore, updates string, extra []string) (err 
 		return errors.New("-keys must be at least 100, -parallelism at least 1")
 	case f.goOn && (f.dir == "" || f.crash):
 		return errors.New("-continue needs the -checkpoint-dir of an earlier run, and does not go with -crash")
+	case f.generated && (f.goOn || f.crash || f.valueBytes != 100 || f.keys > 1<<32):
+		return errors.New("-savepoint is for at most 2^32 keys with values of 100 bytes, and goes with neither -continue nor -crash")
 	case f.during <= 0 || f.interval < 0 || f.rate < 0:
 		return errors.New("-during must be positive, -checkpoint-interval and -rate not negative")
 	case f.valueBytes != 8 && f.valueBytes != 100:
@@ -206,8 +217,14 @@ func run(ctx context.Context, f flags) error {
 // measure runs the job at one parallelism after the other.
 func measure(ctx context.Context, f flags) error {
 	c := newControl(f.keys)
-	if f.goOn {
+	if f.goOn || f.generated {
 		c.made.Store(f.keys)
+	}
+	if f.generated {
+		if err := fillFromSavepoint(ctx, f, c); err != nil {
+			return err
+		}
+		f.goOn = true
 	}
 	begin := time.Now()
 	r, err := start(ctx, f, c, f.parallelism)
@@ -228,19 +245,42 @@ func measure(ctx context.Context, f flags) error {
 	if err = errors.Join(err, r.stop()); err != nil {
 		return err
 	}
+	c.set.Store(1) // so that what is written after a restore is what that has moved
 	for _, p := range f.restore {
-		begin := time.Now()
-		if r, err = start(ctx, f, c, p); err != nil {
-			return err
-		}
-		if err = r.restored(f, p, begin); err == nil {
-			_, err = r.job.Checkpoint(ctx)
-		}
-		if err = errors.Join(err, r.stop()); err != nil {
+		if err := restore(ctx, f, c, p); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// restore starts the job, takes a checkpoint and ends it.
+func restore(ctx context.Context, f flags, c *control, parallelism int) error {
+	begin := time.Now()
+	r, err := start(ctx, f, c, parallelism)
+	if err != nil {
+		return err
+	}
+	if err = r.restored(f, parallelism, begin); err == nil {
+		err = r.checkpoint(ctx, f, c, measurement{What: "checkpoint, the first", Parallelism: parallelism})
+	}
+	return errors.Join(err, r.stop())
+}
+
+// fillFromSavepoint leaves a checkpoint of all keys.
+func fillFromSavepoint(ctx context.Context, f flags, c *control) error {
+	dir, err := os.MkdirTemp("", "weir-savepoint-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	begin := time.Now()
+	if err := writeSavepoint(ctx, dir, f.keys); err != nil {
+		return err
+	}
+	f.show(measurement{What: "savepoint generated", Seconds: time.Since(begin).Seconds()})
+	f.from = filepath.Join(dir, savepointName)
+	return restore(ctx, f, c, f.parallelism)
 }
 
 // restored waits until the job that was started at begin has processed a record.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/savepoint"
 )
 
 func TestFlags(t *testing.T) {
@@ -63,13 +65,23 @@ func TestKeysOfASet(t *testing.T) {
 	}
 }
 
+func TestGeneratedSavepoint(t *testing.T) {
+	dir := t.TempDir()
+	if err := writeSavepoint(t.Context(), dir, 300_000); err != nil { // some of which share a hash
+		t.Fatal(err)
+	}
+	if r, err := savepoint.Verify(t.Context(), dir+"/"+savepointName, nil); err != nil || len(r.Damage) > 0 || r.Entries != 300_000 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
 // The whole of it with few keys, on both backends.
 func TestMeasure(t *testing.T) {
 	for _, backend := range []string{"heap", "lsm"} {
 		f := flags{backend: backend, keys: 2000, valueBytes: 100, parallelism: 2, changed: []int{1, 100}, restore: []int{3, 1},
 			updates: []string{"uniform", "fixed"}, during: 20 * time.Millisecond, interval: time.Millisecond, moving: true, dir: t.TempDir(), localDir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
 		if backend == "lsm" {
-			f.memory, f.rate = 100_000, 100_000
+			f.memory, f.rate, f.generated = 100_000, 100_000, true
 		}
 		if err := measure(t.Context(), f); err != nil {
 			t.Errorf("%s: %v", backend, err)

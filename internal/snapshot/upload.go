@@ -185,20 +185,21 @@ type adopter interface {
 
 // Adopt is Put of a file of this machine that nobody changes any more, but without
 // writing it: false where the storage cannot do that, and nothing has happened. The
-// error says that the file is not to be relied on.
-func (u *Upload) Adopt(ctx context.Context, local string) (File, bool, error) {
+// error says that the file is not to be relied on. It is read for its size and
+// checksum unless f has them.
+func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, error) {
 	blobs, ok := u.blobs.(adopter)
 	if !ok || u.apart {
 		return File{}, false, nil
 	}
-	f := File{Name: u.all.name(u.share)}
+	f.Name = u.all.name(u.share)
 	at := path.Join(u.dir, f.Name)
 	u.written = append(u.written, at)
 	err := blobs.Adopt(ctx, at, local)
 	if errors.Is(err, storage.ErrUnsynced) {
 		return File{}, false, err
 	}
-	if err == nil {
+	if err == nil && f.Size == 0 {
 		f.Size, f.CRC, err = sumFile(local)
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ func (s *Store[K]) Bind(keys []K, hashes []uint32) {
 func (c *core) bind(hashes []uint32) {
 	c.ptrs = resize(c.ptrs, len(hashes))
 	c.open = true
-	c.below.batch++
+	c.below.batch += batchStep
 	for grown := true; grown; {
 		c.locate(hashes)
 		c.touch()
@@ -196,6 +196,9 @@ func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 	p, displaced := c.vacancy(t, hash, func() uint32 { return c.secondaryOf(i) })
 	if c.newest != 0 {
 		c.preserve(g, t.array, c.position(t, p)>>pageShift)
+	}
+	if c.below.last != nil {
+		t.array.soil(c.position(t, p))
 	}
 	clear(unsafe.Slice((*uint64)(p), c.size/8))
 	c.storeKey(p, i)

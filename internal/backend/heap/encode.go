@@ -108,24 +108,19 @@ func (f *Frozen) collect(p *capture, since uint32) {
 	s, words := f.scratch, int(f.core.size/8)
 	s.entries = resize(s.entries, int(p.used)*words)
 	s.wrapped = s.wrapped[:0]
-	n, written := 0, since
-	if f.removed == nil {
-		written = 0 // pages do not tell
-	}
+	n := 0
 	for page := range uint32(len(p.array.pages)) {
-		w := &p.array.pages[page]
-		if w.Load()>>1 < written {
+		if p.array.pages[page].Load()>>1 < since {
 			p.read.Store(page + 1) // there is nothing newer in it
 			continue
 		}
-		if b := p.claim(page, f.seq); b != nil {
+		if b := p.claim(page, f.seq).entries; b != nil {
 			n = f.collectPage(p, b, page, n, since)
 			continue
 		}
-		from := unsafe.Add(p.array.base, uintptr(page)*pagePositions*f.core.size)
-		n = f.collectPage(p, from, page, n, since)
+		n = f.collectPage(p, f.core.pageAt(p.array, page), page, n, since)
 		p.read.Store(page + 1)
-		w.Store(w.Load() &^ locked)
+		p.array.unlock(page)
 	}
 	n += copy(s.entries[n:], s.wrapped)
 	s.entries = s.entries[:n]
@@ -133,7 +128,7 @@ func (f *Frozen) collect(p *capture, since uint32) {
 
 // claim returns the copy of a page if there is one. If not, the contents in the
 // table are those of the snapshot, and the page is locked.
-func (p *capture) claim(page, seq uint32) unsafe.Pointer {
+func (p *capture) claim(page, seq uint32) savedPage {
 	w := &p.array.pages[page]
 	for {
 		v := w.Load()
@@ -141,7 +136,7 @@ func (p *capture) claim(page, seq uint32) unsafe.Pointer {
 			return p.saved[page]
 		}
 		if v&locked == 0 && w.CompareAndSwap(v, v|locked) {
-			return nil
+			return savedPage{}
 		}
 		runtime.Gosched() // the stage or another encoder is copying the page
 	}
@@ -154,15 +149,14 @@ func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int
 	first := page << pageShift
 	for i := range min(pagePositions, p.array.mask+1) {
 		e := unsafe.Add(base, uintptr(i)*size)
-		bits := *entry.Bits(e)
-		if bits&entry.Used == 0 {
+		if *entry.Bits(e)&entry.Used == 0 {
 			continue
 		}
 		if since != 0 && !f.core.markOf(e).changedSince(since) {
 			continue
 		}
 		from := unsafe.Slice((*uint64)(e), words)
-		if bits&entry.Displaced == 0 && uint32(uint64(*entry.Hash(e))>>(p.shift&63)) > first+i {
+		if p.hasWrapped(e, first+i) {
 			s.wrapped = append(s.wrapped, from...)
 			continue
 		}
@@ -173,6 +167,12 @@ func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int
 		n += words
 	}
 	return n
+}
+
+// hasWrapped tells whether the entry at a position has its home at the end of
+// the table.
+func (p *capture) hasWrapped(e unsafe.Pointer, pos uint32) bool {
+	return *entry.Bits(e)&entry.Displaced == 0 && uint32(uint64(*entry.Hash(e))>>(p.shift&63)) > pos
 }
 
 // order sorts the collected entries by hash and key. They nearly are, unless

@@ -56,7 +56,7 @@ func (c *core) dropVacant(g int) {
 	c.below.groups[g].vacant = 0
 	for pos := uint32(0); pos <= t.mask && t.used > 0; pos++ {
 		p := c.at(t, pos)
-		if m := c.markOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch != c.below.batch {
+		if m := c.markOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch() != c.below.batch {
 			c.evictAt(g, pos)
 			pos-- // another entry may have moved here
 		}
@@ -87,7 +87,7 @@ func (c *core) turnHand(g int, n uint32, kept bool) (evicted uint32) {
 	for left := 2 * (t.mask + 1); left > 0 && evicted < n; left-- {
 		pos := b.hand & t.mask
 		p := c.at(t, pos)
-		if m := c.markOf(p); *entry.Bits(p)&entry.Used != 0 && goes(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
+		if m := c.markOf(p); *entry.Bits(p)&entry.Used != 0 && c.goes(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
 			c.evictAt(g, pos)
 			evicted++
 			continue // another entry may have moved here
@@ -100,8 +100,11 @@ func (c *core) turnHand(g int, n uint32, kept bool) (evicted uint32) {
 	return evicted
 }
 
-// goes tells whether an entry was in no batch since the hand passed.
-func goes(m *mark, visited uint32) bool { return int32(m.batch-visited) < 0 }
+// goes tells whether an entry was in no batch since the hand passed. Ages are
+// compared: however the numbers have wrapped around, the present batch stays.
+func (c *core) goes(m *mark, visited uint32) bool {
+	return c.below.batch-m.batch() > c.below.batch-visited
+}
 
 // evictAt takes the entry at a position out, and writes it to the tier if it
 // has changed.
@@ -187,7 +190,7 @@ func (c *core) trim() {
 		return
 	}
 	c.leaveMemory()
-	b.batch++ // the last batch is over
+	b.batch += batchStep // the last batch is over
 	for range 4 * len(c.tables) {
 		g := b.turn
 		b.turn = (b.turn + 1) % len(c.tables)
@@ -203,5 +206,5 @@ func (c *core) trim() {
 
 // bytesOf is the memory of a table of positions.
 func (c *core) bytesOf(positions uint32) int64 {
-	return int64(positions)*int64(c.size) + 4*int64(max(positions>>pageShift, 1))
+	return int64(positions)*int64(c.size) + int64(c.bytesPerPage())*int64(max(positions>>pageShift, 1))
 }

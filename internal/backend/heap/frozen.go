@@ -24,7 +24,9 @@ type Frozen struct {
 	// captures are the tables by group from the range's first; array is nil
 	// where there is no key.
 	captures []capture
-	scratch  *scratch
+	// buffers are those of copies that its saved pages lie in. They belong to the stage.
+	buffers []unsafe.Pointer
+	scratch *scratch
 	// floor is the oldest snapshot to which the changes are known, removed what
 	// has been removed since; see increment.
 	floor   uint32
@@ -49,7 +51,13 @@ type capture struct {
 	// saved holds the copies of pages that the stage has changed before the
 	// encoder came to them. The stage makes it with the first one; the encoder
 	// looks only once a page's word says so.
-	saved []unsafe.Pointer
+	saved []savedPage
+}
+
+// savedPage is a copy of some positions of a page, side by side.
+type savedPage struct {
+	entries   unsafe.Pointer
+	positions uint64
 }
 
 // locked is the bit of a page's word that guards the page's contents.
@@ -200,18 +208,14 @@ func (c *core) findNewest() {
 func (c *core) thaw(f *Frozen) {
 	c.arena.Thaw(f.view)
 	for i := range f.captures {
-		p := &f.captures[i]
-		if p.array == nil {
-			continue
+		if a := f.captures[i].array; a != nil {
+			c.drop(a)
 		}
-		for _, b := range p.saved {
-			if b != nil {
-				c.copies.drop(b)
-			}
-		}
-		c.drop(p.array)
 	}
-	f.captures = nil
+	for _, b := range f.buffers {
+		c.copies.drop(b)
+	}
+	f.captures, f.buffers = nil, nil
 }
 
 // preserveBatch preserves the pages of all entries of the batch, whose groups
@@ -249,33 +253,46 @@ func (c *core) preserve(group int, a *array, page uint32) {
 		}
 		runtime.Gosched() // an encoder is copying the page
 	}
-	var b unsafe.Pointer
+	var saved savedPage
 	for _, f := range c.pending {
 		p := &f.captures[group]
 		if f.seq <= v>>1 || p.array != a || page < p.read.Load() {
 			continue
 		}
 		if p.saved == nil {
-			p.saved = make([]unsafe.Pointer, len(a.pages))
+			p.saved = make([]savedPage, len(a.pages))
 		}
-		if b == nil {
-			b = c.copies.take()
-			from := unsafe.Add(a.base, uintptr(page)*pagePositions*c.size)
-			copyEntry(b, from, uintptr(min(pagePositions, a.mask+1))*c.size)
+		if saved.entries == nil {
+			saved = c.save(f, a, page)
 		}
-		c.copies.share(b)
-		p.saved[page] = b
+		f.buffers = c.copies.hold(f.buffers)
+		p.saved[page] = saved
 	}
 	w.Store(c.newest << 1)
 }
 
-// copies recycles the buffers of preserved pages. A buffer is the page and,
-// behind it, the number of snapshots that share it. It belongs to the stage.
+// save copies what a snapshot, and all later ones, may need of a locked page: after
+// one that settles, all do.
+func (c *core) save(f *Frozen, a *array, page uint32) savedPage {
+	if f.settling != nil {
+		return c.saveDirty(a, page)
+	}
+	size := uintptr(min(pagePositions, a.mask+1)) * c.size
+	to := c.copies.take(int(size))
+	copyEntry(to, c.pageAt(a, page), size)
+	return savedPage{to, a.allPositions()}
+}
+
+// copies recycles the buffers of preserved pages. A buffer has room for a whole page
+// and, behind it, the number of those who hold it. It belongs to the stage.
 type copies struct {
 	// bytes is the size of a page.
 	bytes int
 	slabs [][]byte
 	free  []unsafe.Pointer
+	// last is the buffer that is being filled, and held for that; used bytes of it are.
+	last unsafe.Pointer
+	used int
 }
 
 // slabPages is the number of buffers that are allocated together, at first.
@@ -289,12 +306,27 @@ func (s *copies) ready(pool *memory.Pool) {
 	}
 }
 
-func (s *copies) take() unsafe.Pointer {
-	last := len(s.free) - 1
-	b := s.free[last]
-	s.free = s.free[:last]
-	*s.shares(b) = 0
-	return b
+// take returns room for n bytes, a page at most.
+func (s *copies) take(n int) unsafe.Pointer {
+	if s.last == nil || s.used+n > s.bytes {
+		if s.last != nil {
+			s.drop(s.last)
+		}
+		s.last, s.used = s.free[len(s.free)-1], 0
+		s.free = s.free[:len(s.free)-1]
+		*s.shares(s.last) = 1
+	}
+	s.used += n
+	return unsafe.Add(s.last, s.used-n)
+}
+
+// hold adds the buffer of what was taken last to those that somebody holds.
+func (s *copies) hold(held []unsafe.Pointer) []unsafe.Pointer {
+	if n := len(held); n > 0 && held[n-1] == s.last {
+		return held
+	}
+	*s.shares(s.last)++
+	return append(held, s.last)
 }
 
 // extend allocates as many buffers as there are.
@@ -314,8 +346,6 @@ func (s *copies) extend(pool *memory.Pool) {
 
 func (s *copies) shares(b unsafe.Pointer) *uint64 { return (*uint64)(unsafe.Add(b, s.bytes)) }
 
-func (s *copies) share(b unsafe.Pointer) { *s.shares(b)++ }
-
 func (s *copies) drop(b unsafe.Pointer) {
 	if *s.shares(b)--; *s.shares(b) == 0 {
 		s.free = append(s.free, b)
@@ -326,5 +356,5 @@ func (s *copies) close(pool *memory.Pool) {
 	for _, slab := range s.slabs {
 		pool.Free(slab)
 	}
-	s.slabs, s.free = nil, nil
+	s.slabs, s.free, s.last = nil, nil, nil
 }

@@ -107,7 +107,7 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 		_, err = io.Copy(w, contextReader{ctx, r})
 		return err
 	}
-	if !file.Lasting {
+	if !file.Lasting && file.Sum.Size == 0 { // small, and not worth a link
 		s, err := up.PutOwn(ctx, write)
 		return s.Name, err
 	}
@@ -119,14 +119,14 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 	var adopted bool
 	var err error
 	if local := f.settling.files.Path(file.Name); local != "" {
-		if s, adopted, err = up.Adopt(ctx, local); err != nil {
+		if s, adopted, err = up.Adopt(ctx, local, file.Sum); err != nil {
 			return "", fmt.Errorf("%w: %w", ErrTier, err)
 		}
 	}
 	if !adopted {
 		s, err = up.Put(ctx, write)
 	}
-	if err == nil {
+	if err == nil && file.Lasting {
 		stored.put(file.Name, s.Name)
 	}
 	return s.Name, err

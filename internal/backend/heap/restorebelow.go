@@ -63,7 +63,11 @@ func (s *Store[K]) restoreGroup() error {
 	}
 	b.restored[b.group-s.groups.First] = true
 	var err error
-	if s.below.share.Fits(s.bytesOf(uint32(4*keys)) + 2*int64(size)) {
+	// Tables never shrink, so room is left for those of the groups that have none:
+	// each has about as many keys.
+	others := int64(len(s.tables)-1-b.resident) * int64(keys) * int64(s.size)
+	if s.below.share.Fits(s.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
+		b.resident++
 		err = s.restoreTable()
 	} else {
 		s.leaveMemory()

@@ -15,7 +15,7 @@ import (
 // bits, then for each field that is present its form in snapshots, behind four
 // bytes with its length if that varies, and behind timers the time of their
 // reference. Native snapshots hold rows, so their form has a version: see
-// lsm.Format.
+// lsm.Reads.
 
 // appendRow appends the row of an entry that holds something.
 func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {

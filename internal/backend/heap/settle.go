@@ -12,6 +12,7 @@ import (
 // barrier is loaded into the tier, which then is the state as of the barrier,
 // and from there on a snapshot of the tier stands for it. Meanwhile nothing
 // else may be written to the tier, and one snapshot settles after the other.
+// If it is stored as files, hot entries (mark.go) go to their overlay instead.
 
 // settling is what the stage and the encoder of a snapshot share. The stage
 // makes it; what is written before done is closed may be read after.
@@ -145,8 +146,13 @@ func (f *Frozen) settle(files bool) error {
 	if f.scratch == nil {
 		f.scratch = c.borrow()
 	}
+	hot := Rows(changes)
+	if files && f.HasFiles() {
+		f.settling.files = c.below.tier.Files()
+		hot = f.settling.files.Overlay()
+	}
 	for i := range f.captures {
-		if err := f.settleGroup(i, changes); err != nil {
+		if err := f.settleGroup(i, changes, hot); err != nil {
 			changes.Abort()
 			return err
 		}
@@ -154,8 +160,8 @@ func (f *Frozen) settle(files bool) error {
 	if err := changes.Commit(); err != nil {
 		return c.tierError(err)
 	}
-	if files && f.HasFiles() {
-		f.settling.files, err = c.below.tier.Files()
+	if f.settling.files != nil {
+		err = f.settling.files.Capture()
 	} else {
 		f.settling.snap, err = c.below.tier.Snapshot()
 	}
@@ -165,27 +171,32 @@ func (f *Frozen) settle(files bool) error {
 	return nil
 }
 
-func (f *Frozen) settleGroup(i int, changes Changes) (err error) {
+// settleGroup writes the rows of the changed entries of a group.
+func (f *Frozen) settleGroup(i int, cold, hot Rows) (err error) {
 	p := &f.captures[i]
 	if p.array == nil {
 		return nil
 	}
-	f.collect(p, f.settling.settled)
+	f.collectDirty(p, f.settling.settled)
 	f.order(p)
 	c, s := f.core, f.scratch
-	for at := 0; at < len(s.entries); at += int(c.size / 8) {
-		if at%(warmed*int(c.size/8)) == 0 {
+	for n, at := 0, 0; at < len(s.entries); n, at = n+1, at+int(c.size/8) {
+		if n%warmed == 0 {
 			f.warm(c.touched, at)
 		}
 		e := unsafe.Pointer(&s.entries[at])
+		to := cold
+		if c.markOf(e).changedSince(f.seq) {
+			to = hot
+		}
 		s.data = c.appendName(s.data[:0], i+c.groups.First, e, f.view)
 		if *entry.Bits(e)&entry.Present == 0 {
-			err = changes.Delete(s.data)
+			err = to.Delete(s.data)
 		} else {
 			if s.value, err = c.appendRow(s.value[:0], e, f.view); err != nil {
 				return fmt.Errorf("snapshot of operator %q, key group %d: %w", c.operator, i+c.groups.First, err)
 			}
-			err = changes.Put(s.data, s.value)
+			err = to.Put(s.data, s.value)
 		}
 		if err != nil {
 			return c.tierError(err)

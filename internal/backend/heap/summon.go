@@ -17,7 +17,7 @@ func (c *core) isBelow(r ref) bool {
 // the entries of all. An entry found stands for the rows of its hash, too, until
 // it has fired, or has moved to where that reference does not lead.
 func (c *core) summon(d *domain) {
-	c.below.batch++
+	c.below.batch += batchStep
 	d.summoned = resize(d.summoned, len(d.due))
 	clear(d.summoned)
 	var absent []ref

@@ -41,6 +41,8 @@ type array struct {
 	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
 	// have been preserved for all snapshots up to that number.
 	pages []atomic.Uint32
+	// dirty holds a bit per position, nil without a tier: see dirty.go.
+	dirty []uint64
 	// refs counts the table and the pending snapshots that use the array. It
 	// belongs to the stage.
 	refs int
@@ -66,31 +68,50 @@ func (c *core) position(t *table, p unsafe.Pointer) uint32 {
 func (c *core) newArray(positions uint32) *array {
 	pages := int(max(positions>>pageShift, 1))
 	entries := int(positions) * int(c.size)
-	mem, err := c.pool.Alloc(entries + 4*pages)
+	size := entries + pages*c.bytesPerPage()
+	mem, err := c.pool.Alloc(size)
 	if err != nil {
 		c.exhausted()
-		mem, err = c.pool.Alloc(entries + 4*pages)
+		mem, err = c.pool.Alloc(size)
 	}
 	if err != nil {
 		panic(err)
 	}
 	c.usage.arrays += int64(len(mem))
 	base := unsafe.Pointer(unsafe.SliceData(mem))
-	return &array{
+	a := &array{
 		base:  base,
 		mask:  positions - 1,
 		mem:   mem,
-		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, entries)), pages),
+		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, size-4*pages)), pages),
 		refs:  1,
 	}
+	if c.below.tier != nil {
+		a.dirty = unsafe.Slice((*uint64)(unsafe.Add(base, entries)), pages)
+		for i := range a.dirty {
+			a.dirty[i] = a.allPositions()
+		}
+	}
+	return a
 }
+
+// bytesPerPage is what an array takes for a page besides its entries.
+func (c *core) bytesPerPage() int {
+	if c.below.tier != nil {
+		return 4 + 8
+	}
+	return 4
+}
+
+// unlock ends an encoder's hold on a page.
+func (a *array) unlock(page uint32) { a.pages[page].Store(a.pages[page].Load() &^ locked) }
 
 // drop ends one use of an array.
 func (c *core) drop(a *array) {
 	if a.refs--; a.refs == 0 {
 		c.usage.arrays -= int64(len(a.mem))
 		c.pool.Free(a.mem)
-		a.mem, a.base, a.pages = nil, nil, nil
+		a.mem, a.base, a.pages, a.dirty = nil, nil, nil, nil
 	}
 }
 

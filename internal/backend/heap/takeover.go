@@ -80,7 +80,7 @@ func (c *core) warm(g int, key, row []byte) error {
 		return err
 	}
 	p, _ := c.insert(binary.BigEndian.Uint32(key[groupBytes:]), 0)
-	*c.markOf(p) = mark{seq: 0, batch: c.below.batch}
+	*c.markOf(p) = mark{seq: 0, use: c.below.batch}
 	if err := c.loadRow(p, row); err != nil {
 		return err
 	}

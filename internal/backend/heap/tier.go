@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/snapshot"
 )
 
 // ErrTier is wrapped by the error with which a store panics, or a snapshot
@@ -34,8 +35,8 @@ type Tier interface {
 	Load() (Changes, error)
 	// Snapshot is the tier as of now.
 	Snapshot() (TierSnapshot, error)
-	// Files are the files of the tier as of now; nobody changes it meanwhile.
-	Files() (TierFiles, error)
+	// Files begins a snapshot that is stored as files.
+	Files() TierFiles
 	// Size is about how many bytes the rows take whose keys begin with prefix.
 	Size(prefix []byte) (int64, error)
 	// Close removes everything, once all snapshots are closed. Any goroutine
@@ -43,11 +44,16 @@ type Tier interface {
 	Close()
 }
 
-// Changes are made to a tier all at once by Commit. Either Commit or Abort
-// ends them. Keys and rows are not kept beyond the call.
-type Changes interface {
+// Rows takes rows and their deletions. Keys and rows are not kept beyond the call.
+type Rows interface {
 	Put(key, row []byte) error
 	Delete(key []byte) error
+}
+
+// Changes are made to a tier all at once by Commit. Either Commit or Abort
+// ends them.
+type Changes interface {
+	Rows
 	Commit() error
 	Abort()
 }
@@ -62,11 +68,17 @@ type TierSnapshot interface {
 // TierFiles are the files that a tier consists of at a moment. One goroutine uses
 // them.
 type TierFiles interface {
+	// Overlay takes rows, in ascending order and before Capture, that supersede the
+	// tier's for whoever restores the files. The tier itself does not get them.
+	Overlay() Rows
+	// Capture takes the files as of now; nobody changes the tier meanwhile. All
+	// that follows but Close comes after it.
+	Capture() error
 	// Format names the form of the files, for whoever restores them.
 	Format() string
 	List() []TierFile
 	Open(name string) (io.ReadCloser, error)
-	// Path is where a lasting file lies in the file system of the machine, "" if it
+	// Path is where a file lies in the file system of the machine, "" if it
 	// does not.
 	Path(name string) string
 	// Close gives the files up.
@@ -77,23 +89,11 @@ type TierFiles interface {
 type TierFile struct {
 	Name string
 	// Lasting files have the same content whenever they are listed under that
-	// name again; the others are of this moment only, and small.
+	// name again; the others are of this moment only.
 	Lasting bool
+	// Sum has size and checksum of the overlay, and is zero for others.
+	Sum snapshot.File
 }
-
-// mark is what an entry of a cache bears behind its fields.
-type mark struct {
-	// seq is the number of snapshots taken before the entry was last current,
-	// and belowBit if its tier may have a row of it.
-	seq uint32
-	// batch is the number of the batch it was last in.
-	batch uint32
-}
-
-const (
-	markSize = unsafe.Sizeof(mark{})
-	belowBit = 1 << 31
-)
 
 // below is the store's side of its tier.
 type below struct {
@@ -102,7 +102,7 @@ type below struct {
 	// settles says that every snapshot settles.
 	settles bool
 	stored  storedFiles
-	// batch numbers the batches.
+	// batch numbers the batches, in steps of batchStep. It wraps around.
 	batch uint32
 	// settled is the newest snapshot that the tier has in it, and last the
 	// newest that is to be.
@@ -134,6 +134,8 @@ type below struct {
 	restoring []storedSection
 	group     int
 	restored  []bool
+	// resident counts the groups that were restored into their tables.
+	resident int
 }
 
 // cachedGroup is the cache of a key group.
@@ -149,7 +151,7 @@ type cachedGroup struct {
 }
 
 func (b *below) init(o *Options) {
-	b.tier, b.share, b.settles, b.batch = o.Tier, o.Share, o.Settle, 1
+	b.tier, b.share, b.settles, b.batch = o.Tier, o.Share, o.Settle, batchStep
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())
 	b.restored = make([]bool, o.Range.Len())
@@ -166,29 +168,6 @@ func (c *core) tierError(err error) error {
 	return fmt.Errorf("operator %q: %w: %w", c.operator, ErrTier, err)
 }
 
-func (c *core) markOf(p unsafe.Pointer) *mark {
-	return (*mark)(unsafe.Add(p, c.size-markSize))
-}
-
-// note marks an entry that becomes current. Its page is preserved.
-func (c *core) note(p unsafe.Pointer) {
-	c.noteChange(p)
-	c.markOf(p).batch = c.below.batch
-}
-
-// noteChange marks an entry as changed.
-func (c *core) noteChange(p unsafe.Pointer) {
-	m := c.markOf(p)
-	seq := m.seq
-	if seq&^belowBit < c.seq {
-		seq |= belowBit // a snapshot taken since then may have put it there
-	}
-	m.seq = seq&belowBit | c.seq
-}
-
-// noteNew marks an entry that was just made.
-func (c *core) noteNew(p unsafe.Pointer) { *c.markOf(p) = mark{c.seq, c.below.batch} }
-
 // waits tells whether an entry without contents has to wait for its deletion
 // in the tier, and counts it.
 func (c *core) waits(group int, p unsafe.Pointer) bool {
@@ -199,17 +178,13 @@ func (c *core) waits(group int, p unsafe.Pointer) bool {
 	return true
 }
 
-// changedSince tells whether the entry may have changed since a snapshot.
-func (m *mark) changedSince(snapshot uint32) bool { return m.seq&^belowBit >= snapshot }
-
-// changed tells whether an entry may differ from what the tier has.
-func (c *core) changed(m *mark) bool { return m.changedSince(c.below.settled) }
-
 // Names of rows.
 
 const (
 	groupBytes  = 2
 	prefixBytes = groupBytes + 4
+	// LeastRowKey is the length of the shortest name of a row.
+	LeastRowKey = prefixBytes
 )
 
 // appendPrefix appends what the names of all rows of a hash begin with.

@@ -17,25 +17,53 @@ const (
 )
 
 // Files implements heap.Tier.
-func (t *Tier) Files() (heap.TierFiles, error) {
+func (t *Tier) Files() heap.TierFiles {
+	t.captures++
+	dir := fmt.Sprintf("%s-captured-%d", t.dir, t.captures)
+	return &capture{tier: t, dir: dir, format: plainFormat, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
+}
+
+// capture is a database as of a moment: a directory with links to its files.
+// What has no contents of its own is left out: see makeMarkers.
+type capture struct {
+	tier    *Tier
+	dir     string
+	format  string
+	files   []heap.TierFile
+	overlay overlayWriter
+}
+
+func (c *capture) Overlay() heap.Rows { return &c.overlay }
+
+func (c *capture) Capture() error {
+	if err := c.link(); err != nil || c.overlay.w == nil {
+		return err
+	}
+	f, err := c.overlay.close()
+	if err != nil {
+		return err
+	}
+	c.files, c.format = append(c.files, f), overlaidFormat
+	fs := c.tier.disk.fs
+	return advise(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
+}
+
+// link makes the directory.
+func (c *capture) link() error {
+	t := c.tier
 	err := t.flush()
 	if err == nil {
 		err = t.flushed()
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	t.captures++
-	c := &capture{tier: t, dir: fmt.Sprintf("%s-captured-%d", t.dir, t.captures)}
 	if err := t.db.Checkpoint(c.dir); err != nil {
-		return nil, err
+		return advise(err)
 	}
 	names, err := t.disk.fs.List(c.dir)
-	if err == nil {
-		err = t.health.err() // the manifest may not be whole
-	}
 	if err != nil {
-		return nil, errors.Join(err, c.Close())
+		return err
 	}
 	for _, name := range names {
 		switch {
@@ -45,18 +73,10 @@ func (t *Tier) Files() (heap.TierFiles, error) {
 			c.files = append(c.files, heap.TierFile{Name: name})
 		}
 	}
-	return c, nil
+	return t.health.err() // the manifest may not be whole
 }
 
-// capture is a database as of a moment: a directory with links to its files.
-// What has no contents of its own is left out: see makeMarkers.
-type capture struct {
-	tier  *Tier
-	dir   string
-	files []heap.TierFile
-}
-
-func (c *capture) Format() string { return Format }
+func (c *capture) Format() string { return c.format }
 
 func (c *capture) List() []heap.TierFile { return c.files }
 
@@ -73,7 +93,13 @@ func (c *capture) Path(name string) string {
 	return fs.PathJoin(c.dir, name)
 }
 
-func (c *capture) Close() error { return c.tier.disk.fs.RemoveAll(c.dir) }
+func (c *capture) Close() error {
+	if c.overlay.w != nil {
+		_, _ = c.overlay.close() // nobody will read it
+	}
+	fs := c.tier.disk.fs
+	return errors.Join(fs.RemoveAll(c.overlay.path), fs.RemoveAll(c.dir))
+}
 
 // Size implements heap.Tier.
 func (t *Tier) Size(prefix []byte) (int64, error) {

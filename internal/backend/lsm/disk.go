@@ -22,8 +22,9 @@ import (
 
 const (
 	// pebbleShare is the part of the memory, as a divisor, that goes to block
-	// cache and memtables.
-	pebbleShare = 4
+	// cache and memtables. Rows lie in the order of hashes, so a cached block of
+	// them is of little use: the cache is for indexes and filters.
+	pebbleShare = 8
 
 	minMemTable = 256 << 10
 	maxMemTable = 64 << 20
@@ -176,7 +177,7 @@ func (d *Disk) newDir(name string) string {
 // openTier opens what lies in a directory, if anything.
 func (d *Disk) openTier(name, dir string) (*Tier, error) {
 	h := newHealth()
-	t := &Tier{disk: d, dir: dir, health: h, options: d.options(name, dir, h)}
+	t := &Tier{disk: d, dir: dir, health: h, options: d.options(name, dir, h), filters: filters{credit: d.cache.MaxSize()}}
 	db, err := pebble.Open(dir, t.options)
 	if err != nil {
 		return nil, fmt.Errorf("open local state %s: %w", dir, err)

@@ -39,7 +39,7 @@ func TestSnapshotsAmongFailures(t *testing.T) {
 				return nil
 			}
 			d := open(t, Options{Dir: "state", Incremental: true, FS: unsynced{errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(fails))}})
-			s, model := newNumbers(t, d), map[int64]int64{}
+			s, model := newNumbers(t, d, []int64{1000, 40 << 10}[seed%2]), map[int64]int64{}
 			uploads := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
 			blobs, failed, stored := mem.New(), 0, 0
 			for id := int64(1); id <= 60; id++ {
@@ -91,7 +91,7 @@ func TestSnapshotsAmongFailures(t *testing.T) {
 	}
 }
 
-// numbers is a store with next to no memory.
+// numbers is a store of a number per key.
 type numbers struct {
 	*heap.Store[int64]
 	t    *testing.T
@@ -99,7 +99,7 @@ type numbers struct {
 	pool *memory.Pool
 }
 
-func newNumbers(t *testing.T, d *Disk) *numbers {
+func newNumbers(t *testing.T, d *Disk, bytes int64) *numbers {
 	t.Helper()
 	s, cur := &numbers{t: t, pool: memory.NewPool(0)}, &entry.Cursor{}
 	reg := state.NewRegistry("op").Bind(cur)
@@ -107,7 +107,7 @@ func newNumbers(t *testing.T, d *Disk) *numbers {
 	tier, err := d.Tier("op")
 	s.check(err)
 	s.Store, err = heap.New[int64](heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 4,
-		Range: keygroup.Range{First: 0, Last: 3}, Pool: s.pool, Tier: tier, Share: memory.NewBudget(1000, 1).Share(), Settle: true})
+		Range: keygroup.Range{First: 0, Last: 3}, Pool: s.pool, Tier: tier, Share: memory.NewBudget(bytes, 1).Share(), Settle: true})
 	s.check(err)
 	return s
 }
@@ -120,7 +120,7 @@ func (s *numbers) check(err error) {
 }
 
 // wantStored compares what a snapshot has stored.
-func (s *numbers) wantStored(up *snapshot.Upload, blobs storage.Blobs, dir string, n *snapshot.Native, want map[int64]int64) {
+func (s *numbers) wantStored(up *snapshot.Upload, blobs storage.Blobs, dir string, n *snapshot.Native, want map[int64]int64) *Stored {
 	s.t.Helper()
 	files := map[string]snapshot.File{}
 	for _, f := range up.Files() {
@@ -142,4 +142,5 @@ func (s *numbers) wantStored(up *snapshot.Upload, blobs storage.Blobs, dir strin
 	if !maps.Equal(got, want) {
 		s.t.Fatalf("%s holds %d numbers, want %d, or others", dir, len(got), len(want))
 	}
+	return stored
 }

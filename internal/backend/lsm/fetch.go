@@ -21,9 +21,6 @@ const (
 	slowRead = 20 * time.Microsecond
 	// readerBytes bounds the rows that a reader keeps for the stage.
 	readerBytes = 256 << 10
-	// freshShare is the part of the keys of a fetch, as a divisor, that have to be
-	// without a row for the next one to ask the filters of the last level, too.
-	freshShare = 8
 )
 
 // Fetch implements heap.Tier.
@@ -31,25 +28,27 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	if err := t.health.err(); err != nil {
 		return err
 	}
-	hits := 0
-	count := func(i int, row []byte) error { hits++; return found(i, row) }
+	hits, size := 0, 0
+	count := func(i int, row []byte) error { hits, size = hits+1, size+len(row); return found(i, row) }
 	n := 1
 	if t.waits {
 		n = max(min(len(keys)/readerKeys, readers), 1)
 	}
 	err := t.fetchTogether(keys, n, count)
-	t.fresh = hits < len(keys)-len(keys)/freshShare
+	t.filters.fetched(len(keys), hits, t.read.Swap(0)-int64(size))
 	return err
 }
 
 // fetch reads the keys from the first on. One iterator serves all: it looks up
 // the tables of a level once, and not for each key.
 func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) error) (err error) {
-	it, err := t.db.NewIter(&pebble.IterOptions{UseL6Filters: t.fresh})
+	it, err := t.db.NewIter(&pebble.IterOptions{UseL6Filters: t.filters.wanted()})
 	if err != nil {
 		return err
 	}
 	defer func() {
+		stats := it.Stats().InternalStats
+		t.read.Add(int64(stats.BlockBytes - stats.BlockBytesInCache))
 		if cerr := it.Close(); err == nil {
 			err = cerr
 		}

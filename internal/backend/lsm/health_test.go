@@ -57,7 +57,7 @@ func TestFilesHaveWhatAnAbandonedLoadHasFlushed(t *testing.T) {
 		l.Abort()
 		tables := -1
 		go func() {
-			files, err := tier.Files()
+			files, err := captured(tier)
 			if err != nil {
 				t.Error(err)
 				return
@@ -113,7 +113,7 @@ func TestFullDiskInTheBackground(t *testing.T) {
 				err = l.Commit()
 			}
 			if name == "manifest" && err == nil { // Commit may be ahead of it
-				_, err = tier.Files()
+				_, err = captured(tier)
 			}
 			if !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("a snapshot: error %v", err)
@@ -237,7 +237,7 @@ func TestDamagedLocalFile(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "checksum") {
 		t.Errorf("reading: error %v", err)
 	}
-	if _, err := tier.Files(); err == nil || !strings.Contains(err.Error(), "damaged") {
+	if _, err := captured(tier); err == nil || !strings.Contains(err.Error(), "damaged") {
 		t.Errorf("a snapshot: error %v", err)
 	}
 	tier.Close()

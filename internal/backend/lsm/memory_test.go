@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -23,7 +25,7 @@ func TestMemoryIsKept(t *testing.T) {
 	text := state.ValueIn[string](reg, "text")
 	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 16,
 		Range: keygroup.Range{First: 0, Last: 15}, Pool: pool}
-	backend("some", given*4/3).Prepare(t, &o)
+	backend("some", given*pebbleShare/(pebbleShare-1)).Prepare(t, &o)
 	s, err := heap.New[int64](o)
 	if err != nil {
 		t.Fatal(err)
@@ -75,4 +77,62 @@ func TestMemoryIsKept(t *testing.T) {
 	if most < given*3/4 {
 		t.Errorf("only %d bytes in use of %d given", most, given)
 	}
+}
+
+// Of a snapshot that is larger than memory the first key groups do not take it all:
+// tables never shrink, and the others would be left without a cache.
+func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
+	const groups, keys, hot = 64, 200_000, 10_000
+	pool := memory.NewPool(0)
+	defer pool.Close()
+	var tier *countedTier
+	newStore := func(bytes int64) (*heap.Store[int64], state.Value[int64]) {
+		cur := &entry.Cursor{}
+		reg := state.NewRegistry("op").Bind(cur)
+		n := state.ValueIn[int64](reg, "n")
+		o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: groups, Range: keygroup.Range{Last: groups - 1}, Pool: pool}
+		backend("some", bytes).Prepare(t, &o)
+		tier = &countedTier{Tier: o.Tier}
+		o.Tier = tier
+		s, err := heap.New[int64](o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s, n
+	}
+	from, n := newStore(64 << 20)
+	defer from.Close()
+	var err error
+	eachKey(from, 0, keys, func(k int64) { err = errors.Join(err, n.Set(k)) })
+	f := from.Freeze()
+	defer f.Release()
+	s, n := newStore(4 << 20)
+	defer s.Close()
+	for g := range groups {
+		err = errors.Join(err, f.EncodeGroup(g, sectionFunc(func(st snapshot.State, count int, data []byte) error { return s.RestoreSection(g, st, count, data) })))
+	}
+	if err := errors.Join(err, s.Restored()); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		eachKey(s, 0, hot, func(k int64) {
+			if got, err := n.Get(); got != k || err != nil {
+				t.Fatalf("key %d holds %d; error %v", k, got, err)
+			}
+		})
+	}
+	if tier.fetched > hot {
+		t.Errorf("%d keys, for which there is memory, were read %d times", hot, tier.fetched)
+	}
+}
+
+// countedTier counts the keys that are fetched.
+type countedTier struct {
+	heap.Tier
+	fetched int
+}
+
+func (c *countedTier) Fetch(keys [][]byte, found func(int, []byte) error) error {
+	c.fetched += len(keys)
+	return c.Tier.Fetch(keys, found)
 }

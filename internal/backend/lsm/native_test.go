@@ -22,10 +22,19 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
+// captured are the files of a tier as it is.
+func captured(tier *Tier) (heap.TierFiles, error) {
+	files := tier.Files()
+	if err := files.Capture(); err != nil {
+		return nil, errors.Join(err, files.Close())
+	}
+	return files, nil
+}
+
 // shelve stores a tier as it is in the directory of a snapshot.
 func shelve(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups keygroup.Range) *Stored {
 	t.Helper()
-	files, err := tier.Files()
+	files, err := captured(tier)
 	if err != nil {
 		t.Fatal(err)
 	}

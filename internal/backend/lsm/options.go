@@ -6,11 +6,15 @@ import (
 )
 
 const (
-	// Format names the form of a database in a snapshot: rows as package heap
-	// writes them, in files of formatVersion.
-	Format        = "pebble/1"
-	formatVersion = pebble.FormatValueSeparation
+	// plainFormat names the form of a database in a snapshot: rows as package heap
+	// writes them, in files of formatVersion. overlaidFormat has an overlay, too.
+	plainFormat    = "pebble/1"
+	overlaidFormat = "pebble/2"
+	formatVersion  = pebble.FormatValueSeparation
 )
+
+// Reads tells whether this version reads databases of a form.
+func Reads(format string) bool { return format == plainFormat || format == overlaidFormat }
 
 // options are those of the database in dir.
 func (d *Disk) options(name, dir string, h *health) *pebble.Options {

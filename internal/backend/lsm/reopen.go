@@ -39,6 +39,10 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 		t.Close()
 		return nil, base.damaged(err)
 	}
+	if err := t.loadOverlay(ctx, groups.Intersect(base.Groups), base); err != nil {
+		t.Close()
+		return nil, err
+	}
 	for _, s := range stored {
 		if part := groups.Intersect(s.Groups); s != base && part.Len() > 0 {
 			if err := t.loadFrom(ctx, part, s); err != nil {
@@ -67,6 +71,35 @@ func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
 	err := t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(groups.Last + 1), End: lastKey})
 	if err == nil && there.First < groups.First {
 		err = t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(0), End: groupKey(groups.First)})
+	}
+	return err
+}
+
+// loadOverlay loads what the overlay of the database that was opened has of key
+// groups.
+func (t *Tier) loadOverlay(ctx context.Context, groups keygroup.Range, s *Stored) error {
+	over, err := s.openOverlay(ctx)
+	if err != nil {
+		return err
+	}
+	l := load{tier: t}
+	for g := groups.First; g <= groups.Last; g++ {
+		if err := l.copyOverlaid(over, g); err != nil {
+			l.Abort()
+			return err
+		}
+	}
+	return l.Commit()
+}
+
+func (l *load) copyOverlaid(over *overlay, group int) error {
+	rows, err := over.rows(group)
+	for i := 0; i < len(rows) && err == nil; i++ {
+		if r := rows[i]; len(r.row) == 0 {
+			err = l.Delete(r.key)
+		} else {
+			err = l.Put(r.key, r.row)
+		}
 	}
 	return err
 }

@@ -22,8 +22,10 @@ import (
 type Stored struct {
 	Blobs storage.Blobs
 	// Dir is the directory of the snapshot.
-	Dir   string
-	Files []StoredFile
+	Dir string
+	// Files are its manifest and tables; Overlay is nil if it has none.
+	Files   []StoredFile
+	Overlay *StoredFile
 	// Groups are the key groups it may have rows of.
 	Groups keygroup.Range
 }
@@ -37,13 +39,17 @@ type StoredFile struct {
 
 // NewStored finds the database of an operator's subtask in a snapshot.
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
-	if n.Format != Format {
-		return nil, fmt.Errorf("%w: its state has the form %q, this version reads %q", snapshot.ErrNewer, n.Format, Format)
+	if !Reads(n.Format) {
+		return nil, fmt.Errorf("%w: its state has the form %q, this version reads up to %q", snapshot.ErrNewer, n.Format, overlaidFormat)
 	}
 	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups}
 	manifests := 0
 	for _, f := range n.Files {
 		file, ok := files[f.File]
+		if ok && f.Local == overlayName && s.Overlay == nil {
+			s.Overlay = &StoredFile{f.Local, file}
+			continue
+		}
 		manifest := strings.HasPrefix(f.Local, manifestPrefix)
 		if manifest {
 			manifests++
@@ -55,6 +61,9 @@ func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[st
 	}
 	if manifests != 1 {
 		return nil, fmt.Errorf("%w: a database with %d manifests", snapshot.ErrMalformed, manifests)
+	}
+	if (s.Overlay != nil) != (n.Format == overlaidFormat) {
+		return nil, fmt.Errorf("%w: a database of the form %q; those of %q, and no others, have a file %s", snapshot.ErrMalformed, n.Format, overlaidFormat, overlayName)
 	}
 	return s, nil
 }

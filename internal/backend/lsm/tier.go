@@ -29,9 +29,10 @@ type Tier struct {
 	dirty    atomic.Bool
 	flushing <-chan struct{}
 	// added are the bytes written since somebody has looked at the memtables.
-	added int
-	// fresh says that many keys of the last fetch had no row.
-	fresh bool
+	added   int
+	filters filters
+	// read are the bytes that the present fetch has not found in the cache.
+	read atomic.Int64
 	// waits says that the last fetch waited for the disk.
 	waits   bool
 	readers [readers]reader

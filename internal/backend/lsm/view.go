@@ -21,8 +21,9 @@ import (
 // View reads a database where it is stored: what is asked for is read, and
 // nothing is put on the local disk. One goroutine uses it.
 type View struct {
-	stored *Stored
-	db     *pebble.DB
+	stored  *Stored
+	db      *pebble.DB
+	overlay *overlay
 }
 
 // viewDir is where a database lies in a viewFS.
@@ -31,6 +32,10 @@ const viewDir = "db"
 // OpenSnapshot opens a stored database for reading. Every block that is read is
 // checked; a damaged one gives an error that wraps snapshot.ErrChecksum.
 func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
+	over, err := s.openOverlay(ctx)
+	if err != nil {
+		return nil, err
+	}
 	fs := &viewFS{FS: vfs.NewMem(), ctx: ctx, stored: s, tables: map[string]*StoredFile{}}
 	if err := fs.fill(); err != nil {
 		return nil, err
@@ -46,7 +51,7 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	if err := s.checkKnown(db); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &View{s, db}, nil
+	return &View{s, db, over}, nil
 }
 
 // damaged tells what of an error of Pebble is the snapshot's fault.
@@ -62,7 +67,7 @@ func (s *Stored) damaged(err error) error {
 func (v *View) Sections(groups keygroup.Range, key codec.Format, layout []snapshot.State, fn func(group int, st snapshot.State, count int, data []byte) error) error {
 	rows := heap.NewSections(key, layout)
 	for g := groups.First; g <= groups.Last; g++ {
-		if err := v.rows(keygroup.Range{First: g, Last: g}, rows.Add); err != nil {
+		if err := v.group(g, rows.Add); err != nil {
 			return err
 		}
 		if err := rows.Write(sectionFunc(func(st snapshot.State, count int, data []byte) error { return fn(g, st, count, data) })); err != nil {
@@ -80,15 +85,32 @@ func (f sectionFunc) Section(st snapshot.State, count int, data []byte) error {
 
 // rows calls fn with all rows of a range of key groups.
 func (v *View) rows(groups keygroup.Range, fn func(key, row []byte) error) error {
+	for g := groups.First; g <= groups.Last; g++ {
+		if err := v.group(g, fn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *View) group(g int, fn func(key, row []byte) error) error {
+	over, err := v.overlay.rows(g)
+	if err != nil {
+		return err
+	}
+	merged := merger{over, fn}
 	var failed error
-	err := walk(v.db, groupKey(groups.First), groupKey(groups.Last+1), func(key, row []byte) (bool, error) {
-		failed = fn(key, row)
+	err = walk(v.db, groupKey(g), groupKey(g+1), func(key, row []byte) (bool, error) {
+		failed = merged.add(key, row)
 		return failed == nil, nil
 	})
-	if failed != nil {
+	switch {
+	case failed != nil:
 		return failed
+	case err != nil:
+		return v.stored.damaged(err)
 	}
-	return v.stored.damaged(err)
+	return merged.end()
 }
 
 // Close ends the view.

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math/bits"
+	"slices"
+
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/state"
+)
+
+const (
+	savepointName = "savepoint"
+	groups        = 128
+	// sortedTogether is of how many key groups the keys are in memory at a time.
+	sortedTogether = 16
+)
+
+// writeSavepoint writes a canonical savepoint below dir in which each key has been
+// counted once. Package savepoint would have all of it in memory.
+func writeSavepoint(ctx context.Context, dir string, keys int64) error {
+	reg := state.NewRegistry("count")
+	state.ValueIn[value](reg, "count")
+	key, err := heap.KeyFormat[int64]()
+	if err != nil {
+		return err
+	}
+	blobs, f := file.New(dir), snapshot.File{Name: snapshot.Name("count", 0, 1)}
+	op := snapshot.Operator{
+		ID: "count", Kind: "process", Parallelism: 1, MaxParallelism: groups,
+		KeyFormat: &key, States: heap.Layout(reg.Fields()), Subtasks: []snapshot.Subtask{{File: f.Name}},
+	}
+	err = blobs.Put(ctx, savepointName+"/"+f.Name, func(to io.Writer) (closed error) {
+		w := snapshot.NewFileWriter(to, snapshot.None)
+		err := writeGroups(ctx, w, &op, keys)
+		f.Size, f.CRC, closed = w.Close()
+		return errors.Join(err, closed)
+	})
+	if err != nil {
+		return err
+	}
+	return snapshot.Store(ctx, blobs, savepointName, &snapshot.Metadata{
+		Job: "snapshots", Kind: snapshot.Savepoint, Weir: snapshot.WeirVersion, Lineage: "generated", Attempt: 1, ID: 1,
+		KeyHash: keygroup.HashName, Operators: []snapshot.Operator{op}, Files: []snapshot.File{f},
+	})
+}
+
+func writeGroups(ctx context.Context, w *snapshot.FileWriter, op *snapshot.Operator, keys int64) error {
+	hasher, err := keygroup.NewHasher[int64]()
+	if err != nil {
+		return err
+	}
+	var data []byte
+	var lists [sortedTogether][]uint64 // of hash and encoded key, which is their order
+	for first := 0; first < groups; first += sortedTogether {
+		for k := range keys {
+			hash := hasher.Hash(k)
+			if i := keygroup.Group(hash, groups) - first; uint(i) < sortedTogether {
+				lists[i] = append(lists[i], uint64(hash)<<32|uint64(bits.ReverseBytes32(uint32(k))))
+			}
+		}
+		for i, list := range lists {
+			slices.Sort(list)
+			data, lists[i] = data[:0], list[:0]
+			for _, k := range list {
+				data = appendEntry(data, int64(bits.ReverseBytes32(uint32(k))))
+			}
+			if err := errors.Join(w.BeginGroup(first+i), w.Section(op.ID, *op.KeyFormat, op.States[0], len(list), data), w.EndGroup(), ctx.Err()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func appendEntry(data []byte, key int64) []byte {
+	var v value
+	v.count(key)
+	data = binary.LittleEndian.AppendUint64(data, uint64(key))
+	return append(binary.LittleEndian.AppendUint64(data, uint64(v.N)), v.Rest[:]...)
+}

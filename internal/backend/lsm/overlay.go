@@ -1,0 +1,199 @@
+package lsm
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/snapshot"
+)
+
+// The overlay of a snapshot holds rows that supersede those of its database. It
+// is a data file of package snapshot and no table: nothing is looked up in it, and
+// index and filter are most of what it costs to write one.
+
+const (
+	// overlayName is its name among the files of a database.
+	overlayName = "OVERLAY"
+	// rowsKind is the kind of its sections.
+	rowsKind = "rows"
+	// overlaySection is the size from which on rows go to another section: one
+	// stays in the processor's cache.
+	overlaySection = 120 << 10
+)
+
+// overlayWriter writes an overlay. Its file is made with the first row.
+type overlayWriter struct {
+	fs   vfs.FS
+	path string
+	file vfs.File
+	w    *snapshot.FileWriter
+	// rows are count rows of group that are not written yet.
+	group, count int
+	rows         []byte
+}
+
+// Put implements heap.Rows.
+func (o *overlayWriter) Put(key, row []byte) error {
+	if g := int(binary.BigEndian.Uint16(key)); g != o.group || o.w == nil || len(o.rows) >= overlaySection {
+		if err := o.beginSection(g); err != nil {
+			return advise(err)
+		}
+	}
+	o.rows = snapshot.AppendItem(snapshot.AppendItem(o.rows, 0, key), 0, row)
+	o.count++
+	return nil
+}
+
+// Delete implements heap.Rows. No row that is there is empty.
+func (o *overlayWriter) Delete(key []byte) error { return o.Put(key, nil) }
+
+func (o *overlayWriter) beginSection(group int) (err error) {
+	switch {
+	case o.w == nil:
+		if o.file, err = o.fs.Create(o.path, vfs.WriteCategoryUnspecified); err != nil {
+			return err
+		}
+		o.w = snapshot.NewFileWriter(o.file, snapshot.None)
+	case group == o.group:
+		return o.endSection()
+	default:
+		if err := o.endGroup(); err != nil {
+			return err
+		}
+	}
+	o.group = group
+	return o.w.BeginGroup(group)
+}
+
+func (o *overlayWriter) endSection() error {
+	err := o.w.Section("", codec.Format{}, snapshot.State{Kind: rowsKind}, o.count, o.rows)
+	o.rows, o.count = o.rows[:0], 0
+	return err
+}
+
+func (o *overlayWriter) endGroup() error {
+	if err := o.endSection(); err != nil {
+		return err
+	}
+	return o.w.EndGroup()
+}
+
+// close ends the file, which there must be.
+func (o *overlayWriter) close() (heap.TierFile, error) {
+	_ = o.endGroup() // its error sticks
+	size, crc, err := o.w.Close()
+	o.w = nil
+	return heap.TierFile{Name: overlayName, Sum: snapshot.File{Size: size, CRC: crc}}, advise(errors.Join(err, o.file.Close()))
+}
+
+// overlay reads the overlay of a stored database. Without a file it has no rows.
+type overlay struct {
+	ctx    context.Context
+	stored *Stored
+	file   *snapshot.FileReader
+	groups []int
+}
+
+// overlaid is a row of an overlay; an empty one stands for none.
+type overlaid struct{ key, row []byte }
+
+func (s *Stored) openOverlay(ctx context.Context) (*overlay, error) {
+	if s.Overlay == nil {
+		return &overlay{}, nil
+	}
+	f, err := snapshot.OpenFile(ctx, s.Blobs, s.name(s.Overlay), s.Overlay.File)
+	if err != nil {
+		return nil, err
+	}
+	return &overlay{ctx, s, f, f.Groups()}, nil
+}
+
+// rows reads those of a key group, in order.
+func (o *overlay) rows(group int) (rows []overlaid, err error) {
+	if _, ok := slices.BinarySearch(o.groups, group); !ok {
+		return nil, nil
+	}
+	sections, err := o.file.ReadGroup(o.ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		_, data, err := sections.Next()
+		if errors.Is(err, io.EOF) {
+			return rows, nil
+		}
+		if err == nil {
+			rows, err = cutOverlaid(rows, group, data)
+		}
+		if err != nil {
+			return nil, o.stored.wrap(o.stored.Overlay, fmt.Errorf("key group %d: %w", group, err))
+		}
+	}
+}
+
+// cutOverlaid adds the rows of a section to those of its group.
+func cutOverlaid(rows []overlaid, group int, data []byte) (_ []overlaid, err error) {
+	prefix := groupKey(group)
+	for len(data) > 0 {
+		var r overlaid
+		if r.key, data, err = snapshot.Item(data, 0); err == nil {
+			r.row, data, err = snapshot.Item(data, 0)
+		}
+		switch n := len(rows); {
+		case err != nil:
+			return nil, fmt.Errorf("%w: %w", snapshot.ErrMalformed, err)
+		case len(r.key) < heap.LeastRowKey || !bytes.HasPrefix(r.key, prefix):
+			return nil, fmt.Errorf("%w: row %d has no key of that group", snapshot.ErrMalformed, n)
+		case n > 0 && bytes.Compare(rows[n-1].key, r.key) >= 0:
+			return nil, fmt.Errorf("%w: row %d comes twice or out of order", snapshot.ErrMalformed, n)
+		}
+		rows = append(rows, r)
+	}
+	return rows, nil
+}
+
+// merger passes the rows of a database on, in order, with those of its overlay
+// between them and in their place.
+type merger struct {
+	over []overlaid
+	to   func(key, row []byte) error
+}
+
+// add takes the next row of the database.
+func (m *merger) add(key, row []byte) error {
+	for len(m.over) > 0 {
+		order := bytes.Compare(m.over[0].key, key)
+		if order > 0 {
+			break
+		}
+		if err := m.next(); err != nil || order == 0 {
+			return err
+		}
+	}
+	return m.to(key, row)
+}
+
+// end says that the database has no more.
+func (m *merger) end() (err error) {
+	for len(m.over) > 0 && err == nil {
+		err = m.next()
+	}
+	return err
+}
+
+func (m *merger) next() error {
+	r := m.over[0]
+	if m.over = m.over[1:]; len(r.row) == 0 {
+		return nil
+	}
+	return m.to(r.key, r.row)
+}
