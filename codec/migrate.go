@@ -1,6 +1,10 @@
 package codec
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/schema"
+)
 
 // Migrate returns a codec of New that also reads what a codec of Old has written:
 // it decodes an Old and converts it. It is for changes of a type that no rule
@@ -16,7 +20,9 @@ import "fmt"
 //	v2, err := codec.Migrate(nil, nil, func(v1 AccountV1) (AccountV2, error) { … })
 //	v3, err := codec.Migrate(nil, v2, func(v2 AccountV2) (Account, error) { … })
 //
-// Other formats are resolved by to, else by from, if they can be.
+// The names of Go types do not count, and other formats are resolved by the codec
+// that drops fewest of their fields. Codecs whose formats cannot be told apart are
+// refused: rename a field, or give to a Format of another Version.
 //
 // convert must depend on its argument alone; its error fails the restore. A key
 // cannot be migrated: it decides where its state lies.
@@ -35,6 +41,9 @@ func Migrate[Old, New any](to Codec[New], from Codec[Old], convert func(Old) (Ne
 			return nil, err
 		}
 	}
+	if distance(from, to.Format()) == schema.Alike {
+		return nil, fmt.Errorf("migrate: old and new values are both stored as %s, so nothing tells which a snapshot holds: rename a field, or give the new codec a Format of another Version", to.Format().Describe())
+	}
 	return migrating[Old, New]{to, from, convert}, nil
 }
 
@@ -44,23 +53,28 @@ type migrating[Old, New any] struct {
 	convert func(Old) (New, error)
 }
 
-// reader is a codec that tells which formats it reads as they are.
-type reader interface{ reads(stored Format) bool }
-
-func readsAsIs[T any](c Codec[T], stored Format) bool {
-	if r, ok := c.(reader); ok {
-		return r.reads(stored)
+// distance is the least schema.Distance from a format to those that a codec reads.
+func distance[T any](c Codec[T], stored Format) int {
+	if m, ok := c.(interface{ distance(stored Format) int }); ok {
+		return m.distance(stored)
 	}
-	return c.Format() == stored
+	if c.Format() == stored {
+		return schema.Alike
+	}
+	from, to, err := trees[T](stored, c.Format())
+	if err != nil {
+		return schema.Far
+	}
+	return schema.Distance(from, to)
 }
 
-func (m migrating[Old, New]) reads(stored Format) bool {
-	return readsAsIs(m.Codec, stored) || readsAsIs(m.from, stored)
+func (m migrating[Old, New]) distance(stored Format) int {
+	return min(distance(m.Codec, stored), distance(m.from, stored))
 }
 
 // Resolve implements Resolver.
 func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
-	if readsAsIs(m.Codec, stored) || !readsAsIs(m.from, stored) {
+	if distance(m.Codec, stored) <= distance(m.from, stored) {
 		c, err := Resolve(m.Codec, stored)
 		if err == nil {
 			return c, nil

@@ -26,11 +26,12 @@ type conversion struct {
 // from returns how values stored in a format become those of the form. chain
 // are the user's migrations.
 func (f *form[T]) from(stored codec.Format, chain migrations) (conversion, error) {
-	if entry.SameFormat(stored, f.format) && (stored.Size == 0 || stored.Size == f.format.Size) {
+	if isFormat(stored, f.format) {
 		return conversion{size: f.format.Size}, nil
 	}
-	m, exact := chain.to(reflect.TypeFor[T](), stored)
-	if exact {
+	t := reflect.TypeFor[T]()
+	m := chain.last(t)
+	if m != nil && chain.nearer(t, stored, distance(stored, f.format, t)) {
 		return f.migrated(stored, m, chain)
 	}
 	c, err := f.resolved(stored)
@@ -56,19 +57,12 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 	if stored.ID == "json" && stored.Version == 1 {
 		return f.through(0, codec.JSON[T]().Decode), nil
 	}
-	if stored.ID == f.format.ID && stored.Size == 0 {
-		stored.Size = f.format.Size // that of elements is not stored
-	}
-	from, err := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size)
-	if err != nil {
-		return conversion{}, err
-	}
-	to, err := schema.Parse(f.format.ID, f.format.Version, f.format.Schema, f.format.Size)
+	from, to, err := trees(stored, f.format)
 	if err != nil {
 		return conversion{}, err
 	}
 	if !from.Known() || !to.Known() {
-		return conversion{}, errOtherForm
+		return conversion{}, f.otherForm()
 	}
 	conv, err := schema.Convert(from, to.For(reflect.TypeFor[T]()), f.freshBytes())
 	if err != nil {
@@ -82,6 +76,31 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 }
 
 var errOtherForm = errors.New("no rule makes the one of the other")
+
+// otherForm is errOtherForm, and why a type is stored as JSON.
+func (f *form[T]) otherForm() error {
+	if _, err := codec.Avro[T](); err != nil && f.format.ID == "json" {
+		return fmt.Errorf("%w (%w)", errOtherForm, err)
+	}
+	return errOtherForm
+}
+
+// isFormat tells whether values are stored as they are wanted. The size of elements
+// is not stored.
+func isFormat(stored, wanted codec.Format) bool {
+	return entry.SameFormat(stored, wanted) && (stored.Size == 0 || stored.Size == wanted.Size)
+}
+
+// trees reads the forms off two formats.
+func trees(stored, wanted codec.Format) (from, to *schema.Schema, err error) {
+	if stored.ID == wanted.ID && stored.Size == 0 {
+		stored.Size = wanted.Size
+	}
+	if from, err = schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err == nil {
+		to, err = schema.Parse(wanted.ID, wanted.Version, wanted.Schema, wanted.Size)
+	}
+	return from, to, err
+}
 
 // sizeOf is the size of stored values of a codec of one's own.
 func sizeOf(stored, wanted codec.Format) int {

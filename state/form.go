@@ -91,7 +91,11 @@ func formOf[T any](o options) (form[T], error) {
 	if err := o.migrations.check(reflect.TypeFor[T]()); err != nil {
 		return form[T]{}, err
 	}
-	return newForm(given)
+	f, err := newForm(given)
+	if err != nil {
+		return f, err
+	}
+	return f, o.migrations.distinct(reflect.TypeFor[T](), f.format, true)
 }
 
 // named tells that values of an integer type have names, which are what is to
@@ -238,7 +242,7 @@ func (f *form[T]) get(p unsafe.Pointer, a *memory.Arena) (T, error) {
 }
 
 func (f *form[T]) blockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
-	return start(a.Bytes(*(*memory.Handle)(p), int(f.mem)))
+	return a.At(*(*memory.Handle)(p))
 }
 
 // room returns where the value of a slot of class inline or block may be

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/schema"
 )
 
 // Migrate lets a state restore what was stored as another type: convert makes a
@@ -23,8 +23,11 @@ import (
 //		state.Migrate(func(v AccountV1) (AccountV2, error) { … }),
 //		state.Migrate(func(v AccountV2) (Account, error) { … }))
 //
-// A snapshot that is in the exact form of none of them is read as a New if the rules
-// allow that, else as an Old, the latest first.
+// The names of Go types do not count. A snapshot that is in the form of none of them
+// is read as the type that drops fewest of its fields. Types that are stored alike
+// are refused when the job is built, for nothing would tell which a snapshot holds:
+// rename a field. Accumulators may be alike, and are converted then only if the
+// aggregate's Kind is another.
 //
 // old is the codec that Old was stored with, if not by default. convert must depend on
 // its argument alone; its error fails the restore. Keys, also those of maps,
@@ -46,8 +49,10 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 // migrator is a migration without its types.
 type migrator interface {
 	types() (from, to reflect.Type)
-	// exact tells whether values are stored as the old type is by default.
-	exact(stored codec.Format) bool
+	// format is that of the old type in keyed state or in operator state, zero if it
+	// has none; distance is the least schema.Distance to those.
+	format(keyed bool) codec.Format
+	distance(stored codec.Format) int
 	// reader returns what decodes stored values, as the new type, and their size.
 	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), size int, err error)
 }
@@ -88,19 +93,45 @@ func (ms migrations) last(t reflect.Type) migrator {
 	return nil
 }
 
-// to returns the last migration to t, and whether the chain of those before
-// it reads what is stored exactly. nil if there is none.
-func (ms migrations) to(t reflect.Type, stored codec.Format) (m migrator, exact bool) {
-	m = ms.last(t)
-	for o := m; o != nil; {
-		if o.exact(stored) {
-			return m, true
+// distinct tells whether the old types, and the present one in its format, are each
+// stored otherwise.
+func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) error {
+	types, formats := []reflect.Type{t}, []codec.Format{format}
+	for _, m := range ms {
+		old, _ := m.types()
+		was := m.format(keyed)
+		for i, other := range formats {
+			if was.ID != "" && distance(was, other, types[i]) == schema.Alike {
+				return fmt.Errorf("migration: a %v and a %v are both stored as %s, so nothing tells which a snapshot holds: "+
+					"rename a field of the newer one, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
+			}
 		}
-		from, _ := o.types()
-		o = ms.without(t).last(from)
-		ms, t = ms.without(t), from
+		types, formats = append(types, old), append(formats, was)
 	}
-	return m, false
+	return nil
+}
+
+// nearer tells whether one of the old types that lead to t is less than so far from
+// what is stored.
+func (ms migrations) nearer(t reflect.Type, stored codec.Format, than int) bool {
+	m := ms.last(t)
+	if m == nil {
+		return false
+	}
+	old, _ := m.types()
+	return m.distance(stored) < than || ms.without(t).nearer(old, stored, than)
+}
+
+// distance is the schema.Distance from a stored format to that of a type.
+func distance(stored, wanted codec.Format, t reflect.Type) int {
+	if isFormat(stored, wanted) {
+		return schema.Alike
+	}
+	from, to, err := trees(stored, wanted)
+	if err != nil {
+		return schema.Far
+	}
+	return schema.Distance(from, to.For(t))
 }
 
 // without is what is left of a chain below a type.
@@ -117,12 +148,18 @@ func (*migration[Old, New]) types() (from, to reflect.Type) {
 	return reflect.TypeFor[Old](), reflect.TypeFor[New]()
 }
 
-func (m *migration[Old, New]) exact(stored codec.Format) bool {
-	if f, err := newForm(m.codec); err == nil && entry.SameFormat(f.format, stored) {
-		return true
+func (m *migration[Old, New]) format(keyed bool) codec.Format {
+	c := m.codec
+	if c == nil && !keyed {
+		c, _ = codec.For[Old]() // what has none was in no operator state
 	}
-	c, err := codec.For[Old]() // which operator state has
-	return m.codec == nil && err == nil && entry.SameFormat(c.Format(), stored)
+	f, _ := newForm(c) // reader tells
+	return f.format
+}
+
+func (m *migration[Old, New]) distance(stored codec.Format) int {
+	t := reflect.TypeFor[Old]()
+	return min(distance(stored, m.format(true), t), distance(stored, m.format(false), t))
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), int, error) {
@@ -160,7 +197,7 @@ func (f *form[T]) migrated(stored codec.Format, m migrator, chain migrations) (c
 	if err != nil {
 		return conversion{}, err
 	}
-	return f.through(size, func(src []byte) (T, error) {
+	c := f.through(size, func(src []byte) (T, error) {
 		v, err := decode(src)
 		if err != nil {
 			var zero T
@@ -168,5 +205,8 @@ func (f *form[T]) migrated(stored codec.Format, m migrator, chain migrations) (c
 		}
 		is, _ := v.(T) // nil stays nil
 		return is, nil
-	}), nil
+	})
+	old, _ := m.types()
+	c.notes = []string{fmt.Sprintf("it is migrated from %v", old)}
+	return c, nil
 }

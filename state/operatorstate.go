@@ -50,6 +50,9 @@ func operatorForm[T any](o options) (f form[T], err error) {
 			err = fmt.Errorf("values of type %s cannot be encoded: %w", typeName[T](), err)
 		}
 	}
+	if err == nil {
+		err = o.migrations.distinct(reflect.TypeFor[T](), c.Format(), false)
+	}
 	if err != nil {
 		return f, err
 	}

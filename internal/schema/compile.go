@@ -13,10 +13,11 @@ type Conversion struct {
 	// Same tells that nothing is to be done: the bytes are the same in both forms.
 	Same bool
 	// Notes say what happens to fields, in words: which are dropped, which are new.
-	Notes  []string
-	step   step
-	padded bool // the stored form has no content, and one byte
-	pad    bool // so has the wanted one
+	Notes   []string
+	dropped int
+	step    step
+	padded  bool // the stored form has no content, and one byte
+	pad     bool // so has the wanted one
 }
 
 // step converts the value at the front of src, and returns what follows it.
@@ -74,7 +75,7 @@ func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	if len(c.mismatch) > 0 {
 		return nil, &Mismatch{c.mismatch}
 	}
-	conv.Notes = c.notes
+	conv.Notes, conv.dropped = c.notes, c.dropped
 	conv.padded = !stored.avro && sized(w) && fixedSize(w) == 0
 	conv.pad = !wanted.avro && sized(r) && fixedSize(r) == 0
 	conv.Same = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && whole(w) && whole(r))
@@ -98,6 +99,7 @@ type compiler struct {
 	records  map[pair]*compiled
 	mismatch []string
 	notes    []string
+	dropped  int
 }
 
 var (
@@ -232,6 +234,7 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 		}
 		fields[i] = c.field(w, &r.Fields[i], sources[i], dropped, path, part)
 	}
+	c.dropped += len(dropped)
 	for _, d := range dropped {
 		c.notes = append(c.notes, fmt.Sprintf("field %s is dropped", join(path, d)))
 	}
@@ -255,9 +258,9 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 	at := join(path, f.Name)
 	switch {
 	case from.whole:
-		notes := c.notes
+		notes, n := c.notes, c.dropped
 		step := c.value(w, f.Type, path, fresh)
-		c.notes = notes // the other fields are not dropped
+		c.notes, c.dropped = notes, n // the other fields are not dropped
 		return step
 	case from.known():
 		n := w

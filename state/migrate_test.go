@@ -1,0 +1,104 @@
+package state
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/codec"
+)
+
+type (
+	priceV1 struct {
+		Name  string
+		Euros float64
+	}
+	price struct {
+		Name  string
+		Cents int64
+	}
+)
+
+func fromEuros(v priceV1) (price, error) { return price{v.Name, int64(v.Euros * 100)}, nil }
+
+// Where the rules would make the new type, too, by dropping a field, what is stored
+// is read as the type that it is most like, whatever that was called.
+func TestMigrateFromTheNearestType(t *testing.T) {
+	want := []price{{"a", 150}}
+	c, err := codec.Migrate(nil, nil, fromEuros)
+	ok(t, err)
+	for _, option := range []Option{Migrate(fromEuros), Codec(c)} {
+		type price priceV1 // the old type had the name of the new one
+		evolve(t, []price{{"a", 1.5}}, want, option)
+		type beforeOld struct {
+			Euros      float32
+			Name, Gone string
+		}
+		evolve(t, []beforeOld{{1.5, "a", "x"}}, want, option)
+		type beforeNew struct {
+			Name, Gone string
+			Cents      int32
+		}
+		evolve(t, []beforeNew{{"a", "x", 150}}, want, option)
+	}
+}
+
+// Operator state stores structs of numbers by another encoding than keyed state.
+func TestMigrateOnlyWhatIsOld(t *testing.T) {
+	type (
+		v1 struct{ ID, N int32 }
+		v2 struct{ ID, N int64 }
+		v3 struct{ ID, N, Scale int64 }
+
+		wasV1 v1
+		wasV2 v2
+		wasV3 v3
+	)
+	chain := []Option{
+		Migrate(func(v v1) (v2, error) { return v2{int64(v.ID), 10 * int64(v.N)}, nil }),
+		Migrate(func(v v2) (v3, error) { return v3{v.ID, 10 * v.N, 100}, nil }),
+	}
+	want := []v3{{1, 700, 100}}
+	evolve(t, []wasV1{{1, 7}}, want, chain...)
+	evolve(t, []wasV2{{1, 70}}, want, chain...)
+	evolve(t, []wasV3{{1, 700, 100}}, want, chain...)
+}
+
+func zeroOf[Old, New any](Old) (v New, err error) { return v, nil }
+
+// A migration that would never be called is refused.
+func TestMigrateBetweenTypesStoredAlike(t *testing.T) {
+	type (
+		euros  int64
+		cents  int64
+		gross  price
+		narrow struct{ N int8 }
+		wide   struct{ N int16 }
+	)
+	for name, declare := range map[string]func(*Registry){
+		"numbers": func(r *Registry) { ValueIn[cents](r, "s", Migrate(zeroOf[euros, cents])) },
+		"structs": func(r *Registry) { ListIn[gross](r, "s", Migrate(zeroOf[price, gross])) },
+		"JSON":    func(r *Registry) { MapIn[int, map[int]price](r, "s", Migrate(zeroOf[map[int]priceV1, map[int]price])) },
+		"chain": func(r *Registry) {
+			ValueIn[price](r, "s", Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, price]))
+		},
+		"Avro": func(r *Registry) { OperatorListIn[wide](r, "s", Migrate(zeroOf[narrow, wide])) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := NewRegistry("op")
+			declare(r)
+			wants(t, r.Err(), `state "s"`, "both stored as", "rename a field")
+		})
+	}
+	_, err := codec.Migrate(nil, nil, zeroOf[price, gross])
+	wants(t, err, "both stored as")
+}
+
+func TestRefusalTellsWhyATypeIsJSON(t *testing.T) {
+	type counted struct {
+		Name   string
+		Counts map[int]int
+	}
+	s, _ := newStore(t, 1, declareEvery[price](false, nil))
+	r := NewRegistry("op")
+	declareEvery[counted](false, nil)(r)
+	wants(t, r.Check(s.snapshot(t).states), "state.counted", "Counts")
+}
