@@ -61,8 +61,14 @@ func TestCheckFindsWhatAStartRefuses(t *testing.T) {
 	lacking := storedSnapshot(t, func(m *snapshot.Metadata) {
 		m.Operators, m.Files = nil, []snapshot.File{{Name: "data", Size: 100}}
 	})
-	if code, said := run(lacking); code != exitFailed || !strings.Contains(said, "refused: data file data: ") {
+	if code, said := run(lacking); code != exitFailed || !strings.Contains(said, "refused: snapshot file ") || !strings.Contains(said, "not found") {
 		t.Errorf("a missing file: %d\n%s", code, said)
+	}
+	if err := os.WriteFile(filepath.Join(lacking, "data"), make([]byte, 100), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, said := run(lacking); code != exitFailed || !strings.Contains(said, "checksum mismatch") {
+		t.Errorf("a damaged file: %d\n%s", code, said)
 	}
 	if code, said := run(filepath.Join(path, "none")); code != exitFailed || !strings.Contains(said, "cannot be checked") {
 		t.Errorf("no snapshot: %d\n%s", code, said)

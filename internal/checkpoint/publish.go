@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"strings"
 
 	"github.com/weirstream/weir/internal/killpoint"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -127,8 +128,8 @@ func (d *driver) marked(b *barrier, err error) {
 }
 
 // discard deletes the files of a snapshot that was never published, shared ones
-// unless another one refers to them. No other attempt has files of the same
-// names.
+// unless another one refers to them. No other attempt, of this lineage or another, has
+// files of the same names.
 func (d *driver) discard(id int64) {
 	b := d.barriers[id]
 	d.remove(b, b.files())
@@ -200,7 +201,7 @@ func (d *driver) sweep(a Sweep) {
 }
 
 // deleteDirectory deletes _metadata first: what is left if it is interrupted
-// is no checkpoint.
+// is no checkpoint. What others have put there stays.
 func deleteDirectory(ctx context.Context, blobs storage.Blobs, dir string) error {
 	if err := blobs.Delete(ctx, path.Join(dir, snapshot.MetadataName)); err != nil {
 		return err
@@ -208,7 +209,9 @@ func deleteDirectory(ctx context.Context, blobs storage.Blobs, dir string) error
 	killpoint.Reach("delete.half")
 	var names []string
 	err := blobs.List(ctx, dir+"/", func(name string, _ int64) error {
-		names = append(names, name)
+		if in := strings.TrimPrefix(name, dir+"/"); in == CommittedName || snapshot.IsDataName(in) {
+			names = append(names, name)
+		}
 		return nil
 	})
 	for _, name := range names {

@@ -159,7 +159,7 @@ func TestUploadsReferToTheNewestCompletedOnly(t *testing.T) {
 		t.Error("what was usable at the beginning no longer is")
 	}
 	whole, names := upload(t, u, 4, false, nil, "all")
-	if want := []string{"s-0-a2-3"}; !reflect.DeepEqual(names, want) {
+	if want := []string{"s-0-a2-L1-3"}; !reflect.DeepEqual(names, want) {
 		t.Errorf("files of a savepoint %q", names)
 	}
 	if _, ok := whole.Usable("../shared/L1-a2-s-0-2"); ok {

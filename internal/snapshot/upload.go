@@ -109,15 +109,12 @@ func (u *Uploads) Begin(checkpoint int64, blobs storage.Blobs, dir string, share
 	return up
 }
 
-func (u *Uploads) name(share bool) string {
+// next numbers the files.
+func (u *Uploads) next() int64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.seq++
-	w := u.writer
-	if share {
-		return SharedName(w.Lineage, w.Attempt, w.Stage, w.Subtask, u.seq)
-	}
-	return fmt.Sprintf("%s-%d", Name(w.Stage, w.Subtask, w.Attempt), u.seq)
+	return u.seq
 }
 
 // Upload is a subtask's part of one snapshot: the files that it writes, and
@@ -137,6 +134,25 @@ type Upload struct {
 	failed, apart bool
 }
 
+// Name is that of the subtask's data file. In a savepoint it holds the lineage: other
+// jobs of the same name may have written, or be writing, to that directory.
+func (u *Upload) Name() string {
+	w := u.all.writer
+	name := Name(w.Stage, w.Subtask, w.Attempt)
+	if !u.share {
+		name += "-" + fileName(w.Lineage)
+	}
+	return name
+}
+
+// newName is that of one more file.
+func (u *Upload) newName(share bool) string {
+	if w := u.all.writer; share {
+		return SharedName(w.Lineage, w.Attempt, w.Stage, w.Subtask, u.all.next())
+	}
+	return fmt.Sprintf("%s-%d", u.Name(), u.all.next())
+}
+
 // Usable tells whether the snapshot may refer to a file that an earlier one
 // lists, and what size and checksum that has.
 func (u *Upload) Usable(name string) (File, bool) {
@@ -149,13 +165,13 @@ func (u *Upload) Refer(f File) { u.files = append(u.files, f) }
 
 // Put writes a file and adds it. Its name is the upload's to choose.
 func (u *Upload) Put(ctx context.Context, write func(io.Writer) error) (File, error) {
-	return u.PutAs(ctx, u.all.name(u.share), write)
+	return u.PutAs(ctx, u.newName(u.share), write)
 }
 
 // PutOwn is Put of a file that is of this snapshot only, and lies in its
 // directory.
 func (u *Upload) PutOwn(ctx context.Context, write func(io.Writer) error) (File, error) {
-	return u.PutAs(ctx, u.all.name(false), write)
+	return u.PutAs(ctx, u.newName(false), write)
 }
 
 // PutAs is Put with a name of the caller's in the directory of the snapshot.
@@ -192,7 +208,7 @@ func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, e
 	if !ok || u.apart {
 		return File{}, false, nil
 	}
-	f.Name = u.all.name(u.share)
+	f.Name = u.newName(u.share)
 	at := path.Join(u.dir, f.Name)
 	u.written = append(u.written, at)
 	err := blobs.Adopt(ctx, at, local)

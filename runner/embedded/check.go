@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
@@ -43,7 +42,7 @@ func CheckRestore(ctx context.Context, g *graph.Graph, o Options) (*RestoreCheck
 		return nil, err
 	}
 	c := &RestoreCheck{Path: location.Join(blobs.String(), dir), Job: m.Job, Kind: m.Kind, ID: m.ID}
-	c.files(ctx, blobs, dir, m)
+	c.refuse(snapshot.Verify(ctx, blobs, dir, m))
 	if err := c.state(g, m, o); err != nil {
 		return nil, err
 	}
@@ -63,18 +62,6 @@ func (c *RestoreCheck) refuse(err error) {
 		return
 	}
 	c.Refusals = append(c.Refusals, err.Error())
-}
-
-// files looks whether they are there, and are as long as they were.
-func (c *RestoreCheck) files(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) {
-	for _, f := range m.Files {
-		if f.Size == 0 {
-			continue
-		}
-		if _, err := blobs.GetRange(ctx, path.Join(dir, f.Name), f.Size-1, 1); err != nil {
-			c.refuse(fmt.Errorf("data file %s: %w", f.Name, err))
-		}
-	}
 }
 
 // state asks what an attempt does when it lays the job out.

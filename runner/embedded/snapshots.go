@@ -73,7 +73,7 @@ func (a *attempt) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	up := a.uploads[t].Begin(b.ID, blobs, dir, share)
 	rest, err := a.storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
-		err = writeFile(ctx, up, snapshot.Name(t.Stage, t.Subtask, a.start.Number), groups, parts, rest)
+		err = writeFile(ctx, up, up.Name(), groups, parts, rest)
 	}
 	if err != nil {
 		a.abandon(b, up)
