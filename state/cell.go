@@ -99,6 +99,9 @@ func (c *single[T]) adopt(f form[T]) {
 	if c.form.class != inline {
 		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.form.touch(c.slot(p), v) }
 	}
+	if c.form.class == block {
+		c.f.Block, c.f.BlockAt = c.form.mem, c.at
+	}
 }
 
 func (c *single[T]) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }

@@ -102,6 +102,10 @@ type Field struct {
 	// arena and returns their sum, so that a loop over many entries overlaps the
 	// cache misses. nil if everything is in line. The field is present.
 	Touch func(p unsafe.Pointer, v memory.View) byte
+	// Block, unless 0, says that all the field keeps in the arena is a block of so
+	// many bytes, whose handle lies at BlockAt in the field. The backend may touch that
+	// by itself: without a call per entry more misses overlap.
+	Block, BlockAt uintptr
 }
 
 // Cursor points at the current entry. The backend sets P before each call of

@@ -65,6 +65,8 @@ type Arena struct {
 	// few at a time, for there may be millions.
 	deferred []deferral
 	scan     int
+	// withheld is the number of their units, copies the most that it was when the arena grew.
+	withheld, copies uint64
 
 	// failed is the error of an allocation, after which the contents may be
 	// incomplete.
@@ -93,9 +95,6 @@ func (a *Arena) OnExhausted(f func()) { a.exhausted = f }
 // ErrBudget when the pool's budget is used up: the stage turns that into the
 // task's failure.
 func (a *Arena) Alloc(n int) Handle {
-	if a.scan > 0 {
-		a.reclaim()
-	}
 	want := uint64(max(n, 1)+headerBytes+unit-1) / unit
 	if want > maxSmall {
 		return a.allocLarge(want)
@@ -116,6 +115,9 @@ func (a *Arena) Alloc(n int) Handle {
 
 // pop takes a freed block of the class.
 func (a *Arena) pop(class int) Handle {
+	if a.free[class] == 0 && a.scan > 0 {
+		a.reclaim() // no sooner: the blocks are then used while the processor has them
+	}
 	h := a.free[class]
 	if h == 0 {
 		return 0
@@ -190,6 +192,7 @@ func (a *Arena) extend(n int) Handle {
 		a.chunks = append(a.chunks, unsafe.Add(base, i*chunkBytes))
 	}
 	a.runs = append(a.runs, b)
+	a.copies = max(a.copies, a.withheld)
 	return h
 }
 
@@ -213,13 +216,11 @@ func (a *Arena) Free(h Handle) {
 	if h == 0 {
 		return
 	}
-	if a.scan > 0 {
-		a.reclaim()
-	}
 	p := a.header(h)
 	a.live -= uint64(p.units)
 	if e := p.epoch; e <= a.newest {
 		a.deferred = append(a.deferred, deferral{h, e, a.newest})
+		a.withheld += uint64(p.units)
 		return
 	}
 	a.push(h)
@@ -249,6 +250,10 @@ func (a *Arena) data(h Handle) unsafe.Pointer {
 
 // Extent returns the bytes that the arena has taken from the pool.
 func (a *Arena) Extent() int { return len(a.chunks) * chunkBytes }
+
+// Needed is Extent without what the arena has grown by for the sake of snapshots,
+// and at least Live.
+func (a *Arena) Needed() int { return max(a.Extent()-int(a.copies)*unit, a.Live()) }
 
 // Live returns the bytes in blocks that are not freed; what a pending snapshot
 // still reads of freed ones is not counted.

@@ -44,11 +44,16 @@ func (a *Arena) Thaw(v View) {
 // reclaim looks at a few deferred blocks and frees those that no pending
 // snapshot reads.
 func (a *Arena) reclaim() {
-	const few = 8
+	const few = 16
+	// A loop of its own, so that the cache misses overlap.
+	for _, d := range a.deferred[max(a.scan-few, 0):a.scan] {
+		a.withheld -= uint64(a.header(d.h).units)
+	}
 	for range min(few, a.scan) {
 		a.scan--
 		d := a.deferred[a.scan]
 		if a.read(d.from, d.to) {
+			a.withheld += uint64(a.header(d.h).units)
 			continue
 		}
 		a.push(d.h)
@@ -77,4 +82,16 @@ func (a *Arena) View() View { return View{chunks: a.chunks} }
 func (v View) Bytes(h Handle, n int) []byte {
 	p := unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
 	return unsafe.Slice((*byte)(p), n)
+}
+
+// Touch loads the first, the middle and the last of the first n bytes of each
+// block, and returns their sum. Nothing else is in the loop, so that the processor
+// overlaps the cache misses of many.
+func (v View) Touch(blocks []Handle, n uintptr) (sum byte) {
+	middle, last := n/2, n-1
+	for _, h := range blocks {
+		p := unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
+		sum += *(*byte)(p) + *(*byte)(unsafe.Add(p, middle)) + *(*byte)(unsafe.Add(p, last))
+	}
+	return sum
 }

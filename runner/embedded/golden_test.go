@@ -1,6 +1,7 @@
 package embedded_test
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -97,6 +98,21 @@ func TestGoldenIncrementsRestore(t *testing.T) {
 				restoreGoldens(t, dir, into, goldenIncrements(opened(), opened()))
 			})
 		}
+	}
+}
+
+// TestGoldenOverlayRestores: the same of the form pebble/2, in which the key that has
+// changed twice lies in the overlay.
+func TestGoldenOverlayRestores(t *testing.T) {
+	const dir = "testdata/golden/pebble2-overlay"
+	if *writeGolden && !exists(dir) {
+		writeIncrements(t, dir, "lsm")
+	}
+	if b, err := os.ReadFile(dir + "/chk-2/_metadata"); err != nil || !bytes.Contains(b, []byte(`"pebble/2"`)) {
+		t.Fatalf("%s is not of that form; error %v", dir, err)
+	}
+	for _, into := range []string{"heap", "lsm"} {
+		restoreGoldens(t, dir, into, goldenIncrements(opened(), opened()))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/memory"
 )
 
 // Bind resolves a batch: after it Seek(i) makes the entry of keys[i] current.
@@ -79,16 +80,28 @@ func (c *core) touch() {
 
 // touchFields does the same for what fields keep in the arena.
 func (c *core) touchFields() {
-	var sum byte
-	v := c.arena.View()
 	for _, f := range c.touched {
-		for _, p := range c.ptrs {
-			if f.Has(p) {
-				sum += f.Touch(p, v)
+		c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
+	}
+}
+
+// touchField loads what a field of entries keeps in the arena.
+func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum byte) {
+	var room [warmed]memory.Handle
+	blocks := room[:0]
+	for _, p := range entries {
+		switch {
+		case !f.Has(p):
+		case f.Block == 0:
+			sum += f.Touch(p, v)
+		default:
+			if blocks = append(blocks, *(*memory.Handle)(unsafe.Add(f.At(p), f.BlockAt))); len(blocks) == len(room) {
+				sum += v.Touch(blocks, f.Block)
+				blocks = room[:0]
 			}
 		}
 	}
-	c.sink += uint64(sum)
+	return sum + v.Touch(blocks, f.Block)
 }
 
 // probeWords moves ptrs on from the homes to the entries. It reports whether a

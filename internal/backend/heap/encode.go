@@ -267,22 +267,19 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, w GroupWriter) (
 }
 
 // warmed is how many entries are warmed at a time.
-const warmed = 32
+const warmed = 128
 
 // warm loads what fields of the collected entries from a word on keep in the
 // arena, so that the cache misses of many overlap.
 func (f *Frozen) warm(fields []*entry.Field, from int) {
 	s, words := f.scratch, int(f.core.size/8)
-	var sum byte
+	entries := make([]unsafe.Pointer, 0, warmed)
 	for i := from; i < min(from+warmed*words, len(s.entries)); i += words {
-		e := unsafe.Pointer(&s.entries[i])
-		for _, field := range fields {
-			if field.Has(e) {
-				sum += field.Touch(e, f.view)
-			}
-		}
+		entries = append(entries, unsafe.Pointer(&s.entries[i]))
 	}
-	s.sink += sum
+	for _, field := range fields {
+		s.sink += touchField(field, entries, f.view)
+	}
 }
 
 // value encodes what has not expired of a value; nil is nothing. It is good

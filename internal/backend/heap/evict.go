@@ -180,13 +180,14 @@ func (c *core) commitEvictions() {
 // trim makes room in the arena if the store may not take more memory.
 func (c *core) trim() {
 	b := &c.below
-	if extent := int64(c.arena.Extent()); extent != b.arena {
-		b.share.Add(extent - b.arena)
-		b.arena = extent
+	needed := c.arena.Needed()
+	if int64(needed) != b.arena {
+		b.share.Add(int64(needed) - b.arena)
+		b.arena = int64(needed)
 	}
 	const chunk = 64 << 10
-	reserve := c.arena.Extent() / arenaReserve
-	if c.arena.Extent()-c.arena.Live() >= reserve || b.share.Fits(int64(max(chunk, reserve))) {
+	reserve := needed / arenaReserve
+	if needed-c.arena.Live() >= reserve || b.share.Fits(int64(max(chunk, reserve))) {
 		return
 	}
 	c.leaveMemory()
@@ -197,7 +198,7 @@ func (c *core) trim() {
 		if used := c.tables[g].used; used > 0 {
 			c.evict(g, min(max(used/evictShare, 1), evictTogether))
 		}
-		if c.arena.Extent()-c.arena.Live() >= reserve {
+		if needed-c.arena.Live() >= reserve {
 			break
 		}
 	}

@@ -6,7 +6,7 @@ import "unsafe"
 // Its row would be merged through the tier only to be superseded, so a snapshot
 // that is stored as files has it in the overlay instead, and the entry goes on
 // counting as changed. Its heat is for how many snapshots: one for each interval
-// that it came back in, so no row is repeated more often than it has changed.
+// that it came back in, so a row is repeated about as often as it has changed.
 
 // mark is what an entry bears behind its fields if the store has a tier or
 // increments.

@@ -24,6 +24,8 @@ type settling struct {
 	settled uint32
 	// skipped says that nothing was done: what comes before still counts.
 	skipped bool
+	// hot and cold count the changed entries.
+	hot, cold int
 
 	// begun, err and snap belong to the encoder.
 	begun bool
@@ -125,19 +127,26 @@ func (f *Frozen) Settle(files bool) error {
 	}
 	s.begun, s.err = true, errUnsettled
 	defer close(s.done) // also if a codec panics: the stage may be waiting
+	files, waits := files && f.HasFiles(), false
 	if p := s.prev.wait(); p != nil {
 		s.settled = max(s.settled, p.settled)
+		waits = files && p.cold*coldShare < p.hot
 	}
-	if s.err = f.settle(files); s.err == nil {
+	if s.err = f.settle(files, waits); s.err == nil && !waits {
 		s.settled = f.seq
 	}
 	return s.err
 }
 
+// coldShare is the part of the hot entries, as a divisor, up to which cold ones wait
+// in the overlay with them. However few rows a file has, they lie all over the
+// tier's, which are written anew to merge it.
+const coldShare = 16
+
 var errUnsettled = errors.New("the state of the snapshot was not written")
 
-// settle loads what the tier does not have into it.
-func (f *Frozen) settle(files bool) error {
+// settle loads what the tier does not have into it, unless all of that waits.
+func (f *Frozen) settle(files, waits bool) error {
 	c := f.core
 	changes, err := c.below.tier.Load()
 	if err != nil {
@@ -146,13 +155,16 @@ func (f *Frozen) settle(files bool) error {
 	if f.scratch == nil {
 		f.scratch = c.borrow()
 	}
-	hot := Rows(changes)
-	if files && f.HasFiles() {
+	cold, hot := Rows(changes), Rows(changes)
+	if files {
 		f.settling.files = c.below.tier.Files()
 		hot = f.settling.files.Overlay()
 	}
+	if waits {
+		cold = hot
+	}
 	for i := range f.captures {
-		if err := f.settleGroup(i, changes, hot); err != nil {
+		if err := f.settleGroup(i, cold, hot); err != nil {
 			changes.Abort()
 			return err
 		}
@@ -188,6 +200,9 @@ func (f *Frozen) settleGroup(i int, cold, hot Rows) (err error) {
 		to := cold
 		if c.markOf(e).changedSince(f.seq) {
 			to = hot
+			f.settling.hot++
+		} else {
+			f.settling.cold++
 		}
 		s.data = c.appendName(s.data[:0], i+c.groups.First, e, f.view)
 		if *entry.Bits(e)&entry.Present == 0 {

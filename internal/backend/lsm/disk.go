@@ -93,10 +93,11 @@ func badRoot(err error) error {
 }
 
 const (
-	// claimed begins the names of directories that are locked, or were left.
-	claimed = "state-"
+	// claimed begins the names of directories that are locked, or were left. Nobody
+	// else would choose it: the root may hold the user's files, too.
+	claimed = "weir-lsm-state-"
 	// unclaimed is for those that come or go, and may not be locked for a moment.
-	unclaimed = "temp-"
+	unclaimed = "weir-lsm-temp-"
 	// grace is after how long such a one was left, too.
 	grace = time.Minute
 )

@@ -34,7 +34,7 @@ func open(t *testing.T, o Options) *Disk {
 // that runs stays, and an orderly end leaves nothing.
 func TestLeftDirectoriesAreSwept(t *testing.T) {
 	root := t.TempDir()
-	left := filepath.Join(root, "state-of-the-dead", "1-op")
+	left := filepath.Join(root, claimed+"dead", "1-op")
 	if err := os.MkdirAll(left, 0o777); err != nil {
 		t.Fatal(err)
 	}
@@ -62,10 +62,10 @@ func TestLeftDirectoriesAreSwept(t *testing.T) {
 }
 
 // So does what one left that was killed while it came or went, unless it may
-// still be about to lock it.
+// still be about to lock it. The user's own directories stay.
 func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
 	root := t.TempDir()
-	for name, age := range map[string]time.Duration{"temp-left": 2 * grace, "temp-new": 0} {
+	for name, age := range map[string]time.Duration{unclaimed + "left": 2 * grace, unclaimed + "new": 0, "state-2024": 2 * grace, "temp-1": 2 * grace} {
 		if err := os.MkdirAll(filepath.Join(root, name, "1-op"), 0o777); err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
 		t.Fatal(err)
 	}
 	names, err := os.ReadDir(root)
-	if err != nil || len(names) != 1 || names[0].Name() != "temp-new" {
+	if err != nil || len(names) != 3 || names[2].Name() != unclaimed+"new" {
 		t.Errorf("left: %v, %v", names, err)
 	}
 }

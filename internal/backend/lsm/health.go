@@ -67,11 +67,15 @@ func (h *health) wait(flushed <-chan struct{}) error {
 	return h.err()
 }
 
+// flushedNothing is how Pebble reports a flush that has succeeded without making a
+// table. It does not export the error.
+const flushedNothing = "pebble: empty table"
+
 // listener hears of it from Pebble.
 func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
-			if i.Err != nil {
+			if i.Err != nil && i.Err.Error() != flushedNothing {
 				h.fail(fmt.Errorf("write what was in memory: %w", i.Err))
 				return
 			}

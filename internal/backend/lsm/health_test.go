@@ -245,3 +245,20 @@ func TestDamagedLocalFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Pebble flushes a large batch by itself, and then has nothing for the flush that a
+// snapshot asks for.
+func TestFlushOfNothingIsNoFailure(t *testing.T) {
+	d, tier := faulty(t, func(errorfs.Op) error { return nil })
+	if err := errors.Join(put(tier, 0), tier.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	files, err := captured(tier)
+	if err == nil {
+		err = errors.Join(files.Close(), put(tier, 1))
+	}
+	tier.Close()
+	if err := errors.Join(err, d.Close()); err != nil {
+		t.Error(err)
+	}
+}

@@ -136,3 +136,30 @@ func (c *countedTier) Fetch(keys [][]byte, found func(int, []byte) error) error 
 	c.fetched += len(keys)
 	return c.Tier.Fetch(keys, found)
 }
+
+// Copies for a snapshot are not taken for state: what fits stays in memory.
+func TestCopiesDoNotCountAsState(t *testing.T) {
+	pool, cur := memory.NewPool(0), &entry.Cursor{}
+	defer pool.Close()
+	reg := state.NewRegistry("op").Bind(cur)
+	v := state.ValueIn[[1000]byte](reg, "v")
+	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
+	both("some", 8<<20).Prepare(t, &o)
+	s, err := heap.New[int64](o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for _, keys := range []int64{4000, 5000, 5900, 0} {
+		f := s.Freeze()
+		if !f.IsInMemory() {
+			t.Error("at most 6 MB of state have left 8 MB of memory")
+			keys = 0 // evictions would wait for the snapshot
+		}
+		eachKey(s, 0, keys, func(int64) { err = errors.Join(err, v.Set([1000]byte{})) })
+		f.Release()
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}

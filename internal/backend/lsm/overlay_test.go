@@ -76,10 +76,10 @@ func (m *modelled) overlaidRows(s *Stored) (n int) {
 	return n
 }
 
-// Keys that keep changing make no tables. When they stop they are repeated no more
-// often than they came back, three times at most, and then go to the database.
+// Keys that keep changing make no tables. When they stop they are repeated as
+// often as they came back, three times at most, and then go to the database.
 func TestHotRowsStayOutOfTheDatabase(t *testing.T) {
-	for again, repeated := range []int{0, 1, 2, 3, 3, 3} {
+	for again, repeated := range []int{0, 2, 3, 4, 4, 4} {
 		m := newModelled(t, 1<<20)
 		m.set(0, 1000, 1)
 		m.checkpoint()
@@ -100,6 +100,19 @@ func TestHotRowsStayOutOfTheDatabase(t *testing.T) {
 	}
 }
 
+func TestFewColdRowsWaitWithTheHotOnes(t *testing.T) {
+	m := newModelled(t, 1<<20)
+	var got []int
+	for round := range int64(8) {
+		m.set(0, 160, 1+round)
+		m.set(1000+3*round, 3, 1)
+		got = append(got, m.overlaidRows(m.checkpoint()))
+	}
+	if want := []int{0, 160, 163, 166, 169, 172, 160, 160}; !slices.Equal(got, want) {
+		t.Errorf("rows in the overlays: %v, want %v", got, want)
+	}
+}
+
 // Keys get hot and cold, are cleared and evicted, and tables grow, while snapshots
 // wait to be stored, to be encoded or to be given up.
 func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
@@ -107,7 +120,7 @@ func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
 		m, rng, overlays := newModelled(t, memory), rand.New(rand.NewPCG(uint64(seed), 5)), 0
 		var pending []func()
 		for round := range int64(80) {
-			m.set(rng.Int64N(50+round*40), rng.Int64N(100), rng.Int64N(4)*round)
+			m.set(rng.Int64N(50+round*40), rng.Int64N(100)>>(round/10%2*5), rng.Int64N(4)*round)
 			m.set(rng.Int64N(100), rng.Int64N(100), rng.Int64N(4)*round)
 			f, want := m.Freeze(), maps.Clone(m.model)
 			pending = append(pending, func() {

@@ -114,7 +114,7 @@ func eachKey(s *heap.Store[int64], first, n int64, fn func(k int64)) {
 
 // The suite runs with next to no memory, so that nearly everything is read
 // from disk and evicted again; with some; and with enough for all.
-func TestSuite(t *testing.T) {
+func TestS18SameProgramOnEveryBackend(t *testing.T) {
 	for _, b := range []backendtest.Backend{backend("tiny", 1000), backend("small", 400<<10), backend("ample", 64<<20),
 		incremental("tiny and incremental", 1000), incremental("small and incremental", 400<<10), incremental("ample and incremental", 64<<20),
 		both("small at last", 400<<10), both("less at last", 100<<10), both("ample at last", 64<<20)} {
