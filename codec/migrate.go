@@ -2,6 +2,7 @@ package codec
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/schema"
 )
@@ -21,7 +22,7 @@ import (
 //	v3, err := codec.Migrate(nil, v2, func(v2 AccountV2) (Account, error) { … })
 //
 // The names of Go types do not count, and other formats are resolved by the codec
-// that drops fewest of their fields. Codecs whose formats cannot be told apart are
+// that is clearly nearest, or refused. Codecs whose formats cannot be told apart are
 // refused: rename a field, or give to a Format of another Version.
 //
 // convert must depend on its argument alone; its error fails the restore. A key
@@ -41,7 +42,7 @@ func Migrate[Old, New any](to Codec[New], from Codec[Old], convert func(Old) (Ne
 			return nil, err
 		}
 	}
-	if distance(from, to.Format()) == schema.Alike {
+	if slices.ContainsFunc(differences(from, to.Format()), (*schema.Difference).IsNone) {
 		return nil, fmt.Errorf("migrate: old and new values are both stored as %s, so nothing tells which a snapshot holds: rename a field, or give the new codec a Format of another Version", to.Format().Describe())
 	}
 	return migrating[Old, New]{to, from, convert}, nil
@@ -53,28 +54,35 @@ type migrating[Old, New any] struct {
 	convert func(Old) (New, error)
 }
 
-// distance is the least schema.Distance from a format to those that a codec reads.
-func distance[T any](c Codec[T], stored Format) int {
-	if m, ok := c.(interface{ distance(stored Format) int }); ok {
-		return m.distance(stored)
+// differences compares a format with those that a codec reads, newest first.
+func differences[T any](c Codec[T], stored Format) []*schema.Difference {
+	if m, ok := c.(interface {
+		Differences(Format) []*schema.Difference
+	}); ok {
+		return m.Differences(stored)
 	}
 	if c.Format() == stored {
-		return schema.Alike
+		return []*schema.Difference{{}}
 	}
 	from, to, err := trees[T](stored, c.Format())
 	if err != nil {
-		return schema.Far
+		return []*schema.Difference{nil}
 	}
-	return schema.Distance(from, to)
+	return []*schema.Difference{schema.Differ(from, to)}
 }
 
-func (m migrating[Old, New]) distance(stored Format) int {
-	return min(distance(m.Codec, stored), distance(m.from, stored))
+// Differences is for package state, too, whose migrations may go on from these.
+func (m migrating[Old, New]) Differences(stored Format) []*schema.Difference {
+	return append(differences(m.Codec, stored), differences(m.from, stored)...)
 }
 
 // Resolve implements Resolver.
 func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
-	if distance(m.Codec, stored) <= distance(m.from, stored) {
+	nearest, err := schema.Nearest(m.Differences(stored))
+	if err != nil {
+		return nil, incompatible(stored, m.Format(), err)
+	}
+	if nearest < len(differences(m.Codec, stored)) {
 		c, err := Resolve(m.Codec, stored)
 		if err == nil {
 			return c, nil

@@ -55,11 +55,32 @@ func stored(t testing.TB, blobs storage.Blobs, n, groups int) {
 	must(t, w.WriteIn(t.Context(), blobs, "saved"))
 }
 
+func dataFile(t *testing.T, blobs storage.Blobs) string {
+	m, err := snapshot.Load(t.Context(), blobs, "saved")
+	must(t, err)
+	return m.Files[0].Name
+}
+
+// A writer that is overtaken leaves the other one's savepoint whole.
+func TestTwoWritersToOneDirectory(t *testing.T) {
+	blobs, w := mem.New(), New("test", 4)
+	must(t, Bootstrap(w, "op", newSmall, func(*Keys[int64], *small) error {
+		stored(t, blobs, 3, 4)
+		return nil
+	}))
+	if err := w.WriteIn(t.Context(), blobs, "saved"); !errors.Is(err, storage.ErrExists) {
+		t.Errorf("the second writer: %v", err)
+	}
+	if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err != nil || len(r.Damage) > 0 || r.Entries != 12 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
 // A file that is gone is one place of damage, not one for each look at it.
 func TestVerifyTellsOnceOfAMissingFile(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
-	name := snapshot.Name("op", 0, 1)
+	name := dataFile(t, blobs)
 	must(t, blobs.Delete(t.Context(), "saved/"+name))
 	r, err := VerifyIn(t.Context(), blobs, "saved", nil)
 	must(t, err)
@@ -78,7 +99,7 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	if len(r.Damage) > 0 || r.Entries != 12 || r.Files != 1 {
 		t.Fatalf("before: %+v", r)
 	}
-	files := 0
+	files, data := 0, dataFile(t, blobs)
 	must(t, blobs.List(t.Context(), "saved", func(name string, size int64) error {
 		files++
 		good, err := blobs.Get(t.Context(), name)
@@ -91,7 +112,7 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 		}
 		for i := range good {
 			for bit := range 8 {
-				if bit != i%8 && path.Base(name) != snapshot.Name("op", 0, 1) {
+				if bit != i%8 && path.Base(name) != data {
 					continue // one checksum covers all of it
 				}
 				bad := bytes.Clone(good)
@@ -110,7 +131,7 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	if files != 3 {
 		t.Errorf("%d files", files)
 	}
-	must(t, blobs.Delete(t.Context(), "saved/"+snapshot.Name("op", 0, 1)))
+	must(t, blobs.Delete(t.Context(), "saved/"+data))
 	if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err != nil || len(r.Damage) == 0 {
 		t.Errorf("a missing file: %+v, %v", r, err)
 	}

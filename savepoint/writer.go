@@ -283,7 +283,8 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			sub.File, sub.Increments, sub.Native = "", nil, nil
 			continue
 		}
-		f := snapshot.File{Name: snapshot.Name(p.op.ID, sub.Index, m.Attempt)}
+		// Of two writers to one directory one fails, and deletes its files.
+		f := snapshot.File{Name: snapshot.Name(p.op.ID, sub.Index, m.Attempt) + "-" + strings.ToLower(rand.Text()[:8])}
 		err := blobs.Put(ctx, path.Join(dir, f.Name), func(out io.Writer) error {
 			fw := snapshot.NewFileWriter(out, snapshot.Zstd)
 			err := write(ctx, p, sub, fw)

@@ -31,12 +31,20 @@ func (f *form[T]) from(stored codec.Format, chain migrations) (conversion, error
 	}
 	t := reflect.TypeFor[T]()
 	m := chain.last(t)
-	if m != nil && chain.nearer(t, stored, distance(stored, f.format, t)) {
+	if m == nil {
+		return f.resolved(stored)
+	}
+	own := differences(stored, f.format, f.codec)
+	nearest, err := schema.Nearest(append(own, chain.differences(t, stored)...))
+	if err != nil {
+		return conversion{}, err
+	}
+	if nearest >= len(own) {
 		return f.migrated(stored, m, chain)
 	}
 	c, err := f.resolved(stored)
-	if err == nil || m == nil {
-		return c, err
+	if err == nil {
+		return c, nil
 	}
 	c, merr := f.migrated(stored, m, chain)
 	if merr != nil {

@@ -24,7 +24,7 @@ import (
 //		state.Migrate(func(v AccountV2) (Account, error) { … }))
 //
 // The names of Go types do not count. A snapshot that is in the form of none of them
-// is read as the type that drops fewest of its fields. Types that are stored alike
+// is read as the type that is clearly nearest, or refused. Types that are stored alike
 // are refused when the job is built, for nothing would tell which a snapshot holds:
 // rename a field. Accumulators may be alike, and are converted then only if the
 // aggregate's Kind is another.
@@ -50,11 +50,11 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 type migrator interface {
 	types() (from, to reflect.Type)
 	// format is that of the old type in keyed state or in operator state, zero if it
-	// has none; distance is the least schema.Distance to those.
+	// has none; differences compares what is stored with it.
 	format(keyed bool) codec.Format
-	distance(stored codec.Format) int
-	// reader returns what decodes stored values, as the new type, and their size.
-	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), size int, err error)
+	differences(stored codec.Format) []*schema.Difference
+	// reader returns what decodes stored values, as the new type, and how they become the old one.
+	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), before conversion, err error)
 }
 
 // migrations are those of a state.
@@ -101,7 +101,7 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 		old, _ := m.types()
 		was := m.format(keyed)
 		for i, other := range formats {
-			if was.ID != "" && distance(was, other, types[i]) == schema.Alike {
+			if was.ID != "" && differ(was, other, types[i]).IsNone() {
 				return fmt.Errorf("migration: a %v and a %v are both stored as %s, so nothing tells which a snapshot holds: "+
 					"rename a field of the newer one, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
 			}
@@ -111,27 +111,36 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 	return nil
 }
 
-// nearer tells whether one of the old types that lead to t is less than so far from
-// what is stored.
-func (ms migrations) nearer(t reflect.Type, stored codec.Format, than int) bool {
+// differences compares what is stored with the old types that lead to t, newest first.
+func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.Difference {
 	m := ms.last(t)
 	if m == nil {
-		return false
+		return nil
 	}
 	old, _ := m.types()
-	return m.distance(stored) < than || ms.without(t).nearer(old, stored, than)
+	return append(m.differences(stored), ms.without(t).differences(old, stored)...)
 }
 
-// distance is the schema.Distance from a stored format to that of a type.
-func distance(stored, wanted codec.Format, t reflect.Type) int {
+// differences compares what is stored with the format of a T, or with all that its
+// codec reads if codec.Migrate has made it. c may be nil.
+func differences[T any](stored, wanted codec.Format, c codec.Codec[T]) []*schema.Difference {
+	if m, ok := c.(interface {
+		Differences(codec.Format) []*schema.Difference
+	}); ok {
+		return m.Differences(stored)
+	}
+	return []*schema.Difference{differ(stored, wanted, reflect.TypeFor[T]())}
+}
+
+func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 	if isFormat(stored, wanted) {
-		return schema.Alike
+		return &schema.Difference{}
 	}
 	from, to, err := trees(stored, wanted)
 	if err != nil {
-		return schema.Far
+		return nil
 	}
-	return schema.Distance(from, to.For(t))
+	return schema.Differ(from, to.For(t))
 }
 
 // without is what is left of a chain below a type.
@@ -157,19 +166,18 @@ func (m *migration[Old, New]) format(keyed bool) codec.Format {
 	return f.format
 }
 
-func (m *migration[Old, New]) distance(stored codec.Format) int {
-	t := reflect.TypeFor[Old]()
-	return min(distance(stored, m.format(true), t), distance(stored, m.format(false), t))
+func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
+	return differences(stored, m.format(stored.ID != m.format(false).ID), m.codec)
 }
 
-func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), int, error) {
+func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {
 	f, err := newForm(m.codec)
 	if err != nil {
-		return nil, 0, fmt.Errorf("migration from %s: %w", typeName[Old](), err)
+		return nil, conversion{}, fmt.Errorf("migration from %s: %w", typeName[Old](), err)
 	}
 	c, err := f.from(stored, chain.without(reflect.TypeFor[New]()))
 	if err != nil {
-		return nil, 0, err
+		return nil, c, err
 	}
 	var b []byte
 	return func(src []byte) (any, error) {
@@ -188,16 +196,16 @@ func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (fun
 			return nil, fmt.Errorf("migrate a %s to a %s: %w", typeName[Old](), typeName[New](), err)
 		}
 		return is, nil
-	}, c.size, nil
+	}, c, nil
 }
 
 // migrated converts by a migration to T.
 func (f *form[T]) migrated(stored codec.Format, m migrator, chain migrations) (conversion, error) {
-	decode, size, err := m.reader(stored, chain)
+	decode, before, err := m.reader(stored, chain)
 	if err != nil {
 		return conversion{}, err
 	}
-	c := f.through(size, func(src []byte) (T, error) {
+	c := f.through(before.size, func(src []byte) (T, error) {
 		v, err := decode(src)
 		if err != nil {
 			var zero T
@@ -207,6 +215,6 @@ func (f *form[T]) migrated(stored codec.Format, m migrator, chain migrations) (c
 		return is, nil
 	})
 	old, _ := m.types()
-	c.notes = []string{fmt.Sprintf("it is migrated from %v", old)}
+	c.notes = append(slices.Clip(before.notes), fmt.Sprintf("it is migrated from %v", old))
 	return c, nil
 }

@@ -64,6 +64,48 @@ func TestMigrateOnlyWhatIsOld(t *testing.T) {
 
 func zeroOf[Old, New any](Old) (v New, err error) { return v, nil }
 
+// The new type goes on changing while the migration is still there.
+func TestMigrateIsNotRepeated(t *testing.T) {
+	type (
+		longer struct {
+			Name           string
+			Cents, A, B, C int64
+		}
+		legacy struct {
+			Name, Legacy string
+			Cents        int64
+		}
+		shorter struct{ Cents int64 }
+	)
+	evolve(t, []price{{"a", 150}}, []longer{{Name: "a", Cents: 150}}, Migrate(zeroOf[priceV1, longer]))
+	wantAmbiguous[legacy, longer](t)
+	wantAmbiguous[legacy, shorter](t)
+	wantAmbiguous[priceV1, shorter](t)
+}
+
+// wantAmbiguous wants a stored price to be refused.
+func wantAmbiguous[Old, New any](t *testing.T) {
+	t.Helper()
+	s, _ := newStore(t, 1, declareEvery[price](false, nil))
+	c, err := codec.Migrate(nil, nil, zeroOf[Old, New])
+	ok(t, err)
+	for _, option := range []Option{Migrate(zeroOf[Old, New]), Codec(c)} {
+		r := NewRegistry("op")
+		declareEvery[New](false, []Option{option})(r)
+		wants(t, r.Check(s.snapshot(t).states), "could be read as several")
+	}
+}
+
+func TestMigrateGoesOnFromACodecThatMigrates(t *testing.T) {
+	type micros struct {
+		Name   string
+		Micros int64
+	}
+	c, err := codec.Migrate(nil, nil, fromEuros)
+	ok(t, err)
+	evolve(t, []priceV1{{"a", 1.5}}, []micros{{"a", 1_500_000}}, Migrate(func(v price) (micros, error) { return micros{v.Name, v.Cents * 10_000}, nil }, c))
+}
+
 // A migration that would never be called is refused.
 func TestMigrateBetweenTypesStoredAlike(t *testing.T) {
 	type (

@@ -22,7 +22,7 @@ func Dispose(ctx context.Context, o Opener, path string) error {
 	if m.Kind != snapshot.Savepoint {
 		return fmt.Errorf("dispose of %s: it is the %s %d of job %s and not a savepoint: the job deletes it as its retention says", path, m.Kind.Noun(), m.ID, m.Job)
 	}
-	if err := deleteDirectory(ctx, blobs, dir); err != nil {
+	if err := deleteListed(ctx, blobs, dir); err != nil {
 		return fmt.Errorf("dispose of %s: %w", path, err)
 	}
 	return nil

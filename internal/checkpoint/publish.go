@@ -159,7 +159,11 @@ func (d *driver) delete(ids []int64) {
 		for _, id := range ids {
 			t := d.stored(id)
 			killpoint.Reach("delete.begin")
-			if err := deleteDirectory(ctx, t.blobs, t.dir); err != nil {
+			remove := deleteDirectory
+			if t.external {
+				remove = deleteListed
+			}
+			if err := remove(ctx, t.blobs, t.dir); err != nil {
 				d.cfg.Logger.Warn("deleting a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
 				continue // it may stand, and need its files
 			}
@@ -200,16 +204,46 @@ func (d *driver) sweep(a Sweep) {
 	})
 }
 
-// deleteDirectory deletes _metadata first: what is left if it is interrupted
-// is no checkpoint. What others have put there stays.
+// deleteDirectory deletes what any attempt has written to the directory of a
+// snapshot. What others have put there stays.
 func deleteDirectory(ctx context.Context, blobs storage.Blobs, dir string) error {
+	return deleteFiles(ctx, blobs, dir, snapshot.IsDataName)
+}
+
+// deleteListed deletes the files that a snapshot lists: another job of that name may
+// be writing to its directory.
+func deleteListed(ctx context.Context, blobs storage.Blobs, dir string) error {
+	b, err := blobs.Get(ctx, path.Join(dir, snapshot.MetadataName))
+	if errors.Is(err, storage.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	m, err := snapshot.DecodeMetadata(b)
+	if err != nil {
+		return err
+	}
+	listed := map[string]bool{}
+	for _, f := range m.Files {
+		listed[f.Name] = true
+	}
+	for _, o := range m.Outside {
+		listed[o.File] = true
+	}
+	return deleteFiles(ctx, blobs, dir, func(name string) bool { return listed[name] })
+}
+
+// deleteFiles deletes _metadata first: what is left if it is interrupted is no
+// snapshot.
+func deleteFiles(ctx context.Context, blobs storage.Blobs, dir string, own func(name string) bool) error {
 	if err := blobs.Delete(ctx, path.Join(dir, snapshot.MetadataName)); err != nil {
 		return err
 	}
 	killpoint.Reach("delete.half")
 	var names []string
 	err := blobs.List(ctx, dir+"/", func(name string, _ int64) error {
-		if in := strings.TrimPrefix(name, dir+"/"); in == CommittedName || snapshot.IsDataName(in) {
+		if in := strings.TrimPrefix(name, dir+"/"); in == CommittedName || own(in) {
 			names = append(names, name)
 		}
 		return nil

@@ -100,6 +100,7 @@ func (a *Arena) Alloc(n int) Handle {
 		return a.allocLarge(want)
 	}
 	class, units := sizeClass(uint32(want))
+	a.reclaimFor(class, units)
 	if h := a.pop(class); h != 0 {
 		return h
 	}
@@ -115,9 +116,6 @@ func (a *Arena) Alloc(n int) Handle {
 
 // pop takes a freed block of the class.
 func (a *Arena) pop(class int) Handle {
-	if a.free[class] == 0 && a.scan > 0 {
-		a.reclaim() // no sooner: the blocks are then used while the processor has them
-	}
 	h := a.free[class]
 	if h == 0 {
 		return 0
@@ -136,6 +134,7 @@ func (a *Arena) allocLarge(want uint64) Handle {
 		panic(fmt.Errorf("memory: a block of %d bytes is larger than the 32 GiB an arena can hold in one", want*unit))
 	}
 	class, units := sizeClass(uint32(chunks * chunkUnits))
+	a.reclaimFor(class, units)
 	if h := a.pop(class); h != 0 {
 		return h
 	}

@@ -283,3 +283,33 @@ func BenchmarkArenaBytes(b *testing.B) {
 	}
 	_ = sum
 }
+
+// A large block is found again behind small ones that nobody is short of.
+func TestLargeBlockIsReclaimedBehindSmallOnes(t *testing.T) {
+	p := NewPool(0)
+	defer p.Close()
+	a := NewArena(p)
+	defer a.Close()
+	small := make([]Handle, 50_000)
+	for i := range small {
+		small[i] = a.Alloc(8)
+	}
+	for _, h := range small[1000:] {
+		a.Free(h)
+	}
+	large := a.Alloc(1 << 20)
+	most := a.Extent() + 2<<20
+	for range 20 {
+		v := a.Freeze()
+		a.Free(large)
+		large = a.Alloc(1 << 20)
+		for i, h := range small[:1000] {
+			a.Free(h)
+			small[i] = a.Alloc(8)
+		}
+		a.Thaw(v)
+	}
+	if a.Extent() > most {
+		t.Errorf("the arena has %d bytes, want at most %d", a.Extent(), most)
+	}
+}

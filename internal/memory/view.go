@@ -41,6 +41,15 @@ func (a *Arena) Thaw(v View) {
 	a.scan = len(a.deferred)
 }
 
+// reclaimFor reclaims blocks when a class has none, and no sooner: they are then
+// used while the processor has them. It looks further for a larger one, so the arena
+// grows by a byte at most for each block that was not what it looked for.
+func (a *Arena) reclaimFor(class int, units uint32) {
+	for ; a.scan > 0 && a.free[class] == 0 && units > 0; units-- {
+		a.reclaim()
+	}
+}
+
 // reclaim looks at a few deferred blocks and frees those that no pending
 // snapshot reads.
 func (a *Arena) reclaim() {

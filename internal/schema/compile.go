@@ -13,11 +13,11 @@ type Conversion struct {
 	// Same tells that nothing is to be done: the bytes are the same in both forms.
 	Same bool
 	// Notes say what happens to fields, in words: which are dropped, which are new.
-	Notes   []string
-	dropped int
-	step    step
-	padded  bool // the stored form has no content, and one byte
-	pad     bool // so has the wanted one
+	Notes      []string
+	difference Difference
+	step       step
+	padded     bool // the stored form has no content, and one byte
+	pad        bool // so has the wanted one
 }
 
 // step converts the value at the front of src, and returns what follows it.
@@ -75,7 +75,7 @@ func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	if len(c.mismatch) > 0 {
 		return nil, &Mismatch{c.mismatch}
 	}
-	conv.Notes, conv.dropped = c.notes, c.dropped
+	conv.Notes, conv.difference = c.notes, c.Difference
 	conv.padded = !stored.avro && sized(w) && fixedSize(w) == 0
 	conv.pad = !wanted.avro && sized(r) && fixedSize(r) == 0
 	conv.Same = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && whole(w) && whole(r))
@@ -99,7 +99,7 @@ type compiler struct {
 	records  map[pair]*compiled
 	mismatch []string
 	notes    []string
-	dropped  int
+	Difference
 }
 
 var (
@@ -234,8 +234,8 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 		}
 		fields[i] = c.field(w, &r.Fields[i], sources[i], dropped, path, part)
 	}
-	c.dropped += len(dropped)
 	for _, d := range dropped {
+		c.dropped, c.changed = append(c.dropped, join(path, d)), append(c.changed, join(path, d))
 		c.notes = append(c.notes, fmt.Sprintf("field %s is dropped", join(path, d)))
 	}
 	if slices.ContainsFunc(fields, func(s step) bool { return s == nil }) {
@@ -258,14 +258,17 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 	at := join(path, f.Name)
 	switch {
 	case from.whole:
-		notes, n := c.notes, c.dropped
+		notes, before := c.notes, c.Difference
 		step := c.value(w, f.Type, path, fresh)
-		c.notes, c.dropped = notes, n // the other fields are not dropped
+		c.notes, c.Difference = notes, before // the other fields are not dropped
 		return step
 	case from.known():
-		n := w
+		n, was := w, ""
 		for _, i := range from.path {
-			n = n.Fields[i].Type
+			n, was = n.Fields[i].Type, n.Fields[i].Name
+		}
+		if was != f.Name || !same(n, f.Type, map[pair]bool{}) {
+			c.changed = append(c.changed, at)
 		}
 		return c.value(n, f.Type, at, fresh)
 	}
@@ -278,7 +281,7 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 	if d := likely(f.Name, dropped); d != "" {
 		note += fmt.Sprintf("; if it was %s, name that in its tag: `avro:\"%s,alias=%s\"`", d, f.Name, d)
 	}
-	c.notes = append(c.notes, note)
+	c.notes, c.changed = append(c.notes, note), append(c.changed, at)
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }
 }
 

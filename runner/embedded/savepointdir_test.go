@@ -47,7 +47,7 @@ func TestSavepointsOfNamesakesInOneDirectory(t *testing.T) {
 func TestDisposeLeavesWhatOthersHavePutThere(t *testing.T) {
 	for _, native := range []bool{false, true} {
 		outer := stopInto(t, t.TempDir(), native, "a", "a")
-		inner, notes := stopInto(t, outer, native, "a", "b"), filepath.Join(outer, "notes")
+		inner, notes := stopInto(t, outer, native, "a", "b"), filepath.Join(outer, "count-0-a1-namesake")
 		if err := os.WriteFile(notes, nil, 0o666); err != nil {
 			t.Fatal(err)
 		}

@@ -29,5 +29,5 @@
 // With a Tier the tables are a cache: a batch's keys without an entry are
 // looked up there together (fetch.go), and entries not used for long leave for
 // it (evict.go). Nothing else knows of it but timers (summon.go), snapshots
-// (settle.go) and restores (restorebelow.go).
+// (settle.go, dirty.go, mark.go) and restores (restorebelow.go).
 package heap

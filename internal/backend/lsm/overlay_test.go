@@ -77,7 +77,7 @@ func (m *modelled) overlaidRows(s *Stored) (n int) {
 }
 
 // Keys that keep changing make no tables. When they stop they are repeated as
-// often as they came back, three times at most, and then go to the database.
+// often as they came back, three times at most, wait once as cold ones, and go to the database.
 func TestHotRowsStayOutOfTheDatabase(t *testing.T) {
 	for again, repeated := range []int{0, 2, 3, 4, 4, 4} {
 		m := newModelled(t, 1<<20)

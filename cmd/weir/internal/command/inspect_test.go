@@ -238,7 +238,11 @@ func TestInspectOfARealJob(t *testing.T) {
 func TestVerify(t *testing.T) {
 	dir := savedPages(t, 50, nil)
 	weir(t, "", "verify", dir).want(t, exitDone, dir+": intact. 1 data files", "250 entries")
-	file := filepath.Join(dir, "pages-0-a1")
+	files, err := filepath.Glob(filepath.Join(dir, "pages-0-a1-*"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("%v, %v", files, err)
+	}
+	file := files[0]
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

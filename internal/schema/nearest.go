@@ -1,0 +1,68 @@
+package schema
+
+import (
+	"errors"
+	"slices"
+)
+
+// Difference is how a wanted form differs from a stored one, apart from the names
+// of types. The zero value is none; nil says that no rule makes the one of the other.
+type Difference struct {
+	// changed are the paths of all that is dropped, new, renamed or of another type.
+	dropped, changed []string
+}
+
+// Differ compares two forms.
+func Differ(stored, wanted *Schema) *Difference {
+	conv, err := Convert(stored, wanted, nil)
+	if err != nil {
+		return nil
+	}
+	if !conv.Same || len(conv.difference.changed) > 0 || stored.Root.unboxed().Kind != wanted.Root.unboxed().Kind {
+		conv.difference.changed = append(conv.difference.changed, "")
+	}
+	return &conv.difference
+}
+
+// IsNone tells whether the forms are alike.
+func (d *Difference) IsNone() bool { return d != nil && len(d.changed) == 0 }
+
+var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and could be read as several: " +
+	"if it was stored after a migration take that one out, else give the old type just the stored fields")
+
+// Nearest tells of the differences to the versions of a type, newest first, which
+// one has stored a value: 0 if none can read it. A wrong guess would skip a migration
+// or repeat it, so it fails unless one is clearly nearer than each of the others.
+func Nearest(versions []*Difference) (int, error) {
+	if i := slices.IndexFunc(versions, (*Difference).IsNone); i >= 0 {
+		return i, nil
+	}
+	var err error
+	for i, d := range versions {
+		if d == nil {
+			continue
+		}
+		nearest := true
+		for j, other := range versions {
+			nearest = nearest && (i == j || d.nearer(other, i < j))
+		}
+		if nearest {
+			return i, nil
+		}
+		err = errAmbiguous
+	}
+	return 0, err
+}
+
+// nearer compares two versions. A stored field that only the newer one has speaks for
+// that; one that only the older has may have been left out since.
+func (d *Difference) nearer(other *Difference, newer bool) bool {
+	return other == nil || isPart(d.changed, other.changed) || newer && isPart(d.dropped, other.dropped)
+}
+
+// isPart tells whether x is a proper subset of y.
+func isPart(x, y []string) bool { return hasAll(y, x) && !hasAll(x, y) }
+
+func hasAll(set, of []string) bool {
+	return !slices.ContainsFunc(of, func(s string) bool { return !slices.Contains(set, s) })
+}
