@@ -32,13 +32,13 @@ import (
 )
 
 type flags struct {
-	backend          string
-	memory, keys     int64
-	valueBytes       int
-	parallelism      int
-	changed, restore []int
-	moving           bool
-	crash, goOn      bool
+	backend            string
+	memory, keys, warm int64
+	valueBytes         int
+	parallelism        int
+	changed, restore   []int
+	moving             bool
+	crash, goOn        bool
 	// generated says that the state comes from a savepoint, from is its path for that start.
 	generated bool
 	from      string
@@ -60,6 +60,7 @@ func main() {
 	changed := flag.String("changed", "1,10,100", "percentages of the keys that change from one checkpoint to the next")
 	updates := flag.String("updates", "", "distributions of keys to measure updates of, before the percentages: uniform; hot, 90 % on 1 % of the keys; fixed, all on them")
 	flag.DurationVar(&f.during, "during", 30*time.Second, "how long each of -updates is measured, after half as long to warm up")
+	flag.Int64Var(&f.warm, "warm", 0, "uniform updates before the first of -updates: as many as fit into memory, so that evictions are measured, too")
 	flag.Float64Var(&f.rate, "rate", 0, "records a second that come during -updates (default: as many as the job takes)")
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "measure each of -updates once more, with checkpoints this far apart")
 	restore := flag.String("restore", "3,1", "parallelisms to restore at, one after the other")
@@ -115,8 +116,8 @@ func (f *flags) complete(changed, restore, updates string, extra []string) (err 
 		return errors.New("-continue needs the -checkpoint-dir of an earlier run, and does not go with -crash")
 	case f.generated && (f.goOn || f.crash || f.valueBytes != 100 || f.keys > 1<<32):
 		return errors.New("-savepoint is for at most 2^32 keys with values of 100 bytes, and goes with neither -continue nor -crash")
-	case f.during <= 0 || f.interval < 0 || f.rate < 0:
-		return errors.New("-during must be positive, -checkpoint-interval and -rate not negative")
+	case f.during <= 0 || f.interval < 0 || f.rate < 0 || f.warm < 0:
+		return errors.New("-during must be positive, -checkpoint-interval, -rate and -warm not negative")
 	case f.valueBytes != 8 && f.valueBytes != 100:
 		return fmt.Errorf("-value-bytes %d: it is 8 or 100", f.valueBytes)
 	case f.backend != string(embedded.Heap) && f.backend != string(embedded.LSM):

@@ -14,6 +14,9 @@ import (
 func (r *running) updates(ctx context.Context, f flags, c *control) error {
 	c.drawn.Store(true)
 	defer c.drawn.Store(false)
+	if err := r.awaitMade(c, c.made.Load()+f.warm); err != nil {
+		return err
+	}
 	if f.rate > 0 {
 		if err := c.limit.Set(f.rate); err != nil {
 			return err
