@@ -79,6 +79,7 @@ func TestMigrateIsNotRepeated(t *testing.T) {
 	)
 	evolve(t, []price{{"a", 150}}, []longer{{Name: "a", Cents: 150}}, Migrate(zeroOf[priceV1, longer]))
 	wantAmbiguous[legacy, longer](t)
+	wantAmbiguous[shorter, longer](t)
 	wantAmbiguous[legacy, shorter](t)
 	wantAmbiguous[priceV1, shorter](t)
 }

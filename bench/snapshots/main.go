@@ -4,10 +4,10 @@
 //	go run ./snapshots -backend lsm -memory 2000000000 -keys 100000000
 //	go run ./snapshots -backend heap -keys 10000000 -value-bytes 8 -changed 1 -restore "" -crash
 //
-// It writes each key once and takes a checkpoint. With -updates it measures how
-// many a second each distribution of keys has. Then, for each percentage, it
+// It writes each key once and takes a checkpoint. Then, for each percentage, it
 // updates that part of the keys over and over, and takes checkpoints between
-// which each of them has changed. Then it restores the last checkpoint at each
+// which each of them has changed. With -updates it measures how many a second each
+// distribution of keys has. Then it restores the last checkpoint at each
 // parallelism. With -crash a process of its own is killed and started again.
 package main
 
@@ -58,7 +58,7 @@ type flags struct {
 func main() {
 	f := flags{log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	changed := flag.String("changed", "1,10,100", "percentages of the keys that change from one checkpoint to the next")
-	updates := flag.String("updates", "", "distributions of keys to measure updates of, before the percentages: uniform; hot, 90 % on 1 % of the keys; fixed, all on them")
+	updates := flag.String("updates", "", "distributions of keys to measure updates of, after the percentages: uniform; hot, 90 % on 1 % of the keys; fixed, all on them")
 	flag.DurationVar(&f.during, "during", 30*time.Second, "how long each of -updates is measured, after half as long to warm up")
 	flag.Int64Var(&f.warm, "warm", 0, "uniform updates before the first of -updates: as many as fit into memory, so that evictions are measured, too")
 	flag.Float64Var(&f.rate, "rate", 0, "records a second that come during -updates (default: as many as the job takes)")
@@ -238,10 +238,10 @@ func measure(ctx context.Context, f flags) error {
 		err = r.fill(ctx, f, c, begin)
 	}
 	if err == nil {
-		err = r.updates(ctx, f, c)
+		err = r.checkpoints(ctx, f, c)
 	}
 	if err == nil {
-		err = r.checkpoints(ctx, f, c)
+		err = r.updates(ctx, f, c)
 	}
 	if err = errors.Join(err, r.stop()); err != nil {
 		return err

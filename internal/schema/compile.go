@@ -281,7 +281,7 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 	if d := likely(f.Name, dropped); d != "" {
 		note += fmt.Sprintf("; if it was %s, name that in its tag: `avro:\"%s,alias=%s\"`", d, f.Name, d)
 	}
-	c.notes, c.changed = append(c.notes, note), append(c.changed, at)
+	c.notes, c.changed, c.adds = append(c.notes, note), append(c.changed, at), true
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }
 }
 

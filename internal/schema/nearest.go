@@ -10,6 +10,8 @@ import (
 type Difference struct {
 	// changed are the paths of all that is dropped, new, renamed or of another type.
 	dropped, changed []string
+	// adds tells that a wanted field is not stored.
+	adds bool
 }
 
 // Differ compares two forms.
@@ -55,9 +57,10 @@ func Nearest(versions []*Difference) (int, error) {
 }
 
 // nearer compares two versions. A stored field that only the newer one has speaks for
-// that; one that only the older has may have been left out since.
+// that, unless all of the older one's are there, too. One that only the older has may
+// have been left out since.
 func (d *Difference) nearer(other *Difference, newer bool) bool {
-	return other == nil || isPart(d.changed, other.changed) || newer && isPart(d.dropped, other.dropped)
+	return other == nil || isPart(d.changed, other.changed) || newer && other.adds && isPart(d.dropped, other.dropped)
 }
 
 // isPart tells whether x is a proper subset of y.

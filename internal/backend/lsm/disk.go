@@ -61,6 +61,8 @@ type Disk struct {
 	budget *memory.Budget
 	next   atomic.Int64
 	open   sync.WaitGroup
+	// fetches counts those under way that have several readers.
+	fetches atomic.Int32
 	// slowRead is the constant, or what a test has in its place.
 	slowRead time.Duration
 }
@@ -72,7 +74,7 @@ func Open(o Options) (*Disk, error) {
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
-		d.fs = unsynced{vfs.Default}
+		d.fs = unsynced{yielding{vfs.Default, &d.fetches}}
 		root := file.New(o.Dir)
 		if err := sweep(root, o.Dir, o.Logger); err != nil {
 			return nil, badRoot(err)

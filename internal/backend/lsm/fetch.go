@@ -13,14 +13,14 @@ import (
 const (
 	// readers is how many read for a batch at once: one alone waits for the disk
 	// most of the time, and that has more to give.
-	readers = 8
+	readers = 16
 	// readerKeys is how many keys are worth a reader.
-	readerKeys = 16
+	readerKeys = 6
 	// slowRead is the time per key from which on reading waits for the disk: one that finds
 	// the block in memory takes a few microseconds, and is best left alone.
 	slowRead = 20 * time.Microsecond
 	// readerBytes bounds the rows that a reader keeps for the stage.
-	readerBytes = 256 << 10
+	readerBytes = 128 << 10
 )
 
 // Fetch implements heap.Tier.
@@ -74,6 +74,10 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 // fetchTogether deals the keys out to n readers, of which the caller is one.
 func (t *Tier) fetchTogether(keys [][]byte, n int, found func(i int, row []byte) error) error {
 	at := func(r int) int { return r * len(keys) / n }
+	if n > 1 {
+		t.disk.fetches.Add(1)
+		defer t.disk.fetches.Add(-1)
+	}
 	var running sync.WaitGroup
 	defer running.Wait() // found may panic, and the tier is closed then
 	for r := 1; r < n; r++ {
