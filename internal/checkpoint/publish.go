@@ -204,10 +204,9 @@ func (d *driver) sweep(a Sweep) {
 	})
 }
 
-// deleteDirectory deletes what any attempt has written to the directory of a
-// snapshot. What others have put there stays.
+// deleteDirectory deletes a directory of the job's own, whichever attempts wrote to it.
 func deleteDirectory(ctx context.Context, blobs storage.Blobs, dir string) error {
-	return deleteFiles(ctx, blobs, dir, snapshot.IsDataName)
+	return deleteFiles(ctx, blobs, dir, func(string) bool { return true })
 }
 
 // deleteListed deletes the files that a snapshot lists: another job of that name may

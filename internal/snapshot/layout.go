@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,12 +36,6 @@ func SavepointDir(job string, id int64) string {
 func Name(stage string, subtask int, attempt int64) string {
 	return fmt.Sprintf("%s-%d-a%d", fileName(stage), subtask, attempt)
 }
-
-var dataName = regexp.MustCompile(`^([\w-]+-\d+|blob)-a\d+(-\w+)?(-\d+)?$`)
-
-// IsDataName tells whether a name, relative to the directory of a snapshot, is one
-// that its files of data are given.
-func IsDataName(name string) bool { return dataName.MatchString(name) }
 
 // fileName replaces what is not a letter, digit, dash or dot. The checksum
 // keeps apart what the replacement makes equal.
