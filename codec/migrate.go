@@ -23,7 +23,7 @@ import (
 //
 // The names of Go types do not count, and other formats are resolved by the codec
 // that is clearly nearest, or refused. Codecs whose formats cannot be told apart are
-// refused: rename a field, or give to a Format of another Version.
+// refused: rename a field, or give the new codec a Format of another Version.
 //
 // convert must depend on its argument alone; its error fails the restore. A key
 // cannot be migrated: it decides where its state lies.

@@ -167,7 +167,8 @@ func (m *migration[Old, New]) format(keyed bool) codec.Format {
 }
 
 func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
-	return differences(stored, m.format(stored.ID != m.format(false).ID), m.codec)
+	keyed := stored.ID != m.format(false).ID // the encoding tells which kind of state it is
+	return differences(stored, m.format(keyed), m.codec)
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {

@@ -60,11 +60,11 @@ func Nearest(versions []*Difference) (int, error) {
 // that, unless all of the older one's are there, too. One that only the older has may
 // have been left out since.
 func (d *Difference) nearer(other *Difference, newer bool) bool {
-	return other == nil || isPart(d.changed, other.changed) || newer && other.adds && isPart(d.dropped, other.dropped)
+	return other == nil || isProperSubset(d.changed, other.changed) || newer && other.adds && isProperSubset(d.dropped, other.dropped)
 }
 
-// isPart tells whether x is a proper subset of y.
-func isPart(x, y []string) bool { return hasAll(y, x) && !hasAll(x, y) }
+// isProperSubset tells whether x is a proper subset of y.
+func isProperSubset(x, y []string) bool { return hasAll(y, x) && !hasAll(x, y) }
 
 func hasAll(set, of []string) bool {
 	return !slices.ContainsFunc(of, func(s string) bool { return !slices.Contains(set, s) })

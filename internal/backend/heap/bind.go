@@ -211,7 +211,7 @@ func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 		c.preserve(g, t.array, c.position(t, p)>>pageShift)
 	}
 	if c.below.last != nil {
-		t.array.soil(c.position(t, p))
+		t.array.markDirty(c.position(t, p))
 	}
 	clear(unsafe.Slice((*uint64)(p), c.size/8))
 	c.storeKey(p, i)

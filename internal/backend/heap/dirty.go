@@ -16,8 +16,8 @@ import (
 // allPositions has a bit for each position of a page of the array.
 func (a *array) allPositions() uint64 { return 1<<min(pagePositions, a.mask+1) - 1 }
 
-// soil notes that a changed entry may lie at a position.
-func (a *array) soil(pos uint32) {
+// markDirty notes that a changed entry may lie at a position.
+func (a *array) markDirty(pos uint32) {
 	if a.dirty != nil {
 		a.dirty[pos>>pageShift] |= 1 << (pos % pagePositions)
 	}
@@ -28,8 +28,8 @@ func (c *core) pageAt(a *array, page uint32) unsafe.Pointer {
 	return unsafe.Add(a.base, uintptr(page)*pagePositions*c.size)
 }
 
-// lowest is the entry of a page that the lowest bit of positions stands for.
-func (c *core) lowest(page unsafe.Pointer, positions uint64) unsafe.Pointer {
+// firstEntry is the entry of a page that the lowest bit of positions stands for.
+func (c *core) firstEntry(page unsafe.Pointer, positions uint64) unsafe.Pointer {
 	return unsafe.Add(page, uintptr(bits.TrailingZeros64(positions))*c.size)
 }
 
@@ -39,12 +39,12 @@ func (c *core) isChangedSince(e unsafe.Pointer, snapshot uint32) bool {
 	return *entry.Bits(e)&entry.Used != 0 && c.markOf(e).changedSince(snapshot)
 }
 
-// clean leaves the bits of a locked page to the entries that have changed since a
+// pruneDirty leaves the bits of a locked page to the entries that have changed since a
 // snapshot that has settled, and returns them.
-func (c *core) clean(a *array, page, settled uint32) uint64 {
+func (c *core) pruneDirty(a *array, page, settled uint32) uint64 {
 	base, dirty := c.pageAt(a, page), a.dirty[page]
 	for left := dirty; left != 0; left &= left - 1 {
-		if !c.isChangedSince(c.lowest(base, left), settled) {
+		if !c.isChangedSince(c.firstEntry(base, left), settled) {
 			dirty &^= left & -left
 		}
 	}
@@ -54,10 +54,10 @@ func (c *core) clean(a *array, page, settled uint32) uint64 {
 
 // saveDirty copies the changed entries of a locked page.
 func (c *core) saveDirty(a *array, page uint32) savedPage {
-	base, dirty := c.pageAt(a, page), c.clean(a, page, c.below.settled)
+	base, dirty := c.pageAt(a, page), c.pruneDirty(a, page, c.below.settled)
 	to := c.copies.take(bits.OnesCount64(dirty) * int(c.size))
 	for at, left := uintptr(0), dirty; left != 0; at, left = at+c.size, left&(left-1) {
-		copyEntry(unsafe.Add(to, at), c.lowest(base, left), c.size)
+		copyEntry(unsafe.Add(to, at), c.firstEntry(base, left), c.size)
 	}
 	return savedPage{to, dirty}
 }
@@ -102,7 +102,7 @@ func (f *Frozen) touchDirty(a *array, first uint32, run []savedPage) {
 			continue
 		}
 		for base, left := f.core.pageAt(a, page), a.dirty[page]; left != 0; left &= left - 1 {
-			sum += *entry.Bits(f.core.lowest(base, left))
+			sum += *entry.Bits(f.core.firstEntry(base, left))
 		}
 	}
 	f.scratch.sink += byte(sum)
@@ -110,8 +110,8 @@ func (f *Frozen) touchDirty(a *array, first uint32, run []savedPage) {
 
 func (f *Frozen) collectLocked(p *capture, page, settled uint32) {
 	c := f.core
-	for base, left := c.pageAt(p.array, page), c.clean(p.array, page, settled); left != 0; left &= left - 1 {
-		f.collectEntry(p, c.lowest(base, left), page<<pageShift+uint32(bits.TrailingZeros64(left)))
+	for base, left := c.pageAt(p.array, page), c.pruneDirty(p.array, page, settled); left != 0; left &= left - 1 {
+		f.collectEntry(p, c.firstEntry(base, left), page<<pageShift+uint32(bits.TrailingZeros64(left)))
 	}
 }
 

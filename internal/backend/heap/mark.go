@@ -58,7 +58,7 @@ func (c *core) noteChange(p unsafe.Pointer) {
 	if c.below.last != nil { // snapshots settle
 		if !m.changedSince(c.seq) {
 			at := c.placeOf(p)
-			c.tables[at.group].array.soil(at.pos)
+			c.tables[at.group].array.markDirty(at.pos)
 		}
 		heat := uint32(0)
 		if c.below.settles && m.changedSince(c.seq-1) {

@@ -87,7 +87,7 @@ func (c *core) remove(group int, t *table, pos uint32) {
 		}
 		c.preserveAt(group, t, next)
 		copyEntry(hole, p, c.size)
-		t.array.soil(pos)
+		t.array.markDirty(pos)
 		if bits&entry.Present == 0 {
 			c.empties = append(c.empties, place{group, pos})
 		}

@@ -127,12 +127,12 @@ func (f *Frozen) Settle(files bool) error {
 	}
 	s.begun, s.err = true, errUnsettled
 	defer close(s.done) // also if a codec panics: the stage may be waiting
-	files, waits := files && f.HasFiles(), false
+	files, overlayOnly := files && f.HasFiles(), false
 	if p := s.prev.wait(); p != nil {
 		s.settled = max(s.settled, p.settled)
-		waits = files && p.cold*coldShare < p.hot
+		overlayOnly = files && p.cold*coldShare < p.hot
 	}
-	if s.err = f.settle(files, waits); s.err == nil && !waits {
+	if s.err = f.settle(files, overlayOnly); s.err == nil && !overlayOnly {
 		s.settled = f.seq
 	}
 	return s.err
@@ -145,8 +145,8 @@ const coldShare = 16
 
 var errUnsettled = errors.New("the state of the snapshot was not written")
 
-// settle loads what the tier does not have into it, unless all of that waits.
-func (f *Frozen) settle(files, waits bool) error {
+// settle loads what the tier does not have into it, or with overlayOnly into the overlay.
+func (f *Frozen) settle(files, overlayOnly bool) error {
 	c := f.core
 	changes, err := c.below.tier.Load()
 	if err != nil {
@@ -160,7 +160,7 @@ func (f *Frozen) settle(files, waits bool) error {
 		f.settling.files = c.below.tier.Files()
 		hot = f.settling.files.Overlay()
 	}
-	if waits {
+	if overlayOnly {
 		cold = hot
 	}
 	for i := range f.captures {
