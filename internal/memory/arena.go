@@ -73,8 +73,8 @@ type Arena struct {
 	failed error
 	// live is the number of units in blocks that are not freed.
 	live uint64
-	// exhausted is called before the pool is asked for the last time.
-	exhausted func()
+	// growing is called before the pool is asked for more.
+	growing func(bytes int)
 }
 
 // deferral is a freed block that the snapshots from..to contain.
@@ -86,9 +86,9 @@ type deferral struct {
 // NewArena returns an empty arena that takes its memory from p.
 func NewArena(p *Pool) *Arena { return &Arena{pool: p, epoch: 1} }
 
-// OnExhausted has f called when the pool has nothing more to give. It must not
+// OnGrowth has f called before the pool is asked for so many more bytes. It must not
 // use the arena's blocks: one may be half written.
-func (a *Arena) OnExhausted(f func()) { a.exhausted = f }
+func (a *Arena) OnGrowth(f func(bytes int)) { a.growing = f }
 
 // Alloc returns a block of at least n bytes, whose content is undefined and
 // whose first byte is aligned to 8. It panics with an error that wraps
@@ -176,11 +176,10 @@ func (a *Arena) extend(n int) Handle {
 	if len(a.chunks)+n > maxChunks {
 		panic(errors.New("memory: an arena is full at 64 GiB; raise the parallelism"))
 	}
-	b, _, err := a.pool.alloc(n * chunkBytes)
-	if err != nil && a.exhausted != nil {
-		a.exhausted()
-		b, _, err = a.pool.alloc(n * chunkBytes)
+	if a.growing != nil {
+		a.growing(n * chunkBytes)
 	}
+	b, _, err := a.pool.alloc(n * chunkBytes)
 	if err != nil {
 		a.failed = err
 		panic(err)

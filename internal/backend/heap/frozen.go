@@ -177,6 +177,7 @@ func (c *core) unref() {
 	}
 	c.copies.close(c.pool)
 	c.arena.Close()
+	c.closeUsage()
 }
 
 // reclaim takes back what released snapshots held.

@@ -37,7 +37,7 @@ func (c *core) Release() {
 		c.trim()
 	}
 	c.ptrs = c.ptrs[:0]
-	c.tellUsage()
+	c.reviseUsage()
 }
 
 func (c *core) placeOf(p unsafe.Pointer) place {

@@ -22,7 +22,7 @@ func (s *Store[K]) RestoreSection(group int, st snapshot.State, count int, data 
 	if err := restore(group, st, count, data); err != nil {
 		return fmt.Errorf("restore state %q of operator %q, key group %d: %w", st.Name, s.operator, group, err)
 	}
-	s.tellUsage()
+	s.reviseUsage()
 	return nil
 }
 

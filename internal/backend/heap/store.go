@@ -208,7 +208,6 @@ func (s *Store[K]) init(o Options) (err error) {
 	}
 	if o.Tier == nil {
 		s.openUsage()
-		s.arena.OnExhausted(s.exhausted)
 	}
 	if !o.Filled {
 		return nil
@@ -290,7 +289,6 @@ func (s *Store[K]) Lookup(key K, hash uint32) bool {
 // that follows with their release. The store must not be used afterwards.
 func (s *Store[K]) Close() {
 	s.cur.P, s.cur.Arena, s.cur.Timers = nil, nil, nil
-	s.closeUsage()
 	if s.below.share != nil {
 		s.below.share.Close()
 	}

@@ -69,11 +69,8 @@ func (c *core) newArray(positions uint32) *array {
 	pages := int(max(positions>>pageShift, 1))
 	entries := int(positions) * int(c.size)
 	size := entries + pages*c.bytesPerPage()
+	c.tellUsage(size, 0)
 	mem, err := c.pool.Alloc(size)
-	if err != nil {
-		c.exhausted()
-		mem, err = c.pool.Alloc(size)
-	}
 	if err != nil {
 		panic(err)
 	}

@@ -18,8 +18,7 @@ const (
 	usageSample = 128
 	usagePlaces = 1 << 14
 	usageBytes  = 1 << 20
-	// usageLeast is the memory from which on a store tells, and the step in
-	// which it does.
+	// usageLeast is the memory from which on entries are measured.
 	usageLeast = 64 << 10
 )
 
@@ -30,12 +29,12 @@ type usage struct {
 	// accounts are those of the fields, the last one is that of keys and of
 	// positions without one.
 	accounts []*memory.Account
-	// shares are what each of them has of the sample.
-	shares []float64
-	// next is the memory at which the accounts are set again, and sample that at
-	// which entries are measured again.
-	next, sample int64
-	scratch      []byte
+	// shares are what each of them has of the sample, if sampled, or else a guess.
+	shares  []float64
+	sampled bool
+	// next is the memory at which entries are measured again.
+	next    int64
+	scratch []byte
 }
 
 func (c *core) openUsage() {
@@ -46,6 +45,7 @@ func (c *core) openUsage() {
 	u.accounts = append(u.accounts, c.pool.OpenAccount(fmt.Sprintf("operator %q keys", c.operator)))
 	u.shares = make([]float64, len(u.accounts))
 	u.next = usageLeast
+	c.arena.OnGrowth(func(bytes int) { c.tellUsage(0, bytes) })
 }
 
 func (c *core) closeUsage() {
@@ -55,46 +55,38 @@ func (c *core) closeUsage() {
 	c.usage.accounts = nil
 }
 
-// tellUsage sets the accounts if the memory has grown. No batch is bound.
-func (c *core) tellUsage() {
-	u := &c.usage
-	held := u.arrays + int64(c.arena.Extent())
-	if u.accounts == nil || held < u.next {
-		return
-	}
-	if held >= u.sample {
-		c.sampleUsage()
-		u.sample = 2 * held
-	}
-	u.next = held + max(held/16, usageLeast)
-	u.tell(held)
-}
-
-func (u *usage) tell(held int64) {
-	for i, a := range u.accounts {
-		a.Set(int64(u.shares[i] * float64(held)))
-	}
-}
-
-// exhausted sets the accounts as the pool is about to fail. An entry may be half
-// written then: without an earlier sample the states whose size varies share the
-// arena evenly.
-func (c *core) exhausted() {
+// tellUsage sets the accounts before arrays and arena grow by so many bytes. It
+// cannot wait for a failure: anybody may be the one who finds the pool empty.
+func (c *core) tellUsage(moreArrays, moreArena int) {
 	u := &c.usage
 	if u.accounts == nil {
 		return
 	}
-	if u.sample == 0 {
-		c.guessUsage()
+	arrays, arena := float64(u.arrays)+float64(moreArrays), float64(c.arena.Extent()+moreArena)
+	if !u.sampled {
+		c.guessUsage(arrays, arena)
 	}
-	u.tell(u.arrays + int64(c.arena.Extent()))
+	for i, a := range u.accounts {
+		a.Set(int64(u.shares[i] * (arrays + arena)))
+	}
 }
 
-func (c *core) guessUsage() {
+// reviseUsage measures entries if the memory has doubled. No batch is bound.
+func (c *core) reviseUsage() {
+	u := &c.usage
+	if held := u.arrays + int64(c.arena.Extent()); u.accounts != nil && held >= u.next {
+		c.sampleUsage()
+		u.next = 2 * held
+		c.tellUsage(0, 0)
+	}
+}
+
+// guessUsage lets the states whose size varies share the arena evenly.
+func (c *core) guessUsage(arrays, arena float64) {
 	u := &c.usage
 	var outside []int
 	rest := c.size
-	tables := float64(u.arrays) / float64(c.size)
+	tables := arrays / float64(c.size)
 	for i, f := range c.fields {
 		rest -= f.Size
 		u.shares[i] = tables * float64(f.Size)
@@ -108,7 +100,7 @@ func (c *core) guessUsage() {
 		outside = append(outside, keys)
 	}
 	for _, i := range outside {
-		u.shares[i] += float64(c.arena.Extent()) / float64(len(outside))
+		u.shares[i] += arena / float64(len(outside))
 	}
 	u.normalize()
 }
@@ -141,6 +133,7 @@ func (c *core) sampleUsage() {
 			}
 		}
 	}
+	u.sampled = left < usageSample
 	u.normalize()
 }
 

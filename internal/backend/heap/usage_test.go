@@ -78,6 +78,45 @@ func TestBudgetNamesStates(t *testing.T) {
 	}
 }
 
+// Whoever finds the pool empty is told of the state that has filled it: copies for a
+// snapshot, timers or another subtask, at any moment.
+func TestBudgetNamesStatesToAnybody(t *testing.T) {
+	pool, cur := memory.NewPool(4<<20), &entry.Cursor{}
+	defer pool.Close()
+	declared := state.NewRegistry("op")
+	state.ValueIn[string](declared, "large")
+	r := declared.Bind(cur)
+	large := state.ValueIn[string](r, "large")
+	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool})
+	if err != nil {
+		t.Fatal(err)
+	}
+	put := func(bytes int) {
+		s.Bind([]int64{1}, []uint32{1})
+		s.Seek(0)
+		if err := large.Set(strings.Repeat("x", bytes)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	named := func(when string, want bool) {
+		if _, err := pool.Alloc(8 << 20); strings.Contains(err.Error(), `in bytes: operator "op" state "large"`) != want {
+			t.Errorf("%s: %v", when, err)
+		}
+	}
+	put(100_000)
+	named("within the first batch", true)
+	if err := large.Clear(); err != nil {
+		t.Fatal(err)
+	}
+	put(1 << 20)
+	named("after a sample without entries", true)
+	f := s.Freeze()
+	s.Close()
+	named("while a snapshot outlives the store", true)
+	f.Release()
+	named("when all is given back", false)
+}
+
 // A table that grows has its old and its new array for a moment: both count.
 func TestBudgetCountsBothArraysOfAGrowth(t *testing.T) {
 	h, _ := keygroup.NewHasher[int64]()
