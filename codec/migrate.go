@@ -21,7 +21,7 @@ import (
 //	v2, err := codec.Migrate(nil, nil, func(v1 AccountV1) (AccountV2, error) { … })
 //	v3, err := codec.Migrate(nil, v2, func(v2 AccountV2) (Account, error) { … })
 //
-// The names of Go types do not count, and other formats are resolved by the codec
+// The names of Go types do not count, and other formats are resolved by to if
 // that is clearly nearest, or refused. Codecs whose formats cannot be told apart are
 // refused: rename a field, or give the new codec a Format of another Version.
 //

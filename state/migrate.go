@@ -23,8 +23,9 @@ import (
 //		state.Migrate(func(v AccountV1) (AccountV2, error) { … }),
 //		state.Migrate(func(v AccountV2) (Account, error) { … }))
 //
-// The names of Go types do not count. A snapshot that is in the form of none of them
-// is read as the type that is clearly nearest, or refused. Types that are stored alike
+// The names of Go types do not count; Old must have just the stored fields. A snapshot
+// in the form of none of them is read as the newest if that is clearly nearest, or
+// refused. Types that are stored alike
 // are refused when the job is built, for nothing would tell which a snapshot holds:
 // rename a field. Accumulators may be alike, and are converted then only if the
 // aggregate's Kind is another.

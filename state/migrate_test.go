@@ -28,11 +28,6 @@ func TestMigrateFromTheNearestType(t *testing.T) {
 	for _, option := range []Option{Migrate(fromEuros), Codec(c)} {
 		type price priceV1 // the old type had the name of the new one
 		evolve(t, []price{{"a", 1.5}}, want, option)
-		type beforeOld struct {
-			Euros      float32
-			Name, Gone string
-		}
-		evolve(t, []beforeOld{{1.5, "a", "x"}}, want, option)
 		type beforeNew struct {
 			Name, Gone string
 			Cents      int32
@@ -84,6 +79,29 @@ func TestMigrateIsNotRepeated(t *testing.T) {
 	wantAmbiguous[priceV1, shorter](t)
 }
 
+// An old type that would read what is stored is not taken for the one that has stored it.
+func TestMigrateOnlyFromJustTheStoredFields(t *testing.T) {
+	type (
+		bare    struct{ Name string }
+		evolved struct {
+			Name  string
+			Cents *int64
+			More  int64
+		}
+		mistyped struct{ Name, Cents string }
+		longer   struct {
+			Name        string
+			Cents, More int64
+		}
+	)
+	wantAmbiguous[bare, evolved](t)
+	wantAmbiguous[bare, mistyped](t)
+	wantAmbiguous[longer, mistyped](t)
+	// Nor is the new one, if it drops what the migration is there to convert.
+	wantAmbiguous[evolved, bare](t)
+	wantAmbiguous[mistyped, bare](t)
+}
+
 // wantAmbiguous wants a stored price to be refused.
 func wantAmbiguous[Old, New any](t *testing.T) {
 	t.Helper()
@@ -93,7 +111,7 @@ func wantAmbiguous[Old, New any](t *testing.T) {
 	for _, option := range []Option{Migrate(zeroOf[Old, New]), Codec(c)} {
 		r := NewRegistry("op")
 		declareEvery[New](false, []Option{option})(r)
-		wants(t, r.Check(s.snapshot(t).states), "could be read as several")
+		wants(t, r.Check(s.snapshot(t).states), "a guess could skip one or repeat it")
 	}
 }
 

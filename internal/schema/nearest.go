@@ -10,43 +10,55 @@ import (
 type Difference struct {
 	// changed are the paths of all that is dropped, new, renamed or of another type.
 	dropped, changed []string
-	// adds tells that a wanted field is not stored.
-	adds bool
+	// adds tells that a wanted field is not stored, recoded that the encoding is another.
+	adds, recoded bool
+	// unrelated tells that they are structs without a field in common, and nothing else.
+	unrelated bool
 }
 
 // Differ compares two forms.
 func Differ(stored, wanted *Schema) *Difference {
 	conv, err := Convert(stored, wanted, nil)
 	if err != nil {
+		if w, r := stored.Root.unboxed(), wanted.Root.unboxed(); w.Kind == Record && r.Kind == Record {
+			if _, dropped := match(w, r); len(dropped) == len(w.Fields) {
+				return &Difference{unrelated: true}
+			}
+		}
 		return nil
 	}
 	if !conv.Same || len(conv.difference.changed) > 0 || stored.Root.unboxed().Kind != wanted.Root.unboxed().Kind {
 		conv.difference.changed = append(conv.difference.changed, "")
 	}
+	conv.difference.recoded = stored.avro != wanted.avro
 	return &conv.difference
 }
 
 // IsNone tells whether the forms are alike.
-func (d *Difference) IsNone() bool { return d != nil && len(d.changed) == 0 }
+func (d *Difference) IsNone() bool { return d != nil && !d.unrelated && len(d.changed) == 0 }
 
-var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and could be read as several: " +
+var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and a guess could skip one or repeat it: " +
 	"if it was stored after a migration take that one out, else give the old type just the stored fields")
 
 // Nearest tells of the differences to the versions of a type, newest first, which
 // one has stored a value: 0 if none can read it. A wrong guess would skip a migration
-// or repeat it, so it fails unless one is clearly nearer than each of the others.
+// or repeat it. So an old version must have just the stored fields, and the newest,
+// which goes on changing, must be clearly nearer than each of them.
 func Nearest(versions []*Difference) (int, error) {
 	if i := slices.IndexFunc(versions, (*Difference).IsNone); i >= 0 {
 		return i, nil
 	}
 	var err error
 	for i, d := range versions {
-		if d == nil {
+		if d == nil || d.unrelated {
 			continue
 		}
-		nearest := true
+		nearest := i == 0 || !d.adds && len(d.dropped) == 0
 		for j, other := range versions {
-			nearest = nearest && (i == j || d.nearer(other, i < j))
+			if i != j && (other == nil || !other.unrelated) {
+				// Only another encoding accounts for other types in an old version.
+				nearest = nearest && (i == 0 || d.recoded) && d.nearer(other, i < j)
+			}
 		}
 		if nearest {
 			return i, nil
@@ -56,11 +68,15 @@ func Nearest(versions []*Difference) (int, error) {
 	return 0, err
 }
 
-// nearer compares two versions. A stored field that only the newer one has speaks for
-// that, unless all of the older one's are there, too. One that only the older has may
-// have been left out since.
+// nearer compares two versions. One that drops what the other may keep is never nearer. A
+// stored field that only the newer one has speaks for that, unless all of the older
+// one's are there, too.
 func (d *Difference) nearer(other *Difference, newer bool) bool {
-	return other == nil || isProperSubset(d.changed, other.changed) || newer && other.adds && isProperSubset(d.dropped, other.dropped)
+	if other == nil {
+		return len(d.dropped) == 0
+	}
+	return hasAll(other.dropped, d.dropped) && isProperSubset(d.changed, other.changed) ||
+		newer && other.adds && isProperSubset(d.dropped, other.dropped)
 }
 
 // isProperSubset tells whether x is a proper subset of y.
