@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/storage/storagetest"
 	"github.com/weirstream/weir/state"
 )
 
@@ -73,6 +74,30 @@ func TestTwoWritersToOneDirectory(t *testing.T) {
 	}
 	if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err != nil || len(r.Damage) > 0 || r.Entries != 12 {
 		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+// Whichever write fails, done or not, no _metadata stays without its files.
+func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
+	ctx, from, outage := t.Context(), mem.New(), errors.New("outage")
+	stored(t, from, 3, 4)
+	s, err := OpenIn(ctx, from, "saved")
+	must(t, err)
+	must(t, from.PutIfAbsent(ctx, "saved/"+committedName, fmt.Appendf(nil, `{"lineage": %q, "attempt": %d, "id": %d}`, s.meta.Lineage, s.meta.Attempt, s.meta.ID)))
+	for _, op := range []storagetest.Op{storagetest.Put, storagetest.PutIfAbsent} {
+		for i := range 4 {
+			to, fault := storagetest.NewFaulty(mem.New()), storagetest.Fault{Op: op, Skip: i / 2, After: i%2 == 0, Err: outage}
+			to.Script(fault)
+			if err := From(s).WriteIn(ctx, to, "copy"); !errors.Is(err, outage) {
+				t.Fatalf("%+v: %v", fault, err)
+			}
+			if err := From(s).WriteIn(ctx, to, "copy"); err != nil {
+				t.Fatalf("after %+v: %v", fault, err)
+			}
+			if r, err := VerifyIn(ctx, to, "copy", nil); err != nil || len(r.Damage) > 0 || r.Entries != 12 {
+				t.Errorf("after %+v: %+v, %v", fault, r, err)
+			}
+		}
 	}
 }
 

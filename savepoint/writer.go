@@ -198,7 +198,8 @@ func marks(mark []byte, m *snapshot.Metadata) bool {
 }
 
 // Write writes the savepoint into the directory dir, which must not hold a
-// snapshot. What fails leaves no snapshot there.
+// snapshot. What fails leaves no snapshot there, or a whole one if the storage fails
+// to delete it, too.
 func (w *Writer) Write(ctx context.Context, dir string) error {
 	abs, err := filepath.Abs(strings.TrimPrefix(dir, "file://"))
 	if err != nil {
@@ -229,10 +230,9 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	m := w.meta
 	m.Kind, m.Triggered, m.Operators, m.Files = snapshot.Savepoint, w.now().UnixMilli(), nil, nil
 	defer func() {
-		if err != nil {
-			for _, f := range m.Files {
-				err = errors.Join(err, blobs.Delete(context.WithoutCancel(ctx), path.Join(dir, f.Name)))
-			}
+		// Without files nothing tells its _metadata from that of a writer who was first.
+		if err != nil && (len(m.Files) > 0 || !errors.Is(err, storage.ErrExists)) {
+			err = errors.Join(err, retract(context.WithoutCancel(ctx), blobs, dir, &m))
 		}
 	}()
 	for _, p := range w.ops {
@@ -251,6 +251,29 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	}
 	if mark != nil {
 		return blobs.PutIfAbsent(ctx, path.Join(dir, committedName), mark)
+	}
+	return nil
+}
+
+// retract deletes what was written of m. Its _metadata may be there although storing
+// it has failed, and must not outlive its files.
+func retract(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) error {
+	var names []string
+	there, err := snapshot.Load(ctx, blobs, dir)
+	switch {
+	case errors.Is(err, snapshot.ErrNotSnapshot):
+	case err != nil:
+		return err
+	case there.Lineage == m.Lineage && there.Triggered == m.Triggered && slices.Equal(there.Files, m.Files):
+		names = []string{committedName, snapshot.MetadataName}
+	}
+	for _, f := range m.Files {
+		names = append(names, f.Name)
+	}
+	for _, name := range names {
+		if err := blobs.Delete(ctx, path.Join(dir, name)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -295,11 +318,11 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			}
 			return err
 		})
+		m.Files = append(m.Files, f) // it may be there in spite of an error
 		if err != nil {
 			return err
 		}
 		sub.File, sub.Increments, sub.Native = f.Name, nil, nil
-		m.Files = append(m.Files, f)
 	}
 	if len(p.op.States) == 0 {
 		p.op.KeyFormat, p.op.MaxParallelism = nil, 0
