@@ -58,7 +58,8 @@ func TestSnapshotsAmongFailures(t *testing.T) {
 				f := s.Freeze()
 				want := maps.Clone(model)
 				up := uploads.Begin(id, blobs, snapshot.CheckpointDir("job", id), true)
-				left.Store(rng.Int64N(60))
+				// How many operations there are depends on compactions: some go unharmed for sure.
+				left.Store(rng.Int64N(60) * min(id%6, 1))
 				native, err := f.StoreNative(t.Context(), up)
 				left.Store(0)
 				f.Release()
