@@ -33,6 +33,8 @@ type control struct {
 	// drawn lets updates be of drawn keys instead, as hot says: one of dist.Hot.
 	drawn atomic.Bool
 	hot   atomic.Uint64
+	// script, unless nil, tells the keys instead.
+	script atomic.Pointer[script]
 	// limit is that of all records, with a rate.
 	limit *ratelimit.Rate
 	// processed is closed when the first record is.
@@ -53,6 +55,9 @@ func newControl(keys int64) *control {
 // turn, or drawn ones. Keys that follow one another are far apart.
 func (c *control) key(int64) int64 {
 	n := c.made.Add(1) - 1
+	if s := c.script.Load(); s != nil {
+		return s.next()
+	}
 	switch {
 	case n < c.keys:
 	case c.drawn.Load():
@@ -237,6 +242,9 @@ func (r *running) awaitFirst() error {
 
 // checkpoints takes those of the percentages.
 func (r *running) checkpoints(ctx context.Context, f flags, c *control) error {
+	if f.sorted {
+		return r.sortedCheckpoints(ctx, f, c)
+	}
 	changing := f.keys // since the last checkpoint keys up to here have changed
 	for _, percent := range f.changed {
 		set := max(f.keys*int64(percent)/100, 1)

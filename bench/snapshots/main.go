@@ -37,7 +37,7 @@ type flags struct {
 	valueBytes         int
 	parallelism        int
 	changed, restore   []int
-	moving             bool
+	moving, sorted     bool
 	crash, goOn        bool
 	// generated says that the state comes from a savepoint, from is its path for that start.
 	generated bool
@@ -73,6 +73,7 @@ func main() {
 	flag.IntVar(&f.valueBytes, "value-bytes", 100, "size of the values: 8 or 100")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator at first")
 	flag.BoolVar(&f.moving, "moving", false, "change other keys before each checkpoint, instead of the same; those changed during the one before count, too")
+	flag.BoolVar(&f.sorted, "sorted", false, "change each key of a percentage once, in the order of their rows: minutes instead of hours for all of 20 GB, and less is merged meanwhile")
 	flag.BoolVar(&f.crash, "crash", false, "kill a process with that state and start it again")
 	flag.BoolVar(&f.goOn, "continue", false, "begin with the state that an earlier run with the same keys left in -checkpoint-dir, instead of writing it")
 	flag.BoolVar(&f.generated, "savepoint", false, "generate a canonical savepoint of the state and restore it, instead of writing keys in random order: many times as fast, and needs the room twice")
@@ -116,6 +117,8 @@ func (f *flags) complete(changed, restore, updates string, extra []string) (err 
 		return errors.New("-continue needs the -checkpoint-dir of an earlier run, and does not go with -crash")
 	case f.generated && (f.goOn || f.crash || f.valueBytes != 100 || f.keys > 1<<32):
 		return errors.New("-savepoint is for at most 2^32 keys with values of 100 bytes, and goes with neither -continue nor -crash")
+	case f.sorted && (f.moving || f.keys > 1<<32):
+		return errors.New("-sorted is for at most 2^32 keys, and does not go with -moving")
 	case f.during <= 0 || f.interval < 0 || f.rate < 0 || f.warm < 0:
 		return errors.New("-during must be positive, -checkpoint-interval, -rate and -warm not negative")
 	case f.valueBytes != 8 && f.valueBytes != 100:

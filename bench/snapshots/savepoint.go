@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"math/bits"
-	"slices"
 
 	"github.com/weirstream/weir/internal/backend/heap"
 	"github.com/weirstream/weir/internal/keygroup"
@@ -15,12 +13,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-const (
-	savepointName = "savepoint"
-	groups        = 128
-	// sortedTogether is of how many key groups the keys are in memory at a time.
-	sortedTogether = 16
-)
+const savepointName = "savepoint"
 
 // writeSavepoint writes a canonical savepoint below dir in which each key has been
 // counted once. Package savepoint would have all of it in memory.
@@ -57,19 +50,13 @@ func writeGroups(ctx context.Context, w *snapshot.FileWriter, op *snapshot.Opera
 		return err
 	}
 	var data []byte
-	var lists [sortedTogether][]uint64 // of hash and encoded key, which is their order
+	var lists [sortedTogether][]row
 	for first := 0; first < groups; first += sortedTogether {
-		for k := range keys {
-			hash := hasher.Hash(k)
-			if i := keygroup.Group(hash, groups) - first; uint(i) < sortedTogether {
-				lists[i] = append(lists[i], uint64(hash)<<32|uint64(bits.ReverseBytes32(uint32(k))))
-			}
-		}
+		sortRows(&lists, hasher.Hash, keys, func(group int) int { return group - first })
 		for i, list := range lists {
-			slices.Sort(list)
-			data, lists[i] = data[:0], list[:0]
-			for _, k := range list {
-				data = appendEntry(data, int64(bits.ReverseBytes32(uint32(k))))
+			data = data[:0]
+			for _, r := range list {
+				data = appendEntry(data, r.key())
 			}
 			if err := errors.Join(w.BeginGroup(first+i), w.Section(op.ID, *op.KeyFormat, op.States[0], len(list), data), w.EndGroup(), ctx.Err()); err != nil {
 				return err

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -72,6 +75,35 @@ func TestGeneratedSavepoint(t *testing.T) {
 	}
 	if r, err := savepoint.Verify(t.Context(), dir+"/"+savepointName, nil); err != nil || len(r.Damage) > 0 || r.Entries != 300_000 {
 		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+// Sorted updates reach each key of a percentage once, and no other.
+func TestSortedUpdates(t *testing.T) {
+	const keys = 2000
+	f := flags{backend: "lsm", memory: 100_000, valueBytes: 8, keys: keys, changed: []int{10, 100}, dir: t.TempDir(), localDir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
+	c := newControl(keys)
+	c.script.Store(&script{})
+	r, err := start(t.Context(), f, c, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(r.sortedCheckpoints(t.Context(), f, c), r.stop()); err != nil {
+		t.Fatal(err)
+	}
+	s, err := savepoint.Open(t.Context(), filepath.Join(f.dir, "snapshots", "chk-3"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	counts := map[string]int{}
+	for e, err := range s.Entries(t.Context(), "count", "count") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		counts[fmt.Sprint(e.Value)]++
+	}
+	if counts["1"] != 1800 || counts["2"] != 199 { // key 0 fills the pauses
+		t.Errorf("keys by their number of updates: %v", counts)
 	}
 }
 
