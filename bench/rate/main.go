@@ -97,7 +97,7 @@ func untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
 type checkpointResult struct {
 	ID           int64   `json:"id"`
 	DurationMS   float64 `json:"duration_ms"`
-	CPUMS        float64 `json:"cpu_ms"`
+	EncodingMS   float64 `json:"encoding_ms"`
 	BarrierMaxUS float64 `json:"barrier_max_us"`
 	Bytes        int64   `json:"bytes"`
 }
@@ -257,7 +257,7 @@ func options(f flags) (embedded.Options, func() []checkpointResult, func(), erro
 		mu.Lock()
 		defer mu.Unlock()
 		seen = append(seen, checkpointResult{
-			ID: e.Checkpoint, DurationMS: e.Duration.Seconds() * 1e3, CPUMS: e.Encoding.Seconds() * 1e3,
+			ID: e.Checkpoint, DurationMS: e.Duration.Seconds() * 1e3, EncodingMS: e.Encoding.Seconds() * 1e3,
 			BarrierMaxUS: float64(e.BarrierMax.Nanoseconds()) / 1e3, Bytes: e.Bytes,
 		})
 	}
@@ -288,7 +288,7 @@ func show(r result, asJSON bool) error {
 		fmt.Printf("  filled with %.2f M keys/s\n", r.FillPerSecond/1e6)
 	}
 	for _, c := range r.Checkpoints {
-		fmt.Printf("  checkpoint %d: %.0f ms, encoding %.0f ms, barrier at most %.0f µs, %d bytes\n", c.ID, c.DurationMS, c.CPUMS, c.BarrierMaxUS, c.Bytes)
+		fmt.Printf("  checkpoint %d: %.0f ms, encoding %.0f ms, barrier at most %.0f µs, %d bytes\n", c.ID, c.DurationMS, c.EncodingMS, c.BarrierMaxUS, c.Bytes)
 	}
 	if w := warned(r.Warnings); w != "" {
 		fmt.Println(" ", w)

@@ -26,10 +26,10 @@ func (a *attempt) Snapshot(t stage.TaskID, b *stage.Barrier, parts []stage.Part,
 	}
 	r := a.regionOf[t]
 	r.writers.Go(func() {
-		var ack coord.Ack
-		var err error
 		killpoint.Reach("snapshot.write")
-		cpu := cpuTime(func() { ack, err = a.write(r.ctx, t, b, parts) })
+		// Not CPU time: that takes a thread of its own, which each turn would have to wake.
+		begin := time.Now()
+		ack, err := a.write(r.ctx, t, b, parts)
 		killpoint.Reach("snapshot.written")
 		if err != nil {
 			var codec encodeError
@@ -40,7 +40,7 @@ func (a *attempt) Snapshot(t stage.TaskID, b *stage.Barrier, parts []stage.Part,
 			a.coordinator.Decline(t, b.ID, err)
 			return
 		}
-		ack.BarrierNanos, ack.AsyncNanos = int64(took), int64(cpu)
+		ack.BarrierNanos, ack.AsyncNanos = int64(took), int64(time.Since(begin))
 		a.coordinator.Ack(ack)
 	})
 }

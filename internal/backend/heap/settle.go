@@ -3,6 +3,7 @@ package heap
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
@@ -183,6 +184,9 @@ func (f *Frozen) settle(files, overlayOnly bool) error {
 	return nil
 }
 
+// turnRows is how many rows are written in one turn: about a millisecond.
+const turnRows = 2048
+
 // settleGroup writes the rows of the changed entries of a group.
 func (f *Frozen) settleGroup(i int, cold, hot Rows) (err error) {
 	p := &f.captures[i]
@@ -195,6 +199,9 @@ func (f *Frozen) settleGroup(i int, cold, hot Rows) (err error) {
 	for n, at := 0, 0; at < len(s.entries); n, at = n+1, at+int(c.size/8) {
 		if n%warmed == 0 {
 			f.warm(c.touched, at)
+		}
+		if (f.settling.hot+f.settling.cold+1)%turnRows == 0 {
+			runtime.Gosched() // the stages come first
 		}
 		e := unsafe.Pointer(&s.entries[at])
 		to := cold
