@@ -78,7 +78,7 @@ func (m migrating[Old, New]) Differences(stored Format) []*schema.Difference {
 
 // Resolve implements Resolver.
 func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
-	nearest, err := schema.Nearest(m.Differences(stored))
+	nearest, err := schema.Nearest(stored.ID, m.Differences(stored))
 	if err != nil {
 		return nil, incompatible(stored, m.Format(), err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -35,7 +36,7 @@ func (f *form[T]) from(stored codec.Format, chain migrations) (conversion, error
 		return f.resolved(stored)
 	}
 	own := differences(stored, f.format, f.codec)
-	nearest, err := schema.Nearest(append(own, chain.differences(t, stored)...))
+	nearest, err := schema.Nearest(stored.ID, append(own, chain.differences(t, stored)...))
 	if err != nil {
 		return conversion{}, err
 	}
@@ -205,11 +206,21 @@ func (f *form[T]) accumulator(stored codec.Format, same bool, chain migrations) 
 	if same {
 		return f.from(stored, chain)
 	}
-	if m := chain.last(reflect.TypeFor[T]()); m != nil {
-		return f.migrated(stored, m, chain)
+	t := reflect.TypeFor[T]()
+	old := chain.differences(t, stored)
+	// The present type may be alike an old one: the Kind tells those apart, and no others.
+	if i := slices.IndexFunc(old, (*schema.Difference).IsNone); i < 0 {
+		own := differences(stored, f.format, f.codec)
+		if nearest, err := schema.Nearest(stored.ID, append(own, old...)); err != nil || nearest < len(own) {
+			return conversion{}, errDetail
+		}
+	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsNone) {
+		return conversion{}, errAlike
 	}
-	return conversion{}, errDetail
+	return f.migrated(stored, chain.last(t), chain)
 }
+
+var errAlike = errors.New("several old types of its migrations are stored alike: keep one, from the type that has stored it")
 
 // Accumulator is how accumulators stored in a format become those of the type
 // Acc. same tells that the same aggregate has stored them; fresh makes one of no

@@ -102,6 +102,39 @@ func TestMigrateOnlyFromJustTheStoredFields(t *testing.T) {
 	wantAmbiguous[mistyped, bare](t)
 }
 
+func TestMigrateFromJSON(t *testing.T) {
+	old := codec.JSON[priceV1]()
+	s, _ := newStore(t, 1, declareEvery[priceV1](false, []Option{Codec(old)}))
+	check := func(option Option) error {
+		r := NewRegistry("op")
+		declareEvery[price](false, []Option{option})(r)
+		return r.Check(s.snapshot(t).states)
+	}
+	c, err := codec.Migrate(nil, nil, fromEuros)
+	ok(t, err)
+	wants(t, check(Codec(c)), "codec.JSON of the old type")
+	wants(t, check(Migrate(fromEuros)), "codec.JSON of the old type")
+	ok(t, check(Migrate(fromEuros, old)))
+}
+
+// That the aggregate is another does not say which type its accumulators had.
+func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
+	type (
+		euros struct{ N, Euros int64 }
+		cents struct{ N, Cents int64 }
+		dimes cents
+		mills cents
+	)
+	f, err := accumulatorForm[cents]()
+	ok(t, err)
+	_, _, err = Accumulator[cents](f.format, false, nil, Migrate(zeroOf[euros, cents]))
+	wants(t, err, "cannot become another one")
+	_, _, err = Accumulator[mills](f.format, false, nil, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
+	wants(t, err, "stored alike")
+	_, _, err = Accumulator[mills](f.format, false, nil, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
+	ok(t, err)
+}
+
 // wantAmbiguous wants a stored price to be refused.
 func wantAmbiguous[Old, New any](t *testing.T) {
 	t.Helper()

@@ -40,13 +40,21 @@ func (d *Difference) IsNone() bool { return d != nil && !d.unrelated && len(d.ch
 var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and a guess could skip one or repeat it: " +
 	"if it was stored after a migration take that one out, else give the old type just the stored fields")
 
+var errJSON = errors.New("JSON does not tell which type has stored it, and each would read it: " +
+	"if it was stored after a migration take that one out, else give the migration codec.JSON of the old type")
+
 // Nearest tells of the differences to the versions of a type, newest first, which
-// one has stored a value: 0 if none can read it. A wrong guess would skip a migration
-// or repeat it. So an old version must have just the stored fields, and the newest,
-// which goes on changing, must be clearly nearer than each of them.
-func Nearest(versions []*Difference) (int, error) {
+// one has stored a value in the format storedID: 0 if none can read it.
+//
+// A wrong guess would skip a migration or repeat it. So an old version must have just
+// the stored fields, and the newest, which goes on changing, must be clearly nearer
+// than each of them.
+func Nearest(storedID string, versions []*Difference) (int, error) {
 	if i := slices.IndexFunc(versions, (*Difference).IsNone); i >= 0 {
 		return i, nil
+	}
+	if storedID == "json" {
+		return 0, errJSON
 	}
 	var err error
 	for i, d := range versions {
