@@ -146,11 +146,14 @@ func (t target) filesOf(ack Ack) []string {
 // notice sums up what the tasks reported; now is in ms.
 func (b *barrier) notice(now int64) Notice {
 	n := Notice{
-		ID: b.ID, Kind: b.Kind, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
+		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
 		Duration: time.Duration(now-b.Triggered) * time.Millisecond,
 	}
 	for _, ack := range b.acks {
 		n.Bytes += ack.Bytes
+		for _, f := range ack.Files {
+			n.FullBytes += f.Size
+		}
 		n.SyncNanos += ack.SyncNanos
 		n.AsyncNanos += ack.AsyncNanos
 		n.BarrierNanos = max(n.BarrierNanos, ack.BarrierNanos)

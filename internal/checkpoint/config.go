@@ -80,8 +80,10 @@ type Notice struct {
 	Tasks, Acked int
 	// Duration from the trigger on.
 	Duration time.Duration
-	// Bytes written by the tasks.
-	Bytes int64
+	// Bytes written by the tasks; FullBytes includes the files of earlier ones that it needs.
+	Bytes, FullBytes int64
+	// Native tells that a savepoint was asked for in that format.
+	Native bool
 	// SyncNanos and AsyncNanos sum what the tasks spent; BarrierNanos is the
 	// longest time that one of them spent on the barrier.
 	SyncNanos, AsyncNanos, BarrierNanos int64

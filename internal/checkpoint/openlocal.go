@@ -61,6 +61,17 @@ func OpenPath(ctx context.Context, o Opener) func(path string) (blobs storage.Bl
 	}
 }
 
+// SamePlace reports whether two paths, as OpenPath takes them, lead to one snapshot.
+func SamePlace(a, b string) bool {
+	directory := func(path string) string {
+		if location.IsURL(path) {
+			return strings.TrimSuffix(location.Join(path), "/"+snapshot.MetadataName)
+		}
+		return directoryOf(filepath.Clean(strings.TrimPrefix(path, "file://")))
+	}
+	return sameStorage(directory(a), directory(b))
+}
+
 // sameStorage reports whether two names of storages are of one: a directory may
 // have several, by symbolic links or mounts.
 func sameStorage(a, b string) bool {

@@ -25,15 +25,16 @@ const (
 type SnapshotStatus struct {
 	ID    int64
 	State SnapshotState
-	// Savepoint tells it from a checkpoint.
-	Savepoint bool
+	// Savepoint tells it from a checkpoint, Native that it was asked for in that format.
+	Savepoint, Native bool
 	// Path is its directory.
 	Path string
 	// Triggered is when it began, Ended when it completed or failed; zero
 	// while it is under way.
 	Triggered, Ended time.Time
-	// Bytes written by the subtasks.
-	Bytes int64
+	// Bytes written by the subtasks. FullBytes includes the files of earlier
+	// checkpoints that an incremental one needs.
+	Bytes, FullBytes int64
 	// Subtasks take part; Acknowledged have stored their part.
 	Subtasks, Acknowledged int
 	// Failure is why it failed.
@@ -85,8 +86,8 @@ func (j *Job) History() History {
 
 func snapshotStatus(n coord.Notice) SnapshotStatus {
 	s := SnapshotStatus{
-		ID: n.ID, State: SnapshotCompleted, Savepoint: n.Kind == snapshot.Savepoint, Path: n.Path,
-		Triggered: time.UnixMilli(n.Triggered), Bytes: n.Bytes, Subtasks: n.Tasks, Acknowledged: n.Acked,
+		ID: n.ID, State: SnapshotCompleted, Savepoint: n.Kind == snapshot.Savepoint, Native: n.Native, Path: n.Path,
+		Triggered: time.UnixMilli(n.Triggered), Bytes: n.Bytes, FullBytes: n.FullBytes, Subtasks: n.Tasks, Acknowledged: n.Acked,
 	}
 	s.Ended = s.Triggered.Add(n.Duration)
 	if n.Err != nil {

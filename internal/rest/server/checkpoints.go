@@ -51,11 +51,14 @@ func first(p **rest.Checkpoint, c rest.Checkpoint) {
 func (s *Server) checkpoint(sn embedded.SnapshotStatus) rest.Checkpoint {
 	c := rest.Checkpoint{
 		Class: "completed", Status: rest.CheckpointCompleted, ID: sn.ID, Savepoint: sn.Savepoint, Type: "CHECKPOINT",
-		Triggered: millis(sn.Triggered), LatestAck: millis(sn.Ended), Bytes: sn.Bytes, StateSize: sn.Bytes,
+		Triggered: millis(sn.Triggered), LatestAck: millis(sn.Ended), Bytes: sn.Bytes, StateSize: sn.FullBytes,
 		Subtasks: sn.Subtasks, Acknowledged: sn.Acknowledged, Path: sn.Path,
 	}
 	if sn.Savepoint {
 		c.Type, c.SavepointFormat = "SAVEPOINT", rest.Canonical
+	}
+	if sn.Native {
+		c.SavepointFormat = rest.Native
 	}
 	ended := sn.Ended
 	switch sn.State {
@@ -77,8 +80,11 @@ func summary(done []rest.Checkpoint) rest.Summary {
 		}
 		return distribution(vs)
 	}
-	bytes := over(func(c rest.Checkpoint) int64 { return c.Bytes })
-	return rest.Summary{Bytes: bytes, StateSize: bytes, Duration: over(func(c rest.Checkpoint) int64 { return c.Duration })}
+	return rest.Summary{
+		Bytes:     over(func(c rest.Checkpoint) int64 { return c.Bytes }),
+		StateSize: over(func(c rest.Checkpoint) int64 { return c.StateSize }),
+		Duration:  over(func(c rest.Checkpoint) int64 { return c.Duration }),
+	}
 }
 
 // distribution sorts the values.

@@ -47,7 +47,7 @@ type Config struct {
 	Cancel func()
 	// Checkpoints are the effective options.
 	Checkpoints checkpoint.Options
-	// StateBackend is shown.
+	// StateBackend is heap or lsm.
 	StateBackend string
 	// Version of Weir.
 	Version string

@@ -413,7 +413,7 @@ func TestRefusals(t *testing.T) {
 		{"savepoints", `{"formatType":"COMPACT"}`, "allowed is CANONICAL or NATIVE"},
 		{"savepoints", `{"cancel-job":true}`, "/stop stops the job with a savepoint"},
 		{"savepoints", `{"triggerId":"x"}`, "32 hexadecimal digits"},
-		{"checkpoints", `{"checkpointType":"INCREMENTAL"}`, "every checkpoint is a full one"},
+		{"checkpoints", `{"checkpointType":"INCREMENTAL"}`, "allowed is CONFIGURED or FULL"},
 		{"checkpoints", `{"checkpointType":"x"}`, "allowed is CONFIGURED or FULL"},
 	} {
 		h.refused("POST", "/jobs/JOB/"+c.path, c.body, 400, c.says)

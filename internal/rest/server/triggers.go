@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/rest"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -19,12 +16,12 @@ func (s *Server) triggerCheckpoint(r *http.Request) (any, error) {
 	if err := readBody(r, &req); err != nil {
 		return nil, err
 	}
-	switch strings.ToUpper(req.CheckpointType) {
-	case "", "CONFIGURED", "FULL":
-	case "INCREMENTAL":
-		return nil, problemf(http.StatusBadRequest, "checkpointType INCREMENTAL is not offered: every checkpoint is a full one")
-	default:
-		return nil, problemf(http.StatusBadRequest, "checkpointType %q: allowed is CONFIGURED or FULL", req.CheckpointType)
+	configured := "FULL"
+	if s.Checkpoints.Incremental || s.StateBackend == string(embedded.LSM) {
+		configured = "INCREMENTAL"
+	}
+	if t := strings.ToUpper(req.CheckpointType); t != "" && t != "CONFIGURED" && t != configured {
+		return nil, problemf(http.StatusBadRequest, "checkpointType %q: allowed is CONFIGURED or %s, as the checkpoints of this job are; a savepoint is always full", req.CheckpointType, configured)
 	}
 	return s.begin(r, req.TriggerID, s.refuseIdle, func(ctx context.Context) rest.Operation {
 		id, err := s.Job.Checkpoint(ctx)
@@ -166,16 +163,5 @@ func (s *Server) needs(path string) bool {
 			return false
 		}
 	}
-	return clean(h.LastRestored.Path) == clean(path)
-}
-
-func clean(path string) string {
-	if location.IsURL(path) {
-		return strings.TrimSuffix(location.Join(path), "/"+snapshot.MetadataName)
-	}
-	path = filepath.Clean(strings.TrimPrefix(path, "file://"))
-	if filepath.Base(path) == snapshot.MetadataName {
-		path = filepath.Dir(path)
-	}
-	return path
+	return checkpoint.SamePlace(h.LastRestored.Path, path)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -60,7 +59,7 @@ func (p *Program) neededBy(ctx context.Context, r *request, d disposal, path str
 			return "", fmt.Errorf("ask job %s whether it needs the savepoint: %w", j.Name, err)
 		}
 		from, done := c.Latest.Restored, c.Latest.Completed
-		if from != nil && isAt(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
+		if from != nil && checkpoint.SamePlace(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
 			return fmt.Sprintf("job %s, which runs and has completed no checkpoint since it began from it,", j.Name), nil
 		}
 	}
@@ -70,20 +69,11 @@ func (p *Program) neededBy(ctx context.Context, r *request, d disposal, path str
 	}
 	for _, t := range lines {
 		// It is named as well where it could not be read just now.
-		if from := t.Next.From; from != nil && isAt(from.Path, path) {
+		if from := t.Next.From; from != nil && checkpoint.SamePlace(from.Path, path) {
 			return "the same command of job " + t.Job, nil
 		}
 	}
 	return "", nil
-}
-
-// isAt tells whether a recorded path leads to a directory, which may have other
-// names by links.
-func isAt(recorded, dir string) bool {
-	recorded = directoryOf(recorded)
-	x, xerr := os.Stat(recorded)
-	y, yerr := os.Stat(dir)
-	return recorded == dir || xerr == nil && yerr == nil && os.SameFile(x, y)
 }
 
 // standingIn tells where the jobs stand that may need the savepoint.

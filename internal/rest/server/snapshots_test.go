@@ -1,0 +1,39 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/weirstream/weir/runner/embedded"
+)
+
+func TestDisposalByAnotherName(t *testing.T) {
+	h, dir := newHarness(t), t.TempDir()
+	t.Chdir(dir)
+	if err := os.Symlink(dir, "link"); err != nil {
+		t.Fatal(err)
+	}
+	h.job.history.LastRestored = &embedded.RestoredStatus{Path: dir, Time: start}
+	for _, path := range []string{".", "_metadata", "link/", dir + "/link/_metadata"} {
+		h.refused("POST", "/savepoint-disposal", fmt.Sprintf(`{"savepoint-path":%q}`, path), 409, "is needed")
+	}
+}
+
+func TestIncrementalIsNotCalledFull(t *testing.T) {
+	for _, change := range []func(*Config){
+		func(c *Config) { c.StateBackend = "lsm" },
+		func(c *Config) { c.Checkpoints.Incremental = true },
+	} {
+		h := newHarness(t, change)
+		h.refused("POST", "/jobs/JOB/checkpoints", `{"checkpointType":"FULL"}`, 400, "CONFIGURED or INCREMENTAL")
+		h.job.history.Snapshots = []embedded.SnapshotStatus{
+			{ID: 2, State: embedded.SnapshotCompleted, Savepoint: true, Native: true},
+			{ID: 1, State: embedded.SnapshotCompleted, Bytes: 10, FullBytes: 70},
+		}
+		h.want("GET", "/jobs/JOB/checkpoints", "", 200, map[string]any{
+			"latest.savepoint.savepointFormat": "NATIVE", "summary.state_size.max": 70,
+			"latest.completed.checkpointed_size": 10, "latest.completed.state_size": 70,
+		})
+	}
+}
