@@ -69,10 +69,12 @@ func (b *Broadcast[K, V]) Len() int { return len(b.m.index) }
 func (b *Broadcast[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		b.m.walks++
-		defer func() { b.m.walks-- }()
-		entries := b.m.entries
-		for i := range entries {
-			if p := &entries[i]; p.live && !yield(p.key, p.val) {
+		defer func() {
+			b.m.walks--
+			b.m.closeGaps()
+		}()
+		for i := range len(b.m.entries) { // they may move, but keep their positions
+			if p := &b.m.entries[i]; p.live && !yield(p.key, p.val) {
 				return
 			}
 		}
@@ -113,10 +115,12 @@ func (b *Broadcast[K, V]) Clear() error {
 	if err := b.m.write(); err != nil {
 		return err
 	}
-	for i := range b.m.entries {
-		b.m.entries[i] = broadcastEntry[K, V]{} // an iteration may be under way
+	if b.m.walks == 0 {
+		b.m.reset(0)
+		return nil
 	}
-	b.m.reset(0)
+	clear(b.m.entries)
+	clear(b.m.index)
 	return nil
 }
 
@@ -192,13 +196,14 @@ func (m *broadcastMap[K, V]) remove(key []byte) {
 	}
 	delete(m.index, string(key))
 	m.entries[i] = broadcastEntry[K, V]{}
-	if gaps := len(m.entries) - len(m.index); gaps >= minGaps && gaps > len(m.index) && m.walks == 0 {
-		m.closeGaps()
-	}
+	m.closeGaps()
 }
 
-// closeGaps moves the entries together. No iteration may be under way.
+// closeGaps moves the entries together if gaps are many, and no iteration is under way.
 func (m *broadcastMap[K, V]) closeGaps() {
+	if gaps := len(m.entries) - len(m.index); gaps < minGaps || gaps <= len(m.index) || m.walks > 0 {
+		return
+	}
 	moved := make([]int, len(m.entries))
 	live := make([]broadcastEntry[K, V], 0, len(m.index))
 	for i, p := range m.entries {

@@ -221,3 +221,24 @@ func FuzzBroadcast(f *testing.F) {
 		equals(t, "restored", maps.Collect(c.All()), maps.Collect(b.All()))
 	})
 }
+
+// An iteration sees changes also after the entries have outgrown their memory.
+func TestBroadcastGrowsWhileItIsIterated(t *testing.T) {
+	_, b := newBroadcast[int, int](t)
+	for k := range 4 {
+		ok(t, b.Put(k, 1))
+	}
+	var seen []int
+	for k, v := range b.All() {
+		seen = append(seen, k, v)
+		if k == 2 {
+			ok(t, b.Clear())
+		}
+		for more := range 100 {
+			ok(t, b.Put(10+more, 0))
+		}
+		ok(t, errors.Join(b.Remove(1), b.Put(2, 7)))
+	}
+	equals(t, "keys and values", fmt.Sprint(seen), "[0 1 2 7]")
+	equals(t, "left", len(maps.Collect(b.All())), 101)
+}
