@@ -3,10 +3,12 @@ package idleconn
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
+	"time"
 )
 
-// Dialer makes connections as Dial does, and closes those that a client keeps
+// Dialer makes connections for HTTP as Dial does, and closes those that a client keeps
 // for requests that do not come any more.
 type Dialer struct {
 	mu     sync.Mutex
@@ -49,6 +51,22 @@ func (d *Dialer) Close() error {
 type kept struct {
 	net.Conn
 	dialer *Dialer
+}
+
+// piece is how much has to be sent within Timeout.
+const piece = 64 << 10
+
+// Write counts progress against silence: net/http waits for the answer all the while a
+// request is sent. That is not for all connections, as heartbeats would count, too.
+func (k *kept) Write(p []byte) (n int, err error) {
+	for part := range slices.Chunk(p, piece) {
+		_ = k.SetReadDeadline(time.Now().Add(Timeout)) // if it is closed the write tells
+		written, err := k.Conn.Write(part)
+		if n += written; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
 }
 
 func (k *kept) Close() error {

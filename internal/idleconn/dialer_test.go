@@ -2,9 +2,37 @@ package idleconn
 
 import (
 	"errors"
+	"io"
 	"net"
+	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 )
+
+func TestSlowUploadIsNotSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pieces = 10
+		client, server := net.Pipe()
+		c, answer := &kept{Conn: &conn{Conn: client, timeout: Timeout}}, make(chan error)
+		go func() {
+			_, err := c.Read(make([]byte, 1))
+			answer <- err
+		}()
+		go func() {
+			for range pieces {
+				time.Sleep(Timeout / 2)
+				_, _ = io.CopyN(io.Discard, server, piece)
+			}
+		}()
+		if n, err := c.Write(make([]byte, pieces*piece)); n != pieces*piece || err != nil {
+			t.Errorf("%d bytes are sent: %v", n, err)
+		}
+		if err := <-answer; !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("in the silence that follows: %v", err)
+		}
+	})
+}
 
 func TestDialerClosesWhatIsOpen(t *testing.T) {
 	addr := listen(t)
