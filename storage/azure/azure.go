@@ -77,6 +77,17 @@ func place(containerURL, container string) string {
 	return strings.TrimSuffix(u.Host+strings.TrimSuffix(u.Path, "/"+container), "/")
 }
 
+// isOfAccount tells whether a connection string, which leads to a place, may be of an
+// account. One with a signature and a domain of its own does not tell.
+func isOfAccount(connection, place, account string) bool {
+	for setting := range strings.SplitSeq(connection, ";") {
+		if name, ok := strings.CutPrefix(setting, "AccountName="); ok {
+			return name == account
+		}
+	}
+	return !strings.Contains(place, ".blob.") || strings.HasPrefix(place, account+".")
+}
+
 func override(o *azureblob.ServiceURLOptions, params url.Values) error {
 	for name, values := range params {
 		value := values[0]
@@ -120,6 +131,9 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 		client, err := container.NewClientFromConnectionString(connection, name, o)
 		if err != nil {
 			return nil, fmt.Errorf("AZURE_STORAGE_CONNECTION_STRING: %w: %w", storage.ErrFatal, err)
+		}
+		if at := place(client.URL(), name); !isOfAccount(connection, at, account.AccountName) {
+			return nil, fmt.Errorf("AZURE_STORAGE_CONNECTION_STRING leads to %s and not to the account %s: give credentials of that one: %w", at, account.AccountName, storage.ErrFatal)
 		}
 		return client, nil
 	}

@@ -193,3 +193,15 @@ func TestPlace(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionStringOfAnotherAccount(t *testing.T) {
+	t.Setenv("AZURE_STORAGE_KEY", "")
+	for _, connection := range []string{"AccountName=one;AccountKey=eA==", "BlobEndpoint=https://one.blob.core.windows.net;SharedAccessSignature=sig=x"} {
+		t.Setenv("AZURE_STORAGE_CONNECTION_STRING", connection)
+		for _, account := range []string{"one", "other"} {
+			if _, err := (scheme{}).client(&azureblob.ServiceURLOptions{AccountName: account}, "c", &idleconn.Dialer{}); (err == nil) != (account == "one") {
+				t.Errorf("%s for the account %s: %v", connection, account, err)
+			}
+		}
+	}
+}

@@ -8,12 +8,14 @@
 package hdfs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"os/user"
+	"strings"
 
 	"github.com/colinmarc/hdfs/v2"
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
@@ -59,18 +61,33 @@ func (s scheme) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
 func clientOptions(u *url.URL, conf hadoopconf.HadoopConf) (hdfs.ClientOptions, error) {
 	o := hdfs.ClientOptionsFromConf(conf)
 	o.NamenodeDialFunc, o.DatanodeDialFunc = idleconn.Dial(idleconn.Timeout), idleconn.Dial(idleconn.Timeout)
-	logical := conf["dfs.ha.namenodes."+u.Host] != ""
-	switch {
-	case u.Host != "" && !logical && u.Port() == "":
-		o.Addresses = []string{net.JoinHostPort(u.Hostname(), defaultPort)}
-	case u.Host != "" && !logical:
-		o.Addresses = []string{u.Host}
-	case len(o.Addresses) == 0:
+	if o.Addresses = nameNodes(u, conf); len(o.Addresses) == 0 {
 		return o, fmt.Errorf("%s names no NameNode, and there is no configuration that does: write hdfs://NAMENODE:PORT/PATH, or set HADOOP_CONF_DIR: %w", u, storage.ErrFatal)
 	}
 	var err error
 	o.User, err = userOf(u)
 	return o, err
+}
+
+// nameNodes are the addresses of the one cluster that a URL means. The client
+// would take those of all clusters in the configuration.
+func nameNodes(u *url.URL, conf hadoopconf.HadoopConf) (addresses []string) {
+	if u.Host == "" {
+		var err error
+		if u, err = url.Parse(strings.TrimSpace(cmp.Or(conf["fs.defaultFS"], conf["fs.default.name"]))); err != nil || u.Scheme != "hdfs" || u.Host == "" {
+			return nil
+		}
+	}
+	key, nodes := "dfs.namenode.rpc-address."+u.Host, conf["dfs.ha.namenodes."+u.Host]
+	if nodes == "" {
+		return []string{cmp.Or(conf[key], net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)))}
+	}
+	for node := range strings.SplitSeq(nodes, ",") {
+		if address := conf[key+"."+strings.TrimSpace(node)]; address != "" {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }
 
 // userOf is the user as whom to act, as Hadoop's own client chooses it.

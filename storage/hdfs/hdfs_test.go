@@ -88,3 +88,16 @@ func TestColonsAreEscaped(t *testing.T) {
 		}
 	}
 }
+
+func TestSeveralClusters(t *testing.T) {
+	conf := map[string]string{
+		"fs.defaultFS": "hdfs://prod", "dfs.ha.namenodes.prod": "a, b", "dfs.ha.namenodes.backup": "a",
+		"dfs.namenode.rpc-address.prod.a": "p1:1", "dfs.namenode.rpc-address.prod.b": "p2:1",
+		"dfs.namenode.rpc-address.backup.a": "b1:1", "dfs.namenode.rpc-address.single": "s:1",
+	}
+	for host, want := range map[string]string{"": "p1:1 p2:1", "prod": "p1:1 p2:1", "backup": "b1:1", "single": "s:1", "other": "other:8020"} {
+		if o, err := clientOptions(&url.URL{Host: host}, conf); err != nil || strings.Join(o.Addresses, " ") != want {
+			t.Errorf("hdfs://%s/ is at %v, want %s: %v", host, o.Addresses, want, err)
+		}
+	}
+}
