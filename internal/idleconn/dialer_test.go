@@ -21,7 +21,7 @@ func TestSlowUploadIsNotSilence(t *testing.T) {
 		}()
 		go func() {
 			for range pieces {
-				time.Sleep(Timeout / 2)
+				time.Sleep(Timeout / 2) //nolint:forbidigo // the virtual clock moves
 				_, _ = io.CopyN(io.Discard, server, piece)
 			}
 		}()
