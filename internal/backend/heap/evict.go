@@ -17,6 +17,10 @@ const (
 	evictShare    = 8
 	// arenaReserve is the part of a full arena that is kept free, as a divisor.
 	arenaReserve = 16
+	// handStride is how many pages the hand goes on; odd, so that it comes to all. Keys
+	// arrive everywhere: ahead of a hand that left out none, the table would fill up
+	// into one run, which each removal has to go through.
+	handStride = 7
 )
 
 // makeRoom sees to it that n more entries fit into the table of a group. It
@@ -74,7 +78,7 @@ func (c *core) evict(g int, n uint32) {
 }
 
 // turnHand moves the hand of a group until n entries are evicted, at most
-// twice round: the second time everything but the batch goes. kept says that
+// twice over each page: the second time everything but the batch goes. kept says that
 // changed entries must stay.
 func (c *core) turnHand(g int, n uint32, kept bool) (evicted uint32) {
 	t, b := &c.tables[g], &c.below.groups[g]
@@ -95,6 +99,7 @@ func (c *core) turnHand(g int, n uint32, kept bool) (evicted uint32) {
 		b.hand = (pos + 1) & t.mask
 		if b.hand&(pagePositions-1) == 0 {
 			b.visited[pos>>pageShift] = c.below.batch
+			b.hand = (b.hand + (handStride-1)*pagePositions) & t.mask
 		}
 	}
 	return evicted
