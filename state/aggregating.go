@@ -26,6 +26,7 @@ type aggregate[In, Acc, Out any] struct {
 // aggregator must be without pointers, or a []byte. A codec cannot be given.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
+	o.migrations = o.migrations.ofAccumulators()
 	c := &aggregate[In, Acc, Out]{single: single[Acc]{cell: r.cell(o)}, agg: a}
 	c.f = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.ttl.on()}
 	r.declare(c.f, o, func() error { return c.init(o) })

@@ -211,7 +211,11 @@ func (f *form[T]) accumulator(stored codec.Format, same bool, chain migrations) 
 	// The present type may be alike an old one: the Kind tells those apart, and no others.
 	if i := slices.IndexFunc(old, (*schema.Difference).IsNone); i < 0 {
 		own := differences(stored, f.format, f.codec)
-		if nearest, err := schema.Nearest(stored.ID, append(own, old...)); err != nil || nearest < len(own) {
+		nearest, err := schema.Nearest(stored.ID, append(own, old...))
+		if err != nil && len(old) > 0 {
+			return conversion{}, fmt.Errorf("%w without a migration: %w", errDetail, err)
+		}
+		if nearest < len(own) {
 			return conversion{}, errDetail
 		}
 	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsNone) {
@@ -233,7 +237,7 @@ func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts
 		return 0, conv, err
 	}
 	f.fresh = fresh
-	c, err := f.accumulator(stored, same, collect(opts).migrations)
+	c, err := f.accumulator(stored, same, collect(opts).migrations.ofAccumulators())
 	return c.size, entry.Conversion{Append: c.append, Notes: c.notes}, err
 }
 

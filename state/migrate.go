@@ -56,6 +56,7 @@ type migrator interface {
 	differences(stored codec.Format) []*schema.Difference
 	// reader returns what decodes stored values, as the new type, and how they become the old one.
 	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), before conversion, err error)
+	ofAccumulators() migrator
 }
 
 // migrations are those of a state.
@@ -144,6 +145,14 @@ func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 	return schema.Differ(from, to.For(t))
 }
 
+// ofAccumulators is the same chain for accumulators, which store enumerations by number.
+func (ms migrations) ofAccumulators() (chain migrations) {
+	for _, m := range ms {
+		chain = append(chain, m.ofAccumulators())
+	}
+	return chain
+}
+
 // without is what is left of a chain below a type.
 func (ms migrations) without(t reflect.Type) migrations {
 	return slices.DeleteFunc(slices.Clone(ms), func(m migrator) bool { _, to := m.types(); return to == t })
@@ -152,6 +161,22 @@ func (ms migrations) without(t reflect.Type) migrations {
 type migration[Old, New any] struct {
 	convert func(Old) (New, error)
 	codec   codec.Codec[Old]
+	// accumulators tells that Old was stored in the form of one.
+	accumulators bool
+}
+
+func (m *migration[Old, New]) ofAccumulators() migrator {
+	return &migration[Old, New]{convert: m.convert, codec: m.codec, accumulators: true}
+}
+
+// form is that in which Old was stored, by c unless that is nil.
+func (m *migration[Old, New]) form(c codec.Codec[Old]) (form[Old], error) {
+	if m.accumulators && m.codec == nil {
+		if f, err := accumulatorForm[Old](); err == nil {
+			return f, nil
+		}
+	}
+	return newForm(c)
 }
 
 func (*migration[Old, New]) types() (from, to reflect.Type) {
@@ -163,7 +188,7 @@ func (m *migration[Old, New]) format(keyed bool) codec.Format {
 	if c == nil && !keyed {
 		c, _ = codec.For[Old]() // what has none was in no operator state
 	}
-	f, _ := newForm(c) // reader tells
+	f, _ := m.form(c) // reader tells
 	return f.format
 }
 
@@ -173,7 +198,7 @@ func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Differe
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {
-	f, err := newForm(m.codec)
+	f, err := m.form(m.codec)
 	if err != nil {
 		return nil, conversion{}, fmt.Errorf("migration from %s: %w", typeName[Old](), err)
 	}

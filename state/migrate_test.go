@@ -135,6 +135,32 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 	ok(t, err)
 }
 
+// An accumulator has enumerations by number, where a value has them by name.
+func TestMigrateAccumulatorsWithNames(t *testing.T) {
+	type (
+		v1 struct{ Worst level }
+		v2 struct {
+			Worst level
+			Twice int64
+		}
+	)
+	f, err := accumulatorForm[v1]()
+	ok(t, err)
+	twice := Migrate(func(v v1) (v2, error) { return v2{v.Worst, 2 * int64(v.Worst)}, nil })
+	for _, same := range []bool{true, false} {
+		_, conv, err := Accumulator[v2](f.format, same, nil, twice)
+		ok(t, err)
+		got, err := conv.Append(nil, []byte{0: 3, 7: 0})
+		ok(t, err)
+		equals(t, "accumulator", got, []byte{0: 3, 8: 6, 15: 0})
+	}
+
+	s, _ := newStore(t, 1, func(r *Registry) any { return AggregatingIn(r, "a", highest{}) })
+	r := NewRegistry("op")
+	AggregatingIn(r, "a", extremes3{}, Migrate(zeroOf[level, accV3]))
+	ok(t, r.Check(s.snapshot(t).states))
+}
+
 // wantAmbiguous wants a stored price to be refused.
 func wantAmbiguous[Old, New any](t *testing.T) {
 	t.Helper()
