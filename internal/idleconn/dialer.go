@@ -3,6 +3,7 @@ package idleconn
 import (
 	"context"
 	"net"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +15,14 @@ type Dialer struct {
 	mu     sync.Mutex
 	open   map[*kept]struct{}
 	closed bool
+}
+
+// Configure makes t connect by the Dialer, and give up where a server stays silent.
+func (d *Dialer) Configure(t *http.Transport) {
+	t.DialContext = d.DialContext
+	t.ResponseHeaderTimeout = Timeout
+	// Requests share a connection of HTTP/2, and new ones would keep a dead one alive.
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: Timeout / 2, PingTimeout: Timeout / 2}
 }
 
 // DialContext connects, with Timeout, until the Dialer is closed.

@@ -1,10 +1,13 @@
 package idleconn
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,4 +62,31 @@ func TestDialerClosesWhatIsOpen(t *testing.T) {
 	if _, err := d.DialContext(t.Context(), "tcp", addr); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("dialled when closed: %v", err)
 	}
+}
+
+func TestRequestsDoNotKeepADeadConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d Dialer
+		var dials atomic.Int32
+		transport := &http.Transport{Protocols: new(http.Protocols)}
+		transport.Protocols.SetUnencryptedHTTP2(true)
+		d.Configure(transport)
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			dials.Add(1)
+			client, server := net.Pipe()
+			t.Cleanup(func() { _ = client.Close() })
+			go func() { _, _ = io.Copy(io.Discard, server) }()
+			return &kept{&conn{Conn: client, timeout: Timeout}, &d}, nil
+		}
+		client := http.Client{Transport: transport, Timeout: Timeout * 2 / 7}
+		for range 6 {
+			if _, err := client.Get("http://silent/"); err == nil {
+				t.Fatal("an answer of nobody")
+			}
+			synctest.Wait()
+		}
+		if n := dials.Load(); n != 2 {
+			t.Errorf("%d connections, want 2", n)
+		}
+	})
 }

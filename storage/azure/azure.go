@@ -113,8 +113,7 @@ func override(o *azureblob.ServiceURLOptions, params url.Values) error {
 
 func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns *idleconn.Dialer) (*container.Client, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DialContext = conns.DialContext
-	transport.ResponseHeaderTimeout = idleconn.Timeout
+	conns.Configure(transport)
 	o := &container.ClientOptions{}
 	o.Transport = &http.Client{Transport: transport}
 	for _, set := range s.options {

@@ -72,8 +72,7 @@ func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOptio
 // client gives up where the server stays silent.
 func (s scheme) client(ctx context.Context, emulator string, conns *idleconn.Dialer) (*gcloud.Client, error) {
 	base := http.DefaultTransport.(*http.Transport).Clone()
-	base.DialContext = conns.DialContext
-	base.ResponseHeaderTimeout = idleconn.Timeout
+	conns.Configure(base)
 	if emulator != "" {
 		return gcloud.NewClient(ctx, option.WithHTTPClient(&http.Client{Transport: bounded{base}}))
 	}

@@ -11,8 +11,6 @@ import (
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
 
-type httpTransport = http.Transport
-
 // fatal are the codes of errors that somebody has to mend, with what to do.
 var fatal = map[string]string{
 	"NoSuchBucket":                       "the bucket does not exist: make it, or correct the name",

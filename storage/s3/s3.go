@@ -128,10 +128,7 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 
 // httpClient gives up where a server stays silent.
 func httpClient(conns *idleconn.Dialer) *awshttp.BuildableClient {
-	return awshttp.NewBuildableClient().WithTransportOptions(func(t *httpTransport) {
-		t.DialContext = conns.DialContext
-		t.ResponseHeaderTimeout = idleconn.Timeout
-	})
+	return awshttp.NewBuildableClient().WithTransportOptions(conns.Configure)
 }
 
 // stale returns the function that aborts uploads in parts that never ended.
