@@ -149,10 +149,14 @@ func (b *barrier) notice(now int64) Notice {
 		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
 		Duration: time.Duration(now-b.Triggered) * time.Millisecond,
 	}
+	counted := map[string]bool{} // subtasks may share a file after rescaling
 	for _, ack := range b.acks {
 		n.Bytes += ack.Bytes
 		for _, f := range ack.Files {
-			n.FullBytes += f.Size
+			if !counted[f.Name] {
+				counted[f.Name] = true
+				n.FullBytes += f.Size
+			}
 		}
 		n.SyncNanos += ack.SyncNanos
 		n.AsyncNanos += ack.AsyncNanos
