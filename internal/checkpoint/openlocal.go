@@ -61,9 +61,14 @@ func OpenPath(ctx context.Context, o Opener) func(path string) (blobs storage.Bl
 	}
 }
 
-// SamePlace reports whether two paths, as OpenPath takes them, lead to one snapshot.
+// SamePlace reports whether two paths, as OpenPath takes them, may lead to one snapshot.
 func SamePlace(a, b string) bool {
 	directory := func(path string) string {
+		// Only Hadoop's configuration knows which names are of one cluster.
+		if rest, ok := strings.CutPrefix(path, "hdfs://"); ok {
+			_, rest, _ = strings.Cut(rest, "/")
+			path = "hdfs:///" + rest
+		}
 		if location.IsURL(path) {
 			return strings.TrimSuffix(location.Join(path), "/"+snapshot.MetadataName)
 		}

@@ -38,8 +38,8 @@ const (
 
 // blobs is a storage below a directory.
 type blobs struct {
-	name, root string
-	options    hdfs.ClientOptions
+	name, root, place string
+	options           hdfs.ClientOptions
 
 	mu     sync.Mutex
 	client *hdfs.Client // nil until it is used
@@ -64,6 +64,9 @@ func newBlobs(u *url.URL, o hdfs.ClientOptions) (*blobs, error) {
 
 // String returns the URL.
 func (b *blobs) String() string { return b.name }
+
+// Place returns the cluster, if the URL names none.
+func (b *blobs) Place() string { return b.place }
 
 // Close ends the connection.
 func (b *blobs) Close() error {

@@ -55,7 +55,23 @@ func (s scheme) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
 	for _, set := range s.options {
 		set(&o)
 	}
-	return newBlobs(u, o)
+	b, err := newBlobs(u, o)
+	if err != nil {
+		return nil, err
+	}
+	if u.Host == "" {
+		b.place = defaultCluster(conf)
+	}
+	return b, nil
+}
+
+// defaultCluster is the host of the default file system, empty if that is not HDFS.
+func defaultCluster(conf hadoopconf.HadoopConf) string {
+	u, err := url.Parse(strings.TrimSpace(cmp.Or(conf["fs.defaultFS"], conf["fs.default.name"])))
+	if err != nil || u.Scheme != "hdfs" {
+		return ""
+	}
+	return u.Host
 }
 
 func clientOptions(u *url.URL, conf hadoopconf.HadoopConf) (hdfs.ClientOptions, error) {
@@ -73,8 +89,7 @@ func clientOptions(u *url.URL, conf hadoopconf.HadoopConf) (hdfs.ClientOptions, 
 // would take those of all clusters in the configuration.
 func nameNodes(u *url.URL, conf hadoopconf.HadoopConf) (addresses []string) {
 	if u.Host == "" {
-		var err error
-		if u, err = url.Parse(strings.TrimSpace(cmp.Or(conf["fs.defaultFS"], conf["fs.default.name"]))); err != nil || u.Scheme != "hdfs" || u.Host == "" {
+		if u = (&url.URL{Host: defaultCluster(conf)}); u.Host == "" {
 			return nil
 		}
 	}

@@ -101,3 +101,21 @@ func TestSeveralClusters(t *testing.T) {
 		}
 	}
 }
+
+func TestIdentityNamesTheDefaultCluster(t *testing.T) {
+	conf := t.TempDir()
+	t.Setenv("HADOOP_CONF_DIR", conf)
+	site := "<configuration><property><name>fs.defaultFS</name><value>hdfs://prod</value></property></configuration>"
+	if err := os.WriteFile(filepath.Join(conf, "core-site.xml"), []byte(site), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for host, want := range map[string]string{"": "hdfs:///weir at prod", "other": "hdfs://other/weir"} {
+		b, err := Storage().Open(t.Context(), &url.URL{Scheme: "hdfs", Host: host, Path: "/weir"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := storage.Identity(b); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
