@@ -37,7 +37,9 @@ type table struct {
 type array struct {
 	base unsafe.Pointer
 	mask uint32
-	mem  []byte
+	// overflow is the home of the last key that found no room near it. It belongs to the stage.
+	overflow uint32
+	mem      []byte
 	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
 	// have been preserved for all snapshots up to that number.
 	pages []atomic.Uint32
@@ -149,9 +151,10 @@ func (c *core) grow(group int, n uint32) {
 	if old.array == nil {
 		return
 	}
+	crowded := c.wouldCrowd(&old, t)
 	for pos := range old.mask + 1 {
 		if p := c.at(&old, pos); *entry.Bits(p)&entry.Used != 0 {
-			c.transfer(t, p)
+			c.transfer(t, p, crowded)
 		}
 	}
 	c.drop(old.array)
@@ -174,10 +177,17 @@ func (c *core) newTable(positions uint32) table {
 // limit is the number of keys up to which a table is not grown: a load of 0.7.
 func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
 
-// transfer copies an entry into a table that has room for it.
-func (c *core) transfer(t *table, from unsafe.Pointer) {
+// transfer copies an entry into a table that has room for it. In a crowded one what is
+// displaced stays so.
+func (c *core) transfer(t *table, from unsafe.Pointer, crowded bool) {
 	bits := *entry.Bits(from)
-	p, displaced := c.vacancy(t, *entry.Hash(from), func() uint32 { return c.secondary(from) })
+	var p unsafe.Pointer
+	displaced := bits & entry.Displaced
+	if crowded && displaced != 0 {
+		p = c.free(t, t.home(c.secondary(from)), t.mask+1)
+	} else {
+		p, displaced = c.vacancy(t, *entry.Hash(from), func() uint32 { return c.secondary(from) })
+	}
 	copyEntry(p, from, c.size)
 	t.used++
 	*entry.Bits(p) = bits&^entry.Displaced | displaced
@@ -192,8 +202,11 @@ func (c *core) transfer(t *table, from unsafe.Pointer) {
 // vacancy finds the free position for a new key: near its home, else near the
 // secondary home. The second result is entry.Displaced in the latter case.
 func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.Pointer, uint32) {
-	if p := c.free(t, t.home(hash), maxProbe); p != nil {
-		return p, 0
+	if home := t.home(hash); !t.crowded(home) {
+		if p := c.free(t, home, maxProbe); p != nil {
+			return p, 0
+		}
+		t.array.overflow = home
 	}
 	return c.free(t, t.home(secondary()), t.mask+1), entry.Displaced
 }

@@ -1,0 +1,81 @@
+package heap
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/memory"
+)
+
+// forgetfulTier drops what it is given.
+type forgetfulTier struct {
+	noTier
+	Changes
+}
+
+func (forgetfulTier) Fetch([][]byte, func(int, []byte) error) error { return nil }
+func (f forgetfulTier) Change() Changes                             { return f }
+func (forgetfulTier) Put(_, _ []byte) error                         { return nil }
+func (forgetfulTier) Commit() error                                 { return nil }
+
+// longestRun is the most positions in a row that are used: a removal looks at them all.
+func (c *core) longestRun(t *table) (longest int) {
+	run := 0
+	for pos := range t.positions() {
+		if run++; *entry.Bits(c.at(t, pos))&entry.Used == 0 {
+			run = 0
+		}
+		longest = max(longest, run)
+	}
+	return longest
+}
+
+// longestRunWith writes keys, which are their own hashes, to a store of one table.
+func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int) {
+	n := newNumber("count")
+	o.Operator, o.Fields, o.Cursor = "op", []*entry.Field{n.Field}, &entry.Cursor{}
+	o.MaxParallelism, o.Range, o.Pool = 1, whole(1), memory.NewPool(0)
+	defer o.Pool.Close()
+	s, err := New[uint32](o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for batch := range slices.Chunk(keys, 2048) {
+		s.Bind(batch, batch)
+		for i := range batch {
+			s.Seek(i)
+			n.add(o.Cursor)
+		}
+		longest = max(longest, s.longestRun(&s.tables[0]))
+	}
+	all := !slices.ContainsFunc(keys, func(k uint32) bool { return !s.Lookup(k, k) })
+	if want := o.Tier == nil; all != want {
+		t.Errorf("all keys are there: %v, want %v", all, want)
+	}
+	if d := s.tables[0].displaced; o.Tier == nil && d > 0 {
+		t.Errorf("%d keys stay displaced in a table that is large enough", d)
+	}
+	return longest
+}
+
+func TestRunsStayShort(t *testing.T) {
+	random, source := make([]uint32, 200_000), rand.New(rand.NewPCG(1, 2))
+	for i := range random {
+		random[i] = source.Uint32()
+	}
+	ascending := slices.Sorted(slices.Values(random))
+	descending := slices.Clone(ascending)
+	slices.Reverse(descending)
+	for order, keys := range map[string][]uint32{"random": random, "ascending": ascending, "descending": descending} {
+		for kind, o := range map[string]Options{"memory": {}, "cache": {Tier: forgetfulTier{}, Share: memory.NewBudget(3<<20, 1).Share()}} {
+			t.Run(order+" in "+kind, func(t *testing.T) {
+				if got := longestRunWith(t, o, keys); got > 5000 {
+					t.Errorf("a run of %d positions", got)
+				}
+			})
+		}
+	}
+}
