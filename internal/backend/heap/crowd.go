@@ -16,11 +16,31 @@ const (
 	manyDisplaced = 64
 	// crowdRadius is how many positions around an overflow count as crowded.
 	crowdRadius = 16 * maxProbe
+	// crowdLasts is how many keys with homes elsewhere end a crowd.
+	crowdLasts = 256
 )
 
-// crowded tells whether new keys keep away from a home.
-func (t *table) crowded(home uint32) bool {
-	return t.displaced >= manyDisplaced && home-t.array.overflow+crowdRadius < 2*crowdRadius
+// crowding is a part of a table in which new keys get no home, until left is 0.
+type crowding struct{ center, left uint32 }
+
+// noteOverflow begins a crowd at a home that has no room near it, unless that may be
+// chance, or the table has no elsewhere.
+func (t *table) noteOverflow(home uint32) {
+	if t.displaced >= manyDisplaced && t.mask > 2*crowdRadius {
+		t.array.crowd = crowding{home, crowdLasts}
+	}
+}
+
+// turnsAway tells whether a new key is to be displaced, and counts those that are not.
+func (c *crowding) turnsAway(home uint32) bool {
+	if c.left == 0 {
+		return false
+	}
+	if home-c.center+crowdRadius < 2*crowdRadius {
+		return true
+	}
+	c.left--
+	return false
 }
 
 // wouldCrowd tells whether the keys of old, all at home, would load a part of t above 0.8.

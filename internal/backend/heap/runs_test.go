@@ -32,8 +32,9 @@ func (c *core) longestRun(t *table) (longest int) {
 	return longest
 }
 
-// longestRunWith writes keys, which are their own hashes, to a store of one table.
-func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int) {
+// longestRunWith writes keys, which are their own hashes, to a store of one table. It
+// tells, too, how many are displaced in the end.
+func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int, displaced uint32) {
 	n := newNumber("count")
 	o.Operator, o.Fields, o.Cursor = "op", []*entry.Field{n.Field}, &entry.Cursor{}
 	o.MaxParallelism, o.Range, o.Pool = 1, whole(1), memory.NewPool(0)
@@ -55,25 +56,40 @@ func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int) {
 	if want := o.Tier == nil; all != want {
 		t.Errorf("all keys are there: %v, want %v", all, want)
 	}
-	if d := s.tables[0].displaced; o.Tier == nil && d > 0 {
-		t.Errorf("%d keys stay displaced in a table that is large enough", d)
-	}
-	return longest
+	return longest, s.tables[0].displaced
 }
 
-func TestRunsStayShort(t *testing.T) {
+func cacheOf(bytes int64) Options {
+	return Options{Tier: forgetfulTier{}, Share: memory.NewBudget(bytes, 1).Share()}
+}
+
+func randomKeys() []uint32 {
 	random, source := make([]uint32, 200_000), rand.New(rand.NewPCG(1, 2))
 	for i := range random {
 		random[i] = source.Uint32()
 	}
+	return random
+}
+
+func TestCrowdEnds(t *testing.T) {
+	keys := randomKeys()
+	slices.Sort(keys[:len(keys)/4])
+	if _, displaced := longestRunWith(t, cacheOf(3<<18), keys); displaced >= manyDisplaced {
+		t.Errorf("%d keys are displaced long after the crowd", displaced)
+	}
+}
+
+func TestRunsStayShort(t *testing.T) {
+	random := randomKeys()
 	ascending := slices.Sorted(slices.Values(random))
 	descending := slices.Clone(ascending)
 	slices.Reverse(descending)
 	for order, keys := range map[string][]uint32{"random": random, "ascending": ascending, "descending": descending} {
-		for kind, o := range map[string]Options{"memory": {}, "cache": {Tier: forgetfulTier{}, Share: memory.NewBudget(3<<20, 1).Share()}} {
+		for kind, o := range map[string]Options{"memory": {}, "cache": cacheOf(3 << 20)} {
 			t.Run(order+" in "+kind, func(t *testing.T) {
-				if got := longestRunWith(t, o, keys); got > 5000 {
-					t.Errorf("a run of %d positions", got)
+				got, displaced := longestRunWith(t, o, keys)
+				if got > 5000 || o.Tier == nil && displaced > 0 {
+					t.Errorf("a run of %d positions, and %d keys stay displaced", got, displaced)
 				}
 			})
 		}

@@ -37,9 +37,7 @@ type table struct {
 type array struct {
 	base unsafe.Pointer
 	mask uint32
-	// overflow is the home of the last key that found no room near it. It belongs to the stage.
-	overflow uint32
-	mem      []byte
+	mem  []byte
 	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
 	// have been preserved for all snapshots up to that number.
 	pages []atomic.Uint32
@@ -48,6 +46,8 @@ type array struct {
 	// refs counts the table and the pending snapshots that use the array. It
 	// belongs to the stage.
 	refs int
+	// crowd belongs to the stage, too.
+	crowd crowding
 }
 
 // emptyTable is the table of a group without keys: one free position, which
@@ -202,11 +202,11 @@ func (c *core) transfer(t *table, from unsafe.Pointer, crowded bool) {
 // vacancy finds the free position for a new key: near its home, else near the
 // secondary home. The second result is entry.Displaced in the latter case.
 func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.Pointer, uint32) {
-	if home := t.home(hash); !t.crowded(home) {
+	if home := t.home(hash); !t.array.crowd.turnsAway(home) {
 		if p := c.free(t, home, maxProbe); p != nil {
 			return p, 0
 		}
-		t.array.overflow = home
+		t.noteOverflow(home)
 	}
 	return c.free(t, t.home(secondary()), t.mask+1), entry.Displaced
 }
