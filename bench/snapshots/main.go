@@ -73,7 +73,7 @@ func main() {
 	flag.IntVar(&f.valueBytes, "value-bytes", 100, "size of the values: 8 or 100")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator at first")
 	flag.BoolVar(&f.moving, "moving", false, "change other keys before each checkpoint, instead of the same; those changed during the one before count, too")
-	flag.BoolVar(&f.sorted, "sorted", false, "change each key of a percentage once, in the order of their rows: minutes instead of hours for all of 20 GB, and less is merged meanwhile")
+	flag.BoolVar(&f.sorted, "sorted", false, "change each key of a percentage once, in the order of their rows: spares random reads, and less is merged meanwhile")
 	flag.BoolVar(&f.crash, "crash", false, "kill a process with that state and start it again")
 	flag.BoolVar(&f.goOn, "continue", false, "begin with the state that an earlier run with the same keys left in -checkpoint-dir, instead of writing it")
 	flag.BoolVar(&f.generated, "savepoint", false, "generate a canonical savepoint of the state and restore it, instead of writing keys in random order: many times as fast, and needs the room twice")
