@@ -56,6 +56,7 @@ type migrator interface {
 	differences(stored codec.Format) []*schema.Difference
 	// reader returns what decodes stored values, as the new type, and how they become the old one.
 	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), before conversion, err error)
+	// ofAccumulators is the same migration, of an old type that was stored as an accumulator.
 	ofAccumulators() migrator
 }
 

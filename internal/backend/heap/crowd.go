@@ -24,7 +24,7 @@ const (
 type crowding struct{ center, left uint32 }
 
 // noteOverflow begins a crowd at a home that has no room near it, unless that may be
-// chance, or the table has no elsewhere.
+// chance, or the crowd could cover the whole table and so never end.
 func (t *table) noteOverflow(home uint32) {
 	if t.displaced >= manyDisplaced && t.mask > 2*crowdRadius {
 		t.array.crowd = crowding{home, crowdLasts}
@@ -36,7 +36,7 @@ func (c *crowding) turnsAway(home uint32) bool {
 	if c.left == 0 {
 		return false
 	}
-	if home-c.center+crowdRadius < 2*crowdRadius {
+	if home-c.center+crowdRadius < 2*crowdRadius { // unsigned: on either side of the center
 		return true
 	}
 	c.left--

@@ -12,8 +12,8 @@
 // of positions is the order of hashes. Collisions go to the next free
 // position, at most maxProbe further on. What finds none there lies at a
 // secondary home, given by a hash that is seeded per process, so that keys
-// chosen to collide do not make probing long. So do keys that come in the
-// order of their hashes, for a while (crowd.go).
+// chosen to collide do not make probing long. Keys that come in the order of
+// their hashes lie there, too, for a while (crowd.go).
 //
 // # Snapshots
 //
