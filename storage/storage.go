@@ -1,7 +1,7 @@
 // Package storage is what a storage of checkpoints and savepoints implements.
 // Directories need nothing from here. For others a job passes a Scheme to
 // runner.WithStorage, which makes URLs work wherever a directory does; Weir has
-// some in the modules storage/s3, storage/gcs, storage/azure and storage/hdfs.
+// some in the packages storage/s3, storage/gcs, storage/azure and storage/hdfs.
 package storage
 
 import (

@@ -82,6 +82,23 @@ func TestModulesOfAStreamUser(t *testing.T) {
 	}
 }
 
+// A program downloads and links the client of a storage only if it imports that storage.
+func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
+	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...") {
+		fields := strings.Fields(line)
+		pkg := strings.TrimPrefix(fields[0], module+"/")
+		if strings.HasPrefix(pkg, "storage/") || pkg == "cmd/weir/storages/weir" {
+			continue
+		}
+		// Tests count too: go mod tidy downloads what the tests of imported packages need.
+		for _, imp := range fields[1:] {
+			if strings.HasPrefix(imp, module+"/storage/") {
+				t.Errorf("%s or its tests import %s, which adds a cloud SDK to every job that uses it", pkg, imp)
+			}
+		}
+	}
+}
+
 // heavy names the only packages that may import a dependency, tests,
 // examples and bench aside.
 var heavy = map[string][]string{
@@ -94,6 +111,12 @@ var heavy = map[string][]string{
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded", "internal/checkpoint"},
 	"golang.org/x/term":                   {"runner"},
 	"github.com/cockroachdb/pebble":       {"internal/backend/lsm"},
+	"github.com/aws":                      {"storage/s3"},
+	"github.com/Azure":                    {"storage/azure"},
+	"cloud.google.com":                    {"storage/gcs"},
+	"google.golang.org/api":               {"storage/gcs"},
+	"github.com/colinmarc/hdfs":           {"storage/hdfs"},
+	"gocloud.dev":                         {"storage/internal/bucket", "storage/azure", "storage/gcs", "storage/s3"},
 }
 
 func TestHeavyDependenciesHaveOneImporter(t *testing.T) {

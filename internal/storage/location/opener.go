@@ -68,14 +68,14 @@ func (o *Opener) Serves(where string) bool {
 
 func bucket(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
-// modules are the storages that Weir has, by scheme.
-var modules = map[string]string{"s3": "s3", "gs": "gcs", "azblob": "azure", "hdfs": "hdfs"}
+// packages are the storages that Weir has, by scheme.
+var packages = map[string]string{"s3": "s3", "gs": "gcs", "azblob": "azure", "hdfs": "hdfs"}
 
 // Known reports whether Weir has a storage for a scheme, linked in or not.
-func Known(scheme string) bool { return modules[strings.ToLower(scheme)] != "" }
+func Known(scheme string) bool { return packages[strings.ToLower(scheme)] != "" }
 
 func (o *Opener) unknown(scheme string) error {
-	if m, ok := modules[scheme]; ok {
+	if m, ok := packages[scheme]; ok {
 		return fmt.Errorf("no storage for %s:// is linked in: pass runner.WithStorage(%s.Storage()) to runner.Main or runner.Run, from github.com/weirstream/weir/storage/%s; or use a directory", scheme, m, m)
 	}
 	known := slices.Sorted(maps.Keys(o.schemes))
