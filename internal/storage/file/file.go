@@ -5,7 +5,8 @@
 // to a temporary file beside its final place, synced, moved into place, and
 // then the directory is synced, and each parent in which a directory was made. A
 // crash therefore leaves whole blobs and stray temporary files, never part of
-// a blob under its name.
+// a blob under its name. Windows cannot sync a directory, so there a loss of power
+// can undo the most recent writes and deletions.
 package file
 
 import (
@@ -34,6 +35,7 @@ const tempPrefix = ".tmp-"
 // Blobs is a storage below one directory.
 type Blobs struct {
 	dir string
+	sys system
 	// durable holds the directories known to be synced into their parents.
 	durable sync.Map
 }
@@ -42,7 +44,7 @@ var _ storage.Dated = (*Blobs)(nil)
 
 // New returns the storage below dir. The directory is made at the first
 // write.
-func New(dir string) *Blobs { return &Blobs{dir: filepath.Clean(dir)} }
+func New(dir string) *Blobs { return &Blobs{dir: filepath.Clean(dir), sys: hostSystem()} }
 
 // String returns the directory.
 func (b *Blobs) String() string { return b.dir }
@@ -109,14 +111,14 @@ func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io
 	err = write(f)
 	killpoint.Tear("file.torn", final, f)
 	if err == nil {
-		err = f.Sync()
+		err = b.sys.sync(f)
 	}
-	return closeAndPublish(ctx, f, err, final, publish)
+	return b.closeAndPublish(ctx, f, err, final, publish)
 }
 
 // closeAndPublish closes a temporary file that is synced and moves it to its name. err
 // is that of writing or syncing it.
-func closeAndPublish(ctx context.Context, f *os.File, err error, final string, publish func(temp, final string) error) error {
+func (b *Blobs) closeAndPublish(ctx context.Context, f *os.File, err error, final string, publish func(temp, final string) error) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
@@ -128,7 +130,7 @@ func closeAndPublish(ctx context.Context, f *os.File, err error, final string, p
 		return err
 	}
 	killpoint.ReachFile("file.placed", final)
-	return syncDir(filepath.Dir(final))
+	return b.sys.syncDir(filepath.Dir(final))
 }
 
 // makeTemp makes a temporary file in dir, and dir itself. A Delete elsewhere
@@ -171,7 +173,7 @@ func (b *Blobs) makeDir(dir string) error {
 	case err != nil && !errors.Is(err, fs.ErrExist):
 		return err
 	}
-	if err := syncDir(parent); err != nil && !(exists && errors.Is(err, fs.ErrPermission)) {
+	if err := b.sys.syncDir(parent); err != nil && !(exists && errors.Is(err, fs.ErrPermission)) {
 		return err // a root given by the user may lie in a directory closed to us
 	}
 	b.durable.Store(dir, nil)
@@ -181,17 +183,6 @@ func (b *Blobs) makeDir(dir string) error {
 // outside reports whether dir lies above root: such a directory, if it exists,
 // was not made here.
 func outside(root, dir string) bool { return len(dir) < len(root) }
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // removed by a Delete elsewhere: nothing to sync
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
 
 // Get implements storage.Blobs.
 func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
@@ -341,7 +332,7 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(b.removeEmpty(filepath.Dir(file)))
+	return b.sys.syncDir(b.removeEmpty(filepath.Dir(file)))
 }
 
 // removeEmpty removes dir and its parents below the root as far as they are

@@ -34,12 +34,12 @@ func (b *Blobs) Adopt(ctx context.Context, name, path string) error {
 		b.removeEmpty(filepath.Dir(final))
 		return err
 	}
-	f, err := os.Open(temp)
+	f, err := os.OpenFile(temp, os.O_WRONLY, 0) // Nothing is written, but sync needs write access.
 	if err == nil {
-		if err = f.Sync(); err != nil {
+		if err = b.sys.sync(f); err != nil {
 			err = fmt.Errorf("%w: %w", storage.ErrUnsynced, err)
 		}
-		err = closeAndPublish(ctx, f, err, final, os.Rename)
+		err = b.closeAndPublish(ctx, f, err, final, os.Rename)
 	}
 	_ = os.Remove(temp) // gone after a rename, but for one of a file to itself
 	if err != nil {

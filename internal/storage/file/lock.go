@@ -53,7 +53,7 @@ func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
 	}
-	if err := lock(f); err != nil {
+	if err := b.lock(f); err != nil {
 		defer f.Close()
 		if errors.Is(err, errHeld) {
 			return nil, &LockedError{Dir: dir, Holder: readHolder(f)}
@@ -68,12 +68,12 @@ func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 	}, nil
 }
 
-// lock tries twice: Holder has the lock for a moment.
-func lock(f *os.File) error {
-	err := tryLock(f)
+// lock tries twice, because a call of Holder takes a shared lock for a moment.
+func (b *Blobs) lock(f *os.File) error {
+	err := b.sys.tryLock(f, exclusive)
 	if errors.Is(err, errHeld) {
 		<-time.After(20 * time.Millisecond)
-		err = tryLock(f)
+		err = b.sys.tryLock(f, exclusive)
 	}
 	return err
 }
@@ -90,7 +90,8 @@ func (b *Blobs) Holder(name string) (holder string, held bool, err error) {
 		return "", false, err
 	}
 	defer f.Close()
-	switch err := tryLock(f); {
+	// A shared lock conflicts with the holder's lock and needs only read access.
+	switch err := b.sys.tryLock(f, shared); {
 	case errors.Is(err, errHeld):
 		return readHolder(f), true, nil
 	case errors.Is(err, errors.ErrUnsupported):

@@ -8,10 +8,14 @@ import (
 	"syscall"
 )
 
-// tryLock takes an exclusive lock on f, errHeld if another has it.
-func tryLock(f *os.File) error {
+// tryLock implements system.tryLock with flock(2).
+func tryLock(f *os.File, mode lockMode) error {
+	how := syscall.LOCK_SH
+	if mode == exclusive {
+		how = syscall.LOCK_EX
+	}
 	for {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err := syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB)
 		switch {
 		case errors.Is(err, syscall.EINTR):
 			continue

@@ -1,0 +1,126 @@
+package file
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// syncLikeWindows refuses what FlushFileBuffers refuses: every handle without write
+// access, which includes every directory that the os package opens.
+func syncLikeWindows(f *os.File) error {
+	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	if err != nil {
+		return err
+	}
+	if flags&unix.O_ACCMODE == unix.O_RDONLY {
+		return &os.PathError{Op: "sync", Path: f.Name(), Err: os.ErrPermission}
+	}
+	return f.Sync()
+}
+
+// lockLikeNFS locks as the NFS client of Linux does for flock: with a byte-range lock
+// on the whole file, for which the kernel checks the access mode of the descriptor.
+func lockLikeNFS(f *os.File, mode lockMode) error {
+	lock := unix.Flock_t{Type: unix.F_RDLCK}
+	if mode == exclusive {
+		lock.Type = unix.F_WRLCK
+	}
+	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lock)
+	if errors.Is(err, unix.EAGAIN) {
+		return errHeld
+	}
+	return err
+}
+
+// writeInEveryWay calls each method that syncs, and leaves job/chk-1/adopted.
+func writeInEveryWay(t *testing.T, b *Blobs) {
+	t.Helper()
+	ctx, table := t.Context(), filepath.Join(t.TempDir(), "table")
+	err := errors.Join(
+		os.WriteFile(table, []byte("rows"), 0o600),
+		b.Put(ctx, "job/chk-1/data", func(w io.Writer) error { _, err := io.WriteString(w, "data"); return err }),
+		b.PutIfAbsent(ctx, "job/ledger/1", []byte("claim")),
+		b.Adopt(ctx, "job/chk-1/adopted", table),
+		b.Delete(ctx, "job/chk-1/data"),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := b.Get(ctx, "job/chk-1/adopted"); err != nil || string(got) != "rows" {
+		t.Errorf("the adopted blob is %q, %v", got, err)
+	}
+}
+
+func TestWritesFollowTheSyncRulesOfWindows(t *testing.T) {
+	b, files := New(filepath.Join(t.TempDir(), "new")), 0
+	b.sys.syncsDirs = false
+	b.sys.sync = func(f *os.File) error { files++; return syncLikeWindows(f) }
+	writeInEveryWay(t, b)
+	if files != 3 {
+		t.Errorf("%d files were synced, want the 3 that were written", files)
+	}
+}
+
+func TestDirectoriesAreSyncedOnLinux(t *testing.T) {
+	root := t.TempDir()
+	b := New(filepath.Join(root, "new"))
+	var synced []string
+	b.sys.sync = func(f *os.File) error { synced = append(synced, f.Name()); return f.Sync() }
+	writeInEveryWay(t, b)
+	for _, dir := range []string{"", "new", "new/job", "new/job/chk-1", "new/job/ledger"} {
+		if !slices.Contains(synced, filepath.Join(root, dir)) {
+			t.Errorf("directory %q was not synced; synced: %q", dir, synced)
+		}
+	}
+}
+
+func TestLocksFollowTheRulesOfNFS(t *testing.T) {
+	b := New(t.TempDir())
+	b.sys.tryLock = lockLikeNFS
+	unlock, err := b.LockDir("job")
+	if err != nil {
+		t.Fatal(err)
+	}
+	holder, held, err := b.Holder("job")
+	if err != nil || !held || !strings.HasSuffix(holder, "pid "+strconv.Itoa(os.Getpid())) {
+		t.Errorf("while locked: holder %q, held %t, %v", holder, held, err)
+	}
+	if _, err := b.LockDir("job"); !errors.As(err, new(*LockedError)) {
+		t.Errorf("second lock: %v", err)
+	}
+	if err := unlock(); err != nil {
+		t.Fatal(err)
+	}
+	if holder, held, err := b.Holder("job"); err != nil || held {
+		t.Errorf("after unlock: holder %q, held %t, %v", holder, held, err)
+	}
+}
+
+func TestConcurrentHolderCallsDoNotReportEachOther(t *testing.T) {
+	b := New(t.TempDir())
+	unlock, err := b.LockDir("job")
+	if err == nil {
+		err = unlock()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.sys.tryLock = func(f *os.File, mode lockMode) error {
+		err := tryLock(f, mode)
+		if _, held, err := New(b.dir).Holder("job"); err != nil || held {
+			t.Errorf("during another call of Holder: held %t, %v", held, err)
+		}
+		return err
+	}
+	if _, held, err := b.Holder("job"); err != nil || held {
+		t.Errorf("held %t, %v", held, err)
+	}
+}
