@@ -11,7 +11,14 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testparallel"
 )
+
+// The child processes of TestSuiteFinds spend most of their time waiting for timeouts.
+func TestMain(m *testing.M) {
+	testparallel.AtLeast(12)
+	m.Run()
+}
 
 // part is a split: the numbers First, First+1, … below Last, from Next on.
 type part struct{ First, Last, Next int64 }

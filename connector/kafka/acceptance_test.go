@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
+// The suite checks for leaked goroutines, so it cannot run in parallel with other tests.
 func TestAcceptance(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(4)

@@ -46,6 +46,7 @@ func discarded(j *stream.Job, src *TopicSource[string]) {
 }
 
 func TestBadUnreachableBroker(t *testing.T) {
+	parallel(t)
 	err := failing(t, func(j *stream.Job) {
 		discarded(j, Source("clicks", text{}, Brokers("127.0.0.1:1"), StartTimeout(300*time.Millisecond)))
 	})
@@ -58,6 +59,7 @@ func TestBadUnreachableBroker(t *testing.T) {
 }
 
 func TestBadMissingTopic(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	err := failing(t, func(j *stream.Job) {
 		discarded(j, Source("nowhere", text{}, c.brokers(), StartTimeout(300*time.Millisecond)))
@@ -81,6 +83,7 @@ type bill struct {
 
 // F14 through whole jobs: one fails, names the record and leaves others alone.
 func TestBadUndecodableRecord(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, `{"Who":"a","When":1}`, `{"Who":"b","When":2}`, `{"Who":"c","When":{"year":3}}`, `{"Who":"d","When":4}`)
@@ -150,6 +153,7 @@ func TestBadUndecodableRecord(t *testing.T) {
 
 // The count of what was skipped is seen while the job runs.
 func TestBadUndecodableRecordsAreCounted(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "bad", "b")

@@ -20,6 +20,7 @@ func (b batches) DecodeBatch(dst []string, srcs [][]byte) ([]string, error) {
 }
 
 func TestBatchDecoderOfAnotherNumberOfValues(t *testing.T) {
+	parallel(t)
 	for count, fn := range map[string]func([]string, [][]byte) []string{
 		"appended 2 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b") },
 		"appended 4 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b", "c", "d") },
@@ -40,6 +41,7 @@ func TestBatchDecoderOfAnotherNumberOfValues(t *testing.T) {
 }
 
 func TestPanicOfABatchDecoderIsLoggedOnce(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "b")

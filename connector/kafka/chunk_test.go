@@ -25,6 +25,7 @@ func by(id int64, epoch int16) *kgo.Record {
 }
 
 func TestChunkIsUsedAgainWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
+	parallel(t)
 	var home chunks
 	var p produced
 	c := underWay(t, &home, &p, 3)
@@ -49,6 +50,7 @@ func TestChunkIsUsedAgainWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
 }
 
 func TestChunkNotesAChangedIdentity(t *testing.T) {
+	parallel(t)
 	var home chunks
 	for name, outcome := range map[string]func(p *produced){
 		"within a chunk": func(p *produced) {
@@ -79,6 +81,7 @@ func TestChunkNotesAChangedIdentity(t *testing.T) {
 }
 
 func TestStringKey(t *testing.T) {
+	parallel(t)
 	key := StringKey(func(s string) string { return s })
 	if string(key("abc")) != "abc" {
 		t.Errorf("key %q", key("abc"))

@@ -19,6 +19,7 @@ import (
 
 // Case 7.
 func TestLostAnswerToACommit(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		var armed atomic.Bool
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
@@ -50,6 +51,7 @@ func TestLostAnswerToACommit(t *testing.T) {
 
 // Cases 8 and 13.
 func TestCommitIsRepeatedUntilItIsAnswered(t *testing.T) {
+	parallel(t)
 	for name, f := range map[string]struct {
 		n      int
 		answer func(kmsg.Request) kmsg.Response
@@ -85,6 +87,7 @@ func TestCommitIsRepeatedUntilItIsAnswered(t *testing.T) {
 }
 
 func TestCommitEndsWithItsContext(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -98,6 +101,7 @@ func TestCommitEndsWithItsContext(t *testing.T) {
 }
 
 func TestRefusedCommitIsAnError(t *testing.T) { // case 52
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -113,6 +117,7 @@ func TestRefusedCommitIsAnError(t *testing.T) { // case 52
 
 // Case 25: the job was down for longer than the timeout.
 func TestExpiredTransactionFailsLoudly(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c, TransactionTimeout(200*time.Millisecond))
 		j.start(1, nil)
@@ -136,6 +141,7 @@ func TestExpiredTransactionFailsLoudly(t *testing.T) {
 
 // Cases 26 and 30: what the brokers say of an id, and what it means.
 func TestOutcome(t *testing.T) {
+	parallel(t)
 	v1 := Transaction{ID: "x", ProducerID: 7, Epoch: 3, EndTxn: 4}
 	v2 := Transaction{ID: "x", ProducerID: 7, Epoch: 3, EndTxn: 5}
 	for _, test := range []struct {
@@ -174,6 +180,7 @@ func TestOutcome(t *testing.T) {
 
 // Cases 26, 35 and 47: fenced and the like is not success by itself.
 func TestFencedCommitIsResolved(t *testing.T) {
+	parallel(t)
 	for _, code := range []*kerr.Error{kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping} {
 		c := newCluster(t)
 		j := newJob(c)
@@ -207,6 +214,7 @@ func TestFencedCommitIsResolved(t *testing.T) {
 
 // A start that would go back asks before, and nothing is ended by that.
 func TestInspectTellsWhatIsLost(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -242,6 +250,7 @@ func TestInspectTellsWhatIsLost(t *testing.T) {
 
 // Where the timeout has passed it is the likely cause; before that it is not.
 func TestWhyATransactionWasAborted(t *testing.T) {
+	parallel(t)
 	txn := Transaction{ID: "x", Opened: time.UnixMilli(1000), Timeout: time.Minute}
 	for at, says := range map[time.Duration]string{time.Second: "before its timeout", 2 * time.Minute: "not committed within its timeout"} {
 		if err := lostError(txn, kadm.DescribedTransaction{State: "CompleteAbort"}, txn.Opened.Add(at)); !strings.Contains(err.Error(), says) {
@@ -252,6 +261,7 @@ func TestWhyATransactionWasAborted(t *testing.T) {
 
 // Case 14.
 func TestAbortOfOrphansIsRepeatedAndBounded(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -273,6 +283,7 @@ func TestAbortOfOrphansIsRepeatedAndBounded(t *testing.T) {
 
 // Case 46.
 func TestIncompleteListIsNotUsed(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -295,6 +306,7 @@ func TestIncompleteListIsNotUsed(t *testing.T) {
 // Case 45: an attempt that was replaced between listing and aborting aborts
 // nothing.
 func TestSweepAsksTheLedger(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)

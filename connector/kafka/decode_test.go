@@ -14,6 +14,7 @@ import (
 )
 
 func TestK09Tombstones(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	for _, v := range [][]byte{[]byte("m1"), nil, []byte("m2"), []byte("m3"), []byte("m4")} {
@@ -45,6 +46,7 @@ func TestK09Tombstones(t *testing.T) {
 }
 
 func TestK17NegativeTimestamps(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	for _, ms := range []int64{-1, -6795364578871, 0, 1234} {
@@ -64,6 +66,7 @@ func TestK17NegativeTimestamps(t *testing.T) {
 }
 
 func TestF14Undecodable(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "b", "bad", "c")
@@ -115,6 +118,7 @@ func TestF14Undecodable(t *testing.T) {
 }
 
 func TestPanicOfADecoderNamesTheRecord(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "panic")
@@ -126,6 +130,7 @@ func TestPanicOfADecoderNamesTheRecord(t *testing.T) {
 }
 
 func TestDecoderMakesManyOrNoneOfARecord(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a b c", "", "d", "e bad", "f")

@@ -12,6 +12,7 @@ import (
 
 // Cases 1 to 6: a crash at each point of the protocol, and the restart.
 func TestCrashPoints(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for _, point := range []string{
 			"writing", "flushed", "acknowledged", "complete", "between two commits", "committed", "next interval",
@@ -63,6 +64,7 @@ func crashAt(j *job, point string, restore **snapshot) {
 
 // Case 34.
 func TestK11SameCheckpointRestoredTwice(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -86,6 +88,7 @@ func TestK11SameCheckpointRestoredTwice(t *testing.T) {
 
 // Cases 15 and 16: a notice that is lost, late or repeated.
 func TestLostLateAndRepeatedNotices(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(2, nil)
@@ -111,6 +114,7 @@ func TestLostLateAndRepeatedNotices(t *testing.T) {
 
 // Cases 17 and 18: a declined checkpoint keeps its transactions.
 func TestDeclinedCheckpoint(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -136,6 +140,7 @@ func TestDeclinedCheckpoint(t *testing.T) {
 
 // Case 19.
 func TestThreeCheckpointsInFlight(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		w := watch(c)
@@ -158,6 +163,7 @@ func TestThreeCheckpointsInFlight(t *testing.T) {
 
 // Case 20.
 func TestEmptyInterval(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	w := watch(c)
@@ -180,6 +186,7 @@ func TestEmptyInterval(t *testing.T) {
 
 // Case 9, and rule 3: nothing initialises an id whose transaction is pending.
 func TestNoInitOfAPendingTransaction(t *testing.T) {
+	parallel(t)
 	for range 3 {
 		c := newCluster(t)
 		j := newJob(c)
@@ -224,6 +231,7 @@ func TestNoInitOfAPendingTransaction(t *testing.T) {
 
 // Cases 36 and 37.
 func TestRescaleWithOpenTransactions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(4, nil)
@@ -254,6 +262,7 @@ func TestRescaleWithOpenTransactions(t *testing.T) {
 
 // Case 38.
 func TestPrefixChanged(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -273,6 +282,7 @@ func TestPrefixChanged(t *testing.T) {
 
 // Cases 39 and 40.
 func TestJobsWithOnePrefixLeaveEachOtherAlone(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		one, two := newJob(c), newJob(c)
 		two.lineage = one.lineage + "-b"
@@ -293,6 +303,7 @@ func TestJobsWithOnePrefixLeaveEachOtherAlone(t *testing.T) {
 
 // Cases 41 and 43: a writer and a committer of an attempt that was replaced.
 func TestZombies(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -324,6 +335,7 @@ func TestZombies(t *testing.T) {
 
 // Case 31: an old committable never commits what its id does later.
 func TestOldCommittableDoesNotCommitLaterTransactions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -351,6 +363,7 @@ func TestOldCommittableDoesNotCommitLaterTransactions(t *testing.T) {
 
 // Cases 29 and 32: the version in the committable is that on the wire, always.
 func TestEndTxnVersionIsTheStoredOne(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	w := watch(c)
@@ -386,6 +399,7 @@ func TestEndTxnVersionIsTheStoredOne(t *testing.T) {
 
 // Cases 11 and 12: the coordinator moves.
 func TestCoordinatorMoves(t *testing.T) {
+	parallel(t)
 	for _, opts := range [][]kfake.Opt{{}, {v1()}} {
 		c := newCluster(t, append(opts, kfake.NumBrokers(3))...)
 		j := newJob(c)
@@ -404,6 +418,7 @@ func TestCoordinatorMoves(t *testing.T) {
 
 // Case 75: crashes anywhere, at changing parallelism.
 func TestRandomCrashes(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for seed := range uint64(4) {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {

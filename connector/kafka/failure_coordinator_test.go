@@ -54,6 +54,7 @@ func (a answers) install(c *cluster, t Transaction) (sent *[]int16) {
 // Failures 13, 25, 26, 30 and 35: every answer that the releases of Kafka give
 // to a repeated commit, in both versions of the request.
 func TestFailure26EveryAnswerOfACoordinator(t *testing.T) {
+	parallel(t)
 	lost, unknown := connector.ErrTransactionLost, connector.ErrTransactionUnknown
 	fenced, state, mapping, busy := kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.ConcurrentTransactions
 	for _, a := range []answers{

@@ -30,6 +30,7 @@ import (
 // TestFailureJobs runs the scripts in testdata/failures: whole jobs, which copy
 // a topic to another, in several processes.
 func TestFailureJobs(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		script.Run(t, "failures", func(t *testing.T, say script.Say) func([]string) {
 			return newStage(connect(t, &cluster{T: t, fake: c.fake, servers: c.servers}), say).run

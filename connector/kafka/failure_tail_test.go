@@ -43,6 +43,7 @@ func (c *cluster) abort(cl *kgo.Client) {
 // Case 53: what lies before the end is aborted, by a marker that an open
 // transaction keeps behind the end: nothing at or behind the end comes.
 func TestFailure53AbortedTailBeforeAnOpenTransaction(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(2)
 		c.put(topic, 0, numbers(0, 5)...)
@@ -77,6 +78,7 @@ func TestFailure53AbortedTailBeforeAnOpenTransaction(t *testing.T) {
 // Case 53: an end in the middle of what is there, behind nothing but aborted
 // records of several fetches.
 func TestFailure53LongAbortedTail(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a")
@@ -90,6 +92,7 @@ func TestFailure53LongAbortedTail(t *testing.T) {
 
 // Case 53: a silent partition whose records are still to come does not end.
 func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a")
@@ -127,6 +130,7 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 // Case 53: a look ends a split only if nothing is to be delivered before its
 // end, whatever lies behind.
 func TestFailure53LookLeavesRecordsToTheClient(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a")                    // 0
@@ -174,6 +178,7 @@ func isLook(req kmsg.Request) bool {
 
 // Case 53: compaction has emptied the last batch before the end.
 func TestFailure53CompactedTail(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "b", "c")
@@ -215,6 +220,7 @@ func emptyBatch(first, last int64) []byte {
 
 // Case 53: neither an unbounded source nor one whose records flow asks.
 func TestFailure53NoLooksWhileRecordsFlow(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, numbers(0, 3)...)

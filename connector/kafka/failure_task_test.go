@@ -18,6 +18,7 @@ import (
 // checkpoint ends all the same when a record does not arrive, and the next start
 // writes it.
 func TestRule10FailedRecordIsNoTolerableFailure(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		in, out, blobs := c.topic(1), c.topic(1), mem.New()
 		c.put(in, 0, "a", "b", "c")
@@ -51,6 +52,7 @@ func TestRule10FailedRecordIsNoTolerableFailure(t *testing.T) {
 // Failure 45: a transaction that a zombie opened after the sweep of the start is
 // aborted by a later one.
 func TestFailure45LateOrphanIsSweptLater(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)

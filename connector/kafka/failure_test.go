@@ -20,6 +20,7 @@ import (
 
 // Failure 11: the coordinator moves while the commit is under way.
 func TestFailure11CoordinatorMovesDuringTheCommit(t *testing.T) {
+	parallel(t)
 	for name, opts := range map[string][]kfake.Opt{"V2": nil, "V1": {v1()}} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, append(opts, kfake.NumBrokers(3))...)
@@ -49,6 +50,7 @@ func TestFailure11CoordinatorMovesDuringTheCommit(t *testing.T) {
 
 // Failure 12: the brokers restart while a transaction is prepared.
 func TestFailure12BrokersRestart(t *testing.T) {
+	parallel(t)
 	for name, opts := range map[string][]kfake.Opt{"V2": nil, "V1": {v1()}} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -102,6 +104,7 @@ func initProducerID(err *kerr.Error) func(kmsg.Request) kmsg.Response {
 // Failure 14: InitProducerID is answered CONCURRENT_TRANSACTIONS, when a writer
 // begins and when the sweep fences.
 func TestFailure14InitProducerIDIsRepeated(t *testing.T) {
+	parallel(t)
 	c := newV1(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -123,6 +126,7 @@ func TestFailure14InitProducerIDIsRepeated(t *testing.T) {
 // Failure 14: a start does not wait for ever for a fence, which it can do
 // without.
 func TestFailure14FencingIsBounded(t *testing.T) {
+	parallel(t)
 	c := newV1(t)
 	j := newJob(c, StartTimeout(300*time.Millisecond))
 	j.start(1, nil)
@@ -152,6 +156,7 @@ func TestFailure14FencingIsBounded(t *testing.T) {
 
 // Failure 23: the brokers are away when a flush is due.
 func TestFailure23FlushDeadlineThenRestart(t *testing.T) {
+	parallel(t)
 	for _, c := range []*cluster{newCluster(t), newV1(t)} {
 		j := newJob(c)
 		j.start(1, nil)
@@ -179,6 +184,7 @@ func TestFailure23FlushDeadlineThenRestart(t *testing.T) {
 // Failure 28: the timeout is shorter than what lies between pre-commit and
 // commit.
 func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	for timeout, warned := range map[time.Duration]bool{1500 * time.Millisecond: true, 2 * time.Second: false} {
 		j := newJob(c, TransactionTimeout(timeout)) // interval and timeout of checkpoints are 1 s each
@@ -202,6 +208,7 @@ func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 // Failure 35: the id of a committable has gone on to another transaction, and
 // the snapshot that lists the committable is restored all the same.
 func TestFailure35IDUsedAgain(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c, Witness())
 		j.start(1, nil)
@@ -229,6 +236,7 @@ func TestFailure35IDUsedAgain(t *testing.T) {
 // Failure 42: a zombie whose transaction was ended by others stops, and its end
 // leaves the new writer alone.
 func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -275,6 +283,7 @@ func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
 // Failures 47 and 52: what the brokers no longer know, or do not allow, is
 // never dropped.
 func TestFailure47IDForgotten(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -295,6 +304,7 @@ func TestFailure47IDForgotten(t *testing.T) {
 // Failure 30: the commit uses up the last epoch of a producer, which then has
 // another id, and its answer is lost.
 func TestFailure30EpochsUsedUp(t *testing.T) {
+	parallel(t)
 	run := func(t *testing.T, c *cluster, opts ...SinkOption) {
 		j := newJob(c, opts...)
 		j.start(1, nil)

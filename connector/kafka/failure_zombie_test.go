@@ -11,6 +11,7 @@ import (
 // zombie's transaction, and the zombie, which keeps its client, begins none
 // anew by writing to another partition.
 func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.topic = c.topic(2)

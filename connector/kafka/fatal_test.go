@@ -34,6 +34,7 @@ func (c *cluster) failed(src *TopicSource[string], from *connectortest.SourceSna
 }
 
 func TestRecreatedTopicIsFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -55,6 +56,7 @@ func TestRecreatedTopicIsFatal(t *testing.T) {
 
 // A bounded source checks where it is told to start as an unbounded one does.
 func TestBoundedStartOutOfRange(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, numbers(0, 10)...)
@@ -94,6 +96,7 @@ func TestBoundedStartOutOfRange(t *testing.T) {
 }
 
 func TestRefusedLoginIsFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "admin", "right"))
 	fault(c.fake, kmsg.SASLAuthenticate, -1, func(req kmsg.Request) kmsg.Response {
 		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
@@ -109,6 +112,7 @@ func TestRefusedLoginIsFatal(t *testing.T) {
 }
 
 func TestRefusedFetchIsFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -117,6 +121,7 @@ func TestRefusedFetchIsFatal(t *testing.T) {
 }
 
 func TestRefusedProduceIsFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	fault(c.fake, kmsg.Produce, -1, func(req kmsg.Request) kmsg.Response {
@@ -145,6 +150,7 @@ func TestRefusedProduceIsFatal(t *testing.T) {
 }
 
 func TestRefusedTransactionsAreFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	config := newSinkConfig("t", []SinkOption{ExactlyOnce("p"), c.brokers()})
 	fault(c.fake, kmsg.EndTxn, -1, endTxn(kerr.TransactionalIDAuthorizationFailed))
@@ -162,6 +168,7 @@ func TestRefusedTransactionsAreFatal(t *testing.T) {
 }
 
 func TestInvalidConfigurationIsFatal(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -192,6 +199,7 @@ func TestInvalidConfigurationIsFatal(t *testing.T) {
 }
 
 func TestNetworkIsNotFatal(t *testing.T) {
+	parallel(t)
 	dead := []ClientOption{Brokers("127.0.0.1:1"), StartTimeout(300 * time.Millisecond)}
 	c := &cluster{T: t}
 	wantFatal(t, c.failed(Source("t", text{}, dead[0], dead[1]), nil), false)

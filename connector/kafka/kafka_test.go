@@ -18,10 +18,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testparallel"
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testparallel.AtLeast(8)
+	goleak.VerifyTestMain(m)
+}
+
+// parallel marks a test as parallel if every test has its own in-process broker. A real
+// broker is shared, and the tests list and abort the open transactions on it.
+func parallel(t *testing.T) {
+	if os.Getenv("WEIR_KAFKA") == "" {
+		t.Parallel()
+	}
+}
 
 // protocols runs a test with both transaction protocols, and on a real broker
 // if there is one.

@@ -59,6 +59,7 @@ func (l *lag) fetch(end int64) {
 }
 
 func TestPendingRecords(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	var records []*kgo.Record
@@ -82,6 +83,7 @@ func TestPendingRecords(t *testing.T) {
 // The marker of a transaction is read like a record. What an open transaction
 // holds up does not count as pending, unless it is read.
 func TestPendingRecordsOfTransactions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.transaction(topic, "commit", "a", "b") // and a marker

@@ -8,6 +8,7 @@ import (
 // After a restore at another parallelism each partition is with its owner: those
 // of a topic are spread evenly, whoever read them before.
 func TestPartitionsGoToTheirOwners(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(4)
 	other := topic + "-other"

@@ -87,6 +87,7 @@ func refuseLogins(c *kfake.Cluster) {
 }
 
 func TestWrongPassword(t *testing.T) {
+	parallel(t)
 	for name, wrong := range map[string]sasl.Mechanism{
 		"PLAIN":         plain.Auth{User: "weir", Pass: "wrong"}.AsMechanism(),
 		"SCRAM-SHA-256": scram.Auth{User: "weir", Pass: "wrong"}.AsSha256Mechanism(),
@@ -101,6 +102,7 @@ func TestWrongPassword(t *testing.T) {
 }
 
 func TestUnusableLogin(t *testing.T) {
+	parallel(t)
 	c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "weir", "right"))
 	t.Run("mechanism", func(t *testing.T) {
 		token := oauth.Auth{Token: "token"}.AsMechanism()
@@ -124,6 +126,7 @@ func TestUnusableLogin(t *testing.T) {
 }
 
 func TestUntrustedCertificates(t *testing.T) {
+	parallel(t)
 	ca := newAuthority(t)
 	serving := func(change func(*x509.Certificate)) *tls.Config {
 		return &tls.Config{Certificates: []tls.Certificate{ca.certificate(change)}}
@@ -186,6 +189,7 @@ func answering(t *testing.T, text string) (address string) {
 }
 
 func TestWrongPort(t *testing.T) {
+	parallel(t)
 	for answer, want := range map[string]string{
 		"\x15\x03\x03\x00\x02\x02\x50": "the listener wants TLS", // the alert of Kafka's brokers
 		"HTTP/1.1 400 Bad Request\r\n": "what answers is a web server",
@@ -210,6 +214,7 @@ func wantMistaken(t *testing.T, with []ClientOption, want string) {
 // A listener that closes the connection may be one that is going down: that is
 // not the end, but the error says what else it may be.
 func TestWrongListener(t *testing.T) {
+	parallel(t)
 	ca := newAuthority(t)
 	secret, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(ca.broker()))
 	if err != nil {
@@ -232,6 +237,7 @@ func TestWrongListener(t *testing.T) {
 // Whom the brokers refuse while it runs must not wait for ever: the client
 // library tries again without a word.
 func TestRefusedWhileRunning(t *testing.T) {
+	parallel(t)
 	start := func(t *testing.T) (*cluster, *line) {
 		ca := newAuthority(t)
 		fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(ca.broker()), kfake.SeedTopics(1, "t"))
@@ -308,6 +314,7 @@ func TestRefusedWhileRunning(t *testing.T) {
 
 // One refusal may come from a broker that is starting.
 func TestOneRefusalIsNotTheEnd(t *testing.T) {
+	parallel(t)
 	refuse := kerr.SaslAuthenticationFailed
 	var told []error
 	r := &refusals{tell: func(err error) { told = append(told, err) }}

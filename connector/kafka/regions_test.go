@@ -11,6 +11,7 @@ import (
 
 // Readers fail alone while the others read other partitions.
 func TestRegionsFail(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		const partitions, records = 5, 120
 		topic := c.topic(partitions)

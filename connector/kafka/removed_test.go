@@ -19,6 +19,7 @@ func (c *cluster) deleteTopic(topic string) {
 // Topics of a pattern come and go, as those of a day do: the others are read on,
 // after a restore, too, and one that comes under the same name is new.
 func TestPatternOutlivesItsTopics(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		kept := c.topic(1)
 		old := kept + "-old"
@@ -68,6 +69,7 @@ func TestPatternOutlivesItsTopics(t *testing.T) {
 // A topic that the program no longer names is no longer read, and goes on where
 // it was when it is named again.
 func TestTopicTakenOutOfTheSource(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	one, other := c.topic(1), c.topic(1)
 	c.put(one, 0, "a")
@@ -100,6 +102,7 @@ func (oneReader) Readers() []int { return []int{0} }
 
 // What a reader gives back is read on from there if its topic exists after all.
 func TestSplitGivenBackInError(t *testing.T) {
+	parallel(t)
 	ctx := oneReader{assignments{parallelism: 1, splits: map[int]int{}}}
 	e := newEnumerator(ctx, &sourceConfig{pattern: regexp.MustCompile(".*")}, nil, nil)
 	id := kadm.TopicID{1}

@@ -5,6 +5,7 @@ import "testing"
 // TestRule10PreCommitComparesIdentities: what is pre-committed is the identity
 // that wrote the records, or nothing.
 func TestRule10PreCommitComparesIdentities(t *testing.T) {
+	parallel(t)
 	j := newJob(newCluster(t))
 	j.start(1, nil)
 	j.write(1)

@@ -85,6 +85,7 @@ func copyJob(t *testing.T, from, to string, with []ClientOption, restart checkpo
 // An operator fails on the way, so that the second attempt finds transactions of
 // the first.
 func TestSecureJob(t *testing.T) {
+	parallel(t)
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
 		user := scram.Auth{User: "weir", Pass: "secret"}
@@ -126,6 +127,7 @@ func TestSecureJob(t *testing.T) {
 }
 
 func TestSecureBrokerRefuses(t *testing.T) {
+	parallel(t)
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
 		wrong, right := scram.Auth{User: "weir", Pass: "wrong"}, kgo.SASL(scram.Auth{User: "weir", Pass: "secret"}.AsSha512Mechanism())
@@ -161,6 +163,7 @@ func TestSecureBrokerRefuses(t *testing.T) {
 
 // What only closes the connection may be going down.
 func TestSecureBrokerIsMistaken(t *testing.T) {
+	parallel(t)
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
 		for want, with := range map[string][]ClientOption{
@@ -196,6 +199,7 @@ func (s *secure) running(t *testing.T, enough func() bool, with ...ClientOption)
 }
 
 func TestSecureBrokerRefusesARunningJob(t *testing.T) {
+	parallel(t)
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
 		t.Run("new password", func(t *testing.T) {

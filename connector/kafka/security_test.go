@@ -149,6 +149,7 @@ func copied(t *testing.T, servers []string, patience time.Duration, opts ...kgo.
 }
 
 func TestJobOverTLSAndSASL(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
 	user := func(mechanism string) []kfake.Opt {
 		return []kfake.Opt{kfake.EnableSASL(), kfake.Superuser(mechanism, "weir", "secret")}
@@ -181,6 +182,7 @@ func TestJobOverTLSAndSASL(t *testing.T) {
 // try again; but each try says what is wrong. (A broker that answers that it
 // refuses the login is another thing: TestRefusedLoginIsFatal.)
 func TestRefusedByTLSAndSASL(t *testing.T) {
+	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
 	user := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "weir", "secret")}
 	right := saslOpt(scramOf("weir", "secret").AsSha512Mechanism())

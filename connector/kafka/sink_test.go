@@ -48,6 +48,7 @@ func (c *cluster) records(topic string) []string {
 }
 
 func TestAtLeastOnceFlushesAtTheBarrier(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		s := Sink(topic, text{}, c.brokers())
@@ -75,6 +76,7 @@ func TestAtLeastOnceFlushesAtTheBarrier(t *testing.T) {
 }
 
 func TestNoGuaranteeWritesOutAtTheEnd(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	w, err := Sink(topic, text{}, NoGuarantee(), c.brokers()).NewWriter(&connectortest.Context{})
@@ -92,6 +94,7 @@ func TestNoGuaranteeWritesOutAtTheEnd(t *testing.T) {
 
 // The sink's half of K09, and what else an encoder may set.
 func TestK09EncoderSetsEverything(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic, other := c.topic(3), c.topic(1)
 		s := SinkFunc(topic, func(v string, r *Record) error {
@@ -130,6 +133,7 @@ func TestK09EncoderSetsEverything(t *testing.T) {
 }
 
 func TestKeyDecidesAboutThePartition(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(4)
 	w := c.writer(KeyedSink(topic, func(v string) []byte { return []byte(v[:1]) }, text{}, c.brokers()), &connectortest.Context{})
@@ -156,6 +160,7 @@ func TestKeyDecidesAboutThePartition(t *testing.T) {
 }
 
 func TestEncodeErrorNamesTheTopic(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	w := c.writer(Sink(topic, text{}, c.brokers()), &connectortest.Context{})
@@ -166,6 +171,7 @@ func TestEncodeErrorNamesTheTopic(t *testing.T) {
 
 // Cases 21 and 22: a record that fails fails the task, in every mode.
 func TestFailedRecordFailsTheTask(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for name, encode := range map[string]Encoder[string]{
 			"unknown topic": func(v string, r *Record) error {
@@ -211,6 +217,7 @@ func TestFailedRecordFailsTheTask(t *testing.T) {
 
 // Case 23.
 func TestFlushDeadline(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
 	j.start(1, nil)
@@ -229,6 +236,7 @@ func TestFlushDeadline(t *testing.T) {
 
 // Case 24: somebody initialises the producer's id anew within an interval.
 func TestChangedIdentityFailsTheTask(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -264,6 +272,7 @@ func TestChangedIdentityFailsTheTask(t *testing.T) {
 }
 
 func TestProducedNotesAChangedIdentity(t *testing.T) {
+	parallel(t)
 	var p produced
 	p.done(&kgo.Record{ProducerID: 1, ProducerEpoch: 0}, nil)
 	p.done(&kgo.Record{ProducerID: 1, ProducerEpoch: 0}, nil)
@@ -278,6 +287,7 @@ func TestProducedNotesAChangedIdentity(t *testing.T) {
 
 // Case 27.
 func TestK13TransactionTimeoutAboveTheBrokerLimit(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		ctx := &connectortest.Context{Ctx: t.Context(), LineageID: "l", Interval: time.Second}
@@ -305,6 +315,7 @@ func TestK13TransactionTimeoutAboveTheBrokerLimit(t *testing.T) {
 }
 
 func TestExactlyOnceNeedsCheckpointsAndPrefix(t *testing.T) {
+	parallel(t)
 	_, err := Sink("t", text{}, ExactlyOnce("p")).NewWriter(&connectortest.Context{LineageID: "l"})
 	if err == nil || !strings.Contains(err.Error(), "checkpoint interval") {
 		t.Errorf("without checkpoints: %v", err)
@@ -315,6 +326,7 @@ func TestExactlyOnceNeedsCheckpointsAndPrefix(t *testing.T) {
 }
 
 func TestSinkWithoutBrokerOrTopic(t *testing.T) {
+	parallel(t)
 	timeout := StartTimeout(300 * time.Millisecond)
 	_, err := Sink("t", text{}, Brokers("127.0.0.1:1"), timeout).NewWriter(&connectortest.Context{})
 	if err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
@@ -331,6 +343,7 @@ func TestSinkWithoutBrokerOrTopic(t *testing.T) {
 
 // A cancelled job aborts what is open and leaves alone what is pre-committed.
 func TestCloseAbortsOnlyTheOpenTransaction(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
@@ -348,6 +361,7 @@ func TestCloseAbortsOnlyTheOpenTransaction(t *testing.T) {
 }
 
 func TestTransactionCodec(t *testing.T) {
+	parallel(t)
 	want := Transaction{"id", 1 << 62, 32766, 5, time.UnixMilli(1234), 15 * time.Minute, []string{"a", "b"}}
 	b, err := transactionCodec{}.Append(nil, want)
 	if err != nil {

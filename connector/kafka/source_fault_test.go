@@ -11,6 +11,7 @@ import (
 
 // Case 58.
 func TestTopicDeletedOrRecreated(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a", "b")
@@ -48,6 +49,7 @@ func TestTopicDeletedOrRecreated(t *testing.T) {
 
 // Case 59.
 func TestFailingGroupCommitIsAWarning(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -69,6 +71,7 @@ func TestFailingGroupCommitIsAWarning(t *testing.T) {
 }
 
 func TestUnreachableBrokerAndMissingTopic(t *testing.T) {
+	parallel(t)
 	r, err := connectortest.StartSource(Source("t", text{}, Brokers("127.0.0.1:1"), StartTimeout(300*time.Millisecond)), 1, nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +90,7 @@ func TestUnreachableBrokerAndMissingTopic(t *testing.T) {
 }
 
 func TestRetentionPassesARunningReader(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")

@@ -78,6 +78,7 @@ func (c *cluster) splits(s *connectortest.SourceSnapshot) []Split {
 }
 
 func TestBoundedReadOfAllPartitions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(5)
 		var want []string
@@ -96,6 +97,7 @@ func TestBoundedReadOfAllPartitions(t *testing.T) {
 }
 
 func TestK01BoundedReadOverTransactionMarkers(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.transaction(topic, "commit", "a", "b", "c")
@@ -116,6 +118,7 @@ func TestK01BoundedReadOverTransactionMarkers(t *testing.T) {
 
 // Case 53: an open transaction at the tail ends a bounded read before it.
 func TestBoundedReadStopsBeforeAnOpenTransaction(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a")
@@ -127,6 +130,7 @@ func TestBoundedReadStopsBeforeAnOpenTransaction(t *testing.T) {
 
 // Case 54: empty partitions, start equal to stop, stop zero.
 func TestBoundedReadOfNothingEndsAtOnce(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	empty, full := c.topic(3), c.topic(1)
 	c.put(full, 0, "a", "b")
@@ -139,6 +143,7 @@ func TestBoundedReadOfNothingEndsAtOnce(t *testing.T) {
 }
 
 func TestK03DiscoveryIntervalOfABoundedSource(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(2)
 	c.put(topic, 0, "a")
@@ -161,6 +166,7 @@ func (c *cluster) addPartition(topic string) {
 
 // Also case 55.
 func TestK05PartitionCreatedWhileRunning(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, numbers(0, 10)...)
@@ -190,6 +196,7 @@ func TestK05PartitionCreatedWhileRunning(t *testing.T) {
 }
 
 func TestDiscoveryWhileRunning(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -208,6 +215,7 @@ func TestDiscoveryWhileRunning(t *testing.T) {
 }
 
 func TestResumeAtAnotherParallelism(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(4)
 		for p := range int32(4) {
@@ -234,6 +242,7 @@ func TestResumeAtAnotherParallelism(t *testing.T) {
 
 // Case 56: what was discovered and not assigned keeps its offsets.
 func TestUnassignedSplitsKeepTheirOffsets(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "old")
@@ -259,6 +268,7 @@ func TestUnassignedSplitsKeepTheirOffsets(t *testing.T) {
 }
 
 func TestStartPositions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		base := time.UnixMilli(1_700_000_000_000)
@@ -314,6 +324,7 @@ func (c *cluster) deleteBefore(topic string, offset int64) {
 
 // Also case 57.
 func TestK06RestoredOffsetNoLongerExists(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, numbers(0, 100)...)
@@ -353,6 +364,7 @@ func TestK06RestoredOffsetNoLongerExists(t *testing.T) {
 }
 
 func TestOffsetBehindTheEnd(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a")
@@ -365,6 +377,7 @@ func TestOffsetBehindTheEnd(t *testing.T) {
 }
 
 func TestK07OffsetCommittedToTheGroupIsTheNextOne(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a", "b", "c")
@@ -393,6 +406,7 @@ func TestK07OffsetCommittedToTheGroupIsTheNextOne(t *testing.T) {
 // K15: what completes late, or twice, or never, moves nothing back, and only
 // offsets of completed checkpoints are committed.
 func TestK15LateAcknowledgement(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, numbers(0, 30)...)
@@ -426,6 +440,7 @@ func TestK15LateAcknowledgement(t *testing.T) {
 }
 
 func TestPausedPartitionWaits(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(2)
 	r := c.start(Source(topic, text{}, c.brokers()), 1, nil)
@@ -448,6 +463,7 @@ func TestPausedPartitionWaits(t *testing.T) {
 
 // M10: both splits are there before the first record of either.
 func TestM10SplitsAreKnownBeforeTheirRecords(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(2)
 	for i := range 11 {
@@ -492,6 +508,7 @@ func (a assignments) Assign(subtask int, splits ...Split) error {
 }
 
 func TestReaderWithoutPartitionIsTold(t *testing.T) {
+	parallel(t)
 	ctx := assignments{parallelism: 3, splits: map[int]int{}}
 	e := newEnumerator(ctx, &sourceConfig{topics: []string{"t"}}, nil, nil)
 	serveAll := func() {
@@ -519,6 +536,7 @@ func TestReaderWithoutPartitionIsTold(t *testing.T) {
 }
 
 func TestOwnersAreEven(t *testing.T) {
+	parallel(t)
 	for _, parallelism := range []int{1, 2, 3, 8} {
 		load := make([]int, parallelism)
 		for p := range int32(24) {

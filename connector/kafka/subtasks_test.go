@@ -12,6 +12,7 @@ import (
 // TestSubtasksShareTheClientsOptions is for the race detector: the library
 // changes what options hold while it makes a client.
 func TestSubtasksShareTheClientsOptions(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(2)
 	options := func() ClientOption {

@@ -116,6 +116,7 @@ func someRecords(r *rand.Rand, panics bool) []*kgo.Record {
 
 // Decoding together is decoding one by one, but for what it costs.
 func TestDecodingTogetherIsDecodingOneByOne(t *testing.T) {
+	parallel(t)
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		s := Split{Topic: "t", Next: int64(r.IntN(20)), Stop: NoStop, LeaderEpoch: -1}
@@ -141,6 +142,7 @@ func TestDecodingTogetherIsDecodingOneByOne(t *testing.T) {
 }
 
 func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
+	parallel(t)
 	var kept []Record
 	c := sourceConfig{undecodable: func(r Record, _ error) error { kept = append(kept, r); return nil }}
 	d := decodeValues(codec.JSON[visit](), failTombstones, func(string, int64) {})
@@ -158,6 +160,7 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 }
 
 func TestOneRecordAtFaultIsNamed(t *testing.T) {
+	parallel(t)
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig
 	f := &fetcher[visit]{config: &c, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}

@@ -35,6 +35,7 @@ func (t *Transactions) of(j *job, ended bool) []ListedTransaction {
 
 // Case 48: a job is gone for good, and its transactions are ended by hand.
 func TestListAndEndTransactions(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		tool := c.transactions()
 		w := watch(c)
@@ -96,6 +97,7 @@ func TestListAndEndTransactions(t *testing.T) {
 
 // Case 46: a list that lacks a broker's answer is not shown, let alone used.
 func TestIncompleteListOfTransactions(t *testing.T) {
+	parallel(t)
 	for key, answer := range map[kmsg.Key]func(kmsg.Request) kmsg.Response{
 		kmsg.ListTransactions:     listTransactions(kerr.CoordinatorLoadInProgress),
 		kmsg.DescribeTransactions: describeTransactions("Ongoing", 1, 1, kerr.CoordinatorLoadInProgress.Code),
@@ -119,6 +121,7 @@ func TestIncompleteListOfTransactions(t *testing.T) {
 
 // Who no longer waits learns that, not that the brokers were slow.
 func TestInterruptedListOfTransactions(t *testing.T) {
+	parallel(t)
 	for key, answer := range map[kmsg.Key]func(kmsg.Request) kmsg.Response{
 		kmsg.ListTransactions:     listTransactions(kerr.CoordinatorLoadInProgress),
 		kmsg.DescribeTransactions: lost,
@@ -140,6 +143,7 @@ func TestInterruptedListOfTransactions(t *testing.T) {
 
 // An answer that comes too late for the caller is no fault of the brokers.
 func TestInterruptedOrSlow(t *testing.T) {
+	parallel(t)
 	config := newClientConfig()
 	for want, cause := range map[string]error{"": errTimeUp, "was interrupted: the signal; before that: no route": errors.New("the signal")} {
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -157,6 +161,7 @@ func TestInterruptedOrSlow(t *testing.T) {
 }
 
 func TestParseTransactionalID(t *testing.T) {
+	parallel(t)
 	name := twophase.Name{Lineage: "lin", Attempt: 3, Operator: "a.b%", Subtask: 1, Slot: 2}
 	for _, prefix := range []string{"p", "weir.test", "100%", "%2E"} {
 		id := transactionalID(prefix, name)
@@ -186,6 +191,7 @@ func FuzzParseTransactionalID(f *testing.F) {
 }
 
 func TestDecodeCommittable(t *testing.T) {
+	parallel(t)
 	want := committable{Attempt: 3, Checkpoint: 7, Txn: Transaction{ID: "p.lin.3.op.1.2", ProducerID: 5, Epoch: 1, EndTxn: 5, Opened: time.UnixMilli(9), Timeout: time.Second}}
 	own := Sink("t", text{}).CommittableCodec()
 	data, err := own.Append(nil, want)
@@ -209,6 +215,7 @@ func TestDecodeCommittable(t *testing.T) {
 // Rule 11: a transaction that grows old is told of before it is lost, be it
 // that no checkpoint comes or that its commit does.
 func TestOldTransactionsAreToldOf(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c, TransactionTimeout(time.Minute))
 	j.start(1, nil)
@@ -245,6 +252,7 @@ func TestOldTransactionsAreToldOf(t *testing.T) {
 // A commit that succeeds is told of to nobody; one that goes on failing is,
 // with its age and the last error.
 func TestFailingCommitIsToldOf(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	j := newJob(c, TransactionTimeout(time.Minute))
 	j.start(1, nil)

@@ -36,6 +36,7 @@ func (r remote) DecodeBatch(dst []string, srcs [][]byte) ([]string, error) {
 // A record is not to blame, and not skipped, where the codec lacks something
 // else.
 func TestUnavailableIsNotUndecodable(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "bad", "far", "b")

@@ -12,6 +12,7 @@ import (
 // TestValuesOutliveTheirBatch keeps values of codecs that do not copy while
 // later batches, which are unpacked to other memory, are read.
 func TestValuesOutliveTheirBatch(t *testing.T) {
+	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.servers...), kgo.ProducerBatchCompression(kgo.SnappyCompression()))

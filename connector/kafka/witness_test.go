@@ -38,6 +38,7 @@ func (j *job) initialise(id string) int16 {
 // Rule 9: where the state of the id no longer tells, the witness does, and only
 // of what was committed.
 func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for name, witness := range map[string]bool{"with": true, "without": false} {
 			t.Run(name+" witness", func(t *testing.T) {
@@ -82,6 +83,7 @@ func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 // A job with witnesses is exact as one without, and its marks stand in the
 // order of its transactions.
 func TestRule09CrashesWithWitness(t *testing.T) {
+	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for _, point := range []string{"flushed", "acknowledged", "between two commits", "committed", "next interval"} {
 			t.Run(point, func(t *testing.T) {
@@ -105,6 +107,7 @@ func TestRule09CrashesWithWitness(t *testing.T) {
 
 // A witness that cannot be written fails the task: the transaction may be gone.
 func TestRule09RefusedWitnessFailsTheTask(t *testing.T) {
+	parallel(t)
 	for _, opts := range []func(*testing.T) *cluster{func(t *testing.T) *cluster { return newCluster(t) }, newV1} {
 		j := newJob(opts(t), Witness())
 		j.start(1, nil)
@@ -130,6 +133,7 @@ func TestRule09RefusedWitnessFailsTheTask(t *testing.T) {
 }
 
 func TestWitnessProves(t *testing.T) {
+	parallel(t)
 	txn := Transaction{ProducerID: 7, Epoch: 3}
 	for found, want := range map[identity]bool{
 		noIdentity: false, {7, 3}: true, {7, 4}: true, {7, 2}: false, {8, 3}: false, {8, 9}: false,

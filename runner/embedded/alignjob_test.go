@@ -15,6 +15,7 @@ import (
 // Sources whose times run at different speeds wait for one another, at any
 // parallelism and with checkpoints under way, and come to their end.
 func TestAlignedSourcesComeToTheirEnd(t *testing.T) {
+	t.Parallel()
 	const n = 30_000
 	for _, parallelism := range []int{1, 3} {
 		t.Run(fmt.Sprint(parallelism), func(t *testing.T) {

@@ -58,6 +58,7 @@ func pass(t *testing.T, s *Stepped) {
 // join's state, stays within the drift and a batch, also where watermarks are made
 // at intervals in which all of it could be read. Checkpoints pass meanwhile.
 func TestAlignmentBoundsAFastSource(t *testing.T) {
+	t.Parallel()
 	periodic := watermark.Monotonous(func(i int) time.Time { return time.UnixMilli(int64(i)) })
 	for name, strategy := range map[string]watermark.Strategy[int]{"by record": clocked(millis), "periodic": periodic} {
 		t.Run(name, func(t *testing.T) { testAlignmentBounds(t, strategy) })
@@ -124,6 +125,7 @@ func (s tardy) NewWriter(ctx connector.SinkContext) (connector.Writer[int, colle
 
 // A source is waited for also while what is chained to it opens, which comes first.
 func TestAlignmentWaitsForASourceThatOpens(t *testing.T) {
+	t.Parallel()
 	const n = 20_000
 	synctest.Test(t, func(t *testing.T) {
 		strategy := watermark.Monotonous(func(i int) time.Time { return time.UnixMilli(int64(i)) }).Align("both", time.Second)
@@ -150,6 +152,7 @@ func TestAlignmentWaitsForASourceThatOpens(t *testing.T) {
 
 // Of two splits of one subtask the one that is ahead is paused.
 func TestAlignmentPausesSplits(t *testing.T) {
+	t.Parallel()
 	const n, drift, batch = 20_000, 1000, 1024
 	at := func(i int) int64 {
 		if i < n {
@@ -211,6 +214,7 @@ func (s stubborn) NewReader(ctx connector.ReaderContext) (connector.Reader[int, 
 func (stubbornReader) PauseSplits([]string, []string) error { return errors.ErrUnsupported }
 
 func TestBadAlignmentOfSplitsThatCannotBePaused(t *testing.T) {
+	t.Parallel()
 	const n = 5000
 	run := func(t *testing.T, strategy watermark.Strategy[int]) (err error) {
 		synctest.Test(t, func(t *testing.T) {
@@ -275,6 +279,7 @@ func (r *watchfulReader) AddSplits(splits []datagen.Split) error {
 // A reader may not be able to pause a split beside one that comes later. So it is
 // asked anew.
 func TestAlignmentWithANewSplit(t *testing.T) {
+	t.Parallel()
 	const n = 5000
 	synctest.Test(t, func(t *testing.T) {
 		r := &watchfulReader{paused: map[string]bool{}}

@@ -11,6 +11,7 @@ import (
 // forgets nothing: what comes back is what was assigned to the reader since the
 // snapshot that it goes on from.
 func TestAssignments(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(500) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		var a assignments
@@ -64,6 +65,7 @@ func TestAssignments(t *testing.T) {
 // Splits that a checkpoint holds come back with the first restart from it. After
 // that they are whose they were assigned to.
 func TestAssignmentsHeldByTheCheckpoint(t *testing.T) {
+	t.Parallel()
 	var a assignments
 	bytes := func(names ...string) (splits [][]byte) {
 		for _, n := range names {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestBadCheckpointDirScheme(t *testing.T) {
+	t.Parallel()
 	for dir, want := range map[string]string{
 		"s3://bucket/weir":         "runner.WithStorage(s3.Storage())",
 		"gs://bucket/weir":         "github.com/weirstream/weir/storage/gcs",
@@ -24,6 +25,7 @@ func TestBadCheckpointDirScheme(t *testing.T) {
 }
 
 func TestCheckpointDirIsMadeAbsolute(t *testing.T) {
+	t.Parallel()
 	abs, err := filepath.Abs("a/b")
 	if err != nil {
 		t.Fatal(err)

@@ -52,6 +52,7 @@ func snapshotted(t *testing.T, dir string, out *collect.Sink[string]) string {
 }
 
 func TestBadRestorePath(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	build := countJob(collect.New[string](), records("a"))
 	empty := filepath.Join(dir, "empty")
@@ -101,6 +102,7 @@ func flips(n int) map[string]func([]byte) []byte {
 }
 
 func TestBadMetadata(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	keys := numbered("k", 20)
 	chk := snapshotted(t, dir, out)
@@ -143,6 +145,7 @@ func dataFile(t testing.TB, chk string) string {
 // A data file with a flipped bit is refused before the start is recorded,
 // whatever the bit carried.
 func TestBadDataFile(t *testing.T) {
+	t.Parallel()
 	dir, keys := t.TempDir(), numbered("k", 200)
 	gate := jobtest.NewGate()
 	items := script(records(keys...), hold(gate), records(keys...))
@@ -183,6 +186,7 @@ func TestBadDataFile(t *testing.T) {
 
 // A job without exactly-once sinks goes back to the checkpoint before.
 func TestBadSnapshotGoesBackToTheOneBefore(t *testing.T) {
+	t.Parallel()
 	truncate := func(name string) error { return os.Truncate(name, 10) }
 	metadata := func(testing.TB, string) string { return "_metadata" }
 	for what, tc := range map[string]struct {
@@ -221,6 +225,7 @@ func TestBadSnapshotGoesBackToTheOneBefore(t *testing.T) {
 
 // With exactly-once sinks it is refused, with what going back costs.
 func TestBadDataFileOfExactlyOnceJob(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	keys := numbered("k", 20)
 	chk := snapshotted(t, dir, out)
@@ -265,6 +270,7 @@ func typedJob[T any](items []jobtest.Item[string]) func(*stream.Job) {
 }
 
 func TestBadStateType(t *testing.T) {
+	t.Parallel()
 	type wide struct{ A, B int64 }
 	type renamed struct{ C, D int64 }
 	for name, tc := range map[string]struct {
@@ -289,6 +295,7 @@ func TestBadStateType(t *testing.T) {
 }
 
 func TestBadKeyType(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	items := script(records("a"), hold(gate))
 	r := launch(t, dir, embedded.Options{}, countJob(collect.New[string](), items))
@@ -303,6 +310,7 @@ func TestBadKeyType(t *testing.T) {
 }
 
 func TestBadSourceKind(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	out := collect.New[string]()
 	r := launch(t, dir, embedded.Options{}, func(j *stream.Job) {
@@ -318,6 +326,7 @@ func TestBadSourceKind(t *testing.T) {
 }
 
 func TestBadMaxParallelism(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := countJob(collect.New[string](), script(records("a"), hold(gate)))
 	r := launch(t, dir, embedded.Options{MaxParallelism: 16}, build)
@@ -328,6 +337,7 @@ func TestBadMaxParallelism(t *testing.T) {
 }
 
 func TestBadTwoProcesses(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := countJob(collect.New[string](), script(records("a"), hold(gate)))
 	r := launch(t, dir, embedded.Options{}, build)
@@ -346,6 +356,7 @@ func TestBadTwoProcesses(t *testing.T) {
 }
 
 func TestBadDiskFull(t *testing.T) {
+	t.Parallel()
 	keys := numbered("k", 50)
 	begin := func(t *testing.T, tolerable int) (*run, *storagetest.Faulty, *jobtest.Gate, *collect.Sink[string]) {
 		disk, gate, out := storagetest.NewFaulty(mem.New()), jobtest.NewGate(), collect.NewExactlyOnce[string]()

@@ -51,6 +51,7 @@ func stall(s stream.Stream[string], reached, release *jobtest.Gate) stream.Strea
 }
 
 func TestC16RecordBehindTheBarrier(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		mode checkpoint.Mode
 		want string // the sum after the restore
@@ -96,6 +97,7 @@ func TestC16RecordBehindTheBarrier(t *testing.T) {
 }
 
 func TestC18ChannelEndsDuringAlignment(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	gate, stalled, release := jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
 	build := func(j *stream.Job) {
@@ -151,6 +153,7 @@ func (d *slowDisk) Put(ctx context.Context, name string, write func(io.Writer) e
 }
 
 func TestC01AcknowledgementAfterExpiry(t *testing.T) {
+	t.Parallel()
 	disk := &slowDisk{Blobs: mem.New(), part: "chk-1/count-1", reached: make(chan struct{}), release: make(chan struct{})}
 	gate, out := jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	keys := numbered("k", 40)
@@ -197,6 +200,7 @@ func blobs(t *testing.T, b storage.Blobs, prefix string) []string {
 }
 
 func TestR01NoSavepointDirectory(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	r := launch(t, dir, embedded.Options{}, countJob(out, script(records("a"), hold(gate), records("a"))))
 	r.reach(gate)
@@ -218,6 +222,7 @@ func TestR01NoSavepointDirectory(t *testing.T) {
 }
 
 func TestR05StopsAreHarmless(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a"), hold(gate)))
 	r := launch(t, dir, embedded.Options{}, build)

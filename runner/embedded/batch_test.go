@@ -57,6 +57,7 @@ func (f *clocks) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 // its order, then what the wall clock would fire; a wall-clock timer that sets
 // the next one comes to an end.
 func TestBatchTimersFireAtTheEnd(t *testing.T) {
+	t.Parallel()
 	out := collect.New[string]()
 	o := embedded.Options{RuntimeMode: stream.Batch}
 	jobtest.Run(t, o, func(j *stream.Job) {
@@ -87,6 +88,7 @@ func perMinute(j *stream.Job, n int64, disorder time.Duration) stream.Stream[str
 }
 
 func TestBatchHasNoLateRecords(t *testing.T) {
+	t.Parallel()
 	for _, p := range []int{1, 3} {
 		count := func(m stream.RuntimeMode, disorder time.Duration) []string {
 			out := collect.New[string]()
@@ -110,6 +112,7 @@ func TestBatchHasNoLateRecords(t *testing.T) {
 }
 
 func TestBatchNeedsAnEnd(t *testing.T) {
+	t.Parallel()
 	build := func(j *stream.Job) {
 		for _, id := range []string{"a", "b"} {
 			stream.To(stream.From(j, id, datagen.Source(-1, func(i int64) int64 { return i })), id+"-out", collect.New[int64]())
@@ -137,6 +140,7 @@ func TestBatchNeedsAnEnd(t *testing.T) {
 // A batch job with a directory takes checkpoints by itself: it goes on after a
 // failure, and its exactly-once sinks commit on the way.
 func TestBatchCommitsInChunks(t *testing.T) {
+	t.Parallel()
 	dir, out, gate := t.TempDir(), collect.NewExactlyOnce[int](), jobtest.NewGate()
 	build := func(j *stream.Job) {
 		items := []jobtest.Item[int]{jobtest.R(1, 1), jobtest.R(2, 2), jobtest.Hold[int](gate), jobtest.R(3, 3)}
@@ -177,6 +181,7 @@ func TestBatchCommitsInChunks(t *testing.T) {
 
 // The mode may change from one run to the next.
 func TestModeChanges(t *testing.T) {
+	t.Parallel()
 	for _, modes := range [][2]stream.RuntimeMode{{stream.Streaming, stream.Batch}, {stream.Batch, stream.Streaming}} {
 		dir, out, gate := t.TempDir(), collect.NewExactlyOnce[string](), jobtest.NewGate()
 		build := func(j *stream.Job) {
@@ -223,6 +228,7 @@ func (l *lingering) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 // Most results of a batch come when its input has ended. Checkpoints go on while
 // they do, so that a transaction need not hold all of them.
 func TestBatchCommitsWhileItFires(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	firing, may := make(chan struct{}), &atomic.Bool{}
 	came := sync.OnceFunc(func() { close(firing) })

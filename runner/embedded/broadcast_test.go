@@ -74,6 +74,7 @@ func matched(in stream.Stream[string], g *given) stream.Stream[string] {
 // Every subtask gets all rules at a restore, at any parallelism, also where the
 // snapshot holds more of them than fit into _metadata itself.
 func TestBroadcastStateIsRestoredEverywhere(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{3, 400} {
 		dir, gate, end, out, g := t.TempDir(), jobtest.NewGate(), jobtest.NewGate(), collect.NewExactlyOnce[string](), &given{held: map[int]string{}}
 		rules := make([]string, n)
@@ -107,6 +108,7 @@ func TestBroadcastStateIsRestoredEverywhere(t *testing.T) {
 // The lower event time of both inputs is that of the function; at the end of
 // both it is over.
 func TestEventTimeOfABroadcastFunction(t *testing.T) {
+	t.Parallel()
 	out := collect.New[string]()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
 	build := func(j *stream.Job) {

@@ -54,6 +54,7 @@ func hold(g *jobtest.Gate) []jobtest.Item[string] {
 // windowJob counts per key and window of 10 ms; late records go to late, and
 // results to fired at once.
 func TestC05CheckpointAfterASourceEnded(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	out, late := collect.NewExactlyOnce[string](), collect.NewExactlyOnce[string]()
 	probe := collect.New[string]()
@@ -83,6 +84,7 @@ func TestC05CheckpointAfterASourceEnded(t *testing.T) {
 }
 
 func TestC07StopAndResume(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	all := numbered("v", 20)
 	build := func(j *stream.Job) {
@@ -103,6 +105,7 @@ func TestC07StopAndResume(t *testing.T) {
 }
 
 func TestC07CommitFailsAfterStop(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	sink := &failingCommits{Sink: out}
 	all := numbered("v", 6)
@@ -127,6 +130,7 @@ func TestC07CommitFailsAfterStop(t *testing.T) {
 }
 
 func TestC07DeclinedSavepoint(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	all := numbered("v", 6)
 	r := launch(t, dir, embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited}},
@@ -146,6 +150,7 @@ func TestC07DeclinedSavepoint(t *testing.T) {
 }
 
 func TestC09SavepointBetweenCheckpoints(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	all := numbered("v", 8)
 	g3, g5 := jobtest.NewGate(), jobtest.NewGate()
@@ -173,6 +178,7 @@ func TestC09SavepointBetweenCheckpoints(t *testing.T) {
 }
 
 func TestC10OperatorRemoved(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := func(y bool) func(*stream.Job) {
 		return func(j *stream.Job) {
@@ -211,6 +217,7 @@ func TestC10OperatorRemoved(t *testing.T) {
 }
 
 func TestC14RestoredSnapshotIsNotDeleted(t *testing.T) {
+	t.Parallel()
 	base := t.TempDir()
 	out := collect.New[string]()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
@@ -250,6 +257,7 @@ func TestC14RestoredSnapshotIsNotDeleted(t *testing.T) {
 // With claim what -s named goes like a checkpoint of the job's own, also if the
 // start that was told so died before its first one; nothing else goes with it.
 func TestC14ClaimedSnapshotIsDeleted(t *testing.T) {
+	t.Parallel()
 	base := t.TempDir()
 	out := collect.New[string]()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
@@ -298,6 +306,7 @@ func TestC14ClaimedSnapshotIsDeleted(t *testing.T) {
 }
 
 func TestC20CheckpointIDsGoOn(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := countJob(collect.NewExactlyOnce[string](), script(records("a"), hold(gate)))
 	next := int64(1)
@@ -338,6 +347,7 @@ func TestC20CheckpointIDsGoOn(t *testing.T) {
 }
 
 func TestC21CheckpointsWithoutInput(t *testing.T) {
+	t.Parallel()
 	silent, gate, out := jobtest.NewGate(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		a := jobtest.Script(j, "silent", jobtest.Hold[string](silent), jobtest.R("late riser", 1))
@@ -358,6 +368,7 @@ func TestC21CheckpointsWithoutInput(t *testing.T) {
 }
 
 func TestC21TriggerBeforeTheJobRuns(t *testing.T) {
+	t.Parallel()
 	job := jobtest.Job(t, embedded.Options{Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: never}},
 		countJob(collect.New[string](), records("a")))
 	if _, err := job.TakeCheckpoint(t.Context()); err == nil {
@@ -373,6 +384,7 @@ func TestC21TriggerBeforeTheJobRuns(t *testing.T) {
 // F01: a failure at any record, before and after checkpoints; splits neither
 // come twice nor get lost.
 func TestF01SplitsAfterAFailure(t *testing.T) {
+	t.Parallel()
 	var splits [][]jobtest.Item[string]
 	var all []string
 	for _, f := range []string{"a", "b", "c", "d"} {
@@ -424,6 +436,7 @@ func TestRelativeRestorePath(t *testing.T) {
 // M10 after a restore: the split that is behind holds time from the start.
 // A job that has finished is not failed by an answer that got lost.
 func TestFinishedDespiteALostAnswer(t *testing.T) {
+	t.Parallel()
 	for n := range 8 {
 		disk, out := storagetest.NewFaulty(mem.New()), collect.NewExactlyOnce[string]()
 		disk.Script(storagetest.Fault{Op: storagetest.PutIfAbsent, Skip: n, Err: errors.New("reset by peer"), After: true})

@@ -18,6 +18,7 @@ import (
 // random parallelism, failing records and failing storage, with checkpoints
 // as fast as they come: what is committed is that of a straight run.
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	for _, s := range shapes {
 		for seed := range uint64(2) {
 			t.Run(fmt.Sprintf("%s, seed %d", s.name, seed), func(t *testing.T) {

@@ -73,6 +73,7 @@ func (r *informedReader) Poll(out *connector.Output[int64]) (connector.Status, e
 }
 
 func TestContextsOfASource(t *testing.T) {
+	t.Parallel()
 	src := &informed{
 		reader: make(chan connector.Config, 2), enumerator: make(chan connector.Config, 1),
 		hosts: make(chan string, 4), measured: make(chan struct{}, 2),
@@ -189,6 +190,7 @@ func (watcher) Process(c *stream.Ctx[stream.NoKey, seen], v int64) error {
 // A split that a reader opens holds back event time from then on, not only
 // from its first record; finished, it does not, and its values go.
 func TestSplitsOfAReader(t *testing.T) {
+	t.Parallel()
 	at := func(v int64) time.Time { return time.UnixMilli(v) }
 	each := watermark.Punctuated(func(_ int64, at time.Time) (time.Time, bool) { return at, true })
 	out := collect.New[seen]()

@@ -32,6 +32,7 @@ func tumbling(out *collect.Sink[string], items []jobtest.Item[string]) func(*str
 // A drained job has fired its windows and published them, and has finished.
 // Started from the savepoint all the same it reads on where it was.
 func TestDrain(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := tumbling(out, script(
 		[]jobtest.Item[string]{jobtest.R("a", 1), jobtest.R("a", 2), jobtest.R("a", 13)}, hold(gate),
@@ -62,6 +63,7 @@ func TestDrain(t *testing.T) {
 
 // A drain whose savepoint fails has not happened: the windows go on filling.
 func TestDrainFails(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := tumbling(out, script(
 		[]jobtest.Item[string]{jobtest.R("a", 1), jobtest.R("a", 2)}, hold(gate),
@@ -84,6 +86,7 @@ func TestDrainFails(t *testing.T) {
 // History tells of checkpoints and savepoints, those that failed too, and of
 // the snapshot that the job began from.
 func TestHistory(t *testing.T) {
+	t.Parallel()
 	dir, gate, keys := t.TempDir(), jobtest.NewGate(), numbered("k", 5)
 	build := countJob(collect.NewExactlyOnce[string](), script(records(keys...), hold(gate)))
 	r := launch(t, dir, embedded.Options{Parallelism: 2}, build)

@@ -80,6 +80,7 @@ func (f *late) EndInput(c *stream.Ctx[string, string]) error {
 // comes no second time, whatever the parallelism and however often the job
 // starts again.
 func TestOperatorsEndOnce(t *testing.T) {
+	t.Parallel()
 	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)
 	build := func(j *stream.Job) {
 		short := jobtest.Splits(j, "short", 0, records("a", "b"), records("c", "d"))
@@ -119,6 +120,7 @@ func TestOperatorsEndOnce(t *testing.T) {
 // One subtask has ended and the other has not: at the same parallelism only
 // that one has something left to say.
 func TestASubtaskEndsOnce(t *testing.T) {
+	t.Parallel()
 	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)
 	build := func(j *stream.Job) {
 		in := jobtest.Splits(j, "in", 0, records("a"), script(records("b"), hold(gate)))

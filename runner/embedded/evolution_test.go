@@ -83,6 +83,7 @@ func (f *totaller[T]) Process(c *stream.Ctx[string, string], _ string) error {
 // A job restores what an older version of it stored: within a backend, into the
 // other one, and with another parallelism.
 func TestEvolutionOfAJob(t *testing.T) {
+	t.Parallel()
 	lsm := embedded.Options{StateBackend: embedded.LSM, LSMMemory: 1000, LSMDir: t.TempDir()}
 	backends := map[string]embedded.Options{"heap": {}, "lsm": lsm}
 	for from, first := range backends {
@@ -123,6 +124,7 @@ func totalJob[T adder[T]](out *collect.Sink[string], items []jobtest.Item[string
 // The windows of an older version go on with wider accumulators, or with those
 // that a migration makes of theirs.
 func TestEvolutionOfWindows(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
 	items := script(records("a", "a"), hold(gates[0]), records("a"), hold(gates[1]), records("a"), []jobtest.Item[string]{jobtest.WM[string](100)})
@@ -166,6 +168,7 @@ func plusJob[N int32 | int64 | float64](out *collect.Sink[string], items []jobte
 
 // All that is wrong with all operators is said at once.
 func TestEvolutionRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	items := script(records("a"), hold(gate))
 	build := func(declare ...func(*state.Registry)) func(*stream.Job) {

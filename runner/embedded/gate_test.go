@@ -17,6 +17,7 @@ import (
 // A split assigned while two snapshots are under way is, in each of them,
 // either the enumerator's or the reader's.
 func TestAssignmentBetweenTwoSnapshots(t *testing.T) {
+	t.Parallel()
 	for _, sources := range []int{1, 2} {
 		entered, proceed := make(chan struct{}), make(chan struct{})
 		first := true

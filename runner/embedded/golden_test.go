@@ -45,6 +45,7 @@ func goldenOptions(t *testing.T, backend string) embedded.Options {
 // A job restores what each version has stored, in either backend, as the type
 // that it was stored as and as a later one.
 func TestGoldenSnapshotsRestore(t *testing.T) {
+	t.Parallel()
 	for _, backend := range []string{"heap", "lsm"} {
 		if dir := filepath.Join(golden, backend); *writeGolden && !exists(dir) {
 			writeSnapshot(t, dir, backend)
@@ -69,6 +70,7 @@ func TestGoldenSnapshotsRestore(t *testing.T) {
 // TestGoldenIncrementsRestore: the same of a checkpoint that refers to what an
 // earlier one has stored.
 func TestGoldenIncrementsRestore(t *testing.T) {
+	t.Parallel()
 	for _, backend := range []string{"heap", "lsm"} {
 		dir := filepath.Join(golden+"-increments", backend)
 		if *writeGolden && !exists(dir) {
@@ -104,6 +106,7 @@ func TestGoldenIncrementsRestore(t *testing.T) {
 // TestGoldenOverlayRestores: the same of the form pebble/2, in which the key that has
 // changed twice lies in the overlay.
 func TestGoldenOverlayRestores(t *testing.T) {
+	t.Parallel()
 	const dir = "testdata/golden/pebble2-overlay"
 	if *writeGolden && !exists(dir) {
 		writeIncrements(t, dir, "lsm")

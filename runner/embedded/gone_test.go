@@ -19,6 +19,7 @@ import (
 // elsewhere is gone nothing goes on from an older snapshot, whatever the sinks
 // promise; --fresh takes the job on.
 func TestRule03FinalSavepointIsGone(t *testing.T) {
+	t.Parallel()
 	for _, delivery := range []connector.Delivery{connector.AtLeastOnce, connector.ExactlyOnce} {
 		t.Run(fmt.Sprint(delivery), func(t *testing.T) {
 			dir, savepoints, gate := t.TempDir(), t.TempDir(), jobtest.NewGate()

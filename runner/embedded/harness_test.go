@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testparallel"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -25,7 +26,10 @@ import (
 
 // TestMain finds goroutines left by jobs that ended, failed, were cancelled
 // or suspended.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testparallel.AtLeast(4)
+	goleak.VerifyTestMain(m)
+}
 
 // onDisk runs all jobs with the lsm backend.
 var onDisk = flag.Bool("lsm", false, "keep the state of the jobs on local disk, with next to no memory")

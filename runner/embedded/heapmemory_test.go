@@ -7,6 +7,7 @@ import (
 )
 
 func TestMemoryOfHeap(t *testing.T) {
+	t.Parallel()
 	const gb = 1 << 30
 	for _, c := range []struct {
 		name                      string

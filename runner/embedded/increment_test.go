@@ -140,6 +140,7 @@ func suffixed(keys []string, s string) []string {
 // was restored from, whatever was changed, removed and made anew between; one
 // of another parallelism begins anew.
 func TestIncrementalCheckpoints(t *testing.T) {
+	t.Parallel()
 	keys := numbered("k", 400)
 	j := newChainJob(t, keys, slices.Concat(keys[:10], suffixed(keys[10:20], "-")), slices.Concat(keys[15:18], suffixed(keys[5:8], "-")),
 		keys[:1], suffixed(keys, "?"), []string{"more"}, suffixed(keys, "?"))
@@ -197,6 +198,7 @@ func TestIncrementalCheckpoints(t *testing.T) {
 // A checkpoint that would refer to a file that somebody has deleted holds what
 // was in it: it may be the only one.
 func TestDeletedSharedFile(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string]embedded.Options{
 		"heap":         {StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Incremental: true}},
 		"lsm, fitting": {StateBackend: embedded.LSM, LSMDir: t.TempDir()},

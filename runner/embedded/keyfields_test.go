@@ -46,6 +46,7 @@ func tripsJob[K, M comparable](out *collect.Sink[string], items []jobtest.Item[s
 // Fields of a key that have exchanged their places are refused: its state would
 // be found under another one.
 func TestAKeyWhoseFieldsChangePlacesIsRefused(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	items := script(records("a", "a"), hold(gate), records("a"))
 	plain := func(v string) route { return route{v, "x"} }

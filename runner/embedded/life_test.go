@@ -33,6 +33,7 @@ const (
 // both formats that it goes on from. After each record its key's state must be what a
 // plain model has.
 func TestLongLife(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(*lives) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { newLongLife(t, seed).lead() })
 	}

@@ -79,6 +79,7 @@ func (s *stalled) Delete(ctx context.Context, name string) error {
 // operations in turn, from the claim to the stopped record, and starts it
 // again.
 func TestSuspendAndCancelInEveryPhase(t *testing.T) {
+	t.Parallel()
 	for _, suspend := range []bool{true, false} {
 		for n := int64(1); endAt(t, n, suspend); n++ {
 		}
@@ -111,6 +112,7 @@ func endAt(t *testing.T, n int64, suspend bool) (acted bool) {
 }
 
 func TestSuspendBeforeRun(t *testing.T) {
+	t.Parallel()
 	job := jobtest.Job(t, embedded.Options{}, func(j *stream.Job) {
 		stream.To(stream.FromSlice(j, "in", []int{1}), "out", collect.New[int]())
 	})
@@ -121,6 +123,7 @@ func TestSuspendBeforeRun(t *testing.T) {
 }
 
 func TestEndDuringTheRestartPause(t *testing.T) {
+	t.Parallel()
 	for _, suspend := range []bool{true, false} {
 		r := launch(t, t.TempDir(), embedded.Options{Restart: checkpoint.FixedDelay{Attempts: 3, Delay: time.Hour}}, func(j *stream.Job) {
 			s := stream.TryMap(stream.FromSlice(j, "in", []string{"v"}), func(string) (string, error) { return "", errors.New("no") })
@@ -138,6 +141,7 @@ func TestEndDuringTheRestartPause(t *testing.T) {
 // A suspend that comes before the tasks run must not delete checkpoints, as a
 // cancel may.
 func TestSuspendWhileStartingKeepsCheckpoints(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	at := func(string) {}
 	src := &shots{at: func(place string) { at(place) }, first: []int{1, 2}}

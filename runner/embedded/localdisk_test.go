@@ -16,6 +16,7 @@ import (
 // A local disk that fails during a snapshot fails the attempt, however many
 // failed checkpoints are tolerated: what should be there is nowhere for sure.
 func TestALostLocalDiskFailsTheAttempt(t *testing.T) {
+	t.Parallel()
 	o := lsm(t)
 	o.Checkpoint.TolerableFailures = checkpoint.Unlimited
 	gate := jobtest.NewGate()

@@ -40,6 +40,7 @@ func lockJob(standby bool) (j *Job, log *bytes.Buffer, events *[]EventKind) {
 }
 
 func TestStandbyWaitsForTheLock(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		j, log, events := lockJob(true)
 		began, l := time.Now(), &heldLock{held: 5}
@@ -57,6 +58,7 @@ func TestStandbyWaitsForTheLock(t *testing.T) {
 }
 
 func TestStandbyFailsWithTheLock(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		j, _, _ := lockJob(true)
 		gone := errors.New("the disk is gone")
@@ -67,6 +69,7 @@ func TestStandbyFailsWithTheLock(t *testing.T) {
 }
 
 func TestStandbyEnds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, want := range []error{errSuspended, errors.New("enough")} {
 			j, _, events := lockJob(true)
@@ -95,6 +98,7 @@ func TestStandbyEnds(t *testing.T) {
 }
 
 func TestWithoutLocks(t *testing.T) {
+	t.Parallel()
 	none := &heldLock{last: errors.ErrUnsupported}
 	j, _, _ := lockJob(true)
 	if _, err := j.lock(t.Context(), none); err == nil || !strings.Contains(err.Error(), "a standby is not possible") {
@@ -111,6 +115,7 @@ func TestWithoutLocks(t *testing.T) {
 }
 
 func TestStandbyThatCannotBe(t *testing.T) {
+	t.Parallel()
 	dir := checkpoint.Options{Dir: t.TempDir()}
 	for name, test := range map[string]struct {
 		o    Options

@@ -67,6 +67,7 @@ func (c *losingCommitter) Commit(ctx context.Context, cs []collect.Committable) 
 // A snapshot names its exactly-once sinks though they have nothing to commit: who
 // looks at an idle job learns what going back costs.
 func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	hold := jobtest.NewGate()
 	r := launch(t, dir, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
@@ -86,6 +87,7 @@ func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
 // A transaction of the newest checkpoint is lost. The job ends, a start says
 // what is lost and what can be done, and both ways do what it says.
 func TestLostTransactions(t *testing.T) {
+	t.Parallel()
 	for name, way := range map[string]struct {
 		flags func(dir string) embedded.Options
 		want  []string

@@ -88,6 +88,7 @@ func scripted(j *stream.Job, id string, first, second, last *jobtest.Gate) strea
 // A start that goes back, with a job that does not fit the snapshot, has not
 // moved the job: the ordinary command goes on from the newest.
 func TestGoingBackThatDoesNotFitChangesNothing(t *testing.T) {
+	t.Parallel()
 	opened := func() *jobtest.Gate {
 		g := jobtest.NewGate()
 		g.Open()
@@ -151,6 +152,7 @@ func (f *numberedCounter) Process(c *stream.Ctx[int64, string], v string) error 
 
 // What fails once the start is on record says where the job stands since.
 func TestGoingBackThatFailsLaterSaysWhereTheJobStands(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	sink := collect.NewExactlyOnce[string]()
 	last, build := twoCheckpoints(t, dir, sink)
@@ -170,6 +172,7 @@ func TestGoingBackThatFailsLaterSaysWhereTheJobStands(t *testing.T) {
 // The last of several attempts says it as well, also in another process; but no
 // longer once there is a checkpoint.
 func TestWhereTheJobStandsIsSaidAfterRestarts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	sink := collect.NewExactlyOnce[string]()
 	last, build := twoCheckpoints(t, dir, sink)

@@ -45,6 +45,7 @@ func sharedOf(m *snapshot.Metadata) (names []string) {
 // an earlier checkpoint has stored, and restores each checkpoint that it
 // retains: exactly what it was, at any parallelism, in either backend.
 func TestEveryRetainedCheckpointIsRestored(t *testing.T) {
+	t.Parallel()
 	const rounds = 4
 	dir, keys := t.TempDir(), numbered("k", 300)
 	var gates []*jobtest.Gate
@@ -96,6 +97,7 @@ func TestEveryRetainedCheckpointIsRestored(t *testing.T) {
 
 // Suspended and started at other parallelisms, with timers, again and again.
 func TestStateOnDiskIsRescaled(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	keys := numbered("k", 200)
 	var gates []*jobtest.Gate
@@ -144,6 +146,7 @@ func newWidened(r *state.Registry) *widened {
 }
 
 func TestStatesDeclaredOtherwiseAreRead(t *testing.T) {
+	t.Parallel()
 	dir, gate, out, keys := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), numbered("k", 100)
 	input := script(records(keys...), hold(gate), records(keys...))
 	r := launch(t, dir, lsm(t), countJob(out, input))
@@ -161,6 +164,7 @@ func TestStatesDeclaredOtherwiseAreRead(t *testing.T) {
 // A file that is gone, or damaged, is named, and there is no restart that
 // tries it again and again.
 func TestBadSharedFileIsNamed(t *testing.T) {
+	t.Parallel()
 	for what, harm := range map[string]func(name string) error{
 		"deleted": os.Remove,
 		"one bit": func(name string) error {
@@ -202,6 +206,7 @@ var batchEnd = []jobtest.Item[string]{jobtest.WM[string](1)}
 // outgrown that, files of the databases. Each of them is restored, at any parallelism and
 // in either backend.
 func TestStateOutgrowsMemory(t *testing.T) {
+	t.Parallel()
 	few, many := numbered("k", 60), numbered("m", 400)
 	dir, open := t.TempDir(), jobtest.NewGate()
 	open.Open()
@@ -248,6 +253,7 @@ func TestStateOutgrowsMemory(t *testing.T) {
 // A native savepoint has all of its files beside it, and restores from where it
 // was moved to, into either backend and at any parallelism.
 func TestNativeSavepointIsSelfContained(t *testing.T) {
+	t.Parallel()
 	gate, keys := jobtest.NewGate(), numbered("k", 200)
 	input := script(records(keys[:100]...), batchEnd, records(keys[100:]...), records(keys...), hold(gate), records(keys...))
 	dir := t.TempDir()

@@ -65,6 +65,7 @@ func (f *claimer) Initialize(r *stream.Runtime) error {
 func (f *claimer) Process(*stream.Ctx[stream.NoKey, string], string) error { return nil }
 
 func TestO03UnionListDoesNotGrow(t *testing.T) {
+	t.Parallel()
 	dir, end, g := t.TempDir(), jobtest.NewGate(), &given{held: map[int]string{}}
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("x"), hold(end))...)
@@ -129,6 +130,7 @@ func (pass) ProcessBroadcast(*stream.Ctx[string, string], string) error { return
 
 // A state that is stored as another kind is refused before anything is begun.
 func TestOperatorStateOfAnotherKindIsRefused(t *testing.T) {
+	t.Parallel()
 	kinds := []struct {
 		form    string
 		declare func(*state.Registry)

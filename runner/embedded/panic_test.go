@@ -175,6 +175,7 @@ func (b *syncBuffer) String() string {
 // process lives, the job restarts, the output is exact, and no state memory
 // is lost.
 func TestPanics(t *testing.T) {
+	t.Parallel()
 	places := []string{
 		"NewEnumerator", "NewReader", "Start", "call", "handle", "AddReader", "EnumeratorSnapshot", "EnumeratorComplete", "EnumeratorClose",
 		"Poll", "ReaderSnapshot", "ReaderComplete", "ReaderClose", "key",

@@ -28,6 +28,7 @@ var powerCuts = flag.Int("powercuts", 20, "random runs of TestPowerCuts")
 // another parallelism, and in the end all counts are right and no file is left
 // that no snapshot needs.
 func TestPowerCuts(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(*powerCuts) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 5))

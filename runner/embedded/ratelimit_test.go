@@ -14,6 +14,7 @@ import (
 )
 
 func TestRecordsPerCheckpoint(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.New[int64]()
 	build := func(j *stream.Job) {
 		numbers := datagen.Source(-1, func(i int64) int64 { return i })
@@ -70,6 +71,7 @@ func (lateness) Process(c *stream.Ctx[stream.NoKey, bool], v stamped) error {
 // A source that its limit holds back is not idle: event time waits for it, as
 // long as it takes.
 func TestLimitedSourceIsNotIdle(t *testing.T) {
+	t.Parallel()
 	out := collect.New[bool]()
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 1, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
 		strategy := watermark.Monotonous(stamped.time).Idle(time.Millisecond)

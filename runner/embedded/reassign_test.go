@@ -172,6 +172,7 @@ func (r *rampReader) Snapshot(int64) ([]ramp, error)  { return slices.Clone(r.sp
 // Splits that are half read when the job stops are dealt out anew, evenly, and
 // read on from where they were.
 func TestReassignOnRecovery(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		from, to int
 		want     map[int][]int
@@ -215,6 +216,7 @@ func TestReassignOnRecovery(t *testing.T) {
 // F01 for a source that deals its splits out anew: with and without a
 // checkpoint before the failure, and failing again after the restore.
 func TestF01ReassignedSplits(t *testing.T) {
+	t.Parallel()
 	all := (&ramps{splits: 4}).records()
 	for at := range all {
 		every := checkpoint.Options{Interval: ms}

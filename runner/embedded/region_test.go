@@ -62,6 +62,7 @@ func (b *breaking) pass(v string) (string, error) {
 // One of two readers fails: it starts again from the checkpoint, and what it was
 // assigned since comes back, once. The other one goes on as if nothing was.
 func TestRegionStartsAgainAlone(t *testing.T) {
+	t.Parallel()
 	for _, reassign := range []bool{false, true} {
 		t.Run(fmt.Sprint("reassign ", reassign), func(t *testing.T) { regionStartsAgainAlone(t, reassign) })
 	}
@@ -153,6 +154,7 @@ func wantHands(t *testing.T, src *hands, out *collect.Sink[string], at map[strin
 // Without a completed checkpoint a region begins where the attempt did: here,
 // from nothing, or from a snapshot of another parallelism.
 func TestRegionBeginsWhereTheAttemptDid(t *testing.T) {
+	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
 	src := &hands{splits: 8, length: 5, hold: func(_, n int) bool { return held.Load() && n >= 2 }}
@@ -197,6 +199,7 @@ func keyCount(s stream.Stream[string], id string) stream.Stream[string] {
 // while checkpoints are taken: its state is that of each record once, and the
 // other one does not notice.
 func TestRegionsFailUnderLoad(t *testing.T) {
+	t.Parallel()
 	const rounds, atOnce, splits, length = 8, 200, 40, 50
 	var countdown atomic.Int64
 	broken, sound := &hands{splits: splits, length: length}, &hands{splits: splits, length: length}
@@ -259,6 +262,7 @@ func TestRegionsFailUnderLoad(t *testing.T) {
 // What a region that started again has come to is in the next checkpoint, from
 // which the whole job goes on.
 func TestRegionInTheNextCheckpoint(t *testing.T) {
+	t.Parallel()
 	var phase atomic.Int64
 	src := &hands{splits: 5, length: 6, hold: func(_, n int) bool { return int64(n) >= 2+2*phase.Load() }}
 	fail := &breaking{at: "1-3"}
@@ -325,6 +329,7 @@ func (f *stuck) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
 // A checkpoint that the region has no part in is given up, and does not count
 // as a failure that is tolerable or not; the next one is whole.
 func TestRegionFailsDuringACheckpoint(t *testing.T) {
+	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
 	src := &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}
@@ -362,6 +367,7 @@ func TestRegionFailsDuringACheckpoint(t *testing.T) {
 // Where a region may not start again alone the attempt fails: with an
 // exactly-once sink, if the strategy is full, or if there is one region only.
 func TestWholeJobStartsAgain(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		o    embedded.Options
 		sink connector.Sink[string, collect.Committable]
@@ -395,6 +401,7 @@ func TestWholeJobStartsAgain(t *testing.T) {
 // When the strategy has no restart left the job fails, with the error of the
 // region.
 func TestRegionOutOfRestarts(t *testing.T) {
+	t.Parallel()
 	src := &hands{splits: 4, length: 3}
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 3, Delay: ms}}, func(j *stream.Job) {
 		s := stream.TryMap(stream.From[string, hand, []int](j, "in", src), func(v string) (string, error) {
@@ -413,6 +420,7 @@ func TestRegionOutOfRestarts(t *testing.T) {
 
 // A job can be suspended, and cancelled, while a region waits to start again.
 func TestEndWhileARegionIsDown(t *testing.T) {
+	t.Parallel()
 	for _, how := range []string{"suspend", "cancel", "savepoint"} {
 		t.Run(how, func(t *testing.T) {
 			src := &hands{splits: 4, length: 3, hold: func(split, n int) bool { return split != 1 && n >= 1 }}

@@ -65,6 +65,7 @@ func (f *frail) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 // the job is checkpointed, saved, suspended, killed and rescaled: state has each
 // record once.
 func TestRegionChaos(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { regionChaos(t, seed) })
 	}

@@ -19,6 +19,7 @@ import (
 // A region that fails while the job stops ends the attempt, and that is one
 // failure: the only restart that the strategy allows is there for it.
 func TestFailureDuringAStopCountsOnce(t *testing.T) {
+	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
 	src := &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}
@@ -76,6 +77,7 @@ func (e hauntedEnumerator) HandleSourceEvent(_ int, event any) error {
 // A client that did not end with its reader is not heard any more when another
 // reader has taken the place; the new one is. What was counted stays counted.
 func TestNewLifeOfAReader(t *testing.T) {
+	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
 	src := &haunted{hands: &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}}
@@ -128,6 +130,7 @@ func (s hastySource) NewEnumerator(ctx connector.EnumeratorContext[hand], restor
 
 // A split for a reader that may have ended would be lost in silence.
 func TestSplitAfterNoMoreSplits(t *testing.T) {
+	t.Parallel()
 	r := launch(t, t.TempDir(), embedded.Options{}, func(j *stream.Job) {
 		stream.To(stream.From[string, hand, []int](j, "in", hastySource{&hands{splits: 1, length: 1}}), "out", collect.New[string]())
 	})
@@ -166,6 +169,7 @@ func (e impatientEnumerator) HandleSplitRequest(subtask int, host string) error 
 // NoMoreSplits answers all requests that are under way: an enumerator that has
 // got splits back since would assign them to a reader that may have ended.
 func TestRequestAfterNoMoreSplits(t *testing.T) {
+	t.Parallel()
 	src := &impatient{hands: &hands{splits: 1, length: 1}}
 	launch(t, t.TempDir(), embedded.Options{}, func(j *stream.Job) {
 		stream.To(stream.From[string, hand, []int](j, "in", src), "out", collect.New[string]())

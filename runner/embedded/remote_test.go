@@ -17,6 +17,7 @@ import (
 )
 
 func TestJobOnAURL(t *testing.T) {
+	t.Parallel()
 	s := &storagetest.Scheme{}
 	jobtest.OnStorage(t, jobtest.Place{Scheme: s, Dir: "test://bucket/weir?region=here", Other: "test://other"})
 	if n, _ := s.Opened(); n != 0 {
@@ -25,6 +26,7 @@ func TestJobOnAURL(t *testing.T) {
 }
 
 func TestJobOnAURLThatFails(t *testing.T) {
+	t.Parallel()
 	var faulty *storagetest.Faulty
 	s := &storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs {
 		faulty = storagetest.NewFaulty(b)
@@ -47,6 +49,7 @@ func (b unconditional) PutIfAbsent(ctx context.Context, name string, data []byte
 }
 
 func TestBadURLWithoutAtomicWrites(t *testing.T) {
+	t.Parallel()
 	s := &storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs { return unconditional{b} }}
 	err := failsAtOnce(t, "test://bucket/weir", embedded.Options{Schemes: []storage.Scheme{s}}, countJob(collect.New[string](), records("a")))
 	t.Log(err)
@@ -55,6 +58,7 @@ func TestBadURLWithoutAtomicWrites(t *testing.T) {
 
 // What somebody has to mend ends the job; what may pass is tried again.
 func TestBadURLThatIsNotUsable(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		err      error
 		restarts int
@@ -78,6 +82,7 @@ func TestBadURLThatIsNotUsable(t *testing.T) {
 }
 
 func TestBadStandbyOnAURL(t *testing.T) {
+	t.Parallel()
 	s := &storagetest.Scheme{}
 	j := stream.NewJob("test")
 	countJob(collect.New[string](), records("a"))(j)

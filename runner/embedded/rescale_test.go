@@ -16,6 +16,7 @@ import (
 )
 
 func TestO05KeyedStateFollowsItsKeys(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct{ from, to int }{{2, 3}, {3, 2}, {2, 128}} {
 		t.Run(fmt.Sprintf("%d to %d", tc.from, tc.to), func(t *testing.T) {
 			dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
@@ -66,6 +67,7 @@ func (f *owner) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 }
 
 func TestT10TimersAfterRescaling(t *testing.T) {
+	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
 	keys := numbered("k", 100)
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()}
@@ -91,6 +93,7 @@ func TestT10TimersAfterRescaling(t *testing.T) {
 }
 
 func TestT05MaximumTimerIsRestored(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("a"), []jobtest.Item[string]{jobtest.WM[string](9_000_000_000_000_000_000)}, hold(gate))...)
@@ -133,6 +136,7 @@ func (f *deleter) OnTimer(c *stream.Ctx[string, string], _ time.Time) error {
 }
 
 func TestT06DeletedTimersStayDeleted(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("a", "b", "a-"), hold(gate), []jobtest.Item[string]{jobtest.WM[string](100)})...)
@@ -162,6 +166,7 @@ func windowJob(out, late, fired *collect.Sink[string], splits ...[]jobtest.Item[
 }
 
 func TestC22LateBeforeAndAfterTheRestore(t *testing.T) {
+	t.Parallel()
 	for _, parallelism := range []int{1, 2} {
 		for _, restore := range []bool{false, true} {
 			t.Run(fmt.Sprintf("parallelism %d, restore %v", parallelism, restore), func(t *testing.T) {
@@ -190,6 +195,7 @@ func TestC22LateBeforeAndAfterTheRestore(t *testing.T) {
 }
 
 func TestS07CheckpointsLeaveWindowsAlone(t *testing.T) {
+	t.Parallel()
 	for _, restored := range []bool{false, true} {
 		for _, checkpoints := range []int{0, 1, 10} {
 			t.Run(fmt.Sprintf("%d checkpoints, restored %v", checkpoints, restored), func(t *testing.T) {
@@ -227,6 +233,7 @@ func TestS07CheckpointsLeaveWindowsAlone(t *testing.T) {
 }
 
 func TestS09NaNAndSignedZeroKeys(t *testing.T) {
+	t.Parallel()
 	for _, from := range []int{1, 4} {
 		for _, to := range []int{1, 4} {
 			t.Run(fmt.Sprintf("%d to %d", from, to), func(t *testing.T) {
@@ -248,6 +255,7 @@ func TestS09NaNAndSignedZeroKeys(t *testing.T) {
 }
 
 func TestO08SplitsHaveOneOwner(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct{ from, to int }{{1, 2}, {2, 1}, {2, 3}} {
 		t.Run(fmt.Sprintf("%d to %d", tc.from, tc.to), func(t *testing.T) {
 			dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
@@ -270,6 +278,7 @@ func TestO08SplitsHaveOneOwner(t *testing.T) {
 }
 
 func TestO11FewKeysManySubtasks(t *testing.T) {
+	t.Parallel()
 	var items []jobtest.Item[string]
 	keys := numbered("k", 8)
 	for range 20 {
@@ -288,6 +297,7 @@ func TestO11FewKeysManySubtasks(t *testing.T) {
 }
 
 func TestM10SecondSplitHoldsTimeAfterARestore(t *testing.T) {
+	t.Parallel()
 	dir, ahead, behind, end := t.TempDir(), jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
 	var s0, s1 []jobtest.Item[string]
 	for i := range int64(11) {

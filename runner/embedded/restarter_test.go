@@ -11,6 +11,7 @@ import (
 // An attempt that has run for long, while regions of it failed again and again,
 // has not gone well: the back-off does not begin anew.
 func TestRegionsCountForTheBackOff(t *testing.T) {
+	t.Parallel()
 	j := &Job{restarter: coord.NewRestarter(checkpoint.ExponentialDelay{
 		Initial: time.Second, Max: time.Hour, Multiplier: 2, ResetAfter: time.Minute, Attempts: 1,
 	}, func() float64 { return 0.5 })}

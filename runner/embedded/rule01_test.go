@@ -16,6 +16,7 @@ import (
 // TestRule01KilledAtEveryStep kills a process at each of its steps in turn,
 // before and after the effect, and starts the job again.
 func TestRule01KilledAtEveryStep(t *testing.T) {
+	t.Parallel()
 	var seen []string
 	for _, after := range []bool{false, true} {
 		for n := 1; ; n++ {
@@ -38,6 +39,7 @@ func TestRule01KilledAtEveryStep(t *testing.T) {
 // TestRule01PausedAtEveryStep pauses a process at each of its steps, has another
 // one run the job to its end, and lets the first one go on.
 func TestRule01PausedAtEveryStep(t *testing.T) {
+	t.Parallel()
 	for _, after := range []bool{false, true} {
 		for n := 1; ; n++ {
 			c, blobs := newCrashJob(3), mem.New()
@@ -59,6 +61,7 @@ func TestRule01PausedAtEveryStep(t *testing.T) {
 // at one of its own, and lets them go on in either order, sometimes while a
 // third one runs.
 func TestRule01TwoZombies(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		c, blobs := newCrashJob(3), mem.New()
@@ -107,6 +110,7 @@ func TestRule01TwoZombies(t *testing.T) {
 // TestRule01KilledAgainAndAgain kills several processes in a row, each at a
 // random step.
 func TestRule01KilledAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		c, blobs := newCrashJob(3), mem.New()

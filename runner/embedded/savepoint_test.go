@@ -48,6 +48,7 @@ func TestSavepointIsRelocatable(t *testing.T) {
 // A savepoint of either backend restores into the other one, at another
 // parallelism.
 func TestSavepointGoesIntoEitherBackend(t *testing.T) {
+	t.Parallel()
 	gates, keys := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}, numbered("k", 50)
 	build := func(out *collect.Sink[string]) func(*stream.Job) {
 		return countJob(out, script(records(keys...), hold(gates[0]), records(keys...), hold(gates[1]), records(keys...)))

@@ -36,6 +36,7 @@ func wantRestored(t *testing.T, path, count string) {
 
 // Jobs of one name come to the same id in the same attempt.
 func TestSavepointsOfNamesakesInOneDirectory(t *testing.T) {
+	t.Parallel()
 	for _, native := range []bool{false, true} {
 		dir := t.TempDir()
 		first, second := stopInto(t, dir, native, "a", "a"), stopInto(t, dir, native, "a", "b")
@@ -45,6 +46,7 @@ func TestSavepointsOfNamesakesInOneDirectory(t *testing.T) {
 }
 
 func TestDisposeLeavesWhatOthersHavePutThere(t *testing.T) {
+	t.Parallel()
 	for _, native := range []bool{false, true} {
 		outer := stopInto(t, t.TempDir(), native, "a", "a")
 		inner, notes := stopInto(t, outer, native, "a", "b"), filepath.Join(outer, "count-0-a1-namesake")

@@ -20,6 +20,7 @@ func (u unsettled) Settle(bool) error { return u.settle() }
 // What cannot be encoded fails the attempt, by an error or a panic: no later
 // snapshot would fare better. A disk that fails may be tolerated.
 func TestErrorsOfSettling(t *testing.T) {
+	t.Parallel()
 	bad := errors.New("no encoding")
 	for name, c := range map[string]struct {
 		settle func() error

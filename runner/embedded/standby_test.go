@@ -14,6 +14,7 @@ import (
 
 // A standby starts when the first has died, from its last checkpoint.
 func TestRule16StandbyTakesOver(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a", "b"), hold(gate), records("a")))
 	first := launch(t, dir, embedded.Options{}, build)
@@ -44,6 +45,7 @@ func TestRule16StandbyTakesOver(t *testing.T) {
 
 // A standby that is stopped has done nothing, and leaves the lock alone.
 func TestRule16StandbyIsStopped(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a"), hold(gate), records("b")))
 	first := launch(t, dir, embedded.Options{}, build)

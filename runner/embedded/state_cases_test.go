@@ -76,6 +76,7 @@ func tallyJob[E interface {
 
 // Either the values are found under their names, or the restore is refused.
 func TestS12EnumerationGetsAConstantInFront(t *testing.T) {
+	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	items := script(records("PROVINCE", "AGE", "AGE"), hold(gate), records("PROVINCE", "AGE"))
 	r := launch(t, dir, embedded.Options{}, tallyJob[enum](out, items))
@@ -104,6 +105,7 @@ func (f *keeper) Process(_ *stream.Ctx[stream.NoKey, string], v string) error {
 }
 
 func TestO01ListStateIsDealtOut(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	gate, end := jobtest.NewGate(), jobtest.NewGate()
 	var mu sync.Mutex

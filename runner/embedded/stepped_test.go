@@ -56,6 +56,7 @@ func split(t *testing.T, n int64) []byte {
 }
 
 func TestSteppedGivesUpOnATimerThatFiresForEver(t *testing.T) {
+	t.Parallel()
 	s := stepped(t, SteppedOptions{Attempt: 1, Blobs: mem.New(), Rounds: 2}, func(j *stream.Job) {
 		keyed := stream.KeyBy(stream.FromSlice(j, "source", []int{1}), func(v int) int { return v })
 		out := stream.Process(keyed, "treadmill", func(r *state.Registry) *treadmill {
@@ -79,6 +80,7 @@ func (clumsy) Process(*stream.Ctx[int, int], int) error { return nil }
 func (clumsy) Close() error                             { return errors.New("the lid is stuck") }
 
 func TestSteppedReturnsErrorsOfClose(t *testing.T) {
+	t.Parallel()
 	j := stream.NewJob("stepped")
 	keyed := stream.KeyBy(stream.FromSlice(j, "source", []int{1}), func(v int) int { return v })
 	stream.To(stream.Process(keyed, "clumsy", func(*state.Registry) clumsy { return clumsy{} }), "sink", connector.Discard[int]())
@@ -111,6 +113,7 @@ func (s *sums) Process(ctx *stream.Ctx[int, int], v int) error {
 }
 
 func TestSteppedTakesAndRestoresSnapshots(t *testing.T) {
+	t.Parallel()
 	// More records of one than a queue of a running job takes.
 	const fan = 80_000
 	out := collect.New[int]()

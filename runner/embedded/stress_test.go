@@ -97,6 +97,7 @@ func diamondSums() []string {
 // come, several at a time, with timeouts too short for most of them, while
 // queues overflow: nothing stands still, and the sums are right.
 func TestDiamondUnderPressure(t *testing.T) {
+	t.Parallel()
 	expected := diamondSums()
 	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 1))

@@ -64,6 +64,7 @@ func (f *lean) OnTimer(*stream.Ctx[string, string], time.Time) error { return ni
 // it has no place for, of an operator or beside other state of one, and keeps
 // the rest; without it is refused and says what.
 func TestC10StateDropped(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	keys := numbered("k", 30)
 	build := func(more bool, out *collect.Sink[string]) func(*stream.Job) {
@@ -122,6 +123,7 @@ func TestC10StateDropped(t *testing.T) {
 
 // Whoever names a snapshot of another job by mistake is told so.
 func TestASnapshotOfAnotherJob(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	r := launch(t, dir, embedded.Options{}, countJob(collect.New[string](), script(records("a"), hold(gate))))
 	r.reach(gate)
@@ -142,6 +144,7 @@ func TestASnapshotOfAnotherJob(t *testing.T) {
 
 // A source that is something else now has lost its place in the input.
 func TestSourceIsSomethingElse(t *testing.T) {
+	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := func(source, other string) func(*stream.Job) {
 		return func(j *stream.Job) {

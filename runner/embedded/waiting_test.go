@@ -19,6 +19,7 @@ import (
 // Windows that never fire since an enumerator forgets a reader are no riddle: the
 // log names the cause, once.
 func TestReaderWithoutASplitIsTold(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log syncBuffer
 		job := jobtest.Job(t, embedded.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {

@@ -316,6 +316,7 @@ func newWriter() *writer { return &writer{sinks: map[string]*collect.Sink[string
 // TestThreeWays runs each shape straight, with checkpoints and a failure, and
 // stopped and restored at other parallelisms.
 func TestThreeWays(t *testing.T) {
+	t.Parallel()
 	for _, s := range shapes {
 		for seed := range uint64(2) {
 			t.Run(fmt.Sprintf("%s, seed %d", s.name, seed), func(t *testing.T) {
