@@ -1,0 +1,20 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/released"
+)
+
+// TestReleasedFlags enforces the promise of docs/upgrading.md for the weir command.
+func TestReleasedFlags(t *testing.T) {
+	for _, line := range released.Lines(t, "flags.txt") {
+		// Flags are parsed in order, so the help is printed only if all flags before it
+		// are valid. The command itself does not run.
+		r := weir(t, "", append(strings.Fields(line), "--help")...)
+		if r.code != exitDone || !strings.HasPrefix(r.out, "Usage: weir") {
+			t.Errorf("weir %s: exit code %d\n%s%s", line, r.code, r.out, r.err)
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package runner
+
+// The tests in this file enforce the promise of docs/upgrading.md for the flags, routes
+// and metrics of a job.
+
+import (
+	"context"
+	"io/fs"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/released"
+	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+func TestReleasedFlags(t *testing.T) {
+	for _, line := range released.Lines(t, "flags.txt") {
+		call, key, _ := strings.Cut(line, " -> ")
+		words := strings.Fields(call)
+		for command := range strings.SplitSeq(words[0], ",") {
+			h := newHarness(buildPipe, nil)
+			if code := h.run([]string{command, "--help"}); code != exitDone {
+				t.Fatalf("command %s: %s", command, h.err.String())
+			}
+			inv, err := newInvocation(command, nil)
+			if err == nil {
+				err = inv.parse(words[1:])
+			}
+			if err != nil {
+				t.Errorf("%s: %s: %v", line, command, err)
+			} else if key != "" && (len(inv.entries) != 1 || inv.entries[0].Key != key) {
+				t.Errorf("%s: %s sets %v", line, command, inv.entries)
+			}
+		}
+	}
+}
+
+func TestReleasedRoutes(t *testing.T) {
+	mux := handler(func() jobState { return running }, prometheus.NewRegistry())
+	rest := server.New(server.Config{})
+	defer rest.Close()
+	rest.Register(mux)
+	for _, line := range released.Lines(t, "routes.txt") {
+		method, path, _ := strings.Cut(line, " ")
+		// The pattern is compared because /jobs/{job} would also match /jobs/overview.
+		if _, pattern := mux.Handler(httptest.NewRequest(method, path, nil)); pattern != line {
+			t.Errorf("%s is served by the pattern %q", line, pattern)
+		}
+	}
+}
+
+// instrumentedSource sets a counter and a gauge, as the built-in connectors do.
+type instrumentedSource struct{ *datagen.Sequence[int64] }
+
+func (s instrumentedSource) NewReader(ctx connector.ReaderContext) (connector.Reader[int64, datagen.Split], error) {
+	ctx.Count("counter", 1)
+	ctx.SetGauge("gauge", "split", 1)
+	return s.Sequence.NewReader(ctx)
+}
+
+func TestReleasedMetrics(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	missing := released.Lines(t, "metrics.txt")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	// Some series exist only while the job runs, so a function of the job gathers them.
+	gather := func(n int64) int64 {
+		series := seriesOf(t, registry)
+		missing = slices.DeleteFunc(missing, func(line string) bool {
+			return slices.ContainsFunc(series, func(s []string) bool { return matches(s, strings.Fields(line)) })
+		})
+		if len(missing) == 0 {
+			cancel()
+		}
+		return n
+	}
+	err := Run(ctx, "released", func(j *stream.Job) {
+		source := instrumentedSource{datagen.Source(-1, func(i int64) int64 { return i }, datagen.Rate(1000))}
+		numbers := stream.From(j, "numbers", source, watermark.Monotonous(time.UnixMilli))
+		stream.To(stream.Map(numbers, gather), "nowhere", connector.Discard[int64]())
+	}, WithRegisterer(registry), WithParallelism(1))
+	if len(missing) > 0 {
+		t.Errorf("the job ended with %v and never exported:\n%s", err, strings.Join(missing, "\n"))
+	}
+}
+
+// seriesOf returns each series as its name, its type and its LABEL=VALUE pairs.
+func seriesOf(t *testing.T, g prometheus.Gatherer) (series [][]string) {
+	families, err := g.Gather()
+	if err != nil {
+		t.Error(err)
+	}
+	for _, family := range families {
+		for _, metric := range family.GetMetric() {
+			words := []string{family.GetName(), family.GetType().String()}
+			for _, label := range metric.GetLabel() {
+				words = append(words, label.GetName()+"="+label.GetValue())
+			}
+			series = append(series, words)
+		}
+	}
+	return series
+}
+
+// matches reports whether a series has the form of a line, whose labels may omit the value.
+func matches(series, line []string) bool {
+	return slices.EqualFunc(series, line, func(got, want string) bool { return got == want || strings.HasPrefix(got, want+"=") })
+}
+
+// The tests of each connector and operator check when its counters change. This test
+// catches a rename that updates those tests too.
+func TestReleasedMetricNames(t *testing.T) {
+	var source strings.Builder
+	for _, root := range []string{"../connector", "../stream", "../internal"} {
+		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			source.Write(text)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range released.Lines(t, "metric-names.txt") {
+		if !strings.Contains(source.String(), strconv.Quote(name)) {
+			t.Errorf("no connector or operator reports %q", name)
+		}
+	}
+}
