@@ -205,7 +205,8 @@ Usage:
   %[1]s run [flags]      run the job until its input ends or it is stopped
   %[1]s graph [flags]    show the plan and every option with its value and origin
   %[1]s check -s PATH    tell whether the job restores a snapshot, and change nothing
-  %[1]s help [topic]     help on run, graph, check or options
+  %[1]s version          print the versions of the job and of Weir
+  %[1]s help [topic]     help on run, graph, check, version or options
 
 A signal (Ctrl-C, SIGTERM) stops the job with a final snapshot; the same
 command goes on from there. A second signal ends it at once, which is safe, too.

@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/weirstream/weir/internal/buildinfo"
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/discovery"
 	"github.com/weirstream/weir/internal/rest/server"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 const (
@@ -59,7 +59,7 @@ func (j *job) open(x *execution, s surroundings, metrics prometheus.Gatherer) (*
 		return nil, err
 	}
 	a := &access{rest: server.New(server.Config{
-		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: embedded.Version, Logger: s.logger,
+		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: buildinfo.Read().Weir, Logger: s.logger,
 	})}
 	mux := handler(x.tracker.state, metrics)
 	a.rest.Register(mux)

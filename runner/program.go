@@ -50,13 +50,15 @@ func (p *program) run(args []string) int {
 		return p.withFlags(command, rest, p.showGraph)
 	case "check":
 		return p.withFlags(command, rest, p.checkRestore)
+	case "version", "-version", "--version":
+		return p.version(rest)
 	case "help", "-h", "-help", "--help":
 		return p.help(rest)
 	}
 	if strings.HasPrefix(command, "-") {
 		return p.misuse("", "%s stands before the command; write: %s run %s", command, p.name, strings.Join(args, " "))
 	}
-	return p.misuse("", "unknown command %q; commands are run, graph, check and help", command)
+	return p.misuse("", "unknown command %q; commands are run, graph, check, version and help", command)
 }
 
 func (p *program) help(args []string) int {
@@ -73,10 +75,12 @@ func (p *program) help(args []string) int {
 			return p.misuse("", "%v", err)
 		}
 		inv.writeHelp(p.stdout, p.name)
+	case "version":
+		return p.version([]string{"--help"})
 	case "options":
 		writeOptions(p.stdout)
 	default:
-		return p.misuse("", "no help on %q; topics are run, graph, check and options", topic)
+		return p.misuse("", "no help on %q; topics are run, graph, check, version and options", topic)
 	}
 	return exitDone
 }

@@ -24,7 +24,7 @@ import (
 // name names the job, its snapshots and its metrics; build is called once, and
 // must only describe.
 //
-// Commands are run, graph, check and help. The exit code is 0 when the job finished,
+// Commands are run, graph, check, version and help. The exit code is 0 when the job finished,
 // was suspended or was cancelled, 1 when it failed, 2 for a command line or configuration
 // that is wrong, 130 when a second signal ended the process at once. The first
 // SIGINT or SIGTERM suspends the job: it takes a final snapshot, from which
@@ -154,7 +154,7 @@ func WithFreshAgain(n int) Option { return func(o *options) { o.fresh = n } }
 func WithStandby() Option { return func(o *options) { o.standby = true } }
 
 // WithStorage lets URLs stand wherever a directory of checkpoints or savepoints
-// does: runner.WithStorage(s3.Storage()), with the module
+// does: runner.WithStorage(s3.Storage()), with the package
 // github.com/weirstream/weir/storage/s3, serves --checkpoint-dir
 // s3://bucket/weir.
 func WithStorage(schemes ...storage.Scheme) Option {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/buildinfo"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -64,7 +65,7 @@ func New(job string, maxParallelism int) *Writer {
 	}
 	w := &Writer{max: maxParallelism, now: time.Now}
 	w.meta = snapshot.Metadata{
-		Job: job, Weir: snapshot.WeirVersion, Lineage: strings.ToLower(rand.Text()[:16]), Attempt: 1, ID: 1, KeyHash: keygroup.HashName,
+		Job: job, Weir: buildinfo.Read().Weir, Lineage: strings.ToLower(rand.Text()[:16]), Attempt: 1, ID: 1, KeyHash: keygroup.HashName,
 	}
 	return w
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/buildinfo"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -39,7 +40,7 @@ func writeSavepoint(ctx context.Context, dir string, keys int64) error {
 		return err
 	}
 	return snapshot.Store(ctx, blobs, savepointName, &snapshot.Metadata{
-		Job: "snapshots", Kind: snapshot.Savepoint, Weir: snapshot.WeirVersion, Lineage: "generated", Attempt: 1, ID: 1,
+		Job: "snapshots", Kind: snapshot.Savepoint, Weir: buildinfo.Read().Weir, Lineage: "generated", Attempt: 1, ID: 1,
 		KeyHash: keygroup.HashName, Operators: []snapshot.Operator{op}, Files: []snapshot.File{f},
 	})
 }

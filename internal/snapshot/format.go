@@ -13,9 +13,6 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// WeirVersion is the version of Weir, written into every snapshot.
-const WeirVersion = "0.1.0"
-
 // Version is the newest version of the formats of data files and payloads. All
 // but files of changes are written as version 1, which earlier releases read.
 const Version = 2

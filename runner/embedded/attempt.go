@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/alignment"
 	"github.com/weirstream/weir/internal/backend/lsm"
+	"github.com/weirstream/weir/internal/buildinfo"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/exchange"
 	"github.com/weirstream/weir/internal/graph"
@@ -306,7 +307,7 @@ func (a *attempt) makeCoordinator() (err error) {
 	a.coordinator, err = coord.New(coord.Config{
 		Attempt: a.start, Options: a.opts.Checkpoint, Job: a.job.graph.Job, Blobs: a.blobs,
 		Host: a, Committers: a.committers, Now: wallMillis, Logger: a.job.log,
-		OnEvent: a.coordinatorEvent, OpenDir: a.openDir, Version: Version, KeyHash: keygroup.HashName,
+		OnEvent: a.coordinatorEvent, OpenDir: a.openDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
 		Seed: rand.Uint64(),
 	})
 	return err

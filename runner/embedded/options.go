@@ -11,13 +11,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/stream"
 )
 
-// Version of Weir, written into every snapshot.
-const Version = snapshot.WeirVersion
+// Version is a constant that does not follow releases.
+//
+// Deprecated: Snapshots, the REST API and the version command report the version
+// of the Weir module from the build information; see [runtime/debug.ReadBuildInfo].
+const Version = "0.1.0"
 
 // Options of a run. The zero value runs with parallelism 1 and without
 // checkpoints.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weirstream/weir/internal/buildinfo"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
@@ -179,7 +180,7 @@ func (s *Stepped) Snapshot(id int64) (*StoredSnapshot, error) {
 		return nil, fmt.Errorf("%d of %d subtasks took part in the snapshot", n, len(a.wiring.Load().tasks))
 	}
 	m := &snapshot.Metadata{
-		Weir: Version, Job: a.job.graph.Job, Lineage: a.start.Lineage, Attempt: a.start.Number, ID: id,
+		Weir: buildinfo.Read().Weir, Job: a.job.graph.Job, Lineage: a.start.Lineage, Attempt: a.start.Number, ID: id,
 		Kind: b.Kind, Triggered: b.Triggered, Completed: a.now(), KeyHash: keygroup.HashName,
 	}
 	m.Operators, m.Files = coord.Assemble(s.taken.acks)

@@ -61,6 +61,7 @@ Usage:
                                        and what each waits for
   weir kafka-transactions commit       end such transactions by hand, after
   weir kafka-transactions abort        saying what it costs
+  weir version                         the version of Weir and its storages
   weir help [COMMAND]                  flags of a command
 
 Exit codes: 0 done, 1 failed or refused (verify, checkpoints --verify: or a
@@ -109,7 +110,7 @@ func (p *Program) dispatch(ctx context.Context, args []string) error {
 	if do := p.command(name); do != nil {
 		return do(ctx, rest)
 	}
-	return misuse("unknown command %q; commands are list, savepoint, checkpoint, stop, cancel, checkpoints, inspect, diff, verify, check, kafka-transactions and help", name)
+	return misuse("unknown command %q; commands are list, savepoint, checkpoint, stop, cancel, checkpoints, inspect, diff, verify, check, kafka-transactions, version and help", name)
 }
 
 // command returns nil for a name that is none.
@@ -137,6 +138,8 @@ func (p *Program) command(name string) func(context.Context, []string) error {
 		return p.check
 	case "kafka-transactions":
 		return p.transactions
+	case "version", "-version", "--version":
+		return p.version
 	}
 	return nil
 }
