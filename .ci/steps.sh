@@ -1,0 +1,251 @@
+# The steps of .ci/run, which sources this file. The step NAME is the function step_NAME.
+# Each step installs what it needs and does not depend on another step. Temporary files
+# go into $work.
+
+step_format() {
+  local unformatted
+  unformatted=$(git ls-files -z '*.go' | xargs -0 gofmt -l)
+  [ -z "$unformatted" ] || fail "run gofmt -w on: $unformatted"
+  go mod tidy -diff
+  go -C bench mod tidy -diff
+}
+
+# The linters include the type checker and the analyzers of go vet.
+step_lint() {
+  local lint=$PWD/scripts/golangci-lint.sh
+  "$lint" run
+  "$lint" run --build-tags killpoints ./internal/killpoint/... ./internal/killmatrix/...
+  (cd bench && "$lint" run)
+}
+
+step_api() { scripts/check-api.sh; }
+
+# This is the test command of the README.
+step_test() { go test ./...; }
+
+step_install() { scripts/check-install.sh; }
+
+# These packages start goroutines or are called from several goroutines. The other
+# packages, and the suites that are slow under the race detector, are in race-all.
+step_race() {
+  go test -race -skip '^(TestExplorer|TestS18|TestMemoryIsKept|TestVerifyFinds|TestEveryFlippedBit)' \
+    ./connector/{collect,file,hybrid,kafka,kafka/registry,ratelimit,splitreader,twophase} \
+    ./internal/{backend/heap,backend/lsm,checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage/file} \
+    ./runner/... ./stream
+}
+
+step_race_all() {
+  local packages
+  packages=$(go list ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/killmatrix -e /internal/layout -e /internal/backend/lsm \
+    -e '/weir/storage/' -e /cmd/weir/storages/)
+  # shellcheck disable=SC2086 # The variable is a list of words.
+  go test -race -timeout 20m $packages
+  # The backend suite is mostly single-threaded, so only the variants with the most
+  # background work run under the race detector.
+  go test -race -timeout 20m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/backend/lsm
+}
+
+step_kafka() {
+  prepare_kafka
+  with_broker v2 19192 short_kafka_suite
+}
+
+step_kafka_all() {
+  prepare_kafka
+  concurrently 'with_broker v2 19192 long_kafka_suite' 'with_broker v1 19292 long_kafka_suite'
+}
+
+step_kafka_cluster() {
+  local dir=$work/kafka-three brokers
+  prepare_kafka
+  brokers=$(scripts/kafka/kafka.sh start "$dir" 19392 v2 3)
+  kill_matrix Leaders -leaders 3 -cluster "$dir" -servers "$brokers"
+  scripts/kafka/kafka.sh stop "$dir"
+}
+
+step_kill_matrix() {
+  build_kill_matrix
+  concurrently kill_with_state_in_memory kill_with_state_on_disk
+}
+
+step_examples() {
+  local bin=$work/bin status=0
+  # One command builds the programs concurrently, and -w halves the time to link each.
+  go build -ldflags=-w -o "$bin/" ./examples/... ./cmd/weir
+  "$bin/keyedhistory" run
+  "$bin/buffering" run --checkpoint-dir "$work/buffering"
+  "$bin/ownmeters" run --checkpoint-dir "$work/ownmeters"
+  "$bin/orderprices" run --checkpoint-dir "$work/orderprices"
+  "$bin/logfiles" run
+  "$bin/bootstrap" seed examples/bootstrap/testdata/balances.csv "$work/accounts"
+  "$bin/bootstrap" run -s "$work/accounts" --checkpoint-dir "$work/bootstrap"
+  "$bin/bootstrap" repair "$work/accounts" "$work/repaired"
+  "$bin/weir" verify "$work/accounts" "$work/repaired"
+  "$bin/weir" inspect "$work/repaired" --state ledger/balance --key bob
+  "$bin/weir" check ./examples/bootstrap -s "$work/repaired"
+  "$bin/weir" diff "$work/accounts" "$work/repaired" || status=$?
+  [ "$status" -eq 1 ] || fail "weir diff exited with $status, although the snapshots differ"
+  "$bin/kafkaexactlyonce" graph
+  go run ./examples/quickstart --records 300000 --seed 7
+  scripts/operate.sh
+}
+
+step_bench() { go -C bench test ./...; }
+
+step_fuzz() { scripts/fuzz.sh 3000x; }
+
+step_platforms() {
+  local platform program
+  go vet ./...
+  go -C bench vet ./...
+  for platform in linux/arm64 darwin/arm64 windows/amd64; do
+    echo "go vet for $platform"
+    # Vet needs only the types of the compiled packages, so optimization is turned off.
+    GOOS=${platform%/*} GOARCH=${platform#*/} go vet -gcflags='all=-N -l -dwarf=false' ./...
+  done
+  for program in ./cmd/weir ./cmd/weir/storages/weir ./examples/quickstart; do
+    CGO_ENABLED=0 go build -ldflags=-w -o "$work/static" "$program"
+    [[ $(LC_ALL=C ldd "$work/static" 2>&1 || true) == *"not a dynamic executable"* ]] || fail "$program is not static with CGO_ENABLED=0"
+    echo "$program is static"
+  done
+  # The last program is the quickstart. Pebble uses other code without cgo, too.
+  "$work/static" --records 100000
+  CGO_ENABLED=0 go test -skip '^TestS18' ./internal/backend/lsm
+}
+
+step_storages() {
+  local s3=WEIR_S3=$work/s3 azurite=WEIR_AZURITE=$work/azurite hdfs=WEIR_HDFS=$work/hdfs
+  need java default-jre-headless mvn maven npm npm curl curl
+  concurrently scripts/{hdfs/hdfs,registry/registry,azurite/azurite,s3/s3}.sh' install'
+  scripts/hdfs/hdfs.sh start "$work/hdfs" 19600
+  scripts/s3/s3.sh start "$work/s3" 19550
+  scripts/azurite/azurite.sh start "$work/azurite" 19650
+  scripts/registry/registry.sh start "$work/registry" 19750
+  concurrently "real_tests ./storage/s3 ^TestReal $s3" "real_tests ./storage/azure ^TestReal $azurite" \
+    "real_tests ./storage/hdfs ^TestReal $hdfs" "real_tests ./connector/kafka/registry ^TestReal WEIR_REGISTRY=$work/registry"
+  # The tests above stop and restart their servers, so these tests run after them.
+  real_tests ./cmd/weir/storages/weir ^TestReal "$s3" "$azurite" "$hdfs"
+  stop_servers
+}
+
+# Suites that the steps share.
+
+prepare_kafka() {
+  need java default-jre-headless mvn maven openssl openssl
+  concurrently 'scripts/kafka/kafka.sh install' build_kill_matrix
+}
+
+# with_broker runs a function with WEIR_KAFKA set to a new broker.
+with_broker() { # PROTOCOL PORT FUNCTION
+  local dir=$work/kafka-$3-$1 address
+  address=$(scripts/kafka/kafka.sh start "$dir" "$2" "$1" 1 secure)
+  echo "Kafka with transaction protocol $1 at $address"
+  WEIR_KAFKA=$address WEIR_KAFKA_TLS=$dir/tls "$3"
+  scripts/kafka/kafka.sh stop "$dir"
+}
+
+kafka_tests() {
+  real_tests ./connector/kafka '^Test.*$/^real$'
+  real_tests ./cmd/weir/internal/command '^Test.*$/^real$'
+  real_tests ./examples/kafkaexactlyonce ^TestReal
+  go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"
+}
+
+short_kafka_suite() {
+  kafka_tests
+  kill_matrix 'RandomMoments|Stops|AtLeastOnce' -servers "$WEIR_KAFKA"
+}
+
+long_kafka_suite() {
+  kafka_tests
+  whole_kill_matrix -servers "$WEIR_KAFKA"
+}
+
+kill_with_state_in_memory() {
+  whole_kill_matrix
+  go test -count=1 -race ./internal/killmatrix -run Random
+}
+
+kill_with_state_on_disk() {
+  WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./runner/embedded
+  kill_matrix 'RandomMoments|EveryPoint' -lsm
+}
+
+# whole_kill_matrix kills the job at 50 random moments and at every kill point.
+whole_kill_matrix() { # [FLAG...]
+  kill_matrix Random -seeds 5 "$@"
+  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce' "$@"
+}
+
+build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/killmatrix; }
+
+# kill_matrix uses an in-process broker unless the flags name brokers.
+kill_matrix() { # TESTS [FLAG...]
+  local log
+  log=$(mktemp "$work/log.XXXXXX")
+  (cd internal/killmatrix && run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 20m -test.run "$@")
+  grep 'kill matrix on' "$log" || fail "the kill matrix killed nothing"
+}
+
+# real_tests runs the tests of a package that need a server.
+real_tests() { # PACKAGE TESTS [VARIABLE=VALUE...]
+  local log passed
+  log=$(mktemp "$work/log.XXXXXX")
+  run_without_skips "$log" env "${@:3}" go test -count=1 -v -run "$2" "$1"
+  # A parent test passes even if none of its subtests uses the server, so it is not counted.
+  passed=$(grep -cE -- '--- PASS: (Test[A-Za-z0-9]*/real|TestReal)' "$log") || fail "no test of $1 used the server"
+  echo "$1: $passed tests passed on a real server"
+}
+
+# Helpers.
+
+fail() { echo "$*" >&2; exit 1; }
+
+# need installs the Debian package of each missing command.
+need() { # [COMMAND PACKAGE]...
+  local missing=()
+  while [ $# -gt 0 ]; do
+    command -v "$1" > /dev/null || missing+=("$2")
+    shift 2
+  done
+  [ ${#missing[@]} -gt 0 ] || return 0
+  apt-get update -qq && apt-get install -y -qq "${missing[@]}" > /dev/null || fail "install these packages: ${missing[*]}"
+}
+
+# run_without_skips runs verbose tests and fails if one fails or is skipped.
+run_without_skips() { # LOG COMMAND...
+  if ! "${@:2}" > "$1" 2>&1; then
+    grep -B 20 -e '--- FAIL' "$1" | tail -150 || true
+    tail -60 "$1"
+    fail "failed: ${*:2}"
+  fi
+  ! grep -B 2 -e '--- SKIP' "$1" || fail "a test was skipped although its server is running: ${*:2}"
+}
+
+# concurrently runs commands at once and prints the output of each as one block. Each
+# argument is a command that is split into words at spaces.
+concurrently() { # COMMAND...
+  local commands=("$@") logs pids=() failed='' i words
+  logs=$(mktemp -d "$work/logs.XXXXXX")
+  for i in "${!commands[@]}"; do
+    read -ra words <<< "${commands[i]}"
+    ("${words[@]}") > "$logs/$i" 2>&1 &
+    pids+=($!)
+  done
+  for i in "${!commands[@]}"; do
+    wait "${pids[i]}" || failed+=$'\n'"  ${commands[i]}"
+    cat "$logs/$i"
+  done
+  [ -z "$failed" ] || fail "failed:$failed"
+}
+
+stop_servers() {
+  local dir
+  # shellcheck disable=SC2046 # The output is a list of process ids.
+  kill $(jobs -p) 2> /dev/null || true
+  for dir in "$work"/{kafka-*,s3,azurite,hdfs,registry}; do
+    [ -d "$dir" ] || continue
+    local name=${dir##*/}
+    "scripts/${name%%-*}/${name%%-*}.sh" stop "$dir" || true
+  done
+}

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Compares the exported Go API of the working tree with that of each released commit,
+# using apidiff, and fails on an incompatible change. See docs/upgrading.md.
+#
+# The API of a release is computed once and kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e)
+apidiff_version=v0.0.0-20261014143641-f0251eb4aa3e
+module=github.com/weirstream/weir
+dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/apidiff-$apidiff_version
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+fail() { echo "check-api: $*" >&2; exit 1; }
+
+# export_release writes the API of a commit to $dist/COMMIT.
+export_release() { # COMMIT
+  local dir=$work/$1
+  git cat-file -e "$1^{commit}" 2> /dev/null || fail "this clone lacks the released commit $1: run git fetch --unshallow"
+  mkdir "$dir"
+  git archive "$1" | tar -x -C "$dir"
+  # A release with one module per storage has one module that requires all the others.
+  [ ! -f "$dir/cmd/weir/storages/weir/go.mod" ] || dir=$dir/cmd/weir/storages/weir
+  (cd "$dir" && GOWORK=off GOFLAGS="$(go env GOFLAGS) -mod=mod" "$dist/apidiff" -m -w "$work/api" "$module")
+  mv "$work/api" "$dist/$1"
+}
+
+[ -x "$dist/apidiff" ] || GOBIN=$dist GOFLAGS='' go install "golang.org/x/exp/cmd/apidiff@$apidiff_version"
+"$dist/apidiff" -m -w "$work/current" "$module"
+for release in "${releases[@]}"; do
+  [ -f "$dist/$release" ] || export_release "$release"
+  # apidiff exits with 0 even if it finds incompatible changes.
+  "$dist/apidiff" -m -incompatible "$dist/$release" "$work/current" > "$work/changes" 2> "$work/log" || fail "$(cat "$work/log")"
+  if [ -s "$work/changes" ]; then
+    cat "$work/changes"
+    fail "these changes break programs written against ${release:0:7}: keep the released declaration, deprecate it and add a new one"
+  fi
+  echo "the exported API is compatible with ${release:0:7}"
+done

@@ -1,0 +1,124 @@
+#!/usr/bin/env bash
+# Installs the HEAD commit of Weir as a user does, outside the checkout and without
+# replace directives, and runs the job of docs/first-job.md. It does so twice: from a
+# git repository at @main, and from the folder that scripts/module-proxy.sh writes.
+#
+# Dependencies come from the local module cache, so that their compiled packages are
+# reused. Weir itself is removed from that cache before and after each installation.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/.." && pwd)
+. "$root/scripts/local-origin.sh"
+work=$(mktemp -d)
+cache=$(go env GOMODCACHE)
+dependencies=file://$cache/cache/download
+
+fail() { echo "check-install: $*" >&2; exit 1; }
+show() { echo "\$ $*"; "$@"; }
+
+remove_weir_from_cache() {
+  local path
+  for path in "$cache/$module"@* "$cache/cache/download/$module" $(grep -lsx ".*:https://$module" "$cache"/cache/vcs/*.info); do
+    [ -e "$path" ] || continue
+    chmod -R u+w "$path"
+    rm -rf "$path" "${path%.info}"
+  done
+}
+trap 'remove_weir_from_cache; rm -rf "$work"' EXIT
+
+# go_block prints the Nth Go block of the page.
+go_block() { # N
+  awk -v want="$1" '/^```/ { inside = $0 == "```go" && ++n == want; next } inside' "$root/docs/first-job.md"
+}
+
+# new_job follows docs/first-job.md in a new directory and leaves the shell there.
+new_job() { # DIR
+  mkdir "$1"
+  cd "$1"
+  show go mod init example.com/visits
+  show go get "$module@main"
+  go_block 1 > main.go
+  go_block 2 > main_test.go
+  show go mod tidy 2>&1 | { grep -v '^go: downloading' || true; }
+}
+
+expect_version() { # PROGRAM
+  local printed
+  printed=$(show "$1" version)
+  echo "$printed"
+  grep -qF "weir $version go" <<< "$printed" || fail "$1 does not report the version $version"
+}
+
+# run_job stops the job after its first window and inspects the final snapshot.
+run_job() { # WEIR
+  local pid snapshots
+  ./visits run --checkpoint-dir checkpoints --checkpoint-interval 1h --http off > out 2> log &
+  pid=$!
+  for _ in $(seq 600); do
+    ! grep -q '00:00:00 page-0 34$' out && kill -0 "$pid" 2> /dev/null || break
+    sleep 0.1
+  done
+  kill "$pid" 2> /dev/null || true
+  wait "$pid" || fail "the job failed: $(cat log)"
+  grep '00:00:00 page-0 34$' out || fail "the job did not print its first window: $(cat out log)"
+  snapshots=(checkpoints/visits/*/_metadata)
+  "$1" inspect "${snapshots[0]}" > inspected
+  grep -F "Written by Weir $version," inspected || fail "the snapshot does not record $version: $(cat inspected)"
+}
+
+install_and_run() { # NAME
+  local storage
+  remove_weir_from_cache
+  new_job "$work/$1"
+  show go test .
+  show go build -ldflags=-w .
+  expect_version ./visits
+
+  GOBIN=$PWD/small show go install "$module/cmd/weir@main"
+  expect_version small/weir
+  GOBIN=$PWD/large show go install "$module/cmd/weir/storages/weir@main"
+  expect_version large/weir
+  [[ $(large/weir version) == *"storages: azblob file gs hdfs s3" ]] || fail "a storage is missing"
+  run_job small/weir
+
+  # Each storage is the first and only requirement of an empty module.
+  for storage in s3 gcs azure hdfs; do
+    mkdir "$work/$1-$storage"
+    cd "$work/$1-$storage"
+    go mod init "example.com/$storage" 2> /dev/null
+    show go get "$module/storage/$storage@main" 2>&1 | { grep -v -e '^go: added' -e '^go: downloading' || true; }
+    printf 'package job\n\nimport "%s"\n\nvar Storage = %s.Storage()\n' "$module/storage/$storage" "$storage" > job.go
+    go build .
+  done
+  ! grep -qs '^replace' "$work/$1"*/go.mod || fail "a go.mod has a replace directive"
+}
+
+# check_footprint downloads the first job's modules into an empty cache.
+check_footprint() {
+  local downloaded
+  export GOMODCACHE=$work/empty GOFLAGS=-modcacherw
+  new_job "$work/footprint" > /dev/null 2>&1 || fail "the first job cannot be set up with an empty module cache"
+  downloaded=$(cd "$GOMODCACHE/cache/download" && find . -name '*.zip')
+  if grep -E 'aws|azure|cloud\.google|gocloud|google\.golang\.org/(api|grpc)|hdfs' <<< "$downloaded"; then
+    fail "a job without storages downloads the modules above"
+  fi
+  echo "the first job downloads $(wc -l <<< "$downloaded") modules, $(du -sm "$GOMODCACHE/cache/download" | cut -f1) MB"
+}
+
+git -C "$root" diff --quiet HEAD || echo "check-install: uncommitted changes are not checked" >&2
+# The download verifies the dependencies against go.sum, so no checksum database is needed.
+go -C "$root" mod download
+version=$("$root/scripts/module-proxy.sh" "$work/folder")
+export GOSUMDB=off GOWORK=off
+
+echo "--- from a git repository"
+(
+  use_local_origin "$root" HEAD "$work/origin"
+  export GOPROXY=$dependencies
+  install_and_run git
+)
+
+echo "--- from a module proxy folder"
+export GOPROXY=file://$work/folder,$dependencies GONOPROXY=none
+(install_and_run proxy)
+cmp "$work"/{git,proxy}/go.sum || fail "the two installations have different checksums"
+(check_footprint)
