@@ -17,13 +17,18 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// participant writes the transactions of one subtask. Each has a client of its
-// own: initialising it gives a new epoch, whatever the protocol's version, and
-// closing it ends nothing.
+// participant encodes the elements of one subtask and passes them to a transactor.
 type participant[T any] struct {
+	*transactor
+	encode encode[T]
+}
+
+// transactor writes the transactions of one subtask. Each transaction has its own
+// client: initializing the client gives a new epoch in every protocol version, and
+// closing the client does not end the transaction.
+type transactor struct {
 	ctx    connector.SinkContext
 	config *sinkConfig
-	encode encode[T]
 	chunks chunks
 	ender  *ender
 	live   *live // the transaction being written
@@ -40,7 +45,7 @@ type live struct {
 }
 
 func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*participant[T], error) {
-	p := &participant[T]{ctx: ctx, config: c, encode: e, ender: newEnder(&c.client)}
+	p := &participant[T]{transactor: &transactor{ctx: ctx, config: c, ender: newEnder(&c.client)}, encode: e}
 	if err := p.check(); err != nil {
 		p.ender.close()
 		return nil, err
@@ -49,7 +54,7 @@ func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]
 }
 
 // check finds out at the start what would fail, or lose data, later.
-func (p *participant[T]) check() error {
+func (p *transactor) check() error {
 	if p.ctx.CheckpointInterval() <= 0 {
 		return invalid("kafka sink: exactly-once needs checkpoints: set a checkpoint interval, or choose kafka.AtLeastOnce")
 	}
@@ -97,7 +102,7 @@ func (e *TransactionTimeoutError) Error() string {
 
 // checkTimeout compares the timeout with the maximum, where the brokers tell.
 // Where they do not, the first transaction finds out.
-func (p *participant[T]) checkTimeout(cl *kgo.Client) error {
+func (p *transactor) checkTimeout(cl *kgo.Client) error {
 	ctx, cancel := p.config.bound(p.ctx.Context())
 	defer cancel()
 	adm := kadm.NewClient(cl)
@@ -125,14 +130,14 @@ func (p *participant[T]) checkTimeout(cl *kgo.Client) error {
 
 // Begin sends nothing: a client that begins a transaction initialises its id,
 // and elements may come to no record.
-func (p *participant[T]) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
+func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
 	id := transactionalID(p.config.prefix, name)
 	p.live = &live{opened: time.Now(), topics: map[string]struct{}{}}
 	return Transaction{ID: id, Opened: p.live.opened, Timeout: p.config.timeout}, nil
 }
 
 // open makes the client of a transaction.
-func (p *participant[T]) open(id string) error {
+func (p *transactor) open(id string) error {
 	cl, err := p.live.produced.open(p.ctx.Context(), p.config,
 		kgo.TransactionalID(id),
 		kgo.TransactionTimeout(p.config.timeout),
@@ -150,14 +155,19 @@ func (p *participant[T]) open(id string) error {
 }
 
 func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
-	l := p.live
-	if err := p.explain(l.produced.failure()); err != nil {
+	if err := p.explain(p.live.produced.failure()); err != nil {
 		return err
 	}
 	c, skipped, err := encodeBatch(&p.chunks, p.encode, vals, times)
 	if err != nil {
 		return err
 	}
+	return p.writeChunk(txn, c, skipped)
+}
+
+// writeChunk produces encoded records, and opens the transaction at the first record.
+func (p *transactor) writeChunk(txn Transaction, c *chunk, skipped int) error {
+	l := p.live
 	if skipped > 0 {
 		p.ctx.Count("recordsSkipped", int64(skipped))
 	}
@@ -182,7 +192,7 @@ func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
 
 // remind warns of a transaction that no checkpoint takes over, before it is too
 // late.
-func (p *participant[T]) remind(txn Transaction) {
+func (p *transactor) remind(txn Transaction) {
 	l := p.live
 	if age := time.Since(l.opened); !l.reminded && age > p.config.timeout/2 {
 		l.reminded = true
@@ -192,14 +202,14 @@ func (p *participant[T]) remind(txn Transaction) {
 }
 
 // explain names the settings behind an answer of the brokers.
-func (p *participant[T]) explain(err error) error {
+func (p *transactor) explain(err error) error {
 	if errors.Is(err, kerr.InvalidTransactionTimeout) {
 		return &TransactionTimeoutError{Timeout: p.config.timeout}
 	}
 	return err
 }
 
-func (p *participant[T]) Flush(ctx context.Context, _ Transaction) error {
+func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
 	if p.live.client == nil {
 		return nil
 	}
@@ -208,7 +218,7 @@ func (p *participant[T]) Flush(ctx context.Context, _ Transaction) error {
 
 // PreCommit sends nothing that ends the transaction: that all records have
 // arrived is all that a commit from anywhere needs.
-func (p *participant[T]) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
+func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
 	l := p.live
 	if l.client == nil {
 		p.release()
@@ -245,7 +255,7 @@ const identityTimeout = time.Second
 
 // Abort ends a transaction that was not pre-committed, after its client can no
 // longer add to it.
-func (p *participant[T]) Abort(ctx context.Context, txn Transaction) error {
+func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 	wrote, known := p.writtenBy(ctx)
 	p.release()
 	if !known {
@@ -261,7 +271,7 @@ func (p *participant[T]) Abort(ctx context.Context, txn Transaction) error {
 
 // writtenBy is who wrote the open transaction. Where no record was acknowledged
 // yet, some may be on their way.
-func (p *participant[T]) writtenBy(ctx context.Context) (wrote identity, known bool) {
+func (p *transactor) writtenBy(ctx context.Context) (wrote identity, known bool) {
 	if wrote, known = p.live.produced.producedBy(); known || p.live.client == nil {
 		return wrote, known
 	}
@@ -271,7 +281,7 @@ func (p *participant[T]) writtenBy(ctx context.Context) (wrote identity, known b
 	return identity{id, epoch}, err == nil && id >= 0
 }
 
-func (p *participant[T]) release() {
+func (p *transactor) release() {
 	if p.live.client != nil {
 		p.live.client.Close()
 		p.live.produced.stop()
@@ -279,7 +289,7 @@ func (p *participant[T]) release() {
 	p.live = nil
 }
 
-func (p *participant[T]) Close() error {
+func (p *transactor) Close() error {
 	if p.live != nil {
 		p.release()
 	}

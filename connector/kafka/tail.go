@@ -24,7 +24,7 @@ const (
 // their end. The client does not tell of what it passes over: records of
 // aborted transactions, and batches that compaction emptied. So a split that
 // brought nothing since the last round is looked at by a fetch of its own.
-func (f *fetcher[T]) endSilent(ctx context.Context) {
+func (f *poller) endSilent(ctx context.Context) {
 	defer func() { f.looked = time.Now() }()
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
@@ -36,7 +36,7 @@ func (f *fetcher[T]) endSilent(ctx context.Context) {
 }
 
 // silentByLeader returns what brought nothing since the last call.
-func (f *fetcher[T]) silentByLeader() map[int32][]*reading {
+func (f *poller) silentByLeader() map[int32][]*reading {
 	paused := map[partition]bool{}
 	for topic, numbers := range f.client.PauseFetchPartitions(nil) {
 		for _, n := range numbers {
@@ -59,7 +59,7 @@ func (f *fetcher[T]) silentByLeader() map[int32][]*reading {
 // look fetches once from where nothing is known yet, ends what is through,
 // and returns what only got further. It leaves errors to the client, which
 // reads the same.
-func (f *fetcher[T]) look(ctx context.Context, leader int32, silent []*reading) (further []*reading) {
+func (f *poller) look(ctx context.Context, leader int32, silent []*reading) (further []*reading) {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes = int32(min(len(silent), 64) * lookBytes)
 	if !f.config.readUncommitted {
@@ -105,7 +105,7 @@ func find(rs []*reading, t kmsg.FetchResponseTopic, number int32) *reading {
 
 // pass moves r.void over what an answer holds, and reports whether it moved.
 // It does not if there are records for the client to deliver.
-func (f *fetcher[T]) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
+func (f *poller) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
 	isolation := kgo.ReadCommitted()
 	if f.config.readUncommitted {
 		isolation = kgo.ReadUncommitted()

@@ -66,7 +66,7 @@ func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Spli
 	if !together {
 		d.many = nil
 	}
-	f := &fetcher[visit]{config: &c, decode: d, count: count, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
+	f := &fetcher[visit]{poller: &poller{config: &c, count: count}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
 	r := &reading{Split: s}
 	for len(records) > 0 {
 		var into splitreader.Batch[visit]
@@ -146,7 +146,7 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	var kept []Record
 	c := sourceConfig{undecodable: func(r Record, _ error) error { kept = append(kept, r); return nil }}
 	d := decodeValues(codec.JSON[visit](), failTombstones, func(string, int64) {})
-	f := &fetcher[visit]{config: &c, decode: d, count: func(string, int64) {}}
+	f := &fetcher[visit]{poller: &poller{config: &c, count: func(string, int64) {}}, decode: d}
 	rec := &kgo.Record{Value: []byte("bad"), Key: []byte("key"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}
 	memory := rec.Value
 	n, err := f.decodeRecords(&reading{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &splitreader.Batch[visit]{})
@@ -163,7 +163,7 @@ func TestOneRecordAtFaultIsNamed(t *testing.T) {
 	parallel(t)
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig
-	f := &fetcher[visit]{config: &c, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
+	f := &fetcher[visit]{poller: &poller{config: &c}, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
 	_, err := f.decodeRecords(&reading{Split: Split{Topic: "t", Stop: NoStop}}, records, &splitreader.Batch[visit]{})
 	bad := (*UndecodableError)(nil)
 	if !errors.As(err, &bad) || bad.Offset != 5 {

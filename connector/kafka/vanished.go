@@ -17,7 +17,7 @@ type givenBack struct{ split Split }
 
 // letGo ends the splits of topics that, by err, are gone, and says whether that
 // is all there is to do about err.
-func (f *fetcher[T]) letGo(err error) bool {
+func (f *poller) letGo(err error) bool {
 	var topics []string
 	missing, recreated := (*missingTopicError)(nil), (*recreatedError)(nil)
 	switch {

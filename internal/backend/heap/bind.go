@@ -18,9 +18,9 @@ func (s *Store[K]) Bind(keys []K, hashes []uint32) {
 		return
 	}
 	s.encode(keys)
-	s.bind(hashes[:len(keys)])
-	s.readTime()
-	s.keys = encoded{}
+	s.core.bind(hashes[:len(keys)])
+	s.core.readTime()
+	s.core.keys = encoded{}
 }
 
 // bind looks the batch up in three tight loops, so that the misses of one

@@ -365,7 +365,7 @@ func TestChainAfterTooManyRemovals(t *testing.T) {
 	if s := r.checkpoint(true); len(s.files) != 2 {
 		t.Fatalf("the second checkpoint has files %v", s.files)
 	}
-	r.store.increment.limit = 0
+	r.store.core.increment.limit = 0
 	for r.model[4] != 0 {
 		r.set(rng, 4)
 	}
@@ -409,11 +409,11 @@ func TestChangesDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations per batch", n)
 	}
 	batch(func() { r.n.Clear(r.cur.P, r.cur.Arena) }) // these are listed
-	listed := r.store.increment.bytes
+	listed := r.store.core.increment.bytes
 	if n := testing.AllocsPerRun(50, work); n != 0 {
 		t.Errorf("%v allocations per batch of new keys that are removed", n)
 	}
-	if got := r.store.increment.bytes; listed != 500*(4+8) || got != listed {
+	if got := r.store.core.increment.bytes; listed != 500*(4+8) || got != listed {
 		t.Errorf("%d bytes of removed keys, then %d: keys that no snapshot has need not be listed", listed, got)
 	}
 }

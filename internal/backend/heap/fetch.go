@@ -206,7 +206,7 @@ func (c *core) isAbsent(d *domain, r ref) bool {
 func (s *Store[K]) lookupOne(key K, hash uint32) bool {
 	s.one[0] = key
 	s.Bind(s.one[:], []uint32{hash})
-	if p := s.ptrs[0]; *entry.Bits(p)&entry.Present == 0 {
+	if p := s.core.ptrs[0]; *entry.Bits(p)&entry.Present == 0 {
 		s.Release()
 		return false
 	}

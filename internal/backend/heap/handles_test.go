@@ -280,7 +280,7 @@ func runEverything(t *testing.T, ttl bool, seed uint64, keys []int64, hash func(
 			o := newEverything(t, ttl, max, keygroup.RangeOf(sub, parallelism, max), hash)
 			o.now = s.now
 			for _, sec := range sections {
-				if o.store.groups.Contains(sec.group) {
+				if o.store.core.groups.Contains(sec.group) {
 					if err := o.store.RestoreSection(sec.group, sec.st, sec.count, sec.data); err != nil {
 						t.Error(err)
 						return
@@ -289,7 +289,7 @@ func runEverything(t *testing.T, ttl bool, seed uint64, keys []int64, hash func(
 			}
 			var own []int64
 			for _, k := range keys {
-				if o.store.groups.Contains(keygroup.Group(hash(k), max)) {
+				if o.store.core.groups.Contains(keygroup.Group(hash(k), max)) {
 					own = append(own, k)
 					for d := range s.timers {
 						if len(s.timers[d][k]) > 0 {

@@ -161,19 +161,19 @@ func (s *Store[K]) encode(keys []K) {
 	n, p := len(keys), unsafe.Pointer(unsafe.SliceData(keys))
 	switch {
 	case s.text:
-		s.keys.texts = unsafe.Slice((*string)(p), n)
-	case s.form == formText:
+		s.core.keys.texts = unsafe.Slice((*string)(p), n)
+	case s.core.form == formText:
 		s.encodeText(keys)
-	case s.form == formFixed && s.inMemory:
-		s.keys.fixed = unsafe.Slice((*byte)(p), n*s.keyBytes)
-	case s.form == formFixed:
+	case s.core.form == formFixed && s.inMemory:
+		s.core.keys.fixed = unsafe.Slice((*byte)(p), n*s.core.keyBytes)
+	case s.core.form == formFixed:
 		s.scratch = s.scratch[:0]
 		for _, k := range keys {
 			s.scratch = s.encoding.Append(s.scratch, k)
 		}
-		s.keys.fixed = s.scratch
-	case s.inMemory && s.keyBytes == 8:
-		s.keys.words = unsafe.Slice((*uint64)(p), n)
+		s.core.keys.fixed = s.scratch
+	case s.inMemory && s.core.keyBytes == 8:
+		s.core.keys.words = unsafe.Slice((*uint64)(p), n)
 	default:
 		s.encodeWords(keys)
 	}
@@ -185,7 +185,7 @@ func (s *Store[K]) encodeWords(keys []K) {
 	for i, k := range keys {
 		s.encoding.Append(unsafe.Slice((*byte)(unsafe.Pointer(&s.wide[i])), 8)[:0], k)
 	}
-	s.keys.words = s.wide
+	s.core.keys.words = s.wide
 }
 
 // encodeText encodes structs that hold strings.
@@ -201,7 +201,7 @@ func (s *Store[K]) encodeText(keys []K) {
 		s.views[i] = unsafe.String(unsafe.SliceData(s.scratch[from:]), to-from)
 		from = to
 	}
-	s.keys.texts = s.views
+	s.core.keys.texts = s.views
 }
 
 // resize returns a slice of length n, s itself if it is large enough. The

@@ -14,20 +14,20 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 	add := func(hash uint32, encoded []byte) {
 		k, err := s.encoding.Decode(encoded)
 		if err != nil {
-			panic(fmt.Errorf("state of operator %q: %w", s.operator, err)) // it was made from a K
+			panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // it was made from a K
 		}
 		keys, hashes = append(keys, k), append(hashes, hash)
 	}
-	t := &s.tables[group-s.groups.First]
-	view := s.arena.View()
+	t := &s.core.tables[group-s.core.groups.First]
+	view := s.core.arena.View()
 	for pos := range t.mask + 1 {
-		p := s.at(t, pos)
+		p := s.core.at(t, pos)
 		if bits := *entry.Bits(p); bits&entry.Used != 0 && bits&entry.Present != 0 {
-			add(*entry.Hash(p), s.encodedKey(p, view))
+			add(*entry.Hash(p), s.core.encodedKey(p, view))
 		}
 	}
-	if s.below.tier != nil && s.below.groups[group-s.groups.First].partial {
-		s.keysBelow(group, add)
+	if s.core.below.tier != nil && s.core.below.groups[group-s.core.groups.First].partial {
+		s.core.keysBelow(group, add)
 	}
 	return keys, hashes
 }

@@ -8,30 +8,54 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
+// keyDecoder is the part of a restore that depends on the key's type.
+type keyDecoder interface {
+	// decodeKey decodes a stored key and returns its hash.
+	decodeKey(stored []byte) (hash uint32, err error)
+	// decodedKey returns the key of the last call of decodeKey, for error messages.
+	decodedKey() any
+	// bindDecodedKey makes that key the only key of the batch.
+	bindDecodedKey()
+}
+
+func (s *Store[K]) decodeKey(stored []byte) (hash uint32, err error) {
+	if s.decoded, err = s.encoding.Decode(stored); err != nil {
+		return 0, err
+	}
+	return s.hasher.Hash(s.decoded), nil
+}
+
+func (s *Store[K]) decodedKey() any { return s.decoded }
+
+func (s *Store[K]) bindDecodedKey() {
+	s.one[0] = s.decoded
+	s.encode(s.one[:])
+}
+
 // RestoreSection loads one section of a key group of the store's range: count
 // entries in data, as a GroupWriter got them. Sections may come in any order;
 // with a tier, those of a group follow one another. Restored must follow the
 // last one. The state, looked up by name, has the stored kind; values in another
 // form are converted. An error leaves the store unusable.
-func (s *Store[K]) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
-	s.Release()
-	restore := s.restore
-	if s.below.tier != nil {
-		restore = s.gather
+func (c *core) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
+	c.Release()
+	restore := c.restore
+	if c.below.tier != nil {
+		restore = c.gather
 	}
 	if err := restore(group, st, count, data); err != nil {
-		return fmt.Errorf("restore state %q of operator %q, key group %d: %w", st.Name, s.operator, group, err)
+		return fmt.Errorf("restore state %q of operator %q, key group %d: %w", st.Name, c.operator, group, err)
 	}
-	s.reviseUsage()
+	c.reviseUsage()
 	return nil
 }
 
 // Restored ends a restore.
-func (s *Store[K]) Restored() error {
-	if s.below.tier == nil {
+func (c *core) Restored() error {
+	if c.below.tier == nil {
 		return nil
 	}
-	return s.restoreGroup()
+	return c.restoreGroup()
 }
 
 // checkSection returns the field of a section, and what converts its values.
@@ -51,17 +75,17 @@ func (c *core) checkSection(group int, st snapshot.State, count int, data []byte
 	return c.fields[i], conv, err
 }
 
-func (s *Store[K]) restore(group int, st snapshot.State, count int, data []byte) error {
-	f, conv, err := s.checkSection(group, st, count, data)
+func (c *core) restore(group int, st snapshot.State, count int, data []byte) error {
+	f, conv, err := c.checkSection(group, st, count, data)
 	if err != nil {
 		return err
 	}
-	if t := &s.tables[group-s.groups.First]; t.used+uint32(count) > t.limit && t.used == 0 {
-		s.grow(group-s.groups.First, uint32(count))
+	if t := &c.tables[group-c.groups.First]; t.used+uint32(count) > t.limit && t.used == 0 {
+		c.grow(group-c.groups.First, uint32(count))
 	}
-	s.readTime()
+	c.readTime()
 	for n := range count {
-		rest, err := s.restoreEntry(group, f, conv, data)
+		rest, err := c.restoreEntry(group, f, conv, data)
 		if err != nil {
 			return fmt.Errorf("entry %d of %d: %w", n+1, count, err)
 		}
@@ -83,8 +107,8 @@ func (c *core) fieldNamed(name string) int {
 }
 
 // restoreEntry loads the first entry of data and returns what follows it.
-func (s *Store[K]) restoreEntry(group int, f *entry.Field, conv *converter, data []byte) ([]byte, error) {
-	encodedKey, data, err := snapshot.Item(data, s.keyBytes)
+func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []byte) ([]byte, error) {
+	encodedKey, data, err := snapshot.Item(data, c.keyBytes)
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}
@@ -92,42 +116,40 @@ func (s *Store[K]) restoreEntry(group int, f *entry.Field, conv *converter, data
 	if err != nil {
 		return nil, fmt.Errorf("value: %w", err)
 	}
-	key, err := s.encoding.Decode(encodedKey)
+	hash, err := c.decoder.decodeKey(encodedKey)
 	if err != nil {
 		return nil, err
 	}
-	hash := s.hasher.Hash(key)
-	if g := keygroup.Group(hash, s.max); g != group {
-		return nil, fmt.Errorf("key %v belongs to group %d", key, g)
+	if g := keygroup.Group(hash, c.max); g != group {
+		return nil, fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
 	}
-	s.one[0] = key
-	s.encode(s.one[:])
-	p := s.find(s.table(hash), hash, 0)
+	c.decoder.bindDecodedKey()
+	p := c.find(c.table(hash), hash, 0)
 	if p == nil {
-		p, _ = s.insert(hash, 0)
-	} else if s.newest != 0 {
-		s.preserveEntry(p)
+		p, _ = c.insert(hash, 0)
+	} else if c.newest != 0 {
+		c.preserveEntry(p)
 	}
 	if f.Has(p) {
-		return nil, fmt.Errorf("key %v comes twice", key)
+		return nil, fmt.Errorf("key %v comes twice", c.decoder.decodedKey())
 	}
 	if value, err = conv.value(value); err == nil {
-		err = f.Load(value, conv.of.TTL, p, s.arena, s.cur.Now)
+		err = f.Load(value, conv.of.TTL, p, c.arena, c.cur.Now)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("key %v: %w", key, err)
+		return nil, fmt.Errorf("key %v: %w", c.decoder.decodedKey(), err)
 	}
 	if *entry.Bits(p)&entry.Present == 0 {
 		// At once: a table that grows moves its entries.
-		s.empties = append(s.empties, s.placeOf(p))
-		s.removeEmpties()
+		c.empties = append(c.empties, c.placeOf(p))
+		c.removeEmpties()
 		return data, nil
 	}
-	if s.increment.on {
-		*s.markOf(p) = restoredMark
+	if c.increment.on {
+		*c.markOf(p) = restoredMark
 	}
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
-		s.index(&s.domains[d], p)
+		c.index(&c.domains[d], p)
 	}
 	return data, nil
 }

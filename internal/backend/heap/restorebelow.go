@@ -32,18 +32,18 @@ type storedSection struct {
 }
 
 // gather keeps a section until its group is complete.
-func (s *Store[K]) gather(group int, st snapshot.State, count int, data []byte) error {
-	f, conv, err := s.checkSection(group, st, count, data)
+func (c *core) gather(group int, st snapshot.State, count int, data []byte) error {
+	f, conv, err := c.checkSection(group, st, count, data)
 	if err != nil {
 		return err
 	}
-	b := &s.below
+	b := &c.below
 	if len(b.restoring) > 0 && b.group != group {
-		if err := s.restoreGroup(); err != nil {
+		if err := c.restoreGroup(); err != nil {
 			return err
 		}
 	}
-	if b.restored[group-s.groups.First] {
+	if b.restored[group-c.groups.First] {
 		return errors.New("the key group comes twice")
 	}
 	b.group = group
@@ -52,8 +52,8 @@ func (s *Store[K]) gather(group int, st snapshot.State, count int, data []byte) 
 }
 
 // restoreGroup restores the sections gathered.
-func (s *Store[K]) restoreGroup() error {
-	b := &s.below
+func (c *core) restoreGroup() error {
+	b := &c.below
 	if len(b.restoring) == 0 {
 		return nil
 	}
@@ -61,27 +61,27 @@ func (s *Store[K]) restoreGroup() error {
 	for _, p := range b.restoring {
 		keys, size = max(keys, p.count), size+len(p.data)
 	}
-	b.restored[b.group-s.groups.First] = true
+	b.restored[b.group-c.groups.First] = true
 	var err error
 	// Tables never shrink, so room is left for those of the groups that have none:
 	// each has about as many keys.
-	others := int64(len(s.tables)-1-b.resident) * int64(keys) * int64(s.size)
-	if s.below.share.Fits(s.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
+	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
+	if c.below.share.Fits(c.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
 		b.resident++
-		err = s.restoreTable()
+		err = c.restoreTable()
 	} else {
-		s.leaveMemory()
-		err = s.restoreRows()
+		c.leaveMemory()
+		err = c.restoreRows()
 	}
 	clear(b.restoring)
 	b.restoring = b.restoring[:0]
-	s.trim()
+	c.trim()
 	return err
 }
 
-func (s *Store[K]) restoreTable() error {
-	for _, p := range s.below.restoring {
-		if err := s.restore(s.below.group, p.st, p.count, p.data); err != nil {
+func (c *core) restoreTable() error {
+	for _, p := range c.below.restoring {
+		if err := c.restore(c.below.group, p.st, p.count, p.data); err != nil {
 			return fmt.Errorf("state %q: %w", p.st.Name, err)
 		}
 	}
@@ -89,32 +89,32 @@ func (s *Store[K]) restoreTable() error {
 }
 
 // restoreRows merges the sections into rows.
-func (s *Store[K]) restoreRows() (err error) {
-	b := &s.below
+func (c *core) restoreRows() (err error) {
+	b := &c.below
 	changes, err := b.tier.Load()
 	if err != nil {
-		return s.tierError(err)
+		return c.tierError(err)
 	}
-	if err := s.mergeRows(changes); err != nil {
+	if err := c.mergeRows(changes); err != nil {
 		changes.Abort()
 		return err
 	}
-	b.groups[b.group-s.groups.First].partial, b.written = true, true
+	b.groups[b.group-c.groups.First].partial, b.written = true, true
 	if err := changes.Commit(); err != nil {
-		return s.tierError(err)
+		return c.tierError(err)
 	}
 	return nil
 }
 
-func (s *Store[K]) mergeRows(changes Changes) error {
-	b := &s.below
-	s.readTime()
+func (c *core) mergeRows(changes Changes) error {
+	b := &c.below
+	c.readTime()
 	for i := range b.restoring {
-		if err := s.advanceSection(&b.restoring[i]); err != nil {
+		if err := c.advanceSection(&b.restoring[i]); err != nil {
 			return fmt.Errorf("state %q: %w", b.restoring[i].st.Name, err)
 		}
 	}
-	scratch := make([]uint64, s.size/8)
+	scratch := make([]uint64, c.size/8)
 	p := unsafe.Pointer(unsafe.SliceData(scratch))
 	for {
 		least := -1
@@ -127,7 +127,7 @@ func (s *Store[K]) mergeRows(changes Changes) error {
 			return nil
 		}
 		clear(scratch)
-		if err := s.mergeRow(p, b.restoring[least].hash, b.restoring[least].head, changes); err != nil {
+		if err := c.mergeRow(p, b.restoring[least].hash, b.restoring[least].head, changes); err != nil {
 			return err
 		}
 	}
@@ -140,8 +140,8 @@ func (p *storedSection) compare(o *storedSection) int {
 
 // mergeRow takes the heads with a key off the sections and makes its row, in
 // the entry at p, which no table knows.
-func (s *Store[K]) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes Changes) error {
-	b := &s.below
+func (c *core) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes Changes) error {
+	b := &c.below
 	*entry.Hash(p), *entry.Bits(p) = hash, entry.Used
 	for i := range b.restoring {
 		q := &b.restoring[i]
@@ -150,47 +150,47 @@ func (s *Store[K]) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes C
 		}
 		value, err := q.conv.value(q.value)
 		if err == nil {
-			err = q.field.Load(value, q.st.TTL, p, s.arena, s.cur.Now)
+			err = q.field.Load(value, q.st.TTL, p, c.arena, c.cur.Now)
 		}
 		if err == nil {
-			err = s.advanceSection(q)
+			err = c.advanceSection(q)
 		}
 		if err != nil {
 			return fmt.Errorf("state %q: %w", q.st.Name, err)
 		}
 	}
-	return s.putRestored(p, key, changes)
+	return c.putRestored(p, key, changes)
 }
 
 // putRestored writes the row of an entry and gives the entry up.
-func (s *Store[K]) putRestored(p unsafe.Pointer, key []byte, changes Changes) (err error) {
-	b := &s.below
-	for i := range s.domains {
-		if d := &s.domains[i]; d.field != nil && d.field.Has(p) {
-			s.index(d, p)
+func (c *core) putRestored(p unsafe.Pointer, key []byte, changes Changes) (err error) {
+	b := &c.below
+	for i := range c.domains {
+		if d := &c.domains[i]; d.field != nil && d.field.Has(p) {
+			c.index(d, p)
 		}
 	}
 	if *entry.Bits(p)&entry.Present == 0 {
 		return nil
 	}
-	if b.row, err = s.appendRow(b.row[:0], p, s.arena.View()); err != nil {
+	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
 		return err
 	}
-	for _, f := range s.fields {
+	for _, f := range c.fields {
 		if f.Has(p) {
-			f.Clear(p, s.arena)
+			f.Clear(p, c.arena)
 		}
 	}
 	b.text = append(appendPrefix(b.text[:0], b.group, *entry.Hash(p)), key...)
 	if err := changes.Put(b.text, b.row); err != nil {
-		return s.tierError(err)
+		return c.tierError(err)
 	}
 	return nil
 }
 
 // advanceSection moves on to the next entry of a section, which must come
 // after the one before.
-func (s *Store[K]) advanceSection(q *storedSection) (err error) {
+func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.count == 0 {
 		if q.done = true; len(q.data) > 0 {
 			return fmt.Errorf("%d bytes behind the last entry", len(q.data))
@@ -199,22 +199,20 @@ func (s *Store[K]) advanceSection(q *storedSection) (err error) {
 	}
 	before := *q
 	q.count--
-	if q.head, q.data, err = snapshot.Item(q.data, s.keyBytes); err != nil {
+	if q.head, q.data, err = snapshot.Item(q.data, c.keyBytes); err != nil {
 		return fmt.Errorf("key: %w", err)
 	}
 	if q.value, q.data, err = snapshot.Item(q.data, q.st.Format.Size); err != nil {
 		return fmt.Errorf("value: %w", err)
 	}
-	key, err := s.encoding.Decode(q.head)
-	if err != nil {
+	if q.hash, err = c.decoder.decodeKey(q.head); err != nil {
 		return err
 	}
-	q.hash = s.hasher.Hash(key)
-	if g := keygroup.Group(q.hash, s.max); g != s.below.group {
-		return fmt.Errorf("key %v belongs to group %d", key, g)
+	if g := keygroup.Group(q.hash, c.max); g != c.below.group {
+		return fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
 	}
 	if before.head != nil && before.compare(q) >= 0 {
-		return fmt.Errorf("key %v comes twice or out of order", key)
+		return fmt.Errorf("key %v comes twice or out of order", c.decoder.decodedKey())
 	}
 	return nil
 }

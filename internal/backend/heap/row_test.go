@@ -31,15 +31,15 @@ func FuzzRow(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, row []byte) {
 		load := func(row []byte) (unsafe.Pointer, error) {
-			words := make([]uint64, store.size/8)
+			words := make([]uint64, store.core.size/8)
 			p := unsafe.Pointer(unsafe.SliceData(words))
-			return p, store.loadRow(p, row)
+			return p, store.core.loadRow(p, row)
 		}
 		p, err := load(row)
 		if err != nil {
 			return
 		}
-		again, err := store.appendRow(nil, p, store.arena.View())
+		again, err := store.core.appendRow(nil, p, store.core.arena.View())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,14 +47,14 @@ func FuzzRow(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%x was read and written as %x, which is refused: %v", row, again, err)
 		}
-		third, err := store.appendRow(nil, q, store.arena.View())
+		third, err := store.core.appendRow(nil, q, store.core.arena.View())
 		if err != nil || !bytes.Equal(again, third) {
 			t.Fatalf("%x became %x, error %v", again, third, err)
 		}
 		for _, p := range []unsafe.Pointer{p, q} {
-			for _, f := range store.fields {
+			for _, f := range store.core.fields {
 				if f.Has(p) {
-					f.Clear(p, store.arena)
+					f.Clear(p, store.core.arena)
 				}
 			}
 		}

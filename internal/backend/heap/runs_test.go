@@ -50,13 +50,13 @@ func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int, displa
 			s.Seek(i)
 			n.add(o.Cursor)
 		}
-		longest = max(longest, s.longestRun(&s.tables[0]))
+		longest = max(longest, s.core.longestRun(&s.core.tables[0]))
 	}
 	all := !slices.ContainsFunc(keys, func(k uint32) bool { return !s.Lookup(k, k) })
 	if want := o.Tier == nil; all != want {
 		t.Errorf("all keys are there: %v, want %v", all, want)
 	}
-	return longest, s.tables[0].displaced
+	return longest, s.core.tables[0].displaced
 }
 
 func cacheOf(bytes int64) Options {

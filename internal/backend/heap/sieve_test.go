@@ -52,18 +52,18 @@ func TestDeletedTimersAreForgotten(t *testing.T) {
 			if i%1000 == 0 && rng.IntN(2) == 0 {
 				c.watermark(i, 10)
 			}
-			w := &c.store.domains[entry.EventTime].wheel
+			w := &c.store.core.domains[entry.EventTime].wheel
 			if w.size > 3*staleRefs {
 				t.Fatalf("distinct %v: %d references after %d records", distinct, w.size, i)
 			}
 			if i == 30_000 {
-				peak = c.store.pool.Reserved()
+				peak = c.store.core.pool.Reserved()
 			}
 		}
-		if now := c.store.pool.Reserved(); now > peak {
+		if now := c.store.core.pool.Reserved(); now > peak {
 			t.Errorf("memory grew from %d to %d bytes", peak, now)
 		}
-		if d := &c.store.domains[entry.EventTime]; d.live != 1 || c.store.Len() != 1 {
+		if d := &c.store.core.domains[entry.EventTime]; d.live != 1 || c.store.Len() != 1 {
 			t.Errorf("%d entries note a reference, there are %d", d.live, c.store.Len())
 		}
 		c.watermark(math.MaxInt64, 100)

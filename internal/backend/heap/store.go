@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
@@ -58,7 +59,9 @@ type Options struct {
 // when the pool's budget is used up, and with one that wraps ErrTier if the
 // tier fails; the task fails with it.
 type Store[K comparable] struct {
-	core
+	// core is not embedded: every job would compile two wrappers for each of its
+	// methods, for each key type. See forward.go.
+	core     core
 	encoding keygroup.Encoding[K]
 	hasher   keygroup.Hasher[K]
 	// text says that K is a string, inMemory that its memory is its encoding.
@@ -70,6 +73,8 @@ type Store[K comparable] struct {
 	scratch []byte
 	ends    []int
 	views   []string
+	// decoded is the key that a restore has decoded last.
+	decoded K
 }
 
 // core is the part of a Store that does not depend on the key's type.
@@ -97,6 +102,7 @@ type core struct {
 	states []snapshot.State
 	// converters are those of restored states, by name.
 	converters map[string]*converter
+	decoder    keyDecoder
 	// touched are the fields with a Touch, aging those that are swept for what has
 	// expired, perRecord positions for each record.
 	touched, aging []*entry.Field
@@ -142,7 +148,7 @@ func New[K comparable](o Options) (_ *Store[K], err error) {
 	s, made := &Store[K]{}, false
 	defer func() {
 		if !made {
-			s.abandon()
+			s.core.abandon()
 		}
 	}()
 	if err := s.init(o); err != nil {
@@ -152,15 +158,6 @@ func New[K comparable](o Options) (_ *Store[K], err error) {
 	return s, nil
 }
 
-// abandon gives the memory back that a store has taken over so far.
-func (s *Store[K]) abandon() {
-	if s.arena == nil {
-		return
-	}
-	s.below.tier = nil
-	s.Close()
-}
-
 func (s *Store[K]) init(o Options) (err error) {
 	if s.encoding, err = keygroup.NewEncoding[K](); err != nil {
 		return err
@@ -168,10 +165,25 @@ func (s *Store[K]) init(o Options) (err error) {
 	if s.hasher, err = keygroup.NewHasher[K](); err != nil {
 		return err
 	}
+	s.text = reflect.TypeFor[K]().Kind() == reflect.String
+	s.inMemory = s.encoding.InMemory()
+	return s.core.init(o, s.encoding.Format(), s)
+}
+
+// abandon releases the memory of a store whose construction has failed.
+func (c *core) abandon() {
+	if c.arena == nil {
+		return
+	}
+	c.below.tier = nil
+	c.close()
+}
+
+// init initializes the store for keys in the format f.
+func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if o.Cursor == nil || o.Pool == nil || o.Range.Len() == 0 || o.Range.First < 0 || o.Range.Last >= o.MaxParallelism {
 		return fmt.Errorf("cursor, pool and a range of key groups below %d are needed; the range is %v", o.MaxParallelism, o.Range)
 	}
-	f := s.encoding.Format()
 	form, slot := formOf(f)
 	size, err := entry.Plan(slot, o.Fields)
 	if err != nil {
@@ -183,36 +195,34 @@ func (s *Store[K]) init(o Options) (err error) {
 	if o.Tier != nil || o.Incremental {
 		size += markSize
 	}
-	s.text = reflect.TypeFor[K]().Kind() == reflect.String
-	s.inMemory = s.encoding.InMemory()
-	s.core = core{
+	*c = core{
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), first: firstPositions(size), size: size,
 		form: form, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields,
-		nowhere: make([]uint64, size/8),
+		nowhere: make([]uint64, size/8), decoder: decoder,
 	}
-	for i := range s.tables {
-		s.tables[i] = s.emptyTable()
+	for i := range c.tables {
+		c.tables[i] = c.emptyTable()
 	}
 	if o.Tier != nil {
-		s.below.init(&o)
+		c.below.init(&o)
 	}
-	s.snapshots.init(size)
+	c.snapshots.init(size)
 	if o.Incremental && !o.Filled {
-		s.startIncrements()
+		c.startIncrements()
 	}
-	o.Cursor.Arena = s.arena
-	if err := s.adopt(o.Fields); err != nil {
+	o.Cursor.Arena = c.arena
+	if err := c.adopt(o.Fields); err != nil {
 		return err
 	}
 	if o.Tier == nil {
-		s.openUsage()
+		c.openUsage()
 	}
 	if !o.Filled {
 		return nil
 	}
-	return s.takeOver()
+	return c.takeOver()
 }
 
 // Layout describes the states of fields, in the order they have in rows.
@@ -255,14 +265,14 @@ func (c *core) adopt(fields []*entry.Field) error {
 }
 
 // Seek makes the entry of the batch's key i the current one.
-func (s *Store[K]) Seek(i int) { s.cur.P = s.ptrs[i] }
+func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
 
 // Key returns the key of the current entry, which there must be; the caller may
 // keep it.
 func (s *Store[K]) Key() K {
-	k, err := s.encoding.Decode(s.encodedKey(s.cur.P, s.arena.View()))
+	k, err := s.encoding.Decode(s.core.encodedKey(s.core.cur.P, s.core.arena.View()))
 	if err != nil {
-		panic(fmt.Errorf("state of operator %q: %w", s.operator, err)) // the entry was made from a K
+		panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the entry was made from a K
 	}
 	return k
 }
@@ -270,27 +280,29 @@ func (s *Store[K]) Key() K {
 // Lookup makes the entry of key the current one, if there is one. hash is the
 // key's. It ends the current batch.
 func (s *Store[K]) Lookup(key K, hash uint32) bool {
-	if s.below.tier != nil {
+	if s.core.below.tier != nil {
 		return s.lookupOne(key, hash)
 	}
 	s.Release()
 	s.one[0] = key
 	s.encode(s.one[:])
-	p := s.find(s.table(hash), hash, 0)
+	p := s.core.find(s.core.table(hash), hash, 0)
 	if p == nil {
 		return false
 	}
-	s.readTime()
-	s.bindOne(p)
+	s.core.readTime()
+	s.core.bindOne(p)
 	return true
 }
 
 // Close gives all memory back, except what unreleased snapshots still read:
 // that follows with their release. The store must not be used afterwards.
-func (s *Store[K]) Close() {
-	s.cur.P, s.cur.Arena, s.cur.Timers = nil, nil, nil
-	if s.below.share != nil {
-		s.below.share.Close()
+func (s *Store[K]) Close() { s.core.close() }
+
+func (c *core) close() {
+	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
+	if c.below.share != nil {
+		c.below.share.Close()
 	}
-	s.core.unref()
+	c.unref()
 }

@@ -99,7 +99,7 @@ func TestFewKeysCostLittle(t *testing.T) {
 			tm.Set(entry.ProcessingTime, 5)
 		})
 	}
-	if got := c.store.pool.InUse(); got > 256<<10 {
+	if got := c.store.core.pool.InUse(); got > 256<<10 {
 		t.Fatalf("10 keys take %d bytes", got)
 	}
 }

@@ -99,7 +99,7 @@ func (c *clockwork) restored() *clockwork {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	o := newClockwork(c.t, c.store.max, c.store.groups)
+	o := newClockwork(c.t, c.store.core.max, c.store.core.groups)
 	o.onFire = c.onFire
 	for _, s := range sections {
 		if err := o.store.RestoreSection(s.group, s.st, s.count, s.data); err != nil {
@@ -224,7 +224,7 @@ func TestT10TimersAfterRescaling(t *testing.T) {
 		for sub := range parallelism {
 			o := newClockwork(t, 128, keygroup.RangeOf(sub, parallelism, 128))
 			for _, s := range sections {
-				if o.store.groups.Contains(s.group) {
+				if o.store.core.groups.Contains(s.group) {
 					if err := o.store.RestoreSection(s.group, s.st, s.count, s.data); err != nil {
 						t.Fatal(err)
 					}
@@ -377,7 +377,7 @@ func TestTimersPushedBackAddNoReferences(t *testing.T) {
 			tm.Set(entry.EventTime, at)
 		})
 	}
-	if n := c.store.domains[entry.EventTime].wheel.size; n != 1 {
+	if n := c.store.core.domains[entry.EventTime].wheel.size; n != 1 {
 		t.Fatalf("%d references", n)
 	}
 	c.watermark(at-1, 10)
