@@ -20,6 +20,8 @@ export_release() { # COMMIT
   git cat-file -e "$1^{commit}" 2> /dev/null || fail "this clone lacks the released commit $1: run git fetch --unshallow"
   mkdir "$dir"
   git archive "$1" | tar -x -C "$dir"
+  # A directory with nothing but tests cannot be imported, so it is not part of the API.
+  find "$dir" -name '*_test.go' -delete
   # A release with one module per storage has one module that requires all the others.
   [ ! -f "$dir/cmd/weir/storages/weir/go.mod" ] || dir=$dir/cmd/weir/storages/weir
   (cd "$dir" && GOWORK=off GOFLAGS="$(go env GOFLAGS) -mod=mod" "$dist/apidiff" -m -w "$work/api" "$module")
