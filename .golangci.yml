@@ -51,6 +51,10 @@ linters:
       # A comment need not begin with the name.
       - text: "^exported: comment on exported"
         linters: [revive]
+      # The prebuilt linter reports methods of generic types as unused. The step
+      # "unused" of the full tier checks these packages with a newer version.
+      - path: ^connector/(connectortest|hybrid|kafka|splitreader)/
+        linters: [unused]
       - path: ^(examples|bench)/
         linters: [forbidigo]
       # In a synctest bubble sleeping moves the virtual clock.

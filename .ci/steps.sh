@@ -13,9 +13,17 @@ step_format() {
 # The linters include the type checker and the analyzers of go vet.
 step_lint() {
   local lint=$PWD/scripts/golangci-lint.sh
+  # With empty caches this step compiles and analyzes every dependency. Fewer garbage
+  # collections make that faster.
+  local -x GOGC=400 GOMEMLIMIT=4GiB
   "$lint" run
   "$lint" run --build-tags killpoints ./internal/killpoint/... ./internal/killmatrix/...
   (cd bench && "$lint" run)
+}
+
+# The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
+step_unused() {
+  GOFLAGS='' go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --no-config --enable-only unused ./connector/...
 }
 
 step_api() { scripts/check-api.sh; }
