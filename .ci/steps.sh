@@ -34,12 +34,17 @@ step_test() { go test ./...; }
 step_install() { scripts/check-install.sh; }
 
 # These packages start goroutines or are called from several goroutines. The other
-# packages, and the suites that are slow under the race detector, are in race-all.
+# packages, and the tests that are slow under the race detector, are in race-all.
+concurrent_packages=(
+  ./connector/{collect,file,hybrid,kafka,kafka/registry,ratelimit,splitreader,twophase}
+  ./internal/{checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage/file}
+  ./runner/... ./stream
+)
+
 step_race() {
-  go test -race -skip '^(TestExplorer|TestS18|TestMemoryIsKept|TestVerifyFinds|TestEveryFlippedBit)' \
-    ./connector/{collect,file,hybrid,kafka,kafka/registry,ratelimit,splitreader,twophase} \
-    ./internal/{backend/heap,backend/lsm,checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage/file} \
-    ./runner/... ./stream
+  go test -race -skip '^(TestExplorer|TestEveryFlippedBit)' "${concurrent_packages[@]}"
+  # Most tests of the backends use a single goroutine.
+  go test -race -run 'UnderSnapshots|PendingSnapshot|AmongFailures|FetchTogether|Reopen|InUse|Abandoned|FailedSettling' ./internal/backend/{heap,lsm}
 }
 
 step_race_all() {
@@ -55,7 +60,12 @@ step_race_all() {
 
 step_kafka() {
   prepare_kafka
+  # The suite mostly waits for the broker, so the idle time compiles for the race step.
+  if [[ " ${steps[*]} " == *" race "* ]]; then
+    nice -n 19 go list -race -export -test "${concurrent_packages[@]}" > /dev/null &
+  fi
   with_broker v2 19192 short_kafka_suite
+  wait
 }
 
 step_kafka_all() {

@@ -4,7 +4,10 @@ package layout
 
 import (
 	_ "embed"
+	"io/fs"
+	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -57,6 +60,31 @@ func TestImportsPointDown(t *testing.T) {
 				t.Errorf("%s imports %s, which is not below it in levels.txt", pkg, dep)
 			}
 		}
+	}
+}
+
+// go install refuses a module with a replace directive, and a nested module could only
+// require an older commit of Weir. See docs/adr/0016-one-module.md.
+func TestModuleIsInstallable(t *testing.T) {
+	root := os.DirFS("../..")
+	gomod, err := fs.ReadFile(root, "go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if directive := regexp.MustCompile(`(?m)^(replace|exclude)\b.*`).Find(gomod); directive != nil {
+		t.Errorf("go.mod has %q, which makes go install fail", directive)
+	}
+	err = fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && path != "." && strings.HasPrefix(d.Name(), ".") {
+			return fs.SkipDir
+		}
+		if strings.HasSuffix(path, "/go.mod") && path != "bench/go.mod" {
+			t.Errorf("%s starts a nested module, which users cannot install", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
