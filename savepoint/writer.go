@@ -75,7 +75,7 @@ func New(job string, maxParallelism int) *Writer {
 // committed, as a start from the snapshot itself would; use one of the two.
 func From(s *Snapshot) *Writer {
 	w := &Writer{from: s, meta: *s.meta, max: DefaultMaxParallelism, now: time.Now}
-	w.meta.Deletes = nil
+	w.meta.Weir, w.meta.Deletes = buildinfo.Read().Weir, nil
 	for i := range s.meta.Operators {
 		op := s.meta.Operators[i]
 		op.States, op.Subtasks = slices.Clone(op.States), slices.Clone(op.Subtasks)
