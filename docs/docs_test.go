@@ -3,6 +3,9 @@
 package docs
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
@@ -13,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // pages returns the text of every page, those of the root included, by its
@@ -71,6 +75,7 @@ func resolve(all map[string]string, page, target string) error {
 			return err
 		}
 	}
+	path = strings.TrimPrefix(path, filepath.FromSlash("../docs/")) // A link from the root directory.
 	if u.Fragment != "" && !slices.Contains(anchors(all[path]), u.Fragment) {
 		return fmt.Errorf("%s has no heading of that name", path)
 	}
@@ -143,19 +148,7 @@ func programs(all map[string]string) map[string]string {
 // TestPrograms vets the programs and runs their tests in a module of its own,
 // as a user's are: what is internal here is out of reach.
 func TestPrograms(t *testing.T) {
-	dir := t.TempDir()
-	write := func(name, text string) {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for name, text := range programs(pages(t)) {
-		write(name, text)
-	}
+	files := programs(pages(t))
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -163,8 +156,9 @@ func TestPrograms(t *testing.T) {
 	const module = "github.com/weirstream/weir"
 	gomod := read(t, "../go.mod")
 	gomod = strings.Replace(gomod, "module "+module, "module example.com/programs", 1)
-	write("go.mod", fmt.Sprintf("%s\nrequire %s v0.0.0\nreplace %s => %q\n", gomod, module, module, root))
-	write("go.sum", read(t, "../go.sum"))
+	files["go.mod"] = fmt.Sprintf("%s\nrequire %s v0.0.0\nreplace %s => %q\n", gomod, module, module, root)
+	files["go.sum"] = read(t, "../go.sum")
+	dir := stableDir(t, files)
 	for _, command := range []string{"vet", "test"} {
 		cmd := exec.Command("go", command, "./...")
 		cmd.Dir = dir
@@ -173,6 +167,32 @@ func TestPrograms(t *testing.T) {
 			t.Errorf("go %s: %v\n%s", command, err, out)
 		}
 	}
+}
+
+// stableDir returns a directory with the files, whose path depends only on their
+// content. The build cache is keyed by directory, so with a temporary directory every
+// run would compile all programs again.
+func stableDir(t *testing.T, files map[string]string) string {
+	t.Helper()
+	parent, err := os.UserCacheDir()
+	if parent = filepath.Join(parent, "weir", "docs"); err != nil || os.MkdirAll(parent, 0o700) != nil {
+		parent = t.TempDir()
+	}
+	dir := filepath.Join(parent, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", files)))[:16])
+	tree := fstest.MapFS{}
+	for name, text := range files {
+		tree[filepath.ToSlash(name)] = &fstest.MapFile{Data: []byte(text)}
+	}
+	// The rename is atomic. It fails if another run has created the directory.
+	draft := dir + "-" + rand.Text()
+	defer os.RemoveAll(draft)
+	if err := os.CopyFS(draft, tree); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(draft, dir); err != nil && !errors.Is(err, fs.ErrExist) {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 func read(t *testing.T, path string) string {
