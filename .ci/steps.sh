@@ -17,13 +17,19 @@ step_lint() {
   # collections make that faster.
   local -x GOGC=400 GOMEMLIMIT=4GiB
   "$lint" run
-  "$lint" run --build-tags killpoints ./internal/killpoint/... ./internal/killmatrix/...
+  "$lint" run --build-tags killpoints ./internal/killpoint/... # Only this package has files with the tag.
   (cd bench && "$lint" run)
 }
 
-# The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
-step_unused() {
-  GOFLAGS='' go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --no-config --enable-only unused ./connector/...
+# This version is not available prebuilt. Unlike the version of the lint step, it can
+# check all packages for unused code; see .golangci.yml.
+step_lint_newer() {
+  local lint=$work/bin/golangci-lint
+  local -x GOGC=400 GOMEMLIMIT=4GiB
+  GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+  "$lint" run
+  "$lint" run --build-tags killpoints ./internal/killpoint/... ./internal/killmatrix/...
+  "$lint" run --no-config --enable-only unused ./connector/...
 }
 
 step_api() { scripts/check-api.sh; }
@@ -33,18 +39,18 @@ step_test() { go test ./...; }
 
 step_install() { scripts/check-install.sh; }
 
-# These packages start goroutines or are called from several goroutines. The other
-# packages, and the tests that are slow under the race detector, are in race-all.
+# These packages hold the concurrency of the engine and the connectors. The other packages,
+# and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,file,hybrid,kafka,kafka/registry,ratelimit,splitreader,twophase}
-  ./internal/{checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage/file}
+  ./internal/{checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage,storage/file}
   ./runner/... ./stream
 )
 
 step_race() {
   go test -race -skip '^(TestExplorer|TestEveryFlippedBit)' "${concurrent_packages[@]}"
   # Most tests of the backends use a single goroutine.
-  go test -race -run 'UnderSnapshots|PendingSnapshot|AmongFailures|FetchTogether|Reopen|InUse|Abandoned|FailedSettling' ./internal/backend/{heap,lsm}
+  go test -race -run 'UnderSnapshots|PendingSnapshot|AmongFailures|FetchTogether|Reopen|InUse|Abandoned|FailedSettling|InTheBackground' ./internal/backend/{heap,lsm}
 }
 
 step_race_all() {
@@ -88,6 +94,7 @@ step_kill_matrix() {
 
 step_examples() {
   local bin=$work/bin status=0
+  need curl curl
   # One command builds the programs concurrently, and -w halves the time to link each.
   go build -ldflags=-w -o "$bin/" ./examples/... ./cmd/weir
   "$bin/keyedhistory" run

@@ -34,6 +34,12 @@ func TestReleasedFlags(t *testing.T) {
 			if code := h.run([]string{command, "--help"}); code != exitDone {
 				t.Fatalf("command %s: %s", command, h.err.String())
 			}
+			if command == "version" { // It has its own flags and runs no job.
+				if code := h.run(words); code != exitDone {
+					t.Errorf("%s: %s", line, h.err.String())
+				}
+				continue
+			}
 			inv, err := newInvocation(command, nil)
 			if err == nil {
 				err = inv.parse(words[1:])

@@ -96,7 +96,8 @@ install_and_run() { # NAME
 check_footprint() {
   local downloaded
   export GOMODCACHE=$work/empty GOFLAGS=-modcacherw
-  new_job "$work/footprint" > /dev/null 2>&1 || fail "the first job cannot be set up with an empty module cache"
+  echo "--- with an empty module cache"
+  new_job "$work/footprint"
   downloaded=$(cd "$GOMODCACHE/cache/download" && find . -name '*.zip')
   if grep -E 'aws|azure|cloud\.google|gocloud|google\.golang\.org/(api|grpc)|hdfs' <<< "$downloaded"; then
     fail "a job without storages downloads the modules above"
@@ -106,7 +107,9 @@ check_footprint() {
 
 git -C "$root" diff --quiet HEAD || echo "check-install: uncommitted changes are not checked" >&2
 # The download verifies the dependencies against go.sum, so no checksum database is needed.
+# go mod tidy also fetches what the tests of the dependencies import.
 go -C "$root" mod download
+go -C "$root" mod tidy -diff
 version=$("$root/scripts/module-proxy.sh" "$work/folder")
 export GOSUMDB=off GOWORK=off
 

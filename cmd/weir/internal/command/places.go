@@ -14,7 +14,7 @@ import (
 )
 
 // install gets the weir that has all storages of the project.
-const install = "git clone https://github.com/weirstream/weir && go -C weir/cmd/weir/storages/weir install"
+const install = "go install github.com/weirstream/weir/cmd/weir/storages/weir@main"
 
 // places opens directories, and URLs of the storages that were passed in.
 type places struct {
