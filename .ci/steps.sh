@@ -37,20 +37,21 @@ step_api() { scripts/check-api.sh; }
 # This is the test command of the README.
 step_test() { go test ./...; }
 
-step_install() { scripts/check-install.sh; }
+step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 
 # These packages hold the concurrency of the engine and the connectors. The other packages,
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
-  ./connector/{collect,file,hybrid,kafka,kafka/registry,ratelimit,splitreader,twophase}
-  ./internal/{checkpoint,discovery,exchange,idleconn,memory,rest/server,snapshot,stage,storage,storage/file}
-  ./runner/... ./stream
+  ./connector/{collect,file,hybrid,kafka,ratelimit,splitreader,twophase}
+  ./internal/{checkpoint,exchange,memory,rest/server,stage,storage}
+  ./runner/...
 )
+backend_packages=(./internal/backend/{heap,lsm})
 
 step_race() {
-  go test -race -skip '^(TestExplorer|TestEveryFlippedBit)' "${concurrent_packages[@]}"
+  go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
   # Most tests of the backends use a single goroutine.
-  go test -race -run 'UnderSnapshots|PendingSnapshot|AmongFailures|FetchTogether|Reopen|InUse|Abandoned|FailedSettling|InTheBackground' ./internal/backend/{heap,lsm}
+  go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedSettling|InTheBackground' "${backend_packages[@]}"
 }
 
 step_race_all() {
@@ -68,7 +69,7 @@ step_kafka() {
   prepare_kafka
   # The suite mostly waits for the broker, so the idle time compiles for the race step.
   if [[ " ${steps[*]} " == *" race "* ]]; then
-    nice -n 19 go list -race -export -test "${concurrent_packages[@]}" > /dev/null &
+    nice -n 19 go list -race -export -test "${concurrent_packages[@]}" "${backend_packages[@]}" > /dev/null &
   fi
   with_broker v2 19192 short_kafka_suite
   wait
