@@ -52,7 +52,7 @@ linters:
       - text: "^exported: comment on exported"
         linters: [revive]
       # The prebuilt linter reports methods of generic types as unused. The step
-      # "lint-newer" of the full tier checks these packages with a newer version.
+      # "unused" of the full tier checks these packages with a newer version.
       - path: ^connector/(connectortest|hybrid|kafka|splitreader)/
         linters: [unused]
       - path: ^(examples|bench)/

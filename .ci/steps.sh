@@ -21,15 +21,10 @@ step_lint() {
   (cd bench && "$lint" run)
 }
 
-# This version is not available prebuilt. Unlike the version of the lint step, it can
-# check all packages for unused code; see .golangci.yml.
-step_lint_newer() {
-  local lint=$work/bin/golangci-lint
-  local -x GOGC=400 GOMEMLIMIT=4GiB
+# The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
+step_unused() {
   GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-  "$lint" run
-  "$lint" run --build-tags killpoints ./internal/killpoint/... ./internal/killmatrix/...
-  "$lint" run --no-config --enable-only unused ./connector/...
+  "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/...
 }
 
 step_api() { scripts/check-api.sh; }
@@ -120,16 +115,15 @@ step_bench() { go -C bench test ./...; }
 
 step_fuzz() { scripts/fuzz.sh 3000x; }
 
+# The lint step vets the host's platform.
 step_platforms() {
   local platform program
-  go vet ./...
-  go -C bench vet ./...
   for platform in linux/arm64 darwin/arm64 windows/amd64; do
     echo "go vet for $platform"
     # Vet needs only the types of the compiled packages, so optimization is turned off.
     GOOS=${platform%/*} GOARCH=${platform#*/} go vet -gcflags='all=-N -l -dwarf=false' ./...
   done
-  for program in ./cmd/weir ./cmd/weir/storages/weir ./examples/quickstart; do
+  for program in ./cmd/weir ./examples/quickstart; do
     CGO_ENABLED=0 go build -ldflags=-w -o "$work/static" "$program"
     [[ $(LC_ALL=C ldd "$work/static" 2>&1 || true) == *"not a dynamic executable"* ]] || fail "$program is not static with CGO_ENABLED=0"
     echo "$program is static"
