@@ -133,12 +133,6 @@ func BenchmarkChange(b *testing.B) {
 	}
 }
 
-func benchKey(i int) []byte {
-	k := binary.BigEndian.AppendUint16(nil, uint16(i%64))
-	k = binary.BigEndian.AppendUint32(k, uint32(i)*2654435761)
-	return binary.LittleEndian.AppendUint64(k, uint64(i))
-}
-
 func cpu() int64 {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -112,4 +113,10 @@ func TestFetchTogether(t *testing.T) {
 	if want := len(keys) - len(keys)/readers; read != want {
 		t.Errorf("after a panic %d rows are read, want %d", read, want)
 	}
+}
+
+func benchKey(i int) []byte {
+	k := binary.BigEndian.AppendUint16(nil, uint16(i%64))
+	k = binary.BigEndian.AppendUint32(k, uint32(i)*2654435761)
+	return binary.LittleEndian.AppendUint64(k, uint64(i))
 }
