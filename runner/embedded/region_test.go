@@ -85,7 +85,7 @@ func regionStartsAgainAlone(t *testing.T, reassign bool) {
 	out := collect.New[string]()
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: soon, WatermarkInterval: ms}, func(j *stream.Job) {
 		// Splits 0 and 1 are asked for by whoever comes first.
-		in := stream.From[string, hand, []int](j, "in", src)
+		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.TryMap(stream.ProcessUnkeyed(in, "tally", newTally), fail.pass), "out", out)
 	})
 	visible(t, out, 4)
@@ -161,7 +161,7 @@ func TestRegionBeginsWhereTheAttemptDid(t *testing.T) {
 	fail := &breaking{at: "3-3"}
 	dir, out := t.TempDir(), collect.New[string]()
 	build := func(j *stream.Job) {
-		in := stream.From[string, hand, []int](j, "in", src)
+		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.TryMap(stream.ProcessUnkeyed(in, "tally", newTally), fail.pass), "out", out)
 	}
 	r := launch(t, dir, embedded.Options{Parallelism: 4}, build)
@@ -213,14 +213,14 @@ func TestRegionsFailUnderLoad(t *testing.T) {
 		Parallelism: 3, Restart: soon, WatermarkInterval: ms,
 		Checkpoint: checkpoint.Options{Interval: ms, MaxConcurrent: 2, Incremental: true, TolerableFailures: 1000},
 	}, func(j *stream.Job) {
-		in := stream.TryMap(stream.From[string, hand, []int](j, "broken", broken), func(v string) (string, error) {
+		in := stream.TryMap(stream.From[string, hand, []hand](j, "broken", broken), func(v string) (string, error) {
 			if countdown.Add(-1) == 0 {
 				return "", errors.New("broken at " + v)
 			}
 			return v, nil
 		}, stream.ID("breaking"))
 		stream.To(keyCount(in, "a"), "a-out", brokenOut)
-		stream.To(keyCount(stream.From[string, hand, []int](j, "sound", sound), "b"), "b-out", soundOut)
+		stream.To(keyCount(stream.From[string, hand, []hand](j, "sound", sound), "b"), "b-out", soundOut)
 	})
 	for range rounds {
 		countdown.Store(1 + rand.Int64N(atOnce/2))
@@ -269,7 +269,7 @@ func TestRegionInTheNextCheckpoint(t *testing.T) {
 	fail.armed.Store(true)
 	dir, out := t.TempDir(), collect.New[string]()
 	build := func(j *stream.Job) {
-		in := stream.From[string, hand, []int](j, "in", src)
+		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.TryMap(stream.ProcessUnkeyed(in, "tally", newTally), fail.pass), "out", out)
 	}
 	r := launch(t, dir, embedded.Options{Parallelism: 2, Restart: soon, WatermarkInterval: ms}, build)
@@ -336,7 +336,7 @@ func TestRegionFailsDuringACheckpoint(t *testing.T) {
 	f := stuck{arrived: make(chan struct{}), release: jobtest.NewGate(), once: &sync.Once{}}
 	out := collect.New[string]()
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: soon, WatermarkInterval: ms}, func(j *stream.Job) {
-		in := stream.From[string, hand, []int](j, "in", src)
+		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.ProcessUnkeyed(in, "stuck", func(*state.Registry) *stuck { f := f; return &f }), "out", out)
 	})
 	select {
@@ -383,7 +383,7 @@ func TestWholeJobStartsAgain(t *testing.T) {
 			fail.armed.Store(true)
 			tc.o.Parallelism, tc.o.Restart = 2, soon
 			r := launch(t, t.TempDir(), tc.o, func(j *stream.Job) {
-				s := stream.TryMap(stream.From[string, hand, []int](j, "in", src), fail.pass, stream.ID("breaking"))
+				s := stream.TryMap(stream.From[string, hand, []hand](j, "in", src), fail.pass, stream.ID("breaking"))
 				if tc.keys {
 					s = keyCount(s, "a")
 				}
@@ -404,7 +404,7 @@ func TestRegionOutOfRestarts(t *testing.T) {
 	t.Parallel()
 	src := &hands{splits: 4, length: 3}
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 3, Delay: ms}}, func(j *stream.Job) {
-		s := stream.TryMap(stream.From[string, hand, []int](j, "in", src), func(v string) (string, error) {
+		s := stream.TryMap(stream.From[string, hand, []hand](j, "in", src), func(v string) (string, error) {
 			if v == "2-1" {
 				return "", errors.New("it is always broken")
 			}
@@ -427,7 +427,7 @@ func TestEndWhileARegionIsDown(t *testing.T) {
 			fail := &breaking{at: "1-1"}
 			fail.armed.Store(true)
 			r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: never}}, func(j *stream.Job) {
-				s := stream.TryMap(stream.From[string, hand, []int](j, "in", src), fail.pass)
+				s := stream.TryMap(stream.From[string, hand, []hand](j, "in", src), fail.pass)
 				stream.To(s, "out", collect.New[string]())
 			})
 			r.wait(embedded.RegionFailed)

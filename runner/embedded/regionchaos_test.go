@@ -79,11 +79,11 @@ func regionChaos(t *testing.T, seed uint64) {
 	lists, keyed := &hands{splits: splits, length: length, reassign: random.IntN(2) == 0}, &hands{splits: splits, length: length}
 	listsOut, keyedOut := collect.New[string](), collect.New[string]()
 	build := func(j *stream.Job) {
-		in := stream.From[string, hand, []int](j, "lists", lists)
+		in := stream.From[string, hand, []hand](j, "lists", lists)
 		stream.To(stream.ProcessUnkeyed(in, "frail", func(r *state.Registry) *frail {
 			return &frail{seen: state.OperatorListIn[string](r, "seen"), mishaps: m}
 		}), "lists-out", listsOut)
-		in = stream.TryMap(stream.From[string, hand, []int](j, "keyed", keyed), func(v string) (string, error) { return v, m.oneIn(200) }, stream.ID("breaking"))
+		in = stream.TryMap(stream.From[string, hand, []hand](j, "keyed", keyed), func(v string) (string, error) { return v, m.oneIn(200) }, stream.ID("breaking"))
 		stream.To(keyCount(in, "a"), "keyed-out", keyedOut)
 	}
 	for run := 0; ; run++ {

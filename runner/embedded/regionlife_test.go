@@ -25,7 +25,7 @@ func TestFailureDuringAStopCountsOnce(t *testing.T) {
 	src := &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}
 	f := stuck{arrived: make(chan struct{}), release: jobtest.NewGate(), once: &sync.Once{}}
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: ms}, WatermarkInterval: ms}, func(j *stream.Job) {
-		in := stream.From[string, hand, []int](j, "in", src)
+		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.ProcessUnkeyed(in, "stuck", func(*state.Registry) *stuck { f := f; return &f }), "out", collect.New[string]())
 	})
 	select {
@@ -57,13 +57,13 @@ func (s *haunted) NewReader(ctx connector.ReaderContext) (connector.Reader[strin
 	return s.hands.NewReader(ctx)
 }
 
-func (s *haunted) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]int) (connector.Enumerator[hand, []int], error) {
+func (s *haunted) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
 	e, err := s.hands.NewEnumerator(ctx, restored)
 	return hauntedEnumerator{e, s}, err
 }
 
 type hauntedEnumerator struct {
-	connector.Enumerator[hand, []int]
+	connector.Enumerator[hand, []hand]
 	source *haunted
 }
 
@@ -85,7 +85,7 @@ func TestNewLifeOfAReader(t *testing.T) {
 	fail.armed.Store(true)
 	out := collect.New[string]()
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: soon, WatermarkInterval: ms}, func(j *stream.Job) {
-		stream.To(stream.TryMap(stream.From[string, hand, []int](j, "in", src), fail.pass, stream.ID("breaking")), "out", out)
+		stream.To(stream.TryMap(stream.From[string, hand, []hand](j, "in", src), fail.pass, stream.ID("breaking")), "out", out)
 	})
 	r.wait(embedded.RegionRestarted)
 	visible(t, out, 6)
@@ -113,7 +113,7 @@ func TestNewLifeOfAReader(t *testing.T) {
 
 // hasty is an enumerator that assigns what it has no reader left for.
 type hasty struct {
-	connector.Enumerator[hand, []int]
+	connector.Enumerator[hand, []hand]
 	ctx connector.EnumeratorContext[hand]
 }
 
@@ -123,7 +123,7 @@ func (e hasty) HandleSplitRequest(subtask int, _ string) error {
 
 type hastySource struct{ *hands }
 
-func (s hastySource) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]int) (connector.Enumerator[hand, []int], error) {
+func (s hastySource) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
 	e, err := s.hands.NewEnumerator(ctx, restored)
 	return hasty{e, ctx}, err
 }
@@ -132,7 +132,7 @@ func (s hastySource) NewEnumerator(ctx connector.EnumeratorContext[hand], restor
 func TestSplitAfterNoMoreSplits(t *testing.T) {
 	t.Parallel()
 	r := launch(t, t.TempDir(), embedded.Options{}, func(j *stream.Job) {
-		stream.To(stream.From[string, hand, []int](j, "in", hastySource{&hands{splits: 1, length: 1}}), "out", collect.New[string]())
+		stream.To(stream.From[string, hand, []hand](j, "in", hastySource{&hands{splits: 1, length: 1}}), "out", collect.New[string]())
 	})
 	if err := r.result(); err == nil || !strings.Contains(err.Error(), "after NoMoreSplits") {
 		t.Errorf("the job ended with %v", err)
@@ -151,13 +151,13 @@ func (s *impatient) NewReader(ctx connector.ReaderContext) (connector.Reader[str
 	return s.hands.NewReader(ctx)
 }
 
-func (s *impatient) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]int) (connector.Enumerator[hand, []int], error) {
+func (s *impatient) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
 	e, err := s.hands.NewEnumerator(ctx, restored)
 	return impatientEnumerator{e, s}, err
 }
 
 type impatientEnumerator struct {
-	connector.Enumerator[hand, []int]
+	connector.Enumerator[hand, []hand]
 	source *impatient
 }
 
@@ -172,7 +172,7 @@ func TestRequestAfterNoMoreSplits(t *testing.T) {
 	t.Parallel()
 	src := &impatient{hands: &hands{splits: 1, length: 1}}
 	launch(t, t.TempDir(), embedded.Options{}, func(j *stream.Job) {
-		stream.To(stream.From[string, hand, []int](j, "in", src), "out", collect.New[string]())
+		stream.To(stream.From[string, hand, []hand](j, "in", src), "out", collect.New[string]())
 	}).end()
 	if n := src.asked.Load(); n != 2 {
 		t.Errorf("the enumerator was asked %d times, want 2: for the split, and for the end", n)

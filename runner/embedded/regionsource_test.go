@@ -28,17 +28,20 @@ type hand struct{ N, Next int }
 
 func (h hand) SplitID() string { return strconv.Itoa(h.N) }
 
-func (s *hands) Bounded() bool                       { return true }
-func (s *hands) ReassignSplits() bool                { return s.reassign }
-func (s *hands) SplitCodec() codec.Codec[hand]       { return codec.JSON[hand]() }
-func (s *hands) EnumeratorCodec() codec.Codec[[]int] { return codec.JSON[[]int]() }
+func (s *hands) Bounded() bool                        { return true }
+func (s *hands) ReassignSplits() bool                 { return s.reassign }
+func (s *hands) SplitCodec() codec.Codec[hand]        { return codec.JSON[hand]() }
+func (s *hands) EnumeratorCodec() codec.Codec[[]hand] { return codec.JSON[[]hand]() }
 
-func (s *hands) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]int) (connector.Enumerator[hand, []int], error) {
+func (s *hands) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
 	e := &handsEnumerator{source: s, ctx: ctx, of: map[int]int{}}
+	if restored != nil {
+		e.waiting = slices.Clone(*restored)
+	}
 	for n := range s.splits {
-		if restored == nil || slices.Contains(*restored, n) {
+		if restored == nil {
 			e.waiting = append(e.waiting, hand{N: n})
-		} else {
+		} else if !slices.ContainsFunc(e.waiting, func(h hand) bool { return h.N == n }) {
 			e.of[n] = -1 // a reader's, of the snapshot
 		}
 	}
@@ -65,7 +68,7 @@ func (s *hands) records() (all []string) {
 }
 
 type handsEnumerator struct {
-	connector.Enumerator[hand, []int]
+	connector.Enumerator[hand, []hand]
 	source  *hands
 	ctx     connector.EnumeratorContext[hand]
 	waiting []hand
@@ -99,12 +102,9 @@ func (e *handsEnumerator) HandleSplitRequest(subtask int, _ string) error {
 	return e.ctx.Assign(subtask, h)
 }
 
-func (e *handsEnumerator) Snapshot(int64) ([]int, error) {
-	state := []int{}
-	for _, h := range e.waiting {
-		state = append(state, h.N)
-	}
-	return state, nil
+// Snapshot includes the positions, because a returned split may be partly read.
+func (e *handsEnumerator) Snapshot(int64) ([]hand, error) {
+	return append([]hand{}, e.waiting...), nil
 }
 
 func (e *handsEnumerator) Start() error                   { return nil }
