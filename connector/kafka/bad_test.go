@@ -62,12 +62,12 @@ func TestBadMissingTopic(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	err := failing(t, func(j *stream.Job) {
-		discarded(j, Source("nowhere", text{}, c.brokers(), StartTimeout(300*time.Millisecond)))
+		discarded(j, Source("nowhere", text{}, c.brokers(), StartTimeout(shortTimeout)))
 	})
 	wantError(t, err, `"clicks"`, "no topic nowhere", c.servers[0])
 	err = failing(t, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"a"})
-		stream.To(s, "rows", Sink("nowhere", text{}, c.brokers(), StartTimeout(300*time.Millisecond)))
+		stream.To(s, "rows", Sink("nowhere", text{}, c.brokers(), StartTimeout(shortTimeout)))
 	})
 	wantError(t, err, `"rows"`, "no topic nowhere")
 	if strings.Contains(err.Error(), "did not answer") {

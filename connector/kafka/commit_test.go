@@ -119,7 +119,7 @@ func TestRefusedCommitIsAnError(t *testing.T) { // case 52
 func TestExpiredTransactionFailsLoudly(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		j := newJob(c, TransactionTimeout(200*time.Millisecond))
+		j := newJob(c, TransactionTimeout(shortTimeout))
 		j.start(1, nil)
 		j.write(1)
 		s := j.checkpoint()
@@ -276,9 +276,9 @@ func TestAbortOfOrphansIsRepeatedAndBounded(t *testing.T) {
 	j.write(1)
 	j.flush()
 	j.crash()
-	j.opts = append(j.opts, StartTimeout(200*time.Millisecond))
+	j.opts = append(j.opts, StartTimeout(shortTimeout))
 	fault(c.fake, kmsg.EndTxn, -1, endTxn(kerr.ConcurrentTransactions))
-	wantError(t, j.tryStart(1, nil), "did not come to an end", "after 200ms", "CONCURRENT_TRANSACTIONS")
+	wantError(t, j.tryStart(1, nil), "did not come to an end", "after "+shortTimeout.String(), "CONCURRENT_TRANSACTIONS")
 }
 
 // Case 46.
@@ -296,7 +296,7 @@ func TestIncompleteListIsNotUsed(t *testing.T) {
 		t.Errorf("%d lists failed, orphan open: %v", seen.Load(), c.blocked(j.topic))
 	}
 	j.crash()
-	j.opts = append(j.opts, StartTimeout(400*time.Millisecond))
+	j.opts = append(j.opts, StartTimeout(shortTimeout))
 	fault(c.fake, kmsg.ListTransactions, -1, listTransactions(kerr.CoordinatorLoadInProgress))
 	if err := j.tryStart(1, nil); err == nil || !strings.Contains(err.Error(), "incomplete") {
 		t.Errorf("got %v", err)

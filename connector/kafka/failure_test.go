@@ -128,7 +128,7 @@ func TestFailure14InitProducerIDIsRepeated(t *testing.T) {
 func TestFailure14FencingIsBounded(t *testing.T) {
 	parallel(t)
 	c := newV1(t)
-	j := newJob(c, StartTimeout(300*time.Millisecond))
+	j := newJob(c, StartTimeout(shortTimeout))
 	j.start(1, nil)
 	j.write(1)
 	j.flush()

@@ -203,7 +203,7 @@ func TestWrongPort(t *testing.T) {
 // and then to say what may be wrong.
 func wantMistaken(t *testing.T, with []ClientOption, want string) {
 	t.Helper()
-	for name, err := range tried(t, append(with, StartTimeout(500*time.Millisecond))...) {
+	for name, err := range tried(t, append(with, StartTimeout(shortTimeout))...) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q in it", name, err, want)
 		}

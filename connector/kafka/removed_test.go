@@ -26,7 +26,7 @@ func TestPatternOutlivesItsTopics(t *testing.T) {
 		c.create(old, 1)
 		c.put(kept, 0, "a")
 		c.put(old, 0, "b")
-		src := Source("", text{}, Pattern(kept+".*"), Group(kept), c.brokers(), StartTimeout(500*time.Millisecond), DiscoverEvery(100*time.Millisecond))
+		src := Source("", text{}, Pattern(kept+".*"), Group(kept), c.brokers(), StartTimeout(shortTimeout), DiscoverEvery(100*time.Millisecond))
 		r := c.start(src, 1, nil)
 		c.count(r, 2)
 		before := c.snapshot(r, 1)

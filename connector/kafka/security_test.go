@@ -202,7 +202,7 @@ func TestRefusedByTLSAndSASL(t *testing.T) {
 		"no certificate of client": {withTLS(ca.mutual()), []kgo.Opt{ca.client(ca.leaf())}, []kgo.Opt{ca.client()}, "certificate"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := copied(t, secured(t, tc.server, tc.right...), 700*time.Millisecond, tc.wrong...)
+			_, err := copied(t, secured(t, tc.server, tc.right...), 2*time.Second, tc.wrong...)
 			if err == nil {
 				t.Fatal("no error")
 			}

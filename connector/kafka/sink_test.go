@@ -327,7 +327,7 @@ func TestExactlyOnceNeedsCheckpointsAndPrefix(t *testing.T) {
 
 func TestSinkWithoutBrokerOrTopic(t *testing.T) {
 	parallel(t)
-	timeout := StartTimeout(300 * time.Millisecond)
+	timeout := StartTimeout(shortTimeout)
 	_, err := Sink("t", text{}, Brokers("127.0.0.1:1"), timeout).NewWriter(&connectortest.Context{})
 	if err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
 		t.Errorf("unreachable broker: %v", err)

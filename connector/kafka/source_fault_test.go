@@ -15,7 +15,7 @@ func TestTopicDeletedOrRecreated(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
 		c.put(topic, 0, "a", "b")
-		src := Source(topic, text{}, c.brokers(), StartTimeout(500*time.Millisecond), DiscoverEvery(100*time.Millisecond))
+		src := Source(topic, text{}, c.brokers(), StartTimeout(shortTimeout), DiscoverEvery(100*time.Millisecond))
 		r := c.start(src, 1, nil)
 		c.count(r, 2)
 		snap := c.snapshot(r, 1)
@@ -83,7 +83,7 @@ func TestUnreachableBrokerAndMissingTopic(t *testing.T) {
 		t.Log(err)
 	}
 	c := newCluster(t)
-	m := c.start(Source("nowhere", text{}, c.brokers(), StartTimeout(300*time.Millisecond)), 1, nil)
+	m := c.start(Source("nowhere", text{}, c.brokers(), StartTimeout(shortTimeout)), 1, nil)
 	if err := m.Run(c.deadline()); err == nil || !strings.Contains(err.Error(), "no topic nowhere") || !strings.Contains(err.Error(), c.servers[0]) {
 		t.Errorf("missing topic: %v", err)
 	}
