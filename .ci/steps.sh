@@ -24,7 +24,7 @@ step_lint() {
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
 step_unused() {
   GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-  "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/...
+  GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/...
 }
 
 step_api() { scripts/check-api.sh; }

@@ -8,7 +8,8 @@
 # is compiled, which takes minutes. It is kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
 set -euo pipefail
 version=2.12.2
-dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/golangci-lint-$version
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/weir
+dist=$cache/golangci-lint-$version
 
 if [ ! -x "$dist/bin/golangci-lint" ]; then
   rm -rf "$dist"
@@ -18,4 +19,9 @@ if [ ! -x "$dist/bin/golangci-lint" ]; then
     GOBIN=$dist/bin GOFLAGS='' go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$version"
   fi
 fi
+
+# The linter caches findings by file content but stores them with absolute paths. In a cache
+# that two checkouts share, one gets the paths of the other, which no exclusion matches.
+checkout=$(cd "$(dirname "$0")/.." && pwd -P | cksum)
+export GOLANGCI_LINT_CACHE=${GOLANGCI_LINT_CACHE:-$cache/golangci-lint-results}/$version-${checkout%% *}
 exec "$dist/bin/golangci-lint" "$@"
