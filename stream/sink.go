@@ -209,4 +209,4 @@ func (s sinkContext) CheckpointInterval() time.Duration {
 func (s sinkContext) CheckpointTimeout() time.Duration {
 	return time.Duration(s.c.CheckpointTimeout) * time.Millisecond
 }
-func (s sinkContext) Count(name string, n int64) { s.c.Metrics.Counter(name).Add(n) }
+func (s sinkContext) Count(name string, n int64) { s.c.Metrics.Count(s.c.Context, name, n) }

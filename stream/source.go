@@ -455,7 +455,7 @@ func (r readerContext) Logger() *slog.Logger       { return r.c.Logger }
 func (r readerContext) Subtask() int               { return r.c.Subtask }
 func (r readerContext) Parallelism() int           { return r.c.Parallelism }
 func (r readerContext) Wake()                      { r.c.Wake() }
-func (r readerContext) Count(name string, n int64) { r.c.Metrics.Counter(name).Add(n) }
+func (r readerContext) Count(name string, n int64) { r.c.Metrics.Count(r.c.Context, name, n) }
 func (r readerContext) SendEvent(event any) {
 	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Event: event})
 }

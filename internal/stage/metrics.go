@@ -1,11 +1,15 @@
 package stage
 
 import (
+	"context"
 	"maps"
 	"math"
 	"math/bits"
 	"sync"
 	"sync/atomic"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Metrics counts what one operator of a subtask does. The stage updates it
@@ -74,6 +78,15 @@ func (m *Metrics) Counter(name string) *atomic.Int64 {
 		m.counters[name] = c
 	}
 	return c
+}
+
+// Count adds to a named counter of a connector. Skipped records are also reported to
+// the health monitor of ctx.
+func (m *Metrics) Count(ctx context.Context, name string, n int64) {
+	m.Counter(name).Add(n)
+	if name == connector.SkippedCounter {
+		health.DropsOf(ctx, health.Skipped).Add(n)
+	}
 }
 
 // Each calls fn with each named counter.

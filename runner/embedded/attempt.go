@@ -259,7 +259,7 @@ func (a *attempt) openCommitters() error {
 		err := guarded(func() error {
 			c, err := b.NewCommitter(committerContext{a, a.start, n.ID})
 			if c != nil {
-				a.committers[n.ID] = guardedCommitter{c}
+				a.committers[n.ID] = guardedCommitter{c, n.ID}
 			}
 			return err
 		})

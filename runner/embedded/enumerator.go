@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -67,7 +68,7 @@ func (e *enumerator) post(f func() error) {
 // anew, registers the readers, and works until ctx ends or a callback fails.
 // Snapshots come behind all of that.
 func (e *enumerator) Run(ctx context.Context) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(health.WithOperator(ctx, e.id))
 	e.ctx = ctx
 	defer func() {
 		cancel()
@@ -294,7 +295,7 @@ func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle f
 func (e *enumerator) RunInCoordinator(fn func() error) { e.post(fn) }
 
 func (e *enumerator) Config() connector.Config   { return e.config }
-func (e *enumerator) Count(name string, n int64) { e.metrics.Counter(name).Add(n) }
+func (e *enumerator) Count(name string, n int64) { e.metrics.Count(e.ctx, name, n) }
 func (e *enumerator) SetGauge(name, split string, value int64) {
 	e.metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
 }

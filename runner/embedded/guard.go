@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -24,12 +25,15 @@ func guarded(f func() error) (err error) {
 	return f()
 }
 
-// guardedCommitter guards a sink's committer.
-type guardedCommitter struct{ inner stage.Committer }
+// guardedCommitter guards a sink's committer, and attributes the committer's retries to the sink.
+type guardedCommitter struct {
+	inner    stage.Committer
+	operator string
+}
 
 // Commit implements stage.Committer.
 func (g guardedCommitter) Commit(ctx context.Context, committables [][]byte) error {
-	return guarded(func() error { return g.inner.Commit(ctx, committables) })
+	return guarded(func() error { return g.inner.Commit(health.WithOperator(ctx, g.operator), committables) })
 }
 
 // Inspect implements stage.Inspector.
@@ -38,12 +42,12 @@ func (g guardedCommitter) Inspect(ctx context.Context, committables [][]byte) er
 	if !ok {
 		return nil
 	}
-	return guarded(func() error { return inspector.Inspect(ctx, committables) })
+	return guarded(func() error { return inspector.Inspect(health.WithOperator(ctx, g.operator), committables) })
 }
 
 // Sweep implements stage.Committer.
 func (g guardedCommitter) Sweep(ctx context.Context, stillNewest func() error) error {
-	return guarded(func() error { return g.inner.Sweep(ctx, stillNewest) })
+	return guarded(func() error { return g.inner.Sweep(health.WithOperator(ctx, g.operator), stillNewest) })
 }
 
 // Close implements stage.Committer.

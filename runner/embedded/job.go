@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
@@ -32,6 +33,7 @@ type Job struct {
 	log    *slog.Logger
 	pool   *memory.Pool
 	m      *metrics
+	health *health.Monitor
 	// process tells claims of this process from those of its namesakes in other
 	// containers.
 	process string
@@ -87,7 +89,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	j := &Job{graph: g, opts: o, batch: batch, opener: opener, log: o.Logger.With("job", g.Job), process: cryptorand.Text(), now: wallMillis, state: "created", plan: plan, changed: time.Now()}
 	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	j.restarter = coord.NewRestarter(o.Restart, random.Float64)
-	j.m = newMetrics(j)
+	j.m, j.health = newMetrics(j), health.NewMonitor(j.log)
 	return j, nil
 }
 
@@ -116,6 +118,8 @@ func (j *Job) Run(ctx context.Context) error {
 	j.mu.Lock()
 	j.started = time.Now()
 	j.mu.Unlock()
+	ctx = health.NewContext(ctx, j.health)
+	defer j.startWatchdog()()
 	j.pool = memory.NewPool(j.opts.HeapMemory)
 	defer func() {
 		if n := j.pool.InUse(); n != 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -205,7 +206,7 @@ func (w *wirer) context(s *graph.Stage, n *graph.Node, id stage.TaskID) *stage.C
 	restore := w.from.restoreFor(ctx, n, id.Subtask, s.Parallelism)
 	o := w.job.opts
 	c := &stage.Context{
-		Context: ctx, Job: w.job.graph.Job, Lineage: w.attempt.start.Lineage, Attempt: w.attempt.start.Number,
+		Context: health.WithOperator(ctx, n.ID), Job: w.job.graph.Job, Lineage: w.attempt.start.Lineage, Attempt: w.attempt.start.Number,
 		Operator: n.ID, Subtask: id.Subtask, Parallelism: s.Parallelism, MaxParallelism: s.MaxParallelism,
 		Logger:  w.job.opts.Logger.With("operator", n.ID, "subtask", id.Subtask),
 		Metrics: m, Now: w.attempt.now, Batch: w.job.batch, Restore: restore, Wake: w.wakers[id].Wake, Fail: w.region.fail,

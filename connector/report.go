@@ -1,0 +1,54 @@
+package connector
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/health"
+)
+
+// SkippedCounter is the name of the counter of the records that a connector
+// leaves out. The job logs a warning when the counter grows, and includes the
+// counter in its totals. Prefer [ReportSkipped], which adds the cause.
+const SkippedCounter = "recordsSkipped"
+
+// Counter is the part of a [ReaderContext], an [EnumeratorContext] or a
+// [SinkContext] that [ReportSkipped] uses.
+type Counter interface {
+	Context() context.Context
+	Count(name string, n int64)
+}
+
+// ReportSkipped counts n records that the connector leaves out. The job logs a
+// rate-limited warning with the identity of the first record and the cause. A
+// source identifies a record by its position, a sink by its key and event time.
+// ReportSkipped may be called from any goroutine.
+func ReportSkipped(c Counter, n int64, record string, cause error) {
+	if drops := health.DropsOf(c.Context(), health.Skipped); drops.NeedsExample() {
+		drops.SetExample(record, fmt.Sprint(cause))
+	}
+	c.Count(SkippedCounter, n)
+}
+
+// Retry makes a retry loop visible. When the operation has been failing for two
+// seconds, the job logs a warning with the address and the cause, repeats the
+// warning every 30 seconds, and lists the operation in its status and metrics.
+// The condition ends with Succeeded or with the context.
+//
+// The methods may be called from any goroutine.
+type Retry struct{ inner *health.Retry }
+
+// NewRetry returns the Retry of one operation, whose name is a phrase such as
+// "fetching from Kafka". The context must derive from one that the engine has
+// passed to the connector. With any other context, the Retry does nothing.
+func NewRetry(ctx context.Context, operation string) *Retry {
+	return &Retry{health.NewRetry(ctx, operation)}
+}
+
+// Failed records a try that failed and will be repeated. The address names the
+// server and may be empty.
+func (r *Retry) Failed(address string, cause error) { r.inner.Failed(address, cause) }
+
+// Succeeded records that the operation works. It is cheap enough to be called
+// after every request.
+func (r *Retry) Succeeded() { r.inner.Succeeded() }

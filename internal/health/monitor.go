@@ -1,0 +1,65 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// Monitor holds the retries and the dropped records of one job, over all its
+// attempts.
+type Monitor struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	failing map[*Retry]failure
+	// warned holds the time of the last warning about each open problem.
+	warned map[problemKey]time.Time
+	// failures counts the failed tries by operator.
+	failures map[string]int64
+	drops    []*Drops
+}
+
+// NewMonitor returns a monitor that writes its warnings to log.
+func NewMonitor(log *slog.Logger) *Monitor {
+	return &Monitor{log: log, failing: map[*Retry]failure{}, warned: map[problemKey]time.Time{}, failures: map[string]int64{}}
+}
+
+// Check logs the warnings that are due.
+func (m *Monitor) Check() {
+	m.checkRetries()
+	for _, d := range m.allDrops() {
+		d.warn(false)
+	}
+}
+
+// Flush logs the dropped records that no warning has covered yet.
+func (m *Monitor) Flush() {
+	for _, d := range m.allDrops() {
+		d.warn(true)
+	}
+}
+
+// scope is the context value: the monitor, and the operator that reports.
+type scope struct {
+	monitor  *Monitor
+	operator string
+}
+
+type scopeKey struct{}
+
+func scopeOf(ctx context.Context) scope {
+	s, _ := ctx.Value(scopeKey{}).(scope)
+	return s
+}
+
+// NewContext returns a context whose reports go to m and name no operator.
+func NewContext(ctx context.Context, m *Monitor) context.Context {
+	return context.WithValue(ctx, scopeKey{}, scope{monitor: m})
+}
+
+// WithOperator returns a context whose reports name the operator.
+func WithOperator(ctx context.Context, operator string) context.Context {
+	return context.WithValue(ctx, scopeKey{}, scope{scopeOf(ctx).monitor, operator})
+}
