@@ -15,27 +15,44 @@ const (
 	// nothing while an output has no room, so only what a single record or
 	// timer emits gets here.
 	Overdraft = 64
+	// overdraftRecords keeps the overdraft from shrinking with the batches of a
+	// slow consumer.
+	overdraftRecords = (Bound + Overdraft) * 256
 )
 
 // Channel is a queue from one upstream subtask to one downstream subtask: the
 // producer's end is a stage.Channel, the consumer's a stage.Input.
+//
+// A channel has room if it holds fewer than Bound elements and the consumer's
+// intake is not full. A channel without records ignores the intake, so other
+// producers cannot starve this one, and a producer without room is always woken
+// by a Poll of its own channel.
 type Channel struct {
 	producer, consumer *stage.Waker
+	intake             *stage.Intake
 	abort              <-chan struct{}
 
 	mu   sync.Mutex
 	ring []stage.Element
 	head int
 	n    int
+	// records is the number of records in the ring.
+	records int
+	// refused is true from a HasRoom that returned false until the producer is woken.
+	refused bool
+	// throttled is the next result of Throttled.
+	throttled bool
 	// relief is closed when a producer that waits for the overdraft to shrink
 	// may go on; nil if none waits.
 	relief chan struct{}
 }
 
 // New makes a channel. producer is woken when there is room again, consumer
-// when there is something to read. abort ends a wait of Push.
-func New(producer, consumer *stage.Waker, abort <-chan struct{}) *Channel {
-	return &Channel{producer: producer, consumer: consumer, abort: abort, ring: make([]stage.Element, 2*Bound)}
+// when there is something to read. intake is that of the consumer, and abort
+// ends a wait of Push.
+func New(producer, consumer *stage.Waker, intake *stage.Intake, abort <-chan struct{}) *Channel {
+	intake.AddQueue()
+	return &Channel{producer: producer, consumer: consumer, intake: intake, abort: abort, ring: make([]stage.Element, 2*Bound)}
 }
 
 // Push implements stage.Channel. Data beyond the overdraft waits until the
@@ -43,7 +60,7 @@ func New(producer, consumer *stage.Waker, abort <-chan struct{}) *Channel {
 // elements never wait.
 func (c *Channel) Push(e stage.Element) {
 	c.mu.Lock()
-	for e.Kind == stage.Data && c.n >= Bound+Overdraft {
+	for e.Kind == stage.Data && c.n >= Bound+Overdraft && c.records >= overdraftRecords {
 		if c.relief == nil {
 			c.relief = make(chan struct{})
 		}
@@ -61,6 +78,9 @@ func (c *Channel) Push(e stage.Element) {
 	}
 	c.ring[(c.head+c.n)%len(c.ring)] = e
 	c.n++
+	if e.Kind == stage.Data {
+		c.count(e.Batch.Len())
+	}
 	c.mu.Unlock()
 	c.consumer.Wake()
 }
@@ -76,8 +96,34 @@ func (c *Channel) grow() {
 func (c *Channel) HasRoom() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.refused = !c.hasRoom()
+	return !c.refused
+}
+
+func (c *Channel) hasRoom() bool {
+	if c.records > 0 && c.intake.Full() {
+		c.throttled = true
+		return false
+	}
 	return c.n < Bound
 }
+
+// Throttled implements stage.Channel.
+func (c *Channel) Throttled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	throttled := c.throttled
+	c.throttled = false
+	return throttled
+}
+
+func (c *Channel) count(records int) {
+	c.records += records
+	c.intake.Queued(records)
+}
+
+// BatchLimit implements stage.Channel.
+func (c *Channel) BatchLimit() int { return c.intake.BatchLimit() }
 
 // Poll implements stage.Input.
 func (c *Channel) Poll() (stage.Element, bool) {
@@ -90,8 +136,12 @@ func (c *Channel) Poll() (stage.Element, bool) {
 	c.ring[c.head] = stage.Element{}
 	c.head = (c.head + 1) % len(c.ring)
 	c.n--
-	room := c.n == Bound-1
-	if room && c.relief != nil {
+	if e.Kind == stage.Data {
+		c.count(-e.Batch.Len())
+	}
+	room := c.refused && c.hasRoom()
+	c.refused = c.refused && !room
+	if c.n < Bound && c.relief != nil {
 		close(c.relief)
 		c.relief = nil
 	}

@@ -7,10 +7,15 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-func data(n int64) stage.Element { return stage.Element{Kind: stage.Data, Time: n} }
+// data is an element without records, to which only the element bound applies.
+func data(n int64) stage.Element { return batch(n, 0) }
+
+func batch(n int64, records int) stage.Element {
+	return stage.Element{Kind: stage.Data, Time: n, Batch: &stage.Rows[int]{Vals: make([]int, records)}}
+}
 
 func TestOrderAndRoom(t *testing.T) {
-	c := New(stage.NewWaker(), stage.NewWaker(), nil)
+	c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, nil)
 	for i := range int64(Bound) {
 		if !c.HasRoom() {
 			t.Fatalf("no room after %d of %d elements", i, Bound)
@@ -39,7 +44,7 @@ func TestOrderAndRoom(t *testing.T) {
 
 func TestWakeUps(t *testing.T) {
 	p, q := stage.NewWaker(), stage.NewWaker()
-	c := New(p, q, nil)
+	c := New(p, q, &stage.Intake{}, nil)
 	q.Doze()
 	c.Push(data(0))
 	<-q.C
@@ -47,6 +52,9 @@ func TestWakeUps(t *testing.T) {
 		c.Push(data(i))
 	}
 	p.Doze()
+	if c.HasRoom() {
+		t.Fatal("room beyond the bound")
+	}
 	c.Poll() // Bound are left
 	select {
 	case <-p.C:
@@ -60,16 +68,16 @@ func TestWakeUps(t *testing.T) {
 func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abort := make(chan struct{})
-		c := New(stage.NewWaker(), stage.NewWaker(), abort)
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, abort)
 		for i := range int64(Bound + Overdraft) {
-			c.Push(data(i))
+			c.Push(batch(i, 256))
 		}
 		pushed := 0
 		go func() {
-			c.Push(data(-1))
+			c.Push(batch(-1, 256))
 			pushed++
 			for range Bound + Overdraft {
-				c.Push(data(-2))
+				c.Push(batch(-2, 256))
 			}
 			pushed++
 		}()
@@ -89,6 +97,35 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 		synctest.Wait()
 		if pushed != 2 {
 			t.Fatal("abort did not end the wait")
+		}
+	})
+}
+
+func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
+	var intake stage.Intake
+	producer := stage.NewWaker()
+	a, b := New(producer, stage.NewWaker(), &intake, nil), New(stage.NewWaker(), stage.NewWaker(), &intake, nil)
+	b.Push(batch(0, 100))
+	if b.HasRoom() || !a.HasRoom() {
+		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
+	}
+	a.Push(batch(0, 1))
+	producer.Doze()
+	if a.HasRoom() {
+		t.Fatal("room for a second batch although the intake is full")
+	}
+	a.Poll()
+	<-producer.C
+}
+
+func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // A Push that waits is a deadlock.
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, nil)
+		for i := range int64(1000) {
+			c.Push(batch(i, 1))
+		}
+		if c.HasRoom() {
+			t.Error("room beyond the bound")
 		}
 	})
 }

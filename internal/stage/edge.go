@@ -18,6 +18,8 @@ type Writer interface {
 	Receiver() any
 	// HasRoom reports whether every channel has room for a batch.
 	HasRoom() bool
+	// Throttled calls that method of every channel and reports whether one returned true.
+	Throttled() bool
 	// Flush pushes partly filled batches.
 	Flush()
 	// Control flushes, then pushes the element into every channel.
@@ -34,6 +36,13 @@ func (c channels) HasRoom() bool {
 		}
 	}
 	return true
+}
+
+func (c channels) Throttled() (throttled bool) {
+	for _, ch := range c {
+		throttled = ch.Throttled() || throttled
+	}
+	return throttled
 }
 
 func (c channels) control(e Element) {
@@ -100,7 +109,7 @@ func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 		o.Times = append(o.Times, times[i])
 		o.Keys = append(o.Keys, keys[i])
 		o.Hashes = append(o.Hashes, h)
-		if len(o.Vals) == w.limit {
+		if len(o.Vals) == o.limit {
 			w.push(t)
 		}
 	}
@@ -116,6 +125,7 @@ func (w *hashWriter[K, T]) begin(t int) *KeyedRows[K, T] {
 		o = &KeyedRows[K, T]{home: w.free, Keys: make([]K, 0, w.limit), Hashes: make([]uint32, 0, w.limit)}
 		o.Vals, o.Times = make([]T, 0, w.limit), make([]int64, 0, w.limit)
 	}
+	o.limit = min(w.limit, w.channels[t].BatchLimit())
 	w.open[t] = o
 	return o
 }
@@ -157,7 +167,8 @@ type spreadWriter[T any] struct {
 	next      int
 	open      *Rows[T]
 	free      *freeList[Rows[T]]
-	limit     int
+	// limit is the capacity of a batch; the open batch is pushed at openLimit.
+	limit, openLimit int
 }
 
 func (w *spreadWriter[T]) Receiver() any { return w }
@@ -167,17 +178,29 @@ func (w *spreadWriter[T]) Receive(b *Rows[T]) error {
 	vals, times := b.Vals, b.Times
 	for len(vals) > 0 {
 		if w.open == nil {
-			w.open = w.take()
+			w.open, w.openLimit = w.take(), w.nextLimit()
 		}
-		n := min(len(vals), w.limit-len(w.open.Vals))
+		n := min(len(vals), w.openLimit-len(w.open.Vals))
 		w.open.Vals = append(w.open.Vals, vals[:n]...)
 		w.open.Times = append(w.open.Times, times[:n]...)
 		vals, times = vals[n:], times[n:]
-		if len(w.open.Vals) == w.limit {
+		if len(w.open.Vals) == w.openLimit {
 			w.Flush()
 		}
 	}
 	return nil
+}
+
+// nextLimit is the size of the next batch, as its consumers want it.
+func (w *spreadWriter[T]) nextLimit() int {
+	if w.partition != graph.Broadcast {
+		return min(w.limit, w.channels[w.next].BatchLimit())
+	}
+	limit := w.limit
+	for _, ch := range w.channels {
+		limit = min(limit, ch.BatchLimit())
+	}
+	return limit
 }
 
 func (w *spreadWriter[T]) take() *Rows[T] {

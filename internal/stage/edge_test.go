@@ -11,8 +11,10 @@ import (
 // line is a channel that keeps what is pushed.
 type line struct{ elements []Element }
 
-func (l *line) Push(e Element) { l.elements = append(l.elements, e) }
-func (l *line) HasRoom() bool  { return len(l.elements) < 3 }
+func (l *line) Push(e Element)  { l.elements = append(l.elements, e) }
+func (l *line) BatchLimit() int { return batchMax }
+func (l *line) Throttled() bool { return false }
+func (l *line) HasRoom() bool   { return len(l.elements) < 3 }
 
 func lines(n int) ([]*line, []Channel) {
 	ls, cs := make([]*line, n), make([]Channel, n)

@@ -74,6 +74,12 @@ type Channel interface {
 	// overdraft, which HasRoom tells.
 	Push(Element)
 	HasRoom() bool
+	// BatchLimit is the largest number of records that the consumer currently wants in
+	// one batch, at least one.
+	BatchLimit() int
+	// Throttled reports whether, since the last call, the channel has lacked room because
+	// of the time that the consumer needs for the queued records.
+	Throttled() bool
 }
 
 // Input is the consumer's end.

@@ -21,10 +21,22 @@ type Metrics struct {
 	Late atomic.Int64
 	// Watermark is the current event time in ms.
 	Watermark atomic.Int64
+	// Slowest is the split that limits the event time of a source. It is nil for
+	// other operators, and while the source holds no event time.
+	Slowest atomic.Pointer[SlowestSplit]
 
 	mu       sync.Mutex
 	counters map[string]*atomic.Int64
 	gauges   map[GaugeID]int64
+}
+
+// SlowestSplit is the split of a source subtask with the lowest watermark.
+type SlowestSplit struct {
+	// ID is empty if the subtask waits for its first or next split.
+	ID        string
+	Watermark int64
+	// AwaitsDiscovery is true if the source's event time is limited by its last discovery.
+	AwaitsDiscovery bool
 }
 
 // Successor is for the task that takes the place of this one: it counts on. It
@@ -41,10 +53,14 @@ func (m *Metrics) Successor() *Metrics {
 // GaugeID names a value of a source: of a split, or of the source if Split is "".
 type GaugeID struct{ Name, Split string }
 
-// SetGauge sets a value.
+// SetGauge sets a value, or removes it if it is connector.UnknownGauge.
 func (m *Metrics) SetGauge(id GaugeID, value int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if value == connector.UnknownGauge {
+		delete(m.gauges, id)
+		return
+	}
 	if m.gauges == nil {
 		m.gauges = map[GaugeID]int64{}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/alignment"
 	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -98,9 +99,11 @@ type Source interface {
 	Watermark(now int64, backPressured bool) (wm int64, idle bool)
 }
 
-// SourceEvent is a message from an enumerator to a reader: exactly one field
-// is set.
+// SourceEvent is a message from an enumerator to a reader: exactly one of Splits,
+// NoMoreSplits and Custom is set.
 type SourceEvent struct {
+	// Seq is the number that Frontier.Send has given to the event, 0 if there is none.
+	Seq int64
 	// Splits are encoded by the source's split codec.
 	Splits [][]byte
 	// NoMoreSplits says that none will follow.
@@ -193,6 +196,12 @@ type Context struct {
 	// PollLimit bounds the records of one poll of a source below those of a
 	// batch; 0 does not.
 	PollLimit int
+	// Pacer sizes the steps of the task. NewTask sets it; it may be nil.
+	Pacer *Pacer
+	// WatermarkInterval is how often a source that has nothing to read is polled.
+	WatermarkInterval time.Duration
+	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
+	Frontier *frontier.Frontier
 	// CheckpointInterval and CheckpointTimeout in ms, 0 without checkpoints.
 	CheckpointInterval, CheckpointTimeout int64
 	// Fail reports an error of a goroutine that the operator owns; callable

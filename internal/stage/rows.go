@@ -45,6 +45,8 @@ type KeyedRows[K comparable, T any] struct {
 	Hashes []uint32
 
 	home *freeList[KeyedRows[K, T]]
+	// limit is the number of records at which the writer pushes the batch.
+	limit int
 }
 
 // KeyedReceiver takes the batches of a keyed input.

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// advanceBudget is how many timers fire between two looks at control
-// messages.
+// advanceBudget is the largest number of timers that fire between two checks for
+// control messages.
 const advanceBudget = 1024
 
 // Host is what a task reports to. Its methods are called on the task's
@@ -38,6 +38,9 @@ type TaskConfig struct {
 	Waker   *Waker
 	Host    Host
 	Load    *Load
+	// Intake is shared with the queues of Inputs. If it is nil, the sizes of batches
+	// do not depend on time.
+	Intake *Intake
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.
@@ -64,6 +67,9 @@ type Task struct {
 	align    *aligner
 	aligning int64
 	next     int // input polled next
+	pacer    *Pacer
+	// firingSince is when processing-time timers began to take every step; zero if they do not.
+	firingSince time.Time
 
 	wm        int64 // event time passed on
 	idle      bool
@@ -95,6 +101,12 @@ func NewTask(c TaskConfig) *Task {
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
 	}
 	t.heads = receivers(&c)
+	if c.Intake != nil {
+		t.pacer = &Pacer{intake: c.Intake}
+	}
+	for _, ctx := range c.Contexts {
+		ctx.Pacer = t.pacer
+	}
 	return t
 }
 
@@ -173,11 +185,13 @@ func (t *Task) loop(ctx context.Context) error {
 	t.timer = time.NewTimer(time.Hour)
 	defer t.timer.Stop()
 	dozing := false
+	t.pacer.start(time.Now())
 	for {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		now := time.Now()
+		t.pacer.measure(now)
 		if err := t.letters(); err != nil {
 			return err
 		}
@@ -198,6 +212,10 @@ func (t *Task) loop(ctx context.Context) error {
 				t.Load.Busy.Add(int64(now.Sub(t.last)))
 				t.last = now
 				if err := t.flush(now); err != nil {
+					return err
+				}
+			} else if t.pacer.needsFlush() {
+				if err := t.flushOperators(); err != nil {
 					return err
 				}
 			}
@@ -237,6 +255,19 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	} else {
 		t.Load.Idle.Add(waited)
 	}
+	if o == dry || !t.throttled() {
+		t.pacer.skip(time.Duration(waited))
+	}
+}
+
+// throttled reports whether a consumer's cost per record has caused the last wait for
+// room. Otherwise the queues were full of small batches, and larger batches would
+// pass in the same time.
+func (t *Task) throttled() (throttled bool) {
+	for _, w := range t.Outputs {
+		throttled = w.Throttled() || throttled
+	}
+	return throttled
 }
 
 // patience is how long the task may sleep without being woken. While outputs
@@ -269,9 +300,32 @@ func (t *Task) step(now time.Time) (outcome, error) {
 			return full, nil
 		}
 	}
-	if more, err := t.processingTime(); more || err != nil {
+	if t.timersYield(now) {
+		_, err := t.stepInput(now)
 		return worked, err
 	}
+	if more, err := t.processingTime(); more || err != nil {
+		if t.firingSince.IsZero() {
+			t.firingSince = now
+		}
+		return worked, err
+	}
+	t.firingSince = time.Time{}
+	return t.stepInput(now)
+}
+
+// timersYield reports whether processing-time timers have taken every step for so
+// long that the input, and with it a barrier, gets a step.
+func (t *Task) timersYield(now time.Time) bool {
+	if t.pacer == nil || t.firingSince.IsZero() || now.Sub(t.firingSince) < paceWindow {
+		return false
+	}
+	t.firingSince = time.Time{}
+	return true
+}
+
+// stepInput continues an advance of event time, or reads one element.
+func (t *Task) stepInput(now time.Time) (outcome, error) {
 	if t.advancing && !t.stopped {
 		if t.atEnd() {
 			if took, err := t.passBarrier(); took || err != nil {
@@ -308,8 +362,13 @@ func (t *Task) processingTime() (did bool, err error) {
 			continue
 		}
 		did = true
-		if _, err := op.ProcessingTime(wall, advanceBudget); err != nil {
+		budget := t.pacer.timerBudget()
+		more, err := op.ProcessingTime(wall, budget)
+		if err != nil {
 			return true, err
+		}
+		if more {
+			t.pacer.usedBudget(budget)
 		}
 	}
 	return did, nil
@@ -397,6 +456,7 @@ func (t *Task) pollInputs() (outcome, error) {
 func (t *Task) receive(ch int, e Element) error {
 	switch e.Kind {
 	case Data:
+		t.pacer.Handled(e.Batch.Len())
 		err := e.Batch.DeliverTo(t.heads[ch])
 		e.Batch.Recycle()
 		return err
@@ -442,14 +502,16 @@ func (t *Task) beginAdvance(wm int64) error {
 func (t *Task) advance() error {
 	for t.at < len(t.Operators) {
 		op := t.Operators[t.at]
-		more, err := op.Advance(t.wm, advanceBudget)
+		budget := t.pacer.timerBudget()
+		more, err := op.Advance(t.wm, budget)
 		if err == nil && !more && t.Batch && t.closing {
-			more, err = op.ProcessingTime(math.MaxInt64, advanceBudget)
+			more, err = op.ProcessingTime(math.MaxInt64, budget)
 		}
 		if err != nil {
 			return err
 		}
 		if more {
+			t.pacer.usedBudget(budget)
 			return nil
 		}
 		if err := op.Flush(); err != nil {
@@ -496,13 +558,22 @@ func (t *Task) finish() error {
 // flush passes on everything collected.
 func (t *Task) flush(now time.Time) error {
 	t.lastFlush = now
+	if err := t.flushOperators(); err != nil {
+		return err
+	}
+	for _, w := range t.Outputs {
+		w.Flush()
+	}
+	return nil
+}
+
+// flushOperators makes each operator pass on what it has collected.
+func (t *Task) flushOperators() error {
+	t.pacer.flushed()
 	for _, op := range t.Operators {
 		if err := op.Flush(); err != nil {
 			return err
 		}
-	}
-	for _, w := range t.Outputs {
-		w.Flush()
 	}
 	return nil
 }

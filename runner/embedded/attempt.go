@@ -56,6 +56,8 @@ type attempt struct {
 	// uploads are what tasks write the files of snapshots by.
 	uploads map[stage.TaskID]*snapshot.Uploads
 	shared  sharedFiles
+	// stepped is true if the sizes of batches must not depend on time.
+	stepped bool
 	// alignment is where sources wait for others.
 	alignment alignment.Groups
 	// disk is nil if all state is in memory.
@@ -64,7 +66,7 @@ type attempt struct {
 	// host is what tasks report to, connect makes their queues, target is
 	// where a snapshot goes, now is their wall clock: a Stepped has its own.
 	host    stage.Host
-	connect func(r *region, producer, consumer *stage.Waker) queue
+	connect func(r *region, producer, consumer *stage.Waker, intake *stage.Intake) queue
 	target  func(id int64) (storage.Blobs, string, bool)
 	now     func() int64
 
@@ -87,8 +89,8 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 		a.now = func() int64 { return start }
 	}
 	a.host = a
-	a.connect = func(r *region, producer, consumer *stage.Waker) queue {
-		return exchange.New(producer, consumer, r.ctx.Done())
+	a.connect = func(r *region, producer, consumer *stage.Waker, intake *stage.Intake) queue {
+		return exchange.New(producer, consumer, intake, r.ctx.Done())
 	}
 	a.target = func(id int64) (storage.Blobs, string, bool) { return a.coordinator.Target(id) }
 	return a

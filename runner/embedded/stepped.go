@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/weirstream/weir/internal/buildinfo"
@@ -74,8 +75,8 @@ func NewStepped(g *graph.Graph, o SteppedOptions) (*Stepped, error) {
 	s := &Stepped{a: newAttempt(job, opts, o.Blobs, 0), blobs: o.Blobs}
 	a := s.a
 	a.ctx, a.cancel = context.WithCancelCause(context.Background())
-	a.host, a.now = steppedHost{s}, o.Now
-	a.connect = func(_ *region, _, _ *stage.Waker) queue { return &fifo{} }
+	a.host, a.now, a.stepped = steppedHost{s}, o.Now, true
+	a.connect = func(_ *region, _, _ *stage.Waker, _ *stage.Intake) queue { return &fifo{} }
 	a.target = func(int64) (storage.Blobs, string, bool) { return s.blobs, s.taken.dir, true }
 	if s.rounds = o.Rounds; s.rounds == 0 {
 		s.rounds = 100
@@ -244,6 +245,12 @@ type fifo struct{ elements []stage.Element }
 
 // HasRoom implements stage.Channel.
 func (f *fifo) HasRoom() bool { return true }
+
+// BatchLimit implements stage.Channel.
+func (f *fifo) BatchLimit() int { return math.MaxInt }
+
+// Throttled implements stage.Channel.
+func (f *fifo) Throttled() bool { return false }
 
 // Push implements stage.Channel.
 func (f *fifo) Push(e stage.Element) { f.elements = append(f.elements, e) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
@@ -25,6 +26,8 @@ type wiring struct {
 	// configs, and metrics of enumerators, by source.
 	configs           map[string]connector.Config
 	enumeratorMetrics map[string]*stage.Metrics
+	// frontiers are the shared event times, by source.
+	frontiers map[string]*frontier.Frontier
 }
 
 // newWiring has room for the tasks of a plan.
@@ -33,6 +36,7 @@ func newWiring(plan *graph.Plan) *wiring {
 		at: map[stage.TaskID]int{}, sources: map[string][]*stage.Task{},
 		loads: map[stage.TaskID]*stage.Load{}, metrics: map[string][]*stage.Metrics{},
 		configs: map[string]connector.Config{}, enumeratorMetrics: map[string]*stage.Metrics{},
+		frontiers: map[string]*frontier.Frontier{},
 	}
 	for _, s := range plan.Stages {
 		for i := range s.Parallelism {
@@ -46,6 +50,7 @@ func newWiring(plan *graph.Plan) *wiring {
 		if head := s.Head(); head.Role == graph.Source {
 			w.sources[head.ID] = make([]*stage.Task, s.Parallelism)
 			w.enumeratorMetrics[head.ID] = &stage.Metrics{}
+			w.frontiers[head.ID] = frontier.New(s.Parallelism)
 		}
 	}
 	w.tasks = make([]*stage.Task, len(w.at))
@@ -73,6 +78,7 @@ type wirer struct {
 	from    *restored
 	out     *wiring
 	wakers  map[stage.TaskID]*stage.Waker
+	intakes map[stage.TaskID]*stage.Intake
 	// channels by consumer task, in order of producing edge and subtask, and
 	// whether they lead to the second input.
 	inputs map[stage.TaskID][]stage.Input
@@ -105,11 +111,12 @@ func (a *attempt) wireRegion(r *region, from *restored, out *wiring) error {
 	w := &wirer{
 		job: a.job, attempt: a, region: r, from: from, out: out,
 		wakers: map[stage.TaskID]*stage.Waker{}, inputs: map[stage.TaskID][]stage.Input{},
+		intakes: map[stage.TaskID]*stage.Intake{},
 		second:  map[stage.TaskID][]bool{},
 		writers: map[stage.TaskID][]edgeWriter{},
 	}
 	for _, t := range r.Tasks {
-		w.wakers[t] = stage.NewWaker()
+		w.wakers[t], w.intakes[t] = stage.NewWaker(), &stage.Intake{}
 	}
 	for _, s := range a.plan.Stages {
 		for _, e := range s.Inputs {
@@ -144,7 +151,7 @@ func (w *wirer) connect(e graph.CrossEdge) error {
 				continue
 			}
 			to := stage.TaskID{Stage: e.To.ID, Subtask: c}
-			ch := w.attempt.connect(w.region, w.wakers[from], w.wakers[to])
+			ch := w.attempt.connect(w.region, w.wakers[from], w.wakers[to], w.intakes[to])
 			targets = append(targets, ch)
 			w.inputs[to] = append(w.inputs[to], ch)
 			w.second[to] = append(w.second[to], e.Edge.Second)
@@ -164,6 +171,9 @@ func (w *wirer) task(s *graph.Stage, id stage.TaskID) error {
 		ID: id, Inputs: w.inputs[id], Second: w.second[id], Waker: w.wakers[id], Host: w.attempt.host, Load: w.out.loads[id],
 		BufferTimeout: w.job.opts.BufferTimeout, WatermarkInterval: w.job.opts.WatermarkInterval, Batch: w.job.batch,
 		Now: w.attempt.now,
+	}
+	if !w.attempt.stepped {
+		c.Intake = w.intakes[id]
 	}
 	ops := map[*graph.Node]stage.Operator{}
 	for _, n := range s.Nodes {
@@ -219,6 +229,7 @@ func (w *wirer) context(s *graph.Stage, n *graph.Node, id stage.TaskID) *stage.C
 	}
 	if n.Role == graph.Source {
 		op := n.ID
+		c.Frontier, c.WatermarkInterval = w.out.frontiers[op], o.WatermarkInterval
 		if id.Subtask == 0 {
 			w.out.configs[op] = c.Config()
 		}

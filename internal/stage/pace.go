@@ -1,0 +1,179 @@
+package stage
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// A barrier waits for all the work that is ahead of it, so that work is bounded
+// in time. Each task measures how many records it has handled in the last
+// paceWindow of working and of waiting for slow consumers. It admits that many
+// records into its input queues, and takes a fraction of them per step.
+//
+// The measurement starts at zero, so a task starts with single records. Because
+// the wait for consumers counts, a slow task also slows the intake of every task
+// upstream. Above about 40,000 records per second, batches are full and only the
+// element bound of the queues applies.
+const (
+	paceWindow = 100 * time.Millisecond
+	// stepsPerWindow is the number of batches into which the work of a window is divided.
+	stepsPerWindow = 4
+	// minQueued is the number of records that even the slowest task admits. With
+	// fewer, a producer that waits for one consumer would starve the others.
+	minQueued = 8
+	// maxRecent bounds the published measurement, which then stays constant in a fast task.
+	maxRecent = 1 << 20
+)
+
+// meter estimates how many units of work were done in the last paceWindow.
+type meter struct{ recent float64 }
+
+// add records n units that took d.
+func (m *meter) add(n int, d time.Duration) {
+	share := float64(d) / float64(paceWindow)
+	if share > 1 {
+		m.recent = float64(n) / share
+	} else {
+		m.recent = m.recent*(1-share) + float64(n)
+	}
+}
+
+// perStep is the number of units for one step, at least one.
+func (m *meter) perStep() int { return int(m.recent)/stepsPerWindow + 1 }
+
+// Intake is how much input a task accepts. The task updates it; the queues into
+// the task and their producers read it concurrently.
+type Intake struct {
+	// recent is the number of records that the task handled in the last paceWindow.
+	recent atomic.Int64
+	// queued is the number of records in all queues into the task.
+	queued atomic.Int64
+	// queues is the number of these queues. It is constant once the task runs.
+	queues int
+}
+
+// AddQueue registers a queue into the task. It is called before any task runs.
+func (in *Intake) AddQueue() { in.queues++ }
+
+// Queued adds to the number of queued records; n is negative when records are taken.
+func (in *Intake) Queued(n int) { in.queued.Add(int64(n)) }
+
+// Full reports whether the queues hold as many records as the task admits.
+func (in *Intake) Full() bool { return in.queued.Load() >= max(in.recent.Load(), minQueued) }
+
+// BatchLimit is the largest number of records for one batch, at least one. Every
+// queue accepts one batch even if the intake is full, so many queues mean
+// smaller batches.
+func (in *Intake) BatchLimit() int { return int(in.recent.Load())/max(in.queues, stepsPerWindow) + 1 }
+
+// Pacer measures the work of a task and sizes its steps. It belongs to the
+// task's goroutine. A nil *Pacer sets no limits.
+type Pacer struct {
+	intake          *Intake
+	records, timers meter
+	// measured is the time up to which work has been measured.
+	measured time.Time
+	// The current step has handled these records and fired these timers, and
+	// overhead of its duration does not depend on their number.
+	handled, fired int
+	overhead       time.Duration
+	// unflushed counts the records since the operators were last flushed.
+	unflushed int
+}
+
+// PollLimit is the largest number of records for one poll of a source.
+func (p *Pacer) PollLimit() int {
+	if p == nil {
+		return batchMax
+	}
+	return p.records.perStep()
+}
+
+// timerBudget is the largest number of timers for one step.
+func (p *Pacer) timerBudget() int {
+	if p == nil {
+		return advanceBudget
+	}
+	return min(p.timers.perStep(), advanceBudget)
+}
+
+// Handled counts records that the current step has read.
+func (p *Pacer) Handled(records int) {
+	if p != nil {
+		p.handled += records
+		p.unflushed += records
+	}
+}
+
+// usedBudget notes that the current step has used up its timer budget.
+func (p *Pacer) usedBudget(budget int) {
+	if p != nil {
+		p.fired += budget
+	}
+}
+
+// needsFlush reports whether the operators must pass on what they have collected.
+// Otherwise a fast operator could collect a full batch for a slow operator in the
+// same chain before the slow operator's cost is known.
+func (p *Pacer) needsFlush() bool {
+	return p != nil && (p.unflushed >= p.records.perStep() || p.fired > 0 && p.fired < advanceBudget)
+}
+
+// flushed notes that the operators have passed on what they had collected.
+func (p *Pacer) flushed() {
+	if p != nil {
+		p.unflushed = 0
+	}
+}
+
+// start begins the measurement.
+func (p *Pacer) start(now time.Time) {
+	if p != nil {
+		p.measured = now
+	}
+}
+
+// measure ends a step. All time since the previous step counts, except what was skipped.
+func (p *Pacer) measure(now time.Time) {
+	if p == nil {
+		return
+	}
+	d := max(0, now.Sub(p.measured)-p.overhead)
+	p.records.add(p.handled, d)
+	// While timers fire, waits for consumers count for them too.
+	if p.fired > 0 || p.handled == 0 && d >= paceWindow/stepsPerWindow {
+		p.timers.add(p.fired, d)
+	}
+	p.measured, p.handled, p.fired, p.overhead = now, 0, 0, 0
+	if recent := min(int64(p.records.recent), maxRecent); recent != p.intake.recent.Load() {
+		p.intake.recent.Store(recent)
+	}
+}
+
+// skip leaves a wait out of the measurement.
+func (p *Pacer) skip(waited time.Duration) {
+	if p != nil {
+		p.overhead += waited
+	}
+}
+
+// CallCost separates the fixed cost of a connector's call, such as a round trip
+// to a database, from its cost per record. Smaller batches do not shorten the
+// fixed cost, and would only cut the throughput. The zero value is ready for use.
+type CallCost struct{ fixed time.Duration }
+
+// Observe reports the duration of a call that read or wrote records.
+func (c *CallCost) Observe(p *Pacer, d time.Duration) {
+	switch {
+	case p == nil:
+		return
+	case p.PollLimit() == 1: // The batches are as small as they get.
+		c.fixed = d
+	case d < c.fixed/4:
+		c.fixed = d // The measured call included something else, such as connecting.
+	case d < c.fixed:
+		c.fixed -= (c.fixed - d) / 4
+	}
+	// The factor allows for jitter.
+	p.overhead += min(d, 2*c.fixed)
+}
