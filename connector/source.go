@@ -20,6 +20,10 @@ import (
 // NoTimestamp is the event time of a record whose source has none.
 const NoTimestamp int64 = -1 << 63
 
+// UnknownGauge is the value for SetGauge that removes a gauge, so that a value
+// which is not known, such as the lag behind an unreachable server, is not shown.
+const UnknownGauge int64 = -1 << 63
+
 // Split is a part of the input. S is a plain value type.
 type Split interface {
 	// SplitID is unique within the source and stable over restarts.

@@ -51,6 +51,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
 	n := &graph.Node{
 		ID: id, Kind: "aggregate", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s),
+		EventTime: graph.UsesEventTime,
 	}
 	set := settle(s.stream.job, n, opts)
 	n.Options = map[string]string{"window": w.String(), "aggregate": a.Kind(), "allowed lateness": set.lateness.String()}
@@ -156,6 +157,7 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	body     *aggregateBody[K, In, Acc, Mid, Out]
 	out      outputs[Out]
 	late     *stage.Emitter[In]
+	drops    windowDrops
 	windows  window.Assigner
 	lateness int64
 	cur      entry.Cursor
@@ -186,6 +188,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) (err error) {
 	if s, ok := o.out.sides[o.body.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])
 	}
+	o.drops = newWindowDrops(c, o.late != nil && o.late.Connected())
 	if o.panes, err = o.body.pane(); err != nil {
 		return o.fail(err)
 	}
@@ -209,7 +212,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 	for i, ts := range b.Times {
 		start, ok := o.panes.Locate(ts)
 		if !ok {
-			if err := o.outside(ts); err != nil {
+			if err := o.outside(b.Keys[i], ts); err != nil {
 				return err
 			}
 			continue
@@ -218,7 +221,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 			o.locate(start)
 		}
 		if o.expiry <= o.wm {
-			o.tooLate(b.Vals[i], ts)
+			o.tooLate(b.Keys[i], b.Vals[i], ts)
 			continue
 		}
 		o.store.Seek(i)
@@ -258,10 +261,14 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
 
 // outside handles a record that is in no window: between two of them, which
 // is right, or without a usable time, which is not.
-func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(ts int64) error {
+func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
 	err := o.windows.Check(ts)
 	if err == nil {
 		o.ctx.Metrics.Counter("recordsInNoWindow").Add(1)
+		if o.drops.skipped.NeedsExample() {
+			o.drops.describeGap(key, ts)
+		}
+		o.drops.skipped.Add(1)
 		return nil
 	}
 	if errors.Is(err, window.ErrNoTimestamp) || ts == connector.NoTimestamp {
@@ -270,8 +277,12 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(ts int64) error {
 	return o.fail(err)
 }
 
-func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(v In, ts int64) {
+func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
 	o.ctx.Metrics.Late.Add(1)
+	if o.drops.late.NeedsExample() {
+		o.drops.describeLate(key, ts, o.wm)
+	}
+	o.drops.late.Add(1)
 	if o.late != nil {
 		o.late.Emit(v, ts)
 	}
@@ -325,6 +336,10 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 	}
 	if n := agg.Skipped(o.body.agg, acc); n > 0 {
 		o.ctx.Metrics.Counter("valuesLeftOut").Add(n)
+		if o.drops.skipped.NeedsExample() {
+			o.drops.describeLeftOut(key, w)
+		}
+		o.drops.skipped.Add(n)
 	}
 	if r, ok := o.body.agg.Result(acc); ok {
 		o.out.main.Emit(o.body.emit(key, w, r), w.MaxTimestamp())

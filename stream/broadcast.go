@@ -47,15 +47,15 @@ func broadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K, In, 
 		e.Second = true
 		n.Inputs = append(n.Inputs, e)
 	}
-	apply(j, n, opts)
+	set := applyWithoutWindows(j, n, opts)
 	for _, in := range second.inputs {
 		if in.partition != graph.Broadcast {
 			j.failf(n.Site, "operator %q: the second stream of Connect does not go to all subtasks; put it into stream.Broadcast", n.ID)
 			break
 		}
 	}
-	b := broadcastBody[K, In, B, Out, P]{processBody[K, In, Out, P]{newP: newP, sides: sides{}, keyed: keyed, broadcast: true}}
-	if err := b.declare(n.ID); err != nil {
+	b := broadcastBody[K, In, B, Out, P]{processBody[K, In, Out, P]{newP: newP, sides: sides{}, keyed: keyed, broadcast: true, timerLimit: set.timerLimit}}
+	if err := b.declare(n); err != nil {
 		j.failf(n.Site, "%w", err)
 	}
 	n.Body = &b

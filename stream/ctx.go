@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -21,6 +22,8 @@ type Ctx[K comparable, Out any] struct {
 	domain TimeDomain
 	// each goes through the keys, nil where that cannot be.
 	each func(func(K) error) error
+	// skipped counts the records for side outputs without a consumer, nil before the first.
+	skipped *health.Drops
 }
 
 // TimeDomain tells what a timer goes by.
@@ -65,10 +68,12 @@ func (c *Ctx[K, Out]) Domain() TimeDomain { return c.domain }
 // Context ends when the attempt ends.
 func (c *Ctx[K, Out]) Context() context.Context { return c.op.Context }
 
-// EmitTo emits a record to a side output. Without a consumer it is dropped.
+// EmitTo emits a record to a side output. Without a consumer the record is
+// dropped, and the job logs a rate-limited warning.
 func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
 	s, ok := c.out.sides[tag.name]
 	if !ok {
+		c.skip(tag.name)
 		return
 	}
 	e, ok := s.(*stage.Emitter[T])
@@ -76,6 +81,17 @@ func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
 		panic(fmt.Sprintf("operator %q emits %T to tag %q, whose consumer expects another type", c.op.Operator, v, tag.name))
 	}
 	e.Emit(v, c.time)
+}
+
+// skip reports a record for a side output that nothing consumes.
+func (c *Ctx[K, Out]) skip(tag string) {
+	if c.skipped == nil {
+		c.skipped = health.DropsOf(c.op.Context, health.Skipped)
+	}
+	if c.skipped.NeedsExample() {
+		c.skipped.SetExample(describeRecord(c.key, c.time), fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag))
+	}
+	c.skipped.Add(1)
 }
 
 // Runtime tells a function where it runs. It is passed to Initialize and Open.

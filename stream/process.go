@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/backend/heap"
@@ -43,11 +44,10 @@ type NoKey struct{}
 // it had run in some, and the parallelism is another one, it runs in all: a
 // function should remove from its state what EndInput has emitted.
 func Process[K comparable, In, Out any, P Processor[K, In, Out]](s Keyed[K, In], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	n := apply(s.stream.job, &graph.Node{
-		ID: id, Kind: "process", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s),
-	}, opts)
-	b := processBody[K, In, Out, P]{newP: newP, sides: sides{}, keyed: true}
-	if err := b.declare(n.ID); err != nil {
+	n := &graph.Node{ID: id, Kind: "process", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s)}
+	set := applyWithoutWindows(s.stream.job, n, opts)
+	b := processBody[K, In, Out, P]{newP: newP, sides: sides{}, keyed: true, timerLimit: set.timerLimit}
+	if err := b.declare(n); err != nil {
 		s.stream.job.failf(n.Site, "%w", err)
 	}
 	n.Body = &b
@@ -62,7 +62,7 @@ func ProcessUnkeyed[In, Out any, P Processor[NoKey, In, Out]](s Stream[In], id s
 		ID: id, Kind: "process", Role: graph.Operator, Stateful: true, Inputs: edges(s),
 	}, opts)
 	b := processBody[NoKey, In, Out, P]{newP: newP, sides: sides{}}
-	if err := b.declare(n.ID); err != nil {
+	if err := b.declare(n); err != nil {
 		s.job.failf(n.Site, "%w", err)
 	}
 	n.Body = &b
@@ -75,10 +75,13 @@ type processBody[K comparable, In, Out any, P Processor[K, In, Out]] struct {
 	// keyed and broadcast say what inputs there are.
 	keyed, broadcast bool
 	reg              *state.Registry
+	// timerLimit is nil for the default.
+	timerLimit *int64
 }
 
 // declare runs the constructor once and checks what it declares.
-func (b *processBody[K, In, Out, P]) declare(id string) error {
+func (b *processBody[K, In, Out, P]) declare(n *graph.Node) error {
+	id := n.ID
 	b.reg = state.NewRegistry(id)
 	if b.newP == nil {
 		return fmt.Errorf("operator %q: its constructor is nil", id)
@@ -93,6 +96,9 @@ func (b *processBody[K, In, Out, P]) declare(id string) error {
 		errs = append(errs, err)
 	}
 	timers := len(b.reg.TimerDomains()) > 0
+	if slices.Contains(b.reg.TimerDomains(), entry.EventTime) {
+		n.EventTime = graph.UsesEventTime
+	}
 	if timers && h.onTimer == nil && err == nil {
 		errs = append(errs, fmt.Errorf("timers are declared, but %T has no method OnTimer(*stream.Ctx, time.Time) error", fn))
 	}
@@ -271,6 +277,9 @@ type keyedOp[K comparable, In, Out any, P Processor[K, In, Out]] struct {
 	fire  func(at int64) error
 	// fired counts down the timers to the next reading of the TTL clock.
 	fired int
+	guard timerGuard
+	// eventTimers is true if the function declares event timers.
+	eventTimers bool
 }
 
 func (o *keyedOp[K, In, Out, P]) Input() any { return o }
@@ -288,6 +297,11 @@ func (o *keyedOp[K, In, Out, P]) Open(c *stage.Context) (err error) {
 		return err
 	}
 	o.fire = o.onTimer
+	o.guard = timerGuard{keys: o.store.Len, latest: math.MinInt64}
+	if limit := o.body.timerLimit; limit != nil {
+		o.guard.limit = *limit
+	}
+	o.eventTimers = slices.Contains(o.reg.TimerDomains(), entry.EventTime)
 	return o.initialize()
 }
 
@@ -295,6 +309,9 @@ func (o *keyedOp[K, In, Out, P]) Open(c *stage.Context) (err error) {
 func (o *keyedOp[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	o.count(len(b.Vals))
 	o.store.Bind(b.Keys, b.Hashes)
+	if o.eventTimers {
+		o.guard.observe(b.Times)
+	}
 	tick := o.store.Pace()
 	o.runs = keyCode
 	for i := range b.Vals {
@@ -321,7 +338,9 @@ func (o *keyedOp[K, In, Out, P]) failKey(err error) error {
 
 func (o *keyedOp[K, In, Out, P]) Advance(wm int64, budget int) (bool, error) {
 	o.ctx.wm, o.ctx.domain, o.runs = wm, EventTime, keyCode
+	o.guard.begin(&o.cur, entry.EventTime, wm)
 	_, more, err := o.store.AdvanceEventTime(wm, budget, o.fire)
+	o.guard.end(&o.cur, more)
 	o.runs = noCode
 	return more, err
 }
@@ -331,7 +350,9 @@ func (o *keyedOp[K, In, Out, P]) ProcessingTime(now int64, budget int) (bool, er
 		o.store.SealProcessingTimers()
 	}
 	o.ctx.domain, o.runs = ProcessingTime, keyCode
+	o.guard.begin(&o.cur, entry.ProcessingTime, now)
 	_, more, err := o.store.AdvanceProcessingTime(now, budget, o.fire)
+	o.guard.end(&o.cur, more)
 	o.runs = noCode
 	return more, err
 }
@@ -345,8 +366,12 @@ func (o *keyedOp[K, In, Out, P]) onTimer(at int64) error {
 	if o.fired--; o.fired <= 0 {
 		o.fired = o.store.Tick()
 	}
-	o.ctx.key, o.ctx.time = o.store.Key(), at
-	if err := o.hooks.onTimer.OnTimer(&o.ctx, time.UnixMilli(at).UTC()); err != nil {
+	o.ctx.key, o.ctx.time, o.guard.firing = o.store.Key(), at, at
+	err := o.hooks.onTimer.OnTimer(&o.ctx, time.UnixMilli(at).UTC())
+	if err == nil {
+		err = o.guard.check()
+	}
+	if err != nil {
 		return o.failKey(err)
 	}
 	return nil
@@ -363,6 +388,7 @@ func (o *keyedOp[K, In, Out, P]) Snapshot(b *stage.Barrier) (stage.Part, error) 
 func (o *keyedOp[K, In, Out, P]) EndInput() error {
 	if n := o.store.DropProcessingTimers(); n > 0 {
 		o.base.ctx.Metrics.Counter("processingTimersDropped").Add(int64(n))
+		o.base.ctx.Logger.Info("processing-time timers do not fire, because the input has ended", "timers", n)
 	}
 	return o.processOp.EndInput()
 }

@@ -114,6 +114,7 @@ type sinkOp[T, C any] struct {
 	sink   connector.Sink[T, C]
 	writer connector.Writer[T, C]
 	codec  codec.Codec[C]
+	cost   stage.CallCost
 }
 
 func (o *sinkOp[T, C]) Input() any { return o }
@@ -135,9 +136,11 @@ func (o *sinkOp[T, C]) Open(c *stage.Context) error {
 func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
 	o.count(len(b.Vals))
 	o.runs = anyCode
+	begin := time.Now()
 	if err := o.writer.Write(b.Vals, b.Times); err != nil {
 		return o.fail(err)
 	}
+	o.cost.Observe(o.ctx.Pacer, time.Since(begin))
 	o.runs = noCode
 	o.ctx.Metrics.RecordsOut.Add(int64(len(b.Vals)))
 	return nil

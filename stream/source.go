@@ -1,11 +1,7 @@
 package stream
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
-	"os"
-	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -19,7 +15,8 @@ import (
 
 // From reads a source. At most one watermark strategy may be given; without
 // one records keep the source's timestamps and event time stands still until
-// the input ends.
+// the input ends. If that keeps a window or an event timer from ever firing, the
+// job warns when it starts.
 func From[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], wm ...watermark.Strategy[T]) Stream[T] {
 	return FromWith(j, id, src, nil, wm...)
 }
@@ -38,7 +35,17 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 		}
 	}
 	n.Body = b
-	n.Options = map[string]string{"bounded": fmt.Sprint(src.Bounded())}
+	n.Options = map[string]string{"bounded": fmt.Sprint(src.Bounded()), "watermarks": b.strategy.String()}
+	switch {
+	case !b.strategy.HasEventTime():
+		n.EventTime = graph.NoEventTime
+	case b.strategy.Generates():
+		n.EventTime = graph.MakesWatermarks
+	case src.Bounded():
+		n.EventTime = graph.HoldsUntilEnd
+	default:
+		n.EventTime = graph.HoldsForever
+	}
 	return from[T](j, j.add(n))
 }
 
@@ -210,267 +217,4 @@ func (c enumeratorContext[S]) NoMoreSplits(subtask int) error {
 
 func (c enumeratorContext[S]) SendEvent(subtask int, event any) error {
 	return c.Send(subtask, stage.SourceEvent{Custom: event})
-}
-
-// sourceOp drives a source's reader.
-type sourceOp[T any, S connector.Split, E any] struct {
-	base
-	body   sourceBody[T, S, E]
-	codec  codec.Codec[S]
-	reader connector.Reader[T, S]
-	emit   *stage.Emitter[T]
-	out    *connector.Output[T]
-	splits *watermark.Splits[T]
-	active func()
-	align  aligner
-	ahead  int64 // records counted as such
-	waited bool  // somebody was told that the reader holds back time
-
-	// rest is what a punctuated watermark cut off the last batch.
-	rest   stage.Rows[T]
-	status connector.Status
-
-	hold hold
-}
-
-func (o *sourceOp[T, S, E]) Connect(_ string, to any) error {
-	if o.emit == nil {
-		o.emit = stage.NewEmitter[T]()
-	}
-	return o.emit.Connect(to)
-}
-
-func (o *sourceOp[T, S, E]) OnActive(f func()) { o.active = f }
-
-// Join makes the subtask a member of its alignment.
-func (o *sourceOp[T, S, E]) Join(c *stage.Context) {
-	if !c.Batch {
-		o.align.join(c, o.body.strategy.Alignment())
-	}
-}
-
-func (o *sourceOp[T, S, E]) Open(c *stage.Context) error {
-	if err := o.base.Open(c); err != nil {
-		return err
-	}
-	if o.emit == nil {
-		o.emit = stage.NewEmitter[T]()
-	}
-	o.emit.CountInto(&c.Metrics.RecordsOut)
-	limit := stage.BatchLimit[T]()
-	if c.PollLimit > 0 {
-		limit = min(limit, c.PollLimit)
-	}
-	o.out = connector.NewOutput[T](limit)
-	if c.Batch {
-		o.body.strategy = o.body.strategy.TimestampsOnly()
-	}
-	o.splits = watermark.NewSplits(o.body.strategy)
-	o.codec = o.body.src.SplitCodec()
-	r, err := o.body.src.NewReader(readerContext{c})
-	if err != nil {
-		return o.fail(err)
-	}
-	o.reader = r
-	if err := r.Start(); err != nil {
-		return o.fail(err)
-	}
-	if c.Restore == nil {
-		return nil
-	}
-	if err := o.body.checkSplits(c.Restore.SplitFormat); err != nil {
-		return o.fail(err)
-	}
-	return o.addSplits(c.Restore.Splits)
-}
-
-func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
-	if len(encoded) == 0 {
-		return nil
-	}
-	splits, err := o.body.decodeSplits(encoded)
-	if err != nil {
-		return o.fail(err)
-	}
-	for _, s := range splits {
-		o.splits.Add(s.SplitID())
-	}
-	if err := o.alignAnew(); err != nil {
-		return err
-	}
-	if err := o.reader.AddSplits(splits); err != nil {
-		return o.fail(err)
-	}
-	return nil
-}
-
-func (o *sourceOp[T, S, E]) Event(e stage.SourceEvent) error {
-	var err error
-	switch {
-	case e.Splits != nil:
-		if len(e.Splits) == 0 {
-			o.splits.Unassigned()
-		}
-		return o.addSplits(e.Splits)
-	case e.NoMoreSplits:
-		err = o.reader.NoMoreSplits()
-	default:
-		err = o.reader.HandleEvent(e.Custom)
-	}
-	if err != nil {
-		return o.fail(err)
-	}
-	return nil
-}
-
-func (o *sourceOp[T, S, E]) Poll() (connector.Status, bool, error) {
-	st, forward, err := o.poll()
-	if st == connector.End {
-		o.align.leave()
-	}
-	return st, forward, err
-}
-
-func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
-	if len(o.rest.Vals) > 0 {
-		return o.pass(o.status)
-	}
-	if held, err := o.isHeld(); held || err != nil {
-		return connector.Nothing, false, err
-	}
-	o.out.Reset()
-	o.runs = anyCode
-	st, err := o.reader.Poll(o.out)
-	if err != nil {
-		return st, false, o.fail(err)
-	}
-	for _, id := range o.out.OpenedSplits() {
-		o.splits.Add(id)
-	}
-	n := len(o.out.Vals)
-	st = o.hold.polled(st, n)
-	if n == 0 {
-		o.runs = noCode
-		forward := o.finishSplits()
-		return st, forward, nil
-	}
-	if len(o.out.Times) != n {
-		return st, false, o.fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
-	}
-	o.body.strategy.AssignAll(o.out.Vals, o.out.Times)
-	o.rest.Vals, o.rest.Times = o.out.Vals, o.out.Times
-	return o.pass(st)
-}
-
-// pass emits the records up to where the split's watermark wants to be
-// forwarded.
-func (o *sourceOp[T, S, E]) pass(st connector.Status) (connector.Status, bool, error) {
-	rows, forward := o.rest, false
-	o.runs = anyCode // the watermark generator
-	if o.body.strategy.Generates() {
-		step := o.splits.OnBatch(o.out.SplitID(), rows.Vals, rows.Times, o.ctx.Now())
-		if step.Active {
-			o.active()
-		}
-		rows.Vals, rows.Times = rows.Vals[:step.Taken], rows.Times[:step.Taken]
-		forward = step.Forward
-	}
-	o.runs = noCode
-	err := o.emit.Pass(&rows)
-	n := len(rows.Vals)
-	o.rest.Vals, o.rest.Times = o.rest.Vals[n:], o.rest.Times[n:]
-	o.status = st
-	if len(o.rest.Vals) > 0 {
-		return connector.More, forward, err
-	}
-	return st, o.finishSplits() || forward, err
-}
-
-func (o *sourceOp[T, S, E]) finishSplits() bool {
-	ids := o.out.FinishedSplits()
-	for _, id := range ids {
-		o.splits.Release(id)
-		o.ctx.Metrics.DropGauges(id)
-	}
-	return len(ids) > 0
-}
-
-func (o *sourceOp[T, S, E]) Watermark(now int64, backPressured bool) (int64, bool) {
-	o.splits.Tick(now, !backPressured && !o.align.wasHeld && !o.hold.stood())
-	o.splits.Advance()
-	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
-	if !o.waited && o.splits.Waiting() >= time.Minute {
-		o.waited = true
-		o.ctx.Logger.Warn("a reader holds back event time, as it has no split: its enumerator tells it by Assign without splits, or NoMoreSplits, if it is to have none")
-	}
-	if n := o.splits.Ahead(); n > o.ahead {
-		o.ctx.Metrics.Counter("recordsAhead").Add(n - o.ahead)
-		o.ahead = n
-	}
-	return o.splits.Watermark(), o.splits.Idle()
-}
-
-func (o *sourceOp[T, S, E]) Flush() error { return o.emit.Flush() }
-
-func (o *sourceOp[T, S, E]) Pending() bool { return len(o.rest.Vals) > 0 }
-
-func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	splits, err := o.reader.Snapshot(b.ID)
-	if err != nil {
-		return stage.Part{}, o.fail(err)
-	}
-	f := o.codec.Format()
-	p := stage.Part{SplitFormat: &f, Splits: make([][]byte, len(splits))}
-	for i, s := range splits {
-		if p.Splits[i], err = o.codec.Append(nil, s); err != nil {
-			return stage.Part{}, o.fail(fmt.Errorf("split %q: %w", s.SplitID(), err))
-		}
-	}
-	return p, nil
-}
-
-func (o *sourceOp[T, S, E]) CheckpointComplete(id int64) error {
-	if err := o.reader.CheckpointComplete(id); err != nil {
-		return o.fail(err)
-	}
-	return nil
-}
-
-func (o *sourceOp[T, S, E]) Close() error {
-	o.align.leave()
-	if o.reader == nil {
-		return nil
-	}
-	if err := o.reader.Close(); err != nil {
-		return o.fail(err)
-	}
-	return nil
-}
-
-// readerContext is a connector.ReaderContext over an operator's context.
-type readerContext struct{ c *stage.Context }
-
-func (r readerContext) Context() context.Context   { return r.c.Context }
-func (r readerContext) Logger() *slog.Logger       { return r.c.Logger }
-func (r readerContext) Subtask() int               { return r.c.Subtask }
-func (r readerContext) Parallelism() int           { return r.c.Parallelism }
-func (r readerContext) Wake()                      { r.c.Wake() }
-func (r readerContext) Count(name string, n int64) { r.c.Metrics.Count(r.c.Context, name, n) }
-func (r readerContext) SendEvent(event any) {
-	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Event: event})
-}
-
-func (r readerContext) RequestSplit() {
-	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Request: true, Host: r.Host()})
-}
-
-func (r readerContext) Host() string {
-	host, _ := os.Hostname()
-	return host
-}
-
-func (r readerContext) Config() connector.Config { return r.c.Config() }
-
-func (r readerContext) SetGauge(name, split string, value int64) {
-	r.c.Metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
 }

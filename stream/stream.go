@@ -46,6 +46,8 @@ type settings struct {
 	migrations []state.Option
 	lateType   reflect.Type
 	lateSide   func() side
+	// timerLimit is that of TimerLimit, nil for the default.
+	timerLimit *int64
 }
 
 type option func(*settings)
@@ -64,10 +66,15 @@ func ID(id string) Option { return option(func(s *settings) { s.Node.ID = id }) 
 
 // apply applies the options of an operator that has no windows.
 func apply(j *Job, n *graph.Node, opts []Option) *graph.Node {
-	if s := settle(j, n, opts); s.lateness != 0 || s.lateTag != "" || len(s.migrations) > 0 {
+	return applyWithoutWindows(j, n, opts).Node
+}
+
+func applyWithoutWindows(j *Job, n *graph.Node, opts []Option) *settings {
+	s := settle(j, n, opts)
+	if s.lateness != 0 || s.lateTag != "" || len(s.migrations) > 0 {
 		j.failf(n.Site, "AllowedLateness, LateTo and MigrateAccumulator are options of Aggregate; a %s has no windows", n.Kind)
 	}
-	return n
+	return s
 }
 
 func settle(j *Job, n *graph.Node, opts []Option) *settings {
@@ -79,6 +86,13 @@ func settle(j *Job, n *graph.Node, opts []Option) *settings {
 			continue
 		}
 		o.apply(s)
+	}
+	switch {
+	case s.timerLimit == nil:
+	case *s.timerLimit <= 0:
+		j.failf(n.Site, "TimerLimit(%d): the limit must be positive", *s.timerLimit)
+	case !n.Keyed || n.Kind == "aggregate":
+		j.failf(n.Site, "TimerLimit is an option of a function on a keyed stream; this %s has no timers", n.Kind)
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -113,7 +114,7 @@ func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assi
 		if err := op.Connect("", r); err != nil {
 			r.t.Fatal(err)
 		}
-		err := op.Open(&stage.Context{Operator: "op", Subtask: sub, Parallelism: parallelism, MaxParallelism: windowGroups,
+		err := op.Open(&stage.Context{Context: context.Background(), Operator: "op", Subtask: sub, Parallelism: parallelism, MaxParallelism: windowGroups,
 			Logger: slog.New(slog.DiscardHandler), Metrics: r.late, Pool: r.pool, Restore: from})
 		if err != nil {
 			r.t.Fatal(err)

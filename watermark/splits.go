@@ -37,6 +37,10 @@ type Splits[T any] struct {
 	ticked int64
 	clock  bool
 	ahead  int64
+	// caughtUp is the function of Confirm, or nil.
+	caughtUp func(split string) (time.Time, bool)
+	// wall is the argument of the last FollowWallClock.
+	wall int64
 }
 
 // split is one split and how long nothing has come from it.
@@ -48,6 +52,10 @@ type split[T any] struct {
 	// quiet is in milliseconds; stirred says that records came since the last tick.
 	quiet   int64
 	stirred bool
+	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
+	confirmed time.Time
+	// unconfirmed is what quiet has gained without confirmations since the last FollowWallClock.
+	unconfirmed int64
 }
 
 // NewSplits returns the tracker of a source subtask that has no split yet.
@@ -239,35 +247,6 @@ func show[T any](g Generator[T], vals []T, times []int64) (taken int, forward bo
 	taken, forward = g.OnBatch(vals, times)
 	taken = min(max(taken, 1), len(vals))
 	return taken, forward || taken < len(vals)
-}
-
-// Tick moves the idle clocks to now, in milliseconds of a monotonic clock.
-// running tells whether the source was free to emit all the time since the
-// last Tick: time in which it was back-pressured, or stopped by an alignment,
-// counts for no split. A split whose records came between two Ticks is quiet
-// from the second on.
-func (s *Splits[T]) Tick(now int64, running bool) {
-	passed := now - s.ticked
-	if !s.clock || !running {
-		passed = 0
-	}
-	s.ticked, s.clock = now, true
-	if len(s.order) == 0 {
-		s.nothing.tick(passed)
-		s.without += passed
-	}
-	for _, sp := range s.busy {
-		sp.tick(passed)
-	}
-}
-
-func (sp *split[T]) tick(passed int64) {
-	switch {
-	case sp.stirred:
-		sp.quiet, sp.stirred = 0, false
-	case !sp.paused:
-		sp.quiet += passed
-	}
 }
 
 // Advance computes the output from what the splits have brought and from their

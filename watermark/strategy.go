@@ -1,6 +1,7 @@
 package watermark
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -17,14 +18,22 @@ type Strategy[T any] struct {
 	maxAhead int64
 	limited  bool
 	align    Alignment
-	err      error
+	// wallLag is the argument of FollowWallClock in milliseconds, or 0.
+	wallLag        int64
+	awaitDiscovery bool
+	excluded       bool
+	// name describes the constructor.
+	name string
+	err  error
 }
 
 // Monotonous is for splits whose timestamps never fall: the watermark is one
 // millisecond behind the greatest one. A smaller timestamp is tolerated, but
 // its record may be late. assign is as for Bounded.
 func Monotonous[T any](assign func(T) time.Time) Strategy[T] {
-	return Bounded(0, assign)
+	s := Bounded(0, assign)
+	s.name = "monotonous"
+	return s
 }
 
 // Bounded is for splits whose records are at most d out of order: the
@@ -37,6 +46,7 @@ func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 	return Strategy[T]{
 		assign:   assign,
 		generate: func() Generator[T] { return &bounded[T]{highest: None, bound: bound} },
+		name:     fmt.Sprintf("bounded(%v)", d),
 		err:      err,
 	}
 }
@@ -44,12 +54,19 @@ func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 // Custom makes the watermarks of each split with a generator of its own;
 // assign is as for Bounded.
 func Custom[T any](generator func() Generator[T], assign func(T) time.Time) Strategy[T] {
-	s := Strategy[T]{assign: assign, generate: generator}
+	s := Strategy[T]{assign: assign, generate: generator, name: "custom"}
 	if generator == nil {
 		s.err = fmt.Errorf("watermark.Custom: the generator function is nil")
 	}
 	return s
 }
+
+// NoEventTime is for an input that takes no part in event time, such as a stream
+// of rules. It never holds back the windows and timers of the other inputs, from
+// the start and whether or not it has records. Its records keep the timestamps of
+// the source. An operator with windows or event timers needs another input that
+// has event time.
+func NoEventTime[T any]() Strategy[T] { return Strategy[T]{excluded: true, name: "no event time"} }
 
 // WithTimestamps replaces the timestamp assigner by one that also sees the
 // timestamp of the source, None if it has none. It returns milliseconds, or
@@ -59,16 +76,51 @@ func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strate
 	return s
 }
 
-// Idle leaves a split out of the minimum once it has brought no record for d.
-// The clock of a split stands still while the split is paused or the source
-// back-pressured. Without Idle a silent split holds event time. d is a
-// positive whole number of milliseconds.
+// Idle leaves a split out of the minimum once it has had nothing to read for d.
+// Without Idle a silent split holds event time. d is a positive whole number of
+// milliseconds.
+//
+// The Kafka and file sources confirm that a split is empty, so a backlog, an
+// unreachable server or a paused process never makes a split idle. For a reader
+// that is no connector.CatchUpReporter, the timeout runs while the reader is
+// polled and brings no record of the split.
 func (s Strategy[T]) Idle(d time.Duration) Strategy[T] {
 	var err error
 	if s.idle, err = millis("idle timeout", d); err == nil && d == 0 {
 		err = fmt.Errorf("idle timeout 0s: it must be positive")
 	}
 	return s.failed(err)
+}
+
+// FollowWallClock closes the last windows of a quiet input. Once a split has had
+// nothing to read for lag, in the sense of Idle, its watermark follows the wall
+// clock at that distance until the split has records again. A record that is then
+// written more than lag after its event time is late, so results depend on when
+// records arrive. The option replaces Idle and cannot be combined with it. lag is a
+// positive whole number of milliseconds.
+func (s Strategy[T]) FollowWallClock(lag time.Duration) Strategy[T] {
+	var err error
+	if s.wallLag, err = millis("watermark.FollowWallClock", lag); err == nil && lag == 0 {
+		err = fmt.Errorf("watermark.FollowWallClock 0s: the lag must be positive")
+	}
+	return s.failed(err).needsGenerator("FollowWallClock")
+}
+
+// AwaitDiscovery advances event time only as far as the source's last discovery
+// of partitions, topics or files allows. The records of a split that is added
+// while the job runs are then not late, provided that the out-of-orderness bound
+// holds for the input as a whole. Results are delayed by up to the discovery
+// interval, and event time stands still while discovery fails.
+func (s Strategy[T]) AwaitDiscovery() Strategy[T] {
+	s.awaitDiscovery = true
+	return s.needsGenerator("AwaitDiscovery")
+}
+
+func (s Strategy[T]) needsGenerator(option string) Strategy[T] {
+	if s.generate != nil {
+		return s
+	}
+	return s.failed(fmt.Errorf("watermark.%s: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", option))
 }
 
 // MaxAhead keeps records that are more than d ahead of the wall clock from
@@ -103,7 +155,39 @@ func (s Strategy[T]) TimestampsOnly() Strategy[T] {
 }
 
 // Err says what is wrong with the arguments the strategy was made from.
-func (s Strategy[T]) Err() error { return s.err }
+func (s Strategy[T]) Err() error {
+	if s.err == nil && s.idle > 0 && s.wallLag > 0 {
+		return fmt.Errorf("watermark.FollowWallClock and Idle exclude each other, because an idle split has no watermark: remove Idle")
+	}
+	return s.err
+}
+
+// String describes the strategy and its options, as the graph command shows them.
+func (s Strategy[T]) String() string {
+	text := cmp.Or(s.name, "none")
+	option := func(set bool, name string, ms int64) {
+		if set {
+			text += fmt.Sprintf(" %s(%v)", name, time.Duration(ms)*time.Millisecond)
+		}
+	}
+	option(s.idle > 0, "idle", s.idle)
+	option(s.wallLag > 0, "follow-wall-clock", s.wallLag)
+	option(s.limited, "max-ahead", s.maxAhead)
+	option(s.align.Group != "", "align:"+s.align.Group, s.align.Drift)
+	if s.awaitDiscovery {
+		text += " await-discovery"
+	}
+	return text
+}
+
+// HasEventTime is false for NoEventTime and true for all other strategies.
+func (s Strategy[T]) HasEventTime() bool { return !s.excluded }
+
+// AwaitsDiscovery reports whether AwaitDiscovery was called.
+func (s Strategy[T]) AwaitsDiscovery() bool { return s.awaitDiscovery }
+
+// WallClockLag is the lag of FollowWallClock in milliseconds, 0 if there is none.
+func (s Strategy[T]) WallClockLag() int64 { return s.wallLag }
 
 // Generates reports whether the strategy makes watermarks at all; the zero
 // Strategy does not.

@@ -109,10 +109,14 @@ func (c *Context) host(subtask int) string {
 	return ""
 }
 
-// SetGauge sets a value.
+// SetGauge sets a value, or removes it if it is connector.UnknownGauge.
 func (c *Context) SetGauge(name, split string, value int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if value == connector.UnknownGauge {
+		delete(c.gauges, [2]string{name, split})
+		return
+	}
 	if c.gauges == nil {
 		c.gauges = map[[2]string]int64{}
 	}

@@ -52,6 +52,9 @@ type SourceSuite[T any, S connector.Split, E any] struct {
 //     meanwhile.
 //   - Watermark: no split is overtaken by the event time of another, and none
 //     holds it when it has finished.
+//   - Idle: a reader that is a connector.CatchUpReporter never confirms that a
+//     split is empty while the split has records to come, also when they are
+//     fetched and wait.
 //   - Leak: no goroutine stays, wherever a run is broken off.
 func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
 	if s.Key == nil {
@@ -79,6 +82,7 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 		{"Reassign", testReassign[T, S, E]},
 		{"Pause", testPause[T, S, E]},
 		{"Watermark", testWatermark[T, S, E]},
+		{"Idle", testIdle[T, S, E]},
 		{"Leak", testLeak[T, S, E]},
 	} {
 		t.Run(part.name, func(t *testing.T) {

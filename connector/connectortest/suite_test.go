@@ -121,6 +121,13 @@ type counter struct {
 
 func (r *counter) Start() error { return nil }
 
+func (r *counter) CaughtUp(string) (time.Time, bool) {
+	if r.fault == "confirm too early" {
+		return time.Now(), true
+	}
+	return time.Time{}, true
+}
+
 func (r *counter) AddSplits(parts []part) error {
 	r.parts, r.asked = append(r.parts, parts...), false
 	return nil
@@ -276,6 +283,7 @@ func TestSuiteFinds(t *testing.T) {
 		"mix splits up":          "watermark is at",
 		"ignore pauses":          "which is paused",
 		"read on while paused":   "with splits paused",
+		"confirm too early":      "the split would become idle",
 		"leak":                   "found unexpected goroutines",
 		"sleep in":               "neither called Wake nor",
 		"never end":              "though it was told that no more splits come",

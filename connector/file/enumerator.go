@@ -27,6 +27,19 @@ type enumerator struct {
 	memory     memory
 	unassigned []Split
 	waiting    []int // subtasks that asked in vain
+
+	discovery *connector.Discovery
+	retry     *connector.Retry
+	// done reports the last listing to the engine once its splits are assigned, which
+	// takes another backlog assignments. It is nil if no listing waits.
+	done    func()
+	backlog int
+}
+
+// listing is the result of one discovery.
+type listing struct {
+	files []Info
+	done  func()
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, splittable bool, restored *Enumeration) *enumerator {
@@ -44,8 +57,10 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, spli
 }
 
 func (e *enumerator) Start() error {
+	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
 	switch {
 	case e.config.every > 0:
+		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started:
 		e.ready = true // a bounded source looks once
@@ -57,6 +72,7 @@ func (e *enumerator) Start() error {
 
 // discover lists the files asked for, each once, in the order of their paths.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
+	done := e.discovery.Begin()
 	var found []Info
 	for _, t := range e.config.targets {
 		err := e.storage.List(ctx, t.dir, t.deep(), func(f Info) error {
@@ -70,7 +86,7 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Info) int { return strings.Compare(a.Path, b.Path) })
-	return slices.CompactFunc(found, func(a, b Info) bool { return a.Path == b.Path }), nil
+	return listing{slices.CompactFunc(found, func(a, b Info) bool { return a.Path == b.Path }), done}, nil
 }
 
 // discoveryError is a listing that failed.
@@ -92,7 +108,8 @@ func (e *enumerator) discovered(result any, err error) error {
 	if err != nil {
 		return e.failed(err)
 	}
-	found := result.([]Info)
+	e.retry.Succeeded()
+	found := result.(listing).files
 	quiet := found
 	if e.config.quiet > 0 {
 		quiet = e.quiet(found, time.Now())
@@ -109,6 +126,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	for _, f := range fresh {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
+	}
+	if e.done == nil {
+		e.done, e.backlog = result.(listing).done, len(e.unassigned)
 	}
 	e.started, e.ready = true, true
 	return e.serveWaiting()
@@ -145,6 +165,7 @@ func (e *enumerator) failed(err error) error {
 	case !e.ready, errors.Is(err, connector.ErrFatal):
 		return err
 	}
+	e.retry.Failed(e.config.place(e.config.where()), err)
 	if e.ctx.Context().Err() == nil {
 		e.ctx.Logger().Warn("file source could not look for new files; it will try again", "error", err)
 	}
@@ -175,7 +196,7 @@ func (e *enumerator) serveWaiting() error {
 		case !slices.Contains(readers, subtask):
 		case len(e.unassigned) > 0:
 			next := e.unassigned[0]
-			e.unassigned = e.unassigned[1:]
+			e.unassigned, e.backlog = e.unassigned[1:], e.backlog-1
 			if err := e.ctx.Assign(subtask, next); err != nil {
 				return err
 			}
@@ -192,12 +213,17 @@ func (e *enumerator) serveWaiting() error {
 		}
 	}
 	e.waiting = still
+	if e.done != nil && e.backlog <= 0 {
+		e.done()
+		e.done = nil
+	}
 	return nil
 }
 
 // AddSplitsBack puts the splits before the others: they are older.
 func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)
+	e.backlog += len(splits)
 	if !e.ready {
 		return nil
 	}

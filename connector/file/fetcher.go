@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -19,11 +20,11 @@ const batchRecords = 1024
 
 // fetcher is the SplitReader: it reads one split after the other.
 type fetcher[T any] struct {
-	ctx    context.Context // ends with the reader, not with a fetch
-	config *sourceConfig
-	format Format[T]
-	count  func(string, int64)
-	log    *slog.Logger
+	ctx     context.Context // ends with the reader, not with a fetch
+	config  *sourceConfig
+	format  Format[T]
+	counter connector.Counter
+	log     *slog.Logger
 	// storage is released by Close.
 	storage Storage
 	release func() error
@@ -81,7 +82,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 		return f.ctx.Err()
 	case errors.Is(err, fs.ErrNotExist) && f.config.skipVanished:
 		f.log.Warn("file source skips what is left of a file that is gone", "file", r.Path, "position", r.Next)
-		f.count("filesVanished", 1)
+		f.counter.Count("filesVanished", 1)
 		*into = splitreader.Batch[T]{Vals: into.Vals[:0], Times: into.Times[:0], Ends: into.Ends[:0]}
 		return f.finish(r, into)
 	}
@@ -162,7 +163,8 @@ func (f *fetcher[T]) part(r *reading[T]) *Part {
 		case !f.config.skip:
 			return failing(position, raw, err)
 		}
-		f.count("recordsUndecodable", 1)
+		f.counter.Count("recordsUndecodable", 1)
+		connector.ReportSkipped(f.counter, 1, fmt.Sprintf("%s at position %d", p.Path, position), err)
 		return nil
 	}
 	return p

@@ -2,6 +2,7 @@ package file
 
 import (
 	"context"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
@@ -21,7 +22,7 @@ type reader[T any] struct {
 func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, f Format[T]) *reader[T] {
 	reading, stop := context.WithCancel(ctx.Context())
 	fetcher := &fetcher[T]{
-		ctx: reading, config: c, format: f, count: ctx.Count, log: ctx.Logger(),
+		ctx: reading, config: c, format: f, counter: ctx, log: ctx.Logger(),
 		paused: map[string]bool{}, warning: splitreader.PanicWarning{Log: ctx.Logger()},
 	}
 	fetcher.storage, fetcher.release = c.connect()
@@ -49,6 +50,11 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	}
 	return status, err
 }
+
+// CaughtUp implements connector.CatchUpReporter. A split has something to read until
+// it is finished, however slow the storage or the format is, and a reader without
+// a split is idle only when the enumerator has none for it.
+func (r *reader[T]) CaughtUp(string) (time.Time, bool) { return time.Time{}, true }
 
 func (r *reader[T]) Close() error {
 	r.stop()

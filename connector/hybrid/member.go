@@ -3,6 +3,7 @@ package hybrid
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -50,6 +51,7 @@ type reading[T any] interface {
 	CheckpointComplete(checkpoint int64) error
 	PauseSplits(pause, resume []string) error
 	Close() error
+	connector.CatchUpReporter
 
 	addSplits(splits []Split) error
 	snapshot(checkpoint int64) ([]Split, error)
@@ -186,6 +188,10 @@ type typedReading[T any, S connector.Split, E any] struct {
 	connector.Reader[T, S]
 	source typed[T, S, E]
 	begin  begin
+}
+
+func (r typedReading[T, S, E]) CaughtUp(split string) (time.Time, bool) {
+	return connector.CaughtUp(r.Reader, split)
 }
 
 func (r typedReading[T, S, E]) addSplits(splits []Split) error {

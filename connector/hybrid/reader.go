@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -172,6 +173,21 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 		return connector.Nothing, nil
 	}
 	return status, nil
+}
+
+// CaughtUp implements connector.CatchUpReporter for the source that is being read.
+// The splits of later sources have yet to be read.
+func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
+	if split == "" {
+		if r.inner == nil || r.ended {
+			return time.Time{}, false
+		}
+		return r.inner.CaughtUp("")
+	}
+	if own := r.names.own([]string{split}); len(own) == 1 && r.inner != nil {
+		return r.inner.CaughtUp(own[0])
+	}
+	return time.Time{}, true
 }
 
 func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {

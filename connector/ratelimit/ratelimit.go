@@ -2,6 +2,8 @@
 package ratelimit
 
 import (
+	"time"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 )
@@ -95,6 +97,11 @@ func (r *reader[T, S]) Poll(out *connector.Output[T]) (connector.Status, error) 
 	status, err := r.Reader.Poll(out)
 	r.share.Used(len(out.Vals), status == connector.More)
 	return status, err
+}
+
+// CaughtUp implements connector.CatchUpReporter for the source's reader.
+func (r *reader[T, S]) CaughtUp(split string) (time.Time, bool) {
+	return connector.CaughtUp(r.Reader, split)
 }
 
 func (r *reader[T, S]) CheckpointComplete(checkpoint int64) error {

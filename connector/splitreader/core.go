@@ -246,6 +246,23 @@ func (r *core[E, T, S, St]) stands() bool {
 	return false
 }
 
+// CaughtUp implements connector.CatchUpReporter. ok is false unless the SplitReader
+// is a CatchUpReporter or is still being opened.
+func (r *core[E, T, S, St]) CaughtUp(split string) (at time.Time, ok bool) {
+	s := r.splits[split]
+	if s == nil {
+		return time.Time{}, false
+	}
+	if !s.from.opened.Load() {
+		return time.Time{}, true
+	}
+	reporter, ok := s.from.reader.(CatchUpReporter[S])
+	if !ok {
+		return time.Time{}, false
+	}
+	return reporter.CaughtUp(r.hooks.split(split, &s.state)), true
+}
+
 // HandleEvent ignores events.
 func (r *core[E, T, S, St]) HandleEvent(any) error { return nil }
 

@@ -30,6 +30,8 @@ type fetcher[E any, S connector.Split] struct {
 	changed chan struct{}
 	// rigid says that reader is there, and cannot pause single splits.
 	rigid atomic.Bool
+	// opened is set once reader may be read by other goroutines.
+	opened atomic.Bool
 
 	// Owned by Run.
 	reader SplitReader[E, S]
@@ -100,6 +102,7 @@ func (f *fetcher[E, S]) Run(ctx context.Context) error {
 		f.fail(err)
 		return nil
 	}
+	f.opened.Store(true)
 	if err := f.fetchAll(ctx); err != nil && ctx.Err() == nil {
 		f.fail(err)
 	}

@@ -45,6 +45,19 @@ type Pauser interface {
 	PauseSplits(pause, resume []string)
 }
 
+// CatchUpReporter is a SplitReader that can confirm that a split has nothing to
+// read. It makes the reader a connector.CatchUpReporter, whose documentation has the
+// meaning of the time.
+type CatchUpReporter[S connector.Split] interface {
+	// CaughtUp returns the latest time at which the split is known to have had no
+	// record after the given position, or the zero time. The position is that of
+	// the emitted records, so batches that are fetched and wait count as lag.
+	//
+	// Unlike the other methods, CaughtUp is called on the reader's goroutine,
+	// concurrently with Fetch, and possibly before HandleSplits. It must not block.
+	CaughtUp(split S) time.Time
+}
+
 // Batch is what one fetch brought of one split.
 type Batch[T any] struct {
 	// Split is the split's id, "" if the fetch brought nothing.

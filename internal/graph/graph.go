@@ -39,8 +39,9 @@ type Node struct {
 	Kind string
 	Role Role
 	// Stateful nodes need an explicit id.
-	Stateful bool
-	Keyed    bool
+	Stateful  bool
+	Keyed     bool
+	EventTime EventTime
 	// Parallelism is the number of subtasks, 0 = the job's.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.

@@ -22,6 +22,7 @@ func (g *Graph) Validate() error {
 	v.ids(g.Nodes)
 	v.edges(g.Nodes)
 	for _, n := range g.Nodes {
+		v.eventTime(n)
 		if n.Parallelism < 0 {
 			v.at(n, "parallelism %d: it must be at least 1", n.Parallelism)
 		}
@@ -29,9 +30,9 @@ func (g *Graph) Validate() error {
 	return errors.Join(v.errs...)
 }
 
-// Warnings tells what is legal but likely a mistake: results that nothing
-// consumes. A stream that ends in an operator with side effects of its own is
-// one of those, so it is no error.
+// Warnings returns what is legal but likely a mistake: results that nothing
+// consumes, which is right for an operator with side effects of its own, and event
+// time that cannot advance, which is right for a job that is drained.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -46,7 +47,7 @@ func (g *Graph) Warnings() []string {
 				site(n), kind(n), n.Label()))
 		}
 	}
-	return out
+	return append(out, g.eventTimeWarnings()...)
 }
 
 // CheckID returns an error unless id may name a job or an operator: 1 to 128

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
@@ -22,6 +23,7 @@ type enumerator struct {
 	log         *slog.Logger
 	config      connector.Config
 	metrics     *stage.Metrics
+	frontier    *frontier.Frontier
 	readers     []*stage.Task // by subtask
 	body        stage.SourceBody
 	restored    []byte
@@ -48,7 +50,7 @@ type enumerator struct {
 func newEnumerator(id string, body stage.SourceBody, w *wiring, restored []byte, log *slog.Logger) *enumerator {
 	return &enumerator{
 		id: id, body: body, readers: slices.Clone(w.sources[id]), parallelism: len(w.sources[id]), restored: restored,
-		config: w.configs[id], metrics: w.enumeratorMetrics[id],
+		config: w.configs[id], metrics: w.enumeratorMetrics[id], frontier: w.frontiers[id],
 		log: log.With("operator", id), wake: make(chan struct{}, 1), registered: map[int]bool{}, told: map[int]bool{},
 	}
 }
@@ -68,7 +70,7 @@ func (e *enumerator) post(f func() error) {
 // anew, registers the readers, and works until ctx ends or a callback fails.
 // Snapshots come behind all of that.
 func (e *enumerator) Run(ctx context.Context) (err error) {
-	ctx, cancel := context.WithCancel(health.WithOperator(ctx, e.id))
+	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = ctx
 	defer func() {
 		cancel()
@@ -117,6 +119,7 @@ func (e *enumerator) start() error {
 	if err := inner.Start(); err != nil {
 		return err
 	}
+	e.frontier.EnumeratorStarted()
 	for subtask, splits := range e.back {
 		if len(splits) == 0 {
 			continue
@@ -247,6 +250,7 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 	if e.assigned != nil {
 		e.assigned.add(subtask, ev.Splits)
 	}
+	ev.Seq = e.frontier.Send(subtask)
 	send := func() { e.readers[subtask].PostEvent(ev) }
 	if e.held {
 		e.outbox = append(e.outbox, send)

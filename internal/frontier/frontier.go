@@ -1,0 +1,247 @@
+// Package frontier tracks the event time of a source as a whole, across its
+// subtasks and its enumerator.
+//
+// A split that is discovered while the job runs may hold records that are behind
+// the event time of the other splits. The frontier serves three purposes:
+//
+//   - [Frontier.Emitted] is the event time that consumers have seen, against which
+//     the first records of a new split are compared.
+//   - [Frontier.Released] is an event time that no undiscovered split can undercut,
+//     for sources that await discovery.
+//   - [Frontier.QuietAt] is the wall-clock time at which a source without splits was
+//     known to have nothing to read.
+//
+// Released rests on one assumption, which is the out-of-orderness bound applied to
+// the whole input: a record that is written after time T is not behind a watermark
+// that was computed from records read before T. A discovery that begins at T finds
+// every split with records written before T. So the watermark at T is safe once
+// that discovery is done, except for the splits that it found, and those take part
+// in the minimum from the moment at which they are sent to a subtask.
+//
+// All subtasks emit the same Released value. It therefore does not matter
+// downstream which subtask gets a new split, or whether that subtask was idle.
+package frontier
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+)
+
+// none is the watermark before the first record, and unlimited is no bound.
+const none, unlimited = math.MinInt64, math.MaxInt64
+
+// Report is the event time of one subtask.
+type Report struct {
+	// Lowest is the minimum over the subtask's active splits. It falls when a split
+	// is added. For an idle subtask it is the maximum over its idle splits.
+	Lowest int64
+	// Emitted is the watermark that the subtask has passed on.
+	Emitted int64
+	Idle    bool
+	// Seq is the number of the last enumerator event that the report reflects.
+	Seq int64
+}
+
+type member struct {
+	Report
+	// sent is the number of the last event for the subtask.
+	sent int64
+	left bool
+}
+
+// Frontier is the shared event time of one source in one attempt. It is safe for
+// concurrent use.
+type Frontier struct {
+	mu      sync.Mutex
+	members []member
+	// wanted is true if the subtasks use Released or QuietAt.
+	wanted bool
+	// started is true once the enumerator has had the chance to call Discovers.
+	started, discovers bool
+	// epoch counts the restarts of subtasks. A round of an earlier epoch is void.
+	epoch int64
+
+	// reached is the highest value that the minimum over all splits has had, and
+	// bound is the value that reached had at the beginning of the last finished round.
+	reached, bound    int64
+	released, emitted int64
+	// idleSince is zero unless all subtasks are idle. discoveredAt is the beginning of
+	// the last finished round.
+	idleSince, discoveredAt time.Time
+}
+
+// New returns the frontier of a source with the given number of subtasks.
+func New(parallelism int) *Frontier {
+	f := &Frontier{members: make([]member, parallelism)}
+	for i := range f.members {
+		f.Join(i, false)
+	}
+	return f
+}
+
+// Join registers a subtask before it runs. A subtask that replaces a failed one
+// reads its records again, so the event time of the source starts over. wanted
+// is true if the subtask uses Released or QuietAt.
+func (f *Frontier) Join(subtask int, wanted bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m := &f.members[subtask]
+	m.Report, m.left = Report{Lowest: none, Emitted: none, Seq: m.sent}, false
+	f.wanted = wanted
+	f.epoch++
+	f.reached, f.bound, f.released, f.emitted = none, none, none, none
+	f.idleSince, f.discoveredAt = time.Time{}, time.Time{}
+}
+
+// Leave removes a subtask whose input has ended.
+func (f *Frontier) Leave(subtask int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.members[subtask].left = true
+	f.update()
+}
+
+// Send numbers an event of the enumerator for a subtask. Event time is not
+// released until the subtask has reported that number.
+func (f *Frontier) Send(subtask int) (seq int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.members[subtask].sent++
+	return f.members[subtask].sent
+}
+
+// Report updates the event time of a subtask.
+func (f *Frontier) Report(subtask int, r Report) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m := &f.members[subtask]
+	r.Seq = max(r.Seq, m.Seq)
+	m.Report = r
+	f.update()
+}
+
+func (f *Frontier) update() {
+	lowest, emitted := int64(unlimited), int64(unlimited)
+	idleLowest, idleEmitted := int64(none), int64(none)
+	active := false
+	for _, m := range f.members {
+		switch {
+		case m.left:
+		case m.Idle:
+			idleLowest, idleEmitted = max(idleLowest, m.Lowest), max(idleEmitted, m.Emitted)
+		default:
+			active, lowest, emitted = true, min(lowest, m.Lowest), min(emitted, m.Emitted)
+		}
+	}
+	switch {
+	case active:
+		f.idleSince = time.Time{}
+	case f.idleSince.IsZero():
+		f.idleSince = time.Now()
+		fallthrough
+	default:
+		lowest, emitted = idleLowest, idleEmitted
+	}
+	f.emitted = max(f.emitted, emitted)
+	if !f.started || f.inFlight() {
+		return
+	}
+	f.reached = max(f.reached, lowest)
+	if f.discovers {
+		lowest = min(lowest, f.bound)
+	}
+	f.released = max(f.released, lowest)
+}
+
+// inFlight reports whether a subtask has yet to report an event that was sent to it.
+func (f *Frontier) inFlight() bool {
+	for _, m := range f.members {
+		if !m.left && m.Seq < m.sent {
+			return true
+		}
+	}
+	return false
+}
+
+// Emitted returns the event time that consumers of the source have been sent.
+func (f *Frontier) Emitted() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.emitted
+}
+
+// Released returns the watermark that every subtask may emit. limited is true if
+// the last discovery, and not a split, keeps it from being higher. idle is true if
+// all subtasks are idle and nothing remains to be released.
+func (f *Frontier) Released() (watermark int64, limited, idle bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	limited = f.discovers && f.released == f.bound && f.bound < f.reached
+	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !f.inFlight()
+}
+
+// QuietAt returns the beginning of the last finished discovery, if all subtasks
+// had been idle for d by then and still are. Otherwise it returns the zero time.
+func (f *Frontier) QuietAt(d time.Duration) time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.idleSince.IsZero() || f.inFlight() || f.discoveredAt.Sub(f.idleSince) < d {
+		return time.Time{}
+	}
+	return f.discoveredAt
+}
+
+// EnumeratorStarted is called when the enumerator's Start has returned.
+func (f *Frontier) EnumeratorStarted() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.started = true
+	f.update()
+}
+
+// Discovers declares that the enumerator looks for splits periodically. It reports
+// whether the subtasks need to be informed of the rounds.
+func (f *Frontier) Discovers() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.discovers = true
+	return f.wanted
+}
+
+// Round is one discovery.
+type Round struct {
+	epoch, reached int64
+	began          time.Time
+}
+
+// Begin is called before the enumerator lists the input.
+func (f *Frontier) Begin() Round {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return Round{f.epoch, f.reached, time.Now()}
+}
+
+// Done is called when all splits that the round has found were sent to subtasks.
+func (f *Frontier) Done(r Round) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if r.epoch == f.epoch {
+		f.bound, f.discoveredAt = max(f.bound, r.reached), r.began
+		f.update()
+	}
+}
+
+type contextKey struct{}
+
+// NewContext returns the context for the enumerator of the source.
+func NewContext(ctx context.Context, f *Frontier) context.Context {
+	return context.WithValue(ctx, contextKey{}, f)
+}
+
+// FromContext returns the frontier of an enumerator's context, or nil.
+func FromContext(ctx context.Context) *Frontier {
+	f, _ := ctx.Value(contextKey{}).(*Frontier)
+	return f
+}

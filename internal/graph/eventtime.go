@@ -1,0 +1,76 @@
+package graph
+
+import (
+	"fmt"
+	"slices"
+)
+
+// EventTime is the part that a node plays in event time.
+type EventTime uint8
+
+const (
+	// PassesEventTime is a node that neither makes nor needs watermarks.
+	PassesEventTime EventTime = iota
+	// UsesEventTime is an operator with windows or event timers.
+	UsesEventTime
+	// MakesWatermarks is a source with a watermark strategy.
+	MakesWatermarks
+	// HoldsUntilEnd is a bounded source without watermarks.
+	HoldsUntilEnd
+	// HoldsForever is an unbounded source without watermarks.
+	HoldsForever
+	// NoEventTime is a source that takes no part in event time.
+	NoEventTime
+)
+
+// Sources returns the sources upstream of the node, each once.
+func (n *Node) Sources() []*Node {
+	var sources []*Node
+	seen := map[*Node]bool{}
+	var visit func(*Node)
+	visit = func(n *Node) {
+		if n == nil || seen[n] {
+			return
+		}
+		seen[n] = true
+		if n.Role == Source {
+			sources = append(sources, n)
+		}
+		for _, e := range n.Inputs {
+			visit(e.From)
+		}
+	}
+	visit(n)
+	return sources
+}
+
+// eventTimeWarnings names each source that keeps windows or event timers from ever firing.
+func (g *Graph) eventTimeWarnings() []string {
+	var warnings []string
+	warned := map[*Node]bool{}
+	for _, n := range g.Nodes {
+		if n.EventTime != UsesEventTime {
+			continue
+		}
+		for _, s := range n.Sources() {
+			if s.EventTime != HoldsForever || warned[s] {
+				continue
+			}
+			warned[s] = true
+			warnings = append(warnings, fmt.Sprintf("%s: source %q is unbounded and has no watermark strategy, so the windows and event timers of %s %q never fire; "+
+				"add watermark.Bounded(5*time.Second, eventTimeOfRecord) as the last argument of stream.From, or watermark.NoEventTime[T]() if the source takes no part in event time",
+				site(s), s.Label(), kind(n), n.Label()))
+		}
+	}
+	return warnings
+}
+
+// eventTime refuses an operator for which every record would be late.
+func (v *validation) eventTime(n *Node) {
+	if n.EventTime != UsesEventTime {
+		return
+	}
+	if sources := n.Sources(); len(sources) > 0 && !slices.ContainsFunc(sources, func(s *Node) bool { return s.EventTime != NoEventTime }) {
+		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give source %q a strategy such as watermark.Bounded", sources[0].Label())
+	}
+}

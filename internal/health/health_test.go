@@ -1,0 +1,104 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// watched is a monitor with its log, in virtual time.
+type watched struct {
+	*Monitor
+	t   *testing.T
+	ctx context.Context
+	log strings.Builder
+}
+
+func watch(t *testing.T) *watched {
+	w := &watched{t: t}
+	w.Monitor = NewMonitor(slog.New(slog.NewTextHandler(&w.log, nil)))
+	w.ctx = WithOperator(NewContext(t.Context(), w.Monitor), "in")
+	return w
+}
+
+// after lets time pass, checks, and expects one line with all the parts, or no line without parts.
+func (w *watched) after(d time.Duration, parts ...string) {
+	w.t.Helper()
+	<-time.After(d)
+	w.Check()
+	got := w.log.String()
+	w.log.Reset()
+	if want := min(len(parts), 1); strings.Count(got, "\n") != want {
+		w.t.Fatalf("want %d lines, got %q", want, got)
+	}
+	for _, part := range parts {
+		if !strings.Contains(got, part) {
+			w.t.Errorf("%q lacks %q", got, part)
+		}
+	}
+}
+
+func TestRetryWarnsAfterTheGraceAndPeriodically(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		a, b := NewRetry(w.ctx, "fetching"), NewRetry(w.ctx, "fetching")
+		a.Failed("broker:9092", errors.New("brief"))
+		w.after(RetryGrace - time.Millisecond)
+		a.Succeeded()
+		w.after(time.Minute)
+
+		a.Failed("broker:9092", errors.New("refused"))
+		b.Failed("broker:9092", errors.New("refused"))
+		w.after(RetryGrace, "WARN", "operator=in", "operation=fetching", "address=broker:9092", "cause=refused", "failures=2")
+		w.after(retryWarnInterval - time.Second)
+		w.after(time.Second, "WARN", "for=32s")
+		a.Succeeded()
+		if p := w.Problems(); len(p) != 1 || p[0].Failures != 1 {
+			t.Errorf("one of two subtasks still fails; problems: %+v", p)
+		}
+		b.Succeeded()
+		w.after(time.Second, "INFO", "no longer")
+		if got := w.Failures()["in"]; got != 3 {
+			t.Errorf("%d failures counted, want 3", got)
+		}
+	})
+}
+
+func TestRetryEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		ctx, cancel := context.WithCancel(w.ctx)
+		NewRetry(ctx, "fetching").Failed("", errors.New("refused"))
+		cancel()
+		w.after(time.Minute)
+	})
+}
+
+func TestDropsAreLoggedAtOnceAndThenSummarized(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		drop := func(record string) {
+			d := DropsOf(w.ctx, Skipped)
+			d.SetExample(record, "bad")
+			d.Add(1)
+		}
+		drop("r1")
+		w.after(0, "records were skipped", "operator=in", "records=1", "first=r1", "cause=bad")
+		drop("r2")
+		drop("r3")
+		w.after(minDropWarnInterval - time.Second)
+		w.after(time.Second, "records=2", "total=3", "first=r2")
+		drop("r4")
+		w.after(minDropWarnInterval) // The interval has doubled.
+		w.Flush()
+		w.after(0, "records=1", "total=4", "first=r4")
+		w.after(time.Hour)
+		if late, skipped := w.Dropped(Late), w.Dropped(Skipped); late != 0 || skipped != 4 {
+			t.Errorf("%d late and %d skipped, want 0 and 4", late, skipped)
+		}
+	})
+}

@@ -1,0 +1,52 @@
+package stream
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/window"
+)
+
+// windowDrops reports the records that a window operator drops.
+type windowDrops struct {
+	// late is nil if late records go to a side output with a consumer.
+	late, skipped *health.Drops
+}
+
+func newWindowDrops(c *stage.Context, lateConsumed bool) windowDrops {
+	d := windowDrops{skipped: health.DropsOf(c.Context, health.Skipped)}
+	if !lateConsumed {
+		d.late = health.DropsOf(c.Context, health.Late)
+	}
+	return d
+}
+
+func (d windowDrops) describeLate(key any, ts, watermark int64) {
+	d.late.SetExample(describeRecord(key, ts), fmt.Sprintf("its windows had closed at the watermark %s; "+
+		"raise the bound of the watermark strategy, use stream.AllowedLateness, or keep such records with stream.LateTo and stream.SideOutput", formatMillis(watermark)))
+}
+
+func (d windowDrops) describeGap(key any, ts int64) {
+	d.skipped.SetExample(describeRecord(key, ts), "it is in no window, because the slide is larger than the window size")
+}
+
+func (d windowDrops) describeLeftOut(key any, w window.Span) {
+	d.skipped.SetExample(fmt.Sprintf("key %v in window %v", key, w), "the aggregate leaves out values that are not numbers")
+}
+
+// describeRecord identifies a record by its key and its event time.
+func describeRecord(key any, ts int64) string {
+	at := "without event time"
+	if ts != connector.NoTimestamp {
+		at = "at " + formatMillis(ts)
+	}
+	if key == (NoKey{}) {
+		return "a record " + at
+	}
+	return fmt.Sprintf("key %v %s", key, at)
+}
+
+func formatMillis(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

@@ -1,0 +1,312 @@
+package stream
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/watermark"
+)
+
+// sourceOp drives a source's reader.
+type sourceOp[T any, S connector.Split, E any] struct {
+	base
+	body   sourceBody[T, S, E]
+	codec  codec.Codec[S]
+	reader connector.Reader[T, S]
+	emit   *stage.Emitter[T]
+	out    *connector.Output[T]
+	splits *watermark.Splits[T]
+	active func()
+	align  aligner
+	ahead  int64 // records counted as such
+	waited bool  // somebody was told that the reader holds back time
+
+	// rest is what a punctuated watermark cut off the last batch.
+	rest   stage.Rows[T]
+	status connector.Status
+
+	hold     hold
+	clock    pollClock
+	cost     stage.CallCost
+	shared   sharedTime
+	newSplit newSplits
+}
+
+func (o *sourceOp[T, S, E]) Connect(_ string, to any) error {
+	if o.emit == nil {
+		o.emit = stage.NewEmitter[T]()
+	}
+	return o.emit.Connect(to)
+}
+
+func (o *sourceOp[T, S, E]) OnActive(f func()) { o.active = f }
+
+// Join makes the subtask a member of its alignment and of its source's frontier.
+func (o *sourceOp[T, S, E]) Join(c *stage.Context) {
+	if c.Batch {
+		o.body.strategy = o.body.strategy.TimestampsOnly()
+	}
+	o.align.join(c, o.body.strategy.Alignment())
+	o.shared.join(c, o.body.strategy.AwaitsDiscovery(), o.body.strategy.WallClockLag())
+}
+
+func (o *sourceOp[T, S, E]) Open(c *stage.Context) error {
+	if err := o.base.Open(c); err != nil {
+		return err
+	}
+	if o.emit == nil {
+		o.emit = stage.NewEmitter[T]()
+	}
+	o.emit.CountInto(&c.Metrics.RecordsOut)
+	limit := stage.BatchLimit[T]()
+	if c.PollLimit > 0 {
+		limit = min(limit, c.PollLimit)
+	}
+	o.out = connector.NewOutput[T](limit)
+	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
+	o.splits = watermark.NewSplits(o.body.strategy)
+	o.codec = o.body.src.SplitCodec()
+	r, err := o.body.src.NewReader(readerContext{c})
+	if err != nil {
+		return o.fail(err)
+	}
+	o.reader = r
+	if reporter, ok := r.(connector.CatchUpReporter); ok {
+		o.splits.Confirm(reporter.CaughtUp)
+	}
+	if err := r.Start(); err != nil {
+		return o.fail(err)
+	}
+	if c.Restore == nil {
+		return nil
+	}
+	if err := o.body.checkSplits(c.Restore.SplitFormat); err != nil {
+		return o.fail(err)
+	}
+	return o.addSplits(c.Restore.Splits)
+}
+
+func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
+	if len(encoded) == 0 {
+		return nil
+	}
+	splits, err := o.body.decodeSplits(encoded)
+	if err != nil {
+		return o.fail(err)
+	}
+	for _, s := range splits {
+		o.addSplit(s.SplitID())
+	}
+	if err := o.alignAnew(); err != nil {
+		return err
+	}
+	if err := o.reader.AddSplits(splits); err != nil {
+		return o.fail(err)
+	}
+	return nil
+}
+
+// addSplit makes a split hold event time.
+func (o *sourceOp[T, S, E]) addSplit(id string) {
+	o.splits.Add(id)
+	o.newSplit.add(id, o.ctx.Frontier.Emitted())
+}
+
+func (o *sourceOp[T, S, E]) Event(e stage.SourceEvent) error {
+	o.shared.seq = max(o.shared.seq, e.Seq)
+	var err error
+	switch {
+	case e.Splits != nil:
+		if len(e.Splits) == 0 {
+			o.splits.Unassigned()
+		}
+		return o.addSplits(e.Splits)
+	case e.NoMoreSplits:
+		err = o.reader.NoMoreSplits()
+	default:
+		err = o.reader.HandleEvent(e.Custom)
+	}
+	if err != nil {
+		return o.fail(err)
+	}
+	return nil
+}
+
+func (o *sourceOp[T, S, E]) Poll() (connector.Status, bool, error) {
+	st, forward, err := o.poll()
+	if st == connector.End {
+		o.align.leave()
+		o.shared.leave()
+	}
+	return st, forward, err
+}
+
+func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
+	if len(o.rest.Vals) > 0 {
+		return o.pass(o.status)
+	}
+	if held, err := o.isHeld(); held || err != nil {
+		return connector.Nothing, false, err
+	}
+	o.out.Reset()
+	o.out.Limit(o.ctx.Pacer.PollLimit())
+	o.runs = anyCode
+	begin := o.clock.now()
+	st, err := o.reader.Poll(o.out)
+	end := o.clock.now()
+	if err != nil {
+		return st, false, o.fail(err)
+	}
+	for _, id := range o.out.OpenedSplits() {
+		o.addSplit(id)
+	}
+	n := len(o.out.Vals)
+	o.clock.add(begin, end, n == 0 && st != connector.More)
+	st = o.hold.polled(st, n)
+	if n == 0 {
+		o.runs = noCode
+		forward := o.finishSplits()
+		return st, forward, nil
+	}
+	if len(o.out.Times) != n {
+		return st, false, o.fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
+	}
+	o.cost.Observe(o.ctx.Pacer, end-begin)
+	o.body.strategy.AssignAll(o.out.Vals, o.out.Times)
+	if id := o.out.SplitID(); o.newSplit.watches(id) {
+		o.newSplit.observe(id, o.out.Times, o.ctx.Frontier.Emitted())
+	}
+	o.rest.Vals, o.rest.Times = o.out.Vals, o.out.Times
+	return o.pass(st)
+}
+
+// pass emits the records up to where the split's watermark wants to be
+// forwarded.
+func (o *sourceOp[T, S, E]) pass(st connector.Status) (connector.Status, bool, error) {
+	rows, forward := o.rest, false
+	o.runs = anyCode // the watermark generator
+	if o.body.strategy.Generates() {
+		step := o.splits.OnBatch(o.out.SplitID(), rows.Vals, rows.Times, o.ctx.Now())
+		if step.Active {
+			o.active()
+		}
+		rows.Vals, rows.Times = rows.Vals[:step.Taken], rows.Times[:step.Taken]
+		forward = step.Forward
+	}
+	o.runs = noCode
+	err := o.emit.Pass(&rows)
+	n := len(rows.Vals)
+	o.ctx.Pacer.Handled(n)
+	o.rest.Vals, o.rest.Times = o.rest.Vals[n:], o.rest.Times[n:]
+	o.status = st
+	if len(o.rest.Vals) > 0 {
+		return connector.More, forward, err
+	}
+	return st, o.finishSplits() || forward, err
+}
+
+func (o *sourceOp[T, S, E]) finishSplits() bool {
+	ids := o.out.FinishedSplits()
+	for _, id := range ids {
+		o.splits.Release(id)
+		o.newSplit.remove(id)
+		o.ctx.Metrics.DropGauges(id)
+	}
+	return len(ids) > 0
+}
+
+func (o *sourceOp[T, S, E]) Watermark(now int64, backPressured bool) (int64, bool) {
+	if !o.body.strategy.HasEventTime() {
+		return watermark.End, false
+	}
+	o.runs = anyCode // the reader's CaughtUp and the watermark generators
+	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.stood())
+	if o.shared.wallLag > 0 {
+		o.splits.FollowWallClock(o.ctx.Now())
+	}
+	o.splits.Advance()
+	o.runs = noCode
+	o.newSplit.warn(false)
+	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
+	if !o.waited && o.splits.Waiting() >= time.Minute {
+		o.waited = true
+		o.ctx.Logger.Warn("a reader holds back event time, as it has no split: its enumerator tells it by Assign without splits, or NoMoreSplits, if it is to have none")
+	}
+	if n := o.splits.Ahead(); n > o.ahead {
+		o.ctx.Metrics.Counter("recordsAhead").Add(n - o.ahead)
+		o.ahead = n
+	}
+	return o.shared.advance(o.splits)
+}
+
+func (o *sourceOp[T, S, E]) Flush() error { return o.emit.Flush() }
+
+func (o *sourceOp[T, S, E]) Pending() bool { return len(o.rest.Vals) > 0 }
+
+func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	splits, err := o.reader.Snapshot(b.ID)
+	if err != nil {
+		return stage.Part{}, o.fail(err)
+	}
+	f := o.codec.Format()
+	p := stage.Part{SplitFormat: &f, Splits: make([][]byte, len(splits))}
+	for i, s := range splits {
+		if p.Splits[i], err = o.codec.Append(nil, s); err != nil {
+			return stage.Part{}, o.fail(fmt.Errorf("split %q: %w", s.SplitID(), err))
+		}
+	}
+	return p, nil
+}
+
+func (o *sourceOp[T, S, E]) CheckpointComplete(id int64) error {
+	if err := o.reader.CheckpointComplete(id); err != nil {
+		return o.fail(err)
+	}
+	return nil
+}
+
+func (o *sourceOp[T, S, E]) Close() error {
+	o.align.leave()
+	o.newSplit.warn(true)
+	if o.reader == nil {
+		return nil
+	}
+	if err := o.reader.Close(); err != nil {
+		return o.fail(err)
+	}
+	return nil
+}
+
+// readerContext is a connector.ReaderContext over an operator's context.
+type readerContext struct{ c *stage.Context }
+
+func (r readerContext) Context() context.Context   { return r.c.Context }
+func (r readerContext) Logger() *slog.Logger       { return r.c.Logger }
+func (r readerContext) Subtask() int               { return r.c.Subtask }
+func (r readerContext) Parallelism() int           { return r.c.Parallelism }
+func (r readerContext) Wake()                      { r.c.Wake() }
+func (r readerContext) Count(name string, n int64) { r.c.Metrics.Count(r.c.Context, name, n) }
+func (r readerContext) SendEvent(event any) {
+	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Event: event})
+}
+
+func (r readerContext) RequestSplit() {
+	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Request: true, Host: r.Host()})
+}
+
+func (r readerContext) Host() string {
+	host, _ := os.Hostname()
+	return host
+}
+
+func (r readerContext) Config() connector.Config { return r.c.Config() }
+
+func (r readerContext) SetGauge(name, split string, value int64) {
+	r.c.Metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
+}

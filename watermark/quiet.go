@@ -1,0 +1,112 @@
+package watermark
+
+import "time"
+
+// Confirm sets the function that Tick asks whether a split has nothing to read;
+// see connector.CatchUpReporter for its contract. Without one, or where ok is
+// false, a split is quiet while it brings no records.
+func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
+	s.caughtUp = caughtUp
+}
+
+// Tick moves the idle clocks to now, in milliseconds of a monotonic clock.
+// running is true if the source was free to emit all the time since the last
+// Tick: time in which it was back-pressured, or stopped by an alignment, counts
+// for no split. A split whose records came between two Ticks is quiet from the
+// second on. The clock of a split for which Confirm's function answers follows
+// those answers instead of now and running.
+func (s *Splits[T]) Tick(now int64, running bool) {
+	passed := now - s.ticked
+	if !s.clock || !running {
+		passed = 0
+	}
+	s.ticked, s.clock = now, true
+	if len(s.order) == 0 {
+		s.tick(s.nothing, passed)
+		s.without += passed
+	}
+	for _, sp := range s.busy {
+		s.tick(sp, passed)
+	}
+}
+
+func (s *Splits[T]) tick(sp *split[T], passed int64) {
+	timeout := max(s.strategy.idle, s.strategy.wallLag)
+	switch {
+	case timeout == 0:
+	case sp.stirred:
+		sp.quiet, sp.stirred, sp.confirmed = 0, false, time.Time{}
+	case sp.paused:
+		sp.confirmed = time.Time{}
+	default:
+		if s.caughtUp != nil {
+			if at, ok := s.caughtUp(sp.id); ok {
+				sp.confirm(at, timeout)
+				return
+			}
+		}
+		sp.quiet += passed
+		sp.unconfirmed += passed
+	}
+}
+
+// confirm moves the clock of a split to the time of its reader's last confirmation.
+func (sp *split[T]) confirm(at time.Time, timeout int64) {
+	if at.IsZero() || sp.confirmed.IsZero() {
+		sp.quiet, sp.confirmed = 0, at
+		return
+	}
+	// A long gap between two confirmations may be a freeze of the whole machine,
+	// producers included. No single gap is enough for the timeout.
+	if gap := at.Sub(sp.confirmed).Milliseconds(); gap > 0 {
+		sp.quiet += min(gap, (timeout+1)/2)
+		sp.confirmed = sp.confirmed.Add(time.Duration(gap) * time.Millisecond)
+	}
+}
+
+// FollowWallClock raises the watermarks of quiet splits if the strategy has that
+// option. Call it between Tick and Advance, with the wall clock in milliseconds.
+func (s *Splits[T]) FollowWallClock(wall int64) {
+	lag := s.strategy.wallLag
+	if lag == 0 {
+		return
+	}
+	elapsed := wall - s.wall
+	s.wall = wall
+	for _, sp := range s.busy {
+		quietAt := wall
+		if !sp.confirmed.IsZero() {
+			quietAt -= time.Since(sp.confirmed).Milliseconds()
+		} else if elapsed-sp.unconfirmed > lag/2+1 {
+			sp.quiet = 0 // The reader was not polled for a while, so records may be waiting.
+		}
+		sp.unconfirmed = 0
+		if !sp.stirred && !sp.paused && sp.quiet >= lag {
+			s.combined.raise(sp.channel, quietAt-lag-1)
+		}
+	}
+}
+
+// Slowest returns the active split with the lowest watermark, as of the last
+// Advance. Unlike Watermark, this watermark falls when a split is added. The id is
+// "" if the subtask has no split. If no split is active, ok is false and the
+// watermark is the highest of the idle splits.
+func (s *Splits[T]) Slowest() (id string, watermark int64, ok bool) {
+	channels := s.combined.channels
+	if len(s.order) == 0 {
+		return "", channels[0].watermark, channels[0].state == active
+	}
+	for _, sp := range s.busy {
+		if c := channels[sp.channel]; c.state == active && (!ok || c.watermark < watermark) {
+			id, watermark, ok = sp.id, c.watermark, true
+		}
+	}
+	if ok {
+		return id, watermark, true
+	}
+	watermark = None
+	for _, sp := range s.order {
+		watermark = max(watermark, channels[sp.channel].watermark)
+	}
+	return "", watermark, false
+}

@@ -1,0 +1,108 @@
+package watermark
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestIdleNeedsConfirmationsForTheWholeTimeout(t *testing.T) {
+	const unconfirmed = -1
+	for name, c := range map[string]struct {
+		// confirmations are in seconds, one per tick. The ticks are a minute apart.
+		confirmations []int
+		idle          bool
+	}{
+		"confirmed throughout":     {[]int{0, 4, 8, 10}, true},
+		"not for long enough":      {[]int{0, 4, 8, 9}, false},
+		"lagging or unreachable":   {[]int{unconfirmed, unconfirmed, unconfirmed}, false},
+		"interrupted":              {[]int{0, 4, 8, unconfirmed, 9, 13, 17}, false},
+		"a stale confirmation":     {[]int{0, 1, 1, 1, 1}, false},
+		"one gap, as after a stop": {[]int{0, 1, 600}, false},
+	} {
+		s := tracker(t, Monotonous(click.EventTime).Idle(10*time.Second))
+		var at time.Time
+		s.Confirm(func(string) (time.Time, bool) { return at, true })
+		feed(s, "a", 1)
+		s.Tick(0, true)
+		for i, seconds := range c.confirmations {
+			if at = (time.Time{}); seconds != unconfirmed {
+				at = time.Unix(int64(seconds), 0)
+			}
+			s.Tick(int64(i+1)*60_000, true)
+			s.Advance()
+		}
+		if s.Idle() != c.idle {
+			t.Errorf("%s: idle is %t", name, s.Idle())
+		}
+	}
+}
+
+func TestWallClockIsFollowedOnlyUpToTheLastConfirmation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := tracker(t, Monotonous(click.EventTime).FollowWallClock(2*time.Second))
+		var at time.Time
+		s.Confirm(func(string) (time.Time, bool) { return at, true })
+		step := func(d time.Duration, confirm bool) int64 {
+			if <-time.After(d); confirm {
+				at = time.Now()
+			}
+			s.Tick(0, true)
+			s.FollowWallClock(time.Now().UnixMilli())
+			s.Advance()
+			return s.Watermark()
+		}
+		feed(s, "a", 1000)
+		for range 3 {
+			if got := step(time.Second, true); got != 999 {
+				t.Fatalf("watermark %d before the split was quiet for the lag", got)
+			}
+		}
+		got := step(time.Second, true)
+		if want := time.Now().UnixMilli() - 2001; got != want {
+			t.Fatalf("watermark %d, want %d", got, want)
+		}
+		if after := step(time.Hour, false); after != got {
+			t.Errorf("the watermark moved by %d ms without a confirmation", after-got)
+		}
+	})
+}
+
+func TestWallClockIsNotFollowedAcrossAPauseOfPolling(t *testing.T) {
+	s := tracker(t, Monotonous(click.EventTime).FollowWallClock(time.Second))
+	feed(s, "a", 1)
+	step := func(polled, wall int64) int64 {
+		s.Tick(polled, true)
+		s.FollowWallClock(wall)
+		s.Advance()
+		return s.Watermark()
+	}
+	step(0, 50_000)
+	if got := step(1000, 51_000); got != 49_999 {
+		t.Fatalf("watermark %d, want 49999", got)
+	}
+	if got := step(1200, 90_000); got != 49_999 {
+		t.Errorf("watermark %d after 39 s of which the reader was polled for 200 ms", got)
+	}
+}
+
+func TestStrategyDescriptionsAndConflicts(t *testing.T) {
+	base := Bounded(5*time.Second, click.EventTime)
+	for want, s := range map[string]Strategy[click]{
+		"none": {}, "no event time": NoEventTime[click](), "monotonous": Monotonous(click.EventTime),
+		"bounded(5s) idle(1m0s) await-discovery": base.Idle(time.Minute).AwaitDiscovery(),
+		"bounded(5s) follow-wall-clock(30s)":     base.FollowWallClock(30 * time.Second),
+	} {
+		if s.String() != want || s.Err() != nil {
+			t.Errorf("got %q with error %v, want %q", s, s.Err(), want)
+		}
+	}
+	for _, s := range []Strategy[click]{
+		base.FollowWallClock(0), base.Idle(time.Second).FollowWallClock(time.Second),
+		NoEventTime[click]().AwaitDiscovery(), Strategy[click]{}.FollowWallClock(time.Second),
+	} {
+		if s.Err() == nil {
+			t.Errorf("%v is accepted", s)
+		}
+	}
+}
