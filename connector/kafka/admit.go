@@ -36,9 +36,9 @@ func (e *MissingOffsetError) Error() string {
 // admission checks splits against the cluster before they are read: a fetch
 // would jump or spin.
 type admission struct {
-	config *sourceConfig
-	adm    *kadm.Client
-	count  func(string, int64)
+	config  *sourceConfig
+	adm     *kadm.Client
+	counter connector.Counter
 }
 
 // admit returns the splits as they are to be read.
@@ -95,7 +95,9 @@ func (a admission) place(s Split, start, end, stable int64) (Split, error) {
 		to = stable
 	}
 	if to > s.Next {
-		a.count("offsetsSkipped", to-s.Next)
+		a.counter.Count("offsetsSkipped", to-s.Next)
+		connector.ReportSkipped(a.counter, to-s.Next, fmt.Sprintf("%s at offset %d", s.partition(), s.Next),
+			fmt.Errorf("the offset no longer exists, and kafka.OnMissingOffset resumes at %d", to))
 	}
 	return s.At(to, -1), nil
 }

@@ -75,6 +75,13 @@ func (e *UndecodableError) Unwrap() error { return e.Err }
 // errTombstone is why a nil value is undecodable by default.
 var errTombstone = errors.New("the value is nil (a tombstone); kafka.SkipTombstones drops such records, kafka.DecodeTombstones hands nil to the codec")
 
+var errTombstoneSkipped = errors.New("the value is nil (a tombstone), and the source has kafka.SkipTombstones")
+
+// recordName identifies a record in messages.
+func recordName(r *kgo.Record) string {
+	return fmt.Sprintf("%s[%d] at offset %d", r.Topic, r.Partition, r.Offset)
+}
+
 // decode appends the elements of a record to a batch. end is the position
 // behind the record.
 type decode[T any] func(r *kgo.Record, into *splitreader.Batch[T], end int64) error
@@ -94,18 +101,26 @@ type decoding[T any] struct {
 // decodeValues decodes by a codec for values. What a codec can leave where it
 // was fetched to is not copied: the client uses that memory again only if copies
 // is set.
-func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, count func(string, int64)) decoding[T] {
-	d := decoding[T]{tombstones: tombstones == decodeTombstones, copies: true}
+func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, counter connector.Counter) decoding[T] {
+	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
+	nilTombstones := tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
+	d := decoding[T]{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}
 	if v, ok := values.(codec.Viewer[T]); ok {
 		values, d.copies = v.View(), false
 	}
 	d.many, _ = values.(codec.BatchDecoder[T])
 	d.one = func(r *kgo.Record, into *splitreader.Batch[T], end int64) error {
-		if r.Value == nil && tombstones != decodeTombstones {
-			if tombstones == skipTombstones {
-				count("tombstonesSkipped", 1)
-				return nil
-			}
+		switch {
+		case r.Value != nil:
+		case nilTombstones:
+			var tombstone T
+			into.Append(tombstone, millis(r), end)
+			return nil
+		case tombstones == skipTombstones:
+			counter.Count("tombstonesSkipped", 1)
+			connector.ReportSkipped(counter, 1, recordName(r), errTombstoneSkipped)
+			return nil
+		case tombstones == failTombstones:
 			return errTombstone
 		}
 		v, err := values.Decode(r.Value)

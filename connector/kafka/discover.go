@@ -19,6 +19,11 @@ const (
 	// topicGrace is how long a topic that was just created may take to be
 	// known everywhere.
 	topicGrace = 5 * time.Second
+	// metadataLag is how old the metadata that a discovery sees may be. It covers the
+	// client's cache and the time that a change takes to reach all brokers.
+	metadataLag = 500 * time.Millisecond
+	// slowAnswer is how long a request may wait before it counts as failing.
+	slowAnswer = 2 * time.Second
 )
 
 // discovery is what one look at the cluster found.
@@ -26,12 +31,16 @@ type discovery struct {
 	topics map[string]kadm.TopicDetail
 	// found are the partitions not known before, with their offsets.
 	found []Split
+	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
+	done func()
 }
 
 // discoverer looks for partitions. It holds no state of its own.
 type discoverer struct {
 	config *sourceConfig
 	adm    *kadm.Client
+	// rounds is nil unless event time depends on discovery.
+	rounds *connector.Discovery
 }
 
 // lookUntilFound looks again and again until all topics are there, for the
@@ -48,11 +57,18 @@ func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Iden
 // look finds the partitions of the source's topics and the offsets of those
 // that are new.
 func (d discoverer) look(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
-	topics, err := d.list(ctx)
+	done := d.rounds.Begin()
+	if d.rounds != nil && !pause(ctx, metadataLag) {
+		return nil, ctx.Err()
+	}
+	topics, complete, err := d.list(ctx)
 	if err != nil {
 		return nil, err
 	}
 	found := &discovery{topics: topics}
+	if complete {
+		found.done = done
+	}
 	var parts []partition
 	for _, t := range topics {
 		for _, p := range t.Partitions {
@@ -99,13 +115,14 @@ func (d discoverer) splits(ctx context.Context, topics map[string]kadm.TopicDeta
 	return splits, nil
 }
 
-// list returns the topics that the source is to read.
-func (d discoverer) list(ctx context.Context) (map[string]kadm.TopicDetail, error) {
-	topics := map[string]kadm.TopicDetail{}
+// list returns the topics that the source is to read. complete is false if a topic
+// that matches the pattern is not available yet.
+func (d discoverer) list(ctx context.Context) (topics map[string]kadm.TopicDetail, complete bool, err error) {
+	topics, complete = map[string]kadm.TopicDetail{}, true
 	if len(d.config.topics) > 0 {
 		listed, err := d.adm.ListTopics(ctx, d.config.topics...)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		var missing []string
 		for _, name := range d.config.topics {
@@ -114,27 +131,31 @@ func (d discoverer) list(ctx context.Context) (map[string]kadm.TopicDetail, erro
 			case !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition):
 				missing = append(missing, name)
 			case t.Err != nil:
-				return nil, fmt.Errorf("topic %s: %w", name, t.Err)
+				return nil, false, fmt.Errorf("topic %s: %w", name, t.Err)
 			default:
 				topics[name] = t
 			}
 		}
 		if len(missing) > 0 {
-			return nil, &missingTopicError{d.config.names(), missing}
+			return nil, false, &missingTopicError{d.config.names(), missing}
 		}
 	}
 	if d.config.pattern != nil {
 		listed, err := d.adm.ListTopics(ctx)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		for name, t := range listed {
-			if d.config.pattern.MatchString(name) && t.Err == nil {
+			switch {
+			case !d.config.pattern.MatchString(name):
+			case t.Err == nil:
 				topics[name] = t
+			case kerr.IsRetriable(t.Err):
+				complete = false
 			}
 		}
 	}
-	return topics, nil
+	return topics, complete, nil
 }
 
 // missingTopicError names topics that do not exist.
@@ -156,6 +177,8 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 	began := time.Now()
 	bounded, cancel := c.bound(ctx)
 	defer cancel()
+	failures := connector.NewRetry(bounded, "reading metadata from Kafka") // It ends with bounded.
+	defer c.failIfSlow(failures)()
 	var last error
 	for {
 		err := try(bounded)
@@ -177,8 +200,32 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 		if bounded.Err() == nil || last == nil {
 			last = err
 		}
+		failures.Failed(c.names(), c.explain(c.startTimeout, last))
 		if !pause(bounded, retryPause) {
 			return c.unreachable(c.startTimeout, last)
 		}
 	}
+}
+
+// failIfSlow reports a failure unless stop is called within slowAnswer. The client
+// retries a request by itself and returns nothing until it gives up.
+func (c *client) failIfSlow(r *connector.Retry) (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(slowAnswer, func() {
+		defer close(reported)
+		r.Failed(c.names(), c.explain(slowAnswer, context.DeadlineExceeded))
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
+}
+
+// explain adds the state of the connections to the error of a request that has timed out.
+func (c *client) explain(waited time.Duration, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return c.unreachable(waited, err)
+	}
+	return err
 }

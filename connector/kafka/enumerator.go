@@ -27,12 +27,15 @@ type enumerator struct {
 	unassigned []Split            // also those of topics that the program no longer names
 	assigned   map[partition]bool // what readers have
 	gone       map[string]bool    // topics that the last discovery missed
+	// retry reports the periodic discoveries that fail; failing is true after one did.
+	retry   *connector.Retry
+	failing bool
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *kgo.Client, restored *Enumeration) *enumerator {
 	e := &enumerator{
 		ctx: ctx, config: c, client: cl,
-		look:     discoverer{c, kadm.NewClient(cl)},
+		look:     discoverer{config: c, adm: kadm.NewClient(cl)},
 		known:    map[partition]Identity{},
 		assigned: map[partition]bool{},
 		gone:     map[string]bool{},
@@ -64,6 +67,10 @@ func (e *enumerator) Start() error {
 	if e.bounded() {
 		period = 0
 	}
+	if period > 0 {
+		e.look.rounds = connector.NewDiscovery(e.ctx.Context())
+	}
+	e.retry = connector.NewRetry(e.ctx.Context(), "discovering Kafka partitions")
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
 	return nil
 }
@@ -76,7 +83,15 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 	}
 	bounded, cancel := e.config.bound(ctx)
 	defer cancel()
-	return e.look.look(bounded, e.known, e.started)
+	stop := e.config.failIfSlow(e.retry)
+	found, err := e.look.look(bounded, e.known, e.started)
+	stop()
+	if err != nil {
+		e.retry.Failed(e.config.names(), e.config.explain(e.config.startTimeout, err))
+	} else {
+		e.retry.Succeeded()
+	}
+	return found, err
 }
 
 func (e *enumerator) discovered(result any, err error) error {
@@ -89,6 +104,7 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	for _, s := range d.found {
 		if e.has(s.partition()) {
+			d.done = nil
 			continue // one of a topic that had the name before: the next look will do
 		}
 		e.learn(Identity{s.Topic, s.TopicID, s.Partition})
@@ -99,11 +115,14 @@ func (e *enumerator) discovered(result any, err error) error {
 			e.unassigned = append(e.unassigned, s)
 		}
 	}
-	e.started, e.ready = true, true
+	e.started, e.ready, e.failing = true, true, false
 	for _, subtask := range e.ctx.Readers() {
 		if err := e.serve(subtask); err != nil {
 			return err
 		}
+	}
+	if d.done != nil && !slices.ContainsFunc(e.unassigned, func(s Split) bool { return e.config.reads(s.Topic) }) {
+		d.done()
 	}
 	return nil
 }
@@ -115,7 +134,8 @@ func (e *enumerator) failed(err error) error {
 	if !e.ready || errors.As(err, &missing) && e.missedAgain(missing.topics) {
 		return fmt.Errorf("kafka source: %w", err)
 	}
-	if e.ctx.Context().Err() == nil {
+	if e.ctx.Context().Err() == nil && !e.failing {
+		e.failing = true
 		e.ctx.Logger().Warn("kafka source could not look for new partitions; it will try again", "error", err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -89,7 +90,7 @@ func (f *fetcher[T]) close(r *reading, into *splitreader.Batch[T]) {
 		delete(f.byID, r.id)
 		return
 	}
-	f.gauge("pendingRecords", r.id, r.pending())
+	f.probe.moved(r.partition(), r.Next)
 }
 
 // decodeNext decodes up to a batch of what is left.
@@ -227,6 +228,7 @@ func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) e
 	case !f.config.skip:
 		return &UndecodableError{rec.Topic, rec.Partition, rec.Offset, err}
 	}
-	f.count("recordsUndecodable", 1)
+	f.meter.Count("recordsUndecodable", 1)
+	connector.ReportSkipped(f.meter, 1, recordName(rec), err)
 	return nil
 }

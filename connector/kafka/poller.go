@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector"
 )
 
 // poller is the part of a fetcher that does not depend on the element type. It assigns
@@ -18,8 +20,8 @@ import (
 type poller struct {
 	config *sourceConfig
 	client *kgo.Client
-	count  func(string, int64)
-	gauge  func(name, split string, value int64)
+	meter  meter
+	probe  *probe
 	admit  admission
 	// refused ends, with the cause, when a broker refuses to talk.
 	refused context.Context
@@ -44,7 +46,6 @@ type reading struct {
 	id   string
 	seen int64 // Next when endSilent last looked
 	void int64 // from Next up to here nothing is to be delivered
-	high int64 // the end of what may be read, by the last fetch
 }
 
 // fetched is what a poll brought of one partition.
@@ -55,14 +56,14 @@ type fetched struct {
 
 // meter is the part of a reader's context that measures.
 type meter interface {
-	Count(name string, n int64)
+	connector.Counter
 	SetGauge(name, split string, value int64)
 }
 
 func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 	return &poller{
-		config: c, client: cl.Client, refused: cl.refused, count: m.Count, gauge: m.SetGauge,
-		admit:   admission{c, kadm.NewClient(cl.Client), m.Count},
+		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: newProbe(c, cl.Client, m),
+		admit:   admission{c, kadm.NewClient(cl.Client), m},
 		splits:  map[partition]*reading{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},
@@ -116,6 +117,7 @@ func (f *poller) start(ctx context.Context) error {
 		if s.ended() {
 			continue
 		}
+		f.probe.watch(s)
 		if offsets[s.Topic] == nil {
 			offsets[s.Topic] = map[int32]kgo.Offset{}
 		}
@@ -126,18 +128,12 @@ func (f *poller) start(ctx context.Context) error {
 	return nil
 }
 
-// pending is how many records of the split, markers and the like included, were
-// there at the last fetch and are not decoded.
-func (r *reading) pending() int64 {
-	end := r.high
-	if r.Stop != NoStop {
-		end = min(end, r.Stop)
-	}
-	return max(0, end-r.Next)
-}
+// CaughtUp implements splitreader.CatchUpReporter.
+func (f *poller) CaughtUp(s Split) time.Time { return f.probe.caughtUp(s) }
 
 // stop stops fetching a partition.
 func (f *poller) stop(p partition) {
+	f.probe.forget(p)
 	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
 }
 
@@ -153,17 +149,37 @@ func (f *poller) poll(ctx context.Context) {
 	fetches := f.client.PollFetches(ctx)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		part := partition{p.Topic, p.Partition}
-		if r := f.splits[part]; r != nil && p.Err == nil {
-			r.high = f.config.readable(p.FetchPartition)
-			f.gauge("pendingRecords", r.id, r.pending())
+		if p.Err == nil {
+			f.probe.fetched(part, f.config.readable(p.FetchPartition))
 		}
 		if len(p.Records) > 0 {
 			f.left = append(f.left, fetched{part, p.Records})
 		}
-		if p.Err != nil && (p.Topic != "" || ctx.Err() == nil) {
+		if r := f.splits[part]; r != nil && isCorrupt(p.FetchPartition) {
+			f.failCorrupt(r, p.FetchPartition)
+		} else if p.Err != nil && (p.Topic != "" || ctx.Err() == nil) {
 			f.judge(part, p.Err)
 		}
 	})
+}
+
+// isCorrupt reports whether the broker or the client could not read a batch. The client
+// has no type for such errors, but unlike those of the network they come with an answer
+// of the broker, and so with a high watermark.
+func isCorrupt(p kgo.FetchPartition) bool {
+	_, answered := errors.AsType[*kerr.Error](p.Err)
+	return errors.Is(p.Err, kerr.CorruptMessage) || p.Err != nil && !answered && p.HighWatermark > 0
+}
+
+func (f *poller) failCorrupt(r *reading, p kgo.FetchPartition) {
+	offset := r.Next
+	if n := len(p.Records); n > 0 {
+		offset = p.Records[n-1].Offset + 1
+	}
+	if f.failed == nil {
+		f.failed = fmt.Errorf("kafka source: %s: the record batch at offset %d is corrupt or cannot be read: %w; "+
+			"check the broker's log and disk, make an intact replica the leader, or delete the records up to that batch and set kafka.OnMissingOffset", r.partition(), offset, p.Err)
+	}
 }
 
 // judge decides about an error of a partition.
@@ -182,6 +198,10 @@ func (f *poller) judge(p partition, err error) {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.InconsistentTopicID):
 		f.suspect[p.topic] = struct{}{}
 	case isTransient(err):
+		if p.topic != "" {
+			err = fmt.Errorf("%s: %w", p, err)
+		}
+		f.probe.fetchFailed(err)
 	default:
 		f.fail(p, err)
 	}
@@ -226,6 +246,7 @@ func (f *poller) verify(ctx context.Context) error {
 }
 
 func (f *poller) Close() error {
+	f.probe.close()
 	f.client.Close()
 	return nil
 }

@@ -54,6 +54,13 @@ func (r *reader[T]) Start() error {
 	return r.Reader.Start()
 }
 
+// CaughtUp implements connector.CatchUpReporter. A reader without partitions is not
+// idle until the enumerator has reached the brokers and has none for it.
+func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
+	at, _ := r.Reader.CaughtUp(split)
+	return at, true
+}
+
 func (r *reader[T]) AddSplits(splits []Split) error {
 	r.follow(splits)
 	return r.Reader.AddSplits(splits)

@@ -15,7 +15,7 @@ import (
 // TopicSource reads topics. It implements connector.Source.
 type TopicSource[T any] struct {
 	config sourceConfig
-	decode func(count func(string, int64)) decoding[T]
+	decode func(connector.Counter) decoding[T]
 }
 
 // SourceOption is an option of Source and SourceFunc. ClientOptions are
@@ -55,8 +55,8 @@ const (
 // from the earliest record, without end, committed records only.
 func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
-	s.decode = func(count func(string, int64)) decoding[T] {
-		return decodeValues(values, s.config.tombstones, count)
+	s.decode = func(counter connector.Counter) decoding[T] {
+		return decodeValues(values, s.config.tombstones, counter)
 	}
 	if values == nil {
 		s.config.err = invalid("kafka source: a codec is needed")
@@ -68,7 +68,7 @@ func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *T
 // any number of elements of each.
 func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
-	s.decode = func(func(string, int64)) decoding[T] { return decodeRecords(fn) }
+	s.decode = func(connector.Counter) decoding[T] { return decodeRecords(fn) }
 	if fn == nil {
 		s.config.err = invalid("kafka source: a decoder is needed")
 	}
@@ -76,7 +76,7 @@ func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *Topic
 }
 
 func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
-	c := sourceConfig{client: newClientConfig(), discovery: 5 * time.Minute}
+	c := sourceConfig{client: newClientConfig(), discovery: 5 * time.Second}
 	if topic != "" {
 		c.topics = []string{topic}
 	}
@@ -125,8 +125,9 @@ func Until(p Position) SourceOption {
 }
 
 // DiscoverEvery is how often an unbounded source looks for new partitions and
-// topics; 0 or less: never again after the start. Default 5 min. A bounded
-// source does so once, at its first start.
+// topics; 0 or less: never again after the start. Default 5 s. A bounded
+// source does so once, at its first start. Records that a partition receives
+// before it is found may be late, unless the watermark strategy has AwaitDiscovery.
 func DiscoverEvery(d time.Duration) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.discovery = d })
 }
@@ -169,8 +170,9 @@ func SkipTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = skipTombstones })
 }
 
-// DecodeTombstones has the codec decode nil values like others. It concerns
-// Source only.
+// DecodeTombstones has the codec decode nil values like others. With codec.Bytes
+// a tombstone becomes nil and an empty value an empty slice. It concerns Source
+// only.
 func DecodeTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = decodeTombstones })
 }
@@ -217,7 +219,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	if s.config.err != nil {
 		return nil, s.config.err
 	}
-	d := s.decode(ctx.Count)
+	d := s.decode(ctx)
 	refused, refuse := context.WithCancelCause(context.Background())
 	hooks := kgo.WithHooks(&refusals{tell: refuse})
 	cl, err := s.config.client.openWith(consumerDefaults(), append(s.config.consumerOptions(), pools(d.copies), hooks))

@@ -60,17 +60,10 @@ func (f *poller) silentByLeader() map[int32][]*reading {
 // and returns what only got further. It leaves errors to the client, which
 // reads the same.
 func (f *poller) look(ctx context.Context, leader int32, silent []*reading) (further []*reading) {
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes = int32(min(len(silent), 64) * lookBytes)
-	if !f.config.readUncommitted {
-		req.IsolationLevel = 1
-	}
+	req := f.config.tailRequest(len(silent))
 	for _, r := range silent {
 		r.void = max(r.void, r.Next)
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.Partition, r.void, lookBytes
-		t := kmsg.FetchRequestTopic{Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}
-		req.Topics = append(req.Topics, t)
+		req.Topics = append(req.Topics, tailTopic(r.Split, r.void))
 	}
 	answer, err := f.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {
@@ -106,16 +99,39 @@ func find(rs []*reading, t kmsg.FetchResponseTopic, number int32) *reading {
 // pass moves r.void over what an answer holds, and reports whether it moved.
 // It does not if there are records for the client to deliver.
 func (f *poller) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
-	isolation := kgo.ReadCommitted()
-	if f.config.readUncommitted {
-		isolation = kgo.ReadUncommitted()
-	}
-	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Offset: r.void, IsolationLevel: isolation, Topic: r.Topic, Partition: r.Partition,
-	}, p, kgo.DefaultDecompressor(), nil)
+	found, next := f.config.parseFetch(r.Split, r.void, p)
 	if found.Err != nil || next <= r.void || len(found.Records) > 0 && found.Records[0].Offset < r.Stop {
 		return false
 	}
 	r.void = next
 	return true
+}
+
+// tailRequest returns a fetch request, without topics, for a number of partitions.
+func (c *sourceConfig) tailRequest(partitions int) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes = int32(min(partitions, 64) * lookBytes)
+	if !c.readUncommitted {
+		req.IsolationLevel = 1
+	}
+	return req
+}
+
+// tailTopic is the part of a fetch request that reads a split from an offset.
+func tailTopic(s Split, from int64) kmsg.FetchRequestTopic {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.Partition, from, lookBytes
+	return kmsg.FetchRequestTopic{Topic: s.Topic, TopicID: s.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}
+}
+
+// parseFetch returns the records of an answer that the source would emit, and the
+// offset after the answer.
+func (c *sourceConfig) parseFetch(s Split, from int64, p *kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
+	isolation := kgo.ReadCommitted()
+	if c.readUncommitted {
+		isolation = kgo.ReadUncommitted()
+	}
+	return kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Offset: from, IsolationLevel: isolation, Topic: s.Topic, Partition: s.Partition,
+	}, p, kgo.DefaultDecompressor(), nil)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -55,18 +56,18 @@ type decoded struct {
 // decodeAll decodes records as Fetch does, batch by batch.
 func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Split, records []*kgo.Record) decoded {
 	got := decoded{Counts: map[string]int64{}}
-	count := func(name string, n int64) { got.Counts[name] += n }
+	counter := &connectortest.Context{}
 	if c.undecodable != nil {
 		c.undecodable = func(r Record, err error) error {
 			got.Bad = append(got.Bad, fmt.Sprintf("%d %s", r.Offset, r.Value))
 			return nil
 		}
 	}
-	d := decodeValues[visit](brittle{codec.JSON[visit]().(codec.BatchDecoder[visit])}, tombstones, count)
+	d := decodeValues[visit](brittle{codec.JSON[visit]().(codec.BatchDecoder[visit])}, tombstones, counter)
 	if !together {
 		d.many = nil
 	}
-	f := &fetcher[visit]{poller: &poller{config: &c, count: count}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
+	f := &fetcher[visit]{poller: &poller{config: &c, meter: counter}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
 	r := &reading{Split: s}
 	for len(records) > 0 {
 		var into splitreader.Batch[visit]
@@ -78,6 +79,9 @@ func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Spli
 		got.Vals, got.Times, got.Ends = append(got.Vals, into.Vals...), append(got.Times, into.Times...), append(got.Ends, into.Ends...)
 		got.Next, got.Epochs = append(got.Next, r.Next), append(got.Epochs, r.LeaderEpoch)
 		records = records[n:]
+	}
+	for _, name := range []string{"recordsUndecodable", "tombstonesSkipped"} {
+		got.Counts[name] = counter.Counter(name)
 	}
 	return got
 }
@@ -145,8 +149,8 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	parallel(t)
 	var kept []Record
 	c := sourceConfig{undecodable: func(r Record, _ error) error { kept = append(kept, r); return nil }}
-	d := decodeValues(codec.JSON[visit](), failTombstones, func(string, int64) {})
-	f := &fetcher[visit]{poller: &poller{config: &c, count: func(string, int64) {}}, decode: d}
+	d := decodeValues(codec.JSON[visit](), failTombstones, &connectortest.Context{})
+	f := &fetcher[visit]{poller: &poller{config: &c, meter: &connectortest.Context{}}, decode: d}
 	rec := &kgo.Record{Value: []byte("bad"), Key: []byte("key"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}
 	memory := rec.Value
 	n, err := f.decodeRecords(&reading{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &splitreader.Batch[visit]{})

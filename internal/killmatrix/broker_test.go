@@ -29,13 +29,20 @@ var campaigns atomic.Int64
 // job can reach, unless there is one to use, and creates topics.
 func startBroker(t *testing.T) (address string, names topics) {
 	t.Helper()
+	_, address, names = startCluster(t)
+	return address, names
+}
+
+// startCluster is startBroker that also returns the broker, if it is inside this process.
+func startCluster(t *testing.T) (fake *kfake.Cluster, address string, names topics) {
+	t.Helper()
 	if address = *servers; address == "" {
-		c, err := kfake.NewCluster(kfake.NumBrokers(1))
-		if err != nil {
+		var err error
+		if fake, err = kfake.NewCluster(kfake.NumBrokers(1)); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(c.Close)
-		address = c.ListenAddrs()[0]
+		t.Cleanup(fake.Close)
+		address = fake.ListenAddrs()[0]
 	}
 	run := fmt.Sprintf("killmatrix-%s-%d", time.Now().UTC().Format("20060102-150405.000"), campaigns.Add(1))
 	names = topics{run + "-in", run + "-numbered", run + "-totals"}
@@ -49,7 +56,7 @@ func startBroker(t *testing.T) (address string, names topics) {
 	if err != nil {
 		t.Fatalf("creating topics at %s: %v", address, err)
 	}
-	return address, names
+	return fake, address, names
 }
 
 func connect(t *testing.T, address string, opts ...kgo.Opt) *kgo.Client {

@@ -81,6 +81,9 @@ type job struct {
 	atLeastOnce bool
 	// fail, once set, fails the running attempt.
 	fail atomic.Bool
+	// idle and awaitDiscovery are options of the watermark strategy.
+	idle           time.Duration
+	awaitDiscovery bool
 }
 
 func (j *job) define(f *flag.FlagSet) {
@@ -90,6 +93,8 @@ func (j *job) define(f *flag.FlagSet) {
 	f.StringVar(&j.totals, "totals", "", "topic for totals")
 	f.Int64Var(&j.records, "records", 0, "length of the input")
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
+	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")
+	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
 }
 
 func (j *job) build(s *stream.Job) {
@@ -98,7 +103,14 @@ func (j *job) build(s *stream.Job) {
 	if j.records > 0 {
 		source = append(source, kafka.Until(kafka.Specific(j.ends())))
 	}
-	in := stream.From(s, "in", kafka.Source(j.in, codec.JSON[reading](), source...), watermark.Bounded(disorder, reading.time))
+	times := watermark.Bounded(disorder, reading.time)
+	if j.idle > 0 {
+		times = times.Idle(j.idle)
+	}
+	if j.awaitDiscovery {
+		times = times.AwaitDiscovery()
+	}
+	in := stream.From(s, "in", kafka.Source(j.in, codec.JSON[reading](), source...), times)
 	keyed := stream.KeyBy(in, reading.key)
 	count := func(r *state.Registry) *counter { return &counter{state.ValueIn[int64](r, "n"), &j.fail} }
 	stream.To(stream.Process(keyed, "count", count), "numbered",

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	cluster = flag.String("cluster", "", "directory of the brokers at -servers, three of them, as scripts/kafka/kafka.sh started them")
+	cluster = flag.String("cluster", "", "directory of the brokers at -servers, as scripts/kafka/kafka.sh started them")
 	leaders = flag.Int("leaders", 3, "how many brokers each seed kills")
 )
 

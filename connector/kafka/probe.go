@@ -1,0 +1,324 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector"
+)
+
+const (
+	// probeInterval is the pause between two rounds of the probe.
+	probeInterval = 500 * time.Millisecond
+	// probeTimeout bounds each request of the probe.
+	probeTimeout = 4 * time.Second
+	// stuckAfter is how long the position of a lagging partition stands still before
+	// the probe fetches from it to find out why.
+	stuckAfter = 3 * time.Second
+)
+
+// probe asks the leaders for the end offsets of a reader's partitions, on a goroutine
+// of its own. The client reports neither empty fetches nor fetches that it retries,
+// so the probe is what distinguishes a quiet partition from an unreachable one. It
+// also keeps the lag current while the reader is back-pressured.
+type probe struct {
+	config *sourceConfig
+	client *kgo.Client
+	meter  meter
+
+	// stop is nil until the goroutine runs. Both fields belong to the fetcher.
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu         sync.Mutex
+	partitions map[partition]*progress
+	// fetchErr is a retriable error that a fetch has returned since the last round.
+	fetchErr error
+}
+
+// progress is what is known about one partition.
+type progress struct {
+	// Split has the position of the fetcher, which last changed at movedAt.
+	Split
+	id      string
+	movedAt time.Time
+	// readable is the end of what the reader may read, unknownOffset if it is not known.
+	readable int64
+	// end is the high watermark that a request sent at endAt returned. Records of open
+	// transactions are below it: a partition that has such records is not quiet. endAt
+	// is zero while the leader does not answer.
+	end   int64
+	endAt time.Time
+	// No record from the position up to emptyTo is ever delivered, as with aborted
+	// transactions and compacted batches. deliverable is true if a record at emptyTo is.
+	emptyTo     int64
+	deliverable bool
+}
+
+const unknownOffset = -1
+
+func newProbe(c *sourceConfig, cl *kgo.Client, m meter) *probe {
+	return &probe{config: c, client: cl, meter: m, partitions: map[partition]*progress{}}
+}
+
+// watch adds a partition, or resets it after its position has jumped.
+func (p *probe) watch(s Split) {
+	p.mu.Lock()
+	p.partitions[s.partition()] = &progress{Split: s, id: s.SplitID(), movedAt: time.Now(), readable: unknownOffset}
+	p.mu.Unlock()
+	if p.stop == nil {
+		var ctx context.Context
+		ctx, p.stop = context.WithCancel(p.meter.Context())
+		p.running.Go(func() { p.run(ctx) })
+	}
+}
+
+func (p *probe) forget(part partition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.partitions, part)
+}
+
+func (p *probe) close() {
+	if p.stop != nil {
+		p.stop()
+		p.running.Wait()
+	}
+}
+
+// update changes the progress of a partition that is watched, and publishes its lag.
+func (p *probe) update(part partition, change func(*progress)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if pr := p.partitions[part]; pr != nil {
+		change(pr)
+		p.meter.SetGauge("pendingRecords", pr.id, pr.lag())
+	}
+}
+
+// moved notes that the fetcher has decoded a partition up to next.
+func (p *probe) moved(part partition, next int64) {
+	p.update(part, func(pr *progress) {
+		if next != pr.Next {
+			pr.Next, pr.movedAt, pr.deliverable = next, time.Now(), false
+		}
+	})
+}
+
+// fetched notes the readable end that a fetch has returned.
+func (p *probe) fetched(part partition, readable int64) {
+	p.update(part, func(pr *progress) { pr.readable = max(pr.readable, readable) })
+}
+
+// fetchFailed notes an error that the client retries.
+func (p *probe) fetchFailed(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fetchErr = err
+}
+
+// lag is the number of offsets, those of markers included, that are not decoded yet.
+func (pr *progress) lag() int64 {
+	end := pr.readable
+	if end == unknownOffset {
+		return connector.UnknownGauge
+	}
+	if pr.Stop != NoStop {
+		end = min(end, pr.Stop)
+	}
+	return max(0, end-max(pr.Next, pr.emptyTo))
+}
+
+// caughtUp implements splitreader.CatchUpReporter for a split at its emitted position.
+func (p *probe) caughtUp(s Split) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	pr := p.partitions[s.partition()]
+	if pr == nil || s.Next < pr.Next || max(pr.Next, pr.emptyTo) < pr.end {
+		return time.Time{}
+	}
+	return pr.endAt
+}
+
+// probeError is a failure with the address of the broker.
+type probeError struct {
+	address string
+	err     error
+}
+
+func (p *probe) run(ctx context.Context) {
+	retry := connector.NewRetry(ctx, "reading from Kafka")
+	for pause(ctx, probeInterval) {
+		if failure := p.round(ctx); failure != nil {
+			retry.Failed(failure.address, failure.err)
+		} else {
+			retry.Succeeded()
+		}
+	}
+}
+
+// round probes every partition once and returns one of the failures, if there are any.
+func (p *probe) round(ctx context.Context) *probeError {
+	began, all := time.Now(), p.snapshot()
+	ends, failure := p.listEnds(ctx, all, false)
+	var lagging []progress
+	for _, pr := range all {
+		if end, ok := ends[pr.partition()]; ok && end > pr.Next && !p.config.readUncommitted {
+			lagging = append(lagging, pr)
+		}
+	}
+	stable, stableFailure := p.listEnds(ctx, lagging, true)
+	for _, before := range all {
+		end, ok := ends[before.partition()]
+		readable := end
+		if ok && end > before.Next && !p.config.readUncommitted {
+			readable, ok = stable[before.partition()]
+		}
+		p.update(before.partition(), func(pr *progress) {
+			if ok {
+				pr.end, pr.endAt, pr.readable = end, began, max(pr.readable, readable)
+			} else {
+				pr.endAt, pr.readable = time.Time{}, unknownOffset
+			}
+		})
+	}
+	p.mu.Lock()
+	fetchErr := p.fetchErr
+	p.fetchErr = nil
+	p.mu.Unlock()
+	switch {
+	case failure != nil:
+		return failure
+	case stableFailure != nil:
+		return stableFailure
+	case fetchErr != nil:
+		return &probeError{p.config.names(), fetchErr}
+	}
+	return p.inspectStuck(ctx)
+}
+
+func (p *probe) snapshot() []progress {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := make([]progress, 0, len(p.partitions))
+	for _, pr := range p.partitions {
+		all = append(all, *pr)
+	}
+	return all
+}
+
+// listEnds returns the high watermarks, or the last stable offsets, of the partitions
+// whose leaders answer.
+func (p *probe) listEnds(ctx context.Context, parts []progress, stable bool) (map[partition]int64, *probeError) {
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	if stable {
+		req.IsolationLevel = 1
+	}
+	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
+	for _, pr := range parts {
+		latest := kmsg.NewListOffsetsRequestTopicPartition()
+		latest.Partition, latest.Timestamp = pr.Partition, -1
+		byTopic[pr.Topic] = append(byTopic[pr.Topic], latest)
+	}
+	for topic, partitions := range byTopic {
+		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: partitions})
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	ends := make(map[partition]int64, len(parts))
+	var failure *probeError
+	for _, shard := range p.client.RequestSharded(ctx, req) {
+		address := p.config.names()
+		if shard.Meta.Host != "" {
+			address = net.JoinHostPort(shard.Meta.Host, strconv.Itoa(int(shard.Meta.Port)))
+		}
+		if shard.Err != nil {
+			failure = &probeError{address, p.config.explain(probeTimeout, shard.Err)}
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, answer := range t.Partitions {
+				part := partition{t.Topic, answer.Partition}
+				if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+					failure = &probeError{address, fmt.Errorf("%s: %w", part, err)}
+				} else {
+					ends[part] = answer.Offset
+				}
+			}
+		}
+	}
+	return ends, failure
+}
+
+// errNoProgress describes a batch whose length field is corrupt: the client takes it for
+// a batch that the size limit of the fetch has cut off, and fetches it again for ever.
+var errNoProgress = errors.New("fetches return no complete batch; the log may be corrupt at this offset")
+
+// inspectStuck fetches from partitions that lag and do not move. Most only wait for their
+// turn, and are not fetched from again until they have moved.
+func (p *probe) inspectStuck(ctx context.Context) *probeError {
+	var failure *probeError
+	for _, pr := range p.snapshot() {
+		if pr.deliverable || pr.lag() <= 0 || time.Since(pr.movedAt) < stuckAfter {
+			continue
+		}
+		from := max(pr.Next, pr.emptyTo)
+		emptyTo, deliverable, err := p.scan(ctx, pr.Split, from)
+		if err != nil {
+			failure = &probeError{p.config.names(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
+			continue
+		}
+		p.update(pr.partition(), func(now *progress) {
+			if now.Next == pr.Next {
+				now.emptyTo, now.deliverable = emptyTo, deliverable
+			}
+		})
+		if deliverable {
+			break // Under back-pressure all partitions stand still; one fetch per round is enough.
+		}
+	}
+	return failure
+}
+
+// scan fetches once from an offset and returns up to where nothing is to be delivered.
+func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, deliverable bool, err error) {
+	leader, _, err := p.client.PartitionLeader(s.Topic, s.Partition)
+	if err != nil || leader < 0 {
+		return from, false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	req := p.config.tailRequest(1)
+	req.Topics = append(req.Topics, tailTopic(s, from))
+	answer, err := p.client.Broker(int(leader)).Request(ctx, req)
+	if err != nil {
+		return from, false, err
+	}
+	for _, t := range answer.(*kmsg.FetchResponse).Topics {
+		for i := range t.Partitions {
+			found, next := p.config.parseFetch(s, from, &t.Partitions[i])
+			switch {
+			case len(found.Records) > 0, errors.Is(found.Err, kerr.OffsetOutOfRange):
+				return from, true, nil // The fetcher deals with both.
+			case found.Err != nil:
+				return from, false, found.Err
+			case next == from && len(t.Partitions[i].RecordBatches) > 0:
+				return from, false, errNoProgress
+			}
+			return next, false, nil
+		}
+	}
+	return from, false, nil
+}
