@@ -17,9 +17,6 @@ type engine interface {
 	Suspend()
 	// Job is what can be asked for over HTTP.
 	server.Job
-	// Records are the numbers of records that sources have emitted and sinks
-	// have taken. It may be called at any time.
-	Records() (in, out int64)
 }
 
 type engineMaker func(*graph.Graph, embedded.Options) (engine, error)
@@ -29,12 +26,5 @@ func newEmbedded(g *graph.Graph, o embedded.Options) (engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return embeddedJob{j}, nil
-}
-
-type embeddedJob struct{ *embedded.Job }
-
-func (j embeddedJob) Records() (in, out int64) {
-	s := j.Status()
-	return s.RecordsIn, s.RecordsOut
+	return j, nil
 }

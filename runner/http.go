@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/discovery"
 	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/runner/embedded"
 )
 
 const (
@@ -61,7 +63,7 @@ func (j *job) open(x *execution, s surroundings, metrics prometheus.Gatherer) (*
 	a := &access{rest: server.New(server.Config{
 		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: buildinfo.Read().Weir, Logger: s.logger,
 	})}
-	mux := handler(x.tracker.state, metrics)
+	mux := handler(x.tracker.state, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
 	a.rest.Register(mux)
 	ip, _ := listener.Addr().(*net.TCPAddr)
 	a.listening = serve(listener, server.Guard(mux, ip != nil && ip.IP.IsLoopback()))
@@ -157,15 +159,19 @@ func (l *listening) close() error {
 	return err
 }
 
-func handler(state func() jobState, metrics prometheus.Gatherer) *http.ServeMux {
+// handler serves the probes and the metrics. A job is ready if it runs and retries nothing.
+func handler(state func() jobState, problems func() []embedded.Problem, metrics prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		s := state()
-		if s != running {
+		s, current := state(), problems()
+		if s != running || slices.ContainsFunc(current, func(p embedded.Problem) bool { return p.Kind == embedded.Retrying }) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		fmt.Fprintln(w, s)
+		for _, p := range current {
+			fmt.Fprintln(w, strings.TrimPrefix(p.Operator+": ", ": ")+p.Message)
+		}
 	})
 	if metrics != nil {
 		mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))

@@ -63,7 +63,10 @@ type fakeEngine struct {
 
 func (e *fakeEngine) Run(ctx context.Context) error { return e.body(ctx, e) }
 func (e *fakeEngine) Suspend()                      { e.once.Do(func() { close(e.suspended) }) }
-func (e *fakeEngine) Records() (in, out int64)      { return e.in.Load(), e.out.Load() }
+
+func (e *fakeEngine) Status() embedded.Status {
+	return embedded.Status{RecordsIn: e.in.Load(), RecordsOut: e.out.Load()}
+}
 
 // fake makes engines with the given body and leaves the last one in made.
 func fake(body func(context.Context, *fakeEngine) error) (maker engineMaker, made func() *fakeEngine) {

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/released"
 	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -54,7 +55,7 @@ func TestReleasedFlags(t *testing.T) {
 }
 
 func TestReleasedRoutes(t *testing.T) {
-	mux := handler(func() jobState { return running }, prometheus.NewRegistry())
+	mux := handler(func() jobState { return running }, func() []embedded.Problem { return nil }, prometheus.NewRegistry())
 	rest := server.New(server.Config{})
 	defer rest.Close()
 	rest.Register(mux)

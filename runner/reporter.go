@@ -30,10 +30,12 @@ type reporter struct {
 	printed string
 }
 
-// sample is how many records there were at a time.
+// sample is the record counts and the problems of the job at one time.
 type sample struct {
-	at      time.Time
-	in, out int64
+	at            time.Time
+	in, out       int64
+	late, skipped int64
+	problems      []embedded.Problem
 }
 
 func newReporter(name string, x *execution, screen *console) *reporter {
@@ -76,8 +78,20 @@ func (r *reporter) note(text string) {
 }
 
 func (r *reporter) sample() sample {
-	in, out := r.x.engine.Records()
-	return sample{at: time.Now(), in: in, out: out}
+	s := r.x.engine.Status()
+	return sample{at: time.Now(), in: s.RecordsIn, out: s.RecordsOut, late: s.RecordsLate, skipped: s.RecordsSkipped, problems: s.Problems}
+}
+
+// dropped describes the dropped records. It is empty if there are none.
+func (s sample) dropped() string {
+	var parts []string
+	if s.late > 0 {
+		parts = append(parts, thousands(s.late)+" dropped as late")
+	}
+	if s.skipped > 0 {
+		parts = append(parts, thousands(s.skipped)+" skipped")
+	}
+	return strings.Join(parts, ", ")
 }
 
 // rates are records per second from one sample to the next.
@@ -112,6 +126,12 @@ func status(c counts, s sample, in, out float64) string {
 	parts := []string{
 		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.State, thousands(s.in), perSecond(in), thousands(s.out), perSecond(out)),
 	}
+	for _, p := range s.problems {
+		parts = append(parts, strings.TrimPrefix(p.Operator+": ", ": ")+string(p.Kind))
+	}
+	if dropped := s.dropped(); dropped != "" {
+		parts = append(parts, dropped)
+	}
 	if c.Checkpoints > 0 {
 		parts = append(parts, fmt.Sprintf("%s, last %d took %s, %s", plural(c.Checkpoints, "checkpoint"), c.LastID, short(c.LastDuration), size(c.LastBytes)))
 	}
@@ -144,6 +164,9 @@ func (r *reporter) end(finishedBefore bool, err error) {
 	default:
 		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.State, short(now.at.Sub(r.began.at)),
 			plural(now.in, "record"), perSecond(in), thousands(now.out))
+		if dropped := now.dropped(); dropped != "" {
+			text += ", " + dropped
+		}
 		text += fmt.Sprintf(", %s, %s", plural(c.Checkpoints, "checkpoint"), plural(c.Restarts, "restart"))
 		if c.State == suspended {
 			text += "; the same command goes on from here"
@@ -169,12 +192,15 @@ type line struct {
 	RecordsOut          int64   `json:"records_out"`
 	RecordsInPerSecond  float64 `json:"records_in_per_second"`
 	RecordsOutPerSecond float64 `json:"records_out_per_second"`
+	RecordsLate         int64   `json:"records_late"`
+	RecordsSkipped      int64   `json:"records_skipped"`
 	Checkpoints         int64   `json:"checkpoints"`
 	CheckpointsFailed   int64   `json:"checkpoints_failed"`
 	// The checkpoint that the event is about, else the last completed one.
-	Checkpoint   int64   `json:"checkpoint"`
-	CheckpointMS float64 `json:"checkpoint_ms"`
-	Bytes        int64   `json:"checkpoint_bytes"`
+	Checkpoint   int64              `json:"checkpoint"`
+	CheckpointMS float64            `json:"checkpoint_ms"`
+	Bytes        int64              `json:"checkpoint_bytes"`
+	Problems     []embedded.Problem `json:"problems,omitempty"`
 	// FinishedBefore says that an earlier run had finished the job.
 	FinishedBefore bool   `json:"finished_before,omitempty"`
 	Error          string `json:"error,omitempty"`
@@ -185,6 +211,7 @@ func (r *reporter) line(event string, s sample, in, out float64) line {
 	return line{
 		Time: s.at.UTC(), Job: r.name, Event: event, State: c.State, Attempt: c.Attempt, Restarts: c.Restarts,
 		RecordsIn: s.in, RecordsOut: s.out, RecordsInPerSecond: in, RecordsOutPerSecond: out,
+		RecordsLate: s.late, RecordsSkipped: s.skipped, Problems: s.problems,
 		Checkpoints: c.Checkpoints, CheckpointsFailed: c.Failed,
 		Checkpoint: c.LastID, CheckpointMS: float64(c.LastDuration) / 1e6, Bytes: c.LastBytes,
 	}

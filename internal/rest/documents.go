@@ -109,6 +109,20 @@ type Job struct {
 	Vertices       []Vertex           `json:"vertices"`
 	StatusCounts   map[string]int     `json:"status-counts"`
 	Plan           Plan               `json:"plan"`
+	// The remaining fields are Weir's own.
+	RecordsLate    int64        `json:"records-late"`
+	RecordsSkipped int64        `json:"records-skipped"`
+	Problems       []JobProblem `json:"problems"`
+}
+
+// JobProblem is a condition that holds a job up although the job has not failed.
+type JobProblem struct {
+	// Kind is "retrying" or "event time stalled".
+	Kind     string `json:"kind"`
+	Operator string `json:"operator,omitempty"`
+	// Since is in milliseconds since the epoch.
+	Since   int64  `json:"since"`
+	Message string `json:"message"`
 }
 
 // Vertex is a stage of a job: operators that hand records on by direct call.

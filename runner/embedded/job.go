@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -34,6 +35,8 @@ type Job struct {
 	pool   *memory.Pool
 	m      *metrics
 	health *health.Monitor
+	// stalls is the watchdog's last result.
+	stalls atomic.Pointer[[]Problem]
 	// process tells claims of this process from those of its namesakes in other
 	// containers.
 	process string

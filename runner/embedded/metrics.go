@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"errors"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ type metrics struct {
 	custom, gauges                 *prometheus.Desc
 	restarts, checkpointed         *prometheus.Desc
 	duration, size                 *prometheus.Desc
+	dropped, problems, retries     *prometheus.Desc
 
 	mu                sync.Mutex
 	completed, failed int64
@@ -49,6 +51,9 @@ func newMetrics(j *Job) *metrics {
 		checkpointed: d("checkpoints_total", "Checkpoints by outcome (completed, failed).", "outcome"),
 		duration:     d("checkpoint_last_duration_seconds", "Duration of the last completed checkpoint."),
 		size:         d("checkpoint_last_bytes", "Bytes written by the last completed checkpoint."),
+		dropped:      d("dropped_records_total", "Records dropped by this process, by reason (late, skipped).", "reason"),
+		problems:     d("problems", "Current problems by kind (retrying, event time stalled).", "kind"),
+		retries:      d("retries_total", "Failed tries of operations that are retried; the operator is empty for storage.", "operator"),
 		counters:     map[[2]string]int64{},
 	}
 }
@@ -107,6 +112,7 @@ func (a *attempt) coordinatorEvent(e coord.Notice) {
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.records, m.late, m.load, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
+		m.dropped, m.problems, m.retries,
 	} {
 		ch <- d
 	}
@@ -126,6 +132,20 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	counter(m.checkpointed, float64(s.FailedCheckpoints), "failed")
 	gauge(m.duration, s.LastCheckpoint.Duration.Seconds())
 	gauge(m.size, float64(s.LastCheckpoint.Bytes))
+	counter(m.dropped, float64(s.RecordsLate), "late")
+	counter(m.dropped, float64(s.RecordsSkipped), "skipped")
+	problems := map[ProblemKind]float64{Retrying: 0, EventTimeStalled: 0}
+	for _, p := range s.Problems {
+		problems[p.Kind]++
+	}
+	for kind, n := range problems {
+		gauge(m.problems, n, string(kind))
+	}
+	retries := map[string]int64{"": 0} // One series exists before the first failure.
+	maps.Copy(retries, m.job.health.Failures())
+	for operator, n := range retries {
+		counter(m.retries, float64(n), operator)
+	}
 	for _, o := range s.Operators {
 		counter(m.records, float64(o.RecordsIn), o.ID, "in")
 		counter(m.records, float64(o.RecordsOut), o.ID, "out")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -29,6 +30,12 @@ type Status struct {
 	// all attempts of this process.
 	RecordsIn  int64 `json:"records_in"`
 	RecordsOut int64 `json:"records_out"`
+	// RecordsLate counts the records that windows dropped as late, RecordsSkipped those
+	// that connectors and operators left out, over all attempts of this process.
+	RecordsLate    int64 `json:"records_late"`
+	RecordsSkipped int64 `json:"records_skipped"`
+	// Problems keep the job from making progress although it has not failed.
+	Problems []Problem `json:"problems,omitempty"`
 	// Checkpoints completed and failed by this process.
 	Checkpoints       int64            `json:"checkpoints"`
 	FailedCheckpoints int64            `json:"failed_checkpoints"`
@@ -36,6 +43,26 @@ type Status struct {
 	Operators         []OperatorStatus `json:"operators,omitempty"`
 	Tasks             []TaskStatus     `json:"tasks,omitempty"`
 }
+
+// Problem is a condition that holds a job up and ends when its cause is removed.
+type Problem struct {
+	Kind ProblemKind `json:"kind"`
+	// Operator is empty if the problem concerns the whole job, as that of the checkpoint storage does.
+	Operator string    `json:"operator,omitempty"`
+	Since    time.Time `json:"since"`
+	// Message is a human-readable description with the cause.
+	Message string `json:"message"`
+}
+
+// ProblemKind classifies a Problem.
+type ProblemKind string
+
+const (
+	// Retrying is an operation that has been failing for at least two seconds.
+	Retrying ProblemKind = "retrying"
+	// EventTimeStalled is an operator whose event time stands still although records arrive.
+	EventTimeStalled ProblemKind = "event time stalled"
+)
 
 // CheckpointStatus describes a completed checkpoint.
 type CheckpointStatus struct {
@@ -106,6 +133,10 @@ func (j *Job) Status() Status {
 	}
 	if j.failure != nil {
 		s.Failure = j.failure.Error()
+	}
+	s.RecordsLate, s.RecordsSkipped = j.health.Dropped(health.Late), j.health.Dropped(health.Skipped)
+	if !j.ended {
+		s.Problems = j.problems()
 	}
 	counts := j.done
 	s.Checkpoints, s.FailedCheckpoints, s.LastCheckpoint = j.m.checkpoints()

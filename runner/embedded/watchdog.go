@@ -9,14 +9,16 @@ import (
 // watchdogInterval is how often a running job looks for conditions to warn about.
 const watchdogInterval = time.Second
 
-// startWatchdog starts the goroutine that logs retries and dropped records. The
-// returned function stops the goroutine and logs the drops that remain.
+// startWatchdog starts the goroutine that logs retries, dropped records and stalls
+// of event time. The returned function stops the goroutine and logs the drops that remain.
 func (j *Job) startWatchdog() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
+		stalls := stallDetector{log: j.log, operators: map[string]*eventTimeProgress{}}
 		for pause(ctx, watchdogInterval) {
 			j.health.Check()
+			j.checkEventTime(&stalls)
 		}
 	})
 	return func() {
@@ -24,4 +26,31 @@ func (j *Job) startWatchdog() (stop func()) {
 		running.Wait()
 		j.health.Flush()
 	}
+}
+
+func (j *Job) checkEventTime(d *stallDetector) {
+	j.mu.Lock()
+	a := j.current
+	j.mu.Unlock()
+	var stalls []Problem
+	if a != nil && !j.batch {
+		stalls = d.check(j.graph, a.wiring.Load().metrics, time.Now())
+	}
+	j.stalls.Store(&stalls)
+}
+
+// problems returns the operations that are being retried and the stalls of event time.
+func (j *Job) problems() []Problem {
+	var problems []Problem
+	for _, p := range j.health.Problems() {
+		message := p.Operation
+		if p.Address != "" {
+			message += " at " + p.Address
+		}
+		problems = append(problems, Problem{Kind: Retrying, Operator: p.Operator, Since: p.Since, Message: message + " keeps failing: " + p.Cause})
+	}
+	if stalls := j.stalls.Load(); stalls != nil {
+		problems = append(problems, *stalls...)
+	}
+	return problems
 }

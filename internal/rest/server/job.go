@@ -140,6 +140,10 @@ func (s *Server) job(*http.Request) (any, error) {
 		ID: s.id, Name: st.Job, Stoppable: state == rest.Running, State: state, Type: "STREAMING", StartTime: millis(st.Started),
 		MaxParallelism: -1, Now: s.Now().UnixMilli(), Timestamps: timestamps(st, state), StatusCounts: taskCounts(strings.ToUpper),
 		Vertices: []rest.Vertex{}, Plan: s.planOf(plan),
+		RecordsLate: st.RecordsLate, RecordsSkipped: st.RecordsSkipped, Problems: []rest.JobProblem{},
+	}
+	for _, p := range st.Problems {
+		doc.Problems = append(doc.Problems, rest.JobProblem{Kind: string(p.Kind), Operator: p.Operator, Since: millis(p.Since), Message: p.Message})
 	}
 	doc.EndTime, doc.Duration = s.times(st, state)
 	operators := map[string]embedded.OperatorStatus{}

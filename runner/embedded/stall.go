@@ -1,0 +1,129 @@
+package embedded
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/stage"
+)
+
+// An operator is stalled once records have arrived for stallAfter while its event
+// time stood still. The time between warnings then doubles up to maxStallInterval.
+const (
+	stallAfter       = 20 * time.Second
+	maxStallInterval = 10 * time.Minute
+)
+
+// stallDetector finds operators with windows or event timers whose event time
+// stands still although records arrive. It belongs to the watchdog's goroutine.
+type stallDetector struct {
+	log       *slog.Logger
+	operators map[string]*eventTimeProgress
+}
+
+type eventTimeProgress struct {
+	watermark, records int64
+	// since is when the first record arrived at this watermark; zero before that.
+	since time.Time
+	// next is the earliest time for a warning, and interval the time until the one after.
+	next     time.Time
+	interval time.Duration
+	stalled  bool
+}
+
+// check logs the warnings that are due and returns the current stalls. metrics are
+// those of the running attempt, by operator and subtask.
+func (d *stallDetector) check(g *graph.Graph, metrics map[string][]*stage.Metrics, now time.Time) []Problem {
+	var problems []Problem
+	for _, n := range g.Nodes {
+		if n.EventTime != graph.UsesEventTime {
+			continue
+		}
+		p, arrived := d.update(n.ID, metrics[n.ID], now)
+		due := arrived && !now.Before(p.next)
+		if !due && !p.stalled {
+			continue
+		}
+		cause := eventTimeHolder(n, metrics, p.watermark)
+		if p.stalled = cause != ""; !p.stalled {
+			continue
+		}
+		if due {
+			p.interval = min(2*p.interval, maxStallInterval)
+			p.next = now.Add(p.interval)
+			d.log.Warn("records arrive but event time stands still, so no window or event timer fires",
+				"operator", n.ID, "watermark", describeWatermark(p.watermark), "for", now.Sub(p.since).Round(time.Second), "cause", cause)
+		}
+		problems = append(problems, Problem{Kind: EventTimeStalled, Operator: n.ID, Since: p.since, Message: "event time stands still: " + cause})
+	}
+	return problems
+}
+
+// update records the progress of an operator and reports whether records have
+// arrived since the last call.
+func (d *stallDetector) update(operator string, subtasks []*stage.Metrics, now time.Time) (p *eventTimeProgress, arrived bool) {
+	watermark, records := int64(math.MaxInt64), int64(0)
+	for _, m := range subtasks {
+		watermark, records = min(watermark, m.Watermark.Load()), records+m.RecordsIn.Load()
+	}
+	p = d.operators[operator]
+	if p == nil || watermark != p.watermark || records < p.records {
+		p = &eventTimeProgress{watermark: watermark, records: records}
+		d.operators[operator] = p
+	}
+	arrived, p.records = records > p.records, records
+	if arrived && p.since.IsZero() {
+		p.since, p.next, p.interval = now, now.Add(stallAfter), stallAfter
+	}
+	return p, arrived
+}
+
+// eventTimeHolder describes the source or split that holds the event time of an
+// operator, with a remedy. It returns "" if standing still is expected, as before
+// the end of a bounded source without watermarks.
+func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, watermark int64) string {
+	type holder struct {
+		source  *graph.Node
+		subtask int
+		*stage.SlowestSplit
+	}
+	var holders []holder
+	for _, source := range n.Sources() {
+		for subtask, m := range metrics[source.ID] {
+			if slowest := m.Slowest.Load(); slowest != nil {
+				holders = append(holders, holder{source, subtask, slowest})
+			}
+		}
+	}
+	if len(holders) == 0 {
+		return ""
+	}
+	h := slices.MinFunc(holders, func(a, b holder) int { return cmp.Compare(a.Watermark, b.Watermark) })
+	source := fmt.Sprintf("source %q (%s)", h.source.ID, h.source.Site)
+	switch {
+	case h.source.EventTime == graph.HoldsUntilEnd:
+		return ""
+	case h.source.EventTime == graph.HoldsForever:
+		return source + " has no watermark strategy; give it watermark.Bounded, or watermark.NoEventTime if it takes no part in event time"
+	case h.AwaitsDiscovery:
+		return source + " waits for a discovery of new splits to finish (AwaitDiscovery); check that discovery succeeds and that its interval is short"
+	case h.Watermark > watermark:
+		return "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
+	case h.ID == "":
+		return fmt.Sprintf("subtask %d of %s is waiting for a split", h.subtask, source)
+	}
+	return fmt.Sprintf("split %q of %s has the watermark %s; if the split is quiet, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
+		h.ID, source, describeWatermark(h.Watermark))
+}
+
+func describeWatermark(ms int64) string {
+	if ms == math.MinInt64 {
+		return "none"
+	}
+	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
+}
