@@ -122,6 +122,15 @@ func (b *blobs) List(ctx context.Context, prefix string, fn func(name string, si
 
 // ListDated implements storage.Dated.
 func (b *blobs) ListDated(ctx context.Context, prefix string, fn func(name string, size int64, written time.Time) error) error {
+	return b.list(ctx, prefix, "", fn)
+}
+
+// ListExcept implements storage.SubdirectorySkipper.
+func (b *blobs) ListExcept(ctx context.Context, dir, skip string, fn func(name string, size int64) error) error {
+	return b.list(ctx, dir, escaper.Replace(skip), func(name string, size int64, _ time.Time) error { return fn(name, size) })
+}
+
+func (b *blobs) list(ctx context.Context, prefix, skip string, fn func(name string, size int64, written time.Time) error) error {
 	dir := strings.TrimSuffix(prefix, "/")
 	if dir != "" {
 		if err := storage.CheckName(dir); err != nil {
@@ -133,7 +142,7 @@ func (b *blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 		return b.failed("list", dir, err)
 	}
 	var found []entry
-	err = walk(ctx, c, b.find(c, dir), func(e entry) { found = append(found, e) })
+	err = walkExcept(ctx, c, b.find(c, dir), skip, func(e entry) { found = append(found, e) })
 	if err != nil {
 		return b.failed("list", dir, err)
 	}
@@ -168,6 +177,11 @@ type entry struct {
 // walk tells of the files below a directory, and of what is under
 // construction, as a whole. What is removed meanwhile is passed over.
 func walk(ctx context.Context, c *hdfs.Client, dir string, fn func(entry)) error {
+	return walkExcept(ctx, c, dir, "", fn)
+}
+
+// walkExcept is walk without the direct subdirectory skip.
+func walkExcept(ctx context.Context, c *hdfs.Client, dir, skip string, fn func(entry)) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -176,6 +190,9 @@ func walk(ctx context.Context, c *hdfs.Client, dir string, fn func(entry)) error
 		return err
 	}
 	for _, info := range infos {
+		if info.IsDir() && info.Name() == skip {
+			continue
+		}
 		e := entry{path.Join(dir, info.Name()), info.Size(), info.ModTime(), strings.HasPrefix(info.Name(), tempPrefix)}
 		if info.IsDir() && !e.temp {
 			if err := walk(ctx, c, e.path, fn); err != nil {

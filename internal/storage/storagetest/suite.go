@@ -30,6 +30,7 @@ func Run(t *testing.T, open func(t *testing.T) storage.Blobs) {
 		{"GetRange", getRange},
 		{"NotFound", notFound},
 		{"List", list},
+		{"ListExcept", listExcept},
 		{"ListEndsWithFn", listEndsWithFn},
 		{"ListAndDelete", listAndDelete},
 		{"Dated", dated},

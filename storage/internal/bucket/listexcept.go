@@ -1,0 +1,64 @@
+package bucket
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"gocloud.dev/blob"
+
+	"github.com/weirstream/weir/internal/storage"
+)
+
+var _ storage.SubdirectorySkipper = (*Blobs)(nil)
+
+// ListExcept implements storage.SubdirectorySkipper. It lists the first level of
+// dir, and then each subdirectory but skip.
+func (b *Blobs) ListExcept(ctx context.Context, dir, skip string, fn func(name string, size int64) error) error {
+	if err := storage.CheckName(dir); err != nil {
+		return err
+	}
+	all, err := b.entriesExcept(ctx, dir+"/", dir+"/"+skip+"/")
+	if err != nil {
+		return b.failed(ctx, "list", dir+"/", err)
+	}
+	slices.SortFunc(all, func(x, y entry) int { return strings.Compare(x.name, y.name) })
+	for _, e := range all {
+		if err := fn(e.name, e.size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// entriesExcept returns the entries below dir but not below skipped. Both names end
+// with a slash.
+func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry, error) {
+	var all []entry
+	// Some servers repeat a subdirectory on the next page of the listing.
+	seen := map[string]bool{skipped: true, dir: true}
+	it := b.Bucket.List(&blob.ListOptions{Prefix: b.below(dir), Delimiter: "/"})
+	for {
+		o, err := it.Next(ctx)
+		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
+			return all, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		name := strings.TrimPrefix(o.Key, b.below(""))
+		switch {
+		case seen[name]:
+		case o.IsDir:
+			below, err := b.entries(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, below...)
+		case storage.CheckName(name) == nil:
+			all = append(all, entry{name: name, size: o.Size})
+		}
+		seen[name] = true
+	}
+}
