@@ -23,6 +23,12 @@ type history struct {
 	// anew is the first id of the newest start with --fresh, 0 for none.
 	anew int64
 
+	// summarized is the newest attempt that a summary covers, 0 without a summary.
+	// The maps above may lack attempts before it. summarizedID and links are the
+	// summary's LargestID and Links.
+	summarized, summarizedID int64
+	links                    map[int64]Record
+
 	without rules
 }
 
@@ -90,9 +96,30 @@ func (h *history) former(claim Record) []connector.FormerLineage {
 }
 
 // owns reports whether an attempt of this ledger wrote the snapshot.
-func (h *history) owns(r Ref) bool {
-	c, ok := h.claims[r.Attempt]
-	return ok && c.Lineage == r.Lineage
+func (h *history) owns(r Ref) bool { return r.Lineage != "" && h.lineageOf(r.Attempt) == r.Lineage }
+
+// lineageOf returns the lineage of an attempt, "" if the ledger has no such attempt.
+// An attempt that a summary omits has the lineage of the next claim that is kept.
+func (h *history) lineageOf(attempt int64) string {
+	if c, ok := h.claims[attempt]; ok || attempt < 1 || attempt > h.summarized {
+		return c.Lineage
+	}
+	return h.claims[h.after(attempt)].Lineage
+}
+
+// restoredOf returns the restored record of an attempt or, if a summary omits the
+// attempt, the record that its link leads to. It is zero if there is neither.
+func (h *history) restoredOf(attempt int64) Record {
+	if r, ok := h.restored[attempt]; ok {
+		return r
+	}
+	return h.links[attempt]
+}
+
+// continuesChain reports whether a restored record names a snapshot that an
+// earlier attempt of this ledger wrote.
+func (h *history) continuesChain(r Record) bool {
+	return r.Snapshot != nil && r.Snapshot.Attempt < r.Attempt && h.owns(*r.Snapshot)
 }
 
 // descends reports whether the attempt, when it came to write a snapshot with
@@ -103,13 +130,14 @@ func (h *history) descends(attempt, id int64, s Ref) bool {
 		if s.Attempt == attempt && h.owns(s) {
 			return s.ID < id
 		}
-		from := h.restored[attempt].Snapshot
+		r := h.restoredOf(attempt)
+		from := r.Snapshot
 		switch {
 		case from == nil:
 			return false
 		case from.same(s):
 			return true
-		case !h.owns(*from) || from.Attempt >= attempt:
+		case !h.continuesChain(r):
 			return false
 		}
 		// s.ID == from.ID of the same attempt is the case above.
@@ -173,7 +201,7 @@ func (h *history) provesCommitted(s Ref) bool {
 
 // largestID returns the largest snapshot id that the ledger speaks of.
 func (h *history) largestID() int64 {
-	var id int64
+	id := h.summarizedID
 	for _, records := range []map[int64]Record{h.restored, h.final} {
 		for _, r := range records {
 			if r.Snapshot != nil {

@@ -30,7 +30,11 @@ func (s *start) checkLedger(ctx context.Context) error {
 	if err != nil || len(unknown) == 0 {
 		return err
 	}
-	// Who wrote them may have begun after the ledger was read.
+	// The summary may omit the attempts that wrote them.
+	if err := s.ledger.expand(ctx); err != nil {
+		return s.refuseLedger(err)
+	}
+	// Those attempts may also have begun after the ledger was read.
 	if err := s.ledger.load(ctx); err != nil {
 		return err
 	}

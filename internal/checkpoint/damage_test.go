@@ -75,7 +75,7 @@ func wantRefusal(t *testing.T, err error, parts ...string) {
 func ledgerKinds(t *testing.T, blobs storage.Blobs) string {
 	t.Helper()
 	l := newLedger(blobs, "job")
-	if err := l.load(t.Context()); err != nil {
+	if err := l.loadAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var kinds []string

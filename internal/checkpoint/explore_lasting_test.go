@@ -156,7 +156,12 @@ func (b blobsOf) Delete(_ context.Context, name string) error {
 
 func (b blobsOf) Get(_ context.Context, name string) ([]byte, error) {
 	path := b.path(name)
-	if _, there := b.u.blobs[path]; !there || !isLedger(name) {
+	_, there := b.u.blobs[path]
+	mayChange := !there || !isLedger(name)
+	if strings.HasSuffix(name, "/ledger/"+summaryName) {
+		mayChange = b.u.sc.summaries
+	}
+	if mayChange {
 		if err := b.u.step("get", path); err != nil {
 			return nil, err
 		}

@@ -124,6 +124,11 @@ func (p *proc) start() (err error) {
 	if err != nil {
 		return err
 	}
+	// A fiber must not start goroutines.
+	s.ledger.tuning = ledgerTuning{summaryEvery: 1 << 20, readers: 1}
+	if p.u.sc.summaries {
+		s.ledger.tuning.summaryEvery = 1
+	}
 	if p.u.off.has(recordBeforeCommit) {
 		if err := p.resolveEarly(ctx, s); err != nil {
 			return err

@@ -22,6 +22,8 @@ type scenario struct {
 	retained, concurrent, protocol int
 	// shared has checkpoints share files.
 	shared bool
+	// summaries has every start write the ledger's summary.
+	summaries bool
 	budget budget
 	off    switches
 	// only, if set, tells where a deviation may be; all other steps are taken.
@@ -93,7 +95,7 @@ func newExplorer(sc scenario) *explorer {
 	e := &explorer{sc: &sc, from: newLasting(), visited: map[uint64]struct{}{}, checked: map[uint64]struct{}{}}
 	e.from.brokers.protocol = sc.protocol
 	for i := range sc.setup {
-		u := newUniverse(&scenario{subtasks: sc.subtasks, records: sc.records, retained: sc.retained, concurrent: sc.concurrent, shared: sc.shared}, e.from, sc.setup[i:i+1])
+		u := newUniverse(&scenario{subtasks: sc.subtasks, records: sc.records, retained: sc.retained, concurrent: sc.concurrent, shared: sc.shared, summaries: sc.summaries}, e.from, sc.setup[i:i+1])
 		for f := u.turn(); f != nil; f = u.turn() {
 			u.perform(f)
 		}

@@ -16,6 +16,10 @@ var explorations = []scenario{
 	{name: "restart", commands: []command{{script: "rcrc"}, {script: "rc"}}, budget: budget{pauses: 1, crashes: 1}},
 	{name: "protocol 1", protocol: 1, commands: []command{{script: "rcrc"}, {script: "rc"}}, budget: budget{pauses: 1, crashes: 1}},
 	{name: "three attempts", records: 2, commands: []command{{script: "rc"}, {script: "r"}, {}}, budget: budget{pauses: 1, crashes: 1}},
+	{
+		name: "ledger summaries", summaries: true, shared: true, records: 3, setup: []command{{script: "x"}, {script: "x"}, {script: "rx"}},
+		commands: []command{{script: "rc"}, {script: "r"}}, budget: budget{pauses: 1},
+	},
 	{name: "overlapping checkpoints", concurrent: 3, commands: []command{{script: "rCrCrC"}, {script: "r"}}, budget: budget{crashes: 1, holds: 1}},
 	{name: "savepoint", commands: []command{{script: "rcrsr"}, {script: "r"}}, budget: budget{pauses: 1, crashes: 1}},
 	{name: "suspend", commands: []command{{script: "rcrx"}, {script: "rc"}}, budget: budget{pauses: 1, crashes: 1}},

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/internal/killpoint"
@@ -36,74 +36,49 @@ func IsRecord(name string) bool {
 type ledger struct {
 	blobs   storage.Blobs
 	dir     string
+	tuning  ledgerTuning
 	without rules
 
 	mu      sync.Mutex
-	records []Record // all that was read, gapless from number 1
+	base    summary  // covers the first records; zero if they were read themselves
+	records []Record // the records after base, without gaps
 	newest  Record   // the newest claim
+	// ignoredSummary is why load did not use the stored summary, nil if it did or
+	// if there is none.
+	ignoredSummary error
 }
 
 func newLedger(blobs storage.Blobs, job string) *ledger {
-	return &ledger{blobs: blobs, dir: path.Join(job, LedgerName)}
+	return &ledger{blobs: blobs, dir: path.Join(job, LedgerName), tuning: defaultTuning}
 }
 
 func (l *ledger) name(number int) string {
 	return path.Join(l.dir, fmt.Sprintf("%0*d", recordDigits, number))
 }
 
-// load reads the ledger from the start. A gap is an error: what is missing
-// may be a claim.
-func (l *ledger) load(ctx context.Context) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	last, err := l.lastNumber(ctx)
-	if err != nil {
-		return err
-	}
-	for len(l.records) < last {
-		found, err := l.readNextLocked(ctx)
-		if err != nil {
-			return err
-		}
-		if !found {
-			return AsFatal(fmt.Errorf("ledger of %s: record %s is missing but later ones exist",
-				l.blobs, l.name(len(l.records)+1)))
-		}
-	}
-	return nil
-}
+// countLocked returns the number of the last known record.
+func (l *ledger) countLocked() int { return l.base.Through + len(l.records) }
 
-func (l *ledger) lastNumber(ctx context.Context) (int, error) {
-	last := 0
-	err := l.blobs.List(ctx, l.dir+"/", func(name string, _ int64) error {
-		base := strings.TrimPrefix(name, l.dir+"/")
-		if n, err := strconv.Atoi(base); err == nil && IsRecord(base) {
-			last = max(last, n)
-		}
-		return nil
-	})
-	if err != nil {
-		return 0, fmt.Errorf("list ledger %s in %s: %w", l.dir, l.blobs, err)
-	}
-	return last, nil
-}
-
-// readNextLocked reads the record after those known, if there is one.
-func (l *ledger) readNextLocked(ctx context.Context) (found bool, err error) {
-	name := l.name(len(l.records) + 1)
-	data, err := l.blobs.Get(ctx, name)
+// get returns the bytes of a record, if the record exists.
+func (l *ledger) get(ctx context.Context, number int) (data []byte, found bool, err error) {
+	data, err = l.blobs.Get(ctx, l.name(number))
 	if errors.Is(err, storage.ErrNotFound) {
-		return false, nil
+		return nil, false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("read ledger record %s in %s: %w", name, l.blobs, err)
+		return nil, false, fmt.Errorf("read ledger record %s in %s: %w", l.name(number), l.blobs, err)
 	}
+	return data, true, nil
+}
+
+// parseNextLocked adds the record that follows the known ones.
+func (l *ledger) parseNextLocked(data []byte) error {
 	r, err := parseRecord(data)
 	if err != nil {
-		return false, l.unreadable(name, err)
+		return l.unreadable(l.name(l.countLocked()+1), err)
 	}
 	l.addLocked(*r)
-	return true, nil
+	return nil
 }
 
 // unreadable is the error of a damaged record. Records do not change, so it
@@ -122,8 +97,11 @@ func (l *ledger) addLocked(r Record) {
 // readOnLocked reads to the end.
 func (l *ledger) readOnLocked(ctx context.Context) error {
 	for {
-		found, err := l.readNextLocked(ctx)
+		data, found, err := l.get(ctx, l.countLocked()+1)
 		if err != nil || !found {
+			return err
+		}
+		if err := l.parseNextLocked(data); err != nil {
 			return err
 		}
 	}
@@ -138,7 +116,7 @@ func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error
 		if err := l.readOnLocked(ctx); err != nil {
 			return Record{}, err
 		}
-		r, err := fill(newHistory(l.records))
+		r, err := fill(l.base.history(l.records, math.MaxInt64))
 		if err != nil {
 			return Record{}, err
 		}
@@ -169,7 +147,7 @@ func (l *ledger) putLocked(ctx context.Context, r Record) (taken bool, err error
 	if err != nil {
 		return false, err
 	}
-	name := l.name(len(l.records) + 1)
+	name := l.name(l.countLocked() + 1)
 	killpoint.ReachKind("ledger.append", string(r.Kind))
 	err = l.blobs.PutIfAbsent(ctx, name, data)
 	if errors.Is(err, storage.ErrExists) {
@@ -205,10 +183,13 @@ func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
 // directory was deleted, or another volume is mounted in its place, newer
 // claims would go unseen.
 func (l *ledger) standsLocked(ctx context.Context) error {
-	if len(l.records) == 0 {
+	if l.countLocked() == 0 {
 		return nil
 	}
-	name, last := l.name(len(l.records)), l.records[len(l.records)-1]
+	name, last := l.name(l.countLocked()), l.newest // a summary ends with a claim
+	if n := len(l.records); n > 0 {
+		last = l.records[n-1]
+	}
 	data, err := l.blobs.Get(ctx, name)
 	if errors.Is(err, storage.ErrNotFound) {
 		return fmt.Errorf("ledger record %s in %s is gone: %w", name, l.blobs, errLedgerGone)
@@ -234,10 +215,13 @@ func fencedBy(c Record, attempt int64) error {
 }
 
 // history returns what the ledger says, as far as it was read.
-func (l *ledger) history() *history {
+func (l *ledger) history() *history { return l.before(math.MaxInt64) }
+
+// before returns what the ledger said before an attempt.
+func (l *ledger) before(attempt int64) *history {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h := newHistory(l.records)
+	h := l.base.history(l.records, attempt)
 	h.without = l.without
 	return h
 }

@@ -56,7 +56,7 @@ type listing struct {
 func listJob(ctx context.Context, blobs storage.Blobs, job string) (listing, error) {
 	l := listing{checkpoints: map[int64]map[string]int64{}}
 	shared := snapshot.SharedDir(job)
-	err := blobs.List(ctx, job+"/", func(name string, size int64) error {
+	err := storage.ListExcept(ctx, blobs, job, LedgerName, func(name string, size int64) error {
 		dir, file, _ := strings.Cut(strings.TrimPrefix(name, job+"/"), "/")
 		id := checkpointID(dir)
 		switch {
@@ -141,7 +141,30 @@ func (s *start) look(ctx context.Context) error {
 	}
 	s.view = v
 	killpoint.Reach("start.listed")
+	if v.needsOmitted(v.readable()) {
+		return s.expandLedger(ctx)
+	}
 	return nil
+}
+
+// expandLedger gives the view the records that the ledger's summary omits.
+func (s *start) expandLedger(ctx context.Context) error {
+	if err := s.ledger.expand(ctx); err != nil {
+		return s.refuseLedger(err)
+	}
+	s.view.history = s.ledger.history()
+	return nil
+}
+
+// readable returns the snapshots in the job's directory whose _metadata was read.
+func (v *view) readable() []Ref {
+	var refs []Ref
+	for _, f := range v.found {
+		if f.meta != nil {
+			refs = append(refs, f.ref)
+		}
+	}
+	return refs
 }
 
 func refOf(m *snapshot.Metadata, dir string) Ref {

@@ -95,15 +95,6 @@ func (h *history) chosen(at *found) int64 {
 	return 0
 }
 
-// before returns what the ledger said before an attempt.
-func (l *ledger) before(attempt int64) *history {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := newHistory(slices.DeleteFunc(slices.Clone(l.records), func(r Record) bool { return r.Attempt >= attempt }))
-	h.without = l.without
-	return h
-}
-
 // Standing adds to the error of an attempt where the job stands since, if a
 // request has moved it there, in this attempt or an earlier one, and none has
 // completed a snapshot since; this one's own are for the caller to know.

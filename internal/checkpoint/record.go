@@ -144,31 +144,44 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 const checksumLine = "crc32c %08x\n"
 
-// encode returns the bytes of the record: readable JSON, then a line with the
-// checksum of what precedes.
-func (r *Record) encode() ([]byte, error) {
-	data, err := json.MarshalIndent(r, "", "  ")
+// encodeChecked returns v as readable JSON, followed by a line with the checksum
+// of the JSON.
+func encodeChecked(v any) ([]byte, error) {
+	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("encode ledger record: %w", err)
+		return nil, fmt.Errorf("encode a file of the ledger: %w", err)
 	}
-	data = append(data, '\n')
-	return fmt.Appendf(data, checksumLine, crc32.Checksum(data, castagnoli)), nil
+	return withChecksum(append(data, '\n')), nil
 }
+
+func withChecksum(body []byte) []byte {
+	return fmt.Appendf(body, checksumLine, crc32.Checksum(body, castagnoli))
+}
+
+// parseChecked is the inverse of encodeChecked.
+func parseChecked(data []byte, v any) error {
+	size := len(data) - len("crc32c 00000000\n")
+	if size < 0 {
+		return errors.New("truncated")
+	}
+	body, sum := data[:size], data[size:]
+	if want := fmt.Appendf(nil, checksumLine, crc32.Checksum(body, castagnoli)); !bytes.Equal(sum, want) {
+		return fmt.Errorf("checksum mismatch: the last line is %q, not %q", sum, want)
+	}
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("malformed: %w", err)
+	}
+	return nil
+}
+
+func (r *Record) encode() ([]byte, error) { return encodeChecked(r) }
 
 // parseRecord is the inverse of encode; it refuses whatever encode would not
 // have written.
 func parseRecord(data []byte) (*Record, error) {
-	size := len(data) - len("crc32c 00000000\n")
-	if size < 0 {
-		return nil, errors.New("truncated")
-	}
-	body, sum := data[:size], data[size:]
-	if want := fmt.Appendf(nil, checksumLine, crc32.Checksum(body, castagnoli)); !bytes.Equal(sum, want) {
-		return nil, fmt.Errorf("checksum mismatch: the last line is %q, not %q", sum, want)
-	}
 	var r Record
-	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("malformed: %w", err)
+	if err := parseChecked(data, &r); err != nil {
+		return nil, err
 	}
 	return &r, r.check()
 }

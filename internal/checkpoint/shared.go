@@ -66,6 +66,7 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 	// Its own view: that of the attempt may be locked by a publication that
 	// takes long.
 	ledger := newLedger(d.cfg.Blobs, d.cfg.Job)
+	ledger.tuning = d.cfg.Attempt.ledger.tuning
 	if err := ledger.load(ctx); err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 	for _, name := range l.shared {
 		lineage, attempt, ok := snapshot.SharedWriter(name)
 		// What another ledger's attempts wrote may be in use.
-		if ok && attempt < before && h.claims[attempt].Lineage == lineage && !d.shares.knows(name) {
+		if ok && attempt < before && h.lineageOf(attempt) == lineage && !d.shares.knows(name) {
 			left[name] = true
 		}
 	}

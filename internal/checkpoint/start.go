@@ -218,6 +218,9 @@ func (s *start) begin(ctx context.Context) (err error) {
 	if err := s.ledger.load(ctx); err != nil {
 		return s.refuseLedger(err)
 	}
+	if why := s.ledger.ignoredSummary; why != nil {
+		s.Logger.Warn("the ledger's summary cannot be used, so this start reads all records; a new summary replaces it", "job", s.Job, "cause", why)
+	}
 	if err := s.checkLedger(ctx); err != nil {
 		return err
 	}
@@ -229,7 +232,13 @@ func (s *start) begin(ctx context.Context) (err error) {
 	}
 	killpoint.Reach("start.claimed")
 	s.warnIfMoved()
-	return s.look(ctx)
+	if err := s.look(ctx); err != nil {
+		return err
+	}
+	if err := s.ledger.writeSummary(ctx, s.view.readable()); err != nil && ctx.Err() == nil {
+		s.Logger.Warn("the ledger's summary was not updated; the next start reads more records and tries again", "job", s.Job, "error", err)
+	}
+	return nil
 }
 
 // end chooses, loads and records what the attempt begins from.
@@ -373,6 +382,12 @@ func (s *start) goTo(ctx context.Context) (origin, error) {
 		if attempt := s.view.carriedOut(s.req, &from.ref); attempt != 0 {
 			s.done(attempt, &from.ref)
 			return s.goOn(ctx)
+		}
+		// Judging an old snapshot, or explaining a superseded one, takes the whole ledger.
+		if v := s.view; v.omits(from.ref) || v.owns(from.ref) && !v.alive(from.ref) {
+			if err := s.expandLedger(ctx); err != nil {
+				return origin{}, err
+			}
 		}
 		from, err = s.ownOf(ctx, from)
 	}

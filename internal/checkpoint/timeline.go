@@ -33,6 +33,9 @@ type Timeline struct {
 	// WrittenAs is the name of the job under which the directory was last
 	// written, if that is another one: it was renamed or copied.
 	WrittenAs string `json:"written_as,omitempty"`
+	// LedgerDamage names a missing or corrupt record that the ledger's summary
+	// covers. Starts go on, but Attempts holds only what the summary keeps.
+	LedgerDamage string `json:"ledger_damage,omitempty"`
 	// Lineage is the one that the next start carries on.
 	Lineage string `json:"lineage"`
 	// ExactlyOnceSinks are those that a snapshot names. What is said of restores
@@ -256,15 +259,22 @@ func (s *start) gone(ctx context.Context, t *Timeline) (map[string]bool, error) 
 }
 
 func (s *start) timeline(ctx context.Context) (*Timeline, error) {
-	broken := s.ledger.load(ctx)
+	broken := s.ledger.loadAll(ctx)
 	if broken != nil && !Fatal(broken) {
 		return nil, broken
+	}
+	damage := ""
+	if broken != nil {
+		// A start does not read the records that the summary covers.
+		if summarized := newLedger(s.Blobs, s.Job); summarized.load(ctx) == nil {
+			s.ledger, damage, broken = summarized, broken.Error(), nil
+		}
 	}
 	if err := s.look(ctx); err != nil {
 		return nil, err
 	}
 	t := &Timeline{
-		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(),
+		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(), LedgerDamage: damage,
 		Attempts: []TimelineAttempt{}, Snapshots: []TimelineSnapshot{}, Unfinished: []UnfinishedSnapshot{}, Losses: []AcceptedLoss{},
 	}
 	if name := s.view.writtenAs(); name != s.Job {
@@ -321,7 +331,7 @@ func (l *ledger) acceptedLosses() []AcceptedLoss {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []AcceptedLoss
-	for _, r := range l.records {
+	for _, r := range slices.Concat(l.base.Records, l.records) {
 		if r.Kind == AcceptedLossRecord {
 			out = append(out, AcceptedLoss{r.Attempt, timeOf(r.Time), r.Host, r.PID, *r.Snapshot, r.Losses, r.Note})
 		}

@@ -65,14 +65,15 @@ func (h *history) whyVoid(f *found) string {
 		return fmt.Sprintf("a start with --fresh has begun another lineage (%s) since", h.claims[attempt].Lineage)
 	}
 	for attempt := h.running; attempt != 0; {
-		from := h.restored[attempt].Snapshot
+		r := h.restoredOf(attempt)
+		from := r.Snapshot
 		switch {
 		case from == nil:
-			return fmt.Sprintf("attempt %d began from nothing", attempt)
+			return fmt.Sprintf("attempt %d began from nothing", cmp.Or(r.Attempt, attempt))
 		case from.Attempt < s.Attempt || from.Attempt == s.Attempt && from.ID < s.ID:
-			return fmt.Sprintf("attempt %d began from %s, before it", attempt, from)
-		case !h.owns(*from) || from.Attempt >= attempt:
-			return fmt.Sprintf("attempt %d began from %s, which does not stem from it", attempt, from)
+			return fmt.Sprintf("attempt %d began from %s, before it", r.Attempt, from)
+		case !h.continuesChain(r):
+			return fmt.Sprintf("attempt %d began from %s, which does not stem from it", r.Attempt, from)
 		}
 		attempt = from.Attempt
 	}
@@ -83,7 +84,7 @@ func (h *history) whyVoid(f *found) string {
 // what the newest attempt began from, 0 for none.
 func (h *history) begunAnew(after int64) int64 {
 	for attempt := h.running; attempt > after; {
-		r := h.restored[attempt]
+		r := h.restoredOf(attempt)
 		switch {
 		case r.Snapshot != nil && r.Snapshot.Attempt < attempt:
 			attempt = r.Snapshot.Attempt
