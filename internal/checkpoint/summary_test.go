@@ -271,7 +271,7 @@ func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 			t.Fatal("the summary keeps attempt 4")
 		}
 		j.moveAway("away", back)
-		wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/" + back}), "lies behind job/chk-26", "Add --rewind")
+		wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/" + back}), "lies behind", "job/chk-26 (id 26, attempt 24)", "Add --rewind")
 		j.mustStart(StartOptions{RestorePath: "memory:/" + back, Rewind: true})
 		j.mustStart(StartOptions{})
 		if j.a.Restored.ID != 5 || j.a.NextID != 27 {

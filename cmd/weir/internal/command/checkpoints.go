@@ -75,6 +75,10 @@ func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
 	}
 	fmt.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\nThe same command %s\n", t.Job, t.Directory, orDash(t.Lineage), sinks, nextStart(t.Next))
 
+	if t.LedgerDamage != "" {
+		fmt.Fprintf(w, "Older attempts are not listed: %s. Starts read the ledger's summary instead; restore the record from a backup.\n", t.LedgerDamage)
+	}
+
 	fmt.Fprintln(w, "\nAttempts")
 	attempts := table{head: []string{"attempt", "claimed", "by", "asked for", "began from", "ended"}}
 	lineage := ""
