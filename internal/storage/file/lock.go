@@ -58,10 +58,10 @@ func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 		if errors.Is(err, errHeld) {
 			return nil, &LockedError{Dir: dir, Holder: readHolder(f)}
 		}
-		return nil, fmt.Errorf("lock %s: %w", dir, err)
+		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
 	}
 	if err := writeHolder(f); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, advised(dir, err)), f.Close())
 	}
 	return func() error {
 		return errors.Join(f.Truncate(0), f.Close()) // closing releases the lock
