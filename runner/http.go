@@ -60,6 +60,7 @@ func (j *job) open(x *execution, s surroundings, metrics prometheus.Gatherer) (*
 	}
 	a := &access{rest: server.New(server.Config{
 		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: buildinfo.Read().Weir, Logger: s.logger,
+		RuntimeDirs: s.runtimeDirs,
 	})}
 	mux := handler(x.tracker.state, metrics)
 	a.rest.Register(mux)

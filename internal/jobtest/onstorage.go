@@ -259,7 +259,8 @@ func OnStorage(t *testing.T, p Place) {
 	moved := l.start(embedded.Options{RestorePath: path, Parallelism: 3})
 	moved.end()
 	l.wantOutput(rounds)
-	if err := moved.job.Dispose(t.Context(), path); err != nil {
+	// Only the first job knows the URL parameters of the directory that Dispose checks.
+	if err := i.job.Dispose(t.Context(), path); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range l.list(p.Other, "") {

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage/location"
+	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -53,7 +54,9 @@ func TestDisposeLeavesWhatOthersHavePutThere(t *testing.T) {
 		if err := os.WriteFile(notes, nil, 0o666); err != nil {
 			t.Fatal(err)
 		}
-		if err := checkpoint.Dispose(t.Context(), location.NewOpener(), outer); err != nil {
+		// The job that wrote it has been dropped.
+		dropped := checkpoint.Directory{Blobs: mem.New(), ReplacesHome: true}
+		if err := checkpoint.Dispose(t.Context(), location.NewOpener(), outer, dropped); err != nil {
 			t.Fatal(err)
 		}
 		left, err := filepath.Glob(filepath.Join(outer, "*"))

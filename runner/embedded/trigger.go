@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/checkpoint"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/snapshot"
 )
@@ -14,7 +15,7 @@ var ErrNotRunning = errors.New("the job is not running: a snapshot is taken of a
 
 // Checkpoint takes a checkpoint besides the periodic ones and waits until it
 // is completed. It returns its id. Restarts of the job do not repeat the
-// request: the error then says that the attempt ended.
+// request: the error then wraps the failure that ended the attempt.
 func (j *Job) Checkpoint(ctx context.Context) (id int64, err error) {
 	r, err := j.take(ctx, coord.Request{Kind: snapshot.Checkpoint})
 	return r.ID, err
@@ -32,7 +33,9 @@ func (j *Job) Savepoint(ctx context.Context, dir string) (path string, err error
 
 // StopWithSavepoint ends the job with a savepoint below dir: sources stop, the
 // savepoint is taken, what it holds for sinks is committed, and Run returns
-// nil. The same command goes on from it. Otherwise it is like Savepoint.
+// nil. The same command goes on from it. If the stop makes no progress for
+// Options.StopTimeout, it and Run return an error that wraps ErrStopStalled.
+// Otherwise it is like Savepoint.
 func (j *Job) StopWithSavepoint(ctx context.Context, dir string) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: dir, Stop: true})
 }
@@ -78,12 +81,24 @@ func (j *Job) savepoint(ctx context.Context, r coord.Request) (path string, err 
 }
 
 // Dispose deletes the savepoint at path, its directory or its _metadata. It may
-// be called at any time.
+// be called at any time. It refuses a savepoint from which a job would resume, or
+// for which it cannot find that out. It checks the jobs in this job's checkpoint
+// directory and in that of the job that wrote the savepoint.
 func (j *Job) Dispose(ctx context.Context, path string) error {
 	if j.isOver() {
 		defer j.closeStorages() // Run does no more
 	}
-	return coord.Dispose(ctx, j.opener, path)
+	blobs := j.opts.Storage
+	if dir := j.opts.Checkpoint.Dir; blobs == nil && dir != "" && dir != checkpoint.Memory {
+		var err error
+		if blobs, err = j.opener.Open(ctx, dir); err != nil {
+			return fmt.Errorf("dispose of %s: %w", path, err)
+		}
+	}
+	if blobs == nil {
+		return coord.Dispose(ctx, j.opener, path)
+	}
+	return coord.Dispose(ctx, j.opener, path, coord.Directory{Blobs: blobs})
 }
 
 // take asks the running attempt for a snapshot and waits for it.

@@ -63,7 +63,7 @@ func FuzzTriggers(f *testing.F) {
 			w := httptest.NewRecorder()
 			mux.ServeHTTP(w, httptest.NewRequest("POST", "/jobs/"+s.ID()+"/"+path, strings.NewReader(body)))
 			var doc rest.Accepted
-			if err := json.Unmarshal(w.Body.Bytes(), &doc); err != nil || (w.Code == 202) != (len(doc.RequestID) == 32) || w.Code != 202 && w.Code != 400 {
+			if err := json.Unmarshal(w.Body.Bytes(), &doc); err != nil || (w.Code == 202) != (len(doc.RequestID) == 32) || w.Code != 202 && w.Code != 400 && w.Code != 409 {
 				t.Errorf("%s: %d %s (%v)", path, w.Code, w.Body, err)
 			}
 		}

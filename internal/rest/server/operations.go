@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"time"
 
@@ -24,7 +25,19 @@ type operations struct {
 	changed chan struct{}
 }
 
+// operationKind names an operation in messages. A trigger id belongs to one kind.
+type operationKind string
+
+const (
+	checkpointKind operationKind = "checkpoint"
+	savepointKind  operationKind = "savepoint"
+	stopKind       operationKind = "stop"
+	drainKind      operationKind = "stop with drain"
+	disposalKind   operationKind = "savepoint disposal"
+)
+
 type operation struct {
+	kind operationKind
 	// result is nil while it is under way.
 	result *rest.Operation
 	ended  time.Time
@@ -38,8 +51,9 @@ func newOperations(now func() time.Time) *operations {
 	return o
 }
 
-// start runs an operation, unless the id is known.
-func (o *operations) start(id string, do func(context.Context) rest.Operation) {
+// start runs an operation if admit returns nil, and reports whether it did. A known
+// id starts nothing: the request is a repetition, or it conflicts with the first.
+func (o *operations) start(id string, kind operationKind, admit func() error, do func(context.Context) rest.Operation) (started bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for known, op := range o.ops {
@@ -47,15 +61,31 @@ func (o *operations) start(id string, do func(context.Context) rest.Operation) {
 			delete(o.ops, known)
 		}
 	}
-	if o.ops[id] != nil {
-		return
+	if op := o.ops[id]; op != nil {
+		return false, op.conflict(id, kind)
 	}
-	op := &operation{}
+	if err := admit(); err != nil {
+		return false, err
+	}
+	op := &operation{kind: kind}
 	o.ops[id] = op
 	o.group.Go(func() {
 		result := do(o.ctx)
 		o.change(func() { op.result, op.ended = &result, o.now() })
 	})
+	return true, nil
+}
+
+// conflict returns the error for a request that repeats the operation's id, or nil
+// if the operation does what the request asks for.
+func (op *operation) conflict(id string, kind operationKind) error {
+	switch {
+	case op.kind != kind:
+		return problemf(http.StatusConflict, "triggerId %s belongs to a %s, not to a %s: use a new triggerId", id, op.kind, kind)
+	case op.result != nil && op.result.FailureCause != nil:
+		return problemf(http.StatusConflict, "triggerId %s belongs to a %s that failed: %s. Use a new triggerId to try again", id, kind, op.result.FailureCause.StackTrace)
+	}
+	return nil
 }
 
 // change changes operations and tells who waits.

@@ -36,7 +36,7 @@ type Job interface {
 	StopWithSavepoint(ctx context.Context, dir string) (path string, err error)
 	DrainWithSavepoint(ctx context.Context, dir string) (path string, err error)
 	SavepointWith(ctx context.Context, o embedded.SavepointOptions) (path string, err error)
-	// Dispose deletes a savepoint.
+	// Dispose deletes a savepoint, unless a ledger shows that a job needs it.
 	Dispose(ctx context.Context, path string) error
 }
 
@@ -49,6 +49,9 @@ type Config struct {
 	Checkpoints checkpoint.Options
 	// StateBackend is heap or lsm.
 	StateBackend string
+	// RuntimeDirs are where the jobs of this machine are announced. They are asked
+	// before a savepoint is deleted.
+	RuntimeDirs []string
 	// Version of Weir.
 	Version string
 	// Logger tells what was asked for. Default none.

@@ -462,3 +462,37 @@ func TestDisposalOfWhatIsNeeded(t *testing.T) {
 		t.Errorf("got %v", doc)
 	}
 }
+
+func TestRepeatedTriggerIDConflicts(t *testing.T) {
+	t.Parallel()
+	const id = "00112233445566778899aabbccddeeff"
+	requests := map[string][2]string{
+		"checkpoint":      {"checkpoints", `{"triggerId":"` + id + `"}`},
+		"savepoint":       {"savepoints", `{"triggerId":"` + id + `"}`},
+		"stop":            {"stop", `{"triggerId":"` + id + `"}`},
+		"stop with drain": {"stop", `{"triggerId":"` + id + `","drain":true}`},
+	}
+	for kind, first := range requests {
+		h := newHarness(t)
+		calls, fail := 0, make(chan struct{})
+		h.job.take = func(context.Context, string, string) (string, error) {
+			calls++
+			<-fail
+			return "", errors.New("disk full")
+		}
+		for range 2 {
+			h.want("POST", "/jobs/JOB/"+first[0], first[1], 202, map[string]any{"request-id": id})
+		}
+		for other, second := range requests {
+			if other != kind {
+				h.refused("POST", "/jobs/JOB/"+second[0], second[1], 409, "belongs to a "+kind+", not to a "+other)
+			}
+		}
+		close(fail)
+		h.end("/jobs/JOB/savepoints/" + id)
+		h.refused("POST", "/jobs/JOB/"+first[0], first[1], 409, "that failed: disk full. Use a new triggerId")
+		if calls != 1 {
+			t.Errorf("%s: carried out %d times", kind, calls)
+		}
+	}
+}

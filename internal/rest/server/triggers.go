@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/disposal"
 	"github.com/weirstream/weir/internal/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -23,7 +26,7 @@ func (s *Server) triggerCheckpoint(r *http.Request) (any, error) {
 	if t := strings.ToUpper(req.CheckpointType); t != "" && t != "CONFIGURED" && t != configured {
 		return nil, problemf(http.StatusBadRequest, "checkpointType %q: allowed is CONFIGURED or %s, as the checkpoints of this job are; a savepoint is always full", req.CheckpointType, configured)
 	}
-	return s.begin(r, req.TriggerID, s.refuseIdle, func(ctx context.Context) rest.Operation {
+	return s.begin(r, req.TriggerID, checkpointKind, s.refuseIdle, func(ctx context.Context) rest.Operation {
 		id, err := s.Job.Checkpoint(ctx)
 		return rest.Operation{CheckpointID: id, FailureCause: failure(err)}
 	})
@@ -66,7 +69,14 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 		}
 		return s.refuseIdle()
 	}
-	return s.begin(r, trigger, fit, func(ctx context.Context) rest.Operation {
+	kind := savepointKind
+	switch {
+	case o.Drain:
+		kind = drainKind
+	case o.Stop:
+		kind = stopKind
+	}
+	return s.begin(r, trigger, kind, fit, func(ctx context.Context) rest.Operation {
 		path, err := s.take(ctx, o)
 		return rest.Operation{Location: path, FailureCause: failure(err)}
 	})
@@ -86,18 +96,18 @@ func (s *Server) take(ctx context.Context, o embedded.SavepointOptions) (path st
 
 // begin starts an operation unless the request is one that was made before, or
 // does not fit.
-func (s *Server) begin(r *http.Request, trigger string, fit func() error, do func(context.Context) rest.Operation) (any, error) {
+func (s *Server) begin(r *http.Request, trigger string, kind operationKind, fit func() error, do func(context.Context) rest.Operation) (any, error) {
 	if trigger == "" {
 		trigger = newID()
 	} else if !isID(trigger) {
 		return nil, problemf(http.StatusBadRequest, "triggerId %q: allowed are 32 hexadecimal digits", trigger)
 	}
-	if _, known := s.ops.status(trigger); !known {
-		if err := fit(); err != nil {
-			return nil, err
-		}
+	started, err := s.ops.start(trigger, kind, fit, do)
+	if err != nil {
+		return nil, err
+	}
+	if started {
 		s.Logger.Info("asked for over HTTP", "path", r.URL.Path, "trigger", trigger, "from", r.RemoteAddr)
-		s.ops.start(trigger, do)
 	}
 	return rest.Accepted{RequestID: trigger}, nil
 }
@@ -147,9 +157,25 @@ func (s *Server) triggerDisposal(r *http.Request) (any, error) {
 		}
 		return nil
 	}
-	return s.begin(r, "", fit, func(ctx context.Context) rest.Operation {
-		return rest.Operation{FailureCause: failure(s.Job.Dispose(ctx, path))}
+	return s.begin(r, "", disposalKind, fit, func(ctx context.Context) rest.Operation {
+		return rest.Operation{FailureCause: failure(s.dispose(ctx, path))}
 	})
+}
+
+// dispose deletes a savepoint after the same checks as weir savepoint --dispose.
+func (s *Server) dispose(ctx context.Context, path string) error {
+	processes, err := discovery.List(s.RuntimeDirs)
+	if err != nil && len(processes) == 0 {
+		return fmt.Errorf("%s is not deleted: look for running jobs that need it: %w", path, err)
+	}
+	err = disposal.CheckRunning(ctx, processes, path, func(e discovery.Entry, err error) error {
+		s.Logger.Warn("a job does not answer whether it needs the savepoint", "savepoint", path, "job", e.Job, "pid", e.PID, "error", err)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.Job.Dispose(ctx, path)
 }
 
 // needs reports whether a restart would go on from the savepoint.

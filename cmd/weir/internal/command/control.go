@@ -195,7 +195,7 @@ func (p *Program) tell(r *request, o outcome, result string) error {
 func (p *Program) savepoint(ctx context.Context, args []string) error {
 	r := newRequest(savepointUsage)
 	r.declareWaiting()
-	var d disposal
+	var d disposeFlags
 	d.declare(r.flags)
 	var format string
 	r.savepointFormat(&format)

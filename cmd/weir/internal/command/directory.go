@@ -30,9 +30,6 @@ type locker interface {
 	Holder(name string) (holder string, held bool, err error)
 }
 
-// errNoJobs: a directory has none.
-var errNoJobs = errors.New("is neither a job's directory nor one of checkpoints")
-
 // openDirectory finds the jobs in a checkpoint directory, or the one of a
 // job's directory; job, if not empty, chooses one.
 func (p *Program) openDirectory(ctx context.Context, dir, job string) (*directory, error) {
@@ -54,7 +51,7 @@ func (p *Program) openDirectory(ctx context.Context, dir, job string) (*director
 	case err != nil:
 		return nil, err
 	case len(d.jobs) == 0:
-		return nil, fmt.Errorf("%s %w: there is no ledger and no chk-N in it, or in a directory in it", abs, errNoJobs)
+		return nil, fmt.Errorf("%s is neither a job's directory nor one of checkpoints: there is no ledger and no chk-N in it, or in a directory in it", abs)
 	case job != "" && !slices.Contains(d.jobs, job):
 		return nil, fmt.Errorf("%s has no job %q; it has %s", abs, job, strings.Join(d.jobs, ", "))
 	case job != "":

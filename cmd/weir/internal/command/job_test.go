@@ -101,7 +101,7 @@ func (m *machine) launch(o embedded.Options, kind embedded.EventKind) (l *live, 
 	})
 	ctx, cancel := context.WithCancel(context.WithoutCancel(m.Context()))
 	l.end = cancel
-	s := server.New(server.Config{Job: l.job, Cancel: cancel, Checkpoints: o.Checkpoint})
+	s := server.New(server.Config{Job: l.job, Cancel: cancel, Checkpoints: o.Checkpoint, RuntimeDirs: []string{m.run}})
 	mux := http.NewServeMux()
 	s.Register(mux)
 	web := httptest.NewServer(server.Guard(mux, true))

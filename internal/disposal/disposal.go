@@ -1,0 +1,49 @@
+// Package disposal asks running jobs whether they need a savepoint that is about to
+// be deleted. The weir command and the REST server both call it before
+// checkpoint.Dispose, which checks the jobs whose checkpoint directory is known.
+package disposal
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/rest"
+)
+
+// CheckRunning returns an error if a job of one of the processes has restored the
+// savepoint at path and has completed no checkpoint since, because a restart of that
+// job reads the savepoint again.
+//
+// A process that does not list its jobs is starting or ending, or its address is
+// wrong. unreachable is called for it, and an error that it returns ends the check.
+func CheckRunning(ctx context.Context, processes []discovery.Entry, path string, unreachable func(discovery.Entry, error) error) error {
+	for _, p := range processes {
+		client, err := rest.NewClient(p.URL)
+		if err != nil {
+			return err
+		}
+		overview, err := client.Jobs(ctx)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			if err := unreachable(p, err); err != nil {
+				return err
+			}
+			continue
+		}
+		for _, j := range overview.Jobs {
+			c, err := client.Checkpoints(ctx, j.ID)
+			if err != nil {
+				return fmt.Errorf("ask job %s whether it needs the savepoint: %w", j.Name, err)
+			}
+			from, done := c.Latest.Restored, c.Latest.Completed
+			if from != nil && checkpoint.SamePlace(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
+				return fmt.Errorf("%s is not deleted: job %s, which runs and has completed no checkpoint since it began from it, goes on from it", path, j.Name)
+			}
+		}
+	}
+	return nil
+}
