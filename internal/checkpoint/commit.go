@@ -67,6 +67,8 @@ func (d *driver) commitNext(op string, s *sink) {
 			d.pool.confirm(op)
 			d.commitNext(op, s)
 			d.committed()
+			d.steps++
+			d.account()
 		})
 	})
 }

@@ -141,6 +141,8 @@ type Status struct {
 	Pending []Notice
 	// Last is the last one completed, nil if none.
 	Last *Notice
+	// Stop is the progress toward the end of the job.
+	Stop StopStatus
 	// Outcome is how the job ended, "" while it has not.
 	Outcome Outcome
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Coordinator drives the Core of one attempt. All methods but Run may be
-// called from any goroutine, before, during and after Run; none of them
-// blocks but Trigger.
+// Coordinator drives the Core of one attempt. All methods but Run and
+// DiscardUnfinished may be called from any goroutine, before, during and after
+// Run; none of them blocks but Trigger.
 type Coordinator struct {
 	cfg Config
 
@@ -21,11 +21,17 @@ type Coordinator struct {
 	wake chan struct{}
 	// done is closed when Run has ended.
 	done chan struct{}
+	// driver belongs to the goroutine of Run.
+	driver *driver
+	// failure is what Run has returned. It may be read once done is closed.
+	failure error
 
 	mu struct {
 		sync.Mutex
 		// inbox is what the goroutine of Run is to do next.
-		inbox   []func(*driver)
+		inbox []func(*driver)
+		// acks are the acknowledgements that the driver has not taken yet.
+		acks    []Ack
 		status  Status
 		targets map[int64]target
 		// savepoints are the storages that savepoints are written to, by path.
@@ -51,7 +57,9 @@ func New(cfg Config) (*Coordinator, error) {
 // returns it has left no goroutine behind.
 func (c *Coordinator) Run(ctx context.Context) error {
 	defer close(c.done)
-	return newDriver(c).run(ctx)
+	c.driver = newDriver(c)
+	c.failure = c.driver.run(ctx)
+	return c.failure
 }
 
 // Prepared tells what a subtask of a sink pre-committed at the barrier id.
@@ -67,7 +75,27 @@ func (c *Coordinator) Prepared(t stage.TaskID, id int64, operator string, format
 // each barrier that it takes part in with one Ack or Decline. Without
 // Prepared, committables of an Ack that never comes, or comes after that of a
 // later barrier, are lost.
-func (c *Coordinator) Ack(a Ack) { c.post(func(d *driver) { d.ack(a) }) }
+func (c *Coordinator) Ack(a Ack) {
+	c.mu.Lock()
+	c.mu.acks = append(c.mu.acks, a)
+	c.mu.Unlock()
+	c.post(func(d *driver) {
+		if a, ok := c.nextAck(); ok {
+			d.ack(a)
+		}
+	})
+}
+
+func (c *Coordinator) nextAck() (a Ack, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.mu.acks) == 0 {
+		return Ack{}, false
+	}
+	a, c.mu.acks[0] = c.mu.acks[0], Ack{}
+	c.mu.acks = c.mu.acks[1:]
+	return a, true
+}
 
 // Decline tells that a task could not take or store its part.
 func (c *Coordinator) Decline(t stage.TaskID, id int64, err error) {
@@ -93,7 +121,8 @@ func (c *Coordinator) Cancel() { c.post(func(d *driver) { d.step(Cancel{}) }) }
 // completed; a savepoint when its output is committed as well, and marked so;
 // with Stop, when the job has ended. The error wraps one of the package's
 // errors where the request is refused; an *UncommittedError tells that the
-// snapshot is there all the same.
+// snapshot is there all the same. If the attempt fails first, the error wraps
+// that failure.
 func (c *Coordinator) Trigger(ctx context.Context, r Request) (Result, error) {
 	if r.Kind == snapshot.Savepoint {
 		if r.Path == "" {
@@ -117,10 +146,10 @@ func (c *Coordinator) Trigger(ctx context.Context, r Request) (Result, error) {
 		return a.Result, a.err
 	default:
 	}
-	if c.Status().Outcome != "" {
+	if c.failure == nil {
 		return Result{}, ErrEnded
 	}
-	return Result{}, ErrInterrupted
+	return Result{}, interruptedBy(c.failure)
 }
 
 type reply struct {

@@ -167,6 +167,8 @@ func (c *Core) handle(ev Event) {
 		c.onEnded(e)
 	case Cancel:
 		c.onCancel()
+	case Interrupted:
+		c.fail(interruptedBy(e.Err))
 	case RegionFailed:
 		c.onRegionFailed(e)
 	case RegionStopped:

@@ -43,6 +43,13 @@ type driver struct {
 	// regions wait for what they start from, by id.
 	regions map[int]chan<- int64
 
+	// undeleted are unneeded files whose deletion the end of the attempt cut off. They
+	// belong to the deleter's goroutine while that has work.
+	undeleted []storedFile
+	// steps and stopRequested are for StopStatus.
+	steps         int64
+	stopRequested bool
+
 	ended bool
 	err   error
 }
@@ -85,21 +92,31 @@ func (d *driver) run(parent context.Context) error {
 	d.timer.Stop()
 	defer d.timer.Stop()
 	d.step(Started{d.cfg.Host.Tasks()})
-	for !d.ended {
+	for !d.ended && parent.Err() == nil {
 		select {
 		case <-parent.Done():
-			return context.Cause(parent)
 		case <-d.timer.C:
 			d.step(Tick{})
 		case <-d.wake:
 			for _, f := range d.takeInbox() {
-				f(d)
+				// After a task has failed, the other tasks and the workers report only that
+				// their context has ended. That must not pass for the cause.
+				if !d.ended && parent.Err() == nil {
+					f(d)
+				}
 			}
 		}
 	}
+	if !d.ended {
+		d.step(Interrupted{context.Cause(parent)})
+		d.err = context.Cause(parent)
+	}
 	if d.err == nil {
 		d.waitForWorkers() // deletions at the end are not cut off
+		return nil
 	}
+	cancel()
+	d.abortUnfinished(d.err)
 	return d.err
 }
 
@@ -115,6 +132,11 @@ func (d *driver) step(ev Event) {
 	for _, a := range d.core.Step(now, ev) {
 		d.perform(a)
 	}
+	switch ev.(type) {
+	case Tick, Requested:
+	default:
+		d.steps++
+	}
 	d.account()
 }
 
@@ -127,9 +149,10 @@ func (d *driver) account() {
 			pending = append(pending, b.notice(d.core.now))
 		}
 	}
+	stop := d.stopStatus()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.status.InProgress, d.mu.status.Pending = len(d.core.pending), pending
+	d.mu.status.InProgress, d.mu.status.Pending, d.mu.status.Stop = len(d.core.pending), pending, stop
 }
 
 func (d *driver) perform(action Action) {

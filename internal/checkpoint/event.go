@@ -15,7 +15,8 @@ var (
 	ErrStopping = errors.New("the job is already stopping")
 	// ErrEnded refuses a snapshot of a job that has ended.
 	ErrEnded = errors.New("the job has already ended")
-	// ErrInterrupted ends a snapshot with its attempt.
+	// ErrInterrupted ends a snapshot with its attempt. The error that wraps it also
+	// wraps the cause of the attempt's end.
 	ErrInterrupted = errors.New("the attempt ended before the snapshot was done")
 	// ErrCanceled refuses or ends a snapshot of a job that was cancelled.
 	ErrCanceled = errors.New("the job was cancelled")
@@ -117,6 +118,8 @@ type (
 	Ended struct{ Task stage.TaskID }
 	// Cancel: the user cancels the job.
 	Cancel struct{}
+	// Interrupted: the host ends the attempt, for example because a task has failed.
+	Interrupted struct{ Err error }
 )
 
 // PublishOutcome is how a Publish ended.
@@ -213,6 +216,7 @@ func (e CommittedUpTo) String() string { return fmt.Sprintf("committed up to %d"
 func (e CommitFailed) String() string  { return "commit failed" + cause(e.Err) }
 func (e Ended) String() string         { return "ended " + taskName(e.Task) }
 func (Cancel) String() string          { return "cancel" }
+func (e Interrupted) String() string   { return "interrupted" + cause(e.Err) }
 
 func (a Trigger) String() string {
 	b := a.Barrier

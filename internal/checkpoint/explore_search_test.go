@@ -24,8 +24,8 @@ type scenario struct {
 	shared bool
 	// summaries has every start write the ledger's summary.
 	summaries bool
-	budget budget
-	off    switches
+	budget    budget
+	off       switches
 	// only, if set, tells where a deviation may be; all other steps are taken.
 	only func(f *fiber) bool
 }

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -17,7 +18,10 @@ func (l *ledger) overtaken(ctx context.Context, attempt int64, err error) error 
 		return err
 	}
 	if newer := l.stillNewest(ctx, attempt); fenced(newer) {
-		return fmt.Errorf("%w; before that: %w", newer, err)
+		if errors.Is(err, ErrRefused) {
+			return newer // a refusal consists of choices, and the newer attempt makes them
+		}
+		return fmt.Errorf("%w; before that: %w", newer, withoutAdvice(err))
 	}
 	return err
 }

@@ -3,8 +3,11 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
+	"testing/synctest"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
@@ -62,10 +65,31 @@ func TestOvertakenStartEndsFenced(t *testing.T) {
 	if got := first.Overtaken(t.Context(), lost); !errors.Is(got, ErrFenced) || !errors.Is(got, lost) {
 		t.Errorf("an error of an overtaken attempt is reported as %v", got)
 	}
+	for _, advised := range []error{refuse("start with --fresh"), AsFatal(WithAdvice(lost, "start with --fresh"))} {
+		if got := first.Overtaken(t.Context(), advised); !errors.Is(got, ErrFenced) || strings.Contains(got.Error(), "--fresh") {
+			t.Errorf("%v of a fenced attempt is reported as %v", advised, got)
+		}
+	}
 	if got := heir.Overtaken(t.Context(), lost); got != lost { //nolint:errorlint // as it was
 		t.Errorf("an error of the newest attempt is reported as %v", got)
 	}
 	if got := first.Overtaken(t.Context(), nil); got != nil {
 		t.Errorf("no error is reported as %v", got)
 	}
+}
+
+// A checkpoint of a fenced attempt fails because the new attempt deletes its files.
+func TestFencedAttemptGivesNoAdviceAboutItsCheckpoint(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		blobs, gone := newStore(), errors.New("no such directory")
+		j := launch(t, blobs, checkpoint.Options{}, source)
+		j.begin()
+		prepare(t, blobs, checkpoint.Options{})
+		j.c.Decline(source, 1, gone)
+		err := j.attempt.Overtaken(t.Context(), <-j.result)
+		if !errors.Is(err, ErrFenced) || !errors.Is(err, gone) || strings.Contains(err.Error(), "tolerable") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

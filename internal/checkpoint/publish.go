@@ -144,7 +144,7 @@ func (d *driver) remove(b *barrier, names []string) {
 	d.deleter.do(func() {
 		killpoint.Reach("discard.begin")
 		for _, name := range names {
-			if err := b.blobs.Delete(ctx, name); err != nil {
+			if err := d.deleteFile(ctx, storedFile{b.blobs, name}); err != nil {
 				d.cfg.Logger.Warn("deleting a file of a failed snapshot", "file", name, "error", err)
 			}
 		}

@@ -51,7 +51,7 @@ func (d *driver) deleteShared(names []string) {
 func (d *driver) deleteSharedNow(ctx context.Context, names []string) {
 	for _, name := range names {
 		killpoint.Reach("shared.delete")
-		if err := d.cfg.Blobs.Delete(ctx, name); err != nil {
+		if err := d.deleteFile(ctx, storedFile{d.cfg.Blobs, name}); err != nil {
 			d.cfg.Logger.Warn("deleting a shared file; the next attempt tries again", "file", name, "error", err)
 		}
 	}

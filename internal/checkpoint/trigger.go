@@ -111,11 +111,11 @@ func (c *Core) failed(p *pending, reason error, discard bool) {
 	c.retryAt = c.now + retryPause
 	switch tolerable := c.opt.TolerableFailures; {
 	case p.stop && p.kind == snapshot.Savepoint:
-		c.fail(fmt.Errorf("savepoint %d failed: %w; the job was not stopped: it restarts from its last checkpoint, if its restart strategy lets it", p.id, reason))
+		c.fail(WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint, if its restart strategy lets it"))
 	case p.stop && c.stop.failed():
 		c.fail(fmt.Errorf("the final snapshot failed %d times: %w", suspendTries, reason))
 	case tolerable >= 0 && c.failures > tolerable:
-		c.fail(fmt.Errorf("%s %d failed: %w (failures in a row: %d, tolerated: %d; execution.checkpointing.tolerable-failed-checkpoints raises that)", p.kind, p.id, reason, c.failures, tolerable))
+		c.fail(c.tooManyFailures(p, reason))
 	}
 }
 
