@@ -196,7 +196,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) (err error) {
 	}
 	if c.Restore != nil && c.Restore.Watermark != nil {
 		o.wm = *c.Restore.Watermark
-		c.Logger.Info("records late before the restored snapshot stay late", "watermark", o.wm)
+		if c.Subtask == 0 {
+			c.Logger.Debug("restored the watermark; records of windows that it has closed are late", "watermark", o.wm)
+		}
 	}
 	return nil
 }

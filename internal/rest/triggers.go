@@ -14,7 +14,8 @@ type SavepointRequest struct {
 	TargetDirectory string `json:"target-directory,omitempty"`
 	CancelJob       bool   `json:"cancel-job,omitempty"`
 	FormatType      string `json:"formatType,omitempty"`
-	// TriggerID, if not "", makes a repetition of the request harmless.
+	// TriggerID, if not "", makes a repetition of the request harmless. The server
+	// refuses an id whose operation has failed or was of another kind.
 	TriggerID string `json:"triggerId,omitempty"`
 }
 
@@ -81,6 +82,6 @@ const (
 	ClassUncommitted = "uncommitted"
 	// ClassEnding: the job is stopping, or has ended.
 	ClassEnding = "ending"
-	// ClassTimeout: execution.checkpointing.timeout was not enough.
+	// ClassTimeout: execution.checkpointing.timeout was not enough, or a stop made no progress.
 	ClassTimeout = "timeout"
 )

@@ -101,6 +101,8 @@ func (m *Metrics) Each(fn func(name string, value int64)) {
 // Load is how the time of a subtask is spent, in nanoseconds since its start.
 type Load struct {
 	Busy, Idle, BackPressured atomic.Int64
+	// Waiting is true while the task sleeps until it has input or room for output.
+	Waiting atomic.Bool
 	// BarrierMax is the longest time spent in handling one barrier.
 	BarrierMax atomic.Int64
 	// Gaps counts the times between the beginnings of two pieces of work with

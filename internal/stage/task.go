@@ -223,6 +223,8 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	now := time.Now()
 	t.Load.Busy.Add(int64(now.Sub(t.last)))
 	t.timer.Reset(t.patience(o))
+	t.Load.Waiting.Store(true)
+	defer t.Load.Waiting.Store(false)
 	select {
 	case <-t.Waker.C:
 	case <-t.timer.C:

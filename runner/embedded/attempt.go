@@ -72,6 +72,12 @@ type attempt struct {
 	parent, ctx context.Context
 	cancel      context.CancelCauseFunc
 	running     sync.WaitGroup
+
+	// The following show what a stop waits for. awaitedEnumerators are the sources
+	// whose enumerators hold up a barrier.
+	progress                            storageProgress
+	liveTasks                           activeSet[stage.TaskID]
+	liveEnumerators, awaitedEnumerators activeSet[string]
 }
 
 // queue is both ends of a channel between two tasks.
@@ -184,7 +190,11 @@ func (a *attempt) fit(_ context.Context, chosen *coord.Attempt) (map[string]stag
 
 // openDir opens the directory that a savepoint is written below.
 func (a *attempt) openDir(path string) (storage.Blobs, error) {
-	return a.job.opener.Open(a.ctx, path)
+	blobs, err := a.job.opener.Open(a.ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return a.progress.observe(blobs), nil
 }
 
 func (a *attempt) exactlyOnce() bool {
@@ -233,7 +243,7 @@ func (a *attempt) layOut() error {
 		return nil
 	}
 	if a.restored, err = newRestored(a.start.Restored, a.job.graph, a.opts.AllowNonRestoredState); a.restored != nil {
-		a.restored.blobs, a.restored.dir = a.start.RestoredBlobs, a.start.RestoredDir
+		a.restored.blobs, a.restored.dir = a.progress.observe(a.start.RestoredBlobs), a.start.RestoredDir
 		// All that is wrong, at once.
 		err = errors.Join(err, a.restored.check(a.job.graph), a.restored.adoptMaxParallelism(plan, a.opts.MaxParallelism))
 	}
@@ -305,7 +315,7 @@ func (a *attempt) makeEnumerators() {
 
 func (a *attempt) makeCoordinator() (err error) {
 	a.coordinator, err = coord.New(coord.Config{
-		Attempt: a.start, Options: a.opts.Checkpoint, Job: a.job.graph.Job, Blobs: a.blobs,
+		Attempt: a.start, Options: a.opts.Checkpoint, Job: a.job.graph.Job, Blobs: a.progress.observe(a.blobs),
 		Host: a, Committers: a.committers, Now: wallMillis, Logger: a.job.log,
 		OnEvent: a.coordinatorEvent, OpenDir: a.openDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
 		Seed: rand.Uint64(),
@@ -322,8 +332,11 @@ func (a *attempt) work() error {
 		a.spawn(r.Run)
 	}
 	killpoint.Reach("tasks.started")
-	for _, e := range a.enumerators {
-		a.spawn(e.Run)
+	for id, e := range a.enumerators {
+		a.spawn(func(ctx context.Context) error {
+			defer a.liveEnumerators.add(id)()
+			return e.Run(ctx)
+		})
 	}
 	a.job.m.began(a.start)
 	var from int64
@@ -345,7 +358,9 @@ func (a *attempt) work() error {
 	if !stop() {
 		<-canceled
 	}
+	a.discardUnfinished() // a blocked task must not keep the files of the others
 	a.running.Wait()
+	a.discardUnfinished()
 	cause := context.Cause(a.ctx)
 	if err != nil {
 		return cause // the first error, which may be a task's
@@ -354,6 +369,17 @@ func (a *attempt) work() error {
 		a.job.log.Warn("failed when the job had already ended", "attempt", a.start.Number, "error", cause)
 	}
 	return a.ended(a.coordinator.Status().Outcome)
+}
+
+// discardTimeout bounds one call of discardUnfinished, which delays a restart.
+const discardTimeout = 10 * time.Second
+
+// discardUnfinished deletes the files of the snapshots that the end of the attempt
+// has interrupted.
+func (a *attempt) discardUnfinished() {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), discardTimeout)
+	defer cancel()
+	a.coordinator.DiscardUnfinished(ctx)
 }
 
 // ended tells how the job ended.

@@ -68,8 +68,12 @@ func (a *attempt) pass(b *stage.Barrier, report enumeratorReport) {
 	left := after(len(a.enumerators), a.gate.leave)
 	barrier := after(len(a.enumerators), func() {
 		a.sendBarrier(b)
-		for _, e := range a.enumerators {
-			e.release(left)
+		for id, e := range a.enumerators {
+			answered := a.awaitedEnumerators.add(id)
+			e.release(func() {
+				answered()
+				left()
+			})
 		}
 	})
 	if len(a.enumerators) == 0 {
@@ -78,7 +82,9 @@ func (a *attempt) pass(b *stage.Barrier, report enumeratorReport) {
 		return
 	}
 	for id, e := range a.enumerators {
+		answered := a.awaitedEnumerators.add(id)
 		e.snapshot(b.ID, func(state []byte, err error) {
+			answered()
 			report(id, state, e.body.EnumeratorFormat(), err)
 			barrier()
 		})

@@ -42,6 +42,9 @@ type Job struct {
 	// probed tells that the storage at a URL is known to be fit. It belongs to
 	// the goroutine of Run.
 	probed bool
+	// endCleanup ends the removal of stale files, if that was started. It belongs
+	// to the goroutine of Run.
+	endCleanup func()
 
 	mu      sync.Mutex
 	current *attempt
@@ -57,6 +60,7 @@ type Job struct {
 	restarter *coord.Restarter
 	again     time.Time // the last restart, of the job or of a region
 	failure   error
+	stalled   error // why a stop was aborted
 	started   time.Time
 	changed   time.Time
 	done      recordCounts // of attempts that are over
@@ -113,13 +117,26 @@ func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 
 // Run runs the job until it has finished or was suspended (nil), ctx ended
 // (its cause), or it failed for good. When it returns nothing of the job runs
-// any more.
+// any more, unless the error wraps ErrStopStalled: code of the job that never
+// returns is left running then, and the job keeps its memory and the lock of its
+// directory until that code returns.
 func (j *Job) Run(ctx context.Context) error {
 	j.mu.Lock()
 	j.started = time.Now()
 	j.mu.Unlock()
 	ctx = health.NewContext(ctx, j.health)
 	defer j.startWatchdog()()
+	result := make(chan error, 1)
+	go func() {
+		err := errGoexit
+		defer func() { result <- err }()
+		err = j.run(ctx)
+	}()
+	return j.await(ctx, result)
+}
+
+// run is Run without the limit on a stop.
+func (j *Job) run(ctx context.Context) error {
 	j.pool = memory.NewPool(j.opts.HeapMemory)
 	defer func() {
 		if n := j.pool.InUse(); n != 0 {
@@ -131,6 +148,7 @@ func (j *Job) Run(ctx context.Context) error {
 	}()
 	defer j.end()
 	defer j.closeStorages()
+	defer j.stopCleanup()
 	blobs, unlock, err := j.openStorage(ctx)
 	if err == nil {
 		defer unlock()
@@ -183,7 +201,9 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 		begin := time.Now()
 		a := newAttempt(j, opts, blobs, last)
 		err := j.attempt(ctx, a)
-		switch {
+		switch stalled := j.stallError(); {
+		case err != nil && stalled != nil:
+			return stalled
 		case errors.Is(err, errSuspended):
 			j.log.Warn("suspended while not all of the job was running: the same command goes on from the last checkpoint")
 			j.stop()
@@ -205,6 +225,12 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 		d, ok := j.restartAfter(begin)
 		if !ok {
 			return err
+		}
+		if j.isSuspended() {
+			j.log.Warn("the job failed while it was stopping; the same command resumes from the last completed checkpoint", "attempt", a.number(), "error", err)
+			j.stop()
+			j.event(Event{Kind: Suspended, Attempt: a.number(), Err: err})
+			return nil
 		}
 		j.log.Warn("attempt failed, restarting", "attempt", a.number(), "delay", d, "error", err)
 		j.setState("restarting", err)
@@ -272,6 +298,10 @@ func (j *Job) pauseOrSuspend(ctx context.Context, d time.Duration) (suspended bo
 	j.endStart = cancel
 	j.mu.Unlock()
 	pause(ctx, d)
+	return j.isSuspended()
+}
+
+func (j *Job) isSuspended() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.suspended
@@ -325,7 +355,8 @@ func (j *Job) over(a *attempt) {
 // Suspend stops the job with a final snapshot from which the same command
 // goes on: sources stop, the snapshot is taken, sinks commit, and Run returns
 // nil. It returns at once, may be called from any goroutine and more than
-// once. Without checkpoints the job just stops.
+// once. Without checkpoints the job just stops. Options.StopTimeout limits how long
+// the stop may go without progress.
 func (j *Job) Suspend() {
 	j.mu.Lock()
 	j.suspended = true

@@ -70,6 +70,12 @@ type Options struct {
 	// WatermarkInterval is the period of source watermarks under load.
 	// Default 200 ms.
 	WatermarkInterval time.Duration
+	// StopTimeout is how long a suspend, a stop with a savepoint or a cancellation
+	// may go without progress. After that Run returns an error that wraps
+	// ErrStopStalled, and the last completed checkpoint is kept. Records that
+	// flow, timers that fire and snapshot data that is written are progress.
+	// Default DefaultStopTimeout; a negative value waits without a limit.
+	StopTimeout time.Duration
 	// RuntimeMode is Streaming by default.
 	RuntimeMode stream.RuntimeMode
 	// StateBackend is where keyed state lives; Heap by default.
@@ -157,7 +163,8 @@ const (
 	// Finished: the input has ended and all is committed. Suspended: the job
 	// was stopped with a final snapshot.
 	Finished EventKind = "finished"
-	// Suspended: see Finished.
+	// Suspended: see Finished. Err is the failure that prevented the final
+	// snapshot, if one did.
 	Suspended EventKind = "suspended"
 )
 
@@ -173,6 +180,9 @@ func (o *Options) ensureDefaults() {
 	}
 	if o.WatermarkInterval == 0 {
 		o.WatermarkInterval = 200 * time.Millisecond
+	}
+	if o.StopTimeout == 0 {
+		o.StopTimeout = DefaultStopTimeout
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

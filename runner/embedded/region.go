@@ -113,7 +113,10 @@ func (r *region) work() error {
 	w := r.attempt.wiring.Load()
 	for _, t := range r.Tasks {
 		task := w.tasks[w.at[t]]
-		r.running.Go(func() { supervise(r.ctx, task.Run, r.fail) })
+		r.running.Go(func() {
+			defer r.attempt.liveTasks.add(t)()
+			supervise(r.ctx, task.Run, r.fail)
+		})
 	}
 	r.running.Wait()
 	r.writers.Wait()
@@ -164,7 +167,7 @@ func (a *attempt) restoredAt(ctx context.Context, id int64) (*restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.blobs, r.dir, r.share = a.blobs, dir, true
+	r.blobs, r.dir, r.share = a.progress.observe(a.blobs), dir, true
 	return r, nil
 }
 

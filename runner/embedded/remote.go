@@ -14,6 +14,9 @@ import (
 // must have begun to be removed: another process may be at work there.
 const staleAge = 24 * time.Hour
 
+// cleanupWait is how long a start waits for the removal of such files.
+const cleanupWait = time.Second
+
 // settlePlaces checks the directories and URLs of the options and brings them
 // into the form in which they stand in the ledger. It opens nothing.
 func settlePlaces(o *Options) (*location.Opener, error) {
@@ -54,12 +57,31 @@ func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 	if !ok {
 		return nil
 	}
-	if n, err := stale.RemoveStale(ctx, j.graph.Job, time.Now().Add(-staleAge)); err != nil {
-		j.log.Warn("removing what killed processes left unfinished", "storage", blobs, "error", err)
-	} else if n > 0 {
-		j.log.Info("removed what killed processes left unfinished", "storage", blobs, "count", n)
+	// The search may visit every record of the ledger, so the start waits for it only briefly.
+	cleaning, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	j.endCleanup = func() {
+		cancel()
+		<-done
 	}
+	go func() {
+		defer close(done)
+		defer cancel()
+		if n, err := stale.RemoveStale(cleaning, j.graph.Job, time.Now().Add(-staleAge)); err != nil && cleaning.Err() == nil {
+			j.log.Warn("removing what killed processes left unfinished", "storage", blobs, "error", err)
+		} else if n > 0 {
+			j.log.Info("removed what killed processes left unfinished", "storage", blobs, "count", n)
+		}
+	}()
+	pause(cleaning, cleanupWait)
 	return nil
+}
+
+// stopCleanup ends the removal of stale files and waits for it.
+func (j *Job) stopCleanup() {
+	if j.endCleanup != nil {
+		j.endCleanup()
+	}
 }
 
 func (j *Job) closeStorages() {

@@ -220,7 +220,7 @@ func unreadable(err error) error {
 	if !damaged(err) {
 		return err
 	}
-	return coord.AsFatal(fmt.Errorf("%w; go back to an earlier snapshot with -s PATH --rewind, or begin anew with --fresh", err))
+	return coord.AsFatal(coord.WithAdvice(err, "go back to an earlier snapshot with -s PATH --rewind, or begin anew with --fresh"))
 }
 
 // readKeyed reads the sections of an operator that lie in groups.

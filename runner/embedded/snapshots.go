@@ -60,7 +60,11 @@ func (a *attempt) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	if !ok {
 		return ack, fmt.Errorf("snapshot %d is no longer under way", b.ID)
 	}
-	if err := settle(parts, stores(b)); err != nil {
+	// The flush to the local disk cannot report how far it has come.
+	flushed := a.progress.assume(a.opts.Checkpoint.Timeout)
+	err := settle(parts, stores(b))
+	flushed()
+	if err != nil {
 		return ack, err
 	}
 	share := b.Kind != snapshot.Savepoint

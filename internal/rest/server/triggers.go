@@ -136,7 +136,7 @@ func failure(err error) *rest.Failure {
 		class = rest.ClassUncommitted
 	case errors.Is(err, checkpoint.ErrStopping), errors.Is(err, checkpoint.ErrEnded), errors.Is(err, checkpoint.ErrCanceled):
 		class = rest.ClassEnding
-	case errors.Is(err, checkpoint.ErrTimeout):
+	case errors.Is(err, checkpoint.ErrTimeout), errors.Is(err, embedded.ErrStopStalled):
 		class = rest.ClassTimeout
 	}
 	return &rest.Failure{Class: class, StackTrace: err.Error()}

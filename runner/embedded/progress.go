@@ -1,0 +1,190 @@
+package embedded
+
+import (
+	"context"
+	"io"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// slowDiskRate is the speed, in bytes per second, at which a storage is expected to
+// make a file durable at least. Nothing shows how far that step has come.
+const slowDiskRate = 10 << 20
+
+// storageProgress shows whether an attempt is reading or writing snapshots. The
+// zero value is ready, and all methods are safe for concurrent use.
+type storageProgress struct {
+	// transfers counts successful requests and writes.
+	transfers atomic.Int64
+	// deadlines are those of the running steps that cannot report their progress.
+	deadlines activeSet[time.Time]
+}
+
+// assume counts a step as progress until end is called, but for at most limit.
+func (p *storageProgress) assume(limit time.Duration) (end func()) {
+	return p.deadlines.add(time.Now().Add(limit))
+}
+
+// assumed reports whether a step that assume has announced is within its limit.
+func (p *storageProgress) assumed() bool {
+	for _, deadline := range p.deadlines.list() {
+		if time.Now().Before(deadline) {
+			return true
+		}
+	}
+	return false
+}
+
+// assumeSync is assume for making size bytes durable.
+func (p *storageProgress) assumeSync(size int64) (end func()) {
+	return p.assume(time.Duration(size/slowDiskRate) * time.Second)
+}
+
+// count counts a transfer unless it has failed, and returns its error.
+func (p *storageProgress) count(err error) error {
+	if err == nil {
+		p.transfers.Add(1)
+	}
+	return err
+}
+
+// adopter and linker are the optional methods by which snapshots and the lsm
+// backend exchange local files with a storage without copying them.
+type (
+	adopter interface {
+		Adopt(ctx context.Context, name, path string) error
+	}
+	linker interface {
+		Link(ctx context.Context, name, path string) error
+	}
+)
+
+// observe returns a storage that passes everything to b and reports to p.
+func (p *storageProgress) observe(b storage.Blobs) storage.Blobs {
+	observed := observedBlobs{b, p}
+	adopts, canAdopt := b.(adopter)
+	links, canLink := b.(linker)
+	switch {
+	case canAdopt && canLink:
+		return struct {
+			observedBlobs
+			adopter
+			linker
+		}{observed, observedAdopter{adopts, p}, links}
+	case canAdopt:
+		return struct {
+			observedBlobs
+			adopter
+		}{observed, observedAdopter{adopts, p}}
+	case canLink:
+		return struct {
+			observedBlobs
+			linker
+		}{observed, links}
+	}
+	return observed
+}
+
+type observedBlobs struct {
+	storage.Blobs
+	progress *storageProgress
+}
+
+// Put implements storage.Blobs.
+func (b observedBlobs) Put(ctx context.Context, name string, write func(io.Writer) error) error {
+	synced := func() {}
+	defer func() { synced() }()
+	return b.progress.count(b.Blobs.Put(ctx, name, func(w io.Writer) error {
+		out := &observedWriter{w: w, progress: b.progress}
+		err := write(out)
+		synced = b.progress.assumeSync(out.size)
+		return err
+	}))
+}
+
+// GetRange implements storage.Blobs.
+func (b observedBlobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
+	data, err := b.Blobs.GetRange(ctx, name, off, n)
+	return data, b.progress.count(err)
+}
+
+// Delete implements storage.Blobs.
+func (b observedBlobs) Delete(ctx context.Context, name string) error {
+	return b.progress.count(b.Blobs.Delete(ctx, name))
+}
+
+// ListExcept implements storage.SubdirectorySkipper.
+func (b observedBlobs) ListExcept(ctx context.Context, dir, skip string, fn func(name string, size int64) error) error {
+	return storage.ListExcept(ctx, b.Blobs, dir, skip, fn)
+}
+
+type observedWriter struct {
+	w        io.Writer
+	progress *storageProgress
+	size     int64
+}
+
+// Write passes p on in pieces, so that one large write to a slow storage shows progress.
+func (w *observedWriter) Write(p []byte) (written int, err error) {
+	const piece = 1 << 20
+	for written < len(p) && err == nil {
+		var n int
+		n, err = w.w.Write(p[written:min(written+piece, len(p))])
+		written += n
+		err = w.progress.count(err)
+	}
+	w.size += int64(written)
+	return written, err
+}
+
+type observedAdopter struct {
+	inner    adopter
+	progress *storageProgress
+}
+
+// Adopt implements adopter.
+func (a observedAdopter) Adopt(ctx context.Context, name, path string) error {
+	if info, err := os.Stat(path); err == nil {
+		defer a.progress.assumeSync(info.Size())()
+	}
+	return a.progress.count(a.inner.Adopt(ctx, name, path))
+}
+
+// activeSet holds the things that are active at the moment. The zero value is
+// ready, and all methods are safe for concurrent use.
+type activeSet[T comparable] struct {
+	mu     sync.Mutex
+	counts map[T]int
+}
+
+// add makes v a member until remove is called.
+func (s *activeSet[T]) add(v T) (remove func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.counts == nil {
+		s.counts = map[T]int{}
+	}
+	s.counts[v]++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.counts[v]--; s.counts[v] == 0 {
+			delete(s.counts, v)
+		}
+	}
+}
+
+// list returns the members in no particular order.
+func (s *activeSet[T]) list() []T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	members := make([]T, 0, len(s.counts))
+	for v := range s.counts {
+		members = append(members, v)
+	}
+	return members
+}

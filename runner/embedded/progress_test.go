@@ -1,0 +1,57 @@
+package embedded
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/storage/mem"
+)
+
+// slowSync accepts a file at once and calls sync before Put returns.
+type slowSync struct {
+	storage.Blobs
+	sync func()
+}
+
+func (s slowSync) Put(_ context.Context, _ string, write func(io.Writer) error) error {
+	defer s.sync()
+	return write(io.Discard)
+}
+
+func TestSyncOfALargeFileIsProgressForALimitedTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var p storageProgress
+		seconds := 0
+		blobs := p.observe(slowSync{sync: func() {
+			for ; p.assumed() && seconds < 100; seconds++ {
+				pause(t.Context(), time.Second)
+			}
+		}})
+		err := blobs.Put(t.Context(), "large", func(w io.Writer) error {
+			_, err := w.Write(make([]byte, 30<<20))
+			return err
+		})
+		if transfers := p.transfers.Load(); err != nil || seconds != 3 || transfers != 31 {
+			t.Errorf("the sync counted for %d s after %d transfers, error %v; want 3 s and 31", seconds, transfers, err)
+		}
+	})
+}
+
+// Without these methods the files of the lsm backend would be copied.
+func TestObservedStorageKeepsItsOptionalMethods(t *testing.T) {
+	t.Parallel()
+	for local, blobs := range map[bool]storage.Blobs{true: file.New(t.TempDir()), false: mem.New()} {
+		observed := new(storageProgress).observe(blobs)
+		_, adopts := observed.(adopter)
+		_, links := observed.(linker)
+		if adopts != local || links != local {
+			t.Errorf("%s: adopts %v, links %v", blobs, adopts, links)
+		}
+	}
+}
