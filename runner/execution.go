@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/kafkaconfig"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -52,6 +53,7 @@ type execution struct {
 	// access is nil if the job does not listen.
 	access *access
 	log    *slog.Logger
+	kafka  *kafkaconfig.Settings
 	// canceled ends when somebody cancels the job.
 	canceled context.Context
 	cancel   context.CancelFunc
@@ -60,7 +62,7 @@ type execution struct {
 // start makes the engine and the HTTP server. The caller must call run.
 func (j *job) start(s surroundings) (*execution, error) {
 	registerer, gatherer := metricsOf(s.registerer)
-	x := &execution{tracker: newTracker(s.events), log: s.logger}
+	x := &execution{tracker: newTracker(s.events), log: s.logger, kafka: j.kafka}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
 	o := j.engineOptions()
 	o.Rewind, o.Fresh, o.Nth = s.request.rewind > 0, s.request.fresh > 0, max(s.request.rewind, s.request.fresh)
@@ -112,7 +114,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer cancel(nil)
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
-	err = x.engine.Run(ctx)
+	err = x.engine.Run(kafkaconfig.NewContext(ctx, x.kafka))
 	if errors.Is(err, checkpoint.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil

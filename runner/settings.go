@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/kafkaconfig"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -33,6 +34,7 @@ type job struct {
 	graph  *graph.Graph
 	plan   *graph.Plan
 	values *config.Set
+	kafka  *kafkaconfig.Settings
 	// unfit is why the job cannot run with these values, nil if it can: the
 	// graph is shown all the same.
 	unfit error
@@ -86,14 +88,15 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if s.http != "" {
 		errs = append(errs, values.SetDefault(config.HTTPAddress, s.http))
 	}
-	if err := errors.Join(errs...); err != nil {
+	kafka, err := values.Kafka()
+	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, usageError{err}
 	}
 	g, err := described.Build()
 	if err != nil {
 		return nil, buildError{err}
 	}
-	j := &job{graph: g, values: values}
+	j := &job{graph: g, values: values, kafka: kafka}
 	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
 	j.unfit = errors.Join(err, j.check())
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))

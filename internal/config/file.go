@@ -134,7 +134,8 @@ func (w *walker) pair(prefix string, v *ast.MappingValueNode) {
 
 func (w *walker) set(key string, n ast.Node, text string) {
 	if key == "" {
-		w.fail(n, "%q is not of the form key: value", text)
+		// The text is not quoted, because it may hold a password.
+		w.fail(n, "the line is not of the form key: value")
 		return
 	}
 	if line, dup := w.lines[key]; dup {

@@ -86,6 +86,13 @@ func text() Kind {
 	}}
 }
 
+// secret is text that only Get returns.
+func secret() Kind {
+	k := text()
+	k.isSecret = func(text string) bool { return text != "" }
+	return k
+}
+
 func size() Kind {
 	return Kind{Name: "size", Allowed: "a size such as 512 mb or 4 gb (a plain number is bytes)", parse: func(text string) (any, error) {
 		return ParseSize(text)

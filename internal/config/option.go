@@ -41,6 +41,16 @@ type Kind struct {
 	Allowed string
 	// parse returns a time.Duration, int, int64, float64, bool or string.
 	parse func(text string) (any, error)
+	// isSecret, if not nil, reports whether a value must not be logged or shown.
+	isSecret func(text string) bool
+}
+
+// shown returns the text of a value, or a placeholder if the value is secret.
+func (k Kind) shown(text string) string {
+	if k.isSecret != nil && k.isSecret(text) {
+		return "***"
+	}
+	return text
 }
 
 // BadValue is a value that an option does not take.

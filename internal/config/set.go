@@ -11,7 +11,8 @@ import (
 // Value is the effective value of an option.
 type Value struct {
 	*Option
-	// Text is the canonical text, "" if the option is not set.
+	// Text is the canonical text, "" if the option is not set. For a secret it is
+	// a placeholder.
 	Text   string
 	Origin Origin
 
@@ -90,12 +91,12 @@ func (s *Set) put(o *Option, e Entry, origin Origin) error {
 	text := strings.TrimSpace(e.Text)
 	parsed, err := o.Kind.parse(text)
 	if err != nil {
-		return &BadValue{Key: e.Key, Value: e.Text, Allowed: o.Kind.Allowed, Origin: origin}
+		return &BadValue{Key: e.Key, Value: o.Kind.shown(e.Text), Allowed: o.Kind.Allowed, Origin: origin}
 	}
 	if o.Note != "" {
 		s.warnf("%s: %s: %s", origin, e.Key, o.Note)
 	}
-	s.values[o.Key] = Value{Option: o, Text: format(parsed), Origin: origin, parsed: parsed}
+	s.values[o.Key] = Value{Option: o, Text: o.Kind.shown(format(parsed)), Origin: origin, parsed: parsed}
 	return nil
 }
 

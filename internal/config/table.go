@@ -94,7 +94,7 @@ const (
 )
 
 // options is in the order of documentation.
-var options = []*Option{
+var options = append([]*Option{
 	{Key: Parallelism, Kind: integer(1, 1<<15), DefaultText: "number of CPUs", Flag: "parallelism", Short: "p", Arg: "N",
 		Help: "Subtasks of each operator that does not set its own number."},
 	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks",
@@ -173,7 +173,7 @@ var options = []*Option{
 		Help: "The least level that is logged: debug, info, warn or error."},
 	{Key: LogFormat, Kind: choice("text", "json"), Default: "text", Flag: "log-format", Arg: "FORMAT",
 		Help: "Form of the log on standard error: text or json."},
-}
+}, kafkaOptions...)
 
 // tolerable is a count where "infinite" or -1 stands for no limit.
 func tolerable() Kind {
