@@ -3,6 +3,7 @@ package kafka
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -12,6 +13,8 @@ import (
 type chunk struct {
 	records []kgo.Record
 	values  []byte
+	// failures are the records that only stand for an element that was not encoded, in order.
+	failures []encodeFailure
 
 	home    *chunks
 	to      *produced
@@ -50,6 +53,30 @@ func (c *chunk) done(r *kgo.Record, err error) {
 type chunks struct {
 	mu   sync.Mutex
 	free []*chunk
+	// sent holds the time at which each chunk in flight was handed to a client.
+	sent map[*chunk]time.Time
+}
+
+// markSent notes that a chunk is in flight until it is put back.
+func (h *chunks) markSent(c *chunk) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.sent == nil {
+		h.sent = map[*chunk]time.Time{}
+	}
+	h.sent[c] = time.Now()
+}
+
+// oldest returns when the oldest chunk in flight was sent, or false if there is none.
+func (h *chunks) oldest() (sent time.Time, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, at := range h.sent {
+		if !ok || at.Before(sent) {
+			sent, ok = at, true
+		}
+	}
+	return sent, ok
 }
 
 func (h *chunks) get() *chunk {
@@ -70,6 +97,8 @@ const maxKept = 1 << 20
 
 func (h *chunks) put(c *chunk) {
 	clear(c.records)
+	clear(c.failures)
+	c.failures = c.failures[:0]
 	c.records, c.values, c.to, c.arrived = c.records[:0], c.values[:0], nil, false
 	if cap(c.values) > maxKept {
 		c.values = nil
@@ -77,4 +106,5 @@ func (h *chunks) put(c *chunk) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.free = append(h.free, c)
+	delete(h.sent, c)
 }

@@ -11,9 +11,10 @@ import (
 // underWay is a chunk of n records that were handed to a client.
 func underWay(t *testing.T, home *chunks, p *produced, n int) *chunk {
 	t.Helper()
-	c, skipped, err := encodeBatch(home, &valueEncoder[int64]{topic: "t", values: codec.Int64()}, make([]int64, n), make([]int64, n))
-	if err != nil || skipped != 0 || len(c.records) != n {
-		t.Fatalf("%d records, %d skipped, error %v", len(c.records), skipped, err)
+	c := home.get()
+	err := Sink("t", codec.Int64()).encode().batch(c, make([]int64, n), make([]int64, n))
+	if err != nil || len(c.records) != n {
+		t.Fatalf("%d records, error %v", len(c.records), err)
 	}
 	c.to = p
 	c.left.Store(int64(n))

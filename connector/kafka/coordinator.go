@@ -84,7 +84,7 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 // of an earlier attempt, what that attempt's snapshot lists has its outcome by
 // now, and an id with a transaction to sweep says nothing of the ones before.
 func (c *coordinator) fence(ctx context.Context, id string) error {
-	cl, err := c.ender.client(endTxnV1)
+	cl, err := c.ender.client(ctx, endTxnV1)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(c.config.timeout.Milliseconds())
 	// Not the identity known: whoever held it could then take the id back.
 	req.ProducerID, req.ProducerEpoch = noIdentity.id, noIdentity.epoch
-	return c.ender.insist(ctx, func(ctx context.Context) error {
+	return c.ender.insist(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err

@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 	"unsafe"
 
@@ -16,7 +17,9 @@ import (
 // which lets the key decide, or chance without a key; the encoder sets key,
 // value and headers, and changes what else it wants. What it sets must not be
 // changed afterwards. A nil value is written as a tombstone. With ErrSkip
-// nothing is written; any other error fails the job.
+// nothing is written. An error that wraps codec.ErrUnavailable fails the attempt, so that
+// the element is encoded again after a restart. Any other error means that the element can
+// never be written: it ends the job, unless the sink has SkipUnwritable or DeadLetterTopic.
 type Encoder[T any] func(v T, r *Record) error
 
 // ErrSkip, returned by an Encoder, leaves an element out, counted as
@@ -25,51 +28,90 @@ var ErrSkip = errors.New("skip this element")
 
 // encode makes records of batches.
 type encode[T any] interface {
-	// batch fills an empty chunk with the records of a batch, and returns how
-	// many elements it left out.
-	batch(into *chunk, vals []T, times []int64) (skipped int, err error)
+	// batch fills an empty chunk with one record for each element. The record of an
+	// element that cannot be encoded is listed in the chunk's failures.
+	batch(into *chunk, vals []T, times []int64) error
 }
 
-// encodeBatch makes a chunk of a batch, and returns how many elements it left
-// out.
-func encodeBatch[T any](from *chunks, e encode[T], vals []T, times []int64) (*chunk, int, error) {
-	c := from.get()
-	skipped, err := e.batch(c, vals, times)
-	if err != nil {
-		from.put(c)
-		return nil, 0, err
+// encodeFailure is an element that was not encoded.
+type encodeFailure struct {
+	index int
+	err   error
+}
+
+// noteFailure marks the last record of a chunk as not encoded. It returns an error instead
+// if the element is not the cause, so that no policy may skip the element.
+func (c *chunk) noteFailure(err error) error {
+	index := len(c.records) - 1
+	if !errors.Is(err, ErrSkip) {
+		if errors.Is(err, codec.ErrUnavailable) || errors.Is(err, connector.ErrFatal) {
+			return fmt.Errorf("kafka sink: encode a record for topic %s: %w", c.records[index].Topic, err)
+		}
+		err = fmt.Errorf("it cannot be encoded: %w", err)
 	}
-	return c, skipped, nil
+	c.failures = append(c.failures, encodeFailure{index, err})
+	return nil
 }
 
 // valueEncoder encodes values by a codec.
 type valueEncoder[T any] struct {
-	topic  string
-	key    func(T) []byte
-	values codec.Codec[T]
-	ends   []int
+	topic     string
+	key       func(T) []byte
+	values    codec.Codec[T]
+	tombstone func(T) bool
+	// printFailures makes the printed element the value of a record that was not encoded.
+	printFailures bool
+	ends          []int
 }
 
-func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) (int, error) {
+// noValue is the end of a record's value in valueEncoder.ends if the value is nil.
+const noValue = -1
+
+func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	buf, ends := into.values, e.ends[:0]
-	var err error
+	if buf == nil {
+		buf = []byte{} // A slice of a nil buffer would turn an empty value into a tombstone.
+	}
+	raw := isByteSlice(reflect.TypeFor[T]())
 	for i := range vals {
-		if buf, err = e.values.Append(buf, vals[i]); err != nil {
-			return 0, fmt.Errorf("kafka sink: encode a value for topic %s: %w", e.topic, err)
+		r := into.add()
+		r.Topic, r.Partition, r.Timestamp = e.topic, -1, timeOf(times[i])
+		if e.key != nil {
+			r.Key = e.key(vals[i])
+		}
+		if e.tombstone != nil && e.tombstone(vals[i]) {
+			ends = append(ends, noValue)
+			continue
+		}
+		grown, err := e.values.Append(buf, vals[i])
+		switch {
+		case err != nil:
+			if err := into.noteFailure(err); err != nil {
+				return err
+			}
+			if e.printFailures {
+				buf = fmt.Appendf(buf, "%+v", vals[i])
+			}
+		case len(grown) > len(buf):
+			buf = grown
+		case raw && *(*[]byte)(unsafe.Pointer(&vals[i])) == nil:
+			ends = append(ends, noValue)
+			continue
 		}
 		ends = append(ends, len(buf))
 	}
 	into.values, e.ends = buf, ends
 	from := 0
 	for i, end := range ends {
-		r := into.add()
-		r.Topic, r.Partition, r.Value, r.Timestamp = e.topic, -1, buf[from:end:end], timeOf(times[i])
-		if e.key != nil {
-			r.Key = e.key(vals[i])
+		if end != noValue {
+			into.records[i].Value, from = buf[from:end:end], end
 		}
-		from = end
 	}
-	return 0, nil
+	return nil
+}
+
+func isByteSlice(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
 // StringKey makes a key function for KeyedSink of one that returns a string,
@@ -88,30 +130,35 @@ func StringKey[T any](key func(T) string) func(T) []byte {
 type recordEncoder[T any] struct {
 	topic string
 	fn    Encoder[T]
+	// printFailures is that of valueEncoder.
+	printFailures bool
 }
 
-func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) (int, error) {
-	skipped := 0
+var errNoTopic = errors.New("the record has no topic; name one for the sink or have the encoder set it")
+
+func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	var r Record
 	for i := range vals {
 		r = Record{Topic: e.topic, Partition: -1, Timestamp: timeOf(times[i])}
-		if err := e.fn(vals[i], &r); err != nil {
-			if errors.Is(err, ErrSkip) {
-				skipped++
-				continue
-			}
-			return skipped, fmt.Errorf("kafka sink: encode a record: %w", err)
-		}
-		if r.Topic == "" {
-			return skipped, errors.New("kafka sink: a record has no topic; name one for the sink or have the encoder set it")
-		}
+		err := e.fn(vals[i], &r)
 		k := into.add()
 		k.Topic, k.Partition, k.Key, k.Value, k.Timestamp = r.Topic, r.Partition, r.Key, r.Value, r.Timestamp
 		for _, h := range r.Headers {
 			k.Headers = append(k.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 		}
+		switch {
+		case err == nil && r.Topic != "":
+			continue
+		case err == nil:
+			err = errNoTopic
+		case e.printFailures && !errors.Is(err, ErrSkip):
+			k.Value = fmt.Appendf(nil, "%+v", vals[i])
+		}
+		if err := into.noteFailure(err); err != nil {
+			return err
+		}
 	}
-	return skipped, nil
+	return nil
 }
 
 // timeOf is the Kafka timestamp of an event time. Without one the client takes

@@ -34,19 +34,32 @@ const (
 type ender struct {
 	config *client
 	v1, v2 *kgo.Client
+	// checked is the newest protocol, as a version of EndTxn, that the brokers are known to support.
+	checked int16
 }
 
 func newEnder(c *client) *ender { return &ender{config: c} }
 
-// client returns the client that sends EndTxn in exactly the version.
-func (e *ender) client(version int16) (*kgo.Client, error) {
+// newRetrier is client.newRetrier with the job's configuration. A committer learns that
+// configuration only from the context of its first call.
+func (e *ender) newRetrier(ctx context.Context, operation string) retrier {
+	e.config = e.config.withJobConfig(ctx)
+	return e.config.newRetrier(ctx, operation)
+}
+
+// client returns the client that sends EndTxn in the protocol of the version. With the
+// first protocol it sends the newest version that the broker has; Kafka 3.7 has only 3.
+func (e *ender) client(ctx context.Context, version int16) (*kgo.Client, error) {
+	e.config = e.config.withJobConfig(ctx)
 	cl := &e.v2
 	if version <= endTxnV1 {
 		cl = &e.v1
 	}
 	if *cl == nil {
 		least := new(kversion.Versions)
-		least.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
+		if version >= endTxnV2 {
+			least.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
+		}
 		most := kversion.Stable()
 		most.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
 		most.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), version) // the same protocol in the same version
@@ -67,37 +80,58 @@ func (e *ender) close() {
 	}
 }
 
+// check returns an error if the brokers do not support transactions in the protocol of
+// the version. It sends one request, until it has succeeded once.
+func (e *ender) check(ctx context.Context, version int16) error {
+	if e.checked >= max(version, endTxnV1) {
+		return nil
+	}
+	// Any client will do. This is the one that also lists and describes transactions.
+	cl, err := e.client(ctx, endTxnV2)
+	if err != nil {
+		return err
+	}
+	apis, err := requestAPIs(ctx, cl)
+	if err == nil {
+		err = apis.check(featureTransactions)
+	}
+	if err == nil && version >= endTxnV2 {
+		err = apis.check(featureTransactionsV2)
+	}
+	if err == nil {
+		e.checked = max(version, endTxnV1)
+	}
+	return err
+}
+
 // version returns the version to end new transactions by.
 func (e *ender) version(ctx context.Context) (int16, error) {
-	cl, err := e.client(endTxnV2)
+	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return 0, err
 	}
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "0"
-	resp, err := req.RequestWith(ctx, cl)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	var apis brokerAPIs
+	err = e.config.await(ctx, "reading Kafka's transaction.version", func(ctx context.Context) (err error) {
+		apis, err = requestAPIs(ctx, cl)
+		return err
+	})
 	if err != nil {
-		return 0, fmt.Errorf("transaction.version of the cluster: %w", final(err))
+		return 0, fmt.Errorf("transaction.version of the cluster: %w", err)
 	}
-	for _, f := range resp.FinalizedFeatures {
-		if f.Name == "transaction.version" && f.MaxVersionLevel >= 2 {
-			return endTxnV2, nil
-		}
-	}
-	return endTxnV1, nil
+	return apis.endTxnVersion(), nil
 }
 
 // end sends one request.
 func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
-	cl, err := e.client(t.EndTxn)
+	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+	if err := e.check(ctx, t.EndTxn); err != nil {
+		return err
+	}
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID = t.ID
 	req.ProducerID, req.ProducerEpoch = t.ProducerID, t.Epoch
@@ -112,6 +146,8 @@ func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
 // commit commits a transaction, however often it takes. A repeated request is
 // answered like the first.
 func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Duration, err error)) error {
+	r := e.newRetrier(ctx, "committing a Kafka transaction")
+	defer r.end()
 	next := time.Now().Add(e.config.warnAfter)
 	remind := func(err error) {
 		if now := time.Now(); now.After(next) {
@@ -121,7 +157,7 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 	}
 	var last error
 	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
-		err := e.end(ctx, t, true)
+		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, true) })
 		switch {
 		case err == nil:
 			return nil
@@ -159,14 +195,20 @@ func isOver(err error) bool {
 }
 
 // isRefused says whether asking again for the end of a transaction is of no use.
-func isRefused(err error) bool { return isAnswer(err) && !errors.Is(err, kerr.ConcurrentTransactions) }
+func isRefused(err error) bool {
+	return isAnswer(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
+}
 
 // insist repeats a request while its failure may pass.
-func (e *ender) insist(ctx context.Context, request func(context.Context) error) error {
+func (e *ender) insist(ctx context.Context, operation string, request func(context.Context) error) error {
+	r := e.newRetrier(ctx, operation)
+	defer r.end()
 	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
-		once, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := request(once)
-		cancel()
+		err := r.try(ctx, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+			defer cancel()
+			return request(ctx)
+		})
 		if err == nil || isOver(err) || isRefused(err) {
 			return err
 		}
@@ -297,12 +339,15 @@ func outcome(t Transaction, d kadm.DescribedTransaction) fate {
 
 // describe asks for the state of a transactional id.
 func (e *ender) describe(ctx context.Context, id string) (d kadm.DescribedTransaction, err error) {
-	cl, err := e.client(endTxnV2)
+	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return d, err
 	}
 	adm := kadm.NewClient(cl)
-	err = e.insist(ctx, func(ctx context.Context) error {
+	err = e.insist(ctx, "describing a Kafka transaction", func(ctx context.Context) error {
+		if err := e.check(ctx, endTxnV1); err != nil {
+			return err
+		}
 		described, err := adm.DescribeTransactions(ctx, id)
 		if err == nil {
 			d, err = described.On(id, nil)
@@ -314,9 +359,11 @@ func (e *ender) describe(ctx context.Context, id string) (d kadm.DescribedTransa
 
 // abort aborts exactly this transaction, if it is still open.
 func (e *ender) abort(ctx context.Context, t Transaction) error {
+	r := e.newRetrier(ctx, "aborting a Kafka transaction")
+	defer r.end()
 	var last error
 	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
-		err := e.end(ctx, t, false)
+		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, false) })
 		switch {
 		case err == nil:
 			return nil

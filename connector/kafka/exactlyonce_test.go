@@ -222,7 +222,7 @@ func TestNoInitOfAPendingTransaction(t *testing.T) {
 		}
 		check()
 		for _, id := range w.initialised() {
-			if !strings.HasPrefix(id, "weir%2Etest.") || strings.Count(id, ".") != 5 {
+			if !strings.HasPrefix(id, "weir.test.") || strings.Count(id, ".") != 6 {
 				t.Errorf("id %q is not <prefix>.<lineage>.<attempt>.<operator>.<subtask>.<slot>", id)
 			}
 		}

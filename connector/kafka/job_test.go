@@ -130,10 +130,7 @@ func (j *job) decode(s *snapshot) []committable {
 // sent.
 func (j *job) crash() {
 	for _, p := range j.parts {
-		if p.live != nil {
-			p.release()
-		}
-		p.ender.close()
+		p.Close()
 	}
 	if j.committer != nil {
 		j.committer.Close()

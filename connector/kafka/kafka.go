@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/kafkaconfig"
 )
 
 // Record is a Kafka record. What a decoder is given is valid only during the
@@ -45,10 +46,21 @@ type ClientOption struct{ apply func(*client) }
 func (o ClientOption) source(c *sourceConfig) { o.apply(&c.client) }
 func (o ClientOption) sink(c *sinkConfig)     { o.apply(&c.client) }
 
-// Brokers names the servers to start from, as host:port. Default
-// localhost:9092.
+// Brokers names the servers to start from, as HOST:PORT. An argument may be a list
+// with commas, and an address may begin with a listener name, as in
+// "PLAINTEXT://a:9092,PLAINTEXT://b:9092". A malformed address ends the job at its start.
+//
+// The default is kafka.bootstrap.servers of the job's configuration, or localhost:9092.
+// If a flag or an option of the runner sets that key, the key takes precedence.
 func Brokers(servers ...string) ClientOption {
-	return ClientOption{func(c *client) { c.servers = servers }}
+	addresses, err := kafkaconfig.ParseBrokers(servers...)
+	return ClientOption{func(c *client) {
+		if err != nil {
+			c.err = connector.Fatal(fmt.Errorf("kafka.Brokers: %w", err))
+			return
+		}
+		c.servers, c.serversInCode = addresses, true
+	}}
 }
 
 // Client passes options on to the client library, for TLS, SASL and the like.
@@ -56,6 +68,9 @@ func Brokers(servers ...string) ClientOption {
 // acknowledgements) must not be among them. A source and a sink need options
 // of their own where these are about producing: the library changes what such
 // options hold while a client is made.
+//
+// kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's
+// configuration. kgo.Dialer cannot be combined with TLS from the configuration.
 func Client(opts ...kgo.Opt) ClientOption {
 	return ClientOption{func(c *client) { c.opts = append(c.opts, opts...) }}
 }
@@ -77,7 +92,18 @@ type client struct {
 	// lie in opts, which all subtasks share.
 	making   *sync.Mutex
 	complain *complaint
+
+	// serversInCode is true if Brokers has set the servers.
+	serversInCode bool
+	// configured is true if the job's configuration was applied, or is ignored.
+	configured bool
+	// err is an invalid option. It is returned when a client is opened.
+	err error
 }
+
+// idleTimeout is how long an unused connection stays open. A client of an exactly-once
+// sink writes in every third checkpoint interval. Brokers wait 10 minutes by default.
+const idleTimeout = 9 * time.Minute
 
 func newClientConfig() client {
 	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, making: &sync.Mutex{}, complain: &complaint{}}
@@ -91,14 +117,18 @@ func (c *client) open(opts ...kgo.Opt) (*kgo.Client, error) {
 
 // openWith is open with defaults that the user's options may change.
 func (c *client) openWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
 	common := []kgo.Opt{
+		kgo.ConnIdleTimeout(idleTimeout),
 		kgo.SeedBrokers(c.servers...),
 		// What is asked of the cluster is to be as it is, not as it was.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.complain),
 		kgo.WithHooks(c.complain),
 	}
-	all := slices.Concat(defaults, common, c.opts, opts)
+	all := slices.Concat(common, defaults, c.opts, opts)
 	c.making.Lock()
 	cl, err := kgo.NewClient(all...)
 	c.making.Unlock()
@@ -119,7 +149,7 @@ func (c *client) unreachable(within time.Duration, err error) error {
 	if text, ok := c.complain.since(within+time.Second, err); ok {
 		err = fmt.Errorf("%w (%s)", err, text)
 	}
-	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers run, that the addresses (kafka.Brokers) are right, that they can be reached from here, and that TLS and SASL (kafka.Client) are set up as the brokers want them", c.names(), within, err)
+	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers run, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are right, that they can be reached from here, and that TLS and SASL (kafka.Client or kafka.security.protocol) are set up as the brokers want them", c.names(), within, err)
 }
 
 // errTimeUp is why a context of bound has ended that its caller still waits for.

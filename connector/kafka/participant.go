@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
@@ -23,34 +22,35 @@ type participant[T any] struct {
 	encode encode[T]
 }
 
-// transactor writes the transactions of one subtask. Each transaction has its own
-// client: initializing the client gives a new epoch in every protocol version, and
-// closing the client does not end the transaction.
+// transactor writes the transactions of one subtask. Each transactional id has its own
+// client, which initializes the id for each transaction: that gives a new epoch in every
+// protocol version. Closing a client does not end its transaction.
 type transactor struct {
-	ctx    connector.SinkContext
-	config *sinkConfig
-	chunks chunks
-	ender  *ender
-	live   *live // the transaction being written
+	*output
+	ender *ender
+	live  *live // the transaction being written
+	idle  map[string]idleProducer
 }
 
 // live is a transaction being written.
 type live struct {
-	client   *kgo.Client // nil before the first record
-	opened   time.Time
-	produced produced
-	topics   map[string]struct{}
-	last     string // of topics
-	reminded bool
+	*producer // nil before the first record
+	opened    time.Time
+	topics    map[string]struct{}
+	last      string // of topics
+	reminded  bool
 }
 
 func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*participant[T], error) {
-	p := &participant[T]{transactor: &transactor{ctx: ctx, config: c, ender: newEnder(&c.client)}, encode: e}
-	if err := p.check(); err != nil {
-		p.ender.close()
+	o, err := newOutput(ctx, c)
+	if err != nil {
 		return nil, err
 	}
-	return p, nil
+	p := &transactor{output: o, ender: newEnder(&o.config.client), idle: map[string]idleProducer{}}
+	if err := p.check(); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return &participant[T]{p, e}, nil
 }
 
 // check finds out at the start what would fail, or lose data, later.
@@ -61,11 +61,11 @@ func (p *transactor) check() error {
 	if p.ctx.Lineage() == "" {
 		return invalid("kafka sink: exactly-once needs the lineage of the job")
 	}
-	cl, err := p.ender.client(endTxnV2)
+	cl, err := p.ender.client(p.ctx.Context(), endTxnV2)
 	if err != nil {
 		return err
 	}
-	if err := p.config.checkTopic(p.ctx.Context(), cl); err != nil {
+	if err := p.start(cl, featureTransactions); err != nil {
 		return err
 	}
 	if err := p.checkTimeout(cl); err != nil {
@@ -136,48 +136,40 @@ func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, 
 	return Transaction{ID: id, Opened: p.live.opened, Timeout: p.config.timeout}, nil
 }
 
-// open makes the client of a transaction.
-func (p *transactor) open(id string) error {
-	cl, err := p.live.produced.open(p.ctx.Context(), p.config,
-		kgo.TransactionalID(id),
-		kgo.TransactionTimeout(p.config.timeout),
-	)
-	if err != nil {
+// open begins the live transaction on the brokers.
+func (p *transactor) open(id string) (err error) {
+	killpoint.Reach("kafka.open")
+	if p.live.producer, err = p.beginProducer(id); err != nil {
 		return err
 	}
-	p.live.client, p.live.opened = cl, time.Now()
-	killpoint.Reach("kafka.open")
-	if err := cl.BeginTransaction(); err != nil {
-		return fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.explain(final(err)))
-	}
+	p.live.opened = time.Now()
 	killpoint.Reach("kafka.opened")
 	return nil
 }
 
 func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
-	if err := p.explain(p.live.produced.failure()); err != nil {
-		return err
+	if p.live.producer != nil {
+		if err := p.explain(p.live.produced.failure()); err != nil {
+			return err
+		}
 	}
-	c, skipped, err := encodeBatch(&p.chunks, p.encode, vals, times)
+	c, err := prepare(p.output, p.encode, vals, times)
 	if err != nil {
 		return err
 	}
-	return p.writeChunk(txn, c, skipped)
+	return p.writeChunk(txn, c)
 }
 
 // writeChunk produces encoded records, and opens the transaction at the first record.
-func (p *transactor) writeChunk(txn Transaction, c *chunk, skipped int) error {
+func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
 	l := p.live
-	if skipped > 0 {
-		p.ctx.Count("recordsSkipped", int64(skipped))
-	}
 	if len(c.records) == 0 {
 		p.chunks.put(c)
 		return nil
 	}
-	if l.client == nil {
-		if err := p.open(txn.ID); err != nil {
-			return err
+	if l.producer == nil {
+		if p.failed = p.open(txn.ID); p.failed != nil {
+			return p.failed
 		}
 	}
 	p.remind(txn)
@@ -201,17 +193,9 @@ func (p *transactor) remind(txn Transaction) {
 	}
 }
 
-// explain names the settings behind an answer of the brokers.
-func (p *transactor) explain(err error) error {
-	if errors.Is(err, kerr.InvalidTransactionTimeout) {
-		return &TransactionTimeoutError{Timeout: p.config.timeout}
-	}
-	return err
-}
-
 func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
-	if p.live.client == nil {
-		return nil
+	if p.live.producer == nil {
+		return p.failed
 	}
 	return p.explain(flush(ctx, p.live.client, &p.live.produced))
 }
@@ -220,12 +204,12 @@ func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
 // arrived is all that a commit from anywhere needs.
 func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
 	l := p.live
-	if l.client == nil {
-		p.release()
-		return Transaction{}, false, nil
-	}
 	if err := p.Flush(ctx, txn); err != nil {
 		return Transaction{}, false, err
+	}
+	if l.producer == nil {
+		p.release()
+		return Transaction{}, false, nil
 	}
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
@@ -245,7 +229,7 @@ func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transactio
 			return Transaction{}, false, err
 		}
 	}
-	p.release()
+	p.park(txn)
 	return txn, true, nil
 }
 
@@ -261,18 +245,22 @@ func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 	if !known {
 		return nil
 	}
-	version, err := p.ender.version(ctx)
+	// One try only: a job that ends does not wait for brokers that are down.
+	apis, err := requestAPIs(ctx, p.targets.admin)
 	if err != nil {
-		return err
+		return p.config.refused(err)
 	}
-	txn.ProducerID, txn.Epoch, txn.EndTxn = wrote.id, wrote.epoch, version
+	txn.ProducerID, txn.Epoch, txn.EndTxn = wrote.id, wrote.epoch, apis.endTxnVersion()
 	return p.ender.abort(ctx, txn)
 }
 
 // writtenBy is who wrote the open transaction. Where no record was acknowledged
 // yet, some may be on their way.
 func (p *transactor) writtenBy(ctx context.Context) (wrote identity, known bool) {
-	if wrote, known = p.live.produced.producedBy(); known || p.live.client == nil {
+	if p.live.producer == nil {
+		return wrote, false
+	}
+	if wrote, known = p.live.produced.producedBy(); known {
 		return wrote, known
 	}
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
@@ -282,9 +270,8 @@ func (p *transactor) writtenBy(ctx context.Context) (wrote identity, known bool)
 }
 
 func (p *transactor) release() {
-	if p.live.client != nil {
-		p.live.client.Close()
-		p.live.produced.stop()
+	if p.live.producer != nil {
+		p.live.close()
 	}
 	p.live = nil
 }
@@ -293,6 +280,11 @@ func (p *transactor) Close() error {
 	if p.live != nil {
 		p.release()
 	}
+	for id, idle := range p.idle {
+		idle.close()
+		delete(p.idle, id)
+	}
 	p.ender.close()
+	p.close()
 	return nil
 }

@@ -27,15 +27,42 @@ type produced struct {
 	identity identity
 }
 
-// open makes the client whose records p follows.
-func (p *produced) open(ctx context.Context, c *sinkConfig, opts ...kgo.Opt) (*kgo.Client, error) {
-	p.ctx, p.stop = context.WithCancel(ctx)
-	cl, err := c.openWith(producerOptions(), append(opts, kgo.WithHooks(&refusals{tell: p.refused})))
-	if err != nil {
-		p.stop()
-	}
-	return cl, err
+// producer is a client with the outcome of its records.
+type producer struct {
+	client   *kgo.Client
+	produced produced
 }
+
+// openProducer does not connect.
+func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
+	pr := &producer{}
+	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context())
+	var err error
+	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusals{tell: pr.produced.refused})))
+	if err != nil {
+		pr.produced.stop()
+		return nil, err
+	}
+	return pr, nil
+}
+
+// close ends no transaction.
+func (pr *producer) close() {
+	pr.client.Close()
+	pr.produced.stop()
+}
+
+// produceError is the failure of a record. output.explain decides whether it is fatal.
+type produceError struct {
+	topic string
+	cause error
+}
+
+func (e *produceError) Error() string {
+	return fmt.Sprintf("kafka sink: a record for topic %s was not written: %v", e.topic, e.cause)
+}
+
+func (e *produceError) Unwrap() error { return e.cause }
 
 // refused notes that a broker does not talk to the client.
 func (p *produced) refused(err error) {
@@ -62,7 +89,7 @@ func (p *produced) done(r *kgo.Record, err error) {
 	switch {
 	case p.err != nil:
 	case err != nil:
-		p.err = fmt.Errorf("kafka sink: a record for topic %s was not written: %w", r.Topic, final(err))
+		p.err = &produceError{r.Topic, err}
 	case p.acked && now != p.identity && !p.anybody:
 		p.err = errIdentity(p.identity, now)
 	default:
@@ -89,6 +116,13 @@ func (p *produced) producedBy() (identity, bool) {
 	return p.identity, p.acked
 }
 
+// forgetIdentity prepares for the next transaction, which has another epoch.
+func (p *produced) forgetIdentity() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.acked = false
+}
+
 // produce hands a chunk to the client, which blocks while its buffer is full.
 // The chunk then belongs to its promise.
 func produce(cl *kgo.Client, c *chunk, p *produced) {
@@ -98,6 +132,7 @@ func produce(cl *kgo.Client, c *chunk, p *produced) {
 		return
 	}
 	c.to = p
+	c.home.markSent(c)
 	c.left.Store(int64(len(records)))
 	for i := range records {
 		cl.Produce(p.ctx, &records[i], promise)
@@ -122,65 +157,61 @@ const closeTimeout = 10 * time.Second
 
 // writer writes outside of transactions.
 type writer[T any] struct {
-	ctx      connector.SinkContext
-	delivery connector.Delivery
-	client   *kgo.Client
-	encode   encode[T]
-	chunks   chunks
-	produced produced
+	*output
+	*producer
+	encode encode[T]
 }
 
 func newWriter[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*writer[T], error) {
-	w := &writer[T]{ctx: ctx, delivery: c.delivery, encode: e}
-	w.produced.anybody = true // outside of transactions a new producer id is harmless
-	var err error
-	if w.client, err = w.produced.open(ctx.Context(), c); err != nil {
+	o, err := newOutput(ctx, c)
+	if err != nil {
 		return nil, err
 	}
-	if err := c.checkTopic(ctx.Context(), w.client); err != nil {
-		w.produced.stop()
-		w.client.Close()
+	pr, err := o.openProducer()
+	if err != nil {
 		return nil, err
 	}
-	return w, nil
+	pr.produced.anybody = true // outside of transactions a new producer id is harmless
+	if err := o.start(pr.client, featureSink); err != nil {
+		pr.close()
+		return nil, err
+	}
+	return &writer[T]{o, pr, e}, nil
 }
 
 func (w *writer[T]) Write(vals []T, times []int64) error {
-	if err := w.produced.failure(); err != nil {
+	if err := w.explain(w.produced.failure()); err != nil {
 		return err
 	}
-	c, skipped, err := encodeBatch(&w.chunks, w.encode, vals, times)
+	c, err := prepare(w.output, w.encode, vals, times)
 	if err != nil {
 		return err
-	}
-	if skipped > 0 {
-		w.ctx.Count("recordsSkipped", int64(skipped))
 	}
 	produce(w.client, c, &w.produced)
 	return nil
 }
 
 func (w *writer[T]) Flush(ctx context.Context) error {
-	if w.delivery == connector.None {
-		return w.produced.failure()
+	if w.config.delivery == connector.None {
+		return w.explain(w.produced.failure())
 	}
-	return flush(ctx, w.client, &w.produced)
+	return w.explain(flush(ctx, w.client, &w.produced))
 }
 
 func (w *writer[T]) PreCommit(int64) ([]twophase.Committable[Transaction], error) {
-	return nil, w.produced.failure()
+	return nil, w.explain(w.produced.failure())
 }
 
 func (w *writer[T]) Committed(int64) error { return nil }
 
 // Close waits a little for what is under way where no flush did.
 func (w *writer[T]) Close() error {
-	defer w.produced.stop()
-	defer w.client.Close()
-	if w.delivery != connector.None || w.ctx.Context().Err() != nil {
+	defer w.output.close()
+	defer w.producer.close()
+	if w.config.delivery != connector.None || w.ctx.Context().Err() != nil || w.failed != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(w.ctx.Context(), closeTimeout)
 	defer cancel()
-	return flush(ctx, w.client, &w.produced)
+	return w.explain(flush(ctx, w.client, &w.produced))
 }

@@ -20,13 +20,16 @@ import (
 // for other errors, also for those that only may have that cause: a broker that
 // closes a connection without a word may as well be going down.
 func remedy(err error) string {
+	if _, ok := errors.AsType[credentialsError](err); ok {
+		return "" // The cause concerns the provider of the credentials, not a broker.
+	}
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "check user, password and mechanism (kgo.SASL in kafka.Client)"
+		return "check user, password and mechanism (the kafka.sasl.* keys, or kgo.SASL in kafka.Client)"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return "give kgo.SASL in kafka.Client a mechanism that the brokers have enabled (sasl.enabled.mechanisms)"
+		return "set kafka.sasl.mechanism, or kgo.SASL in kafka.Client, to a mechanism that the brokers have enabled (sasl.enabled.mechanisms)"
 	case errors.Is(err, kerr.IllegalSaslState):
-		return "the listener expects no SASL: leave out kgo.SASL, or name the port of a listener with SASL in kafka.Brokers"
+		return "the listener expects no SASL: leave out kafka.sasl.mechanism and kgo.SASL, or name the port of a listener with SASL in kafka.Brokers"
 	}
 	if r := remedyTLS(err); r != "" || err == nil {
 		return r
@@ -42,25 +45,25 @@ func remedy(err error) string {
 // untyped has the remedies of errors that the client library has no type for.
 var untyped = map[string]string{
 	"user and pass must be non-empty":                   "set both for kgo.SASL in kafka.Client; is a variable of the environment missing?",
-	"a plaintext connection speaking to a tls endpoint": "the listener wants TLS: set kgo.DialTLSConfig in kafka.Client, or name the port of a listener without TLS in kafka.Brokers",
+	"a plaintext connection speaking to a tls endpoint": "the listener wants TLS: set kafka.security.protocol to SSL or SASL_SSL, set kgo.DialTLSConfig in kafka.Client, or name the port of a listener without TLS in kafka.Brokers",
 	"the beginning of an HTTP response":                 "what answers is a web server: name the port of a listener for clients in kafka.Brokers",
 }
 
 func remedyTLS(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return "trust the authority that signed the broker's certificate: add it to RootCAs of the tls.Config (kgo.DialTLSConfig in kafka.Client)"
+		return "trust the authority that signed the broker's certificate: set kafka.ssl.ca.location, or add it to RootCAs of the tls.Config (kgo.DialTLSConfig in kafka.Client)"
 	}
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return "use a name of the certificate in kafka.Brokers and in the brokers' advertised.listeners, or set ServerName of the tls.Config"
+		return "use a name of the certificate in kafka.Brokers and in the brokers' advertised.listeners, or set kafka.ssl.server-name or ServerName of the tls.Config"
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return "renew the broker's certificate, or set the clock right"
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return "what answers does not speak TLS: name the port of a listener with TLS in kafka.Brokers, or leave out kgo.DialTLSConfig"
+		return "what answers does not speak TLS: name the port of a listener with TLS in kafka.Brokers, or turn TLS off (kafka.security.protocol, kgo.DialTLSConfig)"
 	}
 	if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Op == "remote error" && isLastingAlert(remote.Err) {
-		return "the broker refused the handshake: check Certificates of the tls.Config (kgo.DialTLSConfig in kafka.Client), which it must trust, and the versions of TLS"
+		return "the broker refused the handshake: check kafka.ssl.certificate.location or Certificates of the tls.Config (kgo.DialTLSConfig in kafka.Client), which it must trust, and the versions of TLS"
 	}
 	return ""
 }
@@ -94,7 +97,7 @@ type refusals struct {
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *refusals) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	address := fmt.Sprintf("%s:%d", broker.Host, broker.Port)
+	address := addressOf(broker)
 	r.mu.Lock()
 	n := r.inARow[address] + 1
 	if remedy(err) == "" {

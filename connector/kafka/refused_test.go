@@ -94,6 +94,7 @@ func TestWrongPassword(t *testing.T) {
 		"SCRAM-SHA-512": scram.Auth{User: "weir", Pass: "wrong"}.AsSha512Mechanism(),
 	} {
 		t.Run(name, func(t *testing.T) {
+			parallel(t)
 			c := newCluster(t, kfake.EnableSASL(), kfake.Superuser(name, "weir", "right"))
 			refuseLogins(c.fake)
 			wantRefused(t, secured(c.servers, kgo.SASL(wrong)), "invalid credentials", "check user, password and mechanism", c.servers[0])
@@ -150,6 +151,7 @@ func TestUntrustedCertificates(t *testing.T) {
 		"version": {modern, &tls.Config{RootCAs: ca.pool(), MaxVersion: tls.VersionTLS12}, []string{"protocol version not supported", "versions of TLS"}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			parallel(t)
 			fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(test.broker))
 			if err != nil {
 				t.Fatal(err)

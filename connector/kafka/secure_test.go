@@ -212,6 +212,7 @@ func TestSecureBrokerRefusesARunningJob(t *testing.T) {
 				}
 			}
 			set("old")
+			s.allow(user, kadm.NewACLs().Topics("*").TransactionalIDs("*").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll))
 			l := &line{trust: s.pool}
 			var logins atomic.Int64
 			login := scram.Sha256(func(context.Context) (scram.Auth, error) {

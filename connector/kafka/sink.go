@@ -1,14 +1,9 @@
 package kafka
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
@@ -17,7 +12,11 @@ import (
 // TopicSink writes to topics. It implements connector.Sink.
 type TopicSink[T any] struct {
 	config sinkConfig
-	encode func() encode[T]
+	// A sink has either fn, or values and optionally key and tombstone.
+	fn        Encoder[T]
+	values    codec.Codec[T]
+	key       func(T) []byte
+	tombstone func(T) bool
 }
 
 // SinkOption is an option of sinks. ClientOptions are SinkOptions, too.
@@ -34,7 +33,9 @@ type sinkConfig struct {
 	prefix   string
 	timeout  time.Duration
 	witness  bool
-	err      error
+	// skipUnwritable is also true with a deadLetterTopic.
+	skipUnwritable  bool
+	deadLetterTopic string
 }
 
 // defaultTransactionTimeout is the largest that brokers allow by default.
@@ -45,6 +46,11 @@ const defaultTransactionTimeout = 15 * time.Minute
 // retention time, by that timestamp). The topic must exist. Delivery is at-least-once
 // unless an option says otherwise: what was written before a checkpoint has
 // arrived when the checkpoint completes.
+//
+// A value that is encoded as zero bytes is written as an empty value. Only a nil byte
+// slice that is encoded as zero bytes, as by codec.Bytes, is written as a tombstone; see
+// TombstoneIf for other types. If the topic would refuse the event time as too far from
+// the present, the record gets the time of writing and the header HeaderEventTime.
 func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	return KeyedSink(topic, nil, values, opts...)
 }
@@ -54,8 +60,7 @@ func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *Topic
 // until the record is acknowledged, so key must not return memory that is used
 // again.
 func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
-	s := &TopicSink[T]{config: newSinkConfig(topic, opts)}
-	s.encode = func() encode[T] { return &valueEncoder[T]{topic: topic, key: key, values: values} }
+	s := &TopicSink[T]{config: newSinkConfig(topic, opts), key: key, values: values}
 	if values == nil {
 		s.config.err = invalid("kafka sink: a codec is needed")
 	}
@@ -68,12 +73,35 @@ func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], o
 // SinkFunc writes the records that a function makes. Topic is the topic of
 // records whose encoder sets none; it may be empty if all set one.
 func SinkFunc[T any](topic string, fn Encoder[T], opts ...SinkOption) *TopicSink[T] {
-	s := &TopicSink[T]{config: newSinkConfig(topic, opts)}
-	s.encode = func() encode[T] { return &recordEncoder[T]{topic: topic, fn: fn} }
+	s := &TopicSink[T]{config: newSinkConfig(topic, opts), fn: fn}
 	if fn == nil {
 		s.config.err = invalid("kafka sink: an encoder is needed")
 	}
 	return s
+}
+
+// TombstoneIf returns a copy of a KeyedSink that writes a tombstone for each element for
+// which deleted returns true. A tombstone has the element's key and a nil value, and
+// deletes the key from a compacted topic. The codec is not called for these elements.
+//
+// A Sink has no keys, and the encoder of a SinkFunc leaves the value nil instead. With
+// these sinks, TombstoneIf ends the job at its start.
+func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
+	changed := *s
+	changed.tombstone = deleted
+	if s.key == nil {
+		changed.config.err = invalid("kafka sink: TombstoneIf needs a sink with keys; use kafka.KeyedSink")
+	}
+	return &changed
+}
+
+// encode returns the encoder of one subtask.
+func (s *TopicSink[T]) encode() encode[T] {
+	topic, printFailures := s.config.topic, s.config.deadLetterTopic != ""
+	if s.fn != nil {
+		return &recordEncoder[T]{topic: topic, fn: s.fn, printFailures: printFailures}
+	}
+	return &valueEncoder[T]{topic: topic, key: s.key, values: s.values, tombstone: s.tombstone, printFailures: printFailures}
 }
 
 func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
@@ -99,7 +127,7 @@ func AtLeastOnce() SinkOption {
 // ExactlyOnce writes in transactions: one per subtask and checkpoint,
 // committed when the checkpoint is complete. Readers must read committed
 // records only, and see a record after up to two checkpoint intervals. The
-// prefix begins the transactional ids; it matters for ACLs and for people who
+// prefix begins the transactional ids, unchanged; it matters for ACLs and for people who
 // look at them, for Weir keeps jobs apart by itself.
 func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
@@ -134,7 +162,7 @@ func (s *TopicSink[T]) CommittableCodec() codec.Codec[twophase.Committable[Trans
 }
 
 // NewWriter makes the writer of one subtask. It waits for the brokers, up to
-// the StartTimeout, and checks topic and transaction timeout.
+// the StartTimeout, and checks their version, the topics and the transaction timeout.
 func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, twophase.Committable[Transaction]], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -171,35 +199,4 @@ func (p protocol[T]) NewParticipant(ctx connector.SinkContext) (twophase.Partici
 
 func (p protocol[T]) NewCoordinator(ctx connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
 	return newCoordinator(ctx, &p.sink.config)
-}
-
-// producerOptions are the defaults of producing clients.
-func producerOptions() []kgo.Opt {
-	return []kgo.Opt{
-		kgo.RecordPartitioner(newPartitioner()),
-		kgo.ProducerLinger(5 * time.Millisecond),
-	}
-}
-
-// checkTopic waits until the topic is known.
-func (c *sinkConfig) checkTopic(ctx context.Context, cl *kgo.Client) error {
-	if c.topic == "" {
-		return nil
-	}
-	adm := kadm.NewClient(cl)
-	err := retry(ctx, &c.client, func(ctx context.Context) error {
-		listed, err := adm.ListTopics(ctx, c.topic)
-		if err != nil {
-			return err
-		}
-		t, ok := listed[c.topic]
-		if !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			return &missingTopicError{c.names(), []string{c.topic}}
-		}
-		return t.Err
-	})
-	if err != nil {
-		return fmt.Errorf("kafka sink: %w", err)
-	}
-	return nil
 }

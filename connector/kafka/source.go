@@ -205,6 +205,7 @@ func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], r
 	if s.config.err != nil {
 		return nil, s.config.err
 	}
+	s = s.withJobConfig(ctx.Context())
 	cl, err := s.config.client.open()
 	if err != nil {
 		return nil, err
@@ -217,6 +218,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	if s.config.err != nil {
 		return nil, s.config.err
 	}
+	s = s.withJobConfig(ctx.Context())
 	d := s.decode(ctx.Count)
 	refused, refuse := context.WithCancelCause(context.Background())
 	hooks := kgo.WithHooks(&refusals{tell: refuse})

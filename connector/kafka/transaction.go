@@ -18,8 +18,9 @@ type Transaction struct {
 	ProducerID int64
 	Epoch      int16
 	// EndTxn is the version of the request that ends the transaction: 5 where
-	// the cluster's transaction.version is at least 2, else 4. The brokers
-	// know a repeated request only in the same version.
+	// the cluster's transaction.version is at least 2, else 4, which stands
+	// for all versions up to 4. The brokers recognize a repeated request only if it
+	// uses the same protocol.
 	EndTxn int16
 	// Opened is the time before the first record; Timeout is how long after it
 	// the brokers abort the transaction.
@@ -35,19 +36,30 @@ func (t Transaction) String() string {
 		t.ID, t.ProducerID, t.Epoch, t.Opened.UTC().Format(time.RFC3339), t.Timeout, strings.Join(t.Topics, ","))
 }
 
-// transactionalID is the id of a transaction: "<prefix>.<name>", the prefix
-// escaped, so that it can be taken apart again without doubt.
+// transactionalID is the id of a transaction: "<prefix>.<name>". The prefix is not
+// escaped, so that a prefix ACL matches it. The name has a fixed number of dots.
 func transactionalID(prefix string, name twophase.Name) string {
-	return twophase.Escape(prefix) + "." + name.String()
+	return prefix + "." + name.String()
 }
 
 // ParseTransactionalID takes a transactional id apart, and returns false for
 // every id that an exactly-once sink cannot have made.
+//
+// Earlier releases wrote "%2E" for a dot and "%25" for a percent sign in the prefix. A
+// prefix of that form is returned unescaped.
 func ParseTransactionalID(id string) (prefix string, name twophase.Name, ok bool) {
-	escaped, rest, _ := strings.Cut(id, ".")
-	prefix = twophase.Unescape(escaped)
-	name, err := twophase.ParseName(rest)
-	return prefix, name, err == nil && prefix != "" && transactionalID(prefix, name) == id
+	const partsOfName = 5
+	parts := strings.Split(id, ".")
+	split := len(parts) - partsOfName
+	if split < 1 {
+		return "", name, false
+	}
+	prefix = strings.Join(parts[:split], ".")
+	if unescaped := twophase.Unescape(prefix); twophase.Escape(unescaped) == prefix {
+		prefix = unescaped
+	}
+	name, err := twophase.ParseName(strings.Join(parts[split:], "."))
+	return prefix, name, err == nil && prefix != ""
 }
 
 type transactionCodec struct{}

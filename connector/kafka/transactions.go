@@ -61,7 +61,8 @@ type Transactions struct {
 	ender  *ender
 }
 
-// NewTransactions connects to nothing yet.
+// NewTransactions connects to nothing yet. If an option is invalid, each method returns
+// that error.
 func NewTransactions(opts ...ClientOption) *Transactions {
 	t := &Transactions{config: newClientConfig()}
 	for _, o := range opts {
@@ -182,13 +183,16 @@ func (e *ender) find(ctx context.Context, states []string, keep func(prefix stri
 // until each has answered: a coordinator that is still loading does not know
 // its transactions.
 func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransactions, error) {
-	cl, err := e.client(endTxnV2)
+	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return nil, err
 	}
 	adm := kadm.NewClient(cl)
 	var listed kadm.ListedTransactions
 	err = e.askAll(ctx, "listed their transactions", func() (err error) {
+		if err := e.check(ctx, endTxnV1); err != nil {
+			return err
+		}
 		listed, err = adm.ListTransactions(ctx, nil, states)
 		return err
 	})
@@ -197,8 +201,10 @@ func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransacti
 
 // askAll repeats what is asked of all brokers until each has answered.
 func (e *ender) askAll(ctx context.Context, what string, ask func() error) error {
+	r := e.newRetrier(ctx, "listing Kafka transactions")
+	defer r.end()
 	for {
-		err := ask()
+		err := r.try(ctx, func(context.Context) error { return ask() })
 		if err == nil {
 			return nil
 		}
@@ -224,7 +230,7 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 // describeAll asks for the state of many ids; those that the brokers have
 // forgotten carry that error.
 func (e *ender) describeAll(ctx context.Context, ids []string) (kadm.DescribedTransactions, error) {
-	cl, err := e.client(endTxnV2)
+	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return nil, err
 	}

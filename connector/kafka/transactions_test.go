@@ -163,14 +163,18 @@ func TestInterruptedOrSlow(t *testing.T) {
 func TestParseTransactionalID(t *testing.T) {
 	parallel(t)
 	name := twophase.Name{Lineage: "lin", Attempt: 3, Operator: "a.b%", Subtask: 1, Slot: 2}
-	for _, prefix := range []string{"p", "weir.test", "100%", "%2E"} {
+	for _, prefix := range []string{"p", "weir.test", "100%", "a%b", "a..b.", "a.%2E"} {
 		id := transactionalID(prefix, name)
-		if p, n, ok := ParseTransactionalID(id); !ok || p != prefix || n != name {
+		if p, n, ok := ParseTransactionalID(id); !ok || p != prefix || n != name || !strings.HasPrefix(id, prefix+".") {
 			t.Errorf("%s: %q %+v %v", id, p, n, ok)
+		}
+		released := twophase.Escape(prefix) + "." + name.String()
+		if p, n, ok := ParseTransactionalID(released); !ok || p != prefix || n != name {
+			t.Errorf("%s, of an earlier release: %q %+v %v", released, p, n, ok)
 		}
 	}
 	for _, id := range []string{
-		"", "x", ".lin.3.op.1.2", "p.lin.3.op.1", "p.lin.3.op.1.2.3", "p.lin.03.op.1.2", "p.lin.3.op.-1.2", "p%41.lin.3.op.1.2", "p%2e.lin.3.op.1.2", "p.q.lin.3.op.1.2",
+		"", "x", ".lin.3.op.1.2", "p.lin.3.op.1", "p.lin.3.op.1.2.3", "p.lin.03.op.1.2", "p.lin.3.op.-1.2",
 	} {
 		if _, _, ok := ParseTransactionalID(id); ok {
 			t.Errorf("%q was taken for an id of Weir", id)
@@ -184,7 +188,7 @@ func FuzzParseTransactionalID(f *testing.F) {
 	f.Add("we%2Eir.lin.3.o%25p.1.2")
 	f.Fuzz(func(t *testing.T, id string) {
 		prefix, name, ok := ParseTransactionalID(id)
-		if escaped, _, _ := strings.Cut(id, "."); ok && (escaped+"."+name.String() != id || twophase.Escape(prefix) != escaped) {
+		if ok && id != transactionalID(prefix, name) && id != transactionalID(twophase.Escape(prefix), name) {
 			t.Errorf("%q is %q %+v", id, prefix, name)
 		}
 	})

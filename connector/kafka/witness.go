@@ -33,7 +33,7 @@ func Witness() SinkOption {
 func (e *ender) witness(ctx context.Context, t Transaction) error {
 	ctx, cancel := e.config.bound(ctx)
 	defer cancel()
-	cl, err := e.client(t.EndTxn)
+	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 		add := kmsg.NewPtrAddOffsetsToTxnRequest()
 		add.TransactionalID, add.Group = t.ID, t.ID
 		add.ProducerID, add.ProducerEpoch = t.ProducerID, t.Epoch
-		err := e.insist(ctx, func(ctx context.Context) error {
+		err := e.insist(ctx, "writing the witness of a Kafka transaction", func(ctx context.Context) error {
 			resp, err := add.RequestWith(ctx, cl)
 			if err != nil {
 				return err
@@ -60,7 +60,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 	topic := kmsg.NewTxnOffsetCommitRequestTopic()
 	topic.Topic, topic.Partitions = t.Topics[0], append(topic.Partitions, part)
 	req.Topics = append(req.Topics, topic)
-	err = e.insist(ctx, func(ctx context.Context) error {
+	err = e.insist(ctx, "writing the witness of a Kafka transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
@@ -95,7 +95,7 @@ func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	cl, err := e.client(endTxnV2)
+	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return false
 	}
@@ -107,7 +107,7 @@ func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	group.Group, group.Topics = t.ID, append(group.Topics, topic)
 	req.Groups = append(req.Groups, group)
 	found := noIdentity
-	err = e.insist(ctx, func(ctx context.Context) error {
+	err = e.insist(ctx, "reading the witness of a Kafka transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err

@@ -139,7 +139,7 @@ func crashed(b *broker) (d *dir, listed, left string) {
 	name := twophase.Name{Lineage: d.attempt.Lineage, Attempt: 1, Operator: "rows"}
 	other := name
 	other.Subtask = 1
-	return d, "pages%2Eout." + name.String(), "pages%2Eout." + other.String()
+	return d, "pages.out." + name.String(), "pages.out." + other.String()
 }
 
 // abandon leaves a writer's transaction open, as a dying process does: it lets

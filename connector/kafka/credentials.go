@@ -1,0 +1,121 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"github.com/weirstream/weir/internal/kafkaconfig"
+)
+
+// OAuthBearer logs in by SASL/OAUTHBEARER, which is also how Amazon MSK accepts IAM
+// identities. The function returns a valid token. It is called for each login, from
+// any goroutine, so it should cache the token. If it fails, the login is retried like
+// a connection that has failed.
+func OAuthBearer(token func(ctx context.Context) (string, error)) ClientOption {
+	if token == nil {
+		return ClientOption{func(c *client) { c.err = invalid("kafka.OAuthBearer needs a function that returns a token") }}
+	}
+	return Client(kgo.SASL(oauthMechanism(token)))
+}
+
+func oauthMechanism(token func(context.Context) (string, error)) sasl.Mechanism {
+	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+		text, err := token(ctx)
+		if err != nil {
+			return oauth.Auth{}, credentialsError{fmt.Errorf("get a token for OAUTHBEARER: %w", err)}
+		}
+		return oauth.Auth{Token: text}, nil
+	})
+}
+
+// credentialsError is a failure to obtain credentials for a login.
+type credentialsError struct{ error }
+
+func (e credentialsError) Unwrap() error { return e.error }
+
+// Temporary makes the client library retry, instead of failing buffered records.
+func (credentialsError) Temporary() bool { return true }
+
+// saslMechanism returns the login of the job's configuration. It fails if the file
+// with the secret cannot be read now.
+func saslMechanism(s *kafkaconfig.Settings) (sasl.Mechanism, error) {
+	secret := func(context.Context) (string, error) {
+		switch {
+		case s.TokenFile != "":
+			return readSecret("kafka.sasl.token-file", s.TokenFile)
+		case s.PasswordFile != "":
+			return readSecret("kafka.sasl.password-file", s.PasswordFile)
+		}
+		return s.Password(), nil
+	}
+	if _, err := secret(context.Background()); err != nil {
+		return nil, err
+	}
+	scramAuth := func(ctx context.Context) (scram.Auth, error) {
+		password, err := secret(ctx)
+		return scram.Auth{User: s.Username, Pass: password}, err
+	}
+	switch s.Mechanism {
+	case kafkaconfig.OAuthBearer:
+		return oauthMechanism(secret), nil
+	case kafkaconfig.ScramSHA256:
+		return scram.Sha256(scramAuth), nil
+	case kafkaconfig.ScramSHA512:
+		return scram.Sha512(scramAuth), nil
+	}
+	return plain.Plain(func(ctx context.Context) (plain.Auth, error) {
+		password, err := secret(ctx)
+		return plain.Auth{User: s.Username, Pass: password}, err
+	}), nil
+}
+
+// readSecret returns the content of a file without the line break at its end.
+func readSecret(key, path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", credentialsError{fmt.Errorf("%s: %w", key, err)}
+	}
+	secret := strings.TrimRight(string(data), "\r\n")
+	if secret == "" {
+		return "", credentialsError{fmt.Errorf("%s: %s is empty", key, path)}
+	}
+	return secret, nil
+}
+
+// tlsConfig returns the TLS settings of the job's configuration. It fails if one of
+// the files is unusable now.
+func tlsConfig(s *kafkaconfig.Settings) (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: s.ServerName}
+	if s.CAFile != "" {
+		data, err := os.ReadFile(s.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("kafka.ssl.ca.location: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(data) {
+			return nil, fmt.Errorf("kafka.ssl.ca.location: %s has no certificate in PEM format; convert a Java keystore to PEM", s.CAFile)
+		}
+	}
+	if s.CertificateFile == "" {
+		return config, nil
+	}
+	// Each handshake reads the files, so a renewed certificate needs no restart.
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		certificate, err := tls.LoadX509KeyPair(s.CertificateFile, cmp.Or(s.KeyFile, s.CertificateFile))
+		if err != nil {
+			return nil, credentialsError{fmt.Errorf("kafka.ssl.certificate.location and kafka.ssl.key.location: %w", err)}
+		}
+		return &certificate, nil
+	}
+	_, err := config.GetClientCertificate(nil)
+	return config, err
+}

@@ -1,0 +1,96 @@
+package kafka
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// defaultBatchBytes is the client library's limit, and that of the oldest brokers.
+	defaultBatchBytes = 1000012
+	// batchOverhead is what the client library counts for a batch without records.
+	batchOverhead = 65
+	// maxTimestamp is the largest timestamp, in ms, that the client library can encode.
+	maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
+	// clockMargin is the difference between our clock and a broker's that is allowed for.
+	clockMargin = time.Minute
+	unlimited   = math.MaxInt64
+)
+
+// limits describe which records a topic accepts.
+type limits struct {
+	// maxBytes bounds a batch, and thereby a record. sizeSetting names its origin.
+	maxBytes    int
+	sizeSetting string
+	compacted   bool
+	// maxAhead and maxAge bound, in ms, how far a timestamp may be from the broker's clock.
+	maxAhead, maxAge int64
+}
+
+// parseLimits returns the limits of a topic with these settings. It uses defaults for
+// the settings that are missing.
+func parseLimits(settings map[string]string, kafka4 bool) limits {
+	l := limits{
+		maxBytes: defaultBatchBytes, sizeSetting: "the default for a topic whose max.message.bytes the job cannot read",
+		compacted: strings.Contains(settings["cleanup.policy"], "compact"), maxAhead: unlimited, maxAge: unlimited,
+	}
+	number := func(key string) (int64, bool) {
+		n, err := strconv.ParseInt(settings[key], 10, 64)
+		return n, err == nil && n >= 0
+	}
+	if n, ok := number("max.message.bytes"); ok {
+		l.maxBytes, l.sizeSetting = int(min(n, math.MaxInt32)), "the topic's max.message.bytes"
+	}
+	if n, ok := number("segment.bytes"); ok && n < int64(l.maxBytes) {
+		l.maxBytes, l.sizeSetting = int(n), "the topic's segment.bytes"
+	}
+	if settings["message.timestamp.type"] == "LogAppendTime" {
+		return l
+	}
+	// Kafka 3.6 split this setting in two, and Kafka 4.0 removed it.
+	if n, ok := number("message.timestamp.difference.max.ms"); ok {
+		l.maxAhead, l.maxAge = n, n
+	} else if kafka4 {
+		l.maxAhead = time.Hour.Milliseconds()
+	}
+	if n, ok := number("message.timestamp.after.max.ms"); ok && (kafka4 || n != unlimited) {
+		l.maxAhead = n
+	}
+	if n, ok := number("message.timestamp.before.max.ms"); ok && n != unlimited {
+		l.maxAge = n
+	}
+	return l
+}
+
+// timestampSetting returns the name of the setting that refuses a timestamp, or "" if
+// the topic accepts the timestamp. Both arguments are in ms.
+func (l *limits) timestampSetting(timestamp, now int64) string {
+	withMargin := func(limit int64) int64 { return limit - min(limit/2, clockMargin.Milliseconds()) }
+	switch {
+	case timestamp > now && (timestamp > maxTimestamp || timestamp-now > withMargin(l.maxAhead)):
+		return "message.timestamp.after.max.ms"
+	case timestamp < now-withMargin(l.maxAge):
+		return "message.timestamp.before.max.ms"
+	}
+	return ""
+}
+
+// batchSize returns the size of an uncompressed batch that holds only this record.
+func batchSize(r *kgo.Record) int {
+	field := func(n int) int { return kbin.VarlongLen(int64(n)) + n }
+	// The attributes, the timestamp delta and the offset delta take a byte each.
+	n := 3 + field(len(r.Key)) + field(len(r.Value)) + kbin.VarlongLen(int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		n += field(len(h.Key)) + field(len(h.Value))
+	}
+	return batchOverhead + field(n)
+}
+
+// String describes the limit of the size for messages.
+func (l limits) String() string { return fmt.Sprintf("%d bytes (%s)", l.maxBytes, l.sizeSetting) }

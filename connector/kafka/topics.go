@@ -1,0 +1,202 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/weirstream/weir/connector"
+)
+
+// requestOverhead is more than a produce request needs besides its one batch.
+const requestOverhead = 1024
+
+// notCreatedYet stands for the number of partitions of a topic that its first record will
+// create, as kgo.AllowAutoTopicCreation allows.
+const notCreatedYet = math.MaxInt32
+
+// target is a topic that a writer writes to.
+type target struct {
+	name string
+	// missing is not nil if the topic does not exist.
+	missing    error
+	partitions int32
+	// reported are the topic's own limits; limits also reflect the options of the client.
+	reported, limits limits
+	// checkedIn is the batch in which missing and partitions were read.
+	checkedIn       int64
+	warnedTimestamp bool
+}
+
+// check returns why the topic can never accept a record, or nil.
+func (t *target) check(r *kgo.Record) error {
+	switch {
+	case t.missing != nil:
+		return t.missing
+	case r.Partition >= t.partitions:
+		return fmt.Errorf("the encoder chose partition %d, but the topic has partitions 0 to %d", r.Partition, t.partitions-1)
+	case r.Key == nil && t.limits.compacted:
+		return errors.New("it has no key, which the topic's cleanup.policy=compact requires; set a key with kafka.KeyedSink")
+	}
+	if size := batchSize(r); size > t.limits.maxBytes {
+		return fmt.Errorf("it takes %d bytes, but the limit is %v; raise that limit: %w", size, t.limits, kerr.MessageTooLarge)
+	}
+	return nil
+}
+
+// targets looks up and caches the topics of one writer. Only batchBytes may be called
+// from another goroutine.
+type targets struct {
+	ctx     connector.SinkContext
+	config  *sinkConfig
+	options clientOptions
+	admin   *kgo.Client
+	apis    brokerAPIs
+	// batch numbers the batches of the writer.
+	batch int64
+
+	mu    sync.Mutex // Guards the writes to known, and the reads of batchBytes.
+	known map[string]*target
+}
+
+// batchBytes returns the size of the largest batch that a topic accepts. The client
+// library calls it when the first record for the topic is produced.
+func (ts *targets) batchBytes(topic string) int32 {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if t := ts.known[topic]; t != nil && t.missing == nil {
+		return int32(t.reported.maxBytes)
+	}
+	return defaultBatchBytes
+}
+
+// get returns a topic. If the cached topic is missing or lacks the partition, it asks the
+// brokers again, once per batch at most. A missing topic is not an error.
+func (ts *targets) get(name string, partition int32) (*target, error) {
+	t := ts.known[name]
+	if t != nil && (t.missing == nil && partition < t.partitions || t.checkedIn == ts.batch) {
+		return t, nil
+	}
+	// Only the first look waits for a topic that has just been created.
+	partitions, missing, err := ts.countPartitions(name, t == nil)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("kafka sink: topic %s: %w", name, err)
+	case missing != nil:
+		t = &target{name: name, missing: missing}
+	case t == nil || t.missing != nil:
+		return ts.add(name, partitions)
+	}
+	t.partitions, t.checkedIn = partitions, ts.batch
+	ts.store(t)
+	return t, nil
+}
+
+func (ts *targets) store(t *target) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.known[t.name] = t
+}
+
+// require returns a topic that the options of the sink name. It must exist.
+func (ts *targets) require(name string) (*target, error) {
+	t, err := ts.get(name, -1)
+	if err == nil && t.missing != nil {
+		err = connector.Fatal(fmt.Errorf("kafka sink: %w", t.missing))
+	}
+	return t, err
+}
+
+// add reads the limits of an existing topic and caches the topic.
+func (ts *targets) add(name string, partitions int32) (*target, error) {
+	reported := parseLimits(nil, ts.apis.isKafka4())
+	var unreadable, err error
+	if partitions != notCreatedYet {
+		if reported, unreadable, err = ts.readLimits(name); err != nil {
+			return nil, err
+		}
+	}
+	// All subtasks look up the sink's own topic, so one warning is enough.
+	if unreadable != nil && (name != ts.config.topic || ts.ctx.Subtask() == 0) {
+		ts.ctx.Logger().Warn("the sink cannot read the settings of a topic and assumes Kafka's defaults; allow DescribeConfigs on the topic",
+			"topic", name, "max.message.bytes", reported.maxBytes, "error", unreadable)
+	}
+	t := &target{name: name, partitions: partitions, reported: reported, limits: reported, checkedIn: ts.batch}
+	ts.store(t)
+	if n := int(ts.options.batchBytes(name)); n != reported.maxBytes {
+		t.limits.maxBytes, t.limits.sizeSetting = n, "kgo.ProducerBatchMaxBytes in kafka.Client, which replaces the topic's max.message.bytes"
+	}
+	if n := ts.options.requestBytes - min(requestOverhead, ts.options.requestBytes/2); n < t.limits.maxBytes {
+		t.limits.maxBytes, t.limits.sizeSetting = n, "kgo.BrokerMaxWriteBytes in kafka.Client"
+	}
+	return t, nil
+}
+
+// countPartitions returns the number of partitions of a topic, or why the topic is missing.
+func (ts *targets) countPartitions(name string, wait bool) (partitions int32, missing, err error) {
+	err = ts.config.await(ts.ctx.Context(), "looking up a Kafka topic", func(ctx context.Context) error {
+		listed, err := kadm.NewClient(ts.admin).ListTopics(ctx, name)
+		if err != nil {
+			return err
+		}
+		t, ok := listed[name]
+		unknown := !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition)
+		partitions, missing = int32(len(t.Partitions)), nil
+		switch {
+		case unknown && ts.options.createsTopics && name != ts.config.topic:
+			partitions = notCreatedYet
+			return nil
+		case unknown:
+			if missing = (&missingTopicError{ts.config.names(), []string{name}}); wait {
+				return missing
+			}
+			return nil
+		case errors.Is(t.Err, kerr.InvalidTopicException):
+			missing = fmt.Errorf("%q is not a valid name of a topic: %w", name, t.Err)
+			return nil
+		}
+		return t.Err
+	})
+	if missing != nil && errors.Is(err, missing) {
+		err = nil
+	}
+	return partitions, missing, err
+}
+
+// readLimits returns the limits of a topic. If the brokers do not reveal them, it returns
+// the defaults and the reason. The error is a failure to reach the brokers.
+func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
+	settings := map[string]string{}
+	err = ts.config.await(ts.ctx.Context(), "reading the settings of a Kafka topic", func(ctx context.Context) error {
+		if !ts.apis.supports(kmsg.DescribeConfigs) {
+			unreadable = errors.New("the broker does not support DescribeConfigs")
+			return nil
+		}
+		described, err := kadm.NewClient(ts.admin).DescribeTopicConfigs(ctx, name)
+		if err != nil && (remedy(err) != "" || !isAnswer(err)) {
+			return err
+		}
+		if unreadable = err; err != nil {
+			return nil //nolint:nilerr // The brokers have refused to answer.
+		}
+		config, err := described.On(name, nil)
+		if kerr.IsRetriable(config.Err) {
+			return config.Err // This broker may not know a new topic yet.
+		}
+		unreadable = errors.Join(err, config.Err)
+		for _, setting := range config.Configs {
+			settings[setting.Key] = setting.MaybeValue()
+		}
+		return nil
+	})
+	if err != nil {
+		return l, nil, fmt.Errorf("kafka sink: settings of topic %s: %w", name, err)
+	}
+	return parseLimits(settings, ts.apis.isKafka4()), unreadable, nil
+}

@@ -1,0 +1,215 @@
+package kafka
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/weirstream/weir/connector"
+)
+
+// The headers that a sink adds to records.
+const (
+	// HeaderEventTime holds the original timestamp, as decimal milliseconds since 1970. It
+	// is on dead letters, and on records whose timestamp the topic would have refused.
+	HeaderEventTime = "weir.event-time"
+	// HeaderError holds the reason why a dead letter could not be written.
+	HeaderError = "weir.error"
+	// HeaderTopic holds the topic that a dead letter was meant for.
+	HeaderTopic = "weir.topic"
+	// HeaderTruncated marks a dead letter that was cut to fit into the dead-letter
+	// topic. It holds the original length of the value as a decimal number.
+	HeaderTruncated = "weir.truncated"
+)
+
+// SkipUnwritable drops records that can never be written, instead of ending the job. Such
+// a record is too large, has no key although its topic is compacted, names a topic or a
+// partition that does not exist, or cannot be encoded. The job logs a warning and counts
+// the records as "recordsSkipped".
+//
+// The sink checks each record against the settings that it has read from the topic. If
+// the brokers refuse a record that has passed this check, the job ends regardless.
+func SkipUnwritable() SinkOption {
+	return sinkOption(func(c *sinkConfig) { c.skipUnwritable, c.deadLetterTopic = true, "" })
+}
+
+// DeadLetterTopic is SkipUnwritable, but also writes each of these records to another
+// topic, with the delivery of the sink: with ExactlyOnce, in the same transaction. They
+// are also counted as "recordsDeadLettered". The topic must exist and must not be compacted.
+//
+// A dead letter has the key, value and headers of the record, the time of writing as its
+// timestamp, and the headers HeaderError, HeaderTopic and HeaderEventTime. If the element
+// could not be encoded, the value is the element as the verb %+v prints it. A dead letter
+// that exceeds the limit of the dead-letter topic is cut and has HeaderTruncated.
+func DeadLetterTopic(topic string) SinkOption {
+	return sinkOption(func(c *sinkConfig) {
+		c.skipUnwritable, c.deadLetterTopic = true, topic
+		if topic == "" || topic == c.topic {
+			c.err = invalid("kafka sink: kafka.DeadLetterTopic needs the name of another topic than the sink's")
+		}
+	})
+}
+
+// maxHeaderText bounds the text of a header of a dead letter, and the key of a truncated one.
+const maxHeaderText = 512
+
+// screen prepares the records of a chunk for their topics. It replaces timestamps that a
+// topic would refuse, and applies the sink's policy to records that cannot be written.
+func (o *output) screen(c *chunk) error {
+	o.targets.batch++
+	now, failures := time.Now().UnixMilli(), c.failures
+	var t *target
+	var kept int
+	var outcome screening
+	for i := range c.records {
+		r := &c.records[i]
+		var cause error
+		if len(failures) > 0 && failures[0].index == i {
+			cause, failures = failures[0].err, failures[1:]
+		} else {
+			if t == nil || t.name != r.Topic || r.Partition >= t.partitions {
+				var err error
+				if t, err = o.targets.get(r.Topic, r.Partition); err != nil {
+					return err
+				}
+			}
+			cause = o.admit(t, r, now, &outcome)
+		}
+		if cause != nil {
+			if keep, err := o.reject(r, cause, &outcome); err != nil {
+				return err
+			} else if !keep {
+				continue
+			}
+		}
+		if kept != i {
+			c.records[kept] = *r
+		}
+		kept++
+	}
+	clear(c.records[kept:])
+	c.records = c.records[:kept]
+	outcome.report(o.ctx)
+	return nil
+}
+
+// screening counts what has happened to the records of a batch.
+type screening struct {
+	skipped, deadLettered, retimed int64
+	// record and cause describe the first skipped record.
+	record string
+	cause  error
+}
+
+func (s *screening) report(ctx connector.SinkContext) {
+	if s.skipped > 0 {
+		connector.ReportSkipped(ctx, s.skipped, s.record, s.cause)
+	}
+	if s.deadLettered > 0 {
+		ctx.Count("recordsDeadLettered", s.deadLettered)
+	}
+	if s.retimed > 0 {
+		ctx.Count("timestampsReplaced", s.retimed)
+	}
+}
+
+// admit returns why a topic cannot accept a record, and then leaves the record unchanged.
+// Otherwise it replaces a timestamp that the topic would refuse.
+func (o *output) admit(t *target, r *kgo.Record, now int64, outcome *screening) error {
+	if t.missing != nil || r.Timestamp.IsZero() {
+		return t.check(r)
+	}
+	setting := t.limits.timestampSetting(r.Timestamp.UnixMilli(), now)
+	if setting == "" {
+		return t.check(r)
+	}
+	retimed := *r
+	retimed.Headers = append(slices.Clip(r.Headers), eventTimeHeader(r))
+	retimed.Timestamp = time.Time{} // The client library sets the time of writing.
+	if err := t.check(&retimed); err != nil {
+		return err
+	}
+	if !t.warnedTimestamp {
+		t.warnedTimestamp = true
+		o.ctx.Logger().Warn("a topic would refuse the timestamp of a record; such records get the time of writing, and keep their event time in a header",
+			"topic", t.name, "setting", setting, "first", describe(r), "header", HeaderEventTime)
+	}
+	*r = retimed
+	outcome.retimed++
+	return nil
+}
+
+// reject applies the sink's policy to a record that cannot be written. It returns true if
+// it has turned the record into a dead letter.
+func (o *output) reject(r *kgo.Record, cause error, outcome *screening) (keep bool, err error) {
+	onPurpose := errors.Is(cause, ErrSkip)
+	if !onPurpose && !o.config.skipUnwritable {
+		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w; to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic",
+			describe(r), cause))
+	}
+	keep = !onPurpose && o.deadLetters != nil
+	if outcome.skipped++; outcome.skipped == 1 {
+		outcome.record, outcome.cause = describe(r), cause
+		if keep {
+			outcome.cause = fmt.Errorf("%w; the record is in the dead-letter topic %s", cause, o.deadLetters.name)
+		}
+	}
+	if !keep {
+		return false, nil
+	}
+	letter := deadLetter(r, cause, o.deadLetters)
+	if err := o.deadLetters.check(&letter); err != nil {
+		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s to the dead-letter topic %s: %w", describe(r), letter.Topic, err))
+	}
+	*r = letter
+	outcome.deadLettered++
+	return true, nil
+}
+
+// deadLetter returns the record that stands for r in the dead-letter topic.
+func deadLetter(r *kgo.Record, cause error, to *target) kgo.Record {
+	own := []kgo.RecordHeader{
+		{Key: HeaderError, Value: head([]byte(cause.Error()), maxHeaderText)},
+		{Key: HeaderTopic, Value: head([]byte(r.Topic), maxHeaderText)},
+	}
+	if !r.Timestamp.IsZero() {
+		own = append(own, eventTimeHeader(r))
+	}
+	letter := kgo.Record{Topic: to.name, Partition: -1, Key: r.Key, Value: r.Value, Headers: slices.Concat(r.Headers, own)}
+	if batchSize(&letter) <= to.limits.maxBytes {
+		return letter
+	}
+	own = append(own, kgo.RecordHeader{Key: HeaderTruncated, Value: strconv.AppendInt(nil, int64(len(r.Value)), 10)})
+	letter.Value, letter.Headers = nil, slices.Concat(r.Headers, own)
+	if batchSize(&letter) > to.limits.maxBytes {
+		letter.Key, letter.Headers = head(r.Key, maxHeaderText), own
+	}
+	letter.Value = r.Value
+	if excess := batchSize(&letter) - to.limits.maxBytes; excess > 0 {
+		letter.Value = head(r.Value, max(0, len(r.Value)-excess))
+	}
+	return letter
+}
+
+func eventTimeHeader(r *kgo.Record) kgo.RecordHeader {
+	return kgo.RecordHeader{Key: HeaderEventTime, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)}
+}
+
+// head returns the first n bytes of b, or all of b.
+func head(b []byte, n int) []byte { return b[:min(n, len(b))] }
+
+// describe identifies a record in messages.
+func describe(r *kgo.Record) string {
+	const maxKey = 64
+	key, eventTime := "no key", "no event time"
+	if r.Key != nil {
+		key = fmt.Sprintf("key %q", head(r.Key, maxKey))
+	}
+	if !r.Timestamp.IsZero() {
+		eventTime = "event time " + r.Timestamp.UTC().Format(time.RFC3339Nano)
+	}
+	return fmt.Sprintf("%s and %s for topic %q", key, eventTime, r.Topic)
+}
