@@ -19,6 +19,7 @@ func Main(storages ...storage.Scheme) {
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Now: time.Now,
 		Interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr),
 		RuntimeDirs: discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")),
+		Environ:     os.Environ(),
 		Storages:    storages,
 	}
 	code := p.Run(ctx, os.Args[1:])

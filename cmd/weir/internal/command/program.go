@@ -30,6 +30,8 @@ type Program struct {
 	// Interactive tells that somebody sits at Stdin and can be asked.
 	Interactive bool
 	Now         func() time.Time
+	// Environ is the environment, as os.Environ returns it.
+	Environ []string
 	// RuntimeDirs are where running jobs are announced.
 	RuntimeDirs []string
 	// Storages are for URLs in place of directories.

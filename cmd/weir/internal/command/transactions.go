@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/kafkaconfig"
 )
 
 const transactionsUsage = `Usage: weir kafka-transactions list|commit|abort [flags]
@@ -25,6 +26,9 @@ With --checkpoint-dir it can be told which transactions a snapshot lists: those
 are to be committed, the others aborted, as a start of the job does. The job
 must not run then, and cannot be started meanwhile. commit and abort say what
 they cost before they do anything.
+
+Brokers, TLS and SASL are set as for a job: by the kafka.* keys in --config, in
+the environment (WEIR_KAFKA_SASL_PASSWORD) and with -D.
 `
 
 // transactionFlags say which transactions, and what may be done.
@@ -43,8 +47,9 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 		return misuse("kafka-transactions needs a command: list, commit or abort")
 	}
 	f := newFlags(transactionsUsage)
-	t := transactionFlags{servers: "localhost:9092", timeout: 30 * time.Second}
-	f.text(&t.servers, "bootstrap-servers", "HOST:PORT,…", "Brokers to start from. Default localhost:9092.")
+	t := transactionFlags{timeout: 30 * time.Second}
+	var connection kafkaFlags
+	connection.declare(f)
 	f.text(&t.dir, "checkpoint-dir", "DIR", "The checkpoint directory, or a job's directory in it.")
 	f.text(&t.job, "job", "NAME", "Transactions of this job in the checkpoint directory only.")
 	f.text(&t.prefix, "prefix", "P", "Transactions with this prefix (of kafka.ExactlyOnce) only.")
@@ -74,7 +79,13 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 		return misuse("unexpected argument %q", operands[0])
 	case t.job != "" && t.dir == "":
 		return misuse("--job needs --checkpoint-dir")
-	case command == "list":
+	}
+	settings, err := connection.settings(p.Environ)
+	if err != nil {
+		return usageError{err}
+	}
+	ctx, t.servers = kafkaconfig.NewContext(ctx, settings), strings.Join(settings.Brokers, ",")
+	if command == "list" {
 		return p.listTransactions(ctx, t)
 	}
 	return p.endTransactions(ctx, t, command == "commit")
@@ -111,7 +122,7 @@ func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, di
 		known = newRegister(p.lines, claimants, runs)
 	}
 	selected := func(id, prefix string, n twophase.Name) bool {
-		return (t.id == "" || t.id == id) && (t.prefix == "" || t.prefix == prefix) && (t.lineage == "" || t.lineage == n.Lineage) &&
+		return (t.id == "" || t.id == id) && (t.prefix == "" || t.prefix == prefix || twophase.Unescape(t.prefix) == prefix) && (t.lineage == "" || t.lineage == n.Lineage) &&
 			(t.job == "" || known.jobs[n.Lineage] != nil || known.unclaimed[n.Lineage] != nil)
 	}
 	var err error
@@ -148,7 +159,7 @@ func (p *Program) openTransactions(ctx context.Context, t transactionFlags) (*ka
 			fmt.Fprintf(p.Stderr, "weir: there are no locks on %s, so it cannot be told whether a job runs: make sure that it does not before you commit or abort\n", dir.blobs)
 		}
 	}
-	return kafka.NewTransactions(kafka.Brokers(strings.Split(t.servers, ",")...), kafka.StartTimeout(t.timeout)), dir, nil
+	return kafka.NewTransactions(kafka.StartTimeout(t.timeout)), dir, nil
 }
 
 func (p *Program) listTransactions(ctx context.Context, t transactionFlags) error {

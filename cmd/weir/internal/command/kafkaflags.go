@@ -1,0 +1,50 @@
+package command
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/kafkaconfig"
+)
+
+// kafkaFlags are the flags that describe the connection to Kafka.
+type kafkaFlags struct {
+	servers, configFile string
+	// options are the values of -D.
+	options []string
+}
+
+func (k *kafkaFlags) declare(f *flags) {
+	f.text(&k.servers, "bootstrap-servers", "HOST:PORT,…", "Brokers to start from. Default: kafka.bootstrap.servers, or localhost:9092.")
+	f.text(&k.configFile, "config", "FILE", "Read the kafka.* keys from this configuration file of a job.")
+	f.Func("D", "", func(option string) error {
+		k.options = append(k.options, option)
+		return nil
+	})
+	f.rows = append(f.rows, "  -D KEY=VALUE\n        Set a kafka.* key. May be given several times.\n")
+}
+
+// settings combines the file, the environment and the flags in the same order as a
+// job does. The result always has brokers.
+func (k *kafkaFlags) settings(environ []string) (*kafkaconfig.Settings, error) {
+	var entries []config.Entry
+	for _, option := range k.options {
+		key, text, ok := strings.Cut(option, "=")
+		if !ok {
+			return nil, errors.New("the argument of -D is not of the form KEY=VALUE")
+		}
+		entries = append(entries, config.Entry{Key: key, Text: text, Where: "-D"})
+	}
+	if k.servers != "" {
+		entries = append(entries, config.Entry{Key: config.KafkaBrokers, Text: k.servers, Where: "--bootstrap-servers"})
+	}
+	values := config.New()
+	var errs []error
+	if k.configFile != "" {
+		errs = append(errs, values.ReadFile(k.configFile))
+	}
+	errs = append(errs, values.Environ(environ), values.Apply(config.Flag, entries), values.SetDefault(config.KafkaBrokers, "localhost:9092"))
+	settings, err := values.Kafka()
+	return settings, errors.Join(append(errs, err)...)
+}
