@@ -75,6 +75,11 @@ step_kafka_all() {
   concurrently 'with_broker v2 19192 long_kafka_suite' 'with_broker v1 19292 long_kafka_suite'
 }
 
+step_kafka_3() {
+  prepare_kafka kafka3
+  with_broker kafka3 19492 short_kafka_suite
+}
+
 step_kafka_cluster() {
   local dir=$work/kafka-three brokers
   prepare_kafka
@@ -150,16 +155,16 @@ step_storages() {
 
 # Suites that the steps share.
 
-prepare_kafka() {
+prepare_kafka() { # [kafka3]
   need java default-jre-headless mvn maven openssl openssl
-  concurrently 'scripts/kafka/kafka.sh install' build_kill_matrix
+  concurrently "scripts/kafka/kafka.sh install ${1:-}" build_kill_matrix
 }
 
 # with_broker runs a function with WEIR_KAFKA set to a new broker.
-with_broker() { # PROTOCOL PORT FUNCTION
+with_broker() { # v1|v2|kafka3 PORT FUNCTION
   local dir=$work/kafka-$3-$1 address
   address=$(scripts/kafka/kafka.sh start "$dir" "$2" "$1" 1 secure)
-  echo "Kafka with transaction protocol $1 at $address"
+  echo "Kafka ($1) at $address"
   WEIR_KAFKA=$address WEIR_KAFKA_TLS=$dir/tls "$3"
   scripts/kafka/kafka.sh stop "$dir"
 }

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # A real Apache Kafka (KRaft) for tests: one broker, or several on one machine.
 #
-#   kafka.sh install                fetches Kafka with Maven, once
-#   kafka.sh start DIR [PORT] [v1|v2] [NODES] [secure]
+#   kafka.sh install [kafka3]       fetches Kafka 4, or Kafka 3, with Maven, once
+#   kafka.sh start DIR [PORT] [v1|v2|kafka3] [NODES] [secure]
 #                                   formats DIR, starts brokers there and prints
-#                                   their addresses; v1 selects transaction
-#                                   protocol V1. Broker N listens at
-#                                   PORT + 2(N-1), its controller one above;
-#                                   secure: see below
+#                                   their addresses. v1 and v2 are Kafka 4 with
+#                                   that transaction protocol; kafka3 is Kafka 3.
+#                                   Broker N listens at PORT + 2(N-1), its
+#                                   controller one above; secure: see below
 #   kafka.sh stop DIR [N]           stops all brokers that run there, or one
 #   kafka.sh kill DIR N             kills broker N with SIGKILL
 #   kafka.sh restart DIR N          starts broker N again, which has ended
@@ -15,15 +15,25 @@
 # With three brokers or more, topics are replicated three times and two
 # replicas must be in sync. Needs Java 17 or newer and Maven. KAFKA_DIST is
 # where Kafka is kept (default: ${XDG_CACHE_HOME:-$HOME/.cache}/weir/kafka).
+# Kafka 3 is kept in KAFKA_DIST-VERSION; KAFKA3_VERSION selects the version.
 #
 # With secure, broker N has two more listeners, both with TLS, from
 # PORT + 2(NODES+N-1) on: one for logins of user weir, password secret, by PLAIN,
 # SCRAM-SHA-256 and SCRAM-SHA-512, and one for clients with a certificate.
 # DIR/tls has their authority's certificate (ca.pem) and a client's, with its key
-# (client.pem). A login by SCRAM lasts 3 s. Needs openssl.
+# (client.pem). A login by SCRAM lasts 3 s. ACLs are enforced, except for user weir,
+# that certificate and the listener without TLS. Needs openssl.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dist=${KAFKA_DIST:-${XDG_CACHE_HOME:-$HOME/.cache}/weir/kafka}
+maven=(-f pom.xml)
+
+# Kafka 3.7 is the last release that offers only version 3 of EndTxn.
+select_kafka3() {
+  local version=${KAFKA3_VERSION:-3.7.2}
+  dist=$dist-$version
+  maven=(-f pom-3.xml "-Dkafka.version=$version")
+}
 
 usage() { # [MISTAKE]
   [ -z "${1:-}" ] || printf '%s\n\n' "$1" >&2
@@ -38,7 +48,7 @@ is_number() { [[ $1 =~ ^[1-9][0-9]{0,4}$ ]]; } # TEXT
 install() {
   [ -f "$dist/complete" ] && return
   mkdir -p "$dist"
-  (cd "$here" && mvn -q -B -ntp dependency:copy-dependencies -DoutputDirectory="$dist/lib" -DincludeScope=runtime)
+  (cd "$here" && mvn -q -B -ntp "${maven[@]}" dependency:copy-dependencies -DoutputDirectory="$dist/lib" -DincludeScope=runtime)
   touch "$dist/complete"
 }
 
@@ -62,6 +72,13 @@ Configuration:
   Appenders: {Console: {name: STDOUT, PatternLayout: {pattern: "[%d] %p %m (%c)%n"}}}
   Loggers: {Root: {level: INFO, AppenderRef: [{ref: STDOUT}]}}
 CONF
+  cat > "$node/log4j.properties" <<CONF # Kafka 3 logs with Log4j 1.
+log4j.rootLogger=INFO, stdout
+log4j.appender.stdout=org.apache.log4j.ConsoleAppender
+log4j.appender.stdout.layout=org.apache.log4j.PatternLayout
+log4j.appender.stdout.layout.ConversionPattern=[%d] %p %m (%c)%n
+CONF
+  echo "$dist" > "$node/dist" # A restart uses the same release.
   cat > "$node/server.properties" <<CONF
 process.roles=broker,controller
 node.id=$4
@@ -91,6 +108,8 @@ CONF
 secure() { # DIR
   local login=listener.name.login module=org.apache.kafka.common.security
   cat <<CONF
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS;User:weir;User:CN=client
 ssl.keystore.type=PEM
 ssl.keystore.location=$1/tls/broker.pem
 ssl.truststore.type=PEM
@@ -132,7 +151,7 @@ launch() { # DIR N
   node=$(node_dir "$1" "$2")
   : > "$node/out.log" # await must not read that of the last run
   nohup java -Xms128m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile="$node/log4j2.yaml" \
-    -cp "$dist/lib/*" kafka.Kafka "$node/server.properties" >> "$node/out.log" 2>&1 &
+    -Dlog4j.configuration="file:$node/log4j.properties" -cp "$(cat "$node/dist")/lib/*" kafka.Kafka "$node/server.properties" >> "$node/out.log" 2>&1 &
   echo $! > "$node/pid"
 }
 
@@ -175,7 +194,7 @@ make_room() { # DIR
   rm -rf "$1"/node-*
 }
 
-start() { # DIR [PORT] [v1|v2] [NODES] [secure]
+start() { # DIR [PORT] [v1|v2|kafka3] [NODES] [secure]
   local port=${2:-19092} nodes=${4:-1} secure=${5:-} options=() addresses='' ports id n
   is_number "$port" || usage "port $port: it must be a number"
   is_number "$nodes" || usage "$nodes brokers: it must be a number from 1"
@@ -188,7 +207,8 @@ start() { # DIR [PORT] [v1|v2] [NODES] [secure]
   case ${3:-v2} in
     v1) options=(--feature transaction.version=0) ;;
     v2) ;;
-    *) usage "protocol $3: v1 or v2" ;;
+    kafka3) select_kafka3 ;;
+    *) usage "$3: it must be v1, v2 or kafka3" ;;
   esac
   install
   mkdir -p "$1"
@@ -268,7 +288,15 @@ arguments() { # COMMAND LEAST MOST ARGUMENTS
 command=${1:-}
 [ $# -eq 0 ] || shift
 case $command in
-  install) arguments install 0 0 $#; install ;;
+  install)
+    arguments install 0 1 $#
+    case ${1:-} in
+      '') ;;
+      kafka3) select_kafka3 ;;
+      *) usage "$1: it must be kafka3, or nothing" ;;
+    esac
+    install
+    ;;
   start)
     arguments start 1 5 $#
     start "$@"
