@@ -93,12 +93,12 @@ func (p *transactor) restart(idle idleProducer) bool {
 
 // follows reports whether the id was initialized after the transaction had ended. Only
 // then can no request or description of the next transaction be taken for one of t.
-func (now identity) follows(t Transaction) bool {
+func (i identity) follows(t Transaction) bool {
 	ended := int(t.Epoch)
 	if t.EndTxn >= endTxnV2 {
 		ended++
 	}
-	return now.id != t.ProducerID || int(now.epoch) > ended
+	return i.id != t.ProducerID || int(i.epoch) > ended
 }
 
 // initialize waits until the client has its producer id and epoch.

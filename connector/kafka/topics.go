@@ -179,11 +179,12 @@ func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
 			return nil
 		}
 		described, err := kadm.NewClient(ts.admin).DescribeTopicConfigs(ctx, name)
-		if err != nil && (remedy(err) != "" || !isAnswer(err)) {
-			return err
+		if isAnswer(err) && remedy(err) == "" {
+			unreadable = err // The brokers deny the request, not the connection.
+			return nil
 		}
-		if unreadable = err; err != nil {
-			return nil //nolint:nilerr // The brokers have refused to answer.
+		if err != nil {
+			return err
 		}
 		config, err := described.On(name, nil)
 		if kerr.IsRetriable(config.Err) {

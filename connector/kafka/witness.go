@@ -83,8 +83,8 @@ var noIdentity = identity{-1, -1}
 // this was committed: it is its own, or that of a later one. An id is used again
 // only after a completed checkpoint that no longer lists its transaction, which
 // therefore was committed.
-func (found identity) proves(t Transaction) bool {
-	return found.id == t.ProducerID && found.epoch >= t.Epoch
+func (i identity) proves(t Transaction) bool {
+	return i.id == t.ProducerID && i.epoch >= t.Epoch
 }
 
 // witnessed looks for the proof that a transaction was committed. Where there
