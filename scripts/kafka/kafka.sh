@@ -48,7 +48,8 @@ is_number() { [[ $1 =~ ^[1-9][0-9]{0,4}$ ]]; } # TEXT
 install() {
   [ -f "$dist/complete" ] && return
   mkdir -p "$dist"
-  (cd "$here" && mvn -q -B -ntp "${maven[@]}" dependency:copy-dependencies -DoutputDirectory="$dist/lib" -DincludeScope=runtime)
+  # Maven prints escape codes, and callers of start read the addresses from standard output.
+  (cd "$here" && mvn -q -B -ntp "${maven[@]}" dependency:copy-dependencies -DoutputDirectory="$dist/lib" -DincludeScope=runtime) >&2
   touch "$dist/complete"
 }
 
