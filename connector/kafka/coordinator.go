@@ -63,27 +63,33 @@ func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.O
 // RecoverAndAbort aborts a listed transaction, bounded in time: the brokers
 // may take a while, but not for ever.
 func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error {
+	// With the second protocol, the abort raises the epoch and thereby fences the writer.
+	if t.EndTxn < endTxnV2 {
+		err := c.fence(ctx, t.ID)
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() == nil {
+			c.ctx.Logger().Warn("the writer of a transaction that is being aborted could not be fenced; if it still runs it may hold up readers",
+				"transaction", t.ID, "error", err)
+		}
+	}
 	ctx, cancel := c.config.bound(ctx)
 	defer cancel()
-	if err := c.ender.abort(ctx, t); err != nil {
-		return err
-	}
-	if t.EndTxn >= endTxnV2 {
-		return nil
-	}
-	if err := c.fence(ctx, t.ID); err != nil {
-		c.ctx.Logger().Warn("the writer of an aborted transaction could not be fenced; if it still runs it may hold up readers, until its transaction times out",
-			"transaction", t.ID, "error", err)
-	}
-	return nil
+	return c.ender.abort(ctx, t)
 }
 
-// fence takes the id of a transaction that was swept, so that its writer, if it
-// still runs, cannot begin another one. The abort alone does that where the
-// epoch grows with each transaction. It takes nothing that is needed: the id is
-// of an earlier attempt, what that attempt's snapshot lists has its outcome by
-// now, and an id with a transaction to sweep says nothing of the ones before.
+// fence initializes the id of an open transaction, which aborts the transaction under a
+// new epoch. The abort markers carry that epoch to the partitions, which then refuse the
+// old writer. After a plain abort they would not: a broker before Kafka 3.6 would accept
+// further records as a transaction that no coordinator knows and that never times out.
+//
+// It takes nothing that is needed: the id is of an earlier attempt, what that attempt's
+// snapshot lists has its outcome by now, and an id with a transaction to sweep says
+// nothing of the ones before.
 func (c *coordinator) fence(ctx context.Context, id string) error {
+	ctx, cancel := c.config.bound(ctx)
+	defer cancel()
 	cl, err := c.ender.client(ctx, endTxnV1)
 	if err != nil {
 		return err

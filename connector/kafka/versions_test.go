@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -73,4 +74,23 @@ func TestCommitOfSecondProtocolOnKafka3IsRefused(t *testing.T) {
 	err := c.transactions().Commit(c.deadline(), Transaction{ID: "p-1", EndTxn: endTxnV2})
 	wantError(t, err, "needs Kafka 4.0 or newer", "EndTxn v5")
 	wantFatal(t, err, true)
+}
+
+// Before Kafka 3.6, a partition refuses a zombie only if the abort marker has a newer
+// epoch. With the first protocol, only InitProducerID writes such a marker.
+func TestSweepAbortsByFencingWithTheFirstProtocol(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, kfake.MaxVersions(kversion.V3_0_0()))
+	j := newJob(c)
+	j.start(1, nil)
+	j.write(1)
+	j.flush()
+	id := transactionalID("weir.test", twophaseName(j, 0))
+	j.crash()
+	w := watch(c)
+	j.start(1, nil)
+	if inits, ends := w.initialised(), w.ended(); !slices.Contains(inits, id) || len(ends) != 0 {
+		t.Errorf("the sweep initialized %q and sent %d EndTxn requests", inits, len(ends))
+	}
+	j.wantExact([]int{0})
 }
