@@ -3,9 +3,12 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // Avro encodes values in the binary form of Avro, without any frame, by a schema
@@ -20,13 +23,32 @@ import (
 // (avro:",timestamp-millis"), which then all time fields of the type must do.
 // uint64 and uint are the long of the same bits.
 //
+// In a type that embeds a marshaler (see For), an embedded field is a field with the
+// name of its type, logical types in tags are ignored, and a map whose keys are not
+// strings is an array of records with the fields key and value.
+//
 // The error names the part of the type that Avro has no form for.
 func Avro[T any]() (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	shape, err := inspect(t)
-	if err != nil {
-		return nil, err
+	var c Codec[T]
+	if err == nil {
+		c, err = libraryAvro[T](shape)
 	}
+	loss := marshaler.AvroLoss(reflect.SliceOf(t)) // A root with text methods is boxed, like an element.
+	if loss == "" {
+		return c, err
+	}
+	if err == nil {
+		c = guarded[T]{c}
+	}
+	return newFieldwise(c, strings.TrimPrefix(loss, "[]"))
+}
+
+// libraryAvro returns the codec of the Avro library for a type that inspect has
+// accepted.
+func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
+	t := reflect.TypeFor[T]()
 	if shape.needsJSON != "" {
 		return nil, fmt.Errorf("no Avro schema for %s: %s", t, shape.needsJSON)
 	}
@@ -37,7 +59,7 @@ func Avro[T any]() (Codec[T], error) {
 	options := customTypes(shape.tagged == "")
 	c := avroCodec[T]{boxed: t.Kind() != reflect.Struct || isTextual(t) || t == timeType}
 	if c.boxed {
-		c.schema, err = avro.SchemaFor[box[T]](append(options, avro.WithName("value"))...)
+		c.schema, err = avro.SchemaFor[box[T]](append(options, avro.WithName(boxName))...)
 	} else {
 		c.schema, err = avro.SchemaFor[T](append(options, avro.WithName(recordName(t.Name())))...)
 	}
@@ -47,6 +69,15 @@ func Avro[T any]() (Codec[T], error) {
 	c.format = Format{ID: "avro", Version: 1, Schema: c.schema.String()}
 	return c, nil
 }
+
+// checkSchema reports what is wrong with an Avro schema.
+func checkSchema(text string) error {
+	_, err := avro.Parse(text)
+	return err
+}
+
+// boxName is the name of a box and of its field in a schema.
+const boxName = "value"
 
 // box makes a record of a type that is none; its encoding is that of the type.
 type box[T any] struct {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // For returns the default codec of a type:
@@ -21,6 +23,12 @@ import (
 //     with integer keys (see Avro). Where that is JSON a tag with an alias or a
 //     default is refused: it would have no effect.
 //
+// A marshaler that a struct only inherits from an embedded field does not count
+// if the struct has other fields. A type that holds such a struct at any depth is
+// stored as Avro in which each embedded field is a field of its own; so is a type
+// in which a field hides one of an embedded struct. Resolve reads what Lossy has
+// written for these types.
+//
 // A type is refused if part of its values would be lost: struct fields that
 // are not exported, interfaces, channels, functions. A field tagged avro:"-" is
 // left out on purpose. Give such types a codec of their own.
@@ -32,16 +40,43 @@ func For[T any]() (Codec[T], error) {
 	if c := scalarFor[T](t); c != nil {
 		return c, nil
 	}
+	return compositeFor[T]()
+}
+
+// compositeFor is For for a type that is neither a scalar nor a time.
+func compositeFor[T any]() (Codec[T], error) {
+	t := reflect.TypeFor[T]()
 	switch {
-	case isTextual(t):
-		return textual[T]{}, nil
-	case isBinary(t):
+	case marshaler.Text(t):
+		return textual[T]{appends: marshaler.AppendsText(t)}, nil
+	case !isTextual(t) && marshaler.Binary(t):
 		return binaryForm[T]{}, nil
 	}
 	shape, err := inspect(t)
+	if loss := defaultLoss(t, shape); loss != "" {
+		lossy, _ := lossyComposite[T]() // A type that it refuses has no old state.
+		return newFieldwise(lossy, loss)
+	}
 	if err != nil {
 		return nil, err
 	}
+	return libraryCodec[T](shape)
+}
+
+// defaultLoss describes the part of a t that Lossy would lose, or returns "".
+func defaultLoss(t reflect.Type, shape *shape) string {
+	switch {
+	case isTextual(t) || isBinary(t):
+		return t.String() + " inherits a marshaler from an embedded field, which encodes only that field"
+	case shape.needsJSON != "":
+		return marshaler.JSONLoss(t)
+	}
+	return marshaler.AvroLoss(t)
+}
+
+// libraryCodec returns the codec of the Avro library, or JSON if the shape needs it.
+func libraryCodec[T any](shape *shape) (Codec[T], error) {
+	t := reflect.TypeFor[T]()
 	switch {
 	case shape.needsJSON != "" && shape.rule != "":
 		return nil, fmt.Errorf("no default codec for %s: %s, which Avro alone obeys, and it is stored as JSON: %s; "+
@@ -49,7 +84,7 @@ func For[T any]() (Codec[T], error) {
 	case shape.needsJSON != "":
 		return JSON[T](), nil
 	}
-	return Avro[T]()
+	return libraryAvro[T](shape)
 }
 
 // scalarFor returns the codec of a type that is one value or a string of
@@ -103,7 +138,7 @@ func integerFor[T any](t reflect.Type) Codec[T] {
 		return nil
 	}
 	if isTextual(t) {
-		return textual[T]{}
+		return textual[T]{appends: appendsText(t)}
 	}
 	return c
 }

@@ -36,6 +36,8 @@ func inspect(t reflect.Type) (*shape, error) {
 	return s, err
 }
 
+const unexportedField = `the field is not exported and would be lost (avro:"-" leaves it out on purpose)`
+
 func lost(path, why string) error {
 	return fmt.Errorf("no default codec for %s: %s; give it a codec of its own", path, why)
 }
@@ -127,7 +129,7 @@ func (s *shape) walkStruct(t reflect.Type, path string) error {
 			continue
 		}
 		if !f.IsExported() {
-			return lost(at, `the field is not exported and would be lost (avro:"-" leaves it out on purpose)`)
+			return lost(at, unexportedField)
 		}
 		if err := s.walk(f.Type, at, tag); err != nil {
 			return err

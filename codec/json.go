@@ -22,7 +22,9 @@ import (
 // interfaces hold.
 //
 // JSON does not keep everything that a Go value may hold: fields that are not
-// exported, members of interfaces, bytes of strings that are not UTF-8.
+// exported, members of interfaces, bytes of strings that are not UTF-8. Like
+// encoding/json it calls a marshaler that a struct inherits from an embedded
+// field, and so writes only that field; For keeps all fields.
 //
 // It is a BatchDecoder.
 func JSON[T any]() Codec[T] {

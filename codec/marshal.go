@@ -8,19 +8,27 @@ import (
 
 // textual serves types that implement encoding.TextMarshaler and, by pointer,
 // encoding.TextUnmarshaler.
-type textual[T any] struct{}
+type textual[T any] struct {
+	// appends is true if AppendText is used in place of MarshalText.
+	appends bool
+	// allocates is true if embedded pointers are allocated before decoding.
+	allocates bool
+}
 
 func (textual[T]) Format() Format { return Format{ID: "text", Version: 1} }
 
-func (textual[T]) Append(dst []byte, v T) ([]byte, error) {
-	if a, ok := any(&v).(encoding.TextAppender); ok {
-		return a.AppendText(dst)
+func (c textual[T]) Append(dst []byte, v T) ([]byte, error) {
+	if c.appends {
+		return any(&v).(encoding.TextAppender).AppendText(dst)
 	}
 	b, err := any(&v).(encoding.TextMarshaler).MarshalText()
 	return append(dst, b...), err
 }
 
-func (textual[T]) Decode(src []byte) (v T, err error) {
+func (c textual[T]) Decode(src []byte) (v T, err error) {
+	if c.allocates {
+		allocateEmbedded(reflect.ValueOf(&v).Elem(), reflect.TypeFor[encoding.TextUnmarshaler]())
+	}
 	if err := any(&v).(encoding.TextUnmarshaler).UnmarshalText(src); err != nil {
 		var zero T
 		return zero, &DecodeError{Format: "text", Offset: len(src), Err: fmt.Errorf("%T: %w", v, err)}
@@ -30,7 +38,10 @@ func (textual[T]) Decode(src []byte) (v T, err error) {
 
 // binaryForm serves types that implement encoding.BinaryMarshaler and, by
 // pointer, encoding.BinaryUnmarshaler.
-type binaryForm[T any] struct{}
+type binaryForm[T any] struct {
+	// allocates is true if embedded pointers are allocated before decoding.
+	allocates bool
+}
 
 func (binaryForm[T]) Format() Format { return Format{ID: "binary", Version: 1} }
 
@@ -39,7 +50,10 @@ func (binaryForm[T]) Append(dst []byte, v T) ([]byte, error) {
 	return append(dst, b...), err
 }
 
-func (binaryForm[T]) Decode(src []byte) (v T, err error) {
+func (c binaryForm[T]) Decode(src []byte) (v T, err error) {
+	if c.allocates {
+		allocateEmbedded(reflect.ValueOf(&v).Elem(), reflect.TypeFor[encoding.BinaryUnmarshaler]())
+	}
 	if err := any(&v).(encoding.BinaryUnmarshaler).UnmarshalBinary(src); err != nil {
 		var zero T
 		return zero, &DecodeError{Format: "binary", Offset: len(src), Err: fmt.Errorf("%T: %w", v, err)}
@@ -52,6 +66,11 @@ func isTextual(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) &&
 		p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// appendsText reports whether *t has AppendText, declared or promoted.
+func appendsText(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextAppender]())
 }
 
 // isBinary reports whether *t marshals to bytes and back.

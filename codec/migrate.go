@@ -2,6 +2,7 @@ package codec
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/schema"
@@ -61,10 +62,13 @@ func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 	}); ok {
 		return m.Differences(stored)
 	}
+	if lossy := lossyFor(c, stored); lossy != nil {
+		return []*schema.Difference{differences(lossy, stored)[0].Former()}
+	}
 	if c.Format() == stored {
 		return []*schema.Difference{{}}
 	}
-	from, to, err := trees[T](stored, c.Format())
+	from, to, err := trees(stored, c.Format(), reflect.TypeFor[T]())
 	if err != nil {
 		return []*schema.Difference{nil}
 	}

@@ -27,7 +27,8 @@ type Resolver[T any] interface {
 //     that keeps none of its fields is refused;
 //   - a value may become a pointer to one;
 //   - strings and []byte may take each other's place;
-//   - what was stored as JSON is read as JSON.
+//   - what was stored as JSON is read as JSON;
+//   - what Lossy has written is read by the codec of For, with the lost fields zero.
 //
 // Values that the codec returned encodes are in the format of c. The error
 // wraps ErrIncompatible, and names both formats and the fields that differ.
@@ -39,10 +40,17 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	if r, ok := c.(Resolver[T]); ok {
 		return r.Resolve(stored)
 	}
+	if lossy := lossyFor(c, stored); lossy != nil {
+		old, err := Resolve(lossy, stored)
+		if err != nil {
+			return nil, err
+		}
+		return reading[T]{c, old.Decode}, nil
+	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
 		return reading[T]{c, JSON[T]().Decode}, nil
 	}
-	from, to, err := trees[T](stored, wanted)
+	from, to, err := trees(stored, wanted, reflect.TypeFor[T]())
 	if err != nil {
 		return nil, incompatible(stored, wanted, err)
 	}
@@ -65,15 +73,15 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	}}, nil
 }
 
-// trees reads the forms off a stored format and off that of the codec of T.
-func trees[T any](stored, wanted Format) (from, to *schema.Schema, err error) {
+// trees reads the forms off a stored format and off that of the codec of t.
+func trees(stored, wanted Format, t reflect.Type) (from, to *schema.Schema, err error) {
 	if from, err = schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err != nil {
 		return nil, nil, err
 	}
 	if to, err = schema.Parse(wanted.ID, wanted.Version, wanted.Schema, wanted.Size); err != nil {
 		return nil, nil, err
 	}
-	return from, to.For(reflect.TypeFor[T]()), nil
+	return from, to.For(t), nil
 }
 
 // reading encodes as a codec does, and decodes otherwise.

@@ -40,6 +40,11 @@ func (a *annotator) node(n *Node, t reflect.Type) {
 			if n.Kind == List && k == reflect.Array {
 				n.length = t.Len()
 			}
+			if n.Kind == List && k == reflect.Map && len(n.Elem.Fields) == 2 { // entries of key and value
+				a.node(n.Elem.Fields[0].Type, t.Key())
+				a.node(n.Elem.Fields[1].Type, t.Elem())
+				return
+			}
 			a.node(n.Elem, t.Elem())
 		}
 	case Record:
@@ -94,6 +99,13 @@ type tag struct {
 	inline  bool
 	aliases []string
 	preset  *string
+}
+
+// FieldTag returns the name, the aliases and the default in an avro tag. The
+// default is nil if the tag has none.
+func FieldTag(text string) (name string, aliases []string, preset *string) {
+	t := parseTag(text)
+	return t.name, t.aliases, t.preset
 }
 
 func parseTag(text string) (t tag) {

@@ -14,6 +14,17 @@ type Difference struct {
 	adds, recoded bool
 	// unrelated tells that they are structs without a field in common, and nothing else.
 	unrelated bool
+	// former is true if the wanted form is the one in which earlier releases stored the type.
+	former bool
+}
+
+// Former marks d as the difference to the form in which earlier releases stored a
+// type, and returns it. d may be nil.
+func (d *Difference) Former() *Difference {
+	if d != nil {
+		d.former = true
+	}
+	return d
 }
 
 // Differ compares two forms.
@@ -50,8 +61,15 @@ var errJSON = errors.New("JSON does not tell which type has stored it, and each 
 // the stored fields, and the newest, which goes on changing, must be clearly nearer
 // than each of them.
 func Nearest(storedID string, versions []*Difference) (int, error) {
-	if i := slices.IndexFunc(versions, (*Difference).IsNone); i >= 0 {
+	if i := slices.IndexFunc(versions, func(d *Difference) bool { return d.IsNone() && !d.former }); i >= 0 {
 		return i, nil
+	}
+	// Earlier releases refused migrations between types that they stored alike. So of
+	// several versions with the same former form, only the oldest can have stored it.
+	for i, d := range slices.Backward(versions) {
+		if d.IsNone() {
+			return i, nil
+		}
 	}
 	if storedID == "json" {
 		return 0, errJSON

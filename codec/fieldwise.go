@@ -1,0 +1,118 @@
+package codec
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/weirstream/weir/internal/schema"
+)
+
+// fieldwiseDoc is the "doc" of the root record of a fieldwise schema. It
+// distinguishes these schemas from those that Lossy writes.
+const fieldwiseDoc = "weir: embedded fields are stored by name"
+
+// fieldwise stores the types of which the Avro and JSON libraries would lose a
+// part. It writes Avro in which an embedded field is a field like any other.
+type fieldwise[T any] struct {
+	root   *fieldPlan
+	format Format
+	// lossy is Lossy[T], or nil if that refuses the type.
+	lossy Codec[T]
+}
+
+// newFieldwise returns the codec of T. lossy is the codec that would lose a part
+// of T, or nil; loss describes that part.
+func newFieldwise[T any](lossy Codec[T], loss string) (Codec[T], error) {
+	t := reflect.TypeFor[T]()
+	root, format, err := planFieldwise(t)
+	if err != nil && lossy != nil {
+		err = fmt.Errorf("%w. Earlier releases accepted this type and stored only a part of it (%s): "+
+			"codec.Lossy[%s] opens that state, as the state's codec or as the old codec of a migration", err, loss, t)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return fieldwise[T]{root, format, lossy}, nil
+}
+
+func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
+	p := &planner{records: map[reflect.Type]*fieldPlan{}, names: map[string]bool{boxName: true}}
+	root, tree, err := p.plan(t, t.String(), 0)
+	if err != nil {
+		return nil, Format{}, err
+	}
+	record, _ := tree.(object)
+	if root.kind != recordNode {
+		record = object{"type": "record", "name": boxName, "fields": []object{{"name": boxName, "type": tree}}}
+	}
+	record["doc"] = fieldwiseDoc
+	text, err := json.Marshal(record)
+	if err == nil {
+		err = checkSchema(string(text))
+	}
+	if err != nil {
+		return nil, Format{}, fmt.Errorf("no Avro schema for %s: %w; correct its avro tags, or give it a codec of its own", t, err)
+	}
+	return root, Format{ID: "avro", Version: 1, Schema: string(text)}, nil
+}
+
+func (c fieldwise[T]) Format() Format { return c.format }
+
+func (c fieldwise[T]) Append(dst []byte, v T) ([]byte, error) {
+	out, err := c.root.write(dst, reflect.ValueOf(&v).Elem(), 0)
+	if err != nil {
+		return dst, fmt.Errorf("encode avro: %w", err)
+	}
+	return out, nil
+}
+
+func (c fieldwise[T]) Decode(src []byte) (v T, err error) {
+	if err := c.root.decode(src, reflect.ValueOf(&v).Elem()); err != nil {
+		var zero T
+		return zero, err
+	}
+	return v, nil
+}
+
+// Lossy returns the codec that earlier releases used for T, or nil. It is for
+// package agg, whose accumulators record no format.
+func (c fieldwise[T]) Lossy() Codec[T] { return c.lossy }
+
+// LossyFor returns the codec that earlier releases used for T if values in the
+// stored format must be read through it, and nil otherwise. It is for package
+// state too.
+func (c fieldwise[T]) LossyFor(stored Format) Codec[T] {
+	if c.lossy == nil || strings.Contains(stored.Schema, fieldwiseDoc) {
+		return nil
+	}
+	if stored == c.lossy.Format() {
+		return c.lossy
+	}
+	// The type has changed since. It may have had no embedded marshaler then.
+	t := reflect.TypeFor[T]()
+	if converts(stored, c.format, t) || !converts(stored, c.lossy.Format(), t) {
+		return nil
+	}
+	return c.lossy
+}
+
+// lossyFor is LossyFor for any codec.
+func lossyFor[T any](c Codec[T], stored Format) Codec[T] {
+	if f, ok := c.(interface{ LossyFor(Format) Codec[T] }); ok {
+		return f.LossyFor(stored)
+	}
+	return nil
+}
+
+// converts reports whether the rules of evolution lead from the stored format to
+// the wanted format of t.
+func converts(stored, wanted Format, t reflect.Type) bool {
+	from, to, err := trees(stored, wanted, t)
+	if err != nil || !from.Known() || !to.Known() {
+		return false
+	}
+	_, err = schema.Convert(from, to, nil)
+	return err == nil
+}

@@ -1,0 +1,216 @@
+package codec
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+)
+
+// decode decodes exactly src into v, which must be addressable and zero.
+func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
+	r := fieldReader{rest: src}
+	r.read(n, v, 0)
+	if len(r.rest) > 0 {
+		r.fail(fmt.Errorf("%d bytes too many", len(r.rest)))
+	}
+	if r.err != nil {
+		return &DecodeError{Format: "avro", Offset: len(src) - len(r.rest), Err: r.err}
+	}
+	return nil
+}
+
+// fieldReader reads what fieldPlan.write has written. After the first error it
+// consumes no more input.
+type fieldReader struct {
+	rest []byte
+	err  error
+}
+
+func (r *fieldReader) fail(err error) {
+	if r.err == nil {
+		r.err = err
+	}
+}
+
+func (r *fieldReader) long() int64 {
+	v, n := binary.Varint(r.rest)
+	if n <= 0 {
+		r.fail(errors.New("a number is truncated or too long"))
+	}
+	if r.err != nil {
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+// take returns the next n bytes, or nil after an error.
+func (r *fieldReader) take(n int64) []byte {
+	if n < 0 || n > int64(len(r.rest)) {
+		r.fail(fmt.Errorf("invalid length %d: %d bytes remain", n, len(r.rest)))
+	}
+	if r.err != nil {
+		return nil
+	}
+	b := r.rest[:n:n]
+	r.rest = r.rest[n:]
+	return b
+}
+
+func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
+	if depth > maxValueDepth {
+		r.fail(errTooDeep)
+	}
+	if r.err != nil {
+		return
+	}
+	switch n.kind {
+	case boolNode, intNode, uintNode, float32Node, float64Node:
+		r.number(n.kind, v)
+	case stringNode:
+		v.SetString(string(r.take(r.long())))
+	case bytesNode:
+		v.SetBytes(bytes.Clone(r.take(r.long())))
+	case fixedNode:
+		copy(v.Bytes(), r.take(int64(v.Len())))
+	case pointerNode:
+		r.pointer(n, v, depth+1)
+	case listNode:
+		r.list(n, v, depth+1)
+	case mapNode:
+		r.mapping(n, v, depth+1)
+	case recordNode:
+		for _, f := range n.fields {
+			r.read(f.node, fieldOf(v, f.index), depth+1)
+		}
+	default:
+		r.marshaled(n.kind, v)
+	}
+}
+
+func (r *fieldReader) number(kind nodeKind, v reflect.Value) {
+	switch kind {
+	case boolNode:
+		if b := r.take(1); r.err == nil {
+			if b[0] > 1 {
+				r.fail(fmt.Errorf("invalid bool %#x", b[0]))
+			}
+			v.SetBool(b[0] == 1)
+		}
+	case float32Node:
+		if b := r.take(4); r.err == nil {
+			*(*uint32)(v.Addr().UnsafePointer()) = binary.LittleEndian.Uint32(b)
+		}
+	case float64Node:
+		if b := r.take(8); r.err == nil {
+			v.SetFloat(math.Float64frombits(binary.LittleEndian.Uint64(b)))
+		}
+	default:
+		switch x := r.long(); {
+		case kind == intNode && !v.OverflowInt(x):
+			v.SetInt(x)
+		case kind == uintNode && !v.OverflowUint(uint64(x)):
+			v.SetUint(uint64(x))
+		default:
+			r.fail(fmt.Errorf("%d overflows %v", x, v.Type()))
+		}
+	}
+}
+
+func (r *fieldReader) marshaled(kind nodeKind, v reflect.Value) {
+	b := r.take(r.long())
+	if r.err != nil {
+		return
+	}
+	var err error
+	switch target := v.Addr().Interface(); kind {
+	case binaryNode:
+		err = target.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
+	case jsonNode:
+		err = target.(json.Unmarshaler).UnmarshalJSON(b)
+	default:
+		err = target.(encoding.TextUnmarshaler).UnmarshalText(b)
+	}
+	switch {
+	case err == nil:
+	case len(b) == 0:
+		v.SetZero() // The conversion of older values leaves a new field empty.
+	default:
+		r.fail(fmt.Errorf("%v: %w", v.Type(), err))
+	}
+}
+
+func (r *fieldReader) pointer(n *fieldPlan, v reflect.Value, depth int) {
+	switch branch := r.long(); branch {
+	case 0:
+	case 1:
+		for ; n.kind == pointerNode; n, v = n.elem, v.Elem() {
+			v.Set(reflect.New(v.Type().Elem()))
+		}
+		r.read(n, v, depth)
+	default:
+		r.fail(fmt.Errorf("invalid branch %d of an optional value", branch))
+	}
+}
+
+// items calls item once for each item in the blocks of an Avro array or map.
+func (r *fieldReader) items(item func()) {
+	empty := 0
+	for count := r.long(); count != 0; count = r.long() {
+		if count < 0 {
+			count = -count
+			r.long() // The size of the block in bytes.
+		}
+		for ; count > 0 && r.err == nil; count-- {
+			before := len(r.rest)
+			if item(); len(r.rest) == before {
+				empty++
+			}
+			if empty > maxEmptyItems {
+				r.fail(fmt.Errorf("more than %d empty elements", maxEmptyItems))
+			}
+		}
+	}
+}
+
+func (r *fieldReader) list(n *fieldPlan, v reflect.Value, depth int) {
+	isSlice, count := v.Kind() == reflect.Slice, 0
+	if isSlice {
+		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+	}
+	r.items(func() {
+		if isSlice {
+			v.Grow(1)
+			v.SetLen(count + 1)
+		}
+		if count == v.Len() {
+			r.fail(fmt.Errorf("too many elements for %v", v.Type()))
+			return
+		}
+		r.read(n.elem, v.Index(count), depth)
+		count++
+	})
+	// An array that was added to the type has no stored elements.
+	if count != 0 && count != v.Len() {
+		r.fail(fmt.Errorf("%d elements for %v", count, v.Type()))
+	}
+}
+
+func (r *fieldReader) mapping(n *fieldPlan, v reflect.Value, depth int) {
+	v.Set(reflect.MakeMap(v.Type()))
+	key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+	r.items(func() {
+		key.SetZero()
+		value.SetZero()
+		r.read(n.key, key, depth)
+		r.read(n.elem, value, depth)
+		if r.err == nil {
+			v.SetMapIndex(key, value)
+		}
+	})
+}

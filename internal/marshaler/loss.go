@@ -1,0 +1,151 @@
+package marshaler
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// AvroLoss describes the first part of a t that the Avro library would lose
+// because of an embedded field. It returns "" if there is none. If t is a
+// struct, it is taken as the root record, whose own marshalers the library ignores.
+func AvroLoss(t reflect.Type) string {
+	w := &walker{tag: "avro", seen: map[visit]bool{}}
+	if t.Kind() == reflect.Struct {
+		return w.record(t, place{path: t.String()})
+	}
+	return w.value(t, place{path: t.String()})
+}
+
+// JSONLoss describes the first part of a t that encoding/json would lose because
+// of an embedded field or a marshaler that it cannot call. It returns "" if there
+// is none.
+func JSONLoss(t reflect.Type) string {
+	w := &walker{tag: "json", seen: map[visit]bool{}}
+	return w.value(t, place{path: t.String()})
+}
+
+// walker follows a type in the way that the library of one encoding does.
+type walker struct {
+	// tag is the key of the library's struct tags.
+	tag  string
+	seen map[visit]bool
+}
+
+// place is the position of a value in the type that is examined.
+type place struct {
+	path string
+	// inMap is true where a value is not addressable.
+	inMap bool
+	// opaque is the path of the enclosing embedded marshaler whose fields the
+	// library encodes instead of calling it, or "".
+	opaque string
+}
+
+type visit struct {
+	t             reflect.Type
+	inMap, opaque bool
+}
+
+func (w *walker) value(t reflect.Type, at place) string {
+	key := visit{t, at.inMap, at.opaque != ""}
+	if w.seen[key] {
+		return ""
+	}
+	w.seen[key] = true
+	if loss, marshals := w.marshalers(t, at); marshals {
+		return loss
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice:
+		at.inMap = false
+		return w.value(t.Elem(), at)
+	case reflect.Array:
+		return w.value(t.Elem(), at)
+	case reflect.Map:
+		if key := t.Key(); key.Kind() == reflect.Struct && marshalText.in(key) && (!Text(key) || !key.Implements(marshalText.iface)) {
+			return at.path + " has keys whose MarshalText does not encode the whole key"
+		}
+		at.path, at.inMap = at.path+"[]", true
+		return w.value(t.Elem(), at)
+	case reflect.Struct:
+		return w.record(t, at)
+	}
+	return ""
+}
+
+// marshalers reports whether the library encodes t through its methods, and what
+// is lost if it does.
+func (w *walker) marshalers(t reflect.Type, at place) (loss string, marshals bool) {
+	write, read := marshalText, unmarshalText
+	if w.tag == "json" && marshalJSON.in(t) {
+		write = marshalJSON
+	}
+	if w.tag == "json" && unmarshalJSON.in(t) {
+		read = unmarshalJSON
+	}
+	switch {
+	case write.in(t) && !write.covers(t), read.in(t) && !read.covers(t),
+		w.tag == "avro" && appendText.promoted(t) && !AppendsText(t):
+		return at.path + " inherits a marshaler from an embedded field, which encodes only that field", true
+	case w.tag == "json" && at.inMap && write.in(t) && !t.Implements(write.iface):
+		return at.path + " has a marshaler with a pointer receiver, which is not called in a map", true
+	}
+	return "", write.in(t) && read.in(t)
+}
+
+func (w *walker) record(t reflect.Type, at place) string {
+	return w.fields(t, at, map[string]field{}, nil)
+}
+
+// field is a field that has taken a name in a record.
+type field struct {
+	path     string
+	promoted bool
+}
+
+// fields visits the fields of t. Both libraries put the fields of embedded structs
+// into the enclosing record; outer holds the structs that t is embedded in.
+func (w *walker) fields(t reflect.Type, at place, names map[string]field, outer []reflect.Type) string {
+	if slices.Contains(outer, t) {
+		return at.path + " embeds its own type"
+	}
+	for f := range t.Fields() {
+		tag := f.Tag.Get(w.tag)
+		if Omitted(f) || tag == "-" {
+			continue
+		}
+		name, options, _ := strings.Cut(tag, ",")
+		in := at
+		in.path += "." + f.Name
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner, in.inMap = inner.Elem(), false
+		}
+		inline := f.Anonymous || w.tag == "avro" && options == "inline"
+		var loss string
+		switch {
+		case inline && name == "" && inner.Kind() == reflect.Struct:
+			if in.opaque == "" && (marshalText.in(inner) || marshalBinary.in(inner) || marshalJSON.in(inner)) {
+				in.opaque = in.path
+			}
+			loss = w.fields(inner, in, names, append(slices.Clip(outer), t))
+		case !f.IsExported() && at.opaque != "":
+			loss = at.opaque + " is embedded, so its marshaler is not called and its unexported fields are left out"
+		case f.IsExported() || f.Anonymous && inner.Kind() == reflect.Struct:
+			if name == "" {
+				name = f.Name
+			}
+			if other, taken := names[name]; taken && (other.promoted || len(outer) > 0) {
+				return fmt.Sprintf("%s and %s have the same name, so one hides the other", other.path, in.path)
+			}
+			names[name] = field{in.path, len(outer) > 0}
+			loss = w.value(f.Type, in)
+		}
+		if loss != "" {
+			return loss
+		}
+	}
+	return ""
+}
