@@ -8,7 +8,9 @@ package agg
 // place in state memory, or a []byte in a form of the aggregator's own (Flat).
 //
 // Aggregators are called from one goroutine per subtask, one at a time per
-// accumulator.
+// accumulator. A method must not keep acc or other after it returns. A result may
+// point into the accumulator: where the types allow that, the engine passes Result
+// a copy that belongs to the result.
 type Aggregator[In, Acc, Out any] interface {
 	// Init sets acc, which holds the zero value or the bytes of a former
 	// accumulator cut to length 0, to the accumulator of no record.

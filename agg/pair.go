@@ -8,6 +8,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/fixed"
 )
 
@@ -24,8 +25,8 @@ var errPair = errors.New("accumulator is not that of the pair")
 // Pair computes two aggregates of one input. It has a result if one of the two
 // has. The accumulator is a []byte that holds both; pairs may be paired.
 func Pair[In, AccA, OutA, AccB, OutB any](a Aggregator[In, AccA, OutA], b Aggregator[In, AccB, OutB]) Aggregator[In, []byte, Both[OutA, OutB]] {
-	left, errA := newSide[AccA]()
-	right, errB := newSide[AccB]()
+	left, errA := newSide[AccA, OutA]()
+	right, errB := newSide[AccB, OutB]()
 	err := errors.Join(errA, errB, Err(a), Err(b))
 	if left.layout == nil && right.layout != nil {
 		// The part that grows comes last, so that it can grow in place.
@@ -162,8 +163,8 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) Result(acc *[]byte) (out Both[OutA, O
 	if len(*acc) == 0 || p.open(*acc, &f.a, &f.b) != nil {
 		return out, false
 	}
-	out.First, out.FirstOK = p.a.Result(&f.a)
-	out.Second, out.SecondOK = p.b.Result(&f.b)
+	out.First, out.FirstOK = p.a.Result(p.left.forResult(&f.a))
+	out.Second, out.SecondOK = p.b.Result(p.right.forResult(&f.b))
 	return out, out.FirstOK || out.SecondOK
 }
 
@@ -196,18 +197,33 @@ func (p *swapped[In, AccB, OutB, AccA, OutA]) Kind() string {
 
 // side is how an accumulator lies in that of a pair: in its layout, or as it
 // is if it is a []byte (nil layout).
-type side[Acc any] struct{ layout *fixed.Layout }
+type side[Acc any] struct {
+	layout *fixed.Layout
+	// detach is true if a result could point into the frame, which is reused.
+	detach bool
+}
 
-func newSide[Acc any]() (side[Acc], error) {
+func newSide[Acc, Out any]() (side[Acc], error) {
 	t := reflect.TypeFor[Acc]()
+	detach := alias.Possible(t, reflect.TypeFor[Out]())
 	if t == reflect.TypeFor[[]byte]() {
-		return side[Acc]{}, nil
+		return side[Acc]{detach: detach}, nil
 	}
 	l, err := fixed.Of(t)
 	if err != nil {
 		return side[Acc]{}, fmt.Errorf("pair: accumulator: %w; keep it in a []byte", err)
 	}
-	return side[Acc]{l}, nil
+	return side[Acc]{l, detach}, nil
+}
+
+// forResult returns the accumulator to pass to Result. The copy is shallow: the
+// bytes of a flat accumulator belong to the caller of the pair's Result.
+func (s side[Acc]) forResult(acc *Acc) *Acc {
+	if !s.detach {
+		return acc
+	}
+	own := *acc
+	return &own
 }
 
 func flat[Acc any](acc *Acc) *[]byte { return (*[]byte)(unsafe.Pointer(acc)) }

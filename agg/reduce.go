@@ -43,15 +43,20 @@ func (reduce[T]) Kind() string                    { return "reduce" }
 // ReduceEncoded is Reduce for types that hold pointers: the accumulator is the
 // value encoded by c, decoded and encoded again for each record.
 func ReduceEncoded[T any](f func(a, b T) T, c codec.Codec[T]) Aggregator[T, []byte, T] {
-	return encoded[T]{f, c}
+	return encoded[T]{f, newRecordCodec(c)}
 }
 
 type encoded[T any] struct {
 	f     func(a, b T) T
-	codec codec.Codec[T]
+	codec recordCodec[T]
 }
 
-// An encoded accumulator is empty, or a byte that is 1 before the value.
+// An encoded accumulator is empty, or one of these bytes and then the value.
+const (
+	plainValue = 1
+	// revisedValue is written in place of plainValue if the codec is revised.
+	revisedValue = 2
+)
 
 func (encoded[T]) Init(acc *[]byte) { *acc = (*acc)[:0] }
 
@@ -63,7 +68,11 @@ func (r encoded[T]) Add(acc *[]byte, in T) error {
 		}
 		in = r.f(old, in)
 	}
-	b, err := r.codec.Append(append((*acc)[:0], 1), in)
+	tag := byte(plainValue)
+	if r.codec.revised() {
+		tag = revisedValue
+	}
+	b, err := r.codec.Append(append((*acc)[:0], tag), in)
 	if err != nil {
 		return fmt.Errorf("reduce: %w", err)
 	}
@@ -72,7 +81,7 @@ func (r encoded[T]) Add(acc *[]byte, in T) error {
 }
 
 func (r encoded[T]) value(acc []byte) (T, error) {
-	v, err := r.codec.Decode(acc[1:])
+	v, err := r.codec.decode(acc[1:], acc[0] == revisedValue)
 	if err != nil {
 		return v, fmt.Errorf("reduce: accumulator: %w", err)
 	}
@@ -99,4 +108,4 @@ func (r encoded[T]) Result(acc *[]byte) (T, bool) {
 	return v, err == nil
 }
 
-func (r encoded[T]) Kind() string { return "reduce(" + r.codec.Format().ID + ")" }
+func (r encoded[T]) Kind() string { return "reduce(" + r.codec.id() + ")" }

@@ -14,7 +14,7 @@ import (
 // has the greatest first, and of equal scores the earlier. Records whose score
 // is NaN are left out and counted; without any other there is no result.
 func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, []byte, []T] {
-	t := &topN[T]{n: n, score: score, codec: c}
+	t := &topN[T]{n: n, score: score, codec: newRecordCodec(c)}
 	if n < 1 {
 		t.err = fmt.Errorf("top %d: it must be at least 1", n)
 	}
@@ -23,10 +23,11 @@ func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, [
 
 // An accumulator of TopN is empty, or the number of records left out (uint64)
 // and the entries in descending order of score: score float64, length uint32,
-// the encoded record.
+// the encoded record. The length has revisedBit set if the codec is revised.
 const (
 	topHeader   = 8
 	entryHeader = 12
+	revisedBit  = 1 << 31
 )
 
 var errTop = errors.New("accumulator is not that of a top n")
@@ -34,7 +35,7 @@ var errTop = errors.New("accumulator is not that of a top n")
 type topN[T any] struct {
 	n     int
 	score func(T) float64
-	codec codec.Codec[T]
+	codec recordCodec[T]
 	err   error
 }
 
@@ -64,7 +65,11 @@ func (t *topN[T]) Add(acc *[]byte, in T) error {
 		return fmt.Errorf("top %d: %w", t.n, err)
 	}
 	setF64(b, end, score)
-	binary.LittleEndian.PutUint32(b[end+8:], uint32(len(b)-end-entryHeader))
+	length := uint32(len(b) - end - entryHeader)
+	if t.codec.revised() {
+		length |= revisedBit
+	}
+	binary.LittleEndian.PutUint32(b[end+8:], length)
 	*acc = t.trim(rotate(b, at, end))
 	return nil
 }
@@ -85,7 +90,7 @@ func validTop(b []byte) bool {
 		return len(b) == 0
 	}
 	for b = b[topHeader:]; len(b) > 0; {
-		if len(b) < entryHeader || uint64(len(b)-entryHeader) < uint64(binary.LittleEndian.Uint32(b[8:])) {
+		if len(b) < entryHeader || uint64(len(b)-entryHeader) < uint64(binary.LittleEndian.Uint32(b[8:])&^revisedBit) {
 			return false
 		}
 		b = b[entrySize(b, 0):]
@@ -95,7 +100,7 @@ func validTop(b []byte) bool {
 
 // entrySize is the size of the entry at an offset.
 func entrySize(b []byte, at int) int {
-	return entryHeader + int(binary.LittleEndian.Uint32(b[at+8:]))
+	return entryHeader + int(binary.LittleEndian.Uint32(b[at+8:])&^revisedBit)
 }
 
 // place returns where an entry with the score goes, or false if it is not
@@ -161,7 +166,8 @@ func (t *topN[T]) Result(acc *[]byte) ([]T, bool) {
 	}
 	var out []T
 	for at := topHeader; at < len(b) && len(out) < t.n; at += entrySize(b, at) {
-		v, err := t.codec.Decode(b[at+entryHeader : at+entrySize(b, at)])
+		revised := binary.LittleEndian.Uint32(b[at+8:])&revisedBit != 0
+		v, err := t.codec.decode(b[at+entryHeader:at+entrySize(b, at)], revised)
 		if err != nil {
 			return nil, false
 		}
@@ -178,5 +184,5 @@ func (*topN[T]) Skipped(acc *[]byte) int64 {
 }
 
 func (t *topN[T]) Kind() string {
-	return fmt.Sprintf("top(%d,%s)", t.n, t.codec.Format().ID)
+	return fmt.Sprintf("top(%d,%s)", t.n, t.codec.id())
 }

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/memory"
 )
@@ -18,6 +19,8 @@ type aggregate[In, Acc, Out any] struct {
 	agg agg.Aggregator[In, Acc, Out]
 	// flat accumulators are byte slices.
 	flat bool
+	// detach is true if a result could point into the accumulator.
+	detach bool
 	// acc is the accumulator being used, unless it is used in place.
 	acc Acc
 }
@@ -51,6 +54,7 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	c.adopt(f)
 	c.f.Detail = c.agg.Kind()
 	c.flat = c.form.class == byt
+	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
 }
 
@@ -98,7 +102,7 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 }
 
 // Get returns the result, and false if nothing was added or the aggregator
-// has no result.
+// has no result. The result shares no memory with the state.
 func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 	c := s.c
 	p := c.cur.P
@@ -126,16 +130,22 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 }
 
 func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
+	acc := &c.acc
 	switch c.form.class {
 	case inline:
-		return c.agg.Result((*Acc)(c.slot(p)))
+		acc = (*Acc)(c.slot(p))
 	case block:
-		return c.agg.Result((*Acc)(c.form.blockAt(c.slot(p), a)))
+		acc = (*Acc)(c.form.blockAt(c.slot(p), a))
+	default:
+		*(*[]byte)(unsafe.Pointer(acc)) = textAt(c.slot(p)).bytes(a)
 	}
-	b := (*[]byte)(unsafe.Pointer(&c.acc))
-	*b = textAt(c.slot(p)).bytes(a)
-	out, ok = c.agg.Result(&c.acc)
-	*b = nil
+	if c.detach {
+		acc = alias.Copy(acc)
+	}
+	out, ok = c.agg.Result(acc)
+	if c.flat {
+		*(*[]byte)(unsafe.Pointer(&c.acc)) = nil
+	}
 	return out, ok
 }
 

@@ -250,14 +250,18 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 }
 
 func (m *broadcastMap[K, V]) check(stored snapshot.ListState) error {
-	if !sameKeys(stored.Key, m.keys.format) {
-		return errMapKey
+	if _, err := m.keys.from(stored.Key); err != nil {
+		return err
 	}
 	_, err := m.values.from(stored.Format, m.migrations)
 	return err
 }
 
 func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
+	keys, err := m.keys.from(stored.Key)
+	if err != nil {
+		return err
+	}
 	conv, err := m.values.from(stored.Format, m.migrations)
 	if err != nil {
 		return err
@@ -265,7 +269,7 @@ func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
 	m.reset(0)
 	for _, data := range stored.Items {
 		for len(data) > 0 {
-			rest, err := m.decodeEntry(data, conv)
+			rest, err := m.decodeEntry(data, keys, conv)
 			if err != nil {
 				return fmt.Errorf("entry %d: %w", len(m.index)+1, err)
 			}
@@ -276,8 +280,11 @@ func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
 }
 
 // decodeEntry takes an entry off data and returns the rest.
-func (m *broadcastMap[K, V]) decodeEntry(data []byte, conv conversion) (rest []byte, err error) {
-	stored, data, err := snapshot.Item(data, m.keys.size)
+func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (rest []byte, err error) {
+	stored, data, err := snapshot.Item(data, keys.size)
+	if err == nil && keys.append != nil {
+		stored, err = keys.append(nil, stored)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}

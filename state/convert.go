@@ -63,6 +63,15 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 		}
 		return f.through(sizeOf(stored, f.format), c.Decode), nil
 	}
+	if lossyFor(f.codec, stored) != nil {
+		old, err := codec.Resolve(f.codec, stored)
+		if err != nil {
+			return conversion{}, err
+		}
+		c := f.through(sizeOf(stored, f.format), old.Decode)
+		c.notes = []string{lossyNote}
+		return c, nil
+	}
 	if stored.ID == "json" && stored.Version == 1 {
 		return f.through(0, codec.JSON[T]().Decode), nil
 	}
@@ -82,6 +91,19 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 		c.append = conv.Append
 	}
 	return c, nil
+}
+
+const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
+
+// lossyFor returns the codec that earlier releases used in place of c, if values in
+// the stored format must be read through it (see codec.Lossy). c may be nil.
+func lossyFor[T any](c codec.Codec[T], stored codec.Format) codec.Codec[T] {
+	if f, ok := c.(interface {
+		LossyFor(codec.Format) codec.Codec[T]
+	}); ok {
+		return f.LossyFor(stored)
+	}
+	return nil
 }
 
 var errOtherForm = errors.New("no rule makes the one of the other")
@@ -276,27 +298,31 @@ func (c *listCell[T]) convert(stored snapshot.State) (entry.Conversion, error) {
 		return entry.Conversion{}, err
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, -1, c.form.format.Size)
+		return conv.parts(dst, src, stored.TTL, nil, 0, c.form.format.Size)
 	}), nil
 }
 
 func (c *mapCell[K, V]) convert(stored snapshot.State) (entry.Conversion, error) {
-	if !sameKeys(stored.Key, c.key.format) {
-		return entry.Conversion{}, errMapKey
+	keys, err := c.key.from(stored.Key)
+	if err != nil {
+		return entry.Conversion{}, err
 	}
 	conv, err := c.form.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
+	conv.notes = slices.Concat(keys.notes, conv.notes)
+	if keys.append != nil && conv.append == nil {
+		conv.append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
+	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, c.key.size, c.form.format.Size)
+		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.form.format.Size)
 	}), nil
 }
 
-// parts converts the elements of a list, or the entries of a map with keys of
-// keySize bytes, 0 if that varies; a list has -1. size is that of the new
-// values.
-func (c conversion) parts(dst, src []byte, timed bool, keySize, size int) ([]byte, error) {
+// parts converts the elements of a list, for which keys is nil, or the entries of a
+// map. keySize and size are those of the new keys and values, 0 if they vary.
+func (c conversion) parts(dst, src []byte, timed bool, keys *conversion, keySize, size int) ([]byte, error) {
 	n, src, err := countOf(src)
 	if err != nil {
 		return dst, err
@@ -311,8 +337,11 @@ func (c conversion) parts(dst, src []byte, timed bool, keySize, size int) ([]byt
 			dst, src = append(dst, src[:timeSize]...), src[timeSize:]
 		}
 		var part []byte
-		if keySize >= 0 {
-			if part, src, err = snapshot.Item(src, keySize); err != nil {
+		if keys != nil {
+			if part, src, err = snapshot.Item(src, keys.size); err == nil && keys.append != nil {
+				part, err = keys.append(nil, part)
+			}
+			if err != nil {
 				return dst, err
 			}
 			dst = snapshot.AppendItem(dst, keySize, part)

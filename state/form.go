@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"encoding"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/fixed"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -45,6 +47,9 @@ type form[T any] struct {
 	// layout is that of values without pointers, nil for others.
 	layout *fixed.Layout
 	codec  codec.Codec[T]
+	// copiesInput is true if the codec is given a copy of the stored bytes. A codec of
+	// the user's, or a view, may return values that point into its input.
+	copiesInput bool
 	// nilable values are pointers or interfaces.
 	nilable bool
 	// fresh makes an accumulator of no record; nil for other values.
@@ -60,7 +65,7 @@ func newForm[T any](c codec.Codec[T]) (form[T], error) {
 	t := reflect.TypeFor[T]()
 	nilable := nilable(t)
 	if c != nil {
-		return form[T]{class: coded, slot: textSize, codec: c, nilable: nilable, format: c.Format()}, nil
+		return form[T]{class: coded, slot: textSize, codec: c, copiesInput: alias.HasPointers(t), nilable: nilable, format: c.Format()}, nil
 	}
 	if !holdsNames(t) {
 		if f, err := memoryForm[T](); err == nil {
@@ -223,11 +228,19 @@ func (f *form[T]) decode(b []byte) (T, error) {
 		c := append(make([]byte, 0, len(b)), b...)
 		return *(*T)(unsafe.Pointer(&c)), nil
 	}
-	v, err := f.codec.Decode(b)
+	v, err := f.codec.Decode(f.input(b))
 	if err != nil {
 		return v, fmt.Errorf("state: decode a %s: %w", typeName[T](), err)
 	}
 	return v, nil
+}
+
+// input returns stored bytes in the form in which the codec may be given them.
+func (f *form[T]) input(b []byte) []byte {
+	if f.copiesInput {
+		return bytes.Clone(b)
+	}
+	return b
 }
 
 // get reads the value that a slot holds.

@@ -1,12 +1,14 @@
 package state
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -24,6 +26,8 @@ type mapKey[K comparable] struct {
 	// native keys of 8 bytes are their own word; texts are strings.
 	native, text bool
 	nilable      bool
+	// copiesInput is as in form.
+	copiesInput bool
 	// order is that of the keys; in native keys, signed says so.
 	order   keygroup.Order
 	signed  bool
@@ -32,7 +36,8 @@ type mapKey[K comparable] struct {
 }
 
 func newMapKey[K comparable](c codec.Codec[K]) (mapKey[K], error) {
-	if c == nil && holdsNames(reflect.TypeFor[K]()) {
+	t, given := reflect.TypeFor[K](), c != nil
+	if !given && holdsNames(t) {
 		var err error
 		if c, err = codec.For[K](); err != nil {
 			return mapKey[K]{}, fmt.Errorf("map keys: %w", err)
@@ -40,7 +45,7 @@ func newMapKey[K comparable](c codec.Codec[K]) (mapKey[K], error) {
 	}
 	if c != nil {
 		f := c.Format()
-		return mapKey[K]{codec: c, size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(reflect.TypeFor[K]()), format: f}, nil
+		return mapKey[K]{codec: c, size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(t), copiesInput: given && alias.HasPointers(t), format: f}, nil
 	}
 	enc, err := keygroup.NewEncoding[K]()
 	if err != nil {
@@ -163,6 +168,9 @@ func (m *mapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
 }
 
 func (m *mapKey[K]) decode(b []byte) (k K, err error) {
+	if m.copiesInput {
+		b = bytes.Clone(b)
+	}
 	if m.codec != nil {
 		k, err = m.codec.Decode(b)
 	} else {
@@ -172,6 +180,25 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 		err = fmt.Errorf("state: decode a map key: %w", err)
 	}
 	return k, err
+}
+
+// from returns how keys that are stored in a format become those of the map. Only
+// keys that codec.Lossy has written need a conversion.
+func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
+	lossy := lossyFor(m.codec, stored)
+	if lossy == nil || !sameKeys(stored, lossy.Format()) {
+		if !sameKeys(stored, m.format) {
+			return conversion{}, errMapKey
+		}
+		return conversion{size: m.size}, nil
+	}
+	return conversion{size: lossy.Format().Size, notes: []string{"keys: " + lossyNote}, append: func(dst, src []byte) ([]byte, error) {
+		k, err := lossy.Decode(src)
+		if err != nil {
+			return dst, fmt.Errorf("decode a map key: %w", err)
+		}
+		return m.codec.Append(dst, k)
+	}}, nil
 }
 
 // appendItem appends an entry's key for a snapshot.

@@ -132,6 +132,9 @@ func differences[T any](stored, wanted codec.Format, c codec.Codec[T]) []*schema
 	}); ok {
 		return m.Differences(stored)
 	}
+	if lossy := lossyFor(c, stored); lossy != nil {
+		return []*schema.Difference{differ(stored, lossy.Format(), reflect.TypeFor[T]()).Former()}
+	}
 	return []*schema.Difference{differ(stored, wanted, reflect.TypeFor[T]())}
 }
 
@@ -184,18 +187,22 @@ func (*migration[Old, New]) types() (from, to reflect.Type) {
 	return reflect.TypeFor[Old](), reflect.TypeFor[New]()
 }
 
-func (m *migration[Old, New]) format(keyed bool) codec.Format {
+func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.formIn(keyed).format }
+
+// formIn is the form of Old in keyed state or in operator state.
+func (m *migration[Old, New]) formIn(keyed bool) form[Old] {
 	c := m.codec
 	if c == nil && !keyed {
 		c, _ = codec.For[Old]() // what has none was in no operator state
 	}
 	f, _ := m.form(c) // reader tells
-	return f.format
+	return f
 }
 
 func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
 	keyed := stored.ID != m.format(false).ID // the encoding tells which kind of state it is
-	return differences(stored, m.format(keyed), m.codec)
+	f := m.formIn(keyed)
+	return differences(stored, f.format, f.codec)
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {

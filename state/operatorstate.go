@@ -69,7 +69,7 @@ func decodeStored[T any](f *form[T], c conversion, src []byte) (T, error) {
 		}
 		src = b
 	}
-	return f.codec.Decode(src)
+	return f.codec.Decode(f.input(src))
 }
 
 // SnapshotLists encodes the operator states, in the order they were declared.

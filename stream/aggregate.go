@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/backend/heap"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/graph"
@@ -164,6 +165,9 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	fire     func(at int64) error
 	fired    K // the key whose window was emitted last
 
+	// detach is true if a result could point into the accumulator.
+	detach bool
+
 	// wm is the bound for lateness: the watermark, or that of the snapshot
 	// while it is ahead.
 	wm int64
@@ -190,6 +194,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) (err error) {
 		return o.fail(err)
 	}
 	o.panes.Bind(&o.cur)
+	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Mid]())
 	fields := fieldsOf(o.panes)
 	if o.store, err = openStore[K](c, &o.cur, fields, checkFields(c.Operator, fields), nil); err != nil {
 		return err
@@ -325,6 +330,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 	}
 	if n := agg.Skipped(o.body.agg, acc); n > 0 {
 		o.ctx.Metrics.Counter("valuesLeftOut").Add(n)
+	}
+	if o.detach {
+		acc = alias.Copy(acc)
 	}
 	if r, ok := o.body.agg.Result(acc); ok {
 		o.out.main.Emit(o.body.emit(key, w, r), w.MaxTimestamp())

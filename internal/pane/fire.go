@@ -1,9 +1,11 @@
 package pane
 
 import (
+	"bytes"
 	"sort"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/window"
 )
@@ -33,7 +35,14 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	}
 	s.reset()
 	for ; i < n && *startOf(s.slice(base, i)) < span.End; i++ {
-		if err := s.merge(&s.merged, s.read(s.slice(base, i), a)); err != nil {
+		other := s.read(s.slice(base, i), a)
+		err := s.merge(&s.merged, other)
+		// A Merge into an empty accumulator may adopt the bytes of the other one. The
+		// next Merge, or the next window, would then write into that slice's state.
+		if s.flat && alias.Within(*bytesOf(&s.merged), *bytesOf(other)) {
+			*bytesOf(&s.merged) = bytes.Clone(*bytesOf(&s.merged))
+		}
+		if err != nil {
 			return nil, false, err
 		}
 	}

@@ -1,0 +1,58 @@
+package agg
+
+import (
+	"bytes"
+	"errors"
+	"reflect"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/alias"
+)
+
+// recordCodec is the codec of the records that an accumulator holds.
+//
+// A snapshot does not store the format of these records. For some types the default
+// codec is revised: it differs from that of earlier releases (see codec.Lossy). An
+// accumulator marks the records of a revised codec, so that it can hold both kinds.
+type recordCodec[T any] struct {
+	codec.Codec[T]
+	// lossy is the codec of earlier releases, or nil if the codec is not revised.
+	lossy codec.Codec[T]
+	// copiesInput is true if a decoded value could point into the accumulator, as the
+	// values of a codec.Viewer's view do.
+	copiesInput bool
+}
+
+func newRecordCodec[T any](c codec.Codec[T]) recordCodec[T] {
+	r := recordCodec[T]{Codec: c, copiesInput: alias.HasPointers(reflect.TypeFor[T]())}
+	if revised, ok := c.(interface{ Lossy() codec.Codec[T] }); ok {
+		r.lossy = revised.Lossy()
+	}
+	return r
+}
+
+func (r recordCodec[T]) revised() bool { return r.lossy != nil }
+
+// id names the codec in the aggregator's Kind, which must stay the same across releases.
+func (r recordCodec[T]) id() string {
+	if r.revised() {
+		return r.lossy.Format().ID
+	}
+	return r.Format().ID
+}
+
+var errRevised = errors.New("the record was stored by codec.For or codec.Avro for a type that embeds a marshaler; use that type and codec again")
+
+// decode decodes a record. revised is the record's mark.
+func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {
+	if r.copiesInput {
+		src = bytes.Clone(src)
+	}
+	switch {
+	case revised == r.revised():
+		return r.Decode(src)
+	case revised:
+		return v, errRevised
+	}
+	return r.lossy.Decode(src)
+}
