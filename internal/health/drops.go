@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/internal/redact"
 )
 
 // DropKind is the reason for which records are dropped.
@@ -70,6 +72,7 @@ func (d *Drops) NeedsExample() bool { return d != nil && !d.described.Load() }
 
 // SetExample gives the next warning the identity of a record and the cause of
 // its drop, unless the warning has an example already. Call it before Add.
+// Secrets in URLs are removed from both.
 func (d *Drops) SetExample(record, cause string) {
 	if !d.NeedsExample() {
 		return
@@ -77,7 +80,7 @@ func (d *Drops) SetExample(record, cause string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.described.Swap(true) {
-		d.record, d.cause = record, cause
+		d.record, d.cause = redact.Text(record), redact.Text(cause)
 	}
 }
 

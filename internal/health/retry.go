@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/internal/redact"
 )
 
 const (
@@ -44,12 +46,13 @@ func NewRetry(ctx context.Context, operation string) *Retry {
 }
 
 // Failed records a failed try. The address names the server and may be empty.
+// Secrets in URLs are removed from the address and the cause.
 func (r *Retry) Failed(address string, cause error) {
 	m := r.scope.monitor
 	if m == nil || r.ctx.Err() != nil {
 		return
 	}
-	text, now := fmt.Sprint(cause), time.Now()
+	address, text, now := redact.URL(address), redact.Text(fmt.Sprint(cause)), time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f, ok := m.failing[r]
