@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/redact"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
@@ -46,7 +47,7 @@ func newRemote(s storage.Scheme, url string) *remoteStorage {
 	}
 	r.opener = location.NewOpener(s)
 	if !location.IsURL(url) {
-		r.err = invalid(fmt.Sprintf("file.Remote: %q is no URL of a storage, which is written as in s3://bucket/logs", url))
+		r.err = invalid(fmt.Sprintf("file.Remote: %q is no URL of a storage, which is written as in s3://bucket/logs", redact.URL(url)))
 		return r
 	}
 	if !r.opener.Serves(url) {

@@ -70,11 +70,13 @@ func race(ctx context.Context, b Blobs, name string) (won []int, err error) {
 	return won, nil
 }
 
+const lastProbeContent = "again"
+
 func probeContent(i int) []byte { return fmt.Appendf(nil, "probe %d", i) }
 
 // probeAgain writes the name once more.
 func probeAgain(ctx context.Context, b Blobs, name string, winner int) error {
-	switch err := b.PutIfAbsent(ctx, name, []byte("again")); {
+	switch err := b.PutIfAbsent(ctx, name, []byte(lastProbeContent)); {
 	case err == nil:
 		return notAtomic(b, "it replaced a blob that was to be written \"only if absent\"")
 	case !errors.Is(err, ErrExists):
@@ -84,10 +86,31 @@ func probeAgain(ctx context.Context, b Blobs, name string, winner int) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("a trial read from %s: %w", b, err)
-	case string(data) != string(probeContent(winner)):
-		return notAtomic(b, "a write that was refused replaced the blob all the same")
+	case string(data) == string(probeContent(winner)):
+		return nil
+	case !wasProbed(string(data)):
+		return altered(b, probeContent(winner), data)
 	}
-	return nil
+	return notAtomic(b, "a write that was refused replaced the blob all the same")
+}
+
+// wasProbed reports whether one of the probe's writes had the content.
+func wasProbed(content string) bool {
+	for i := range probeCallers {
+		if content == string(probeContent(i)) {
+			return true
+		}
+	}
+	return content == lastProbeContent
+}
+
+// altered reports a storage that returns bytes which nobody has written.
+func altered(b Blobs, wrote, read []byte) error {
+	advice := "check the server, and any proxy in front of it"
+	if a, ok := b.(interface{ AlteredAdvice() string }); ok && a.AlteredAdvice() != "" {
+		advice = a.AlteredAdvice()
+	}
+	return fmt.Errorf("%s does not return what was written: wrote %q and read %.80q: %s: %w", b, wrote, read, advice, ErrFatal)
 }
 
 func notAtomic(b Blobs, how string) error {

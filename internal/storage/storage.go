@@ -37,6 +37,14 @@ type Placed interface {
 	Place() string
 }
 
+// Permissions is implemented by Blobs that create files and directories with
+// permission bits. By default only owner and group have access.
+type Permissions interface {
+	// SetWorldReadable sets whether other users get access too, as far as the umask
+	// allows. It must be called before the first write.
+	SetWorldReadable(bool)
+}
+
 // Identity tells the storage from all others: it stands in the ledger, so that
 // a directory that was copied elsewhere is found out.
 func Identity(b Blobs) string {

@@ -26,6 +26,7 @@ import (
 	"gocloud.dev/blob/azureblob"
 
 	"github.com/weirstream/weir/internal/idleconn"
+	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
@@ -64,7 +65,8 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Place: place(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
-		Reach: "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
+		Directories: directories,
+		Reach:       "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
 	}), nil
 }
 
@@ -118,6 +120,9 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 	o.Transport = &http.Client{Transport: transport}
 	for _, set := range s.options {
 		set(o)
+	}
+	if o.Transport != nil {
+		o.Transport = blobs.WatchedHTTP(o.Transport.Do)
 	}
 	if account.AccountName == "" {
 		return nil, fmt.Errorf("the storage account is not known: set AZURE_STORAGE_ACCOUNT, or add ?storage_account=NAME to the URL: %w", storage.ErrFatal)

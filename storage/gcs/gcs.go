@@ -25,6 +25,7 @@ import (
 	transport "google.golang.org/api/transport/http"
 
 	"github.com/weirstream/weir/internal/idleconn"
+	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
@@ -74,7 +75,7 @@ func (s scheme) client(ctx context.Context, emulator string, conns *idleconn.Dia
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	conns.Configure(base)
 	if emulator != "" {
-		return gcloud.NewClient(ctx, option.WithHTTPClient(&http.Client{Transport: bounded{base}}))
+		return gcloud.NewClient(ctx, option.WithHTTPClient(&http.Client{Transport: bounded{blobs.WatchedHTTP(base.RoundTrip)}}))
 	}
 	// A context of the caller's would end the renewal of tokens.
 	authenticated, err := transport.NewTransport(context.WithoutCancel(ctx), base,
@@ -82,7 +83,7 @@ func (s scheme) client(ctx context.Context, emulator string, conns *idleconn.Dia
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", noCredentials, storage.ErrFatal, err)
 	}
-	return gcloud.NewClient(ctx, append(s.options[:len(s.options):len(s.options)], option.WithHTTPClient(&http.Client{Transport: bounded{authenticated}}))...)
+	return gcloud.NewClient(ctx, append(s.options[:len(s.options):len(s.options)], option.WithHTTPClient(&http.Client{Transport: bounded{blobs.WatchedHTTP(authenticated.RoundTrip)}}))...)
 }
 
 const (

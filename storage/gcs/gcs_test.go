@@ -174,3 +174,14 @@ func TestBadUse(t *testing.T) {
 		t.Errorf("an unknown parameter: %v", err)
 	}
 }
+
+func TestRetriesAreReported(t *testing.T) {
+	storagetest.ReportsRetries(t, func(server string) storage.Blobs {
+		t.Setenv("STORAGE_EMULATOR_HOST", strings.TrimPrefix(server, "http://"))
+		b, err := scheme{}.open(t.Context(), &url.URL{Scheme: "gs", Host: "bucket"}, gcloud.WithBackoff(gax.Backoff{Initial: 1, Max: 1}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	})
+}

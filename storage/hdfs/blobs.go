@@ -28,7 +28,6 @@ const (
 	// directory fails where another one is that is not empty, the one of a file
 	// replaces a file. So it alone tells, in one step, that a name is taken.
 	contentName = ".blob"
-	dirMode     = 0o755
 	// makes is how often a file is made in a directory that another process
 	// removes for being empty.
 	makes = 100
@@ -40,6 +39,8 @@ const (
 type blobs struct {
 	name, root, place string
 	options           hdfs.ClientOptions
+	// fileMode and dirMode are the permissions of what is created.
+	fileMode, dirMode fs.FileMode
 
 	mu     sync.Mutex
 	client *hdfs.Client // nil until it is used
@@ -59,7 +60,23 @@ func newBlobs(u *url.URL, o hdfs.ClientOptions) (*blobs, error) {
 			return nil, fmt.Errorf("%s: HDFS takes no colon in a path", where.String())
 		}
 	}
-	return &blobs{name: where.String(), root: root, options: o}, nil
+	b := &blobs{name: where.String(), root: root, options: o}
+	b.SetWorldReadable(false)
+	return b, nil
+}
+
+// SetWorldReadable implements storage.Permissions.
+func (b *blobs) SetWorldReadable(on bool) {
+	b.fileMode, b.dirMode = 0o640, 0o750
+	if on {
+		b.fileMode, b.dirMode = 0o644, 0o755
+	}
+}
+
+// watch starts the watch of an operation. The client's requests cannot be observed,
+// so its failovers and retries show as a lack of progress.
+func (b *blobs) watch(ctx context.Context, operation string) (context.Context, *storage.Watch) {
+	return storage.StartWatch(ctx, operation, strings.Join(b.options.Addresses, ","))
 }
 
 // String returns the URL.
@@ -155,11 +172,13 @@ func notFound(err error) bool {
 
 // Put implements storage.Blobs.
 func (b *blobs) Put(ctx context.Context, name string, write func(io.Writer) error) error {
+	ctx, watch := b.watch(ctx, storage.Writing)
+	defer watch.Stop()
 	c, final, err := b.open(ctx, name)
 	if err != nil {
 		return err
 	}
-	err = b.put(ctx, c, final, write)
+	err = b.put(ctx, c, final, watch.Producer(write))
 	if err != nil {
 		b.removeEmpty(c, path.Dir(final)) // made for nothing
 		return b.failedWrite(name, err)
@@ -203,7 +222,7 @@ func isDir(c *hdfs.Client, name string) bool {
 
 // writeFile makes a file, and its directory.
 func (b *blobs) writeFile(ctx context.Context, c *hdfs.Client, name string, write func(io.Writer) error) error {
-	f, err := create(c, name)
+	f, err := b.create(c, name)
 	if err != nil {
 		return err
 	}
@@ -221,13 +240,17 @@ func (b *blobs) writeFile(ctx context.Context, c *hdfs.Client, name string, writ
 
 // create makes a file. Whoever removes the directory, because it is empty, may
 // come in between.
-func create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
+func (b *blobs) create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
+	defaults, err := c.ServerDefaults()
+	if err != nil {
+		return nil, err
+	}
 	for attempt := 1; ; attempt++ {
-		err := c.MkdirAll(path.Dir(name), dirMode)
+		err := c.MkdirAll(path.Dir(name), b.dirMode)
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
-		f, err := c.Create(name)
+		f, err := c.CreateFile(name, defaults.Replication, defaults.BlockSize, b.fileMode)
 		if err == nil || !errors.Is(err, fs.ErrNotExist) || attempt == makes {
 			return f, err
 		}
@@ -243,6 +266,9 @@ func closeFile(ctx context.Context, f *hdfs.FileWriter) error {
 		err := f.Close()
 		if !hdfs.IsErrReplicating(err) {
 			return err
+		}
+		if pause == time.Second { // Shorter waits are normal.
+			storage.WatchOf(ctx).Failed(err)
 		}
 		select {
 		case <-ctx.Done():
@@ -268,6 +294,8 @@ func (w *cancelWriter) Write(p []byte) (int, error) {
 
 // PutIfAbsent implements storage.Blobs.
 func (b *blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	ctx, watch := b.watch(ctx, storage.Writing)
+	defer watch.Stop()
 	c, final, err := b.open(ctx, name)
 	if err != nil {
 		return err
@@ -305,7 +333,7 @@ func (b *blobs) taken(c *hdfs.Client, temp, final string, data []byte, failure e
 		return errors.Join(failure, err)
 	}
 	if _, err := c.Stat(temp); errors.Is(err, os.ErrNotExist) {
-		if stored, err := readFile(c, info, 0, -1); err == nil && string(stored) == string(data) {
+		if stored, err := readFile(nil, c, info, 0, -1); err == nil && string(stored) == string(data) {
 			return nil
 		}
 	}

@@ -49,8 +49,8 @@ func contentOf(c *hdfs.Client, file string) (contentFile, error) {
 	return contentFile{file, info.Size(), info.ModTime()}, nil
 }
 
-// readFile reads n bytes at off, to the end if n is negative.
-func readFile(c *hdfs.Client, f contentFile, off, n int64) ([]byte, error) {
+// readFile reads n bytes at off, to the end if n is negative. watch may be nil.
+func readFile(watch *storage.Watch, c *hdfs.Client, f contentFile, off, n int64) ([]byte, error) {
 	if n < 0 {
 		n = f.size - off
 	}
@@ -59,7 +59,7 @@ func readFile(c *hdfs.Client, f contentFile, off, n int64) ([]byte, error) {
 		return nil, err
 	}
 	data := make([]byte, n)
-	_, err = io.ReadFull(io.NewSectionReader(r, off, n), data)
+	_, err = io.ReadFull(watch.Reader(io.NewSectionReader(r, off, n)), data)
 	return data, errors.Join(err, r.Close())
 }
 
@@ -80,6 +80,8 @@ func (b *blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 }
 
 func (b *blobs) read(ctx context.Context, name string, part func(size int64) (off, n int64, err error)) ([]byte, error) {
+	ctx, watch := b.watch(ctx, storage.Reading)
+	defer watch.Stop()
 	c, _, err := b.open(ctx, name)
 	if err != nil {
 		return nil, err
@@ -95,7 +97,7 @@ func (b *blobs) read(ctx context.Context, name string, part func(size int64) (of
 	if n == 0 {
 		return []byte{}, nil
 	}
-	data, err := readFile(c, content, off, n)
+	data, err := readFile(watch, c, content, off, n)
 	if err != nil {
 		return nil, b.failed("read", name, err)
 	}
@@ -104,6 +106,8 @@ func (b *blobs) read(ctx context.Context, name string, part func(size int64) (of
 
 // Stat implements storage.Dated.
 func (b *blobs) Stat(ctx context.Context, name string) (size int64, written time.Time, err error) {
+	ctx, watch := b.watch(ctx, storage.Reading)
+	defer watch.Stop()
 	c, _, err := b.open(ctx, name)
 	if err != nil {
 		return 0, time.Time{}, err
@@ -128,6 +132,8 @@ func (b *blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 			return err
 		}
 	}
+	ctx, watch := b.watch(ctx, storage.Listing)
+	defer watch.Stop()
 	c, err := b.connect(ctx)
 	if err != nil {
 		return b.failed("list", dir, err)
@@ -137,6 +143,7 @@ func (b *blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 	if err != nil {
 		return b.failed("list", dir, err)
 	}
+	watch.Stop() // The time that fn takes is the caller's.
 	var blobs []entry
 	for _, e := range found {
 		name := strings.TrimPrefix(strings.TrimPrefix(e.path, b.root), "/")
@@ -175,6 +182,7 @@ func walk(ctx context.Context, c *hdfs.Client, dir string, fn func(entry)) error
 	if err != nil {
 		return err
 	}
+	storage.WatchOf(ctx).Progress()
 	for _, info := range infos {
 		e := entry{path.Join(dir, info.Name()), info.Size(), info.ModTime(), strings.HasPrefix(info.Name(), tempPrefix)}
 		if info.IsDir() && !e.temp {
@@ -209,6 +217,8 @@ func readDir(c *hdfs.Client, dir string) ([]os.FileInfo, error) {
 
 // Delete implements storage.Blobs. Directories that become empty go, too.
 func (b *blobs) Delete(ctx context.Context, name string) error {
+	ctx, watch := b.watch(ctx, storage.Deleting)
+	defer watch.Stop()
 	c, file, err := b.open(ctx, name)
 	if err != nil {
 		return err
@@ -246,6 +256,8 @@ func (b *blobs) removeEmpty(c *hdfs.Client, dir string) {
 // RemoveStale removes what processes that are gone left under construction: all
 // below prefix that was last written before the given time.
 func (b *blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
+	ctx, watch := b.watch(ctx, storage.Deleting)
+	defer watch.Stop()
 	c, err := b.connect(ctx)
 	if err != nil {
 		return 0, b.failed("look for unfinished files in", prefix, err)
@@ -263,6 +275,7 @@ func (b *blobs) RemoveStale(ctx context.Context, prefix string, before time.Time
 		}
 		if err = c.RemoveAll(name); err == nil {
 			removed++
+			watch.Progress()
 			b.removeEmpty(c, path.Dir(name))
 		}
 	}

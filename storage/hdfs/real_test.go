@@ -162,3 +162,22 @@ func TestRealKilled(t *testing.T) {
 	r := newReal(t)
 	jobtest.Killed(t, r.below(), 8)
 }
+
+func TestRealPermissions(t *testing.T) {
+	r := newReal(t)
+	for worldReadable, want := range map[bool]string{false: "drwxr-x--- -rw-r-----", true: "drwxr-xr-x -rw-r--r--"} {
+		b := open(t, r.below())
+		b.SetWorldReadable(worldReadable)
+		if err := b.Put(t.Context(), "dir/a", func(io.Writer) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		dir, dirErr := b.client.Stat(b.path("dir"))
+		file, fileErr := b.client.Stat(b.path("dir/a"))
+		if err := errors.Join(dirErr, fileErr); err != nil {
+			t.Fatal(err)
+		}
+		if got := dir.Mode().String() + " " + file.Mode().String(); got != want {
+			t.Errorf("world-readable %t: modes %s, want %s", worldReadable, got, want)
+		}
+	}
+}

@@ -26,6 +26,8 @@ var fatal = map[string]string{
 	"AllAccessDisabled":                  accessDenied,
 	"AccountProblem":                     "the account may not use S3 at present",
 	"InvalidBucketName":                  "this is no name of a bucket",
+	"KMS.NotFoundException":              "the KMS key does not exist in the region of the bucket: correct ?kmskeyid=",
+	"KMS.DisabledException":              "the KMS key is disabled: enable it, or correct ?kmskeyid=",
 	"NotImplemented":                     "the server does not support a request that is needed (docs/storage.md)",
 }
 
@@ -36,10 +38,13 @@ const otherRegion = "the bucket is in another region: set AWS_REGION, or add ?re
 const noCredentials = "there are no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or run where a role provides them"
 
 const accessDenied = "access is denied: the credentials need s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload, " +
-	"s3:ListBucket and s3:ListBucketMultipartUploads on the bucket"
+	"s3:ListBucket and s3:ListBucketMultipartUploads on the bucket; if its policy demands encryption, add ?ssetype= or ?kmskeyid= to the URL"
 
 // classify tells what an error of the client means.
 func classify(err error) (kind bucket.Kind, advice string) {
+	if advice := checksumAdvice(err); advice != "" {
+		return bucket.Fatal, advice
+	}
 	var api smithy.APIError
 	if errors.As(err, &api) {
 		switch code := api.ErrorCode(); code {

@@ -27,6 +27,8 @@ import (
 	"gocloud.dev/blob/s3blob"
 
 	"github.com/weirstream/weir/internal/idleconn"
+	"github.com/weirstream/weir/internal/redact"
+	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
@@ -38,8 +40,9 @@ import (
 // where there is an endpoint), profile, role (an ARN to assume, with
 // role_session_name, role_external_id, role_duration and
 // web_identity_token_file), anonymous, dualstack, fips,
-// request_checksum_calculation and response_checksum_validation. There is none
-// for credentials: URLs are logged.
+// request_checksum_calculation, response_checksum_validation, and for server-side
+// encryption ssetype (AES256, aws:kms or aws:kms:dsse) and kmskeyid. There is none
+// for credentials: URLs are logged. AWS_CA_BUNDLE names the certificates to trust.
 func Storage(options ...func(*s3.Options)) storage.Scheme { return scheme{options} }
 
 type scheme struct{ options []func(*s3.Options) }
@@ -50,18 +53,24 @@ func (scheme) Schemes() []string { return []string{"s3"} }
 // Open implements storage.Scheme. It sends nothing.
 func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	conns := &idleconn.Dialer{}
-	client, err := s.client(ctx, u.Query(), conns)
+	params := u.Query()
+	options, err := takeEncryption(params)
+	if err != nil {
+		return nil, err
+	}
+	client, err := s.client(ctx, params, conns)
 	if err != nil {
 		return nil, err
 	}
 	o := client.Options()
-	b, err := s3blob.OpenBucket(ctx, client, u.Host, &s3blob.Options{RequestChecksumCalculation: o.RequestChecksumCalculation})
+	options.RequestChecksumCalculation = o.RequestChecksumCalculation
+	b, err := s3blob.OpenBucket(ctx, client, u.Host, options)
 	if err != nil {
 		return nil, err
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "s3://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Place: place(o.BaseEndpoint),
-		Classify: classify, Stale: stale(client, u.Host), Closers: []io.Closer{conns}, Reach: "the endpoint (?endpoint=, AWS_ENDPOINT_URL) or the region (?region=, AWS_REGION)",
+		Altered: noChecksums, Classify: classify, Stale: stale(client, u.Host), Closers: []io.Closer{conns}, Reach: "the endpoint (?endpoint=, AWS_ENDPOINT_URL) or the region (?region=, AWS_REGION), or trust its certificate (AWS_CA_BUNDLE)",
 	}), nil
 }
 
@@ -86,7 +95,7 @@ const defaultRegion = "us-east-1"
 func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.Dialer) (*s3.Client, error) {
 	endpoint := params.Get("endpoint")
 	if e, err := url.Parse(endpoint); endpoint != "" && (err != nil || e.Host == "" || e.Scheme != "http" && e.Scheme != "https" || e.User != nil) {
-		return nil, fmt.Errorf("endpoint %q: it is written as in https://minio.example:9000", endpoint)
+		return nil, fmt.Errorf("endpoint %q: it is written as in https://minio.example:9000, without credentials", redact.URL(endpoint))
 	}
 	var pathStyle *bool
 	if text := params.Get("use_path_style"); text != "" {
@@ -102,7 +111,7 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 	if err != nil {
 		return nil, fmt.Errorf("the parameters of the URL and the configuration of AWS (AWS_PROFILE, ~/.aws): %w", err)
 	}
-	cfg.HTTPClient, cfg.Logger = httpClient(conns), logging.Nop{}
+	cfg.HTTPClient, cfg.Logger = httpClient(cfg.HTTPClient, conns), logging.Nop{}
 	own := func(o *s3.Options) {
 		o.APIOptions = append(o.APIOptions, withGrace)
 		if o.Retryer != nil {
@@ -110,6 +119,10 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 		}
 		if endpoint != "" {
 			o.BaseEndpoint = aws.String(endpoint)
+		}
+		// V2ConfigFromURLParams forgets this parameter when it assumes a role.
+		if strings.EqualFold(params.Get("request_checksum_calculation"), "when_required") {
+			o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		}
 		o.UsePathStyle = o.BaseEndpoint != nil
 		if pathStyle != nil {
@@ -119,16 +132,26 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 			o.Region = defaultRegion // such servers mostly take any
 		}
 	}
-	client := s3.NewFromConfig(cfg, append([]func(*s3.Options){own}, s.options...)...)
+	watch := func(o *s3.Options) {
+		if o.HTTPClient != nil {
+			o.HTTPClient = blobs.WatchedHTTP(o.HTTPClient.Do)
+		}
+	}
+	client := s3.NewFromConfig(cfg, append(append([]func(*s3.Options){own}, s.options...), watch)...)
 	if client.Options().Region == "" {
 		return nil, fmt.Errorf("the region of the bucket is not known: set AWS_REGION, or add ?region=REGION to the URL: %w", storage.ErrFatal)
 	}
 	return client, nil
 }
 
-// httpClient gives up where a server stays silent.
-func httpClient(conns *idleconn.Dialer) *awshttp.BuildableClient {
-	return awshttp.NewBuildableClient().WithTransportOptions(conns.Configure)
+// httpClient gives up where a server stays silent. It builds on the client of the
+// AWS configuration, which holds the certificates of AWS_CA_BUNDLE or ca_bundle.
+func httpClient(configured aws.HTTPClient, conns *idleconn.Dialer) *awshttp.BuildableClient {
+	client, ok := configured.(*awshttp.BuildableClient)
+	if !ok {
+		client = awshttp.NewBuildableClient()
+	}
+	return client.WithTransportOptions(conns.Configure)
 }
 
 // stale returns the function that aborts uploads in parts that never ended.

@@ -36,6 +36,8 @@ const tempPrefix = ".tmp-"
 type Blobs struct {
 	dir string
 	sys system
+	// denied are the permission bits that new files and directories do not get.
+	denied fs.FileMode
 	// durable holds the directories known to be synced into their parents.
 	durable sync.Map
 }
@@ -44,7 +46,20 @@ var _ storage.Dated = (*Blobs)(nil)
 
 // New returns the storage below dir. The directory is made at the first
 // write.
-func New(dir string) *Blobs { return &Blobs{dir: filepath.Clean(dir), sys: hostSystem()} }
+func New(dir string) *Blobs {
+	return &Blobs{dir: filepath.Clean(dir), sys: hostSystem(), denied: otherUsers}
+}
+
+// otherUsers are the permission bits of users outside the owner and the group.
+const otherUsers fs.FileMode = 0o007
+
+// SetWorldReadable implements storage.Permissions.
+func (b *Blobs) SetWorldReadable(on bool) {
+	b.denied = otherUsers
+	if on {
+		b.denied = 0
+	}
+}
 
 // String returns the directory.
 func (b *Blobs) String() string { return b.dir }
@@ -101,7 +116,7 @@ func (b *Blobs) put(ctx context.Context, name string, write func(io.Writer) erro
 func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io.Writer) error, publish func(temp, final string) error) error {
 	var f *os.File
 	temp, err := b.makeTemp(filepath.Dir(final), func(temp string) (err error) {
-		f, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+		f, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666&^b.denied)
 		return err
 	})
 	if err != nil {
@@ -166,7 +181,7 @@ func (b *Blobs) makeDir(dir string) error {
 	if err := b.makeDir(parent); err != nil {
 		return err
 	}
-	err = os.Mkdir(dir, 0o777)
+	err = os.Mkdir(dir, 0o777&^b.denied)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil // the parent was removed again; createTemp comes back

@@ -34,7 +34,10 @@ func (b *Blobs) Adopt(ctx context.Context, name, path string) error {
 		b.removeEmpty(filepath.Dir(final))
 		return err
 	}
-	f, err := os.OpenFile(temp, os.O_WRONLY, 0) // Nothing is written, but sync needs write access.
+	var f *os.File
+	if err = b.restrict(temp); err == nil {
+		f, err = os.OpenFile(temp, os.O_WRONLY, 0) // Nothing is written, but sync needs write access.
+	}
 	if err == nil {
 		if err = b.sys.sync(f); err != nil {
 			err = fmt.Errorf("%w: %w", storage.ErrUnsynced, err)
@@ -47,4 +50,13 @@ func (b *Blobs) Adopt(ctx context.Context, name, path string) error {
 		return fmt.Errorf("write %s: %w", final, advised(filepath.Dir(final), err))
 	}
 	return nil
+}
+
+// restrict removes the denied permissions from a file that was created elsewhere.
+func (b *Blobs) restrict(path string) error {
+	info, err := os.Stat(path)
+	if err != nil || info.Mode()&b.denied == 0 {
+		return err
+	}
+	return os.Chmod(path, info.Mode()&^b.denied)
 }

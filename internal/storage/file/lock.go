@@ -49,7 +49,7 @@ func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 	if err := b.makeDir(dir); err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
 	}
-	f, err := os.OpenFile(filepath.Join(dir, LockName), os.O_RDWR|os.O_CREATE, 0o666)
+	f, err := os.OpenFile(filepath.Join(dir, LockName), os.O_RDWR|os.O_CREATE, 0o666&^b.denied)
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
 	}

@@ -8,6 +8,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/weirstream/weir/internal/redact"
 )
 
 const fileScheme = "file://"
@@ -36,12 +38,12 @@ func parse(where string) (*url.URL, error) {
 	u, err := url.Parse(where) // hdfs:///weir is on the file system that is configured
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%q is no URL of a storage: it is written as in s3://bucket/weir", withoutQuery(where))
+		return nil, fmt.Errorf("%q is no URL of a storage: it is written as in s3://bucket/weir", shown(where))
 	case u.Host == "" && u.Scheme != "hdfs" || u.Opaque != "" || u.Fragment != "":
-		return nil, fmt.Errorf("%s is no URL of a storage: it is written as in s3://bucket/weir", withoutQuery(u.Redacted()))
+		return nil, fmt.Errorf("%s is no URL of a storage: it is written as in s3://bucket/weir", shown(where))
 	}
 	if _, set := u.User.Password(); set {
-		return nil, fmt.Errorf("%s holds a password: leave it out, credentials come from where the storage usually has them", withoutQuery(u.Redacted()))
+		return nil, fmt.Errorf("%s holds a password: leave it out, credentials come from where the storage usually has them", shown(where))
 	}
 	setPath(u, path.Clean("/"+u.Path))
 	return u, nil
@@ -55,6 +57,10 @@ func setPath(u *url.URL, p string) {
 	}
 	u.Path, u.RawPath = p, ""
 }
+
+// shown returns a URL for a message. Secrets go first: a password may contain a
+// question mark.
+func shown(where string) string { return withoutQuery(redact.URL(where)) }
 
 func withoutQuery(where string) string {
 	where, _, _ = strings.Cut(where, "?")
@@ -83,7 +89,7 @@ func Split(where string) (parent, name string, err error) {
 		return "", "", err
 	}
 	if u.Path == "" || u.Path == "/" {
-		return "", "", fmt.Errorf("%s names a whole storage: add the name of a directory in it", withoutQuery(where))
+		return "", "", fmt.Errorf("%s names a whole storage: add the name of a directory in it", shown(where))
 	}
 	name = path.Base(u.Path)
 	setPath(u, path.Dir(u.Path))

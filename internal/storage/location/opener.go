@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 )
@@ -18,6 +19,10 @@ import (
 // Opener opens storages by the places that users name, each once. Its methods
 // may be called from any goroutine.
 type Opener struct {
+	// WorldReadable is passed to the storages that implement storage.Permissions.
+	// Set it before the first call of Open.
+	WorldReadable bool
+
 	schemes map[string]storage.Scheme
 
 	mu sync.Mutex
@@ -92,7 +97,7 @@ func (o *Opener) Open(ctx context.Context, where string) (storage.Blobs, error) 
 		return nil, err
 	}
 	if !IsURL(where) {
-		return file.New(where), nil
+		return o.permit(file.New(where)), nil
 	}
 	u, err := parse(where)
 	if err != nil {
@@ -109,10 +114,17 @@ func (o *Opener) Open(ctx context.Context, where string) (storage.Blobs, error) 
 	}
 	b, err := o.schemes[u.Scheme].Open(ctx, u)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", withoutQuery(where), err)
+		return nil, fmt.Errorf("open %s: %w", shown(where), redact.Error(err))
 	}
-	o.opened[key] = b
+	o.opened[key] = o.permit(b)
 	return b, nil
+}
+
+func (o *Opener) permit(b storage.Blobs) storage.Blobs {
+	if p, ok := b.(storage.Permissions); ok {
+		p.SetWorldReadable(o.WorldReadable)
+	}
+	return b
 }
 
 // Close closes what was opened. The opener can be used again.

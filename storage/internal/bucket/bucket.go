@@ -3,6 +3,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"gocloud.dev/blob"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -75,6 +77,11 @@ type Config struct {
 	// Stale aborts uploads to keys with the prefix that began before the given
 	// time and never ended. May be nil.
 	Stale func(ctx context.Context, prefix string, before time.Time) (int, error)
+	// Altered is the advice for a server that returns other bytes than were written.
+	// May be empty.
+	Altered string
+	// Directories is nil if the service never has directories.
+	Directories *Directories
 	// Closers are closed by Close, too, in order: the last is what has the
 	// connections.
 	Closers []io.Closer
@@ -84,6 +91,8 @@ type Config struct {
 type Blobs struct {
 	Config
 	worked atomic.Bool
+	// namespace is the kind of namespace, once a deletion has shown it.
+	namespace atomic.Int32
 }
 
 var (
@@ -100,6 +109,37 @@ func (b *Blobs) String() string { return b.Name }
 
 // Place implements storage.Placed.
 func (b *Blobs) Place() string { return b.Config.Place }
+
+// AlteredAdvice returns Config.Altered, for storage.Probe.
+func (b *Blobs) AlteredAdvice() string { return b.Altered }
+
+// address names the server in warnings.
+func (b *Blobs) address() string { return cmp.Or(b.Config.Place, b.Name) }
+
+// errDirectory is the result of reading a directory, which is no blob.
+var errDirectory = errors.New("it is a directory")
+
+// classify is Classify for the errors of this package too.
+func (b *Blobs) classify(err error) (kind Kind, advice string) {
+	if errors.Is(err, errDirectory) {
+		return NotFound, ""
+	}
+	return b.Classify(err)
+}
+
+func (b *Blobs) kindOf(err error) Kind {
+	kind, _ := b.classify(err)
+	return kind
+}
+
+// attributes returns the attributes of a blob.
+func (b *Blobs) attributes(ctx context.Context, key string) (*blob.Attributes, error) {
+	a, err := b.Bucket.Attributes(ctx, key)
+	if err == nil && b.Directories != nil && b.Directories.Described(a) {
+		return nil, errDirectory
+	}
+	return a, err
+}
 
 // Close closes the bucket, and its connections.
 func (b *Blobs) Close() error {
@@ -137,8 +177,8 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s %s: %w", what, where, err)
 	}
-	kind, advice := b.Classify(err)
-	err = storage.BrokenOff(err)
+	kind, advice := b.classify(err)
+	err = redact.Error(storage.BrokenOff(err)) // The URL of a request may hold a signature.
 	if kind == NoCredentials && !b.worked.Load() {
 		kind = Fatal
 	}
@@ -167,7 +207,9 @@ func (b *Blobs) Put(ctx context.Context, name string, write func(io.Writer) erro
 	if err != nil {
 		return err
 	}
-	err = b.put(ctx, key, write, &blob.WriterOptions{BufferSize: partSize, MaxConcurrency: concurrency})
+	ctx, watch := storage.StartWatch(ctx, storage.Writing, b.address())
+	defer watch.Stop()
+	err = b.put(ctx, key, watch.Producer(write), &blob.WriterOptions{BufferSize: partSize, MaxConcurrency: concurrency})
 	if err != nil {
 		return b.failed(ctx, "write", name, err)
 	}
@@ -203,6 +245,8 @@ func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 	if err != nil {
 		return err
 	}
+	ctx, watch := storage.StartWatch(ctx, storage.Writing, b.address())
+	defer watch.Stop()
 	nonce := rand.Text()
 	for attempt := 1; ; attempt++ {
 		err := b.put(ctx, key, func(w io.Writer) error {
@@ -219,6 +263,7 @@ func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 		case kind != Conflict || attempt == conflicts:
 			return b.failed(ctx, "write", name, err)
 		}
+		watch.Failed(err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Duration(attempt) * 20 * time.Millisecond):
@@ -246,6 +291,8 @@ func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx, watch := storage.StartWatch(ctx, storage.Reading, b.address())
+	defer watch.Stop()
 	data, err := b.read(ctx, key, 0, -1)
 	if err != nil {
 		return nil, b.failed(ctx, reading, name, err)
@@ -260,6 +307,9 @@ func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, err
 		r, err := b.Bucket.NewRangeReader(ctx, key, off, n, nil)
 		if err != nil {
 			return nil, err
+		}
+		if b.Directories != nil && b.Directories.Opened(r) {
+			return nil, errors.Join(errDirectory, r.Close())
 		}
 		// Checked before the allocation: n may come from a damaged file.
 		size := r.Size()
@@ -276,6 +326,7 @@ func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, err
 		if err = errors.Join(err, r.Close()); err == nil || attempt == reads || ctx.Err() != nil {
 			return data, err
 		}
+		storage.WatchOf(ctx).Failed(err)
 	}
 }
 
@@ -289,6 +340,8 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	if err != nil {
 		return nil, err
 	}
+	ctx, watch := storage.StartWatch(ctx, storage.Reading, b.address())
+	defer watch.Stop()
 	var data []byte
 	if off >= 0 && n > 0 {
 		if data, err = b.read(ctx, key, off, n); err == nil {
@@ -296,7 +349,7 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 		}
 	}
 	// A range beyond the end is told in many ways, and an empty one is none.
-	a, failed := b.Bucket.Attributes(ctx, key)
+	a, failed := b.attributes(ctx, key)
 	switch {
 	case failed != nil:
 		err = failed
@@ -323,13 +376,18 @@ func (b *Blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 		}
 		dir += "/"
 	}
-	entries, err := b.entries(ctx, dir)
+	watched, watch := storage.StartWatch(ctx, storage.Listing, b.address())
+	entries, err := b.entries(watched, dir)
+	watch.Stop()
 	if err != nil {
 		return b.failed(ctx, "list", dir, err)
 	}
 	for _, e := range entries {
 		if err := ctx.Err(); err != nil {
 			return err
+		}
+		if e.directory {
+			continue
 		}
 		if err := fn(e.name, e.size, e.written); err != nil {
 			return err
@@ -339,9 +397,10 @@ func (b *Blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 }
 
 type entry struct {
-	name    string
-	size    int64
-	written time.Time
+	name      string
+	size      int64
+	written   time.Time
+	directory bool
 }
 
 // Stat implements storage.Dated.
@@ -350,7 +409,9 @@ func (b *Blobs) Stat(ctx context.Context, name string) (size int64, written time
 	if err != nil {
 		return 0, time.Time{}, err
 	}
-	a, err := b.Bucket.Attributes(ctx, key)
+	ctx, watch := storage.StartWatch(ctx, storage.Reading, b.address())
+	defer watch.Stop()
+	a, err := b.attributes(ctx, key)
 	if err != nil {
 		return 0, time.Time{}, b.failed(ctx, reading, name, err)
 	}
@@ -363,7 +424,11 @@ func toSecond(t time.Time) time.Time { return t.Truncate(time.Second) }
 
 func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
 	var all []entry
-	it := b.Bucket.List(&blob.ListOptions{Prefix: b.below(dir)})
+	options := &blob.ListOptions{Prefix: b.below(dir)}
+	if b.Directories != nil {
+		options.BeforeList = b.Directories.BeforeList
+	}
+	it := b.Bucket.List(options)
 	for {
 		o, err := it.Next(ctx)
 		if err == io.EOF { //nolint:errorlint // what wraps it is a connection that broke off
@@ -376,7 +441,7 @@ func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
 		if o.IsDir || storage.CheckName(name) != nil {
 			continue // none of ours, as the marker of a directory
 		}
-		all = append(all, entry{name, o.Size, toSecond(o.ModTime)})
+		all = append(all, entry{name, o.Size, toSecond(o.ModTime), b.Directories != nil && b.Directories.Listed(o)})
 	}
 	slices.SortFunc(all, func(x, y entry) int { return strings.Compare(x.name, y.name) })
 	return all, nil
@@ -388,19 +453,31 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	err = b.Bucket.Delete(ctx, key)
-	if err == nil {
-		return nil
+	ctx, watch := storage.StartWatch(ctx, storage.Deleting, b.address())
+	defer watch.Stop()
+	namespace := b.namespaceOf(ctx, name)
+	switch err := b.Bucket.Delete(ctx, key); {
+	case err == nil:
+		b.namespace.CompareAndSwap(unknownNamespace, namespace)
+	case b.Directories != nil && b.Directories.NotEmpty(err):
+		return nil // A directory is no blob.
+	case b.kindOf(err) != NotFound:
+		return b.failed(ctx, "delete", name, err)
 	}
-	if kind, _ := b.Classify(err); kind == NotFound {
-		return nil
+	if namespace == hierarchicalNamespace {
+		return b.removeEmptyParents(ctx, name)
 	}
-	return b.failed(ctx, "delete", name, err)
+	return nil
 }
 
 // RemoveStale aborts uploads below prefix that began before the given time and
-// never ended, and returns how many.
+// never ended, or deletes empty directories of that age, and returns how many.
 func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
+	ctx, watch := storage.StartWatch(ctx, storage.Deleting, b.address())
+	defer watch.Stop()
+	if b.Directories != nil {
+		return b.removeEmptyDirectories(ctx, prefix, before)
+	}
 	if b.Stale == nil {
 		return 0, nil
 	}
