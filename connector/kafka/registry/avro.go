@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // Option is an option of Avro.
@@ -52,7 +53,8 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 //
 // Writing uses a schema inferred from T, in which time.Time is of milliseconds
 // unless its tag says avro:",timestamp-micros", or that of option Schema. The
-// first value that is written registers it.
+// first value that is written registers it. A type is refused if the inferred schema
+// would lose a field, as it does where a struct embeds time.Time.
 //
 // A record that cannot be decoded, because its bytes, its id or its schema are
 // wrong, is undecodable as any other. That the registry cannot be reached is an
@@ -79,6 +81,9 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		if c.writer, err = avro.Parse(c.config.schema); err != nil {
 			return nil, fmt.Errorf("schema to write %s by: %w", t, err)
 		}
+	}
+	if loss := marshaler.AvroLoss(t); loss != "" && c.own != nil && c.writer == c.own && c.config.subject != "" {
+		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
 	}
 	if c.writer == nil && c.config.subject != "" {
 		return nil, fmt.Errorf("no Avro schema for %s, which is no struct: give one by registry.Schema", t)

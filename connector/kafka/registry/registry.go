@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/redact"
 )
 
 const (
@@ -52,6 +54,12 @@ func New(opts ...sr.ClientOpt) (*Registry, error) {
 	client, err := sr.NewClient(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("schema registry: %w", err)
+	}
+	urls, _ := client.OptValue(sr.URLs).([]string)
+	for _, u := range urls {
+		if _, err := url.Parse(u); err != nil { // The error quotes parts of the password.
+			return nil, fmt.Errorf("schema registry: %q is not a valid URL: write it as in https://registry:8081, and give the login by sr.BasicAuth", redact.URL(u))
+		}
 	}
 	return &Registry{client: client, now: time.Now, fetches: map[uint32]*fetch{}}, nil
 }
@@ -149,6 +157,7 @@ func (r *Registry) parse(ctx context.Context, cache *avro.SchemaCache, s sr.Sche
 // else may be over by the next time.
 func (r *Registry) failed(what string, err error) error {
 	where := fmt.Sprintf("schema registry at %s: %s", r.urls(), what)
+	err = redact.Error(err) // The client quotes the URL of the request.
 	answer, ok := errors.AsType[*sr.ResponseError](err)
 	switch {
 	case !ok:
@@ -179,7 +188,11 @@ func describe(answer *sr.ResponseError) error {
 
 func (r *Registry) urls() string {
 	urls, _ := r.client.OptValue(sr.URLs).([]string)
-	return strings.Join(urls, ",")
+	shown := make([]string, len(urls))
+	for i, u := range urls {
+		shown[i] = redact.URL(u)
+	}
+	return strings.Join(shown, ",")
 }
 
 // unavailable is an error that no record is to blame for.
