@@ -85,6 +85,10 @@ type Options struct {
 	// SavepointDir is where savepoints go that are asked for without a
 	// directory. Default none.
 	SavepointDir string
+	// WorldReadable gives all users access to new files and directories of
+	// checkpoints, savepoints and the ledger, as far as the umask allows. By default
+	// only owner and group have access. It applies to directories and HDFS.
+	WorldReadable bool
 	// PreferCheckpoint is accepted for configurations written for other
 	// engines and has no effect: a recovery uses the newest snapshot.
 	PreferCheckpoint bool

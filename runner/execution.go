@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -59,6 +60,7 @@ type execution struct {
 
 // start makes the engine and the HTTP server. The caller must call run.
 func (j *job) start(s surroundings) (*execution, error) {
+	s.logger = redact.Logger(s.logger)
 	registerer, gatherer := metricsOf(s.registerer)
 	x := &execution{tracker: newTracker(s.events), log: s.logger}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
@@ -98,7 +100,7 @@ func (j *job) announce(log *slog.Logger) {
 			defaults = append(defaults, slog.String(v.Key, v.Shown()))
 			continue
 		}
-		set = append(set, slog.String(v.Key, fmt.Sprintf("%s (%s)", v.Text, v.Origin)))
+		set = append(set, slog.String(v.Key, fmt.Sprintf("%s (%s)", redact.URL(v.Text), v.Origin)))
 	}
 	log.Info("options set", set...)
 	log.Debug("options by default", defaults...)
@@ -112,7 +114,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer cancel(nil)
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
-	err = x.engine.Run(ctx)
+	err = redact.Error(x.engine.Run(ctx))
 	if errors.Is(err, checkpoint.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil
@@ -139,11 +141,11 @@ func run(ctx context.Context, name string, build func(*stream.Job), o options, n
 		err = r.check(j)
 	}
 	if err != nil {
-		return fmt.Errorf("job %s: %w", name, err)
+		return fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
 	x, err := j.start(surroundings{logger: logger, registerer: o.registerer, request: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss, newEngine: newEngine})
 	if err != nil {
-		return fmt.Errorf("job %s: %w", name, err)
+		return fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
 	_, err = x.run(ctx)
 	return err

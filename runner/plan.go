@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/redact"
 )
 
 // showGraph writes the plan and the effective options to standard output,
@@ -21,7 +22,7 @@ func (p *program) showGraph(inv *invocation) int {
 		p.report("the job cannot run like this", j.unfit)
 	}
 	for _, w := range j.warnings() {
-		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, w)
+		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, redact.Text(w))
 	}
 	var err error
 	switch inv.output {
@@ -45,7 +46,7 @@ func writeValues(w io.Writer, values []config.Value) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "\noption\tvalue\tfrom\n")
 	for _, v := range values {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", v.Key, v.Shown(), v.Origin)
+		fmt.Fprintf(t, "%s\t%s\t%s\n", v.Key, redact.URL(v.Shown()), v.Origin)
 	}
 	return t.Flush()
 }
@@ -67,7 +68,7 @@ func writePlanJSON(w io.Writer, j *job) error {
 	for _, v := range j.values.Values() {
 		o := optionJSON{Key: v.Key, Layer: v.Origin.Layer, Where: v.Origin.Where}
 		if v.Text != "" {
-			o.Value = &v.Text
+			o.Value = new(redact.URL(v.Text))
 		}
 		doc.Options = append(doc.Options, o)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -103,7 +104,7 @@ func (p *program) withFlags(command string, args []string, do func(*invocation) 
 
 // misuse reports a command line that is wrong.
 func (p *program) misuse(command, format string, args ...any) int {
-	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, fmt.Sprintf(format, args...))
+	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, redact.Text(fmt.Sprintf(format, args...)))
 	fmt.Fprintf(p.stderr, "Try: %s\n", strings.TrimSpace(p.name+" help "+command))
 	return exitUsage
 }
@@ -135,7 +136,7 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 // report writes an error for people: on one line if it has one, else one line
 // for each problem.
 func (p *program) report(what string, err error) {
-	text := strings.TrimSpace(err.Error())
+	text := strings.TrimSpace(redact.Text(err.Error()))
 	if strings.Contains(text, "\n") {
 		text = "\n  " + strings.ReplaceAll(text, "\n", "\n  ")
 	} else {

@@ -38,6 +38,8 @@ type Writer struct {
 	ops  []*planned
 	now  func() time.Time
 	done bool
+
+	worldReadable bool
 }
 
 // planned is an operator of the savepoint to be.
@@ -206,8 +208,15 @@ func (w *Writer) Write(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	return w.WriteIn(ctx, file.New(filepath.Dir(abs)), filepath.Base(abs))
+	blobs := file.New(filepath.Dir(abs))
+	blobs.SetWorldReadable(w.worldReadable)
+	return w.WriteIn(ctx, blobs, filepath.Base(abs))
 }
+
+// SetWorldReadable sets whether Write gives all users access to the files and
+// directories that it creates, as far as the umask allows. By default only owner and
+// group have access. It has no effect on WriteIn.
+func (w *Writer) SetWorldReadable(on bool) { w.worldReadable = on }
 
 // WriteIn is Write into any storage: dir is relative to it.
 func (w *Writer) WriteIn(ctx context.Context, blobs storage.Blobs, dir string) error {

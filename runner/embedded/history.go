@@ -5,6 +5,7 @@ import (
 	"time"
 
 	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
@@ -91,7 +92,7 @@ func snapshotStatus(n coord.Notice) SnapshotStatus {
 	}
 	s.Ended = s.Triggered.Add(n.Duration)
 	if n.Err != nil {
-		s.State, s.Failure = SnapshotFailed, n.Err.Error()
+		s.State, s.Failure = SnapshotFailed, redact.Text(n.Err.Error())
 	}
 	return s
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -114,7 +115,9 @@ func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 // Run runs the job until it has finished or was suspended (nil), ctx ended
 // (its cause), or it failed for good. When it returns nothing of the job runs
 // any more.
-func (j *Job) Run(ctx context.Context) error {
+func (j *Job) Run(ctx context.Context) error { return redact.Error(j.run(ctx)) }
+
+func (j *Job) run(ctx context.Context) error {
 	j.mu.Lock()
 	j.started = time.Now()
 	j.mu.Unlock()
@@ -278,7 +281,7 @@ func (j *Job) pauseOrSuspend(ctx context.Context, d time.Duration) (suspended bo
 }
 
 func (j *Job) event(e Event) {
-	e.Time = time.Now()
+	e.Time, e.Err = time.Now(), redact.Error(e.Err)
 	j.opts.OnEvent(e)
 }
 
@@ -288,7 +291,7 @@ func (j *Job) setState(s string, err error) {
 	if s == "finished" && j.stopped {
 		s = "suspended"
 	}
-	j.state, j.failure, j.changed = s, err, time.Now()
+	j.state, j.failure, j.changed = s, redact.Error(err), time.Now()
 }
 
 // stop notes that the job ends before its input.

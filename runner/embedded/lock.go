@@ -50,6 +50,7 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 		return blobs, func() {}, err
 	}
 	fs := file.New(dir)
+	fs.SetWorldReadable(j.opts.Checkpoint.WorldReadable)
 	unlock, err := j.lock(ctx, fs)
 	if err != nil {
 		return nil, nil, err

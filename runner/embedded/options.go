@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -177,6 +178,7 @@ func (o *Options) ensureDefaults() {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	o.Logger = redact.Logger(o.Logger)
 	if o.Registerer == nil {
 		o.Registerer = prometheus.NewRegistry()
 	}

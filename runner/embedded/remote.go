@@ -18,6 +18,7 @@ const staleAge = 24 * time.Hour
 // into the form in which they stand in the ledger. It opens nothing.
 func settlePlaces(o *Options) (*location.Opener, error) {
 	opener := location.NewOpener(o.Schemes...)
+	opener.WorldReadable = o.Checkpoint.WorldReadable
 	for _, place := range []struct {
 		what  string
 		where *string

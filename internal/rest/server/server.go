@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -171,7 +172,7 @@ func (s *Server) answer(handle func(*http.Request) (any, error)) http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json; charset=UTF-8")
 		w.WriteHeader(code)
-		_, err = w.Write(data)
+		_, err = w.Write([]byte(redact.Text(string(data))))
 		if st, ok := doc.(rest.TriggerStatus); ok && err == nil && st.Done() {
 			s.ops.seen(r.PathValue("trigger"))
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )
@@ -76,7 +77,7 @@ func misuse(format string, args ...any) error { return usageError{fmt.Errorf(for
 // Run does what the arguments say and returns the exit code.
 func (p *Program) Run(ctx context.Context, args []string) int {
 	p.places = places{location.NewOpener(p.Storages...), p.Stderr}
-	err := p.dispatch(ctx, args)
+	err := redact.Error(p.dispatch(ctx, args))
 	// All is read and written by now.
 	_ = p.places.Close()
 	var wrong usageError
