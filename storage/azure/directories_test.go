@@ -48,7 +48,9 @@ func newLake(t *testing.T, entries ...string) (*lake, *bucket.Blobs) {
 func openLocal(t *testing.T, server string) storage.Blobs {
 	clean(t)
 	t.Setenv("AZURE_STORAGE_KEY", "a2V5")
-	quick := Storage(func(o *container.ClientOptions) { o.Retry = policy.RetryOptions{RetryDelay: time.Millisecond, MaxRetryDelay: time.Millisecond} })
+	quick := Storage(func(o *container.ClientOptions) {
+		o.Retry = policy.RetryOptions{RetryDelay: time.Millisecond, MaxRetryDelay: time.Millisecond}
+	})
 	b, err := quick.Open(t.Context(), &url.URL{
 		Scheme: "azblob", Host: "c", Path: "/weir",
 		RawQuery: "storage_account=acc&protocol=http&localemu=true&domain=" + strings.TrimPrefix(server, "http://"),
