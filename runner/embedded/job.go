@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -123,7 +124,9 @@ func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 // any more, unless the error wraps ErrStopStalled: code of the job that never
 // returns is left running then, and the job keeps its memory and the lock of its
 // directory until that code returns.
-func (j *Job) Run(ctx context.Context) error {
+func (j *Job) Run(ctx context.Context) error { return redact.Error(j.run(ctx)) }
+
+func (j *Job) run(ctx context.Context) error {
 	j.mu.Lock()
 	j.started = time.Now()
 	j.mu.Unlock()
@@ -311,7 +314,7 @@ func (j *Job) isSuspended() bool {
 }
 
 func (j *Job) event(e Event) {
-	e.Time = time.Now()
+	e.Time, e.Err = time.Now(), redact.Error(e.Err)
 	j.opts.OnEvent(e)
 }
 
@@ -321,7 +324,7 @@ func (j *Job) setState(s string, err error) {
 	if s == "finished" && j.stopped {
 		s = "suspended"
 	}
-	j.state, j.failure, j.changed = s, err, time.Now()
+	j.state, j.failure, j.changed = s, redact.Error(err), time.Now()
 }
 
 // stop notes that the job ends before its input.
