@@ -183,7 +183,7 @@ short_kafka_suite() {
 
 long_kafka_suite() {
   kafka_tests
-  whole_kill_matrix -servers "$WEIR_KAFKA"
+  whole_kill_matrix -servers "$WEIR_KAFKA" -cluster "${WEIR_KAFKA_TLS%/tls}"
 }
 
 kill_with_state_in_memory() {
@@ -199,7 +199,7 @@ kill_with_state_on_disk() {
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.
 whole_kill_matrix() { # [FLAG...]
   kill_matrix Random -seeds 5 "$@"
-  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce' "$@"
+  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime' "$@"
 }
 
 build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/killmatrix; }

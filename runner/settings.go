@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -159,6 +160,7 @@ func (j *job) checkpoints() checkpoint.Options {
 		SavepointDir:      j.text(config.SavepointDir),
 	}
 	c.Incremental = config.Get[bool](j.values, config.CheckpointIncremental)
+	c.WorldReadable = config.Get[bool](j.values, config.WorldReadable)
 	if j.text(config.CheckpointMode) == config.AtLeastOnce {
 		c.Mode = checkpoint.AtLeastOnce
 	}
@@ -215,6 +217,7 @@ func (j *job) engineOptions() embedded.Options {
 		HeapMemory:            config.Get[int64](j.values, config.HeapMemory),
 		LSMMemory:             config.Get[int64](j.values, config.LSMMemory),
 		LSMDir:                j.text(config.LSMDir),
+		StopTimeout:           cmp.Or(j.duration(config.StopTimeout), -1), // The engine takes 0 for its default.
 	}
 }
 
@@ -241,6 +244,9 @@ func codeEntries(o stream.JobOptions) []config.Entry {
 	es.text(config.SavepointDir, c.SavepointDir)
 	if c.Incremental {
 		es.text(config.CheckpointIncremental, "true")
+	}
+	if c.WorldReadable {
+		es.text(config.WorldReadable, "true")
 	}
 	if c.PreferCheckpoint {
 		es.text(config.PreferCheckpoint, "true")

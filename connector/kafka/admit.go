@@ -43,7 +43,7 @@ type admission struct {
 
 // admit returns the splits as they are to be read.
 func (a admission) admit(ctx context.Context, splits []Split) (admitted []Split, err error) {
-	err = retry(ctx, &a.config.client, func(ctx context.Context) (err error) {
+	err = a.config.await(ctx, "checking Kafka offsets", func(ctx context.Context) (err error) {
 		admitted, err = a.try(ctx, splits)
 		return err
 	})

@@ -22,8 +22,6 @@ const (
 	// metadataLag is how old the metadata that a discovery sees may be. It covers the
 	// client's cache and the time that a change takes to reach all brokers.
 	metadataLag = 500 * time.Millisecond
-	// slowAnswer is how long a request may wait before it counts as failing.
-	slowAnswer = 2 * time.Second
 )
 
 // discovery is what one look at the cluster found.
@@ -47,7 +45,7 @@ type discoverer struct {
 // time a start may take.
 func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	var found *discovery
-	err := retry(ctx, &d.config.client, func(ctx context.Context) (err error) {
+	err := d.config.await(ctx, "discovering Kafka partitions", func(ctx context.Context) (err error) {
 		found, err = d.look(ctx, known, started)
 		return err
 	})
@@ -177,8 +175,6 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 	began := time.Now()
 	bounded, cancel := c.bound(ctx)
 	defer cancel()
-	failures := connector.NewRetry(bounded, "reading metadata from Kafka") // It ends with bounded.
-	defer c.failIfSlow(failures)()
 	var last error
 	for {
 		err := try(bounded)
@@ -200,24 +196,8 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 		if bounded.Err() == nil || last == nil {
 			last = err
 		}
-		failures.Failed(c.names(), c.explain(c.startTimeout, last))
 		if !pause(bounded, retryPause) {
 			return c.unreachable(c.startTimeout, last)
-		}
-	}
-}
-
-// failIfSlow reports a failure unless stop is called within slowAnswer. The client
-// retries a request by itself and returns nothing until it gives up.
-func (c *client) failIfSlow(r *connector.Retry) (stop func()) {
-	reported := make(chan struct{})
-	timer := time.AfterFunc(slowAnswer, func() {
-		defer close(reported)
-		r.Failed(c.names(), c.explain(slowAnswer, context.DeadlineExceeded))
-	})
-	return func() {
-		if !timer.Stop() {
-			<-reported
 		}
 	}
 }

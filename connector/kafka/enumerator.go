@@ -28,7 +28,7 @@ type enumerator struct {
 	assigned   map[partition]bool // what readers have
 	gone       map[string]bool    // topics that the last discovery missed
 	// retry reports the periodic discoveries that fail; failing is true after one did.
-	retry   *connector.Retry
+	retry   retrier
 	failing bool
 }
 
@@ -70,7 +70,7 @@ func (e *enumerator) Start() error {
 	if period > 0 {
 		e.look.rounds = connector.NewDiscovery(e.ctx.Context())
 	}
-	e.retry = connector.NewRetry(e.ctx.Context(), "discovering Kafka partitions")
+	e.retry = e.config.newRetrier(e.ctx.Context(), "discovering Kafka partitions")
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
 	return nil
 }
@@ -79,17 +79,22 @@ func (e *enumerator) Start() error {
 // time as discovered, which alone changes what it reads.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	if !e.ready {
+		if _, err := e.config.checkBroker(ctx, e.client, featureSource); err != nil {
+			return nil, err
+		}
 		return e.look.lookUntilFound(ctx, e.known, e.started)
 	}
 	bounded, cancel := e.config.bound(ctx)
 	defer cancel()
-	stop := e.config.failIfSlow(e.retry)
-	found, err := e.look.look(bounded, e.known, e.started)
-	stop()
+	var found *discovery
+	err := e.retry.send(bounded, func(ctx context.Context) (err error) {
+		found, err = e.look.look(ctx, e.known, e.started)
+		return err
+	})
 	if err != nil {
-		e.retry.Failed(e.config.names(), e.config.explain(e.config.startTimeout, err))
+		e.retry.failed(err)
 	} else {
-		e.retry.Succeeded()
+		e.retry.end()
 	}
 	return found, err
 }

@@ -234,7 +234,7 @@ func (f *poller) verify(ctx context.Context) error {
 	if len(splits) == 0 {
 		return nil
 	}
-	err := retry(ctx, &f.config.client, func(ctx context.Context) error { return f.admit.checkTopics(ctx, splits) })
+	err := f.config.await(ctx, "checking Kafka topics", func(ctx context.Context) error { return f.admit.checkTopics(ctx, splits) })
 	if f.letGo(err) {
 		return nil
 	}

@@ -80,12 +80,14 @@ func TestProbePassesOverRecordsThatAreNeverDelivered(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
-	c.transaction(topic, "abort", "a", "b")
+	c.put(topic, 0, "a")
+	c.transaction(topic, "abort", "b", "c")
 	p := newProbed(c, topic)
 	p.client.PollFetches(c.deadline()) // The client learns the leader.
-	p.want(0, false, 3)
+	p.update(p.split.partition(), func(pr *progress) { pr.Next, pr.movedAt = 1, time.Now().Add(time.Hour) })
+	p.want(1, false, 3)
 	p.update(p.split.partition(), func(pr *progress) { pr.movedAt = time.Now().Add(-stuckAfter) })
-	p.want(0, true, 0)
+	p.want(1, true, 0)
 }
 
 func TestUnreachableBrokerIsReportedAndMakesNothingIdle(t *testing.T) {

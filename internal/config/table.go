@@ -19,6 +19,8 @@ const (
 	CheckpointMode        = "execution.checkpointing.mode"
 	CheckpointTimeout     = "execution.checkpointing.timeout"
 	CheckpointIncremental = "execution.checkpointing.incremental"
+	WorldReadable         = "execution.checkpointing.world-readable"
+	StopTimeout           = "execution.stop.timeout"
 	CheckpointMinPause    = "execution.checkpointing.min-pause"
 	CheckpointConcurrent  = "execution.checkpointing.max-concurrent-checkpoints"
 	CheckpointTolerable   = "execution.checkpointing.tolerable-failed-checkpoints"
@@ -124,6 +126,10 @@ var options = append([]*Option{
 		Help: "How many checkpoints in a row may fail for storage errors or timeouts before the job fails."},
 	{Key: CheckpointIncremental, Kind: boolean(), Default: "false", Old: []string{"state.backend.incremental"},
 		Help: "Write only what has changed since the checkpoint before where state lies in memory, for 8 bytes of memory per key. Checkpoints of the lsm backend always do so."},
+	{Key: WorldReadable, Kind: boolean(), Default: "false",
+		Help: "Give all users access to new files of checkpoints and savepoints, as far as the umask allows. By default only owner and group have access."},
+	{Key: StopTimeout, Kind: duration(0), Default: "25 s",
+		Help: "A stop that makes no progress for this long is aborted, and the job fails with its last checkpoint kept. 0 waits without a limit."},
 	{Key: CheckpointRetained, Kind: integer(1, math.MaxInt32), Default: "3", Old: []string{"state.checkpoints.num-retained"},
 		Help: "Completed checkpoints that are kept."},
 	{Key: CheckpointRetention, Kind: choice(RetainAlways, DeleteOnCancel, DeleteAlways, "retain="+RetainAlways, "delete-on-cancel="+DeleteOnCancel, "delete="+DeleteAlways), Default: RetainAlways,

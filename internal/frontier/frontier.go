@@ -142,7 +142,7 @@ func (f *Frontier) update() {
 		f.idleSince = time.Now()
 		fallthrough
 	default:
-		lowest, emitted = idleLowest, idleEmitted
+		lowest, emitted = max(idleLowest, f.reached), idleEmitted
 	}
 	f.emitted = max(f.emitted, emitted)
 	if !f.started || f.inFlight() {

@@ -47,7 +47,8 @@ func TestSplitOnItsWayToAnIdleSubtaskHoldsEventTime(t *testing.T) {
 
 func TestIdleOnlyWhenEverythingIsReleased(t *testing.T) {
 	f := discovering(1)
-	f.Report(0, Report{Lowest: 5, Idle: true})
+	f.Report(0, Report{Lowest: 5})
+	f.Report(0, Report{Lowest: 3, Idle: true}) // Its last split was behind the one before.
 	if _, _, idle := f.Released(); idle {
 		t.Fatal("idle before the last watermark was released")
 	}

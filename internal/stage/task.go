@@ -259,6 +259,11 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	}
 	if o == dry || !t.throttled() {
 		t.pacer.skip(time.Duration(waited))
+		if o == full && t.pacer.PollLimit() < batchMax {
+			// The consumer wants larger batches. A buffer timeout that has run out during
+			// the wait would send it the result of one small step.
+			t.lastFlush = t.last
+		}
 	}
 }
 

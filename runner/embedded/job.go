@@ -124,9 +124,10 @@ func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 // any more, unless the error wraps ErrStopStalled: code of the job that never
 // returns is left running then, and the job keeps its memory and the lock of its
 // directory until that code returns.
-func (j *Job) Run(ctx context.Context) error { return redact.Error(j.run(ctx)) }
+func (j *Job) Run(ctx context.Context) error { return redact.Error(j.supervise(ctx)) }
 
-func (j *Job) run(ctx context.Context) error {
+// supervise runs the job on a goroutine of its own, and waits for the result.
+func (j *Job) supervise(ctx context.Context) error {
 	j.mu.Lock()
 	j.started = time.Now()
 	j.mu.Unlock()

@@ -93,7 +93,7 @@ func (j *Job) reportWait(w *endWait) {
 // prevents a restart. It does not wait for code that ignores its context.
 func (j *Job) abortStop(ctx context.Context, w *endWait, result <-chan error) error {
 	stalled := fmt.Errorf("%w for %v and was aborted: it waited for %s. The last completed checkpoint is kept. "+
-		"Remove the cause, or raise the stop timeout if that step needs more time", ErrStopStalled, j.opts.StopTimeout, w.describe(j.health))
+		"Remove the cause, or raise execution.stop.timeout if that step needs more time", ErrStopStalled, j.opts.StopTimeout, w.describe(j.health))
 	if ctx.Err() != nil {
 		stalled = fmt.Errorf("%w: %w", context.Cause(ctx), stalled)
 	}

@@ -27,9 +27,6 @@ func virtualTest(t *testing.T, name string, test func(*testing.T)) {
 	})
 }
 
-// elapse stands for work or for a wait that takes d of virtual time.
-func elapse(d time.Duration) { <-time.After(d) }
-
 // virtualJob is a job that runs in virtual time until the test ends.
 type virtualJob struct {
 	*embedded.Job
