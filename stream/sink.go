@@ -140,7 +140,7 @@ func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
 	if err := o.writer.Write(b.Vals, b.Times); err != nil {
 		return o.fail(err)
 	}
-	o.cost.Observe(o.ctx.Pacer, time.Since(begin))
+	o.cost.Observe(o.ctx.Pacer, len(b.Vals), time.Since(begin))
 	o.runs = noCode
 	o.ctx.Metrics.RecordsOut.Add(int64(len(b.Vals)))
 	return nil

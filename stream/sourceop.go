@@ -177,7 +177,7 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 	if len(o.out.Times) != n {
 		return st, false, o.fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
 	}
-	o.cost.Observe(o.ctx.Pacer, end-begin)
+	o.cost.Observe(o.ctx.Pacer, n, end-begin)
 	o.body.strategy.AssignAll(o.out.Vals, o.out.Times)
 	if id := o.out.SplitID(); o.newSplit.watches(id) {
 		o.newSplit.observe(id, o.out.Times, o.ctx.Frontier.Emitted())

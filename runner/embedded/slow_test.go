@@ -21,6 +21,8 @@ type costly struct {
 	connector.Sink[int64, connector.NoCommit]
 	connector.Writer[int64, connector.NoCommit]
 	perCall, perRecord time.Duration
+	// free is how many records take no time before the others do.
+	free int
 }
 
 func newCostly(perCall, perRecord time.Duration) *costly {
@@ -34,6 +36,10 @@ func (s *costly) NewWriter(connector.SinkContext) (connector.Writer[int64, conne
 }
 
 func (s *costly) Write(vals []int64, _ []int64) error {
+	if s.free > 0 {
+		s.free -= len(vals)
+		return nil
+	}
 	elapse(s.perCall + time.Duration(len(vals))*s.perRecord)
 	return nil
 }
@@ -122,6 +128,13 @@ func TestFunctionThatTurnsSlowRecoversAfterWhatWasQueued(t *testing.T) {
 		// The queue holds eight full batches; one more is in each subtask, and one is overdraft.
 		elapse(11 * 1024 * 20 * ms)
 		job.checkpointWithin(time.Second)
+	})
+	virtualTest(t, "in a sink", func(t *testing.T) {
+		sink := newCostly(0, 50*ms)
+		sink.free = 100_000
+		job := startVirtual(t, 1, func(j *stream.Job) { stream.To(stream.Rebalance(backlog(j)), "out", sink) })
+		elapse(11 * 1024 * 50 * ms)
+		job.checkpointWithin(3 * time.Second)
 	})
 }
 
