@@ -13,7 +13,7 @@ import (
 // each key in memory.
 const (
 	baseTimerLimit   = 1_000_000
-	timerLimitPerKey = 1000
+	timerLimitPerKey = 100
 )
 
 // TimerLimit is an option of a function with timers. It bounds the timers that
@@ -24,7 +24,7 @@ const (
 //     every record. All of them are due, so a periodic timer would never stop.
 //
 // Beyond n such timers in one round of firing the job fails. The default is one
-// million plus 1,000 for each key. n must be positive.
+// million plus 100 for each key. n must be positive.
 func TimerLimit(n int64) Option {
 	return option(func(s *settings) { s.timerLimit = &n })
 }

@@ -25,9 +25,34 @@ func (s *Splits[T]) Tick(now int64, running bool) {
 		s.tick(s.nothing, passed)
 		s.without += passed
 	}
+	s.wakeLagging()
 	for _, sp := range s.busy {
 		s.tick(sp, passed)
 	}
+}
+
+// idleCheckInterval is how often the reader is asked about idle splits, of which there
+// may be thousands.
+const idleCheckInterval = 100 * time.Millisecond
+
+// wakeLagging makes an idle split hold event time again when its reader no longer
+// confirms that the split is empty.
+func (s *Splits[T]) wakeLagging() {
+	if s.caughtUp == nil || len(s.busy) == len(s.order) || time.Since(s.idleChecked) < idleCheckInterval {
+		return
+	}
+	s.idleChecked = time.Now()
+	for _, sp := range s.order {
+		c := &s.combined.channels[sp.channel]
+		if c.state != idle {
+			continue
+		}
+		if at, ok := s.caughtUp(sp.id); ok && at.IsZero() {
+			c.state, c.behind, sp.quiet, sp.confirmed = active, false, 0, at
+			s.busy = append(s.busy, sp)
+		}
+	}
+	s.combined.settle(false)
 }
 
 func (s *Splits[T]) tick(sp *split[T], passed int64) {

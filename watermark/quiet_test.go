@@ -106,3 +106,32 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleSplitHoldsEventTimeAgainWhenItLags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := tracker(t, Monotonous(click.EventTime).Idle(2*time.Second))
+		reachable := true
+		s.Confirm(func(string) (at time.Time, ok bool) {
+			if reachable {
+				at = time.Now()
+			}
+			return at, true
+		})
+		s.Add("quiet")
+		step := func(at int64) int64 {
+			<-time.After(time.Second)
+			s.Tick(0, true)
+			return feed(s, "busy", at)[0]
+		}
+		for at := range int64(5) {
+			step(at)
+		}
+		if got := step(100); got != 99 {
+			t.Fatalf("watermark %d beside an idle split, want 99", got)
+		}
+		reachable = false
+		if got := step(200); got != 99 {
+			t.Errorf("watermark %d although the quiet split cannot be read, want 99", got)
+		}
+	})
+}

@@ -39,6 +39,8 @@ type Splits[T any] struct {
 	ahead  int64
 	// caughtUp is the function of Confirm, or nil.
 	caughtUp func(split string) (time.Time, bool)
+	// idleChecked is when caughtUp was last called for the idle splits.
+	idleChecked time.Time
 	// wall is the argument of the last FollowWallClock.
 	wall int64
 }
