@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,9 +31,11 @@ type enumerator struct {
 
 	discovery *connector.Discovery
 	retry     *connector.Retry
-	// done reports the last listing to the engine once its splits are assigned, which
-	// takes another backlog assignments. It is nil if no listing waits.
+	// done reports a listing to the engine once all its files are assigned. writing are
+	// those that QuietFor has left out so far, and the others take another backlog
+	// assignments. done is nil if no listing waits.
 	done    func()
+	writing map[string]bool
 	backlog int
 }
 
@@ -127,11 +130,30 @@ func (e *enumerator) discovered(result any, err error) error {
 	for _, f := range fresh {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
-	if e.done == nil {
-		e.done, e.backlog = result.(listing).done, len(e.unassigned)
-	}
+	e.awaitAssignment(result.(listing), quiet)
 	e.started, e.ready = true, true
 	return e.serveWaiting()
+}
+
+// awaitAssignment makes a listing the one that waits for its files to be assigned, or
+// updates the one that waits already.
+func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
+	writing := map[string]bool{}
+	if len(quiet) < len(l.files) {
+		for _, f := range l.files {
+			writing[f.Path] = true
+		}
+		for _, f := range quiet {
+			delete(writing, f.Path)
+		}
+	}
+	switch {
+	case e.done == nil:
+		e.done, e.writing, e.backlog = l.done, writing, len(e.unassigned)
+	case len(e.writing) > 0:
+		maps.DeleteFunc(e.writing, func(path string, _ bool) bool { return !writing[path] })
+		e.backlog = len(e.unassigned)
+	}
 }
 
 // quiet leaves out the files that may still be written.
@@ -213,7 +235,7 @@ func (e *enumerator) serveWaiting() error {
 		}
 	}
 	e.waiting = still
-	if e.done != nil && e.backlog <= 0 {
+	if e.done != nil && len(e.writing) == 0 && e.backlog <= 0 {
 		e.done()
 		e.done = nil
 	}

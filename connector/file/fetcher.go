@@ -9,10 +9,12 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/decodelimit"
 )
 
 // batchRecords is how many records a batch has at most.
@@ -31,6 +33,7 @@ type fetcher[T any] struct {
 
 	splits []*reading[T]
 	paused map[string]bool
+	limit  decodelimit.Limit
 
 	warning splitreader.PanicWarning
 }
@@ -105,7 +108,9 @@ func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error)
 		}
 	}
 	into.Split = r.id
-	err = r.records.Read(into, batchRecords)
+	began := time.Now()
+	err = r.records.Read(into, f.limit.Next(batchRecords))
+	f.limit.Observe(len(into.Vals), time.Since(began))
 	if errors.Is(err, io.EOF) {
 		// A file that changed was perhaps cut short: its last records do not
 		// go out. One that was deleted meanwhile has been read.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/decodelimit"
 )
 
 // batchRecords is how many elements a batch has at most, but for a record
@@ -25,6 +27,10 @@ type fetcher[T any] struct {
 	decode decoding[T]
 	values [][]byte // of records that are decoded together
 	single int      // how many of the next records are decoded one by one
+
+	// limit bounds a batch in time. room is its value for the current batch, 0 for batchRecords.
+	limit decodelimit.Limit
+	room  int
 
 	warning splitreader.PanicWarning
 }
@@ -102,7 +108,10 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 			f.left = f.left[1:]
 			continue
 		}
+		f.room = f.limit.Next(batchRecords)
+		began := time.Now()
 		n, err := f.decodeRecords(r, l.records, into)
+		f.limit.Observe(n, time.Since(began))
 		if err != nil {
 			// What came before the record at fault goes with the failure: it
 			// is read again.
@@ -133,7 +142,7 @@ func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *spli
 			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("decoder panicked: %v\n%s", p, debug.Stack())}
 		}
 	}()
-	for taken < len(records) && len(into.Vals) < batchRecords {
+	for taken < len(records) && len(into.Vals) < cmp.Or(f.room, batchRecords) {
 		n, err := f.decodeTogether(r, records[taken:], taken == 0, into)
 		if err != nil {
 			return taken, err
@@ -178,7 +187,7 @@ func (f *fetcher[T]) decodeTogether(r *reading, records []*kgo.Record, first boo
 		epoch = records[0].LeaderEpoch
 	}
 	f.values = f.values[:0]
-	for _, rec := range records[:min(len(records), batchRecords-len(into.Vals))] {
+	for _, rec := range records[:min(len(records), cmp.Or(f.room, batchRecords)-len(into.Vals))] {
 		if rec.Offset < next || r.Stop != NoStop && rec.Offset >= r.Stop || rec.LeaderEpoch != epoch ||
 			rec.Attrs.IsControl() || rec.Value == nil && !f.decode.tombstones {
 			break
