@@ -375,7 +375,7 @@ func (e *ender) abort(ctx context.Context, t Transaction) error {
 				return fmt.Errorf("abort of transaction %s: %w", t.ID, final(err))
 			}
 			if err != nil || outcome(t, d) != outcomeOpen {
-				return nil //nolint:nilerr // an id the broker has forgotten has nothing open
+				return nil // an id the broker has forgotten has nothing open
 			}
 		case isRefused(err):
 			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.refused(err))

@@ -306,19 +306,19 @@ func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, d
 	if err != nil {
 		return from, false, err
 	}
-	for _, t := range answer.(*kmsg.FetchResponse).Topics {
-		for i := range t.Partitions {
-			found, next := p.config.parseFetch(s, from, &t.Partitions[i])
-			switch {
-			case len(found.Records) > 0, errors.Is(found.Err, kerr.OffsetOutOfRange):
-				return from, true, nil // The fetcher deals with both.
-			case found.Err != nil:
-				return from, false, found.Err
-			case next == from && len(t.Partitions[i].RecordBatches) > 0:
-				return from, false, errNoProgress
-			}
-			return next, false, nil
-		}
+	topics := answer.(*kmsg.FetchResponse).Topics
+	if len(topics) == 0 || len(topics[0].Partitions) == 0 {
+		return from, false, nil
 	}
-	return from, false, nil
+	part := &topics[0].Partitions[0]
+	found, next := p.config.parseFetch(s, from, part)
+	switch {
+	case len(found.Records) > 0, errors.Is(found.Err, kerr.OffsetOutOfRange):
+		return from, true, nil // The fetcher deals with both.
+	case found.Err != nil:
+		return from, false, found.Err
+	case next == from && len(part.RecordBatches) > 0:
+		return from, false, errNoProgress
+	}
+	return next, false, nil
 }

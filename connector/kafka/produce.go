@@ -36,7 +36,7 @@ type producer struct {
 // openProducer does not connect.
 func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
-	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context())
+	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
 	var err error
 	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusals{tell: pr.produced.refused})))
 	if err != nil {

@@ -329,7 +329,7 @@ func TestK06RestoredOffsetNoLongerExists(t *testing.T) {
 		topic := c.topic(1)
 		c.put(topic, 0, numbers(0, 100)...)
 		at50 := c.start(Source(topic, text{}, Until(Specific(map[string]map[int32]int64{topic: {0: 60}})), c.brokers()), 1, nil)
-		at50.Batch = 50
+		at50.Batch = 1
 		c.count(at50, 50)
 		snap := c.snapshot(at50, 1)
 		if got := c.splits(snap)[0].Next; got != 50 {
@@ -412,7 +412,7 @@ func TestK15LateAcknowledgement(t *testing.T) {
 	c.put(topic, 0, numbers(0, 30)...)
 	group := topic + "-group"
 	r := c.start(Source(topic, text{}, Group(group), c.brokers()), 1, nil)
-	r.Batch = 10
+	r.Batch = 1
 	c.count(r, 10)
 	c.snapshot(r, 1)
 	c.count(r, 20)

@@ -77,7 +77,7 @@ func TestSkippedRecordsAreReported(t *testing.T) {
 	for v, cause := range cases {
 		topic := c.strictTopic()
 		ctx, log := loggingContext()
-		ctx.Ctx = health.NewContext(c.deadline(), health.NewMonitor(ctx.Log))
+		ctx.Ctx = health.NewContext(c.deadline(), health.NewMonitor(ctx.Log)) //nolint:fatcontext // It does not derive from the previous context.
 		c.mustWrite(writeBatches(c, SinkFunc(topic, spoil, SkipUnwritable(), c.brokers()), ctx, []string{"a", v, v, "b"}))
 		wantValues(t, c.values(topic), "a", "b")
 		// The engine passes the counter on to the monitor, which then logs the example.
