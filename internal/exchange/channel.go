@@ -122,8 +122,16 @@ func (c *Channel) count(records int) {
 	c.intake.Queued(records)
 }
 
-// BatchLimit implements stage.Channel.
-func (c *Channel) BatchLimit() int { return c.intake.BatchLimit() }
+// BatchLimit implements stage.Channel. In an overdraft the batches grow with the
+// queue: a barrier waits for all its records anyway, and small batches cost more.
+func (c *Channel) BatchLimit() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.n >= Bound {
+		return max(c.intake.BatchLimit(), c.records/Bound)
+	}
+	return c.intake.BatchLimit()
+}
 
 // Poll implements stage.Input.
 func (c *Channel) Poll() (stage.Element, bool) {

@@ -124,8 +124,8 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 		for i := range int64(1000) {
 			c.Push(batch(i, 1))
 		}
-		if c.HasRoom() {
-			t.Error("room beyond the bound")
+		if c.HasRoom() || c.BatchLimit() != 1000/Bound {
+			t.Errorf("in an overdraft room is %t and the batch limit is %d", c.HasRoom(), c.BatchLimit())
 		}
 	})
 }
