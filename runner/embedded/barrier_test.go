@@ -159,7 +159,7 @@ func TestC01AcknowledgementAfterExpiry(t *testing.T) {
 	keys := numbered("k", 40)
 	build := countJob(out, script(records(keys...), hold(gate), records(keys...)))
 	o := embedded.Options{Parallelism: 2, Storage: disk, Checkpoint: checkpoint.Options{
-		Timeout: 300 * ms, TolerableFailures: checkpoint.Unlimited,
+		Timeout: 3 * time.Second, TolerableFailures: checkpoint.Unlimited, // The second checkpoint must meet it, even under load.
 	}}
 	r := launch(t, checkpoint.Memory, o, build)
 	r.reach(gate)

@@ -96,8 +96,10 @@ func diamondSums() []string {
 // TestDiamondUnderPressure takes checkpoints and savepoints as fast as they
 // come, several at a time, with timeouts too short for most of them, while
 // queues overflow: nothing stands still, and the sums are right.
+//
+// It is not parallel: the job ends only when one checkpoint meets its short timeout,
+// which other tests that occupy all processors can delay for a minute.
 func TestDiamondUnderPressure(t *testing.T) {
-	t.Parallel()
 	expected := diamondSums()
 	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 1))
