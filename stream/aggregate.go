@@ -173,6 +173,8 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	// wm is the bound for lateness: the watermark, or that of the snapshot
 	// while it is ahead.
 	wm int64
+	// overdue is true while timers up to wm have yet to fire.
+	overdue bool
 	// slice is the start of the slice located last, expiry the watermark at
 	// which it is too late for all its windows.
 	slice, expiry int64
@@ -204,6 +206,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) (err error) {
 	}
 	if c.Restore != nil && c.Restore.Watermark != nil {
 		o.wm = *c.Restore.Watermark
+		if _, o.overdue, err = o.store.AdvanceEventTime(o.wm, 0, o.fire); err != nil {
+			return err
+		}
 		if c.Subtask == 0 {
 			c.Logger.Debug("restored the watermark; records of windows that it has closed are late", "watermark", o.wm)
 		}
@@ -216,6 +221,11 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 	o.count(len(b.Vals))
 	o.store.Bind(b.Keys, b.Hashes)
 	o.runs = keyCode
+	if o.overdue {
+		if err := o.fireOverdue(b); err != nil {
+			return err
+		}
+	}
 	for i, ts := range b.Times {
 		start, ok := o.panes.Locate(ts)
 		if !ok {
@@ -382,17 +392,12 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(at int64) error {
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Advance(wm int64, budget int) (bool, error) {
 	o.wm, o.runs = max(o.wm, wm), keyCode
 	_, more, err := o.store.AdvanceEventTime(wm, budget, o.fire)
-	o.runs = noCode
+	o.runs, o.overdue = noCode, more || o.overdue && wm < o.wm
 	return more, err
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Snapshot(*stage.Barrier) (stage.Part, error) {
-	p := stage.Part{Keyed: newKeyedPart[K](o.store)}
-	if o.wm > math.MinInt64 && o.wm < math.MaxInt64 {
-		wm := o.wm
-		p.Watermark = &wm
-	}
-	return p, nil
+	return stage.Part{Keyed: newKeyedPart[K](o.store), Watermark: storedWatermark(o.wm)}, nil
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Close() error {

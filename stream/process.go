@@ -280,6 +280,8 @@ type keyedOp[K comparable, In, Out any, P Processor[K, In, Out]] struct {
 	guard timerGuard
 	// eventTimers is true if the function declares event timers.
 	eventTimers bool
+	// overdue is true while event timers up to ctx.wm have yet to fire.
+	overdue bool
 }
 
 func (o *keyedOp[K, In, Out, P]) Input() any { return o }
@@ -302,6 +304,9 @@ func (o *keyedOp[K, In, Out, P]) Open(c *stage.Context) (err error) {
 		o.guard.limit = *limit
 	}
 	o.eventTimers = slices.Contains(o.reg.TimerDomains(), entry.EventTime)
+	if c.Restore != nil && c.Restore.Watermark != nil && !c.Batch {
+		o.Announce(*c.Restore.Watermark)
+	}
 	return o.initialize()
 }
 
@@ -312,8 +317,14 @@ func (o *keyedOp[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	if o.eventTimers {
 		o.guard.observe(b.Times)
 	}
-	tick := o.store.Pace()
 	o.runs = keyCode
+	if o.overdue {
+		if err := o.fireOverdue(len(b.Vals)); err != nil {
+			return err
+		}
+		o.store.Tick()
+	}
+	tick := o.store.Pace()
 	for i := range b.Vals {
 		if i == tick {
 			tick += o.store.Tick()
@@ -337,11 +348,11 @@ func (o *keyedOp[K, In, Out, P]) failKey(err error) error {
 }
 
 func (o *keyedOp[K, In, Out, P]) Advance(wm int64, budget int) (bool, error) {
-	o.ctx.wm, o.ctx.domain, o.runs = wm, EventTime, keyCode
+	o.ctx.wm, o.ctx.domain, o.runs = max(o.ctx.wm, wm), EventTime, keyCode
 	o.guard.begin(&o.cur, entry.EventTime, wm)
 	_, more, err := o.store.AdvanceEventTime(wm, budget, o.fire)
 	o.guard.end(&o.cur, more)
-	o.runs = noCode
+	o.runs, o.overdue = noCode, o.eventTimers && (more || wm < o.ctx.wm)
 	return more, err
 }
 
@@ -381,6 +392,9 @@ func (o *keyedOp[K, In, Out, P]) Snapshot(b *stage.Barrier) (stage.Part, error) 
 	p, err := o.processOp.Snapshot(b)
 	if err == nil {
 		p.Keyed = newKeyedPart(o.store, o.reg.FreezeRaw()...)
+	}
+	if o.overdue {
+		p.Watermark = storedWatermark(o.ctx.wm)
 	}
 	return p, err
 }

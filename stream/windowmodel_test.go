@@ -225,6 +225,84 @@ func TestWindowsLikeTheirModel(t *testing.T) {
 	}
 }
 
+// receive routes random records to the subtasks and returns what the model emits for them.
+func (r *windowRig[Acc]) receive(m *windowModel, rng *rand.Rand, base int64, value *int64) (want []string) {
+	h, err := keygroup.NewHasher[int64]()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	batches := make([]stage.KeyedRows[int64, int64], len(r.ops))
+	for range rng.IntN(20) {
+		key, ts := rng.Int64N(4), base+rng.Int64N(40)-20
+		*value++
+		hash := h.Hash(key)
+		b := &batches[keygroup.Subtask(keygroup.Group(hash, windowGroups), len(r.ops), windowGroups)]
+		b.Keys, b.Hashes = append(b.Keys, key), append(b.Hashes, hash)
+		b.Vals, b.Times = append(b.Vals, *value), append(b.Times, ts)
+		want = append(want, m.record(key, ts)...)
+	}
+	for i := range batches {
+		if err := r.ops[i].ReceiveKeyed(&batches[i]); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	return want
+}
+
+// Records, further watermarks and restores arrive while windows are overdue.
+func TestInterruptedWindowsLikeTheirModel(t *testing.T) {
+	for seed := range uint64(300) {
+		rng := rand.New(rand.NewPCG(seed, 4))
+		w := window.Sliding(time.Duration(1+seed%23)*time.Millisecond, time.Duration(1+seed*7%13)*time.Millisecond)
+		lateness := time.Duration(rng.Int64N(3)*rng.Int64N(12)) * time.Millisecond
+		m := &windowModel{w: w, lateness: lateness.Milliseconds(), wm: math.MinInt64, slices: map[int64]map[int64]int64{}}
+		runInterruptedWindows(t, rng, m, lateness, agg.Count[int64]())
+	}
+}
+
+func runInterruptedWindows[Acc any](t *testing.T, rng *rand.Rand, m *windowModel, lateness time.Duration, a agg.Aggregator[int64, Acc, int64]) {
+	r := &windowRig[Acc]{t: t, pool: memory.NewPool(0), late: &stage.Metrics{}}
+	defer r.pool.Close()
+	r.open(a, m.w, lateness, 1+rng.IntN(3), nil)
+	var got, want []string
+	var base, value, target int64
+	for range 80 {
+		base += rng.Int64N(8)
+		switch wm := base - rng.Int64N(30); rng.IntN(6) {
+		case 0, 1:
+			if wm > m.wm {
+				want = append(want, m.advance(wm)...)
+				for _, op := range r.ops {
+					op.Announce(wm)
+				}
+			}
+		case 2:
+			if target = min(target, m.wm); rng.IntN(2) == 0 {
+				target = m.wm
+			}
+			for _, op := range r.ops {
+				if _, err := op.Advance(target, 1+rng.IntN(3)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		case 3:
+			from := r.snapshot()
+			r.close()
+			r.open(a, m.w, lateness, 1+rng.IntN(3), from)
+		default:
+			want = append(want, r.receive(m, rng, base, &value)...)
+		}
+		got = append(got, r.taken()...)
+	}
+	r.advance(math.MaxInt64, 3)
+	got, want = append(got, r.taken()...), append(want, m.advance(math.MaxInt64)...)
+	r.close()
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Fatalf("%v, lateness %v:\n got %v\nwant %v", m.w, lateness, got, want)
+	}
+}
+
 func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Aggregator[int64, Acc, int64]) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 3))
@@ -233,10 +311,6 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 	r := &windowRig[Acc]{t: t, pool: memory.NewPool(0), late: &stage.Metrics{}}
 	defer r.pool.Close()
 	r.open(a, w, time.Duration(lateness)*time.Millisecond, 1+rng.IntN(3), nil)
-	h, err := keygroup.NewHasher[int64]()
-	if err != nil {
-		t.Fatal(err)
-	}
 	check := func(what string, want []string) {
 		t.Helper()
 		slices.Sort(want)
@@ -289,26 +363,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			m.expire()
 			r.open(a, w, time.Duration(m.lateness)*time.Millisecond, 1+rng.IntN(3), from)
 		default:
-			batches := make([]*stage.KeyedRows[int64, int64], len(r.ops))
-			for i := range batches {
-				batches[i] = &stage.KeyedRows[int64, int64]{}
-			}
-			var want []string
-			for range rng.IntN(20) {
-				key, ts := rng.Int64N(4), base+rng.Int64N(40)-20
-				value++
-				hash := h.Hash(key)
-				b := batches[keygroup.Subtask(keygroup.Group(hash, windowGroups), len(r.ops), windowGroups)]
-				b.Keys, b.Hashes = append(b.Keys, key), append(b.Hashes, hash)
-				b.Vals, b.Times = append(b.Vals, value), append(b.Times, ts)
-				want = append(want, m.record(key, ts)...)
-			}
-			for i, b := range batches {
-				if err := r.ops[i].ReceiveKeyed(b); err != nil {
-					t.Fatal(err)
-				}
-			}
-			check("records", want)
+			check("records", r.receive(m, rng, base, &value))
 		}
 	}
 	settle()

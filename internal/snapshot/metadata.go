@@ -124,7 +124,7 @@ type Subtask struct {
 	// Splits of a source's reader.
 	Splits [][]byte `json:"splits,omitempty"`
 	// Watermark is the event time of the subtask, the bound for lateness
-	// after a restore; nil if the operator keeps none.
+	// after a restore, and up to which timers are due; nil if the operator keeps none.
 	Watermark *int64 `json:"watermark,omitempty"`
 	// Ended tells that the subtask's input had ended and been processed.
 	Ended bool `json:"ended,omitempty"`

@@ -30,7 +30,7 @@ func newAligner(channels int) *aligner {
 // in order: an older one that this channel has not delivered was aborted on
 // its way here, and the notice of that may be still to come.
 func (a *aligner) barrier(ch int, b *Barrier) verdict {
-	if b.ID <= a.last || a.dead[b.ID] {
+	if a.over(b.ID) {
 		return verdict{}
 	}
 	unblock := a.overtake(ch, b.ID)
@@ -57,6 +57,14 @@ func (a *aligner) barrier(ch int, b *Barrier) verdict {
 		}
 	}
 	return verdict{done: true, unblock: unblock}
+}
+
+// over reports whether a barrier is complete or aborted.
+func (a *aligner) over(id int64) bool { return id <= a.last || a.dead[id] }
+
+// awaits reports whether a channel has yet to deliver a barrier.
+func (a *aligner) awaits(ch int, id int64) bool {
+	return !a.over(id) && (a.seen[id] == nil || !a.seen[id][ch])
 }
 
 // overtake gives up the barriers before id that ch will not deliver any more.

@@ -165,12 +165,12 @@ func TestBarriersPassWhileEverythingFires(t *testing.T) {
 	op.quiet = quiet{&ticking{snapshot: func() (Part, error) { op.note("snapshot"); return Part{}, nil }}}
 	in := &queue{
 		{Kind: Watermark, Time: math.MaxInt64}, {Kind: End},
-		{Kind: Mark, Barrier: &Barrier{ID: 1}}, {Kind: Mark, Barrier: &Barrier{ID: 2, Stop: true}},
+		{Kind: Mark, Barrier: &Barrier{ID: 1}}, {Kind: Mark, Barrier: &Barrier{ID: 2}},
 	}
 	task, _ := tickingTask([]Input{in}, op)
-	task.steps(t, 5)
+	task.steps(t, 7)
 	// The second advance is that of the end.
-	if want := []string{"fire", "fire", "snapshot", "fire", "fire", "end", "snapshot"}; !slices.Equal(op.log, want) {
-		t.Errorf("%v, want %v: the barrier that stops waits for everything, the other one does not", op.log, want)
+	if want := []string{"fire", "snapshot", "snapshot", "fire", "fire", "fire", "end"}; !slices.Equal(op.log, want) {
+		t.Errorf("%v, want %v", op.log, want)
 	}
 }

@@ -92,6 +92,9 @@ func (t *Task) letter(l letter) error {
 	switch {
 	case l.trigger != nil:
 		return t.barrier(l.trigger)
+	case l.expect != 0:
+		t.expect(l.expect)
+		return nil
 	case l.event != nil:
 		return t.source.Event(*l.event)
 	case l.drain:

@@ -8,6 +8,7 @@ import (
 // letter is a message from the host to a task; exactly one field is set.
 type letter struct {
 	trigger   *Barrier
+	expect    int64
 	complete  int64
 	aborted   int64
 	committed int64

@@ -66,6 +66,19 @@ type TwoInput interface {
 	SecondInput() any
 }
 
+// Interruptible is a keyed operator that accepts records and barriers between two calls
+// of Advance, while timers are overdue. It fires a key's overdue timers before a record
+// of that key that could affect them, so the results of each key are those of an
+// uninterrupted advance. It heads its stage.
+type Interruptible interface {
+	// Announce sets the watermark that later records see, without firing timers. Calls of
+	// Advance with an earlier watermark may still follow.
+	Announce(wm int64)
+	// Overdue reports whether timers up to the watermark wm have yet to fire. After Open
+	// that is the case if the restored snapshot has interrupted an advance.
+	Overdue() (wm int64, overdue bool)
+}
+
 // Witness is an operator that tells what it does, for messages. Its methods are
 // called on the stage's goroutine, also after a panic.
 type Witness interface {

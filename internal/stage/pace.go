@@ -105,6 +105,14 @@ func (p *Pacer) Handled(records int) {
 	}
 }
 
+// readAhead counts records that the current step has read during an advance. They do
+// not raise the intake, or every barrier would let full queues into an overloaded task.
+func (p *Pacer) readAhead(records int) {
+	if p != nil {
+		p.unflushed += records
+	}
+}
+
 // usedBudget notes that the current step has used up its timer budget.
 func (p *Pacer) usedBudget(budget int) {
 	if p != nil {

@@ -3,6 +3,7 @@ package stage
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/connector"
@@ -62,20 +63,25 @@ type Task struct {
 	heads    []any // the receiver of each input
 	blocked  []bool
 	ended    []bool
-	kept     []*Element // by input: see passBarrier
+	kept     []keptElement // by input: see readAhead
 	combiner *watermark.Combiner
 	align    *aligner
 	aligning int64
+	expected []expectedBarrier
 	next     int // input polled next
 	pacer    *Pacer
+	// interruptible is the first operator, or nil if it does not implement the interface.
+	interruptible Interruptible
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
 	firingSince time.Time
 
-	wm        int64 // event time passed on
+	wm        int64 // the newest watermark
 	idle      bool
 	idleNext  bool // idle once the advance is done
 	advancing bool
-	at        int // operator the advance has come to
+	target    int64 // the watermark of the advance, at most wm
+	again     bool  // another advance, to wm, follows
+	at        int   // operator the advance has come to
 	closing   bool
 	done      bool // input ended and processed
 	stopped   bool // a stop barrier has passed
@@ -94,13 +100,14 @@ type Task struct {
 func NewTask(c TaskConfig) *Task {
 	t := &Task{TaskConfig: c, wm: math.MinInt64, align: newAligner(len(c.Inputs))}
 	t.mail.waker = c.Waker
-	t.blocked, t.ended, t.kept = make([]bool, len(c.Inputs)), make([]bool, len(c.Inputs)), make([]*Element, len(c.Inputs))
+	t.blocked, t.ended, t.kept = make([]bool, len(c.Inputs)), make([]bool, len(c.Inputs)), make([]keptElement, len(c.Inputs))
 	t.combiner = watermark.NewCombiner(len(c.Inputs))
 	if s, ok := c.Operators[0].(Source); ok && len(c.Inputs) == 0 {
 		t.source = s
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
 	}
 	t.heads = receivers(&c)
+	t.interruptible, _ = c.Operators[0].(Interruptible)
 	if c.Intake != nil {
 		t.pacer = &Pacer{intake: c.Intake}
 	}
@@ -126,6 +133,9 @@ func receivers(c *TaskConfig) []any {
 
 // PostTrigger injects a barrier into a source's task.
 func (t *Task) PostTrigger(b *Barrier) { t.mail.post(letter{trigger: b}) }
+
+// PostExpect announces to a task with inputs that the barrier with this id is on its way.
+func (t *Task) PostExpect(id int64) { t.mail.post(letter{expect: id}) }
 
 // PostDrain ends the input of a source's task.
 func (t *Task) PostDrain() { t.mail.post(letter{drain: true}) }
@@ -159,6 +169,7 @@ func (t *Task) open() error {
 			return err
 		}
 	}
+	t.resumeAdvance()
 	t.start = time.Now()
 	t.last, t.lastFlush, t.lastWatermark = t.start, t.start, t.start
 	return nil
@@ -334,10 +345,8 @@ func (t *Task) timersYield(now time.Time) bool {
 // stepInput continues an advance of event time, or reads one element.
 func (t *Task) stepInput(now time.Time) (outcome, error) {
 	if t.advancing && !t.stopped {
-		if t.atEnd() {
-			if took, err := t.passBarrier(); took || err != nil {
-				return worked, err
-			}
+		if took, err := t.readAhead(now); took || err != nil {
+			return worked, err
 		}
 		return worked, t.advance()
 	}
@@ -463,7 +472,11 @@ func (t *Task) pollInputs() (outcome, error) {
 func (t *Task) receive(ch int, e Element) error {
 	switch e.Kind {
 	case Data:
-		t.pacer.Handled(e.Batch.Len())
+		if t.advancing {
+			t.pacer.readAhead(e.Batch.Len())
+		} else {
+			t.pacer.Handled(e.Batch.Len())
+		}
 		err := e.Batch.DeliverTo(t.heads[ch])
 		e.Batch.Recycle()
 		return err
@@ -500,49 +513,8 @@ func (t *Task) receive(ch int, e Element) error {
 	return nil
 }
 
-// beginAdvance moves event time, operator by operator.
-func (t *Task) beginAdvance(wm int64) error {
-	t.wm, t.advancing, t.at = wm, true, 0
-	return t.advance()
-}
-
-func (t *Task) advance() error {
-	for t.at < len(t.Operators) {
-		op := t.Operators[t.at]
-		budget := t.pacer.timerBudget()
-		more, err := op.Advance(t.wm, budget)
-		if err == nil && !more && t.Batch && t.closing {
-			more, err = op.ProcessingTime(math.MaxInt64, budget)
-		}
-		if err != nil {
-			return err
-		}
-		if more {
-			t.pacer.usedBudget(budget)
-			return nil
-		}
-		if err := op.Flush(); err != nil {
-			return err
-		}
-		t.Contexts[t.at].Metrics.Watermark.Store(t.wm)
-		t.at++
-	}
-	t.advancing = false
-	for _, w := range t.Outputs {
-		w.Control(Element{Kind: Watermark, Time: t.wm})
-	}
-	switch {
-	case t.closing && !t.done:
-		return t.finish()
-	case !t.closing && t.allEnded(): // the ends came while everything fired
-		t.closing = true
-		return t.beginAdvance(math.MaxInt64)
-	}
-	if t.idleNext && !t.idle {
-		t.setIdle(true)
-	}
-	return nil
-}
+// allEnded reports whether every input has ended.
+func (t *Task) allEnded() bool { return !slices.Contains(t.ended, false) }
 
 // finish ends the input of the chain.
 func (t *Task) finish() error {

@@ -92,7 +92,13 @@ func (a *attempt) pass(b *stage.Barrier, report enumeratorReport) {
 }
 
 func (a *attempt) sendBarrier(b *stage.Barrier) {
-	for _, ts := range a.wiring.Load().sources {
+	w := a.wiring.Load()
+	for _, t := range w.tasks {
+		if len(t.Inputs) > 0 {
+			t.PostExpect(b.ID)
+		}
+	}
+	for _, ts := range w.sources {
 		for _, t := range ts {
 			t.PostTrigger(b)
 		}

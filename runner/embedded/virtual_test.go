@@ -112,8 +112,12 @@ func (*topic) Bounded() bool                       { return false }
 func (*topic) SplitCodec() codec.Codec[topicSplit] { return codec.JSON[topicSplit]() }
 func (*topic) EnumeratorCodec() codec.Codec[int]   { return codec.JSON[int]() }
 
-func (tp *topic) NewEnumerator(ctx connector.EnumeratorContext[topicSplit], _ *int) (connector.Enumerator[topicSplit, int], error) {
-	return &topicEnumerator{topic: tp, ctx: ctx}, nil
+func (tp *topic) NewEnumerator(ctx connector.EnumeratorContext[topicSplit], restored *int) (connector.Enumerator[topicSplit, int], error) {
+	e := &topicEnumerator{topic: tp, ctx: ctx}
+	if restored != nil {
+		e.known = *restored
+	}
+	return e, nil
 }
 
 func (tp *topic) NewReader(ctx connector.ReaderContext) (connector.Reader[time.Time, topicSplit], error) {

@@ -1,0 +1,145 @@
+package stage
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// An advance moves event time to a watermark and fires everything that is due. It takes
+// as long as the consumers need for the results, which can be minutes, and the task
+// normally reads no input meanwhile. Barriers must pass nevertheless:
+//
+//   - After the final watermark only barriers and the ends of the inputs follow, so the
+//     task keeps reading them.
+//   - Otherwise, once an announced barrier has been awaited for barrierPatience, the task
+//     reads each input up to that barrier. The first operator keeps the order of timers and
+//     records for each key; see Interruptible. Further watermarks are merged into one
+//     advance that follows the current one.
+//
+// The task reads only what was ahead of the barrier, so back-pressure remains in effect.
+const barrierPatience = 500 * time.Millisecond
+
+// expectedBarrier is a barrier that the host has announced and that is not complete yet.
+type expectedBarrier struct {
+	id    int64
+	since time.Time
+}
+
+// resumeAdvance continues the advance that the restored snapshot has interrupted. The
+// sources may be quiet, so that no watermark would follow.
+func (t *Task) resumeAdvance() {
+	if t.interruptible == nil || t.Batch {
+		return
+	}
+	if wm, overdue := t.interruptible.Overdue(); overdue {
+		t.wm, t.target, t.advancing = wm, wm, true
+	}
+}
+
+// beginAdvance moves event time to wm, or does so after the current advance.
+func (t *Task) beginAdvance(wm int64) error {
+	t.wm = wm
+	if t.advancing {
+		t.again = true
+		if t.interruptible != nil {
+			t.interruptible.Announce(wm)
+		}
+		return nil
+	}
+	t.target, t.advancing, t.at = wm, true, 0
+	return t.advance()
+}
+
+// advance does one step of the current advance, operator by operator.
+func (t *Task) advance() error {
+	for t.at < len(t.Operators) {
+		op := t.Operators[t.at]
+		budget := t.pacer.timerBudget()
+		more, err := op.Advance(t.target, budget)
+		if err == nil && !more && t.Batch && t.closing {
+			more, err = op.ProcessingTime(math.MaxInt64, budget)
+		}
+		if err != nil {
+			return err
+		}
+		if more {
+			t.pacer.usedBudget(budget)
+			return nil
+		}
+		if err := op.Flush(); err != nil {
+			return err
+		}
+		t.Contexts[t.at].Metrics.Watermark.Store(t.target)
+		t.at++
+	}
+	for _, w := range t.Outputs {
+		w.Control(Element{Kind: Watermark, Time: t.target})
+	}
+	if t.again {
+		t.target, t.again, t.at = t.wm, false, 0
+		return nil
+	}
+	t.advancing = false
+	if t.closing && !t.done {
+		return t.finish()
+	}
+	if t.idleNext && !t.idle {
+		t.setIdle(true)
+	}
+	return nil
+}
+
+// readAhead reads one element during an advance if that lets a barrier pass. An element
+// that must not overtake the timers is kept until the advance is done.
+func (t *Task) readAhead(now time.Time) (took bool, err error) {
+	for i := range t.Inputs {
+		urgent := t.interruptible != nil && t.barrierIsLate(i, now)
+		if t.blocked[i] || !urgent && t.wm != math.MaxInt64 {
+			continue
+		}
+		e, ok := t.poll(i)
+		if !ok {
+			continue
+		}
+		// A record of the second input can affect every key.
+		global := e.Kind == Data && i < len(t.Second) && t.Second[i]
+		if e.Kind == Mark || e.Kind == End || urgent && !global {
+			return true, t.receive(i, e)
+		}
+		t.kept[i] = keptElement{e, true}
+	}
+	return false, nil
+}
+
+// barrierIsLate reports whether an input has failed to deliver a barrier for barrierPatience.
+func (t *Task) barrierIsLate(input int, now time.Time) bool {
+	for _, b := range t.expected {
+		if now.Sub(b.since) >= barrierPatience && t.align.awaits(input, b.id) {
+			return true
+		}
+	}
+	return false
+}
+
+// expect notes an announced barrier and forgets those that are complete or aborted.
+func (t *Task) expect(id int64) {
+	t.expected = slices.DeleteFunc(t.expected, func(b expectedBarrier) bool { return t.align.over(b.id) })
+	t.expected = append(t.expected, expectedBarrier{id, time.Now()})
+}
+
+// keptElement is what readAhead has taken from an input but not processed.
+type keptElement struct {
+	element Element
+	ok      bool
+}
+
+// poll reads from an input, starting with the element that readAhead has kept.
+func (t *Task) poll(i int) (Element, bool) {
+	if k := &t.kept[i]; k.ok {
+		e := k.element
+		*k = keptElement{}
+		return e, true
+	}
+	return t.Inputs[i].Poll()
+}

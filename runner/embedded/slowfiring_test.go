@@ -1,0 +1,185 @@
+package embedded_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// tallyOnTimer counts a key's records, and reports the count 5 ms after each record.
+type tallyOnTimer struct {
+	count  state.Value[int]
+	timers state.Timers
+}
+
+func newTallyOnTimer(r *state.Registry) tallyOnTimer {
+	return tallyOnTimer{state.ValueIn[int](r, "count"), state.EventTimers(r)}
+}
+
+func (f tallyOnTimer) Process(c *stream.Ctx[int, string], _ int) error {
+	n, err := f.count.Get()
+	if err != nil {
+		return err
+	}
+	if err := f.count.Set(n + 1); err != nil {
+		return err
+	}
+	return f.timers.SetMillis(c.Millis() + 5)
+}
+
+func (f tallyOnTimer) OnTimer(c *stream.Ctx[int, string], at time.Time) error {
+	n, err := f.count.Get()
+	c.Emit(fmt.Sprintf("%d: %d records at %d", c.Key(), n, at.UnixMilli()))
+	return err
+}
+
+// firingOperators are the operators that emit results when event time advances.
+func firingOperators() map[string]func(stream.Keyed[int, int]) stream.Stream[string] {
+	return map[string]func(stream.Keyed[int, int]) stream.Stream[string]{
+		"windows": func(s stream.Keyed[int, int]) stream.Stream[string] {
+			return stream.Aggregate(s, "op", window.Sliding(20*ms, 10*ms), agg.Count[int](), func(key int, w window.Span, n int64) string {
+				return fmt.Sprintf("%d: %d records before %d", key, n, w.End)
+			}, stream.AllowedLateness(5*ms))
+		},
+		"timers": func(s stream.Keyed[int, int]) stream.Stream[string] { return stream.Process(s, "op", newTallyOnTimer) },
+	}
+}
+
+// firingRounds is a script in which each watermark makes a timer of every key due. A few
+// keys also have a record right after each watermark.
+func firingRounds(keys, rounds int) (items []jobtest.Item[int]) {
+	for round := range int64(rounds) {
+		for key := range keys {
+			items = append(items, jobtest.R(keys*int(round%2)+key, 10*round))
+		}
+		items = append(items, jobtest.WM[int](10*round+9))
+		for key := range 5 {
+			items = append(items, jobtest.R(keys*int(round%2)+keys-1-key, 10*round+7))
+		}
+	}
+	return items
+}
+
+func slowConsumer(s stream.Stream[string], cost time.Duration) stream.Stream[string] {
+	return stream.Map(s, func(v string) string { elapse(cost); return v })
+}
+
+func byKey(results []string) map[string][]string {
+	keyed := map[string][]string{}
+	for _, r := range results {
+		key, _, _ := strings.Cut(r, ":")
+		keyed[key] = append(keyed[key], r)
+	}
+	return keyed
+}
+
+func TestBarriersPassWhileFiringFeedsASlowFunction(t *testing.T) {
+	t.Parallel()
+	for name, operator := range firingOperators() {
+		for _, shuffled := range []bool{false, true} {
+			virtualTest(t, fmt.Sprintf("%s shuffled=%t", name, shuffled), func(t *testing.T) {
+				job := startVirtual(t, 2, func(j *stream.Job) {
+					s := operator(stream.KeyBy(jobtest.Script(j, "in", firingRounds(40_000, 2)...), func(v int) int { return v }))
+					if shuffled {
+						s = stream.Rebalance(s)
+					}
+					stream.To(slowConsumer(s, 20*ms), "out", collect.New[string]())
+				})
+				for range 5 {
+					elapse(time.Second)
+					job.checkpointWithin(2 * time.Second)
+				}
+				if s := job.Status(); s.RecordsOut < 300 || s.RecordsIn > 75_000 {
+					t.Errorf("%d records were read and %d written, want steady output and back-pressure", s.RecordsIn, s.RecordsOut)
+				}
+				began := time.Now()
+				job.Suspend()
+				if <-job.done; job.err != nil || time.Since(began) > 2*time.Second {
+					t.Errorf("the stop took %v and ended with %v", time.Since(began), job.err)
+				}
+			})
+		}
+	}
+}
+
+// runFor runs a job and suspends it after d. It reports whether the job finished before.
+func runFor(t *testing.T, job *embedded.Job, d time.Duration) (finished bool) {
+	t.Helper()
+	timer := time.AfterFunc(d, job.Suspend)
+	if err := job.Run(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	return timer.Stop()
+}
+
+func TestInterruptedFiringGivesEachKeyTheSameResults(t *testing.T) {
+	t.Parallel()
+	for name, operator := range firingOperators() {
+		virtualTest(t, name, func(t *testing.T) {
+			run := func(cost time.Duration) (results map[string][]string, starts int) {
+				out, dir := collect.NewExactlyOnce[string](), t.TempDir()
+				for finished := false; !finished; starts++ {
+					o := embedded.Options{Parallelism: 1 + starts%3, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Second}}
+					finished = runFor(t, jobtest.Job(t, o, func(j *stream.Job) {
+						s := operator(stream.KeyBy(jobtest.Script(j, "in", firingRounds(300, 4)...), func(v int) int { return v }))
+						stream.To(slowConsumer(s, cost), "out", out)
+					}), 2500*ms)
+				}
+				return byKey(out.Values()), starts
+			}
+			want, _ := run(0)
+			got, starts := run(20 * ms)
+			if starts < 3 || len(want) != 600 {
+				t.Fatalf("%d starts and %d keys, want several and 600", starts, len(want))
+			}
+			for _, key := range slices.Sorted(maps.Keys(want)) {
+				if !slices.Equal(got[key], want[key]) {
+					t.Fatalf("got %q, want %q", got[key], want[key])
+				}
+			}
+		})
+	}
+}
+
+func TestInterruptedFiringResumesOnAQuietTopic(t *testing.T) {
+	t.Parallel()
+	for name, operator := range firingOperators() {
+		virtualTest(t, name, func(t *testing.T) {
+			const keys = 1000
+			tp, out, dir := &topic{}, collect.NewExactlyOnce[string](), t.TempDir()
+			base := time.Now()
+			for key := range keys {
+				tp.put(0, base.Add(time.Duration(key)))
+			}
+			tp.put(0, base.Add(12*ms))
+			run := func(d time.Duration) {
+				o := embedded.Options{Parallelism: 1, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Second}}
+				runFor(t, jobtest.Job(t, o, func(j *stream.Job) {
+					in := stream.From(j, "in", tp, watermark.Bounded(0, func(at time.Time) time.Time { return at }))
+					ids := stream.Map(in, func(at time.Time) int { return at.Nanosecond() })
+					stream.To(slowConsumer(operator(stream.KeyBy(ids, func(v int) int { return v })), 20*ms), "out", out)
+				}), d)
+			}
+			if run(3 * time.Second); out.Len() == 0 || out.Len() >= keys {
+				t.Fatalf("%d results before the stop, want some of %d", out.Len(), keys)
+			}
+			if run(time.Minute); out.Len() != keys || len(byKey(out.Values())) != keys {
+				t.Errorf("%d results, want one for each of %d keys", out.Len(), keys)
+			}
+		})
+	}
+}
