@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -47,7 +48,7 @@ func (s *start) noteRefusal(ctx context.Context, err error) {
 	if !Fatal(err) || errors.Is(err, ErrFinished) || fenced(err) || s.claim.Attempt == 0 {
 		return
 	}
-	n := refusedStart{Attempt: s.claim.Attempt, Lineage: s.claim.Lineage, Time: s.Now(), Why: whyRefused(err)}
+	n := refusedStart{Attempt: s.claim.Attempt, Lineage: s.claim.Lineage, Time: s.Now(), Why: redact.Text(whyRefused(err))}
 	var loss *LossError
 	if errors.As(err, &loss) {
 		n.Losses = &loss.Snapshot

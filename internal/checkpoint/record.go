@@ -102,7 +102,7 @@ type RestoreRequest struct {
 func (r RestoreRequest) String() string {
 	var parts []string
 	if r.Path != "" {
-		parts = append(parts, "-s "+r.Path)
+		parts = append(parts, "-s "+withoutSecrets(r.Path))
 	}
 	if r.Rewind {
 		parts = append(parts, "--rewind")

@@ -2,8 +2,11 @@ package checkpoint
 
 import (
 	"path"
+	"strings"
 
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // A request is carried out once: a supervisor repeats the flags of a command,
@@ -31,10 +34,29 @@ func (r RestoreRequest) flags() RestoreRequest {
 	return r
 }
 
+// stored returns the request as the ledger records it. Its path is only shown and
+// compared, never opened, so it needs no secrets.
+func (r RestoreRequest) stored() *RestoreRequest {
+	r.Path = withoutSecrets(r.Path)
+	return &r
+}
+
+// withoutSecrets masks the secrets in the parameters of a storage URL. The rest
+// identifies the snapshot and is kept; package location refuses a password there.
+// Records of earlier releases hold the secrets, so a comparison must mask both sides.
+func withoutSecrets(place string) string {
+	i := strings.Index(place, "?")
+	if i < 0 || !location.IsURL(place) {
+		return place
+	}
+	return place[:i] + redact.URL(place[i:])
+}
+
 // went reports whether a restored record went to the place: by its path,
 // however it was spelled, or since the same snapshot lay there.
 func (r Record) went(place string, names *Ref) bool {
-	return directoryOf(r.Request.Path) == directoryOf(place) || names != nil && r.Snapshot != nil && r.Snapshot.same(*names)
+	return directoryOf(withoutSecrets(r.Request.Path)) == directoryOf(withoutSecrets(place)) ||
+		names != nil && r.Snapshot != nil && r.Snapshot.same(*names)
 }
 
 func directoryOf(place string) string {

@@ -256,7 +256,7 @@ func (s *start) end(ctx context.Context) (*Attempt, error) {
 		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit,
 	}
 	if s.req != (RestoreRequest{}) {
-		restored.Request = &s.req
+		restored.Request = s.req.stored()
 	}
 	if from.found != nil {
 		restored.Snapshot = &from.ref
@@ -301,7 +301,7 @@ func (s *start) newClaim(h *history) (Record, error) {
 		r.Lineage = s.NewLineage()
 	}
 	if s.req != (RestoreRequest{}) {
-		r.Request = &s.req
+		r.Request = s.req.stored()
 	}
 	return r, nil
 }

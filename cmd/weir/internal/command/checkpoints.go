@@ -39,6 +39,7 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	p = p.redacting()
 	if f.output == "json" {
 		err = p.writeJSON(struct {
 			Jobs []*checkpoint.Timeline `json:"jobs"`

@@ -11,6 +11,8 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/file"
 )
 
 var opaque = codec.Format{ID: "opaque", Version: 1}
@@ -172,4 +174,22 @@ func TestWrongUsage(t *testing.T) {
 	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "Nothing is written")
 	weir(t, "", "help", "kafka-transactions").want(t, exitDone, "--lineage L", "--accept-duplicates", "weir kafka-transactions list|commit|abort")
 	weir(t, "", "kafka-transactions", "abort", "--help").want(t, exitDone, "--accept-loss", "--yes")
+}
+
+func TestCheckpointsShowsNoSecretOfAnExternalSnapshot(t *testing.T) {
+	d := newDir(t)
+	d.start(checkpoint.StartOptions{})
+	d.publish(1, opaque)
+	other := newDir(t)
+	if _, err := checkpoint.Start(t.Context(), checkpoint.StartOptions{
+		Job: "pages", Blobs: file.New(other.root), RestorePath: "test://b/sp?role=r&role_external_id=SECRET",
+		OpenPath: func(string) (storage.Blobs, string, error) { return file.New(d.root), "pages/chk-1", nil },
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for _, output := range []string{"text", "json"} {
+		r := weir(t, "", "checkpoints", other.root, "--output", output)
+		r.want(t, exitDone, "role_external_id=xxxxx")
+		r.wantNot(t, "SECRET")
+	}
 }

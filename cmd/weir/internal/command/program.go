@@ -213,3 +213,21 @@ func (p *Program) writeJSON(v any) error {
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
+
+// redacting returns a copy of p whose output has no secrets of URLs. It is for
+// commands that show a ledger, where the path of an external snapshot keeps the
+// parameters that are needed to open it. A URL must not be split between two writes.
+func (p *Program) redacting() *Program {
+	redacted := *p
+	redacted.Stdout, redacted.Stderr = redactingWriter{p.Stdout}, redactingWriter{p.Stderr}
+	return &redacted
+}
+
+type redactingWriter struct{ io.Writer }
+
+func (w redactingWriter) Write(b []byte) (int, error) {
+	if _, err := io.WriteString(w.Writer, redact.Text(string(b))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}

@@ -85,6 +85,7 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 		return usageError{err}
 	}
 	ctx, t.servers = kafkaconfig.NewContext(ctx, settings), strings.Join(settings.Brokers, ",")
+	p = p.redacting()
 	if command == "list" {
 		return p.listTransactions(ctx, t)
 	}
