@@ -23,26 +23,64 @@ import (
 // (avro:",timestamp-millis"), which then all time fields of the type must do.
 // uint64 and uint are the long of the same bits.
 //
-// In a type that embeds a marshaler (see For), an embedded field is a field with the
-// name of its type, logical types in tags are ignored, and a map whose keys are not
-// strings is an array of records with the fields key and value.
+// As in Go, a field shadows a field of the same name in an embedded struct; the
+// shadowed field is not written. A nil embedded pointer is written as zero fields. For
+// keeps both.
+//
+// Where the encoding of earlier releases lost a visible field, as it did of
+// struct{ time.Time; N int }, another encoding is used: an embedded field is a field
+// with the name of its type, logical types in tags are ignored, and a map whose keys are
+// not strings is an array of records with the fields key and value. Decode reads bytes
+// that are invalid in this encoding as LossyAvro does. Old bytes can be valid in both
+// encodings by chance, so use LossyAvro for bytes that are known to be old.
 //
 // The error names the part of the type that Avro has no form for.
 func Avro[T any]() (Codec[T], error) {
+	asElement := reflect.SliceOf(reflect.TypeFor[T]()) // A root with text methods is boxed, like an element.
+	old, err := LossyAvro[T]()
+	loss := marshaler.AvroLoss(asElement)
+	if loss == "" || err == nil && marshaler.VisibleAvroLoss(asElement) == "" {
+		return old, err
+	}
+	c, err := newFieldwise(old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
+	if f, ok := c.(fieldwise[T]); ok && old != nil {
+		return withFallback[T]{f}, nil
+	}
+	return c, err
+}
+
+// LossyAvro returns the codec that Avro returned in releases that took a marshaler
+// promoted from an embedded field for the struct's own. It writes a
+// struct{ time.Time; N int } as an Avro string that holds only the time. For types of
+// which it loses no visible field it equals Avro.
+//
+// Use it to read exactly what those releases wrote, or to keep writing for consumers
+// that expect it. Fields that were not written decode as zero.
+func LossyAvro[T any]() (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	shape, err := inspect(t)
-	var c Codec[T]
-	if err == nil {
-		c, err = libraryAvro[T](shape)
+	if err != nil {
+		return nil, err
 	}
-	loss := marshaler.AvroLoss(reflect.SliceOf(t)) // A root with text methods is boxed, like an element.
-	if loss == "" {
+	c, err := libraryAvro[T](shape)
+	if err != nil || marshaler.VisibleAvroLoss(reflect.SliceOf(t)) == "" {
 		return c, err
 	}
-	if err == nil {
-		c = guarded[T]{c}
+	return guarded[T]{c}, nil
+}
+
+// withFallback also decodes the bytes of earlier releases. Records in a topic or a file
+// carry no format that would identify them.
+type withFallback[T any] struct{ fieldwise[T] }
+
+func (c withFallback[T]) Decode(src []byte) (T, error) {
+	v, err := c.fieldwise.Decode(src)
+	if err != nil {
+		if old, oldErr := c.lossy.Decode(src); oldErr == nil {
+			return old, nil
+		}
 	}
-	return newFieldwise(c, strings.TrimPrefix(loss, "[]"))
+	return v, err
 }
 
 // libraryAvro returns the codec of the Avro library for a type that inspect has

@@ -5,6 +5,8 @@
 // tell whether it understands what was written.
 package codec
 
+import "context"
+
 // Codec encodes and decodes values of T. Implementations are stateless and
 // safe for concurrent use.
 type Codec[T any] interface {
@@ -49,4 +51,14 @@ type Viewer[T any] interface {
 	// are decoded from. These must never change then, and stay in memory as a
 	// whole for as long as one of the values is kept.
 	View() BatchDecoder[T]
+}
+
+// ContextBinder is a codec that sends requests to a service, such as a schema
+// registry. kafka.Source, kafka.Sink and kafka.KeyedSink bind it to the context of each
+// subtask. A wrapper of such a codec should implement ContextBinder too.
+type ContextBinder[T any] interface {
+	Codec[T]
+	// WithContext returns a codec of the same encoding whose requests end with ctx, and
+	// which reports slow and failing requests to the job of ctx (connector.NewRetry).
+	WithContext(ctx context.Context) Codec[T]
 }

@@ -26,8 +26,11 @@ import (
 // A marshaler that a struct only inherits from an embedded field does not count
 // if the struct has other fields. A type that holds such a struct at any depth is
 // stored as Avro in which each embedded field is a field of its own; so is a type
-// in which a field hides one of an embedded struct. Resolve reads what Lossy has
-// written for these types.
+// in which a field hides one of an embedded struct, or that embeds a pointer, which may
+// be nil. Resolve reads what Lossy has written for these types.
+//
+// A nil slice or map may decode as an empty one, and a pointer to a nil pointer, slice
+// or map as a nil pointer.
 //
 // A type is refused if part of its values would be lost: struct fields that
 // are not exported, interfaces, channels, functions. A field tagged avro:"-" is
@@ -55,7 +58,7 @@ func compositeFor[T any]() (Codec[T], error) {
 	shape, err := inspect(t)
 	if loss := defaultLoss(t, shape); loss != "" {
 		lossy, _ := lossyComposite[T]() // A type that it refuses has no old state.
-		return newFieldwise(lossy, loss)
+		return newFieldwise(lossy, "Lossy", loss)
 	}
 	if err != nil {
 		return nil, err

@@ -23,13 +23,13 @@ type fieldwise[T any] struct {
 }
 
 // newFieldwise returns the codec of T. lossy is the codec that would lose a part
-// of T, or nil; loss describes that part.
-func newFieldwise[T any](lossy Codec[T], loss string) (Codec[T], error) {
+// of T, or nil; lossyName is its constructor, and loss describes that part.
+func newFieldwise[T any](lossy Codec[T], lossyName, loss string) (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	root, format, err := planFieldwise(t)
 	if err != nil && lossy != nil {
 		err = fmt.Errorf("%w. Earlier releases accepted this type and stored only a part of it (%s): "+
-			"codec.Lossy[%s] opens that state, as the state's codec or as the old codec of a migration", err, loss, t)
+			"codec.%s[%s] opens that state, as the state's codec or as the old codec of a migration", err, loss, lossyName, t)
 	}
 	if err != nil {
 		return nil, err
@@ -92,7 +92,13 @@ func (c fieldwise[T]) LossyFor(stored Format) Codec[T] {
 	}
 	// The type has changed since. It may have had no embedded marshaler then.
 	t := reflect.TypeFor[T]()
-	if converts(stored, c.format, t) || !converts(stored, c.lossy.Format(), t) {
+	old, ok := droppedFields(stored, c.lossy.Format(), t)
+	if !ok {
+		return nil
+	}
+	// The old encoding puts the fields of embedded structs into the enclosing record. A
+	// direct conversion would take them for removed fields.
+	if direct, ok := droppedFields(stored, c.format, t); ok && direct <= old {
 		return nil
 	}
 	return c.lossy
@@ -103,16 +109,43 @@ func lossyFor[T any](c Codec[T], stored Format) Codec[T] {
 	if f, ok := c.(interface{ LossyFor(Format) Codec[T] }); ok {
 		return f.LossyFor(stored)
 	}
+	if f, ok := wrappedDefault(c); ok {
+		return f.LossyFor(stored)
+	}
 	return nil
 }
 
-// converts reports whether the rules of evolution lead from the stored format to
-// the wanted format of t.
-func converts(stored, wanted Format, t reflect.Type) bool {
+// lossyOf is fieldwise.Lossy for any codec.
+func lossyOf[T any](c Codec[T]) Codec[T] {
+	if f, ok := c.(interface{ Lossy() Codec[T] }); ok {
+		return f.Lossy()
+	}
+	if f, ok := wrappedDefault(c); ok {
+		return f.lossy
+	}
+	return nil
+}
+
+// wrappedDefault returns the fieldwise codec of For if c has its format. A wrapper
+// hides the methods of that codec, but by its format it declares the same bytes.
+func wrappedDefault[T any](c Codec[T]) (f fieldwise[T], ok bool) {
+	if c == nil || !strings.Contains(c.Format().Schema, fieldwiseDoc) {
+		return f, false
+	}
+	inner, _ := For[T]() // After an error it is nil.
+	f, ok = inner.(fieldwise[T])
+	return f, ok && f.format == c.Format()
+}
+
+// droppedFields returns how many fields are dropped on the way from the stored format to
+// the wanted format of t. ok is false if the rules of evolution do not lead there.
+func droppedFields(stored, wanted Format, t reflect.Type) (n int, ok bool) {
 	from, to, err := trees(stored, wanted, t)
 	if err != nil || !from.Known() || !to.Known() {
-		return false
+		return 0, false
 	}
-	_, err = schema.Convert(from, to, nil)
-	return err == nil
+	if _, err = schema.Convert(from, to, nil); err != nil {
+		return 0, false
+	}
+	return schema.Differ(from, to).Dropped(), true
 }

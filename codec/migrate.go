@@ -80,6 +80,12 @@ func (m migrating[Old, New]) Differences(stored Format) []*schema.Difference {
 	return append(differences(m.Codec, stored), differences(m.from, stored)...)
 }
 
+// Lossy forwards fieldwise.Lossy of the new codec.
+func (m migrating[Old, New]) Lossy() Codec[New] { return lossyOf(m.Codec) }
+
+// LossyFor forwards fieldwise.LossyFor of the new codec.
+func (m migrating[Old, New]) LossyFor(stored Format) Codec[New] { return lossyFor(m.Codec, stored) }
+
 // Resolve implements Resolver.
 func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
 	nearest, err := schema.Nearest(stored.ID, m.Differences(stored))

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"net/url"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -68,16 +69,25 @@ func subjectOf[T any]() subject {
 
 func TestEveryGeneratedTypeRoundTripsOrIsRefused(t *testing.T) {
 	t.Parallel()
-	for i, g := range generated {
+	// The generated types embed a plain pointer only beside a marshaler.
+	type (
+		embedsPointer struct {
+			*Plain
+			X int
+		}
+		holdsEmbedders struct{ All []embedsPointer }
+	)
+	byHand := []generatedType{{subjectOf[embedsPointer], true}, {subjectOf[holdsEmbedders], true}}
+	for i, g := range slices.Concat(generated, byHand) {
 		s := g.subject()
 		t.Run(s.typ.Name(), func(t *testing.T) {
 			if (s.err == nil) != g.storable {
 				t.Fatalf("storable is %t, but the error is %v", g.storable, s.err)
 			}
 			r := rand.New(rand.NewPCG(uint64(i), 0))
-			for n := 0; n < 10 && g.storable; n++ {
+			for n := 0; n < 60 && g.storable; n++ {
 				want := reflect.New(s.typ).Elem()
-				fill(r, want)
+				fill(r, want, []float64{0, 0.1, 0.3, 0.6}[n%4])
 				s.roundTrip(t, want.Interface())
 			}
 		})
@@ -90,7 +100,7 @@ func (s subject) roundTrip(t *testing.T, want any) {
 		t.Fatalf("encode as %s: %v", s.format.ID, err)
 	}
 	got, err := s.decode(b)
-	if err != nil || !reflect.DeepEqual(got, want) {
+	if err != nil || !equivalent(reflect.ValueOf(got), reflect.ValueOf(want)) {
 		t.Fatalf("%s: got %#v (error %v), want %#v", s.format.ID, got, err, want)
 	}
 	// The inspection tools decode by the schema alone.
@@ -103,8 +113,47 @@ func (s subject) roundTrip(t *testing.T, want any) {
 	}
 }
 
-// fill sets every part of v to a random value that is not zero.
-func fill(r *rand.Rand, v reflect.Value) {
+// equivalent is reflect.DeepEqual, except that a nil slice or map equals an empty one,
+// as codec.Avro documents.
+func equivalent(a, b reflect.Value) bool {
+	switch a.Kind() {
+	case reflect.Pointer:
+		return a.IsNil() == b.IsNil() && (a.IsNil() || equivalent(a.Elem(), b.Elem()))
+	case reflect.Slice, reflect.Array:
+		same := a.Len() == b.Len()
+		for i := 0; same && i < a.Len(); i++ {
+			same = equivalent(a.Index(i), b.Index(i))
+		}
+		return same
+	case reflect.Map:
+		same := a.Len() == b.Len()
+		for it := a.MapRange(); same && it.Next(); {
+			other := b.MapIndex(it.Key())
+			same = other.IsValid() && equivalent(it.Value(), other)
+		}
+		return same
+	case reflect.Struct:
+		same := true
+		for i := 0; same && i < a.NumField(); i++ {
+			same = equivalent(a.Field(i), b.Field(i))
+		}
+		return same
+	}
+	return a.Equal(b)
+}
+
+// fill sets v, which is zero, to a random value. With the probability sparse, each part
+// stays zero or nil or becomes an empty collection.
+func fill(r *rand.Rand, v reflect.Value, sparse float64) {
+	if r.Float64() < sparse {
+		switch empty := r.IntN(2) == 0; {
+		case empty && v.Kind() == reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+		case empty && v.Kind() == reflect.Map:
+			v.Set(reflect.MakeMap(v.Type()))
+		}
+		return
+	}
 	n := 1 + r.IntN(200)
 	switch p := v.Addr().Interface().(type) {
 	case *time.Time:
@@ -131,25 +180,25 @@ func fill(r *rand.Rand, v reflect.Value) {
 		v.SetUint(r.Uint64() | 1)
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		fill(r, v.Elem())
+		fill(r, v.Elem(), sparse)
 	case reflect.Slice, reflect.Array:
 		if v.Kind() == reflect.Slice {
 			v.Set(reflect.MakeSlice(v.Type(), 1+n%2, 2))
 		}
 		for i := range v.Len() {
-			fill(r, v.Index(i))
+			fill(r, v.Index(i), sparse)
 		}
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		for range 1 + n%2 {
 			key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-			fill(r, key)
-			fill(r, value)
+			fill(r, key, sparse)
+			fill(r, value, sparse)
 			v.SetMapIndex(key, value)
 		}
 	case reflect.Struct:
 		for _, f := range v.Fields() {
-			fill(r, reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem())
+			fill(r, reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem(), sparse)
 		}
 	default:
 		v.SetInt(int64(n))

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/oldcodec"
 	"github.com/weirstream/weir/internal/schema"
 	"github.com/weirstream/weir/internal/snapshot"
 )
@@ -63,7 +64,7 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 		}
 		return f.through(sizeOf(stored, f.format), c.Decode), nil
 	}
-	if lossyFor(f.codec, stored) != nil {
+	if oldcodec.For(f.codec, stored) != nil {
 		old, err := codec.Resolve(f.codec, stored)
 		if err != nil {
 			return conversion{}, err
@@ -94,17 +95,6 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 }
 
 const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
-
-// lossyFor returns the codec that earlier releases used in place of c, if values in
-// the stored format must be read through it (see codec.Lossy). c may be nil.
-func lossyFor[T any](c codec.Codec[T], stored codec.Format) codec.Codec[T] {
-	if f, ok := c.(interface {
-		LossyFor(codec.Format) codec.Codec[T]
-	}); ok {
-		return f.LossyFor(stored)
-	}
-	return nil
-}
 
 var errOtherForm = errors.New("no rule makes the one of the other")
 

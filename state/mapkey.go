@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/oldcodec"
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
@@ -185,7 +186,7 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 // from returns how keys that are stored in a format become those of the map. Only
 // keys that codec.Lossy has written need a conversion.
 func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
-	lossy := lossyFor(m.codec, stored)
+	lossy := oldcodec.For(m.codec, stored)
 	if lossy == nil || !sameKeys(stored, lossy.Format()) {
 		if !sameKeys(stored, m.format) {
 			return conversion{}, errMapKey

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/oldcodec"
 	"github.com/weirstream/weir/internal/schema"
 )
 
@@ -132,7 +133,7 @@ func differences[T any](stored, wanted codec.Format, c codec.Codec[T]) []*schema
 	}); ok {
 		return m.Differences(stored)
 	}
-	if lossy := lossyFor(c, stored); lossy != nil {
+	if lossy := oldcodec.For(c, stored); lossy != nil {
 		return []*schema.Difference{differ(stored, lossy.Format(), reflect.TypeFor[T]()).Former()}
 	}
 	return []*schema.Difference{differ(stored, wanted, reflect.TypeFor[T]())}

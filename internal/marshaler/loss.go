@@ -1,6 +1,7 @@
 package marshaler
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,7 +12,17 @@ import (
 // because of an embedded field. It returns "" if there is none. If t is a
 // struct, it is taken as the root record, whose own marshalers the library ignores.
 func AvroLoss(t reflect.Type) string {
-	w := &walker{tag: "avro", seen: map[visit]bool{}}
+	return (&walker{tag: "avro", seen: map[visit]bool{}}).root(t)
+}
+
+// VisibleAvroLoss is AvroLoss for the fields that are visible by Go's rules: a
+// field of an embedded struct that a shallower field shadows does not count. Nor
+// does it count that a nil embedded pointer is written as zero fields.
+func VisibleAvroLoss(t reflect.Type) string {
+	return (&walker{tag: "avro", seen: map[visit]bool{}, visibleOnly: true}).root(t)
+}
+
+func (w *walker) root(t reflect.Type) string {
 	if t.Kind() == reflect.Struct {
 		return w.record(t, place{path: t.String()})
 	}
@@ -31,6 +42,8 @@ type walker struct {
 	// tag is the key of the library's struct tags.
 	tag  string
 	seen map[visit]bool
+	// visibleOnly limits the search to the losses of VisibleAvroLoss.
+	visibleOnly bool
 }
 
 // place is the position of a value in the type that is examined.
@@ -99,6 +112,39 @@ func (w *walker) record(t reflect.Type, at place) string {
 	return w.fields(t, at, map[string]field{}, nil)
 }
 
+// shadowed reports whether a field with the name is less than depth embedded structs
+// away from t. If tagged is true, only a name in a tag counts: the library prefers a
+// tagged field at any depth.
+func (w *walker) shadowed(t reflect.Type, name string, tagged bool, depth int) bool {
+	if depth == 0 {
+		return false
+	}
+	for f := range t.Fields() {
+		tag := f.Tag.Get(w.tag)
+		own, _, _ := strings.Cut(tag, ",")
+		switch inner, inline := w.inlined(f); {
+		case Omitted(f) || tag == "-":
+		case inline:
+			if w.shadowed(inner, name, tagged, depth-1) {
+				return true
+			}
+		case f.IsExported() && cmp.Or(own, f.Name) == name && (own != "" || !tagged):
+			return true
+		}
+	}
+	return false
+}
+
+// inlined returns the type of f without a pointer, and whether the library puts the
+// fields of that type into the enclosing record.
+func (w *walker) inlined(f reflect.StructField) (inner reflect.Type, inline bool) {
+	name, options, _ := strings.Cut(f.Tag.Get(w.tag), ",")
+	if inner = f.Type; inner.Kind() == reflect.Pointer {
+		inner = inner.Elem()
+	}
+	return inner, (f.Anonymous || w.tag == "avro" && options == "inline") && name == "" && inner.Kind() == reflect.Struct
+}
+
 // field is a field that has taken a name in a record.
 type field struct {
 	path     string
@@ -116,23 +162,26 @@ func (w *walker) fields(t reflect.Type, at place, names map[string]field, outer 
 		if Omitted(f) || tag == "-" {
 			continue
 		}
-		name, options, _ := strings.Cut(tag, ",")
+		name, _, _ := strings.Cut(tag, ",")
 		in := at
 		in.path += "." + f.Name
-		inner := f.Type
-		if inner.Kind() == reflect.Pointer {
-			inner, in.inMap = inner.Elem(), false
+		inner, inline := w.inlined(f)
+		if f.Type.Kind() == reflect.Pointer {
+			in.inMap = false
 		}
-		inline := f.Anonymous || w.tag == "avro" && options == "inline"
 		var loss string
 		switch {
-		case inline && name == "" && inner.Kind() == reflect.Struct:
+		case inline:
 			if in.opaque == "" && (marshalText.in(inner) || marshalBinary.in(inner) || marshalJSON.in(inner)) {
 				in.opaque = in.path
 			}
 			loss = w.fields(inner, in, names, append(slices.Clip(outer), t))
+			if loss == "" && w.tag == "avro" && !w.visibleOnly && f.Type.Kind() == reflect.Pointer {
+				loss = in.path + " is an embedded pointer, which is not nil after decoding"
+			}
 		case !f.IsExported() && at.opaque != "":
 			loss = at.opaque + " is embedded, so its marshaler is not called and its unexported fields are left out"
+		case w.visibleOnly && len(outer) > 0 && w.shadowed(outer[0], cmp.Or(name, f.Name), name != "", len(outer)):
 		case f.IsExported() || f.Anonymous && inner.Kind() == reflect.Struct:
 			if name == "" {
 				name = f.Name

@@ -45,6 +45,9 @@ func Differ(stored, wanted *Schema) *Difference {
 	return &conv.difference
 }
 
+// Dropped returns the number of stored fields that the wanted form lacks.
+func (d *Difference) Dropped() int { return len(d.dropped) }
+
 // IsNone tells whether the forms are alike.
 func (d *Difference) IsNone() bool { return d != nil && !d.unrelated && len(d.changed) == 0 }
 
