@@ -365,13 +365,22 @@ func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
 
 func fuzzFlat[In, Out any](t *testing.T, a Aggregator[In, []byte, Out], b, o []byte, in In) {
 	b, o = slices.Clone(b), slices.Clone(o)
-	a.Result(&b)
-	Skipped(a, &b)
-	if a.Add(&b, in) == nil {
+	result := func() {
+		defer func() {
+			p := recover()
+			if err, _ := p.(error); p != nil && (err == nil || !strings.Contains(err.Error(), "cannot read its accumulator")) {
+				panic(p)
+			}
+		}()
 		a.Result(&b)
 	}
+	result()
+	Skipped(a, &b)
+	if a.Add(&b, in) == nil {
+		result()
+	}
 	if a.Merge(&b, &o) == nil {
-		a.Result(&b)
+		result()
 	}
 }
 

@@ -3,10 +3,12 @@ package agg
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/oldcodec"
 )
 
 // recordCodec is the codec of the records that an accumulator holds.
@@ -24,11 +26,7 @@ type recordCodec[T any] struct {
 }
 
 func newRecordCodec[T any](c codec.Codec[T]) recordCodec[T] {
-	r := recordCodec[T]{Codec: c, copiesInput: alias.HasPointers(reflect.TypeFor[T]())}
-	if revised, ok := c.(interface{ Lossy() codec.Codec[T] }); ok {
-		r.lossy = revised.Lossy()
-	}
-	return r
+	return recordCodec[T]{Codec: c, lossy: oldcodec.Of(c), copiesInput: alias.HasPointers(reflect.TypeFor[T]())}
 }
 
 func (r recordCodec[T]) revised() bool { return r.lossy != nil }
@@ -55,4 +53,11 @@ func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {
 		return v, errRevised
 	}
 	return r.lossy.Decode(src)
+}
+
+// unreadable returns the value with which Result panics if it cannot decode its
+// accumulator. Result cannot return an error, and "no result" would drop the output
+// silently. The engine turns the panic into a failure that names the operator.
+func unreadable(kind string, err error) error {
+	return fmt.Errorf("aggregator %s cannot read its accumulator: %w; if the state was restored, use the record type and the codec that stored it", kind, err)
 }

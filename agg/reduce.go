@@ -41,7 +41,8 @@ func (reduce[T]) Result(acc *Folded[T]) (T, bool) { return acc.Value, acc.Seen }
 func (reduce[T]) Kind() string                    { return "reduce" }
 
 // ReduceEncoded is Reduce for types that hold pointers: the accumulator is the
-// value encoded by c, decoded and encoded again for each record.
+// value encoded by c, decoded and encoded again for each record. If c cannot decode
+// the accumulator, Result panics, which fails the task.
 func ReduceEncoded[T any](f func(a, b T) T, c codec.Codec[T]) Aggregator[T, []byte, T] {
 	return encoded[T]{f, newRecordCodec(c)}
 }
@@ -105,7 +106,10 @@ func (r encoded[T]) Result(acc *[]byte) (T, bool) {
 		return zero, false
 	}
 	v, err := r.value(*acc)
-	return v, err == nil
+	if err != nil {
+		panic(unreadable(r.Kind(), err))
+	}
+	return v, true
 }
 
 func (r encoded[T]) Kind() string { return "reduce(" + r.codec.id() + ")" }

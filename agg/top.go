@@ -13,6 +13,7 @@ import (
 // TopN keeps the n records with the greatest score, encoded by c; the result
 // has the greatest first, and of equal scores the earlier. Records whose score
 // is NaN are left out and counted; without any other there is no result.
+// If c cannot decode a kept record, Result panics, which fails the task.
 func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, []byte, []T] {
 	t := &topN[T]{n: n, score: score, codec: newRecordCodec(c)}
 	if n < 1 {
@@ -161,7 +162,10 @@ func (t *topN[T]) Merge(acc, other *[]byte) error {
 
 func (t *topN[T]) Result(acc *[]byte) ([]T, bool) {
 	b := *acc
-	if len(b) <= topHeader || !validTop(b) {
+	if !validTop(b) {
+		panic(unreadable(t.Kind(), errTop))
+	}
+	if len(b) <= topHeader {
 		return nil, false
 	}
 	var out []T
@@ -169,7 +173,7 @@ func (t *topN[T]) Result(acc *[]byte) ([]T, bool) {
 		revised := binary.LittleEndian.Uint32(b[at+8:])&revisedBit != 0
 		v, err := t.codec.decode(b[at+entryHeader:at+entrySize(b, at)], revised)
 		if err != nil {
-			return nil, false
+			panic(unreadable(t.Kind(), err))
 		}
 		out = append(out, v)
 	}
