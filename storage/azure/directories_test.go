@@ -98,7 +98,12 @@ func (l *lake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (l *lake) list(w http.ResponseWriter, query url.Values) {
 	w.Header().Set("Content-Type", "application/xml")
 	fmt.Fprint(w, "<EnumerationResults><Blobs>")
-	for _, name := range l.names(query.Get("prefix")) {
+	prefix := query.Get("prefix")
+	for _, name := range l.names(prefix) {
+		if first, _, deeper := strings.Cut(name[len(prefix):], "/"); deeper && query.Get("delimiter") == "/" {
+			fmt.Fprintf(w, "<BlobPrefix><Name>%s%s/</Name></BlobPrefix>", prefix, first)
+			continue
+		}
 		fmt.Fprintf(w, "<Blob><Name>%s</Name><Properties><Last-Modified>%s</Last-Modified><Content-Length>0</Content-Length></Properties>", name, modified)
 		if l.isDir[name] && query.Get("include") == "metadata" {
 			fmt.Fprint(w, "<Metadata><hdi_isfolder>true</hdi_isfolder></Metadata>")
@@ -131,6 +136,16 @@ func TestDirectoriesAreNoBlobs(t *testing.T) {
 		if !errors.Is(get, want) || !errors.Is(part, want) || !errors.Is(stat, want) {
 			t.Errorf("%s: Get %v, GetRange %v, Stat %v; want %v", name, get, part, stat, want)
 		}
+	}
+}
+
+func TestListExceptLeavesOutDirectories(t *testing.T) {
+	_, b := newLake(t, "weir/job/", "weir/job/chk-1/", "weir/job/chk-1/empty", "weir/job/chk-1/sub/", "weir/job/chk-2/",
+		"weir/job/ledger/", "weir/job/ledger/1", "weir/job/refused")
+	var names []string
+	err := b.ListExcept(t.Context(), "job", "ledger", func(name string, _ int64) error { names = append(names, name); return nil })
+	if err != nil || !slices.Equal(names, []string{"job/chk-1/empty", "job/refused"}) {
+		t.Errorf("listed %q, error %v", names, err)
 	}
 }
 

@@ -37,7 +37,10 @@ func ReportsRetries(t *testing.T, open func(url string) storage.Blobs) {
 		"get":           func() error { _, err := b.Get(ctx, "a"); return err },
 		"get range":     func() error { _, err := b.GetRange(ctx, "a", 0, 1); return err },
 		"list":          func() error { return b.List(ctx, "", func(string, int64) error { return nil }) },
-		"delete":        func() error { return b.Delete(ctx, "a") },
+		"list except": func() error {
+			return storage.ListExcept(ctx, b, "job", "ledger", func(string, int64) error { return nil })
+		},
+		"delete": func() error { return b.Delete(ctx, "a") },
 	} {
 		requests.Store(0)
 		before := m.Failures()[""]

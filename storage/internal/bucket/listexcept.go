@@ -19,12 +19,20 @@ func (b *Blobs) ListExcept(ctx context.Context, dir, skip string, fn func(name s
 	if err := storage.CheckName(dir); err != nil {
 		return err
 	}
-	all, err := b.entriesExcept(ctx, dir+"/", dir+"/"+skip+"/")
+	watched, watch := storage.StartWatch(ctx, storage.Listing, b.address())
+	all, err := b.entriesExcept(watched, dir+"/", dir+"/"+skip+"/")
+	watch.Stop()
 	if err != nil {
 		return b.failed(ctx, "list", dir+"/", err)
 	}
 	slices.SortFunc(all, func(x, y entry) int { return strings.Compare(x.name, y.name) })
 	for _, e := range all {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if e.directory {
+			continue
+		}
 		if err := fn(e.name, e.size); err != nil {
 			return err
 		}
@@ -38,7 +46,11 @@ func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry
 	var all []entry
 	// Some servers repeat a subdirectory on the next page of the listing.
 	seen := map[string]bool{skipped: true, dir: true}
-	it := b.Bucket.List(&blob.ListOptions{Prefix: b.below(dir), Delimiter: "/"})
+	options := &blob.ListOptions{Prefix: b.below(dir), Delimiter: "/"}
+	if b.Directories != nil {
+		options.BeforeList = b.Directories.BeforeList
+	}
+	it := b.Bucket.List(options)
 	for {
 		o, err := it.Next(ctx)
 		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
@@ -57,7 +69,7 @@ func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry
 			}
 			all = append(all, below...)
 		case storage.CheckName(name) == nil:
-			all = append(all, entry{name: name, size: o.Size})
+			all = append(all, entry{name: name, size: o.Size, directory: b.Directories != nil && b.Directories.Listed(o)})
 		}
 		seen[name] = true
 	}
