@@ -92,6 +92,8 @@ type client struct {
 	// lie in opts, which all subtasks share.
 	making   *sync.Mutex
 	complain *complaint
+	// logins is shared by all subtasks and attempts of a source or sink.
+	logins *logins
 
 	// serversInCode is true if Brokers has set the servers.
 	serversInCode bool
@@ -106,7 +108,7 @@ type client struct {
 const idleTimeout = 9 * time.Minute
 
 func newClientConfig() client {
-	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, making: &sync.Mutex{}, complain: &complaint{}}
+	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, making: &sync.Mutex{}, complain: &complaint{}, logins: &logins{}}
 }
 
 // open makes a client of the user's options and opts, which win. It does not
@@ -126,7 +128,7 @@ func (c *client) openWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 		// What is asked of the cluster is to be as it is, not as it was.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.complain),
-		kgo.WithHooks(c.complain),
+		kgo.WithHooks(c.complain, c.logins),
 	}
 	all := slices.Concat(common, defaults, c.opts, opts)
 	c.making.Lock()

@@ -38,7 +38,7 @@ func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
 	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
 	var err error
-	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusals{tell: pr.produced.refused})))
+	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusals{tell: pr.produced.refused, grace: o.config.refusalGrace})))
 	if err != nil {
 		pr.produced.stop()
 		return nil, err

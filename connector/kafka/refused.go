@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,29 +87,69 @@ func isLastingAlert(err error) bool {
 // and does not know its users yet.
 const refusedInARow = 3
 
+// maxRefusalGrace is how long a restarting broker may take to load its users.
+const maxRefusalGrace = 15 * time.Second
+
+// logins records whether any broker has accepted a connection, including its login.
+type logins struct{ accepted atomic.Bool }
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (l *logins) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err == nil {
+		l.accepted.Store(true)
+	}
+}
+
+// refusalGrace returns how long refusals must last to be permanent. It is zero until the
+// settings have worked once, so that a wrong password fails the first start promptly. It
+// is less than the StartTimeout, which would otherwise turn the refusal into a restart.
+func (c *client) refusalGrace() time.Duration {
+	if !c.logins.accepted.Load() {
+		return 0
+	}
+	return min(maxRefusalGrace, c.startTimeout/2)
+}
+
+// refusalSeries is a series of consecutive refusals.
+type refusalSeries struct {
+	count int
+	since time.Time
+}
+
+// add counts a refusal and reports whether the series is now permanent.
+func (s *refusalSeries) add(grace time.Duration) bool {
+	if s.count++; s.count == 1 {
+		s.since = time.Now()
+	}
+	return s.count >= refusedInARow && time.Since(s.since) >= grace
+}
+
 // refusals tells of brokers that refuse connections for good. Of what fetches
 // and produces, the client library lets nobody know: it tries for ever.
 type refusals struct {
-	tell func(error) // may be called more than once
+	tell  func(error) // may be called more than once
+	grace func() time.Duration
 
 	mu     sync.Mutex
-	inARow map[string]int
+	inARow map[string]refusalSeries
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *refusals) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	address := addressOf(broker)
 	r.mu.Lock()
-	n := r.inARow[address] + 1
-	if remedy(err) == "" {
-		n = 0
-	}
 	if r.inARow == nil {
-		r.inARow = map[string]int{}
+		r.inARow = map[string]refusalSeries{}
 	}
-	r.inARow[address] = n
+	var series refusalSeries
+	permanent := false
+	if remedy(err) != "" {
+		series = r.inARow[address]
+		permanent = series.add(r.grace())
+	}
+	r.inARow[address] = series
 	r.mu.Unlock()
-	if n >= refusedInARow {
+	if permanent {
 		r.tell(fmt.Errorf("kafka broker %s refuses connections: %w", address, final(err)))
 	}
 }

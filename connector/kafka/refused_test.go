@@ -319,7 +319,7 @@ func TestOneRefusalIsNotTheEnd(t *testing.T) {
 	parallel(t)
 	refuse := kerr.SaslAuthenticationFailed
 	var told []error
-	r := &refusals{tell: func(err error) { told = append(told, err) }}
+	r := &refusals{tell: func(err error) { told = append(told, err) }, grace: func() time.Duration { return 0 }}
 	one, two := kgo.BrokerMetadata{Host: "one", Port: 9092}, kgo.BrokerMetadata{Host: "two", Port: 9092}
 	for _, c := range []struct {
 		broker kgo.BrokerMetadata

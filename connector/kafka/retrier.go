@@ -27,12 +27,13 @@ func (c *client) newRetrier(ctx context.Context, operation string) retrier {
 func (r retrier) end() { r.report.Succeeded() }
 
 // try sends a request. It repeats the request while a broker refuses the login or the
-// handshake, and returns that error only for the last of refusedInARow refusals. The
-// caller decides about all other errors.
+// handshake, and returns that error only when the refusals are permanent (see
+// refusalSeries). The caller decides about all other errors.
 func (r retrier) try(ctx context.Context, request func(context.Context) error) error {
-	for refusals := 1; ; refusals++ {
+	var refused refusalSeries
+	for {
 		err := r.send(ctx, request)
-		repeat := remedy(err) != "" && refusals < refusedInARow
+		repeat := remedy(err) != "" && !refused.add(r.config.refusalGrace())
 		if err != nil && ctx.Err() == nil && (repeat || !isRefused(err)) {
 			r.failed(err)
 		}
