@@ -102,6 +102,9 @@ type decoding[T any] struct {
 // was fetched to is not copied: the client uses that memory again only if copies
 // is set.
 func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, counter connector.Counter) decoding[T] {
+	if b, ok := values.(codec.ContextBinder[T]); ok {
+		values = b.WithContext(counter.Context())
+	}
 	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
 	nilTombstones := tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
 	d := decoding[T]{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}

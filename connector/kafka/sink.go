@@ -95,6 +95,17 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 	return &changed
 }
 
+// withContext returns the sink with its codec bound to the context of a subtask.
+func (s *TopicSink[T]) withContext(ctx connector.SinkContext) *TopicSink[T] {
+	b, ok := s.values.(codec.ContextBinder[T])
+	if !ok {
+		return s
+	}
+	bound := *s
+	bound.values = b.WithContext(ctx.Context())
+	return &bound
+}
+
 // encode returns the encoder of one subtask.
 func (s *TopicSink[T]) encode() encode[T] {
 	topic, printFailures := s.config.topic, s.config.deadLetterTopic != ""
@@ -170,7 +181,7 @@ func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T,
 	if s.config.delivery == connector.ExactlyOnce {
 		return s.transactions().NewWriter(ctx)
 	}
-	return newWriter(ctx, &s.config, s.encode())
+	return newWriter(ctx, &s.config, s.withContext(ctx).encode())
 }
 
 // NewCommitter makes the committer; there is none but for ExactlyOnce.
@@ -194,7 +205,7 @@ type protocol[T any] struct{ sink *TopicSink[T] }
 func (p protocol[T]) HandleCodec() codec.Codec[Transaction] { return transactionCodec{} }
 
 func (p protocol[T]) NewParticipant(ctx connector.SinkContext) (twophase.Participant[T, Transaction], error) {
-	return newParticipant(ctx, &p.sink.config, p.sink.encode())
+	return newParticipant(ctx, &p.sink.config, p.sink.withContext(ctx).encode())
 }
 
 func (p protocol[T]) NewCoordinator(ctx connector.CommitterContext) (twophase.Coordinator[Transaction], error) {

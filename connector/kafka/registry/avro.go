@@ -54,7 +54,8 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 // Writing uses a schema inferred from T, in which time.Time is of milliseconds
 // unless its tag says avro:",timestamp-micros", or that of option Schema. The
 // first value that is written registers it. A type is refused if the inferred schema
-// would lose a field, as it does where a struct embeds time.Time.
+// would lose a field, as it does where a struct embeds time.Time. A field that is
+// shadowed by a field of the enclosing struct is left out, and is no reason to refuse.
 //
 // A record that cannot be decoded, because its bytes, its id or its schema are
 // wrong, is undecodable as any other. That the registry cannot be reached is an
@@ -82,7 +83,7 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 			return nil, fmt.Errorf("schema to write %s by: %w", t, err)
 		}
 	}
-	if loss := marshaler.AvroLoss(t); loss != "" && c.own != nil && c.writer == c.own && c.config.subject != "" {
+	if loss := marshaler.VisibleAvroLoss(t); loss != "" && c.own != nil && c.writer == c.own && c.config.subject != "" {
 		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
 	}
 	if c.writer == nil && c.config.subject != "" {
@@ -130,11 +131,13 @@ func (c *avroCodec[T]) Format() codec.Format { return codec.Format{ID: "registry
 // headerSize is the size of the magic byte and the id.
 const headerSize = 5
 
-func (c *avroCodec[T]) Decode(src []byte) (v T, err error) {
+func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{}, src) }
+
+func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
 	if len(src) < headerSize || src[0] != 0 {
 		return v, undecodable(0, fmt.Errorf("no record of a schema registry: it begins with %x, not with 0 and the four bytes of an id", src[:min(len(src), headerSize)]))
 	}
-	schema, err := c.reader(binary.BigEndian.Uint32(src[1:]))
+	schema, err := c.reader(by, binary.BigEndian.Uint32(src[1:]))
 	if err != nil {
 		if errors.Is(err, codec.ErrUnavailable) {
 			return v, err
@@ -157,11 +160,11 @@ func undecodable(offset int, err error) error {
 }
 
 // reader returns the schema that decodes what was written by the one of an id.
-func (c *avroCodec[T]) reader(id uint32) (*avro.Schema, error) {
+func (c *avroCodec[T]) reader(by caller, id uint32) (*avro.Schema, error) {
 	if r, ok := (*c.readers.Load())[id]; ok {
 		return r.schema, r.err
 	}
-	writer, err := c.registry.schema(id)
+	writer, err := c.registry.schema(by, id)
 	if err != nil {
 		return nil, err
 	}
@@ -177,11 +180,13 @@ func (c *avroCodec[T]) reader(id uint32) (*avro.Schema, error) {
 	return r.schema, r.err
 }
 
-func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(caller{}, dst, v) }
+
+func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 	prefix := c.prefix.Load()
 	if prefix == nil {
 		var err error
-		if prefix, err = c.register(); err != nil {
+		if prefix, err = c.register(by); err != nil {
 			return dst, err
 		}
 	}
@@ -193,7 +198,7 @@ func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
 }
 
 // register gets the id of the schema that is written.
-func (c *avroCodec[T]) register() (*[]byte, error) {
+func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
 	if c.config.subject == "" {
 		return nil, connector.Fatal(errors.New("encode avro: which schema? name its subject by registry.Subject"))
 	}
@@ -202,7 +207,11 @@ func (c *avroCodec[T]) register() (*[]byte, error) {
 	if p := c.prefix.Load(); p != nil {
 		return p, nil
 	}
-	id, err := c.registry.idOf(c.config, c.writer.String())
+	var id int
+	err := c.registry.call(by, "getting a schema's id from the schema registry", func(ctx context.Context) (err error) {
+		id, err = c.registry.idOf(ctx, c.config, c.writer.String())
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -212,9 +221,7 @@ func (c *avroCodec[T]) register() (*[]byte, error) {
 }
 
 // idOf registers a schema, or looks it up.
-func (r *Registry) idOf(c config, schema string) (int, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
+func (r *Registry) idOf(ctx context.Context, c config, schema string) (int, error) {
 	s := sr.Schema{Schema: schema}
 	if !c.lookup {
 		id, err := r.client.RegisterSchema(ctx, c.subject, s, -1, -1)

@@ -17,7 +17,7 @@ type transport func(*http.Request) (*http.Response, error)
 
 func (send transport) RoundTrip(r *http.Request) (*http.Response, error) { return send(r) }
 
-// The codec has no retry loop: each failure reaches the job, which logs it.
+// A codec that is not bound to a job has no retry loop: each failure reaches the job, which logs it.
 func TestFailureSurfacesWithinSecondsWithAddressAndCauseButNoPassword(t *testing.T) {
 	t.Parallel()
 	for cause, send := range map[string]transport{
@@ -78,4 +78,26 @@ func TestInferredSchemaThatLosesAFieldIsRefused(t *testing.T) {
 	}
 	newAvro[names](t, r, Subject("s"))
 	newAvro[embeds](t, r)
+
+	type (
+		base    struct{ ID, Name string }
+		shadows struct {
+			base
+			ID int64
+		}
+	)
+	newAvro[shadows](t, r, Subject("s"))
+
+	type (
+		tagged struct {
+			Key string `avro:"ID"`
+		}
+		displaced struct {
+			tagged
+			ID int64
+		}
+	)
+	if _, err := Avro[displaced](r, Subject("s")); err == nil {
+		t.Error("accepted a type whose own field loses its name to the tag of an embedded field")
+	}
 }

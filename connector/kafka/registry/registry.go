@@ -70,11 +70,13 @@ type fetch struct {
 	schema *avro.Schema
 	err    error
 	until  time.Time // of an error: when to ask again
+	// abandoned is true if the fetch failed because its caller was canceled.
+	abandoned bool
 }
 
 // schema returns the Avro schema of an id. Its error is that of the record, but
 // for those that wrap codec.ErrUnavailable.
-func (r *Registry) schema(id uint32) (*avro.Schema, error) {
+func (r *Registry) schema(by caller, id uint32) (*avro.Schema, error) {
 	r.mu.Lock()
 	f := r.fetches[id]
 	if f == nil || f.failed() && !r.now().Before(f.until) {
@@ -84,10 +86,18 @@ func (r *Registry) schema(id uint32) (*avro.Schema, error) {
 		f = &fetch{done: make(chan struct{})}
 		r.fetches[id] = f
 		r.mu.Unlock()
-		r.run(f, id)
-	} else {
-		r.mu.Unlock()
-		<-f.done
+		r.run(by, f, id)
+		return f.schema, f.err
+	}
+	r.mu.Unlock()
+	ctx := by.context()
+	select {
+	case <-ctx.Done():
+		return nil, r.failed(fmt.Sprintf("get schema %d", id), ctx.Err())
+	case <-f.done:
+	}
+	if f.abandoned && ctx.Err() == nil {
+		return r.schema(by, id)
 	}
 	return f.schema, f.err
 }
@@ -102,15 +112,16 @@ func (f *fetch) failed() bool {
 	}
 }
 
-func (r *Registry) run(f *fetch, id uint32) {
+func (r *Registry) run(by caller, f *fetch, id uint32) {
 	defer close(f.done)
 	f.err = errors.New("it was not fetched") // should the parser panic
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	if f.schema, f.err = r.get(ctx, id); f.err == nil {
-		return
-	}
-	if !errors.Is(f.err, codec.ErrUnavailable) {
+	f.err = r.call(by, "fetching a schema from the schema registry", func(ctx context.Context) (err error) {
+		f.schema, err = r.get(ctx, id)
+		return err
+	})
+	if errors.Is(f.err, codec.ErrUnavailable) {
+		f.abandoned = by.context().Err() != nil
+	} else if f.err != nil {
 		f.until = r.now().Add(unknownFor)
 	}
 }

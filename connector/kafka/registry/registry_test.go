@@ -211,7 +211,7 @@ func TestUnknownIDsAreForgotten(t *testing.T) {
 		r.fetches[id] = &fetch{done: done, err: errors.New("unknown")}
 	}
 	r.fetches[1].err = nil
-	if _, err := r.schema(maxUnknown); err == nil {
+	if _, err := r.schema(caller{}, maxUnknown); err == nil {
 		t.Error("no error")
 	}
 	if r.fetches[1] == nil || len(r.fetches) != 2 {
