@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"path"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -58,15 +61,43 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 	if unlock == nil {
 		return fs, func() {}, nil
 	}
-	// Under the lock nobody else writes here.
-	if _, err := fs.RemoveStale(context.Background(), j.graph.Job, time.Now()); err != nil {
-		j.log.Warn("removing what a killed process left unfinished", "error", err)
-	}
+	endRemoval := removeStale(ctx, fs, j.graph.Job, j.log)
 	return fs, func() {
+		endRemoval()
 		if err := unlock(); err != nil {
 			j.log.Warn("unlocking the checkpoint directory", "error", err)
 		}
 	}, nil
+}
+
+// staleRemover is storage that can remove the temporary files of killed processes.
+type staleRemover interface {
+	RemoveStaleExcept(ctx context.Context, prefix, skip string, before time.Time) (int, error)
+}
+
+// removeStale removes the temporary files of killed processes from a job's directory,
+// which the caller has locked. The ledger grows with every attempt, so it is searched in
+// the background. Call end before unlocking: it gives that search cleanupWait to finish.
+func removeStale(ctx context.Context, dir staleRemover, job string, log *slog.Logger) (end func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	locked := time.Now()
+	remove := func(prefix, skip string) {
+		if _, err := dir.RemoveStaleExcept(ctx, prefix, skip, locked); err != nil && ctx.Err() == nil {
+			log.Warn("removing what a killed process left unfinished", "error", err)
+		}
+	}
+	remove(job, coord.LedgerName)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		remove(path.Join(job, coord.LedgerName), "")
+	}()
+	return func() {
+		pause(ctx, cleanupWait)
+		cancel()
+		<-done
+	}
 }
 
 // lock locks the job's directory, a standby as soon as it is free. Where there

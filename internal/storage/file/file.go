@@ -32,6 +32,10 @@ import (
 // a dot, so they never meet.
 const tempPrefix = ".tmp-"
 
+// ownTempPrefix marks the temporary files of this process. Modification times are too
+// coarse to distinguish them from the files of a process that has just been killed.
+var ownTempPrefix = fmt.Sprintf("%s%08x", tempPrefix, rand.Uint32())
+
 // Blobs is a storage below one directory.
 type Blobs struct {
 	dir string
@@ -155,7 +159,7 @@ func (b *Blobs) makeTemp(dir string, create func(temp string) error) (string, er
 		if err := b.makeDir(dir); err != nil {
 			return "", err
 		}
-		temp := filepath.Join(dir, fmt.Sprintf("%s%016x", tempPrefix, rand.Uint64()))
+		temp := filepath.Join(dir, fmt.Sprintf("%s%016x", ownTempPrefix, rand.Uint64()))
 		err := create(temp)
 		if err == nil {
 			return temp, nil
@@ -366,6 +370,12 @@ func (b *Blobs) removeEmpty(dir string) string {
 // far back that no write under way is hit. Directories that become empty go,
 // too. It returns how many files were deleted.
 func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
+	return b.RemoveStaleExcept(ctx, prefix, "", before)
+}
+
+// RemoveStaleExcept is RemoveStale that does not enter the subdirectory skip of prefix.
+// Neither method removes a file that this process is writing.
+func (b *Blobs) RemoveStaleExcept(ctx context.Context, prefix, skip string, before time.Time) (int, error) {
 	removed := 0
 	root := filepath.Join(b.dir, filepath.FromSlash(prefix))
 	err := filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {
@@ -375,7 +385,10 @@ func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if !e.Type().IsRegular() || !strings.HasPrefix(e.Name(), tempPrefix) {
+		if skip != "" && e.IsDir() && file == filepath.Join(root, skip) {
+			return fs.SkipDir
+		}
+		if !e.Type().IsRegular() || !strings.HasPrefix(e.Name(), tempPrefix) || strings.HasPrefix(e.Name(), ownTempPrefix) {
 			return nil
 		}
 		info, err := e.Info()

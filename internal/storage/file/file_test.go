@@ -371,3 +371,21 @@ func TestDeleteSparesLinkedDirectory(t *testing.T) {
 		t.Errorf("behind the link: %q, %v", got, err)
 	}
 }
+
+func TestRemoveStaleExceptSparesTheSubdirectoryAndWritesInProgress(t *testing.T) {
+	dir := t.TempDir()
+	b := file.New(dir)
+	for _, name := range []string{"job/ledger/.tmp-a", "job/chk-1/.tmp-b"} {
+		file := filepath.Join(dir, filepath.FromSlash(name))
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o777), os.WriteFile(file, nil, 0o666)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := b.Put(t.Context(), "job/a", func(io.Writer) error {
+		_, err := b.RemoveStaleExcept(t.Context(), "job", "ledger", time.Now().Add(time.Hour))
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	want(t, files(t, dir), "job", "job/a", "job/ledger", "job/ledger/.tmp-a")
+}
