@@ -19,6 +19,7 @@ type invocation struct {
 	own     *flag.FlagSet
 
 	entries       []config.Entry
+	keyErr        error // of the first malformed -D
 	configFile    string
 	rewind, fresh times
 	standby       bool
@@ -135,12 +136,14 @@ func (inv *invocation) times(target *times) func(string) {
 	return func(name string) { inv.flags.Var(target, name, "") }
 }
 
+// setKey keeps its error for parse, because package flag would quote the whole argument.
 func (inv *invocation) setKey(text string) error {
-	key, value, ok := strings.Cut(text, "=")
-	if !ok {
-		return fmt.Errorf("%q is not of the form KEY=VALUE", text)
+	entry, err := config.ParseAssignment(text)
+	if err == nil {
+		inv.entries = append(inv.entries, entry)
+	} else if inv.keyErr == nil {
+		inv.keyErr = err
 	}
-	inv.entries = append(inv.entries, config.Entry{Key: strings.TrimSpace(key), Text: value, Where: "-D"})
 	return nil
 }
 
@@ -154,13 +157,21 @@ func (inv *invocation) setAcceptLoss(text string) error {
 }
 
 func (inv *invocation) parse(args []string) error {
-	if err := inv.flags.Parse(splitD(args)); err != nil {
+	args = splitD(args)
+	err := inv.flags.Parse(args)
+	if inv.keyErr != nil {
+		return inv.keyErr
+	}
+	if err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return err
 		}
 		return errors.New(strings.Replace(err.Error(), "flag provided but not defined: -", "unknown flag -", 1))
 	}
 	if inv.flags.NArg() > 0 {
+		if i := len(args) - inv.flags.NArg(); i >= 2 && args[i-2] == "-D" && len(inv.entries) > 0 { // It may be a part of a password.
+			return fmt.Errorf("unexpected argument after -D %s; quote a value that contains spaces, and put no space after =", inv.entries[len(inv.entries)-1].Key)
+		}
 		return fmt.Errorf("unexpected argument %q; flags that follow it were not read", inv.flags.Arg(0))
 	}
 	allowed := []string{"text", "json"}
@@ -181,8 +192,8 @@ func splitD(args []string) []string {
 		if a == "--" {
 			return append(out, args[i:]...)
 		}
-		key, _, ok := strings.Cut(a, "=")
-		if ok && strings.HasPrefix(a, "-D") && strings.Contains(key, ".") {
+		key, _, _ := strings.Cut(a, "=")
+		if strings.HasPrefix(a, "-D") && strings.Contains(key, ".") {
 			out = append(out, "-D", a[2:])
 			continue
 		}

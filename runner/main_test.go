@@ -452,3 +452,21 @@ func TestGraphOfAJobThatCannotRunYet(t *testing.T) {
 		t.Errorf("stdout:\n%s\nstderr:\n%s", h.out.String(), h.err.String())
 	}
 }
+
+func TestMistypedAssignmentIsNotQuoted(t *testing.T) {
+	maker, _ := fake(finish)
+	for _, args := range [][]string{
+		{"-D", "kafka.sasl.password:SECRET"},
+		{"-D", "kafka.sasl.password:SECRET=="},
+		{"-D", "kafka.sasl.password SECRET"},
+		{"-D", "kafka.sasl.password", "SECRET"},
+		{"-D", "kafka.sasl.password=", "SECRET"},
+		{"-Dkafka.sasl.password:SECRET"},
+	} {
+		h := newHarness(buildPipe, maker)
+		code := h.run(append([]string{"run"}, args...))
+		if got := h.err.String(); code != exitUsage || strings.Contains(got, "SECRET") || !strings.Contains(got, "kafka.sasl.password") {
+			t.Errorf("%q: exit code %d, message %s", args, code, got)
+		}
+	}
+}

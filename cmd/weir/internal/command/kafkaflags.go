@@ -2,7 +2,6 @@ package command
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/kafkaconfig"
@@ -30,11 +29,11 @@ func (k *kafkaFlags) declare(f *flags) {
 func (k *kafkaFlags) settings(environ []string) (*kafkaconfig.Settings, error) {
 	var entries []config.Entry
 	for _, option := range k.options {
-		key, text, ok := strings.Cut(option, "=")
-		if !ok {
-			return nil, errors.New("the argument of -D is not of the form KEY=VALUE")
+		entry, err := config.ParseAssignment(option)
+		if err != nil {
+			return nil, err
 		}
-		entries = append(entries, config.Entry{Key: key, Text: text, Where: "-D"})
+		entries = append(entries, entry)
 	}
 	if k.servers != "" {
 		entries = append(entries, config.Entry{Key: config.KafkaBrokers, Text: k.servers, Where: "--bootstrap-servers"})
