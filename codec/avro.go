@@ -42,11 +42,7 @@ func Avro[T any]() (Codec[T], error) {
 	if loss == "" || err == nil && marshaler.VisibleAvroLoss(asElement) == "" {
 		return old, err
 	}
-	c, err := newFieldwise(old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
-	if f, ok := c.(fieldwise[T]); ok && old != nil {
-		return withFallback[T]{f}, nil
-	}
-	return c, err
+	return newFieldwise(old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
 }
 
 // LossyAvro returns the codec that Avro returned in releases that took a marshaler
@@ -67,20 +63,6 @@ func LossyAvro[T any]() (Codec[T], error) {
 		return c, err
 	}
 	return guarded[T]{c}, nil
-}
-
-// withFallback also decodes the bytes of earlier releases. Records in a topic or a file
-// carry no format that would identify them.
-type withFallback[T any] struct{ fieldwise[T] }
-
-func (c withFallback[T]) Decode(src []byte) (T, error) {
-	v, err := c.fieldwise.Decode(src)
-	if err != nil {
-		if old, oldErr := c.lossy.Decode(src); oldErr == nil {
-			return old, nil
-		}
-	}
-	return v, err
 }
 
 // libraryAvro returns the codec of the Avro library for a type that inspect has

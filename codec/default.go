@@ -27,7 +27,8 @@ import (
 // if the struct has other fields. A type that holds such a struct at any depth is
 // stored as Avro in which each embedded field is a field of its own; so is a type
 // in which a field hides one of an embedded struct, or that embeds a pointer, which may
-// be nil. Resolve reads what Lossy has written for these types.
+// be nil. Resolve reads what Lossy has written for these types, and so does Decode
+// for bytes that are invalid in the new encoding.
 //
 // A nil slice or map may decode as an empty one, and a pointer to a nil pointer, slice
 // or map as a nil pointer.

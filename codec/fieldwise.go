@@ -34,7 +34,25 @@ func newFieldwise[T any](lossy Codec[T], lossyName, loss string) (Codec[T], erro
 	if err != nil {
 		return nil, err
 	}
-	return fieldwise[T]{root, format, lossy}, nil
+	c := fieldwise[T]{root, format, lossy}
+	if lossy == nil {
+		return c, nil
+	}
+	return withFallback[T]{c}, nil
+}
+
+// withFallback also decodes the bytes of earlier releases. Records in a topic or a file
+// carry no format that would identify them.
+type withFallback[T any] struct{ fieldwise[T] }
+
+func (c withFallback[T]) Decode(src []byte) (T, error) {
+	v, err := c.fieldwise.Decode(src)
+	if err != nil {
+		if old, oldErr := c.lossy.Decode(src); oldErr == nil {
+			return old, nil
+		}
+	}
+	return v, err
 }
 
 func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
@@ -133,7 +151,8 @@ func wrappedDefault[T any](c Codec[T]) (f fieldwise[T], ok bool) {
 		return f, false
 	}
 	inner, _ := For[T]() // After an error it is nil.
-	f, ok = inner.(fieldwise[T])
+	w, ok := inner.(withFallback[T])
+	f = w.fieldwise
 	return f, ok && f.format == c.Format()
 }
 
