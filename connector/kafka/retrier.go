@@ -23,7 +23,7 @@ func (c *client) newRetrier(ctx context.Context, operation string) retrier {
 	return retrier{c, connector.NewRetry(ctx, operation)}
 }
 
-// end clears the report. If the loop has failed, its error tells the cause.
+// end clears the report. If the loop has failed, its error names the cause.
 func (r retrier) end() { r.report.Succeeded() }
 
 // try sends a request. It repeats the request while a broker refuses the login or the

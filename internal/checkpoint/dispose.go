@@ -54,7 +54,7 @@ func Dispose(ctx context.Context, o Opener, path string, dirs ...Directory) erro
 // checkpoint directory home, would resume from the savepoint at path.
 func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Directory) error {
 	needed := func(job string) error {
-		return fmt.Errorf("%s is not deleted: the same command of job %s goes on from it. Keep it until that job has completed a checkpoint", path, job)
+		return fmt.Errorf("%s is not deleted: the same command of job %s resumes from it. Keep it until that job has completed a checkpoint", path, job)
 	}
 	for _, d := range dirs {
 		job, err := d.resumesFrom(ctx, o, path)
@@ -70,7 +70,7 @@ func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Dire
 	}
 	job, err := resumesInHome(ctx, o, home, path)
 	if err != nil {
-		return fmt.Errorf("%s is not deleted: whether the job that wrote the savepoint would go on from it is not known: %w. "+
+		return fmt.Errorf("%s is not deleted: whether the job that wrote the savepoint would resume from it is not known: %w. "+
 			"Name its directory with weir savepoint --dispose PATH --checkpoint-dir DIR", path, err)
 	}
 	if job != "" {

@@ -65,7 +65,7 @@ func (l *ledger) expand(ctx context.Context) error {
 }
 
 // loadSummaryLocked reads the summary and the window of records after it. complete
-// is false if there is no usable summary or the ledger may go on after the window.
+// is false if there is no usable summary or the ledger may continue after the window.
 func (l *ledger) loadSummaryLocked(ctx context.Context) (complete bool, err error) {
 	name := path.Join(l.dir, summaryName)
 	data, err := l.blobs.Get(ctx, name)

@@ -34,7 +34,7 @@ type Timeline struct {
 	// written, if that is another one: it was renamed or copied.
 	WrittenAs string `json:"written_as,omitempty"`
 	// LedgerDamage names a missing or corrupt record that the ledger's summary
-	// covers. Starts go on, but Attempts holds only what the summary keeps.
+	// covers. Starts still succeed, but Attempts holds only what the summary keeps.
 	LedgerDamage string `json:"ledger_damage,omitempty"`
 	// Lineage is the one that the next start carries on.
 	Lineage string `json:"lineage"`

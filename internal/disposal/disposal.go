@@ -41,7 +41,7 @@ func CheckRunning(ctx context.Context, processes []discovery.Entry, path string,
 			}
 			from, done := c.Latest.Restored, c.Latest.Completed
 			if from != nil && checkpoint.SamePlace(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
-				return fmt.Errorf("%s is not deleted: job %s, which runs and has completed no checkpoint since it began from it, goes on from it", path, j.Name)
+				return fmt.Errorf("%s is not deleted: job %s, which runs and has completed no checkpoint since it began from it, needs it to resume", path, j.Name)
 			}
 		}
 	}

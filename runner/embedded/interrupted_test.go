@@ -115,7 +115,7 @@ func TestCheckpointThatTimesOutFailsTheJobAndLeavesNoFiles(t *testing.T) {
 		wantError(t, err, "timed out")
 		elapse(40 * time.Second)
 		want(t, "files left", snapshotFiles(t, blobs))
-		if text := log.String(); !strings.Contains(text, "cannot go on until its code returns") || !strings.Contains(text, "task other/0 to end") {
+		if text := log.String(); !strings.Contains(text, "cannot continue until its code returns") || !strings.Contains(text, "task other/0 to end") {
 			t.Errorf("log:\n%s", text)
 		}
 		gate.Open()

@@ -76,7 +76,7 @@ func (j *Job) reportWait(w *endWait) {
 	}
 	if !w.stopping {
 		w.nextReport = w.waited + failureReportInterval
-		j.log.Warn("the attempt has ended, but the job cannot go on until its code returns", "for", w.describe(j.health),
+		j.log.Warn("the attempt has ended, but the job cannot continue until its code returns", "for", w.describe(j.health),
 			"waited", w.waited, "cause", context.Cause(w.attempt.ctx))
 		return
 	}

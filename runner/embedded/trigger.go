@@ -33,7 +33,7 @@ func (j *Job) Savepoint(ctx context.Context, dir string) (path string, err error
 
 // StopWithSavepoint ends the job with a savepoint below dir: sources stop, the
 // savepoint is taken, what it holds for sinks is committed, and Run returns
-// nil. The same command goes on from it. If the stop makes no progress for
+// nil. The same command resumes from it. If the stop makes no progress for
 // Options.StopTimeout, it and Run return an error that wraps ErrStopStalled.
 // Otherwise it is like Savepoint.
 func (j *Job) StopWithSavepoint(ctx context.Context, dir string) (path string, err error) {
