@@ -24,8 +24,8 @@ import (
 // uint64 and uint are the long of the same bits.
 //
 // As in Go, a field shadows a field of the same name in an embedded struct; the
-// shadowed field is not written. A nil embedded pointer is written as zero fields. For
-// keeps both.
+// shadowed field is not written. For keeps it. A nil embedded pointer is written as
+// zero fields.
 //
 // Where the encoding of earlier releases lost a visible field, as it did of
 // struct{ time.Time; N int }, another encoding is used: an embedded field is a field

@@ -88,5 +88,4 @@ func TestOldStateKeepsTheFieldsOfAnEmbeddedPointer(t *testing.T) {
 	)
 	readAs(t, Lossy[v1], v1{&Base{1}, 2}, v1{&Base{1}, 2})
 	readAs(t, Lossy[v1], v1{&Base{1}, 2}, v2{&Base{1}, 2, 0})
-	readAs(t, For[v1], v1{nil, 2}, v2{nil, 2, 0})
 }

@@ -26,12 +26,13 @@ import (
 // A marshaler that a struct only inherits from an embedded field does not count
 // if the struct has other fields. A type that holds such a struct at any depth is
 // stored as Avro in which each embedded field is a field of its own; so is a type
-// in which a field hides one of an embedded struct, or that embeds a pointer, which may
-// be nil. Resolve reads what Lossy has written for these types, and so does Decode
+// in which a field hides one of an embedded struct.
+// Resolve reads what Lossy has written for these types, and so does Decode
 // for bytes that are invalid in the new encoding.
 //
 // A nil slice or map may decode as an empty one, and a pointer to a nil pointer, slice
-// or map as a nil pointer.
+// or map as a nil pointer. In all other types than those above, a nil embedded pointer
+// decodes as a pointer to a zero struct; give the field a name if nil has a meaning.
 //
 // A type is refused if part of its values would be lost: struct fields that
 // are not exported, interfaces, channels, functions. A field tagged avro:"-" is

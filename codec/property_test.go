@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"net/url"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -69,16 +68,7 @@ func subjectOf[T any]() subject {
 
 func TestEveryGeneratedTypeRoundTripsOrIsRefused(t *testing.T) {
 	t.Parallel()
-	// The generated types embed a plain pointer only beside a marshaler.
-	type (
-		embedsPointer struct {
-			*Plain
-			X int
-		}
-		holdsEmbedders struct{ All []embedsPointer }
-	)
-	byHand := []generatedType{{subjectOf[embedsPointer], true}, {subjectOf[holdsEmbedders], true}}
-	for i, g := range slices.Concat(generated, byHand) {
+	for i, g := range generated {
 		s := g.subject()
 		t.Run(s.typ.Name(), func(t *testing.T) {
 			if (s.err == nil) != g.storable {

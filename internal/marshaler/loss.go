@@ -16,8 +16,7 @@ func AvroLoss(t reflect.Type) string {
 }
 
 // VisibleAvroLoss is AvroLoss for the fields that are visible by Go's rules: a
-// field of an embedded struct that a shallower field shadows does not count. Nor
-// does it count that a nil embedded pointer is written as zero fields.
+// field of an embedded struct that a shallower field shadows does not count.
 func VisibleAvroLoss(t reflect.Type) string {
 	return (&walker{tag: "avro", seen: map[visit]bool{}, visibleOnly: true}).root(t)
 }
@@ -176,9 +175,6 @@ func (w *walker) fields(t reflect.Type, at place, names map[string]field, outer 
 				in.opaque = in.path
 			}
 			loss = w.fields(inner, in, names, append(slices.Clip(outer), t))
-			if loss == "" && w.tag == "avro" && !w.visibleOnly && f.Type.Kind() == reflect.Pointer {
-				loss = in.path + " is an embedded pointer, which is not nil after decoding"
-			}
 		case !f.IsExported() && at.opaque != "":
 			loss = at.opaque + " is embedded, so its marshaler is not called and its unexported fields are left out"
 		case w.visibleOnly && len(outer) > 0 && w.shadowed(outer[0], cmp.Or(name, f.Name), name != "", len(outer)):
