@@ -209,6 +209,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) (err error) {
 		if _, o.overdue, err = o.store.AdvanceEventTime(o.wm, 0, o.fire); err != nil {
 			return err
 		}
+		// A subtask without due timers passes the watermark on too, or it would hold back the next stage.
+		o.overdue = o.overdue || c.Restore.Interrupted
 		if c.Subtask == 0 {
 			c.Logger.Debug("restored the watermark; records of windows that it has closed are late", "watermark", o.wm)
 		}
@@ -397,7 +399,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Advance(wm int64, budget int) (bool,
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Snapshot(*stage.Barrier) (stage.Part, error) {
-	return stage.Part{Keyed: newKeyedPart[K](o.store), Watermark: storedWatermark(o.wm)}, nil
+	return stage.Part{Keyed: newKeyedPart[K](o.store), Watermark: storedWatermark(o.wm), Interrupted: o.overdue}, nil
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Close() error {

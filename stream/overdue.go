@@ -2,6 +2,7 @@ package stream
 
 import (
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/backend/heap"
 	"github.com/weirstream/weir/internal/entry"
@@ -10,6 +11,45 @@ import (
 
 // This file implements stage.Interruptible for the keyed operators. An operator is overdue
 // while it has event timers at or before its watermark that have not fired yet.
+
+// dueWatermarks holds the watermarks whose timers have not all fired yet.
+type dueWatermarks struct {
+	pending []int64 // ascending
+	// last is the newest watermark before the final one, if known is true.
+	last  int64
+	known bool
+}
+
+func (d *dueWatermarks) add(wm int64) {
+	d.pending = append(d.pending, wm)
+	if wm < math.MaxInt64 {
+		d.last, d.known = wm, true
+	}
+}
+
+// reached notes that all timers up to wm have fired.
+func (d *dueWatermarks) reached(wm int64) {
+	d.pending = slices.DeleteFunc(d.pending, func(p int64) bool { return p <= wm })
+}
+
+func (d *dueWatermarks) overdue() bool { return len(d.pending) > 0 }
+
+// firing returns the watermark that has made a timer due, which is what the timer would see
+// in an uninterrupted advance. A periodic timer, for example, stops at the final watermark.
+func (d *dueWatermarks) firing(at, newest int64) int64 {
+	if i, _ := slices.BinarySearch(d.pending, at); i < len(d.pending) {
+		return d.pending[i]
+	}
+	return newest
+}
+
+// stored returns the watermark for a snapshot.
+func (d *dueWatermarks) stored() *int64 {
+	if !d.known {
+		return nil
+	}
+	return storedWatermark(d.last)
+}
 
 // fireCurrentKey fires the event timers of the current key up to and including wm.
 func fireCurrentKey[K comparable](s *heap.Store[K], cur *entry.Cursor, wm int64, fire func(at int64) error) error {
@@ -27,11 +67,18 @@ func fireCurrentKey[K comparable](s *heap.Store[K], cur *entry.Cursor, wm int64,
 
 // Announce implements stage.Interruptible.
 func (o *keyedOp[K, In, Out, P]) Announce(wm int64) {
-	o.ctx.wm, o.overdue = max(o.ctx.wm, wm), o.eventTimers
+	if wm <= o.ctx.wm {
+		return
+	}
+	if o.ctx.wm = wm; o.eventTimers {
+		o.watermarks.add(wm)
+	}
 }
 
 // Overdue implements stage.Interruptible.
-func (o *keyedOp[K, In, Out, P]) Overdue() (wm int64, overdue bool) { return o.ctx.wm, o.overdue }
+func (o *keyedOp[K, In, Out, P]) Overdue() (wm int64, overdue bool) {
+	return o.ctx.wm, o.watermarks.overdue()
+}
 
 // fireOverdue fires the overdue timers of the keys of a bound batch.
 func (o *keyedOp[K, In, Out, P]) fireOverdue(records int) (err error) {

@@ -280,8 +280,7 @@ type keyedOp[K comparable, In, Out any, P Processor[K, In, Out]] struct {
 	guard timerGuard
 	// eventTimers is true if the function declares event timers.
 	eventTimers bool
-	// overdue is true while event timers up to ctx.wm have yet to fire.
-	overdue bool
+	watermarks  dueWatermarks
 }
 
 func (o *keyedOp[K, In, Out, P]) Input() any { return o }
@@ -304,7 +303,7 @@ func (o *keyedOp[K, In, Out, P]) Open(c *stage.Context) (err error) {
 		o.guard.limit = *limit
 	}
 	o.eventTimers = slices.Contains(o.reg.TimerDomains(), entry.EventTime)
-	if c.Restore != nil && c.Restore.Watermark != nil && !c.Batch {
+	if c.Restore != nil && c.Restore.Interrupted && !c.Batch {
 		o.Announce(*c.Restore.Watermark)
 	}
 	return o.initialize()
@@ -318,7 +317,7 @@ func (o *keyedOp[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 		o.guard.observe(b.Times)
 	}
 	o.runs = keyCode
-	if o.overdue {
+	if o.watermarks.overdue() {
 		if err := o.fireOverdue(len(b.Vals)); err != nil {
 			return err
 		}
@@ -348,11 +347,14 @@ func (o *keyedOp[K, In, Out, P]) failKey(err error) error {
 }
 
 func (o *keyedOp[K, In, Out, P]) Advance(wm int64, budget int) (bool, error) {
-	o.ctx.wm, o.ctx.domain, o.runs = max(o.ctx.wm, wm), EventTime, keyCode
+	o.Announce(wm)
+	o.ctx.domain, o.runs = EventTime, keyCode
 	o.guard.begin(&o.cur, entry.EventTime, wm)
 	_, more, err := o.store.AdvanceEventTime(wm, budget, o.fire)
 	o.guard.end(&o.cur, more)
-	o.runs, o.overdue = noCode, o.eventTimers && (more || wm < o.ctx.wm)
+	if o.runs = noCode; !more {
+		o.watermarks.reached(wm)
+	}
 	return more, err
 }
 
@@ -378,7 +380,12 @@ func (o *keyedOp[K, In, Out, P]) onTimer(at int64) error {
 		o.fired = o.store.Tick()
 	}
 	o.ctx.key, o.ctx.time, o.guard.firing = o.store.Key(), at, at
+	newest := o.ctx.wm
+	if o.ctx.domain == EventTime {
+		o.ctx.wm = o.watermarks.firing(at, newest)
+	}
 	err := o.hooks.onTimer.OnTimer(&o.ctx, time.UnixMilli(at).UTC())
+	o.ctx.wm = newest
 	if err == nil {
 		err = o.guard.check()
 	}
@@ -393,8 +400,8 @@ func (o *keyedOp[K, In, Out, P]) Snapshot(b *stage.Barrier) (stage.Part, error) 
 	if err == nil {
 		p.Keyed = newKeyedPart(o.store, o.reg.FreezeRaw()...)
 	}
-	if o.overdue {
-		p.Watermark = storedWatermark(o.ctx.wm)
+	if o.eventTimers {
+		p.Watermark, p.Interrupted = o.watermarks.stored(), o.watermarks.overdue()
 	}
 	return p, err
 }

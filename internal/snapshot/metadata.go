@@ -126,6 +126,8 @@ type Subtask struct {
 	// Watermark is the event time of the subtask, the bound for lateness
 	// after a restore, and up to which timers are due; nil if the operator keeps none.
 	Watermark *int64 `json:"watermark,omitempty"`
+	// Interrupted is true if timers up to Watermark had yet to fire.
+	Interrupted bool `json:"interrupted,omitempty"`
 	// Ended tells that the subtask's input had ended and been processed.
 	Ended bool `json:"ended,omitempty"`
 }

@@ -133,6 +133,8 @@ type Part struct {
 	// Committables made at this barrier.
 	Committables [][]byte
 	Watermark    *int64
+	// Interrupted is true if timers up to Watermark have yet to fire.
+	Interrupted bool
 	// Ended tells that all input lies before the barrier, and is processed.
 	Ended bool
 	// Keyed is the keyed state, nil if the operator has none.
@@ -257,6 +259,8 @@ type Restore struct {
 	SplitFormat *codec.Format
 	// Watermark is the minimum over the old subtasks, nil if none was stored.
 	Watermark *int64
+	// Interrupted is true if every subtask must resume an advance to Watermark.
+	Interrupted bool
 	// Ended tells that the input had ended: in all subtasks, or at an equal
 	// parallelism in this one.
 	Ended bool

@@ -135,7 +135,7 @@ func (r *restored) restoreFor(ctx context.Context, n *graph.Node, subtask, paral
 	}
 	out.Lists = state.Redistribute(lists, parallelism)[subtask]
 	if r.sourcesKnown {
-		out.Watermark = lowestWatermark(op)
+		out.Watermark, out.Interrupted = lowestWatermark(op), interrupted(op)
 	}
 	if r.share && len(op.Subtasks) == parallelism && len(op.States) == r.stored(n.ID) {
 		out.Chain = &op.Subtasks[subtask]
@@ -192,6 +192,14 @@ func ended(op *snapshot.Operator, subtask, parallelism int) bool {
 		return op.Subtasks[subtask].Ended
 	}
 	return len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Ended })
+}
+
+// interrupted reports whether a snapshot was taken during an advance of event time that all
+// subtasks can resume. In at-least-once mode a subtask may have been far behind the others,
+// so the lowest watermark is a safe target only if every subtask has one.
+func interrupted(op *snapshot.Operator) bool {
+	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted }) &&
+		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
 }
 
 func lowestWatermark(op *snapshot.Operator) *int64 {

@@ -155,6 +155,65 @@ func TestInterruptedFiringGivesEachKeyTheSameResults(t *testing.T) {
 	}
 }
 
+// ticker emits every millisecond of event time until the input ends.
+type ticker struct{ timers state.Timers }
+
+func (f ticker) Process(c *stream.Ctx[int, string], _ int) error {
+	return f.timers.SetMillis(c.Millis() + 1)
+}
+
+func (f ticker) OnTimer(c *stream.Ctx[int, string], at time.Time) error {
+	if c.Watermark() == watermark.End {
+		return nil
+	}
+	c.Emit(fmt.Sprint(c.Key(), ":", at.UnixMilli()))
+	return f.timers.SetMillis(at.UnixMilli() + 1)
+}
+
+func TestOverdueTimersSeeTheWatermarkThatMadeThemDue(t *testing.T) {
+	t.Parallel()
+	virtualTest(t, "periodic timer", func(t *testing.T) {
+		out, dir := collect.NewExactlyOnce[string](), t.TempDir()
+		for finished := false; !finished; {
+			o := embedded.Options{Parallelism: 1, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Second}}
+			finished = runFor(t, jobtest.Job(t, o, func(j *stream.Job) {
+				in := stream.KeyBy(jobtest.Script(j, "in", jobtest.R(0, 0), jobtest.WM[int](500)), func(v int) int { return v })
+				ticks := stream.Process(in, "op", func(r *state.Registry) ticker { return ticker{state.EventTimers(r)} })
+				stream.To(slowConsumer(ticks, 20*ms), "out", out)
+			}), 4*time.Second)
+		}
+		if out.Len() != 500 {
+			t.Errorf("%d ticks, want 500", out.Len())
+		}
+	})
+}
+
+// Only one subtask of the first window has results, so the other one is never overdue.
+func TestInterruptedFiringResumesInEverySubtask(t *testing.T) {
+	t.Parallel()
+	virtualTest(t, "two windows", func(t *testing.T) {
+		tp, out, dir := &topic{}, collect.NewExactlyOnce[int64](), t.TempDir()
+		base := time.Now()
+		for i := range 601 {
+			tp.put(0, base.Add(time.Duration(i)*ms))
+		}
+		for _, d := range []time.Duration{3 * time.Second, time.Minute} {
+			o := embedded.Options{Parallelism: 2, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Second}}
+			runFor(t, jobtest.Job(t, o, func(j *stream.Job) {
+				in := stream.From(j, "in", tp, watermark.Bounded(0, func(at time.Time) time.Time { return at }))
+				first := stream.Aggregate(stream.KeyBy(in, func(time.Time) int { return 0 }), "first", window.Tumbling(ms), agg.Count[time.Time](),
+					func(int, window.Span, int64) string { return "" })
+				second := stream.Aggregate(stream.KeyBy(slowConsumer(first, 20*ms), func(string) int { return 0 }), "second", window.Tumbling(500*ms),
+					agg.Count[string](), func(_ int, _ window.Span, n int64) int64 { return n })
+				stream.To(second, "out", out)
+			}), d)
+		}
+		if got := out.Values(); !slices.Equal(got, []int64{500}) {
+			t.Errorf("got %v, want one window of 500", got)
+		}
+	})
+}
+
 func TestInterruptedFiringResumesOnAQuietTopic(t *testing.T) {
 	t.Parallel()
 	for name, operator := range firingOperators() {

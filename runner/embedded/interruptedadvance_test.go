@@ -1,0 +1,18 @@
+package embedded
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/internal/snapshot"
+)
+
+func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
+	ahead := snapshot.Subtask{Watermark: new(int64(100)), Interrupted: true}
+	op := &snapshot.Operator{Subtasks: []snapshot.Subtask{ahead, {Watermark: new(int64(10))}}}
+	if !interrupted(op) || *lowestWatermark(op) != 10 {
+		t.Errorf("resumed: %t, to %d; want true and 10", interrupted(op), *lowestWatermark(op))
+	}
+	if op.Subtasks[1].Watermark = nil; interrupted(op) {
+		t.Error("the advance is resumed although a subtask had no watermark")
+	}
+}
