@@ -226,7 +226,7 @@ func (p *Program) redacting() *Program {
 type redactingWriter struct{ io.Writer }
 
 func (w redactingWriter) Write(b []byte) (int, error) {
-	if _, err := io.WriteString(w.Writer, redact.Text(string(b))); err != nil {
+	if _, err := w.Writer.Write([]byte(redact.Text(string(b)))); err != nil {
 		return 0, err
 	}
 	return len(b), nil
