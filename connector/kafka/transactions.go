@@ -203,6 +203,7 @@ func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransacti
 func (e *ender) askAll(ctx context.Context, what string, ask func() error) error {
 	r := e.newRetrier(ctx, "listing Kafka transactions")
 	defer r.end()
+	var last error
 	for {
 		err := r.try(ctx, func(context.Context) error { return ask() })
 		if err == nil {
@@ -211,7 +212,10 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 		if isAnswer(err) {
 			return e.config.refused(err)
 		}
-		if pause(ctx, retryPause) {
+		if ctx.Err() != nil && last != nil {
+			err = last // The end of the context has cut this request short, which hides the cause.
+		}
+		if last = err; pause(ctx, retryPause) {
 			continue
 		}
 		interrupted := e.config.interrupted(ctx, err)
