@@ -36,6 +36,8 @@ type fetcher[T any] struct {
 	limit  decodelimit.Limit
 
 	warning splitreader.PanicWarning
+	// warned holds the messages of Part.Warn that have been logged.
+	warned map[string]bool
 }
 
 // reading is a split and, once it was opened, what reads it.
@@ -155,6 +157,7 @@ func (f *fetcher[T]) explain(r *reading[T], err error) error {
 func (f *fetcher[T]) part(r *reading[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
 	p.warning = &f.warning
+	p.warn = func(message string) { f.warnOnce(message, p.Path) }
 	failing := p.undecodable
 	p.undecodable = func(position int64, raw []byte, err error) error {
 		switch {
@@ -173,6 +176,17 @@ func (f *fetcher[T]) part(r *reading[T]) *Part {
 		return nil
 	}
 	return p
+}
+
+func (f *fetcher[T]) warnOnce(message, path string) {
+	if f.warned[message] {
+		return
+	}
+	if f.warned == nil {
+		f.warned = map[string]bool{}
+	}
+	f.warned[message] = true
+	f.log.Warn(message, "file", path)
 }
 
 // finish ends a split with the batch.

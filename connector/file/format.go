@@ -42,6 +42,7 @@ type Part struct {
 	compression Compression
 	undecodable func(position int64, raw []byte, err error) error
 	warning     *splitreader.PanicWarning // nil: none
+	warn        func(message string)      // nil: none
 }
 
 // NewPart is for tests of formats: a part of a file of a storage, from whose
@@ -91,6 +92,14 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 // raw what is known of its bytes.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
 	return p.undecodable(position, raw, err)
+}
+
+// Warn logs a warning with the name of the file. A subtask logs each message once, however
+// many files give rise to it, so the message must not contain the name or a position.
+func (p *Part) Warn(message string) {
+	if p.warn != nil {
+		p.warn(message)
+	}
 }
 
 // ReaderAtCloser reads anywhere until it is closed.
