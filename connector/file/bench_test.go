@@ -177,11 +177,13 @@ func BenchmarkDecoded(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			b.SetBytes(int64(js.Len()))
 			b.ReportAllocs()
+			before := cpu(b)
 			for b.Loop() {
 				if n := c.read(path); n != 500_000 {
 					b.Fatal(n)
 				}
 			}
+			b.ReportMetric(float64(cpu(b)-before)/float64(b.N)/500_000, "cpu-ns/record")
 		})
 	}
 }

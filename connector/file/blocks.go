@@ -1,7 +1,6 @@
 package file
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +15,7 @@ const (
 
 // blocks cuts a part into blocks of whole lines.
 type blocks struct {
-	part  *Part
+	*text
 	file  io.ReadCloser
 	buf   []byte
 	limit int // of a line, in bytes
@@ -31,63 +30,77 @@ type blocks struct {
 // openBlocks goes to the first line of the part. A line belongs to the part in
 // which it begins.
 func openBlocks(p *Part, size, limit int) (*blocks, error) {
-	b := &blocks{part: p, buf: make([]byte, size), limit: limit, at: p.Next, to: p.To}
-	seeking := p.Next == Begin && p.From > 0
-	if p.Next == Begin {
-		b.at = p.From
-	}
-	if seeking {
-		b.at-- // a line begins here if the byte before ends one
-	}
-	var err error
-	if b.file, err = p.Open(b.at); err != nil {
+	t, err := openText(p, false)
+	if err != nil {
 		return nil, err
 	}
-	switch {
-	case seeking:
-		err = b.skipLine()
-	case b.at == 0:
-		err = b.skipMark()
-	}
-	if err != nil {
-		return nil, errors.Join(err, b.file.Close())
+	b := &blocks{text: t, buf: make([]byte, size), limit: limit}
+	if err := b.enterPart(t.mark); err != nil {
+		return nil, errors.Join(err, b.close())
 	}
 	return b, nil
+}
+
+// enterPart goes to the part's position or first line. first is where the file's records begin.
+func (b *blocks) enterPart(first int64) error {
+	p, unit := b.part, int64(b.unit())
+	b.to = p.To
+	if p.From == 0 && p.To > 0 && first == b.mark {
+		b.to = max(b.to, first+1) // The first line begins with its mark.
+	}
+	from := p.Next
+	switch {
+	case from == Begin && p.From > 0 && p.From <= b.mark && first == b.mark:
+		from = first + 1
+	case from == Begin && p.From <= first:
+		return b.moveTo(first)
+	case from == Begin:
+		from = p.From
+	case from <= first:
+		return b.moveTo(first)
+	case unit == 1:
+		return b.moveTo(from)
+	}
+	// A line begins at from if the code unit before it ends one. Stored positions in UTF-16
+	// take this path too, because earlier versions cut lines inside of code units.
+	if err := b.moveTo((from - 1) / unit * unit); err != nil {
+		return err
+	}
+	return b.skipLine()
+}
+
+// moveTo continues at an offset of the content.
+func (b *blocks) moveTo(offset int64) (err error) {
+	if ahead := offset - b.at; b.file != nil && ahead >= 0 && ahead <= int64(b.filled-b.line) {
+		b.take(int(ahead))
+		return nil
+	}
+	if err := b.close(); err != nil {
+		return err
+	}
+	b.at, b.line, b.filled, b.atEOF = offset, 0, 0, false
+	b.file, err = b.seek(offset)
+	return err
 }
 
 // skipLine goes behind the next end of a line.
 func (b *blocks) skipLine() error {
 	for {
-		if i := bytes.IndexByte(b.buf[b.line:b.filled], '\n'); i >= 0 {
-			b.line += i + 1
-			b.at += int64(i) + 1
+		if i := b.index(b.buf[b.line:b.filled], b.eol); i >= 0 {
+			b.take(i + b.unit())
 			return nil
 		}
-		b.at += int64(b.filled - b.line)
-		b.line, b.filled = 0, 0
-		if b.atEOF || b.at >= b.to { // none begins in this part
+		if b.atEOF {
+			b.take(b.filled - b.line)
+			return nil
+		}
+		if b.take(b.floor(b.filled - b.line)); b.at >= b.to { // none begins in this part
 			return nil
 		}
 		if err := b.fill(); err != nil {
 			return err
 		}
 	}
-}
-
-var byteOrderMark = []byte("\xef\xbb\xbf")
-
-// skipMark skips a byte order mark.
-func (b *blocks) skipMark() error {
-	for b.filled < len(byteOrderMark) && !b.atEOF {
-		if err := b.fill(); err != nil {
-			return err
-		}
-	}
-	if bytes.HasPrefix(b.buf[:b.filled], byteOrderMark) {
-		b.line, b.at = len(byteOrderMark), int64(len(byteOrderMark))
-		b.to = max(b.to, b.at+1) // the first line begins with its mark
-	}
-	return nil
 }
 
 // fill reads more, making room for it first.
@@ -124,15 +137,16 @@ func (b *blocks) fill() error {
 func (b *blocks) next() (block []byte, at int64, err error) {
 	searched := 0
 	for b.at < b.to {
-		if i := bytes.LastIndexByte(b.buf[b.line+searched:b.filled], '\n'); i >= 0 {
-			return b.take(searched + i + 1)
+		at, have := b.at, b.filled-b.line
+		if end := b.lastEnd(b.buf[b.line+searched : b.filled]); end > 0 {
+			return b.take(searched + end), at, nil
 		}
-		searched = b.filled - b.line
+		searched = b.floor(have)
 		switch {
-		case searched > b.limit:
+		case have-b.unit() > b.limit:
 			return nil, 0, b.tooLong()
-		case b.atEOF && searched > 0:
-			return b.take(searched)
+		case b.atEOF && have > 0:
+			return b.take(have), at, nil
 		case b.atEOF:
 			return nil, 0, io.EOF
 		}
@@ -143,15 +157,52 @@ func (b *blocks) next() (block []byte, at int64, err error) {
 	return nil, 0, io.EOF
 }
 
-func (b *blocks) take(n int) ([]byte, int64, error) {
-	block, at := b.buf[b.line:b.line+n], b.at
+// errTooLong is peekLine's error for a line that ends beyond the limit.
+var errTooLong = errors.New("too long")
+
+// peekLine returns, without consuming it, the line that begins offset bytes after the current
+// position, and the offset of the following line; io.EOF if there is none. The line has no
+// end, and is valid until the next call.
+func (b *blocks) peekLine(offset int) (line []byte, next int, err error) {
+	for searched := offset; ; {
+		have := b.buf[b.line:b.filled]
+		end := len(have)
+		i := b.index(have[searched:], b.eol)
+		if next = end; i >= 0 {
+			end = searched + i
+			next = end + b.unit()
+		}
+		switch {
+		case end-b.unit() > b.limit:
+			return nil, 0, errTooLong
+		case i >= 0, b.atEOF && end > offset:
+			return b.trimCR(have[offset:end]), next, nil
+		case b.atEOF:
+			return nil, 0, io.EOF
+		}
+		searched = b.floor(end)
+		if err := b.fill(); err != nil {
+			return nil, 0, err
+		}
+	}
+}
+
+// take consumes n bytes of the buffer.
+func (b *blocks) take(n int) []byte {
+	block := b.buf[b.line : b.line+n]
 	b.line += n
 	b.at += int64(n)
-	return block, at, nil
+	return block
 }
 
 func (b *blocks) tooLong() error {
 	return fmt.Errorf("the line at offset %d is longer than %d bytes; file.MaxLine raises the limit, if these are lines at all", b.at, b.limit)
 }
 
-func (b *blocks) close() error { return b.file.Close() }
+func (b *blocks) close() error {
+	file := b.file
+	if b.file = nil; file == nil {
+		return nil
+	}
+	return file.Close()
+}

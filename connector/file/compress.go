@@ -23,7 +23,9 @@ type Compression int
 const (
 	// BySuffix takes .gz and .gzip for Gzip, .zst and .zstd for Zstd, .bz2 for
 	// Bzip2, and fails at suffixes of other programs that compress, such as .xz.
-	// Everything else is Uncompressed. It is the default.
+	// Lines, LinesOf, JSONLines and CSV also recognize the three by their content,
+	// whatever the name, and refuse archives and other compressions. Everything
+	// else is Uncompressed. It is the default.
 	BySuffix Compression = iota
 	// Uncompressed files are read as they are.
 	Uncompressed
@@ -63,6 +65,9 @@ func (c Compression) of(name string) Compression {
 // to the offset but through what lies before it.
 func (c Compression) open(p *Part, offset int64) (io.ReadCloser, error) {
 	if c == unknown {
+		if ext := strings.ToLower(path.Ext(p.Path)); ext == ".zip" || ext == ".7z" {
+			return nil, connector.Fatal(fmt.Errorf("it is a %s archive; unpack it first, or leave it out with file.Ignore; file.Compressed(file.Uncompressed) reads it as it is", ext[1:]))
+		}
 		return nil, connector.Fatal(fmt.Errorf("files in %s are not decompressed; file.Ignore leaves them out, file.Compressed(file.Uncompressed) reads them as they are", path.Ext(p.Path)))
 	}
 	f, err := p.storage.Open(p.ctx, p.Path, 0)
@@ -133,6 +138,9 @@ func (d *decompressed) Read(b []byte) (int, error) {
 func (d *decompressed) wrap(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		return fmt.Errorf("unexpected end of compressed data (%s): the file was cut or is not complete yet: %w", d.compression, io.ErrUnexpectedEOF)
+	}
+	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, zstd.ErrMagicMismatch) {
+		return fmt.Errorf("compressed data (%s): %w; if the file is not compressed, rename it or set file.Compressed(file.Uncompressed)", d.compression, err)
 	}
 	return fmt.Errorf("compressed data (%s): %w", d.compression, err)
 }

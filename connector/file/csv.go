@@ -1,31 +1,40 @@
 package file
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
+// defaultMaxColumns is the most columns of a CSV file.
+const defaultMaxColumns = 250_000
+
 // CSVOption changes what CSV reads.
 type CSVOption func(*csvConfig)
 
 type csvConfig struct {
-	comma      rune
+	comma      rune // 0: detected
 	comment    rune
 	lazyQuotes bool
 	headerless bool
 	splittable bool
+	skipEmpty  bool
 	limit      int
+	maxColumns int
+	numbers    numberStyle
+	order      dateOrder
+	zone       *time.Location // nil: UTC, with a warning
 }
 
-// Comma is what separates fields; '\t' reads tab-separated values. Default ','.
+// Comma is what separates fields; '\t' reads tab-separated values. By default it
+// is detected for each file: what a first line such as "sep=;" names, or else the
+// one of comma, semicolon, tab and bar with which the columns fit the struct best.
 func Comma(r rune) CSVOption { return func(c *csvConfig) { c.comma = r } }
 
 // Comment makes lines that begin with r comments. By default there are none.
@@ -49,23 +58,73 @@ func MaxRecord(bytes int) CSVOption {
 	return func(c *csvConfig) { c.limit = max(1, bytes) }
 }
 
-// CSV reads comma-separated values (RFC 4180) into structs. The first line
-// names the columns; a field takes the column of its name, or of its tag
-// csv:"name", and none with csv:"-". A field with csv:"name,optional" may lack
-// its column; columns without a field are left out. Fields are strings,
-// numbers, booleans, time.Time (RFC 3339), types that unmarshal text, and
-// pointers to these, which are nil where a value is empty.
+// MaxColumns is how many columns a header may have; more fail the job. Default 250,000.
+func MaxColumns(n int) CSVOption { return func(c *csvConfig) { c.maxColumns = max(1, n) } }
+
+// SkipEmptyRows leaves out rows in which all fields are blank, such as ",,". By default
+// they are records if the struct can hold empty values, and are left out if it cannot;
+// both with a warning.
+func SkipEmptyRows() CSVOption { return func(c *csvConfig) { c.skipEmpty = true } }
+
+// DecimalComma reads 1,5 as one and a half. A number with a decimal point is then undecodable.
+func DecimalComma() CSVOption { return func(c *csvConfig) { c.numbers.decimalComma = true } }
+
+// Thousands allows r between the groups of three digits of a number, as in 1,234.5 or,
+// with DecimalComma, 1.234,5. It must differ from the decimal separator. Default none.
+func Thousands(r rune) CSVOption { return func(c *csvConfig) { c.numbers.thousands = string(r) } }
+
+// DayFirst reads 01/02/2026 as 1 February. Without it or MonthFirst, a date that has two
+// readings is undecodable. Dates that begin with a four-digit year need neither.
+func DayFirst() CSVOption { return func(c *csvConfig) { c.order = dayFirst } }
+
+// MonthFirst reads 01/02/2026 as 2 January. See DayFirst.
+func MonthFirst() CSVOption { return func(c *csvConfig) { c.order = monthFirst } }
+
+// TimeZone is the zone of timestamps that have no offset. A time that a change of the clocks
+// skips or repeats there is undecodable. By default, or with nil, they are read as UTC, with
+// one warning.
+func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zone = zone } }
+
+// CSV reads comma-separated values (RFC 4180) into structs. The header names the
+// columns; up to 30 lines above it, such as a title, are skipped with a warning. A
+// field takes the column of its tag csv:"name" or of its name, or else of its json
+// tag, or else one that differs from these only in case, underscores, hyphens and
+// spaces; none with csv:"-". A field with csv:"name,optional" may lack its column;
+// columns without a field are left out.
+//
+// Fields are strings, numbers, booleans, time.Time (RFC 3339, and as databases and
+// spreadsheets write it), types that unmarshal text, and pointers to these, which
+// are nil where a value is empty. Values must be valid UTF-8; see Encoding.
 //
 // Quoted fields may contain ends of lines, which is why a file is not cut
-// unless OneLinePerRecord says so; CR LF inside of a field becomes LF. Empty
-// lines are left out.
+// unless OneLinePerRecord says so; a line end inside of a field becomes LF. Empty
+// lines are left out. If a quote is not closed, the line on which the record begins
+// is undecodable, and the next record begins on the next line.
 func CSV[T any](opts ...CSVOption) Format[T] {
-	f := csvFormat[T]{config: csvConfig{comma: ',', limit: defaultMaxLine}}
+	f := csvFormat[T]{config: csvConfig{limit: defaultMaxLine, maxColumns: defaultMaxColumns}}
 	for _, opt := range opts {
 		opt(&f.config)
 	}
-	f.columns, f.err = columnsOf[T]()
+	if f.columns, f.err = columnsOf[T](); f.err == nil {
+		f.err = f.config.validate()
+	}
 	return f
+}
+
+func (c *csvConfig) validate() error {
+	for _, r := range []rune{c.comma, c.comment} {
+		if r != 0 && (!canSeparate(r) || c.comma == c.comment) {
+			return fmt.Errorf("file source: %q cannot be used for file.Comma or file.Comment; use two different characters other than quotes and line ends", r)
+		}
+	}
+	if t := c.numbers.thousands; t == c.numbers.point() || strings.ContainsAny(t, "0123456789+-") {
+		return fmt.Errorf("file source: file.Thousands(%q) is a digit, a sign or the decimal separator; see file.DecimalComma", t)
+	}
+	return nil
+}
+
+func canSeparate(r rune) bool {
+	return utf8.ValidRune(r) && !strings.ContainsRune("\x00\"\r\n\ufffd", r)
 }
 
 type csvFormat[T any] struct {
@@ -80,207 +139,103 @@ func (f csvFormat[T]) Open(p *Part) (RecordReader[T], error) {
 	if f.err != nil {
 		return nil, connector.Fatal(f.err)
 	}
-	r := &csvReader[T]{part: p, limit: f.config.limit}
-	var names []string
-	var err error
-	if !f.config.headerless {
-		if names, r.start, err = f.header(p); err != nil {
-			return nil, err
-		}
-	}
-	if r.row, err = bind[T](f.columns, names, f.config.headerless); err != nil {
+	t, err := openText(p, true)
+	if err != nil {
 		return nil, err
 	}
-	if err := r.open(f.config); err != nil {
-		return nil, err
+	b := &blocks{text: t, buf: make([]byte, blockBytes/2), limit: f.config.limit}
+	r := &csvReader[T]{csvScanner: csvScanner{blocks: b, config: &f.config}}
+	if err := r.open(f.columns); err != nil {
+		return nil, errors.Join(err, b.close())
 	}
 	return r, nil
 }
 
-// header reads the names of the columns and returns where the records begin.
-// A file of nothing has none.
-func (f csvFormat[T]) header(p *Part) (names []string, end int64, err error) {
-	file, err := p.Open(0)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer file.Close()
-	source := &bounded{Reader: file, limit: f.config.limit}
-	text := bufio.NewReaderSize(source, 64<<10)
-	mark := skipMark(text)
-	c := f.config.reader(text)
-	names, err = c.Read()
-	if errors.Is(err, io.EOF) {
-		return nil, mark + c.InputOffset(), nil
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("header: %w", err)
-	}
-	return names, mark + c.InputOffset(), nil
-}
-
-// reader makes a reader of csv.
-func (c csvConfig) reader(r io.Reader) *csv.Reader {
-	cr := csv.NewReader(r)
-	cr.Comma, cr.Comment, cr.LazyQuotes = c.comma, c.comment, c.lazyQuotes
-	cr.FieldsPerRecord = -1 // counted by us
-	cr.ReuseRecord = true
-	return cr
-}
-
-// skipMark drops a byte order mark and returns its size.
-func skipMark(r *bufio.Reader) int64 {
-	if head, _ := r.Peek(len(byteOrderMark)); !bytes.Equal(head, byteOrderMark) {
-		return 0
-	}
-	n, _ := r.Discard(len(byteOrderMark))
-	return int64(n)
-}
-
 // csvReader reads the records of a part.
 type csvReader[T any] struct {
-	part  *Part
-	limit int
-	start int64 // where the records of the file begin
-	row   *row[T]
-
-	file    io.ReadCloser
-	opened  int64 // where file was opened
-	source  *bounded
-	text    *bufio.Reader // csv reads from it and buffers nothing
-	csv     *csv.Reader
-	comment rune
-	origin  int64 // what csv's offsets count from
-	at      int64
-	to      int64 // records that begin here are another part's
+	csvScanner
+	row *row[T]
 }
 
-// open goes to the part's first record.
-func (r *csvReader[T]) open(c csvConfig) (err error) {
-	r.at, r.to = r.part.Next, r.part.To
-	seeking := r.at == Begin && r.part.From > r.start
-	switch {
-	case seeking:
-		r.at = r.part.From - 1
-	case r.at == Begin:
-		r.at = r.start
-	}
-	r.opened = r.at
-	if r.file, err = r.part.Open(r.opened); err != nil {
+// open reads the header and goes to the part's first record.
+func (r *csvReader[T]) open(columns []column) error {
+	if err := r.moveTo(r.mark); err != nil {
 		return err
 	}
-	source := &bounded{Reader: r.file, limit: r.limit}
-	r.text = bufio.NewReaderSize(source, 64<<10)
-	switch {
-	case seeking:
-		skipped, err := skipLine(r.text, r.part.To-r.at)
-		if err != nil {
-			return errors.Join(err, r.file.Close())
-		}
-		r.at += skipped
-	case r.at == 0:
-		mark := skipMark(r.text)
-		r.at, r.to = mark, max(r.to, mark+1) // the first record begins with its mark
+	h, err := r.readHeader(columns)
+	if err != nil {
+		return err
 	}
-	r.source, r.origin = source, r.at
-	r.csv, r.comment = c.reader(r.text), c.comment
-	return nil
-}
-
-// judge decides about a record that could not be read.
-func (r *csvReader[T]) judge(begin int64, err error) error {
-	var syntax *csv.ParseError
-	var value *valueError
-	switch {
-	case errors.As(err, &syntax):
-		return r.part.Undecodable(begin, nil, syntax.Err)
-	case errors.As(err, &value):
-		return r.part.Undecodable(begin, nil, err)
+	r.comma = h.comma
+	if r.row, err = bind[T](columns, h, newCellParser(r.config, r.part.Warn)); err != nil {
+		return err
 	}
-	return fmt.Errorf("at offset %d: %w", begin, err)
-}
-
-// skipBlank goes to the line where the next record begins, which may be
-// another part's.
-func (r *csvReader[T]) skipBlank() error {
-	for r.at < r.to {
-		head, _ := r.text.Peek(utf8.UTFMax)
-		first, _ := utf8.DecodeRune(head)
-		comment := r.comment != 0 && first == r.comment
-		if !comment && !bytes.HasPrefix(head, []byte("\n")) && !bytes.HasPrefix(head, []byte("\r\n")) {
-			return nil // what keeps from peeking keeps from reading
-		}
-		r.source.used = r.at - r.opened
-		n, err := skipLine(r.text, Whole)
-		r.at += n
-		r.origin += n
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// skipLine goes behind the next end of a line, or beyond limit bytes.
-func skipLine(r *bufio.Reader, limit int64) (n int64, err error) {
-	for n < limit {
-		piece, err := r.ReadSlice('\n')
-		n += int64(len(piece))
-		switch {
-		case err == nil, errors.Is(err, io.EOF):
-			return n, nil
-		case !errors.Is(err, bufio.ErrBufferFull):
-			return n, err
-		}
-	}
-	return n, nil
+	return r.enterPart(r.at)
 }
 
 func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
 	from := r.at
-	defer func() { into.End = r.at }()
+	defer func() { into.End, into.Epoch = r.at, r.epoch }()
 	for len(into.Vals) < n && r.at-from < blockBytes {
-		if err := r.skipBlank(); err != nil {
-			return fmt.Errorf("at offset %d: %w", r.at, err)
-		}
 		if r.at >= r.to {
 			return io.EOF
 		}
-		r.source.used = r.at - r.opened
-		fields, err := r.csv.Read()
-		if errors.Is(err, io.EOF) {
-			r.at = r.origin + r.csv.InputOffset()
-			return io.EOF
-		}
-		begin := r.at
-		r.at = r.origin + r.csv.InputOffset()
-		if err == nil {
-			err = r.row.set(fields)
-		}
-		if err == nil {
-			into.Append(r.row.value, connector.NoTimestamp, r.at)
-		} else if err = r.judge(begin, err); err != nil {
+		if err := r.readRecord(into); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *csvReader[T]) Close() error { return r.file.Close() }
-
-// bounded ends with an error where a record takes more than limit bytes.
-type bounded struct {
-	io.Reader
-	limit int
-	given int64 // to the readers above
-	used  int64 // ... up to the record at hand
-}
-
-func (b *bounded) Read(p []byte) (int, error) {
-	if b.given-b.used > int64(b.limit) {
-		return 0, fmt.Errorf("the record is longer than %d bytes; file.MaxRecord raises the limit, if no quote is left open", b.limit)
+// readRecord consumes a record, or a line that is none.
+func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
+	begin := r.at
+	err := r.scan(0, r.row.columns)
+	switch {
+	case err == nil:
+	case errors.Is(err, io.EOF):
+		return err
+	case isSyntax(err):
+		return r.part.Undecodable(begin, r.take(r.firstEnd), err)
+	default:
+		return fmt.Errorf("at offset %d: %w", begin, err)
 	}
-	n, err := b.Reader.Read(p)
-	b.given += int64(n)
-	return n, err
+	if r.lines > 1 && r.to < r.part.Size && begin+int64(r.end) > r.to+int64(r.lastSize)-1 {
+		return connector.Fatal(fmt.Errorf("the record at offset %d has several lines and crosses the end of a range; remove file.OneLinePerRecord, or close the quote", begin))
+	}
+	raw := r.take(r.end)
+	if r.count == 0 {
+		return nil
+	}
+	if err = r.invalid; err == nil {
+		err = r.row.set(r.fields, r.count)
+	}
+	switch {
+	case r.isEmptyRow() && r.skipsEmptyRow(err):
+	case err == nil:
+		into.Append(r.row.value, connector.NoTimestamp, r.at)
+	case r.lines > 1:
+		r.part.Warn("file source: an undecodable CSV record has several lines; if a quote was left open, other rows are lost with it")
+		return r.part.Undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
+	default:
+		return r.part.Undecodable(begin, raw, err)
+	}
+	return nil
 }
+
+// skipsEmptyRow decides about a row of blank fields. err is the result of decoding it.
+func (r *csvReader[T]) skipsEmptyRow(err error) bool {
+	switch {
+	case r.config.skipEmpty:
+		return true
+	case r.row.columns == 1: // This is a missing value rather than a gap between rows.
+		return false
+	case err != nil:
+		r.part.Warn("file source skips CSV rows in which all fields are empty; file.SkipEmptyRows does so without this warning")
+		return true
+	}
+	r.part.Warn("file source reads CSV rows in which all fields are empty as records; file.SkipEmptyRows leaves them out")
+	return false
+}
+
+func (r *csvReader[T]) Close() error { return r.close() }

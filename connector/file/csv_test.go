@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 )
 
 type sale struct {
@@ -90,7 +91,7 @@ func TestCSVErrorsSayWhere(t *testing.T) {
 		}
 	})
 	t.Run("columns", func(t *testing.T) {
-		wantError(t, fails(t, src(CSV[sale](), "Item,count\na,1\n")), "in/f.csv", `no column "price"`, `"Item" "count"`)
+		wantError(t, fails(t, src(CSV[sale](), "Item,count\na,1\n")), "in/f.csv", `no column "price"`, `"Item", "count"`)
 		wantError(t, fails(t, src(CSV[sale](), "Item,price,count,Item\n")), "in/f.csv", `two columns "Item"`)
 	})
 	t.Run("record without end", func(t *testing.T) {
@@ -136,6 +137,10 @@ func FuzzCSV(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content string, oneLine bool, size, n uint8) {
 		text, _ := strings.CutPrefix(content, "\ufeff")
 		if len(content) > 300 || oneLine && strings.Contains(text, `"`) {
+			return
+		}
+		// Bare CRs, encodings and open quotes are not read as encoding/csv reads them.
+		if !isPlain(content) || !utf8.ValidString(text) || strings.Contains(strings.ReplaceAll(text, "\r\n", ""), "\r") {
 			return
 		}
 		whole, ok := reference(text)

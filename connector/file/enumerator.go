@@ -78,7 +78,11 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 	done := e.discovery.Begin()
 	var found []Info
 	for _, t := range e.config.targets {
-		err := e.storage.List(ctx, t.dir, t.deep(), func(f Info) error {
+		t, err := t.resolve(ctx, e.storage)
+		if err != nil {
+			return nil, &discoveryError{e.config.place(t.where), err}
+		}
+		err = e.storage.List(ctx, t.dir, t.deep(), func(f Info) error {
 			if t.matches(f.Path) && !e.config.ignores(f.Path) {
 				found = append(found, f)
 			}

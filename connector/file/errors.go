@@ -3,12 +3,36 @@ package file
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // invalid is a configuration that cannot work, however often it is started.
 func invalid(message string) error { return connector.Fatal(errors.New(message)) }
+
+// reworded is an error with another message.
+type reworded struct {
+	message string
+	cause   error
+}
+
+func (e *reworded) Error() string { return e.message }
+func (e *reworded) Unwrap() error { return e.cause }
+
+// shorten cuts the middle out of a long message: a decoder may quote all of its input.
+func shorten(err error) error {
+	const keep = 500
+	if err == nil {
+		return nil
+	}
+	message := err.Error()
+	if len(message) <= 2*keep {
+		return err
+	}
+	return &reworded{strings.ToValidUTF8(message[:keep]+" … "+message[len(message)-keep/2:], ""), err}
+}
 
 // ReadError is the failure of a source at a file.
 type ReadError struct {
@@ -18,7 +42,9 @@ type ReadError struct {
 	Err error
 }
 
-func (e *ReadError) Error() string { return fmt.Sprintf("file source: %s: %v", e.Path, e.Err) }
+func (e *ReadError) Error() string {
+	return fmt.Sprintf("file source: %s: %v", printable.Line(e.Path), e.Err)
+}
 
 // Unwrap returns the cause.
 func (e *ReadError) Unwrap() error { return e.Err }
@@ -36,7 +62,7 @@ type UndecodableError struct {
 }
 
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; file.SkipUndecodable and file.OnUndecodable go on without it", e.Path, e.Position, e.Err)
+	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; file.SkipUndecodable and file.OnUndecodable go on without it", printable.Line(e.Path), e.Position, e.Err)
 }
 
 // Unwrap returns the decoder's error.
@@ -56,7 +82,7 @@ func (e *ChangedError) Error() string {
 	const layout = "2006-01-02T15:04:05.999999999Z07:00"
 	return fmt.Sprintf("file source: %s changed while it was to be read: it had %d bytes, written last at %s, when it was found, and has %d bytes, written last at %s, now; "+
 		"files are read once and must be complete when they are found: write them under another name and rename them, or let file.QuietFor wait for them",
-		e.Found.Path, e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
+		printable.Line(e.Found.Path), e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
 }
 
 // same says whether two infos are of one content, as far as they can tell.

@@ -156,7 +156,7 @@ func (f *fetcher[T]) explain(r *reading[T], err error) error {
 // part is a split as its format sees it.
 func (f *fetcher[T]) part(r *reading[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
-	p.warning = &f.warning
+	p.warning, p.charset = &f.warning, f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }
 	failing := p.undecodable
 	p.undecodable = func(position int64, raw []byte, err error) error {

@@ -34,6 +34,7 @@ type sourceConfig struct {
 	targets      []target
 	ignored      []string
 	compression  Compression
+	charset      *charset // nil: not set
 	splitSize    int64
 	every        time.Duration // 0: bounded
 	remember     time.Duration
@@ -53,7 +54,8 @@ const (
 // is below it; or a pattern, whose elements are those of path.Match, and "**",
 // which stands for any number of directories. Directories and wildcards leave
 // out names that begin with "." or "_". Unless options say otherwise the
-// source is bounded: it reads what is there at the first start.
+// source is bounded: it reads what is there at the first start. A name with
+// brackets, such as "report[1].log", is a pattern only if nothing has that name.
 //
 // Without a timestamp of the format's (the formats here have none) records
 // get theirs by a watermark strategy.

@@ -40,6 +40,8 @@ type Part struct {
 	ctx         context.Context
 	storage     Storage
 	compression Compression
+	detect      bool     // text formats may find another compression in the content
+	charset     *charset // nil: not set
 	undecodable func(position int64, raw []byte, err error) error
 	warning     *splitreader.PanicWarning // nil: none
 	warn        func(message string)      // nil: none
@@ -49,7 +51,7 @@ type Part struct {
 // position on it is read. The source makes the others. Undecodable records
 // are errors.
 func NewPart(ctx context.Context, s Storage, split Split, how Compression) *Part {
-	p := &Part{Split: split, ctx: ctx, storage: s, compression: how.of(split.Path)}
+	p := &Part{Split: split, ctx: ctx, storage: s, compression: how.of(split.Path), detect: how == BySuffix}
 	p.undecodable = func(position int64, _ []byte, err error) error {
 		return &UndecodableError{p.Path, position, err}
 	}
@@ -91,7 +93,7 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 // it out, if nil, or else to fail with the error. position is the record's,
 // raw what is known of its bytes.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
-	return p.undecodable(position, raw, err)
+	return p.undecodable(position, raw, shorten(err))
 }
 
 // Warn logs a warning with the name of the file. A subtask logs each message once, however

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -33,9 +34,10 @@ func newLineConfig(opts []LineOption) lineConfig {
 	return c
 }
 
-// Lines reads lines as strings, without their ends: LF or CR LF. The last line
-// needs no end, an empty line is a record, and so a file of no byte has none. A
-// byte order mark (UTF-8) is dropped.
+// Lines reads lines as strings, without their ends: LF or CR LF, or CR in a file
+// that has no LF. The last line needs no end, an empty line is a record, and so a
+// file of no byte has none. A byte order mark is dropped, and UTF-16 or UTF-32 that
+// has one is converted to UTF-8. Other bytes are kept as they are; see Encoding.
 //
 // The strings of about 128 KiB lie in one block of memory: who keeps a line
 // for long outside of Weir's state keeps its block, unless by strings.Clone.
@@ -50,6 +52,9 @@ func (l lines) Open(p *Part) (RecordReader[string], error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.encoding != nil {
+		return &decodedReader[string]{blocks: b, codec: codec.String(), keepBlank: true}, nil
+	}
 	return &lineReader{blocks: b}, nil
 }
 
@@ -61,6 +66,7 @@ type lineReader struct {
 }
 
 func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
+	into.Epoch = r.blocks.epoch
 	if r.rest == "" {
 		block, at, err := r.blocks.next()
 		if err != nil {
@@ -69,10 +75,10 @@ func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
 		}
 		r.rest, r.at = string(block), at
 	}
-	rest, at, to := r.rest, r.at, r.blocks.to
+	rest, at, to, eol := r.rest, r.at, r.blocks.to, r.blocks.eol[0]
 	for len(into.Vals) < n && rest != "" && at < to {
 		line, size := rest, len(rest)
-		if i := strings.IndexByte(rest, '\n'); i >= 0 {
+		if i := strings.IndexByte(rest, eol); i >= 0 {
 			line, size = rest[:i], i+1
 			if i > 0 && line[i-1] == '\r' {
 				line = line[:i-1]
@@ -95,7 +101,8 @@ func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
 func (r *lineReader) Close() error { return r.blocks.close() }
 
 // LinesOf reads a value of each line, by a codec. Empty lines, and those of
-// blanks and tabs alone, are left out.
+// blanks and tabs alone, are left out. Line ends and encodings are those of Lines.
+// For a JSON codec, a line that is not valid UTF-8 is undecodable.
 func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 	return decodedLines[T]{newLineConfig(opts), c}
 }
@@ -115,7 +122,7 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &decodedReader[T]{blocks: b, codec: l.codec}
+	r := &decodedReader[T]{blocks: b, codec: l.codec, needsUTF8: l.codec.Format().ID == codec.JSON[struct{}]().Format().ID}
 	r.many, _ = l.codec.(codec.BatchDecoder[T])
 	return r, nil
 }
@@ -125,16 +132,24 @@ type decodedReader[T any] struct {
 	blocks *blocks
 	codec  codec.Codec[T]
 	many   codec.BatchDecoder[T] // nil if the codec is none
-	rest   []byte
-	at     int64
-	lines  [][]byte // of a batch
-	spans  []span   // ... and where they lie
+	// keepBlank makes blank lines records. needsUTF8 refuses invalid UTF-8, which JSON
+	// decoders replace without an error.
+	keepBlank, needsUTF8 bool
+
+	// suspect is set if the lines of the block must be converted or checked one by one.
+	suspect bool
+	invalid map[int]error // the lines of a batch that are not valid text
+	rest    []byte
+	at      int64
+	lines   [][]byte // of a batch
+	spans   []span   // ... and where they lie
 }
 
 // span is where a line begins and where the next one does.
 type span struct{ begin, end int64 }
 
 func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
+	into.Epoch = r.blocks.epoch
 	if len(r.rest) == 0 {
 		block, at, err := r.blocks.next()
 		if err != nil {
@@ -142,6 +157,7 @@ func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
 			return err
 		}
 		r.rest, r.at = block, at
+		r.suspect = r.blocks.encoding != nil || r.needsUTF8 && !utf8.Valid(block)
 	}
 	if err := r.collect(n); err != nil {
 		return err
@@ -162,20 +178,17 @@ func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
 
 // collect takes up to n lines that hold something from the block.
 func (r *decodedReader[T]) collect(n int) error {
-	r.lines, r.spans = r.lines[:0], r.spans[:0]
+	r.lines, r.spans, r.invalid = r.lines[:0], r.spans[:0], nil
 	for len(r.lines) < n && len(r.rest) > 0 && r.at < r.blocks.to {
-		line, size := r.rest, len(r.rest)
-		if i := bytes.IndexByte(line, '\n'); i >= 0 {
-			line, size = line[:i], i+1
-			if i > 0 && line[i-1] == '\r' {
-				line = line[:i-1]
-			}
-		}
+		line, size := r.blocks.cutLine(r.rest)
 		if len(line) > r.blocks.limit {
 			r.blocks.at = r.at
 			return r.blocks.tooLong()
 		}
-		if len(bytes.Trim(line, " \t\r")) > 0 {
+		if r.suspect {
+			line = r.convert(line)
+		}
+		if r.keepBlank || r.invalid != nil && r.invalid[len(r.lines)] != nil || len(bytes.Trim(line, " \t\r")) > 0 {
 			r.lines = append(r.lines, line)
 			r.spans = append(r.spans, span{r.at, r.at + int64(size)})
 		}
@@ -184,9 +197,25 @@ func (r *decodedReader[T]) collect(n int) error {
 	return nil
 }
 
+// convert returns the batch's next line in UTF-8. An invalid line is noted and stays as it is.
+func (r *decodedReader[T]) convert(raw []byte) []byte {
+	line, err := r.blocks.decode(raw)
+	if err == nil && r.needsUTF8 && !utf8.Valid(line) {
+		err = notUTF8(string(line))
+	}
+	if err == nil {
+		return line
+	}
+	if r.invalid == nil {
+		r.invalid = map[int]error{}
+	}
+	r.invalid[len(r.lines)] = err
+	return raw
+}
+
 // decodeAll decodes the lines at once, and says whether that was possible.
 func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
-	if r.many == nil {
+	if r.many == nil || r.invalid != nil {
 		return false, nil
 	}
 	ok, err := splitreader.DecodeTogether(r.many, into, r.lines, r.blocks.part.warning)
@@ -203,7 +232,11 @@ func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
 // decodeEach decodes the lines one by one.
 func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 	for i, line := range r.lines {
-		v, err := decodeGuarded(r.codec, line)
+		var v T
+		err := r.invalid[i]
+		if err == nil {
+			v, err = decodeGuarded(r.codec, line)
+		}
 		if err != nil {
 			if err := r.blocks.part.Undecodable(r.spans[i].begin, line, err); err != nil {
 				return err

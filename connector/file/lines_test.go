@@ -24,8 +24,9 @@ var lineCases = []struct {
 	{"", nil},
 	{"\n", []string{""}},
 	{"\r\n", []string{""}},
-	{"a\rb", []string{"a\rb"}},
-	{"a\r", []string{"a\r"}},
+	{"a\rb", []string{"a", "b"}},
+	{"a\r\rb\r", []string{"a", "", "b"}},
+	{"a\rb\nc\r", []string{"a\rb", "c\r"}},
 	{"a\r\r\n", []string{"a\r"}},
 	{"x\u00e9\u4e16\U0001F600\ny", []string{"x\u00e9\u4e16\U0001F600", "y"}},
 	{"\ufeffa\n\ufeffb\n", []string{"a", "\ufeffb"}},
@@ -250,8 +251,14 @@ func FuzzLines(f *testing.F) {
 		if len(content) > 300 {
 			return // every range reads what lies before
 		}
+		if !isPlain(content) {
+			return
+		}
 		var whole []string
 		text := strings.TrimPrefix(content, "\ufeff")
+		if !strings.Contains(text, "\n") {
+			text = strings.ReplaceAll(text, "\r", "\n")
+		}
 		if text != "" {
 			whole = strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 			for i, l := range whole {

@@ -59,7 +59,7 @@ func (local) List(ctx context.Context, dir string, deep bool, fn func(Info) erro
 	if !st.IsDir() {
 		return fn(info(dir, st))
 	}
-	return walk(ctx, os.DirFS(dir), deep, func(rel string, st fs.FileInfo) error {
+	return walk(ctx, directory(dir), deep, func(rel string, st fs.FileInfo) error {
 		return fn(info(filepath.Join(dir, filepath.FromSlash(rel)), st))
 	})
 }
@@ -79,6 +79,15 @@ func (local) Open(_ context.Context, path string, offset int64) (io.ReadCloser, 
 	}
 	return from(f, offset)
 }
+
+// directory is os.DirFS without its refusal of names that are not UTF-8.
+type directory string
+
+func (d directory) path(name string) string { return string(d) + "/" + name }
+
+func (d directory) Open(name string) (fs.File, error)          { return os.Open(d.path(name)) }
+func (d directory) Stat(name string) (fs.FileInfo, error)      { return os.Stat(d.path(name)) }
+func (d directory) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(d.path(name)) }
 
 type mounted struct{ fs.FS }
 
@@ -136,6 +145,9 @@ func walk(ctx context.Context, fsys fs.FS, deep bool, fn func(rel string, st fs.
 			return nil
 		}
 		st, err := fs.Stat(fsys, rel)
+		if err != nil && !fs.ValidPath(rel) {
+			st, err = d.Info() // An fs.FS cannot open it, which matters only if it is to be read.
+		}
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}

@@ -1,12 +1,18 @@
 package file
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connector"
+	blobs "github.com/weirstream/weir/internal/storage"
 )
 
 // target is what a path, directory or pattern asks for.
@@ -24,13 +30,9 @@ func newTarget(where string) (target, error) {
 	if where == "" {
 		return target{}, invalid("file source: an empty path; name a file, a directory or a pattern")
 	}
-	clean := path.Clean(filepath.ToSlash(where))
-	t := target{where: where, dir: clean}
-	elems := strings.Split(clean, "/")
-	for i, e := range elems {
-		if !strings.ContainsAny(e, `*?[\`) {
-			continue
-		}
+	t := target{where: where, dir: path.Clean(filepath.ToSlash(where))}
+	elems := strings.Split(t.dir, "/")
+	if i := slices.IndexFunc(elems, isPattern); i >= 0 {
 		t.dir, t.elems = strings.Join(elems[:i], "/"), elems[i:]
 		switch {
 		case i == 0:
@@ -38,14 +40,49 @@ func newTarget(where string) (target, error) {
 		case t.dir == "":
 			t.dir = "/"
 		}
-		break
+	}
+	return t, nil
+}
+
+func isPattern(elem string) bool { return strings.ContainsAny(elem, `*?[\`) }
+
+// resolve takes the leading elements with brackets or backslashes literally, as far as files
+// or directories of these names exist. The rest must be a valid pattern.
+func (t target) resolve(ctx context.Context, s Storage) (target, error) {
+	for len(t.elems) > 0 && !strings.Contains(t.elems[0], "*") && strings.ContainsAny(t.elems[0], `[\`) {
+		n := 1
+		for n < len(t.elems) && !isPattern(t.elems[n]) {
+			n++
+		}
+		literal := path.Join(t.dir, path.Join(t.elems[:n]...))
+		found, err := hasFiles(ctx, s, literal)
+		if err != nil {
+			return t, err
+		}
+		if !found {
+			break
+		}
+		t.dir, t.elems = literal, t.elems[n:]
 	}
 	for _, e := range t.elems {
 		if _, err := path.Match(e, ""); err != nil {
-			return target{}, connector.Fatal(fmt.Errorf("file source: pattern %q: %w", where, err))
+			return t, connector.Fatal(fmt.Errorf("no file has this name, and as a pattern %q is invalid: %w", t.where, err))
 		}
 	}
 	return t, nil
+}
+
+// hasFiles reports whether name is a file, or a directory with a file below it.
+func hasFiles(ctx context.Context, s Storage, name string) (bool, error) {
+	found := false
+	err := s.List(ctx, name, true, func(Info) error {
+		found = true
+		return io.EOF
+	})
+	if found || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrInvalid) || errors.Is(err, blobs.ErrName) {
+		return found, nil
+	}
+	return false, err
 }
 
 // deep says whether directories below dir are to be listed.

@@ -1,0 +1,223 @@
+package file
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/internal/printable"
+)
+
+const (
+	// maxTitleLines is how many lines, other than empty ones and comments, may precede the
+	// header. In a file without a header, as many lines decide the separator.
+	maxTitleLines = 30
+	// maxTitleBytes limits the size of these lines.
+	maxTitleBytes = 64 << 10
+)
+
+// header describes the columns of a CSV file.
+type header struct {
+	comma []byte
+	names []string // nil without a header
+	count int
+	// found has the column of each field, of which matched are not columns.Missing.
+	found   []int
+	matched int
+	// end is the offset of the first record from the scanner's position.
+	end int
+	// err says why the line is not the header.
+	err error
+}
+
+// readHeader finds the separator and the columns, and consumes all that precedes the records.
+func (s *csvScanner) readHeader(fields []column) (header, error) {
+	separators, err := s.separators()
+	if err != nil {
+		return header{}, fmt.Errorf("header: %w", err)
+	}
+	if s.config.headerless {
+		return s.positional(separators, len(fields)), nil
+	}
+	var best header
+	for titles, from := 0, s.at; titles <= maxTitleLines && (titles == 0 || s.at-from < maxTitleBytes); {
+		line, err := s.peekFirstLine()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return header{}, fmt.Errorf("header: %w", err)
+		}
+		size := s.end
+		if len(line) > 0 && !s.isComment(line) {
+			h := s.bestHeader(fields, plausible(separators, line))
+			if h.err == nil {
+				if titles > 0 {
+					s.part.Warn("file source skips the lines above the header of a CSV file")
+				}
+				s.take(h.end)
+				return h, nil
+			}
+			if titles++; titles == 1 || h.matched > best.matched {
+				best = h
+			}
+			if errors.Is(h.err, errMixedEnds) || h.matched == len(fields) || h.count > s.config.maxColumns {
+				return h, h.err
+			}
+		}
+		s.take(size)
+	}
+	best.comma = separators[0] // for a file without records
+	return best, best.err
+}
+
+func (s *csvScanner) peekFirstLine() ([]byte, error) {
+	s.end = 0
+	return s.nextLine()
+}
+
+// separators returns the possible separators, the preferred one first. It consumes the line
+// "sep=;", by which Excel is told the separator.
+func (s *csvScanner) separators() ([][]byte, error) {
+	line, err := s.peekFirstLine()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	candidates := []rune{',', ';', '\t', '|'}
+	if s.config.numbers.decimalComma {
+		candidates = []rune{';', '\t', '|', ','}
+	}
+	candidates = slices.DeleteFunc(candidates, func(r rune) bool { return r == s.config.comment })
+	if rest, ok := bytes.CutPrefix(bytes.Trim(line, `"`), []byte("sep=")); ok {
+		r, size := utf8.DecodeRune(rest)
+		if canSeparate(r) && (r < '0' || strings.ContainsRune(":;^|~", r)) && len(bytes.Trim(rest[size:], string(r))) == 0 {
+			candidates = []rune{r}
+			s.take(s.end)
+		}
+	}
+	if s.config.comma != 0 {
+		candidates = []rune{s.config.comma}
+	}
+	separators := make([][]byte, len(candidates))
+	for i, r := range candidates {
+		separators[i] = utf8.AppendRune(nil, r)
+	}
+	return separators, nil
+}
+
+// positional describes a file without a header. Its separator is the one that gives the most
+// of the first lines n fields.
+func (s *csvScanner) positional(separators [][]byte, n int) header {
+	h := header{comma: separators[0], count: n}
+	for i := range n {
+		h.found = append(h.found, i)
+	}
+	if n == 1 && len(separators) > 1 && !s.config.numbers.decimalComma {
+		return h
+	}
+	most := 0
+	for _, s.comma = range separators {
+		fitting := 0
+		for lines, offset := 0, 0; lines < maxTitleLines && offset < maxTitleBytes; {
+			err := s.scan(offset, 0)
+			if err != nil && !isSyntax(err) {
+				break // The error recurs when the record is read.
+			}
+			if offset = s.end; err != nil || s.count > 0 {
+				lines++
+			}
+			if err == nil && s.count == n {
+				fitting++
+			}
+		}
+		if fitting > most {
+			h.comma, most = s.comma, fitting
+		}
+	}
+	return h
+}
+
+// plausible returns the preferred separator and those others that a record may contain.
+func plausible(separators [][]byte, firstLine []byte) [][]byte {
+	kept := separators[:1:1]
+	for _, comma := range separators[1:] {
+		if bytes.Contains(firstLine, comma) || bytes.IndexByte(firstLine, '"') >= 0 {
+			kept = append(kept, comma)
+		}
+	}
+	return kept
+}
+
+// bestHeader reads the current line as a header, with the separator that fits best.
+func (s *csvScanner) bestHeader(fields []column, separators [][]byte) (best header) {
+	for i, comma := range separators {
+		h := s.tryHeader(fields, comma)
+		if h.count > s.config.maxColumns || h.err == nil && h.matched == len(fields) {
+			return h
+		}
+		better := h.matched > best.matched || h.matched == best.matched && best.err != nil && h.count > best.count
+		if i == 0 || h.err == nil && best.err != nil || (h.err == nil) == (best.err == nil) && better {
+			best = h
+		}
+	}
+	return best
+}
+
+func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
+	s.comma = comma
+	h := header{comma: comma}
+	if err := s.scan(0, s.config.maxColumns); err != nil {
+		h.err = fmt.Errorf("header: %w", err)
+		return h
+	}
+	if h.count, h.end = s.count, s.end; h.count > s.config.maxColumns {
+		h.err = fmt.Errorf("the header has %d columns, more than %d; file.MaxColumns raises the limit", h.count, s.config.maxColumns)
+		return h
+	}
+	h.names = slices.Clone(s.fields)
+	h.err = h.match(fields)
+	if s.crOnly {
+		return h
+	}
+	// With a CR in it, the header may have swallowed the records.
+	line, _ := s.decode(s.buf[s.line : s.line+s.end])
+	if bare, _ := unquotedCR(bytes.TrimRight(line, "\r\n")); bare {
+		h.err = errMixedEnds
+	}
+	return h
+}
+
+// match finds the column of each field.
+func (h *header) match(fields []column) (err error) {
+	wanted := make([]columns.Field, len(fields))
+	for i, f := range fields {
+		wanted[i] = f.Field
+	}
+	if h.found, err = columns.Match(wanted, h.names, "csv"); err != nil {
+		h.matched = len(fields) // This is the header, but it is ambiguous.
+		return err
+	}
+	required := ""
+	for i, at := range h.found {
+		if at != columns.Missing {
+			h.matched++
+		} else if !fields[i].optional && required == "" {
+			required = fields[i].Name
+		}
+	}
+	if i := slices.IndexFunc(h.names, func(n string) bool { return !utf8.ValidString(n) }); i >= 0 && h.matched < len(fields) {
+		return fmt.Errorf("header: %w", notUTF8(h.names[i]))
+	}
+	if err := columns.RequireAny(h.found, wanted, h.names, "csv"); err != nil {
+		return fmt.Errorf("header: %w; file.Comma sets the separator (now %s), and file.NoHeader reads a file without a header", err, printable.Excerpt(h.comma))
+	}
+	if required != "" {
+		return fmt.Errorf("the header has no column %q, only %s; name the column in the field's csv tag, or mark the field csv:\"%s,optional\"", required, columns.List(h.names), required)
+	}
+	return nil
+}

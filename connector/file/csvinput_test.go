@@ -1,0 +1,221 @@
+package file
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/splitreader"
+)
+
+type person struct {
+	FullName string
+	N        int `json:"count"`
+}
+
+func TestCSVAsPeopleSaveIt(t *testing.T) {
+	for _, content := range []string{
+		"full_name,count\nAnna,12\n",
+		"Full Name; COUNT \nAnna; 12\n",
+		"\"FullName\"\t\"count\"\n\"Anna\"\t12.0\n",
+		"FullName|count|a,b,c,d\nAnna|12|\n",
+		"FullName,count,a;b;c;d\nAnna,12,;;;\n",
+		"sep=:\r\nFullName:count\r\nAnna:12\r\n",
+		"\"sep=;\"\nFullName;count\nAnna;12\n",
+		"The \"big\" count,,\ncount,\n,\n\nFullName,count\n,\nAnna,12\n  \n,\n",
+		"FullName,count,note\rAnna,12,\"two\nlines\"\r",
+	} {
+		want(t, read(t, source(CSV[person](), content)), person{"Anna", 12})
+	}
+	want(t, read(t, source(CSV[pair](NoHeader()), "a;b,c\nd;e,f\n")), pair{"a;b", "c"}, pair{"d;e", "f"})
+	want(t, read(t, source(CSV[pair](), "A,B\n,\n")), pair{})
+	want(t, read(t, source(CSV[pair](SkipEmptyRows()), "A,B\n,\n")))
+
+	type optional struct {
+		A string `csv:"a,optional"`
+	}
+	want(t, read(t, source(CSV[optional](), "b;A\n1;2\n")), optional{"2"})
+	wantError(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
+	wantError(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
+	wantError(t, fails(t, source(CSV[pair](Comma(',')), "A;B\n")), "file.Comma")
+	wantError(t, fails(t, source(CSV[pair](), "A,B,C\r1,2,3\n")), "mixes CR and LF")
+	wantError(t, fails(t, source(CSV[pair](Comma('"')), "")), "file.Comma")
+}
+
+func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
+	for _, last := range []string{"5,6\n", "\"5\",6\n"} {
+		r := start(t, source(CSV[pair](), "A,B\n\"1,2\n3,4\n"+last, SkipUndecodable()), 1, nil, nil)
+		want(t, r.toEnd(), pair{"3", "4"}, pair{"5", "6"})
+		if n := r.Context.Counter("recordsUndecodable"); n != 1 {
+			t.Errorf("%d records counted as undecodable, want 1", n)
+		}
+	}
+	if err := fails(t, source(CSV[pair](), "A,B\n\"1,2\n")); !errors.Is(err, csv.ErrQuote) {
+		t.Error(err)
+	}
+	wantError(t, fails(t, source(CSV[pair](LazyQuotes()), "A,B\n1,\"2\n3,4\n", SkipUndecodable())), "quote is not closed")
+	wantError(t, fails(t, source(CSV[pair](OneLinePerRecord()), "A,B\n1,\"2\n3,4\n5\"\n", SplitSize(8))), "file.OneLinePerRecord")
+}
+
+func TestCSVWarnings(t *testing.T) {
+	for content, warning := range map[string]string{
+		"Title\nV,W\n": "above the header", "V,W\n,\n": "file.SkipEmptyRows", "V,W\n2026-03-01,\n": "file.TimeZone", "V,W\n\"1,2\n3\",4\n": "several lines",
+	} {
+		var log bytes.Buffer
+		start(t, source(CSV[value[time.Time]](), content, SkipUndecodable()), 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+		if !strings.Contains(log.String(), warning) {
+			t.Errorf("%q: logged %s", content, &log)
+		}
+	}
+}
+
+type value[T any] struct{ V T }
+
+func oneValue[T any](text string, opts ...CSVOption) *Files[value[T]] {
+	return source(CSV[value[T]](opts...), "V\n\""+text+"\"\n")
+}
+
+func TestCSVNumbers(t *testing.T) {
+	want(t, read(t, oneValue[float64]("-1,5", DecimalComma())), value[float64]{-1.5})
+	want(t, read(t, oneValue[float64]("1.234,5", DecimalComma(), Thousands('.'))), value[float64]{1234.5})
+	want(t, read(t, oneValue[int]("1,234,567.00", Thousands(','))), value[int]{1234567})
+	wantError(t, fails(t, oneValue[float64]("1,5")), "column V", `"1,5"`, "file.DecimalComma")
+	wantError(t, fails(t, oneValue[float64]("1.234", DecimalComma())), "file.Thousands")
+	wantError(t, fails(t, oneValue[float64]("1,5", Thousands(','))), "file.DecimalComma")
+	wantError(t, fails(t, oneValue[int]("1.000")), "file.Thousands")
+	wantError(t, fails(t, oneValue[int]("1.5")), "float")
+	wantError(t, fails(t, oneValue[int]("")), "pointer")
+	wantError(t, fails(t, oneValue[int]("1", Thousands('.'))), "decimal separator")
+}
+
+func TestCSVTimes(t *testing.T) {
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	berlin, none := TimeZone(zone), TimeZone(nil)
+	for _, c := range []struct {
+		text   string
+		option CSVOption
+		want   string // the time in UTC, or the option that the error names
+	}{
+		{"2026-03-01 12:00:05+00:00", none, "2026-03-01T12:00:05Z"},
+		{"2026-03-01 12:00:05.25-03", berlin, "2026-03-01T15:00:05.25Z"},
+		{"2026-03-01 12:00:05.000000001+0530", none, "2026-03-01T06:30:05.000000001Z"},
+		{"1880-03-01 12:00:00+00:53:28", none, "1880-03-01T11:06:32Z"},
+		{"2026-03-01 12:00:05 UTC", berlin, "2026-03-01T12:00:05Z"},
+		{"2026-03-01T12:00", none, "2026-03-01T12:00:00Z"},
+		{"2026/03/01", berlin, "2026-02-28T23:00:00Z"},
+		{"2026-10-25 02:30:00 CEST", berlin, "2026-10-25T00:30:00Z"},
+		{"3/1/2026 12:05 AM", MonthFirst(), "2026-03-01T00:05:00Z"},
+		{"3/1/26 1:05:06 pm", MonthFirst(), "2026-03-01T13:05:06Z"},
+		{"01.03.2026 9:05", DayFirst(), "2026-03-01T09:05:00Z"},
+		{"31/03/2026", none, "2026-03-31T00:00:00Z"},
+		{"1-Mar-2026", none, "2026-03-01T00:00:00Z"},
+		{"01/03/2026", none, "file.DayFirst"},
+		{"26/03/31", none, "file.DayFirst"},
+		{"31/03/2026", MonthFirst(), "file.DayFirst"},
+		{"2026-03-01 12:00:05 CET", none, "file.TimeZone"},
+		{"2026-10-25 02:30:00", berlin, "file.TimeZone"},
+		{"2026-03-29 02:30:00", berlin, "file.TimeZone"},
+		{"2026-02-30", none, "is not a timestamp"},
+		{"46082", none, "is not a timestamp"},
+	} {
+		src := oneValue[time.Time](c.text, c.option)
+		if !strings.HasSuffix(c.want, "Z") {
+			wantError(t, fails(t, src), "column V", c.text, c.want)
+		} else if got := read(t, src)[0].V.UTC().Format(time.RFC3339Nano); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
+		}
+	}
+}
+
+func TestCSVMillionsOfCommas(t *testing.T) {
+	commas := strings.Repeat(",", 16_000_000)
+	for content, cause := range map[string]string{commas: "file.MaxColumns", "A,B\n" + commas: "16000001 fields", "A,B\n\"\"" + commas[:4_000_000]: "4000001 fields"} {
+		src := source(CSV[pair](), content)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		wantError(t, fails(t, src), cause)
+		runtime.ReadMemStats(&after)
+		if n := after.TotalAlloc - before.TotalAlloc; n > 150<<20 {
+			t.Errorf("%s: %d MB allocated", cause, n>>20)
+		}
+	}
+}
+
+type verbose struct{}
+
+func (*verbose) UnmarshalText(b []byte) error { return errors.New(string(b)) }
+
+func TestErrorsAreShort(t *testing.T) {
+	long := strings.Repeat("9", 100_000)
+	for _, err := range []error{
+		fails(t, oneValue[int](long)), fails(t, oneValue[bool](long)), fails(t, oneValue[time.Time](long)), fails(t, oneValue[verbose](long)),
+		fails(t, source(CSV[pair](), "A,"+long+strings.Repeat(",x", 1000))), fails(t, source(JSONLines[click](), `{"n":`+long+"}")),
+	} {
+		if n := len(err.Error()); n > 1500 {
+			t.Errorf("an error of %d bytes: %.200s", n, err)
+		}
+	}
+}
+
+// FuzzCSVScanner compares the fields of a record with those of encoding/csv.
+func FuzzCSVScanner(f *testing.F) {
+	f.Add("a,\"b\"\"\r\nc\",\n", false)
+	f.Add("a\"b,\"c\"d\n", true)
+	f.Fuzz(func(t *testing.T, content string, lazy bool) {
+		if !isPlain(content) || strings.HasPrefix(content, "\ufeff") {
+			return
+		}
+		text, err := openText(NewPart(t.Context(), FS(files("f", content)), cut(Info{Path: "f", Size: int64(len(content))}, 0)[0], BySuffix), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := csvScanner{blocks: &blocks{text: text, buf: make([]byte, 2), limit: defaultMaxLine}, config: &csvConfig{lazyQuotes: lazy}, comma: []byte(",")}
+		if err := s.moveTo(0); err != nil {
+			t.Fatal(err)
+		}
+		defer s.close()
+		err = s.scan(0, defaultMaxColumns)
+		if text.crOnly || err == nil && s.count == 0 || err != nil && lazy {
+			return
+		}
+		r := csv.NewReader(strings.NewReader(content))
+		r.LazyQuotes = lazy
+		fields, wantErr := r.Read()
+		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(s.fields, fields) {
+			t.Errorf("%q: %q, %v; want %q, %v", content, s.fields, err, fields, wantErr)
+		}
+	})
+}
+
+// FuzzCSVContent reads any bytes as typed values: it must end, and not panic.
+func FuzzCSVContent(f *testing.F) {
+	f.Add("sep=;\nTitle\nT;F;I\n1/2/26 1:05 PM +01;1.234,5;7,0\n")
+	f.Add("\xff\xfeT\x00\r\x00\"\x00")
+	type typed struct {
+		T *time.Time `csv:",optional"`
+		F float32    `csv:",optional"`
+		I int8       `csv:",optional"`
+	}
+	f.Fuzz(func(t *testing.T, content string) {
+		p := NewPart(t.Context(), FS(files("f", content)), cut(Info{Path: "f", Size: int64(len(content))}, 0)[0], BySuffix)
+		p.undecodable = func(int64, []byte, error) error { return nil }
+		r, err := CSV[typed](DecimalComma(), Thousands('.'), DayFirst()).Open(p)
+		if err != nil {
+			return
+		}
+		defer r.Close()
+		for err == nil {
+			err = r.Read(&splitreader.Batch[typed]{}, 10)
+		}
+	})
+}
