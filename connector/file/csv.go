@@ -166,7 +166,7 @@ func (r *csvReader[T]) open(columns []column) error {
 	if err != nil {
 		return err
 	}
-	r.comma = h.comma
+	r.comma, r.spaced = h.comma, h.spaced
 	if r.row, err = bind[T](columns, h, newCellParser(r.config, r.part.Warn)); err != nil {
 		return err
 	}

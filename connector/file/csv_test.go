@@ -143,6 +143,9 @@ func FuzzCSV(f *testing.F) {
 		if !isPlain(content) || !utf8.ValidString(text) || strings.Contains(strings.ReplaceAll(text, "\r\n", ""), "\r") {
 			return
 		}
+		if first, _, _ := strings.Cut(strings.TrimLeft(text, "\r\n"), "\n"); strings.Contains(first, ", ") {
+			return
+		}
 		whole, ok := reference(text)
 		if !ok {
 			return

@@ -24,8 +24,10 @@ const (
 // header describes the columns of a CSV file.
 type header struct {
 	comma []byte
-	names []string // nil without a header
-	count int
+	// spaced is set if a space follows each separator of the header.
+	spaced bool
+	names  []string // nil without a header
+	count  int
 	// found has the column of each field, of which matched are not columns.Missing.
 	found   []int
 	matched int
@@ -169,8 +171,8 @@ func (s *csvScanner) bestHeader(fields []column, separators [][]byte) (best head
 }
 
 func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
-	s.comma = comma
-	h := header{comma: comma}
+	h := header{comma: comma, spaced: s.isSpaced(fields, comma)}
+	s.comma, s.spaced = h.comma, h.spaced
 	if err := s.scan(0, s.config.maxColumns); err != nil {
 		h.err = fmt.Errorf("header: %w", err)
 		return h
@@ -190,6 +192,17 @@ func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
 		h.err = errMixedEnds
 	}
 	return h
+}
+
+// isSpaced reports whether the current line is written as in "name, count". The spaces are
+// data if a field asks for a name that begins with one.
+func (s *csvScanner) isSpaced(fields []column, comma []byte) bool {
+	line, err := s.peekFirstLine()
+	if err != nil || comma[0] == ' ' || slices.ContainsFunc(fields, func(f column) bool { return strings.HasPrefix(f.Name, " ") }) {
+		return false
+	}
+	n := bytes.Count(line, []byte(string(comma)+" "))
+	return n > 0 && n == bytes.Count(line, comma)
 }
 
 // match finds the column of each field.

@@ -27,6 +27,8 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		"\"FullName\"\t\"count\"\n\"Anna\"\t12.0\n",
 		"FullName|count|a,b,c,d\nAnna|12|\n",
 		"FullName,count,a;b;c;d\nAnna,12,;;;\n",
+		"count, \"FullName\"\n12, \"Anna\"\n",
+		"count, FullName\n12, Anna\n",
 		"sep=:\r\nFullName:count\r\nAnna:12\r\n",
 		"\"sep=;\"\nFullName;count\nAnna;12\n",
 		"The \"big\" count,,\ncount,\n,\n\nFullName,count\n,\nAnna,12\n  \n,\n",
@@ -35,6 +37,7 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		want(t, read(t, source(CSV[person](), content)), person{"Anna", 12})
 	}
 	want(t, read(t, source(CSV[pair](NoHeader()), "a;b,c\nd;e,f\n")), pair{"a;b", "c"}, pair{"d;e", "f"})
+	want(t, read(t, source(CSV[pair](), "A,B\n1, 2\n")), pair{"1", " 2"})
 	want(t, read(t, source(CSV[pair](), "A,B\n,\n")), pair{})
 	want(t, read(t, source(CSV[pair](SkipEmptyRows()), "A,B\n,\n")))
 
@@ -85,6 +88,7 @@ func oneValue[T any](text string, opts ...CSVOption) *Files[value[T]] {
 func TestCSVNumbers(t *testing.T) {
 	want(t, read(t, oneValue[float64]("-1,5", DecimalComma())), value[float64]{-1.5})
 	want(t, read(t, oneValue[float64]("1.234,5", DecimalComma(), Thousands('.'))), value[float64]{1234.5})
+	want(t, read(t, oneValue[int]("\u22123")), value[int]{-3})
 	want(t, read(t, oneValue[int]("1,234,567.00", Thousands(','))), value[int]{1234567})
 	wantError(t, fails(t, oneValue[float64]("1,5")), "column V", `"1,5"`, "file.DecimalComma")
 	wantError(t, fails(t, oneValue[float64]("1.234", DecimalComma())), "file.Thousands")

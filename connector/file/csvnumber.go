@@ -70,7 +70,8 @@ func number[V any](field reflect.Value, style numberStyle, whole bool, parse fun
 // normalize rewrites a number as Go writes it. For a whole number it drops a fraction of
 // zeros, which pandas writes in columns with missing values.
 func (n numberStyle) normalize(s string, whole bool) (string, bool) {
-	digits, fraction, hasPoint := strings.Cut(strings.TrimSpace(s), n.point())
+	s = strings.Replace(strings.TrimSpace(s), "\u2212", "-", 1) // the typographic minus
+	digits, fraction, hasPoint := strings.Cut(s, n.point())
 	if n.thousands != "" && strings.Contains(digits, n.thousands) {
 		if !isGrouped(strings.TrimLeft(digits, "+-"), n.thousands) {
 			return "", false
@@ -110,7 +111,7 @@ func (n numberStyle) explain(s string, t reflect.Type, err error) string {
 		return errEmpty.Error()
 	case errors.Is(err, strconv.ErrRange):
 		return fmt.Sprintf("%s is out of range for %s", printable.Excerpt(s), t)
-	case strings.Trim(s, "0123456789+-eE.,' \u00a0\u202f") != "":
+	case strings.Trim(s, "0123456789+-eE.,' \u00a0\u202f") != "", !strings.ContainsAny(s, "0123456789"):
 		return problem
 	case n.decimalComma && strings.Contains(s, "."):
 		return problem + " with file.DecimalComma; file.Thousands('.') accepts points between thousands"

@@ -17,6 +17,8 @@ type csvScanner struct {
 	*blocks
 	config *csvConfig
 	comma  []byte
+	// spaced drops the spaces that follow a separator.
+	spaced bool
 
 	// The result of scan. Offsets count from the current position.
 	fields   []string // the first of count
@@ -52,7 +54,7 @@ func (s *csvScanner) scan(offset, keep int) error {
 	if err != nil || len(line) == 0 || s.isComment(line) {
 		return err
 	}
-	if len(s.comma) == 1 && !s.crOnly && bytes.IndexByte(line, '"') < 0 {
+	if len(s.comma) == 1 && !s.crOnly && !s.spaced && bytes.IndexByte(line, '"') < 0 {
 		s.splitPlain(string(line), keep)
 		return nil
 	}
@@ -64,6 +66,9 @@ func (s *csvScanner) scan(offset, keep int) error {
 		}
 		if err != nil {
 			return err
+		}
+		if s.spaced {
+			line = bytes.TrimLeft(line, " ")
 		}
 		if s.count++; s.count <= keep {
 			s.ends = append(s.ends, len(s.values))

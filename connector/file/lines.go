@@ -122,7 +122,7 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &decodedReader[T]{blocks: b, codec: l.codec, needsUTF8: l.codec.Format().ID == codec.JSON[struct{}]().Format().ID}
+	r := &decodedReader[T]{blocks: b, codec: l.codec, isJSON: l.codec.Format().ID == codec.JSON[struct{}]().Format().ID}
 	r.many, _ = l.codec.(codec.BatchDecoder[T])
 	return r, nil
 }
@@ -132,9 +132,9 @@ type decodedReader[T any] struct {
 	blocks *blocks
 	codec  codec.Codec[T]
 	many   codec.BatchDecoder[T] // nil if the codec is none
-	// keepBlank makes blank lines records. needsUTF8 refuses invalid UTF-8, which JSON
+	// keepBlank makes blank lines records. isJSON refuses invalid UTF-8, which JSON
 	// decoders replace without an error.
-	keepBlank, needsUTF8 bool
+	keepBlank, isJSON bool
 
 	// suspect is set if the lines of the block must be converted or checked one by one.
 	suspect bool
@@ -157,7 +157,7 @@ func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
 			return err
 		}
 		r.rest, r.at = block, at
-		r.suspect = r.blocks.encoding != nil || r.needsUTF8 && !utf8.Valid(block)
+		r.suspect = r.blocks.encoding != nil || r.isJSON && !utf8.Valid(block)
 	}
 	if err := r.collect(n); err != nil {
 		return err
@@ -200,7 +200,7 @@ func (r *decodedReader[T]) collect(n int) error {
 // convert returns the batch's next line in UTF-8. An invalid line is noted and stays as it is.
 func (r *decodedReader[T]) convert(raw []byte) []byte {
 	line, err := r.blocks.decode(raw)
-	if err == nil && r.needsUTF8 && !utf8.Valid(line) {
+	if err == nil && r.isJSON && !utf8.Valid(line) {
 		err = notUTF8(string(line))
 	}
 	if err == nil {
@@ -238,7 +238,7 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 			v, err = decodeGuarded(r.codec, line)
 		}
 		if err != nil {
-			if err := r.blocks.part.Undecodable(r.spans[i].begin, line, err); err != nil {
+			if err := r.blocks.part.Undecodable(r.spans[i].begin, line, r.explain(line, err)); err != nil {
 				return err
 			}
 			continue
@@ -246,6 +246,14 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 		into.Append(v, connector.NoTimestamp, r.spans[i].end)
 	}
 	return nil
+}
+
+// explain adds the likely cause to the error of a line that begins a JSON document.
+func (r *decodedReader[T]) explain(line []byte, err error) error {
+	if s := bytes.TrimSpace(line); r.isJSON && (string(s) == "{" || string(s) == "[" || bytes.HasPrefix(s, []byte("[{"))) {
+		return fmt.Errorf("%w (each line must be one record; convert an array or indented JSON, for example with jq -c)", err)
+	}
+	return err
 }
 
 // decodeGuarded turns a panic of the codec into an error: a record must not

@@ -115,6 +115,12 @@ func TestJSONLines(t *testing.T) {
 	want(t, read(t, Source("f", JSONLines[click](), In(FS(files("f", content))))), click{"a", 1}, click{"b", 2}, click{"c", 0})
 }
 
+func TestJSONDocumentIsNamed(t *testing.T) {
+	for _, content := range []string{"[\n{}\n]", "{\n}", `[{"n":1}]`} {
+		wantError(t, fails(t, source(JSONLines[click](), content)), "each line must be one record")
+	}
+}
+
 func TestF14UndecodableLines(t *testing.T) {
 	content := "{\"n\":1}\n{\"n\":2}\n{\"n\":{\"x\":1}}\n{\"n\":4}\n"
 	storage := In(FS(files("in/f", content)))
