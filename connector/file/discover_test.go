@@ -453,7 +453,7 @@ func TestCodecs(t *testing.T) {
 	e := Enumeration{Started: true, Horizon: f.ModTime, Seen: []Info{f, {Path: "", ModTime: epoch}}, Unassigned: []Split{s}}
 	b, _ = enumerationCodec{}.Append(nil, e)
 	again, err := enumerationCodec{}.Decode(b)
-	if err != nil || !again.Started || !again.Horizon.Equal(f.ModTime) || len(again.Seen) != 2 || again.Seen[0].Path != f.Path || len(again.Unassigned) != 1 || again.Unassigned[0].SplitID() != "a\xff/b@3" {
+	if err != nil || !again.Started || !again.Horizon.Equal(f.ModTime) || len(again.Seen) != 2 || again.Seen[0].Path != f.Path || len(again.Unassigned) != 1 || again.Unassigned[0].Path != f.Path || again.Unassigned[0].From != 3 {
 		t.Errorf("%+v, %v", again, err)
 	}
 	for n := range b {

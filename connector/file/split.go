@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
 )
@@ -30,8 +31,15 @@ type Split struct {
 	Next, Block int64
 }
 
-// SplitID returns path and offset as "logs/a.log@0".
-func (s Split) SplitID() string { return s.Path + "@" + strconv.FormatInt(s.From, 10) }
+// SplitID returns path and offset as "logs/a.log@0". If the path is not UTF-8, the id is
+// a quoted Go string, so that it survives being stored as JSON.
+func (s Split) SplitID() string {
+	id := s.Path + "@" + strconv.FormatInt(s.From, 10)
+	if !utf8.ValidString(id) {
+		return strconv.Quote(id)
+	}
+	return id
+}
 
 // Position says where reading goes on, for messages.
 func (s Split) Position() string {

@@ -149,6 +149,8 @@ func TestNamesWithBrackets(t *testing.T) {
 }
 
 func TestNamesThatAreNotUTF8(t *testing.T) {
+	// A hybrid source stores the ids of splits as JSON.
+	want(t, []string{Split{Info: Info{Path: "\xe9"}}.SplitID()}, `"\xe9@0"`)
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "d\xe9"), 0o700); err != nil {
 		t.Skip(err)
