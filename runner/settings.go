@@ -177,17 +177,23 @@ func (j *job) checkpoints() checkpoint.Options {
 	return c
 }
 
+// delay returns the delay of a restart. The strategies take zero for their default, so the
+// shortest delay is a millisecond.
+func (j *job) delay(key string) time.Duration { return max(j.duration(key), time.Millisecond) }
+
 // restarts returns the effective restart strategy.
 func (j *job) restarts() checkpoint.Restart {
 	var r checkpoint.Restart = checkpoint.None{}
 	switch j.text(config.RestartType) {
 	case config.RestartFixed:
-		r = checkpoint.FixedDelay{Attempts: j.integer(config.FixedAttempts), Delay: j.duration(config.FixedDelay)}
+		if attempts := j.integer(config.FixedAttempts); attempts != 0 {
+			r = checkpoint.FixedDelay{Attempts: attempts, Delay: j.delay(config.FixedDelay)}
+		}
 	case config.RestartFailureRate:
-		r = checkpoint.FailureRate{Max: j.integer(config.RateMax), Interval: j.duration(config.RateInterval), Delay: j.duration(config.RateDelay)}
+		r = checkpoint.FailureRate{Max: j.integer(config.RateMax), Interval: j.duration(config.RateInterval), Delay: j.delay(config.RateDelay)}
 	case config.RestartExponential:
 		e := checkpoint.ExponentialDelay{
-			Initial: j.duration(config.BackoffInitial), Max: j.duration(config.BackoffMax),
+			Initial: j.delay(config.BackoffInitial), Max: j.duration(config.BackoffMax),
 			Multiplier: j.number(config.BackoffMultiplier), Jitter: j.number(config.BackoffJitter),
 			ResetAfter: j.duration(config.BackoffReset), Attempts: j.integer(config.BackoffAttempts),
 		}

@@ -3,19 +3,23 @@ package config
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 )
 
-// maxFile bounds a configuration file in bytes.
-const maxFile = 256 << 10
-
 // ReadFile applies a YAML file: keys with dots, nested, or both mixed.
 func (s *Set) ReadFile(name string) error {
-	data, err := os.ReadFile(name)
+	f, err := os.Open(name)
+	if err != nil {
+		return fmt.Errorf("configuration file: %w", err)
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err != nil {
 		return fmt.Errorf("configuration file: %w", err)
 	}
@@ -24,17 +28,26 @@ func (s *Set) ReadFile(name string) error {
 
 // ParseFile applies the content of a YAML file.
 func (s *Set) ParseFile(name string, data []byte) error {
-	entries, err := parseYAML(name, data)
+	entries, err := parseYAML(name, data, s.isClusterKey)
 	if err != nil {
 		return err
 	}
-	return s.Apply(File, entries)
+	return s.Apply(File, s.withoutClusterKeys(name, entries))
 }
 
-// parseYAML returns the settings in a YAML text, each with file and line.
-func parseYAML(name string, data []byte) (entries []Entry, err error) {
+// parseYAML returns the settings in a YAML text, each with file and line. The value of
+// an ignored key may have any form.
+func parseYAML(name string, data []byte, ignored func(key string) bool) (entries []Entry, err error) {
 	if len(data) > maxFile {
-		return nil, fmt.Errorf("%s: %d bytes are too many for a configuration file; at most %d are read", name, len(data), maxFile)
+		return nil, fmt.Errorf("%s: too large for a configuration file, which has at most %d bytes; check that it is the right file", name, maxFile)
+	}
+	text, err := decodeText(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	text, second := onlyDocument(text)
+	if second > 0 {
+		return nil, fmt.Errorf("file %s:%d: a second YAML document; keep one in a file", name, second)
 	}
 	// The parser is known to panic on odd input.
 	defer func() {
@@ -42,23 +55,21 @@ func parseYAML(name string, data []byte) (entries []Entry, err error) {
 			entries, err = nil, fmt.Errorf("%s: is no valid YAML (%v)", name, r)
 		}
 	}()
-	tree, err := parser.ParseBytes(data, 0, parser.AllowDuplicateMapKey())
+	tokens := lexer.Tokenize(text)
+	if err := checkSize(tokens); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	tree, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		return nil, fmt.Errorf("%s: is no valid YAML: %s", name, syntaxError(err))
+		return nil, fmt.Errorf("%s: is no valid YAML: %.300s", name, syntaxError(err))
 	}
-	w := &walker{name: name, lines: map[string]int{}}
-	documents := 0
+	w := &walker{name: name, lines: map[string]int{}, ignored: ignored}
 	for _, d := range tree.Docs {
-		if d.Body == nil || d.Body.Type() == ast.NullType || d.Body.Type() == ast.CommentType {
-			continue
+		if d.Body != nil && d.Body.Type() != ast.NullType && d.Body.Type() != ast.CommentType {
+			w.walk("", d.Body)
 		}
-		if documents++; documents > 1 {
-			w.fail(d.Body, "a second YAML document; keep one in a file")
-			break
-		}
-		w.walk("", d.Body)
 	}
-	return w.entries, errors.Join(w.errs...)
+	return w.entries, joinFirst(w.errs)
 }
 
 // syntaxError is the parser's message with its position, without an excerpt.
@@ -76,6 +87,7 @@ func syntaxError(err error) string {
 // walker flattens a YAML tree into keys with dots.
 type walker struct {
 	name    string
+	ignored func(key string) bool
 	lines   map[string]int
 	entries []Entry
 	errs    []error
@@ -107,12 +119,22 @@ func (w *walker) walk(key string, n ast.Node) {
 	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
 		w.set(key, n, n.GetToken().Value)
 	case *ast.NullNode:
-		w.fail(n, "%s has no value", quoteKey(key))
+		w.unsupported(key, n, " has no value")
 	case *ast.SequenceNode:
-		w.fail(n, "%s: a list is not allowed here", quoteKey(key))
+		w.unsupported(key, n, ": a list is not allowed here")
 	default:
-		w.fail(n, "%s: anchors, aliases and tags are not supported", quoteKey(key))
+		w.unsupported(key, n, ": anchors, aliases and tags are not supported")
 	}
+}
+
+// unsupported reports a value that no option can take. A key that is ignored may have a list
+// or no value; an anchor or an alias could hide options.
+func (w *walker) unsupported(key string, n ast.Node, problem string) {
+	if plain := n.Type() == ast.NullType || n.Type() == ast.SequenceType; plain && w.ignored(key) {
+		w.set(key, n, "")
+		return
+	}
+	w.fail(n, "%s%s", quoteKey(key), problem)
 }
 
 func (w *walker) pair(prefix string, v *ast.MappingValueNode) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,8 +42,8 @@ func integer(least, most int) Kind {
 }
 
 // attempts is a count where "infinite" is -1.
-func attempts() Kind {
-	k := integer(1, math.MaxInt32)
+func attempts(least int) Kind {
+	k := integer(least, math.MaxInt32)
 	return Kind{Name: k.Name, Allowed: k.Allowed + ", or infinite", parse: func(text string) (any, error) {
 		if strings.EqualFold(text, "infinite") {
 			return -1, nil
@@ -148,16 +149,32 @@ var (
 
 // ParseDuration reads a duration in Flink's form, a whole number and a unit
 // with or without a space between ("10 s", "500ms", "1 min", "2 d"; no unit
-// means milliseconds), or in Go's ("1m30s"). It is never negative.
+// means milliseconds), in Go's ("1m30s") or in that of ISO 8601 ("PT10S"). It is never negative.
 func ParseDuration(text string) (time.Duration, error) {
 	if n, err := parseQuantity(text, durationUnits); err == nil {
 		return time.Duration(n), nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := time.ParseDuration(fromISO(text))
 	if err != nil || d < 0 {
 		return 0, fmt.Errorf("%q is no duration: write a number and a unit, such as 10 s", text)
 	}
 	return d, nil
+}
+
+// isoDuration matches the durations of ISO 8601 that have a fixed length.
+var isoDuration = regexp.MustCompile(`^p(?:(\d{1,6})d)?(?:t((?:\d+h)?(?:\d+m)?(?:\d+(?:\.\d+)?s)?))?$`)
+
+// fromISO rewrites a duration of ISO 8601 in Go's form, and returns any other text as it is.
+func fromISO(text string) string {
+	lower := strings.ToLower(text)
+	m := isoDuration.FindStringSubmatch(lower)
+	if m == nil || strings.HasSuffix(lower, "t") {
+		return text
+	}
+	if days, err := strconv.Atoi(m[1]); err == nil {
+		return strconv.Itoa(24*days) + "h" + m[2]
+	}
+	return m[2]
 }
 
 // ParseSize reads a number of bytes in Flink's form: a whole number and a

@@ -8,6 +8,9 @@ import "strings"
 func nearest(key string, names []string) string {
 	best, distance := "", max(2, len(key)/6)+1
 	for _, n := range names {
+		if len(key)-len(n) >= distance {
+			continue // The distance is at least this difference.
+		}
 		if d := editDistance(key, n); d < distance {
 			best, distance = n, d
 		}

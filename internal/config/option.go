@@ -6,6 +6,8 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // Option describes one key.
@@ -26,6 +28,8 @@ type Option struct {
 	Old []string
 	// Note, if not "", is warned about whenever the option is set.
 	Note string
+	// Specials are values that Flink accepts and Kind does not.
+	Specials []Special
 }
 
 // Env is the name of the environment variable of a key.
@@ -61,7 +65,7 @@ type BadValue struct {
 }
 
 func (e *BadValue) Error() string {
-	return fmt.Sprintf("%s: %s = %q: allowed is %s", e.Origin, e.Key, e.Value, e.Allowed)
+	return fmt.Sprintf("%s: %s = %s: allowed is %s", e.Origin, e.Key, printable.Excerpt(e.Value), e.Allowed)
 }
 
 // Origin is the place where a value was set.

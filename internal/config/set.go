@@ -33,24 +33,31 @@ type Set struct {
 	values map[string]Value
 	// current and old map names to options, as do the variables.
 	current, old, variables map[string]*Option
-	warnings                []string
+	// names are the current names in order, followed by the old ones.
+	names    []string
+	warnings []string
 }
 
 // New returns a set of defaults.
 func New() *Set {
 	s := &Set{values: map[string]Value{}, current: map[string]*Option{}, old: map[string]*Option{}, variables: map[string]*Option{}}
 	for _, o := range options {
-		v := Value{Option: o, Origin: Origin{Layer: Default}}
-		if o.Default != "" {
-			v.parsed, _ = o.Kind.parse(o.Default)
-			v.Text = format(v.parsed)
-		}
-		s.values[o.Key], s.current[o.Key], s.variables[Env(o.Key)] = v, o, o
+		s.values[o.Key], s.current[o.Key], s.variables[Env(o.Key)] = defaultValue(o, Origin{Layer: Default}), o, o
 		for _, old := range o.Old {
 			s.old[old], s.variables[Env(old)] = o, o
 		}
 	}
+	s.names = append(slices.Sorted(maps.Keys(s.current)), slices.Sorted(maps.Keys(s.old))...)
 	return s
+}
+
+func defaultValue(o *Option, origin Origin) Value {
+	v := Value{Option: o, Origin: origin}
+	if o.Default != "" {
+		v.parsed, _ = o.Kind.parse(o.Default)
+		v.Text = format(v.parsed)
+	}
+	return v
 }
 
 // Entry is one setting of a layer.
@@ -84,11 +91,29 @@ func (s *Set) Apply(l Layer, entries []Entry) error {
 			errs = append(errs, s.put(v.Option, e, Origin{l, e.Where}))
 		}
 	}
+	return joinFirst(errs)
+}
+
+// joinFirst joins as many errors as a person would read.
+func joinFirst(errs []error) error {
+	const most = 20
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > most {
+		errs = append(errs[:most], fmt.Errorf("and %d more problems", len(errs)-most))
+	}
 	return errors.Join(errs...)
 }
 
 func (s *Set) put(o *Option, e Entry, origin Origin) error {
 	text := strings.TrimSpace(e.Text)
+	if special := o.special(text); special != nil {
+		if special.Note != "" {
+			s.warnf("%s: %s = %s: %s", origin, e.Key, text, special.Note)
+		}
+		if text = special.Means; text == "" {
+			s.values[o.Key] = defaultValue(o, origin)
+			return nil
+		}
+	}
 	parsed, err := o.Kind.parse(text)
 	if err != nil {
 		return &BadValue{Key: e.Key, Value: o.Kind.shown(e.Text), Allowed: o.Kind.Allowed, Origin: origin}
@@ -121,8 +146,7 @@ func (e *UnknownKey) Error() string {
 }
 
 func (s *Set) unknown(origin Origin, key string) error {
-	names := slices.Sorted(maps.Keys(s.current))
-	return &UnknownKey{Key: key, Nearest: nearest(key, append(names, slices.Sorted(maps.Keys(s.old))...)), Origin: origin}
+	return &UnknownKey{Key: key, Nearest: nearest(key, s.names), Origin: origin}
 }
 
 // Environ applies the variables of environ ("NAME=value") that begin with
@@ -165,6 +189,7 @@ func spelling(o *Option, variable string) string {
 // last layer.
 func (s *Set) Resolve() {
 	s.resolveBackend()
+	s.resolveStorage()
 	if !s.IsSet(RestartType) {
 		strategy := RestartNone
 		if s.IsSet(CheckpointInterval) {

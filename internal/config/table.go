@@ -16,6 +16,7 @@ const (
 	CheckpointInterval    = "execution.checkpointing.interval"
 	CheckpointDir         = "execution.checkpointing.dir"
 	SavepointDir          = "execution.checkpointing.savepoint-dir"
+	CheckpointStorage     = "execution.checkpointing.storage"
 	CheckpointMode        = "execution.checkpointing.mode"
 	CheckpointTimeout     = "execution.checkpointing.timeout"
 	CheckpointIncremental = "execution.checkpointing.incremental"
@@ -73,6 +74,9 @@ const (
 	backendHashMap    = "hashmap"
 	backendRocksDB    = "rocksdb"
 
+	storageJobManager = "jobmanager"
+	storageFilesystem = "filesystem"
+
 	Streaming = "STREAMING"
 	Batch     = "BATCH"
 	Automatic = "AUTOMATIC"
@@ -99,19 +103,24 @@ const (
 var options = append([]*Option{
 	{Key: Parallelism, Kind: integer(1, 1<<15), DefaultText: "number of CPUs", Flag: "parallelism", Short: "p", Arg: "N",
 		Help: "Subtasks of each operator that does not set its own number."},
-	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks",
-		Help: "Number of key groups, the upper limit of the parallelism. Fixed by a job's first snapshot."},
+	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks", Specials: []Special{{Text: "-1"}},
+		Help: "Number of key groups, the upper limit of the parallelism. Fixed by a job's first snapshot. -1 is the default."},
 	{Key: WatermarkInterval, Kind: duration(1e6), Default: "200 ms",
-		Help: "How often sources emit watermarks."},
+		Specials: []Special{{Text: "0", Note: "periodic watermarks cannot be turned off, so the default interval applies"}},
+		Help:     "How often sources emit watermarks."},
 	{Key: RuntimeMode, Kind: choice(Streaming, Batch, Automatic), Default: Streaming, Flag: "runtime-mode", Arg: "MODE",
 		Help: "BATCH, for sources that end: event time stands still until they have, and results come once, at the end. AUTOMATIC is BATCH if all sources end."},
 	{Key: BufferTimeout, Kind: duration(1e6), Default: "10 ms", Old: []string{"execution.buffer-timeout"},
-		Help: "The longest time a record waits for its batch to fill."},
+		Specials: []Special{{Text: "0", Means: "1 ms"}, {Text: "-1", Note: "a batch never waits without a limit, so the default timeout applies"}},
+		Help:     "The longest time a record waits for its batch to fill. 0 is 1 ms."},
 
 	{Key: CheckpointInterval, Kind: duration(1e6), DefaultText: "no checkpoints", Flag: "checkpoint-interval", Arg: "DURATION",
-		Help: "Time from the start of one checkpoint to the start of the next."},
+		Specials: []Special{{Text: "0"}, {Text: "-1"}},
+		Help:     "Time from the start of one checkpoint to the start of the next. 0 and -1 turn checkpoints off."},
 	{Key: CheckpointDir, Kind: text(), DefaultText: "none", Flag: "checkpoint-dir", Arg: "DIR", Old: []string{"state.checkpoints.dir"},
 		Help: "Directory of the snapshots, needed with an interval, or a URL such as s3://bucket/weir if the job has a storage for it. \"memory:\" keeps them in memory, for tests."},
+	{Key: CheckpointStorage, Kind: choice(storageFilesystem, storageJobManager), Default: storageFilesystem, Old: []string{"state.checkpoint-storage"},
+		Help: "Flink's name of the storage. jobmanager keeps snapshots in memory if no directory is set."},
 	{Key: SavepointDir, Kind: text(), DefaultText: "none", Old: []string{"state.savepoints.dir"},
 		Help: "Directory, or URL, of savepoints for which none is named."},
 	{Key: CheckpointMode, Kind: choice(ExactlyOnce, AtLeastOnce), Default: ExactlyOnce,
@@ -160,17 +169,17 @@ var options = append([]*Option{
 		Help: "What to do when the job fails."},
 	{Key: Failover, Kind: choice(FailoverRegion, FailoverFull), Default: FailoverRegion,
 		Help: "What starts again then: the subtasks that exchange records with the one that failed, or, with full and if there is an exactly-once sink among those, all."},
-	{Key: FixedAttempts, Kind: attempts(), Default: "1", Help: "Restarts before the job fails for good."},
-	{Key: FixedDelay, Kind: duration(1e6), Default: "1 s", Help: "Time before each restart."},
+	{Key: FixedAttempts, Kind: attempts(0), Default: "1", Help: "Restarts before the job fails for good."},
+	{Key: FixedDelay, Kind: duration(0), Default: "1 s", Help: "Time before each restart."},
 	{Key: RateMax, Kind: integer(1, math.MaxInt32), Default: "1", Help: "Failures within the interval that are followed by a restart."},
 	{Key: RateInterval, Kind: duration(1e6), Default: "1 min", Help: "The interval in which failures are counted."},
-	{Key: RateDelay, Kind: duration(1e6), Default: "1 s", Help: "Time before each restart."},
-	{Key: BackoffInitial, Kind: duration(1e6), Default: "1 s", Help: "Time before the first restart."},
+	{Key: RateDelay, Kind: duration(0), Default: "1 s", Help: "Time before each restart."},
+	{Key: BackoffInitial, Kind: duration(0), Default: "1 s", Help: "Time before the first restart."},
 	{Key: BackoffMax, Kind: duration(1e6), Default: "1 min", Help: "The longest time before a restart."},
 	{Key: BackoffMultiplier, Kind: decimal(1, math.Inf(1)), Default: "1.5", Help: "Growth of the time from one restart to the next."},
 	{Key: BackoffJitter, Kind: decimal(0, 1), Default: "0.1", Help: "Random share added to or taken from the time, so that jobs do not restart in step."},
 	{Key: BackoffReset, Kind: duration(1e6), Default: "10 min", Help: "After running this long without a failure the time is the initial one again."},
-	{Key: BackoffAttempts, Kind: attempts(), Default: "infinite", Help: "Restarts before the job fails for good; the count starts anew with the time."},
+	{Key: BackoffAttempts, Kind: attempts(1), Default: "infinite", Help: "Restarts before the job fails for good; the count starts anew with the time."},
 
 	{Key: HTTPAddress, Kind: text(), DefaultText: "8081, or a free port if that is taken", Flag: "http", Arg: "ADDR",
 		Help: "Serve the REST interface, /healthz, /readyz and /metrics at HOST:PORT. A port alone (\":8081\" or \"8081\") listens on the loopback interface only, 0 is any free port. " +

@@ -1,0 +1,94 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// A configuration file may be that of a Flink installation. Its keys for the cluster and
+// the JVM are ignored with one warning. Keys that decide what a job computes or where its
+// data goes, such as s3.endpoint, are not among them and remain errors.
+
+// clusterNamespaces are the keys that are ignored together with every key below them.
+var clusterNamespaces = []string{
+	"akka", "blob", "classloader", "client", "cluster", "containerized", "env", "heartbeat",
+	"high-availability", "historyserver", "io", "job-result-store", "jobmanager", "jobstore", "kubernetes",
+	"metrics", "pekko", "process", "python", "query", "queryable-state", "resourcemanager", "rest", "security",
+	"slot", "slotmanager", "sql-client", "sql-gateway", "table", "task", "taskmanager", "traces", "web", "yarn", "zookeeper",
+
+	"execution.attached", "execution.shutdown-on-attached-exit", "execution.target",
+	"execution.checkpointing.aligned-checkpoint-timeout", "execution.checkpointing.data-inline-threshold",
+	"execution.checkpointing.local-backup", "execution.checkpointing.snapshot-compression",
+	"execution.checkpointing.unaligned", "execution.checkpointing.write-buffer-size",
+	"execution.state-recovery.from-local",
+	"pipeline.classpaths", "pipeline.generic-types", "pipeline.jars", "pipeline.object-reuse",
+	"state.backend.forst", "state.backend.local-recovery", "state.backend.rocksdb", "state.storage.fs",
+}
+
+func inClusterNamespace(key string) bool {
+	return slices.ContainsFunc(clusterNamespaces, func(space string) bool {
+		rest, ok := strings.CutPrefix(key, space)
+		return ok && (rest == "" || rest[0] == '.')
+	})
+}
+
+// isClusterKey reports whether a key is for a Flink cluster, and neither an option nor a
+// likely misspelling of one.
+func (s *Set) isClusterKey(key string) bool {
+	const misspelled = 2 // edits
+	return inClusterNamespace(key) && !slices.ContainsFunc(s.names, func(name string) bool {
+		return inClusterNamespace(name) && editDistance(key, name) <= misspelled
+	})
+}
+
+// withoutClusterKeys removes the keys of a Flink cluster from the entries of a file and
+// warns about them.
+func (s *Set) withoutClusterKeys(file string, entries []Entry) []Entry {
+	var ignored []string
+	entries = slices.DeleteFunc(entries, func(e Entry) bool {
+		cluster := s.isClusterKey(e.Key)
+		if cluster {
+			ignored = append(ignored, e.Key)
+		}
+		return cluster
+	})
+	if len(ignored) > 0 {
+		s.warnf("file %s: these keys configure a Flink cluster and have no effect here: %s", file, strings.Join(ignored, ", "))
+	}
+	return entries
+}
+
+// Special is a value to which Flink gives a meaning outside the option's kind.
+type Special struct {
+	// Text is the value, "0" or "-1". Any unit of a duration may follow it.
+	Text string
+	// Means is the value that is used instead; "" is the option's default.
+	Means string
+	// Note, if not "", is a warning about the difference from Flink.
+	Note string
+}
+
+// special returns the special value that text spells, or nil.
+func (o *Option) special(text string) *Special {
+	if len(o.Specials) == 0 {
+		return nil
+	}
+	number := ""
+	if d, err := ParseDuration(text); err == nil && d == 0 {
+		number = "0"
+	} else if d, err := ParseDuration(strings.TrimPrefix(text, "-")); err == nil && d.Milliseconds() == 1 && text[0] == '-' {
+		number = "-1"
+	}
+	if i := slices.IndexFunc(o.Specials, func(s Special) bool { return s.Text == number }); i >= 0 {
+		return &o.Specials[i]
+	}
+	return nil
+}
+
+// resolveStorage applies Flink's choice of a checkpoint storage. The directory decides if there is one.
+func (s *Set) resolveStorage() {
+	if v := s.values[CheckpointStorage]; v.Text == storageJobManager && !s.IsSet(CheckpointDir) {
+		s.warnf("%s: checkpoint storage jobmanager keeps snapshots in memory, where they end with the process; set %s to keep them", v.Origin, CheckpointDir)
+		s.replace(CheckpointDir, MemoryDir, v.Origin)
+	}
+}
