@@ -153,6 +153,15 @@ step_storages() {
   stop_servers
 }
 
+# The files and records of other writers must give the values that their own libraries read back.
+step_interop() {
+  local packages=(./connector/file/... ./connector/kafka/registry/...)
+  need python3 python3-venv
+  scripts/python.sh install
+  run_without_skips "$work/interop.log" env WEIR_PYTHON="$PWD/scripts/python.sh" go test -count=1 -v -run ^TestInterop "${packages[@]}"
+  grep -e '^--- PASS' "$work/interop.log" || fail "no test compared Weir with another library"
+}
+
 # Suites that the steps share.
 
 prepare_kafka() { # [kafka3]
