@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/term"
+
+	"github.com/weirstream/weir/internal/printable"
 )
 
 const clearLine = "\r\x1b[K"
@@ -20,8 +22,15 @@ type console struct {
 	status string
 }
 
-// Write writes whole lines above the status line.
+// Write writes whole lines above the status line, and escapes their control characters.
 func (c *console) Write(p []byte) (int, error) {
+	if _, err := c.write([]byte(printable.Text(string(p)))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (c *console) write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.status == "" {
@@ -44,6 +53,7 @@ func (c *console) setStatus(s string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	s = printable.Line(s)
 	if r := []rune(s); len(r) >= c.width() {
 		s = string(r[:max(0, c.width()-1)])
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/redact"
 )
 
@@ -22,7 +23,7 @@ func (p *program) showGraph(inv *invocation) int {
 		p.report("the job cannot run like this", j.unfit)
 	}
 	for _, w := range j.warnings() {
-		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, redact.Text(w))
+		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, printable.Text(redact.Text(w)))
 	}
 	var err error
 	switch inv.output {

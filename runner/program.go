@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/stream"
 )
@@ -39,6 +40,7 @@ type program struct {
 
 // run does what the arguments say and returns the exit code.
 func (p *program) run(args []string) int {
+	p.stdout = printable.Writer(p.stdout)
 	if len(args) == 0 {
 		writeHelp(p.stderr, p.name)
 		return exitUsage
@@ -104,7 +106,7 @@ func (p *program) withFlags(command string, args []string, do func(*invocation) 
 
 // misuse reports a command line that is wrong.
 func (p *program) misuse(command, format string, args ...any) int {
-	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, redact.Text(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, printable.Text(redact.Text(fmt.Sprintf(format, args...))))
 	fmt.Fprintf(p.stderr, "Try: %s\n", strings.TrimSpace(p.name+" help "+command))
 	return exitUsage
 }
@@ -136,7 +138,7 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 // report writes an error for people: on one line if it has one, else one line
 // for each problem.
 func (p *program) report(what string, err error) {
-	text := strings.TrimSpace(redact.Text(err.Error()))
+	text := printable.Text(strings.TrimSpace(redact.Text(err.Error())))
 	if strings.Contains(text, "\n") {
 		text = "\n  " + strings.ReplaceAll(text, "\n", "\n  ")
 	} else {

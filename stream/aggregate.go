@@ -247,7 +247,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 		had := o.panes.Len()
 		acc := o.panes.At(start)
 		if err := o.body.agg.Add(acc, b.Vals[i]); err != nil {
-			return o.fail(fmt.Errorf("key %v: %w", b.Keys[i], err))
+			return o.fail(fmt.Errorf("key %s: %w", keyText(b.Keys[i]), err))
 		}
 		o.panes.Keep()
 		if o.panes.Len() != had {
@@ -267,9 +267,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 // Key implements stage.Witness.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Key() string {
 	if o.cur.P == nil { // timers fire, and the store has let go of the key
-		return fmt.Sprint(o.fired)
+		return keyText(o.fired)
 	}
-	return fmt.Sprint(o.store.Key())
+	return keyText(o.store.Key())
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
@@ -348,7 +348,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 	o.fired = key
 	acc, ok, err := o.panes.Window(w)
 	if err != nil {
-		return o.fail(fmt.Errorf("key %v, window %v: %w", key, w, err))
+		return o.fail(fmt.Errorf("key %s, window %v: %w", keyText(key), w, err))
 	}
 	if !ok {
 		return nil

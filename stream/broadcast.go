@@ -167,7 +167,7 @@ func (o *keyedOp[K, In, Out, P]) visit(keys []K, hashes []uint32, fn func(K) err
 		o.store.Seek(i)
 		o.ctx.key = k
 		if err = fn(k); err != nil {
-			err = fmt.Errorf("key %v: %w", k, err)
+			err = fmt.Errorf("key %s: %w", keyText(k), err)
 			break
 		}
 	}

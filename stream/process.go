@@ -340,10 +340,10 @@ func (o *keyedOp[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 }
 
 // Key implements stage.Witness.
-func (o *keyedOp[K, In, Out, P]) Key() string { return fmt.Sprint(o.ctx.key) }
+func (o *keyedOp[K, In, Out, P]) Key() string { return keyText(o.ctx.key) }
 
 func (o *keyedOp[K, In, Out, P]) failKey(err error) error {
-	return o.fail(fmt.Errorf("key %v: %w", o.ctx.key, err))
+	return o.fail(fmt.Errorf("key %s: %w", keyText(o.ctx.key), err))
 }
 
 func (o *keyedOp[K, In, Out, P]) Advance(wm int64, budget int) (bool, error) {

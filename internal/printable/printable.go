@@ -30,7 +30,7 @@ func Excerpt[S ~string | ~[]byte](value S) string {
 // terminal or the order of its text, and every byte that is not UTF-8.
 func Line(s string) string { return escape(s, false) }
 
-// Text is Line, but keeps newlines and tabs.
+// Text is Line, but keeps newlines and tabs. It does not change the meaning of JSON.
 func Text(s string) string { return escape(s, true) }
 
 func escape(s string, keepLayout bool) string {
@@ -41,6 +41,9 @@ func escape(s string, keepLayout bool) string {
 		invalid := r == utf8.RuneError && size == 1
 		if (invalid || isControl(r)) && (!keepLayout || r != '\n' && r != '\t') {
 			quoted := strconv.QuoteToASCII(s[i : i+size])
+			if r == unicode.MaxASCII {
+				quoted = `"\u007f"` // Like the other escapes that JSON output can need, this one is valid there.
+			}
 			out.WriteString(s[copied:i])
 			out.WriteString(quoted[1 : len(quoted)-1])
 			copied = i + size

@@ -11,6 +11,7 @@ func TestEscapes(t *testing.T) {
 	for in, want := range map[string][2]string{
 		"Müller \\ \"x\"": {"Müller \\ \"x\"", "Müller \\ \"x\""},
 		"\x1b[2Jkey\r":    {`\x1b[2Jkey\r`, `\x1b[2Jkey\r`},
+		"\x7f":            {`\u007f`, `\u007f`},
 		"a\n\tb":          {`a\n\tb`, "a\n\tb"},
 		"caf\xe9\u009b":   {`caf\xe9\u009b`, `caf\xe9\u009b`},
 		"a\u202eb\ufffd":  {"a\\u202eb\ufffd", "a\\u202eb\ufffd"},

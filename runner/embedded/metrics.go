@@ -6,10 +6,13 @@ import (
 	"math"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	coord "github.com/weirstream/weir/internal/checkpoint"
+
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // metrics are what a job exports: collected from the running attempt when
@@ -35,7 +38,7 @@ type metrics struct {
 
 func newMetrics(j *Job) *metrics {
 	// A constant label tells the jobs of one registry apart.
-	job := prometheus.Labels{"job": j.graph.Job}
+	job := prometheus.Labels{"job": labelValue(j.graph.Job)}
 	d := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc("weir_"+name, help, labels, job)
 	}
@@ -122,10 +125,10 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	s := m.job.Status()
 	counter := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labelValues(labels)...)
 	}
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labelValues(labels)...)
 	}
 	counter(m.restarts, float64(s.Restarts))
 	counter(m.checkpointed, float64(s.Checkpoints), "completed")
@@ -174,6 +177,21 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		counter(m.load, l.Idle.Seconds(), id, "idle")
 		counter(m.load, l.BackPressured.Seconds(), id, "backpressured")
 	}
+}
+
+// labelValue escapes a name that is not UTF-8, for which Prometheus would refuse all metrics.
+func labelValue(name string) string {
+	if utf8.ValidString(name) {
+		return name
+	}
+	return printable.Line(name)
+}
+
+func labelValues(names []string) []string {
+	for i, name := range names {
+		names[i] = labelValue(name)
+	}
+	return names
 }
 
 func (m *metrics) allCounters(s Status) map[[2]string]int64 {

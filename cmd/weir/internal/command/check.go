@@ -56,7 +56,7 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	defer remove()
 	call := append([]string{"check", "--restore", path, "--output", f.output}, jobArgs...)
 	cmd := exec.CommandContext(ctx, program, call...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = nil, p.Stdout, p.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = nil, p.rawStdout, p.rawStderr
 	err = cmd.Run()
 	var exit *exec.ExitError
 	switch {
@@ -90,7 +90,7 @@ func (p *Program) binary(ctx context.Context, path string) (program string, remo
 	}
 	program = filepath.Join(dir, "job")
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", program, ".")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = path, p.Stderr, p.Stderr
+	cmd.Dir, cmd.Stdout, cmd.Stderr = path, p.rawStderr, p.rawStderr
 	if err := cmd.Run(); err != nil {
 		remove()
 		return "", nil, fmt.Errorf("build %s: %w", path, err)

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/csv"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -19,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -44,13 +44,13 @@ func (p *Program) entries(ctx context.Context, s *savepoint.Snapshot, in inspect
 		return err
 	}
 	columns := columnsOf(op, st)
-	w := bufio.NewWriterSize(p.Stdout, 64<<10)
+	w := bufio.NewWriterSize(p.rawStdout, 64<<10)
 	var out rowWriter
 	switch form {
 	case "json":
 		out = newLines(w, columns)
 	case "csv":
-		out, err = newCSV(w, columns)
+		out, err = newCSV(w, columns, in.raw, p.Terminal)
 	case "parquet":
 		out = newParquet(w, columns)
 	default:
@@ -179,7 +179,7 @@ func newJSONLines(w io.Writer) func(v any) error {
 		if err != nil {
 			return err
 		}
-		_, err = w.Write(append(b, '\n'))
+		_, err = io.WriteString(w, printable.Text(string(b))+"\n")
 		return err
 	}
 }
@@ -253,37 +253,12 @@ func (s *sheet) close(whole bool) error {
 	return nil
 }
 
-// sheetCSV is CSV with a header.
-type sheetCSV struct{ w *csv.Writer }
-
-func newCSV(w io.Writer, columns []column) (rowWriter, error) {
-	c := &sheetCSV{csv.NewWriter(w)}
-	head := make([]string, len(columns))
-	for i := range columns {
-		head[i] = columns[i].name
-	}
-	return c, c.w.Write(head)
-}
-
-func (c *sheetCSV) write(row []any) error {
-	cells := make([]string, len(row))
-	for i, v := range row {
-		cells[i] = plain(v)
-	}
-	return c.w.Write(cells)
-}
-
-func (c *sheetCSV) close(bool) error {
-	c.w.Flush()
-	return c.w.Error()
-}
-
 // cell is a value in a table.
 func cell(v any) string {
-	if s, ok := v.(string); ok && !printable(s) {
+	if s, ok := v.(string); ok && !isPrintable(s) {
 		return strconv.Quote(s)
 	}
-	return plain(v)
+	return printable.Line(plain(v))
 }
 
 // plain is a value as text: numbers and strings as they are, bytes in
@@ -321,6 +296,6 @@ func plain(v any) string {
 	return string(b)
 }
 
-func printable(s string) bool {
+func isPrintable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }

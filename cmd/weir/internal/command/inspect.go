@@ -33,7 +33,7 @@ and a struct or array as JSON, [1,"a"], with its parts in order, or as shown.
 // inspection is what is asked for.
 type inspection struct {
 	state, key string
-	keyed      bool
+	keyed, raw bool
 	limit      int
 }
 
@@ -47,6 +47,8 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 	f.rows = append(f.rows, "  --key KEY\n        Show the entries of one key; only its key group is read.\n")
 	f.IntVar(&in.limit, "limit", 0, "")
 	f.rows = append(f.rows, "  --limit N\n        Show the first N entries. Default 0, all.\n")
+	f.BoolVar(&in.raw, "raw", false, "")
+	f.rows = append(f.rows, "  --raw\n        With --output csv, leave text as it is. By default an apostrophe precedes text that a spreadsheet would run as a formula.\n")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:
@@ -57,6 +59,8 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 		return misuse("--key and --limit need --state OPERATOR/STATE")
 	case in.state == "" && (f.output == "csv" || f.output == "parquet"):
 		return misuse("--output %s needs --state OPERATOR/STATE", f.output)
+	case in.raw && f.output != "csv":
+		return misuse("--raw needs --output csv")
 	case in.limit < 0:
 		return misuse("--limit %d: it must not be negative", in.limit)
 	}

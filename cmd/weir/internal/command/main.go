@@ -17,7 +17,7 @@ func Main(storages ...storage.Scheme) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	p := Program{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Now: time.Now,
-		Interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr),
+		Interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr), Terminal: isTerminal(os.Stdout),
 		RuntimeDirs: discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")),
 		Environ:     os.Environ(),
 		Storages:    storages,

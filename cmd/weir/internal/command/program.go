@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
@@ -30,7 +31,9 @@ type Program struct {
 	Stdout, Stderr io.Writer
 	// Interactive tells that somebody sits at Stdin and can be asked.
 	Interactive bool
-	Now         func() time.Time
+	// Terminal is true if Stdout is a terminal.
+	Terminal bool
+	Now      func() time.Time
 	// Environ is the environment, as os.Environ returns it.
 	Environ []string
 	// RuntimeDirs are where running jobs are announced.
@@ -39,6 +42,8 @@ type Program struct {
 	Storages []storage.Scheme
 
 	places places
+	// rawStdout and rawStderr do not escape control characters, as Stdout and Stderr do during Run.
+	rawStdout, rawStderr io.Writer
 }
 
 const help = `weir controls running jobs, and looks at the snapshots and the ledger of jobs and
@@ -78,6 +83,13 @@ func misuse(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Run does what the arguments say and returns the exit code.
 func (p *Program) Run(ctx context.Context, args []string) int {
+	escaping := *p
+	escaping.rawStdout, escaping.rawStderr = p.Stdout, p.Stderr
+	escaping.Stdout, escaping.Stderr = printable.Writer(p.Stdout), printable.Writer(p.Stderr)
+	return escaping.run(ctx, args)
+}
+
+func (p *Program) run(ctx context.Context, args []string) int {
 	p.places = places{location.NewOpener(p.Storages...), p.Stderr}
 	err := redact.Error(p.dispatch(ctx, args))
 	// All is read and written by now.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // table is rows in columns, each with notes below it.
@@ -15,6 +17,9 @@ type table struct {
 }
 
 func (t *table) add(notes []string, cells ...string) {
+	for i, cell := range cells {
+		cells[i] = printable.Line(cell)
+	}
 	t.rows, t.notes = append(t.rows, cells), append(t.notes, notes)
 }
 
