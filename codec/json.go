@@ -2,7 +2,6 @@ package codec
 
 import (
 	stdjson "encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -25,6 +24,9 @@ import (
 // exported, members of interfaces, bytes of strings that are not UTF-8. Like
 // encoding/json it calls a marshaler that a struct inherits from an embedded
 // field, and so writes only that field; For keeps all fields.
+//
+// For epoch times, timestamps with a space and numbers in quotes, give a field the type
+// UnixSeconds, UnixMillis, UnixMicros, Timestamp, LenientInt or LenientFloat.
 //
 // It is a BatchDecoder.
 func JSON[T any]() Codec[T] {
@@ -109,22 +111,4 @@ func (c jsonCodec[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
 		c.plan.own(unsafe.Pointer(&dst[first]), len(srcs), unsafe.Sizeof(dst[first]))
 	}
 	return dst, nil
-}
-
-// jsonError decodes once more with encoding/json, whose errors have exact
-// positions. Failures are rare.
-func jsonError[T any](src []byte, err error) error {
-	var v T
-	if std := stdjson.Unmarshal(src, &v); std != nil {
-		err = std
-	}
-	var syntax *stdjson.SyntaxError
-	var typ *stdjson.UnmarshalTypeError
-	offset := len(src)
-	if errors.As(err, &syntax) {
-		offset = int(syntax.Offset)
-	} else if errors.As(err, &typ) {
-		offset = int(typ.Offset)
-	}
-	return &DecodeError{Format: "json", Offset: offset, Err: err}
 }

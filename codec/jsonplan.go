@@ -20,11 +20,12 @@ type plan struct {
 	texts []uintptr
 }
 
-// planField is a field: a plain kind, or a nested struct with a plan.
+// planField is a field: a plain kind, a fieldType, or a nested struct with a plan.
 type planField struct {
 	offset    uintptr
 	kind      reflect.Kind
 	omitEmpty bool
+	fieldType fieldType
 	index     int // in the plan
 	name      string
 	member    string // "name":
@@ -71,7 +72,13 @@ func planFieldFor(f reflect.StructField, tag string) (planField, bool) {
 		name = f.Name
 	}
 	field := planField{offset: f.Offset, kind: f.Type.Kind(), name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
-	if !isPlainName(name) || options != "" && !field.omitEmpty || hasJSONHook(f.Type) || f.Type == reflect.TypeFor[stdjson.Number]() {
+	if !isPlainName(name) || options != "" && !field.omitEmpty {
+		return field, false
+	}
+	if field.fieldType = fieldTypes[f.Type]; field.fieldType != plainField {
+		return field, true
+	}
+	if hasJSONHook(f.Type) || f.Type == reflect.TypeFor[stdjson.Number]() {
 		return field, false
 	}
 	switch field.kind {

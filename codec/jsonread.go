@@ -90,6 +90,8 @@ func (f *planField) value(src []byte, i int, at unsafe.Pointer) int {
 	switch c := src[i]; {
 	case c == 'n':
 		return literal(src, i, "null")
+	case f.fieldType != plainField:
+		return f.fieldType.read(src, i, at)
 	case f.kind == reflect.String:
 		if c != '"' {
 			return 0

@@ -64,6 +64,9 @@ func (f *planField) write(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 	case reflect.Float64:
 		return appendFloat(dst, *(*float64)(at), 64)
 	case reflect.Struct:
+		if f.fieldType == timestampField {
+			return appendTimestamp(dst, *(*Timestamp)(at))
+		}
 		return f.nested.write(dst, at)
 	}
 	if f.kind >= reflect.Uint {
