@@ -130,13 +130,15 @@ func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 // heavy names the only packages that may import a dependency, tests,
 // examples and bench aside.
 var heavy = map[string][]string{
-	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/registry"},
+	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema"},
 	"github.com/twmb/avro":                {"codec", "connector/file/avro", "connector/kafka/registry"},
 	"github.com/goccy/go-yaml":            {"internal/config"},
 	"github.com/zeebo/xxh3":               {"internal/keygroup", "agg"},
 	"github.com/klauspost/compress":       {"internal/snapshot", "connector/file"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded", "internal/checkpoint"},
+	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/protoshape", "internal/prototest"},
+	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/prototest"},
 	"golang.org/x/term":                   {"runner"},
 	"github.com/cockroachdb/pebble":       {"internal/backend/lsm"},
 	"github.com/aws":                      {"storage/s3"},
