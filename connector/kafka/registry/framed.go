@@ -1,0 +1,114 @@
+package registry
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+)
+
+// Framed returns a codec that puts a schema id before an encoding. It is exported for
+// the subpackages of this package; programs use Avro, JSON or protoschema.New.
+func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (codec.Codec[T], error) {
+	if r == nil {
+		return nil, fmt.Errorf("%s of a schema registry: no registry", encoding.Name)
+	}
+	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[uint32]unknownID{}}
+	for _, o := range opts {
+		o(&f.config)
+	}
+	if f.config.subject != "" || f.config.schema != "" {
+		var err error
+		if f.writer, err = encoding.Schema(f.config.schema); err != nil {
+			return nil, err
+		}
+	}
+	return framedCodec[T]{framing: f}, nil
+}
+
+// framing is what a codec shares with its bound copies.
+type framing[T any] struct {
+	registry *Registry
+	config   config
+	encoding payload.Encoding[T]
+	writer   *payload.Schema
+
+	prefix   atomic.Pointer[[]byte] // nil before the writer's schema has an id
+	decoders sync.Map               // from id to payloadDecoder[T]
+
+	// turn is a lock whose wait can be canceled. It is held during requests, so that each
+	// is sent once, and guards unknown.
+	turn    chan struct{}
+	unknown map[uint32]unknownID
+}
+
+// lock takes the turn. The caller returns it with unlock unless there is an error.
+func (f *framing[T]) lock(by caller) error {
+	select {
+	case f.turn <- struct{}{}:
+		return nil
+	case <-by.context().Done():
+		return f.registry.failed("wait for a request", by.context().Err())
+	}
+}
+
+func (f *framing[T]) unlock() { <-f.turn }
+
+type framedCodec[T any] struct {
+	*framing[T]
+	by caller
+}
+
+// WithContext implements codec.ContextBinder.
+func (c framedCodec[T]) WithContext(ctx context.Context) codec.Codec[T] {
+	return framedCodec[T]{c.framing, caller{ctx}}
+}
+
+func (c framedCodec[T]) Format() codec.Format {
+	return codec.Format{ID: "registry-" + c.encoding.Name, Version: 1}
+}
+
+func (c framedCodec[T]) Decode(src []byte) (T, error) {
+	var zero T
+	if len(src) < headerSize || src[0] != 0 {
+		return zero, &codec.DecodeError{Format: c.encoding.Name, Err: fmt.Errorf(
+			"no record of a schema registry: it begins with %x, not with 0 and the four bytes of an id", src[:min(len(src), headerSize)])}
+	}
+	decode, err := c.decoder(c.by, binary.BigEndian.Uint32(src[1:]))
+	if errors.Is(err, codec.ErrUnavailable) {
+		return zero, err
+	}
+	if err != nil {
+		return zero, &codec.DecodeError{Format: c.encoding.Name, Offset: 1, Err: err}
+	}
+	v, err := decode(src[headerSize:])
+	if err == nil {
+		return v, nil
+	}
+	offset := headerSize
+	if inner, ok := errors.AsType[*codec.DecodeError](err); ok {
+		offset, err = offset+inner.Offset, inner.Err
+	}
+	return zero, &codec.DecodeError{Format: c.encoding.Name, Offset: offset, Err: err}
+}
+
+func (c framedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	if c.config.subject == "" {
+		return dst, connector.Fatal(fmt.Errorf("encode %s: the codec has no subject; name one with registry.Subject", c.encoding.Name))
+	}
+	prefix, err := c.header(c.by)
+	if err != nil {
+		return dst, err
+	}
+	out, err := c.encoding.Append(append(dst, prefix...), v)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}

@@ -1,0 +1,134 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+)
+
+// payloadDecoder decodes what was written with one schema, or says why it cannot.
+type payloadDecoder[T any] struct {
+	decode func([]byte) (T, error)
+	err    error
+}
+
+// unknownID is the answer for an id that the registry does not have.
+type unknownID struct {
+	err   error
+	until time.Time
+}
+
+// decoder returns the decoder for a schema id. Its error is that of the record, unless
+// it wraps codec.ErrUnavailable.
+func (f *framing[T]) decoder(by caller, id uint32) (func([]byte) (T, error), error) {
+	cached, ok := f.decoders.Load(id)
+	if !ok {
+		if err := f.fetchDecoder(by, id); err != nil {
+			return nil, err
+		}
+		cached, _ = f.decoders.Load(id)
+	}
+	d := cached.(payloadDecoder[T])
+	return d.decode, d.err
+}
+
+// fetchDecoder adds the decoder of an id to f.decoders.
+func (f *framing[T]) fetchDecoder(by caller, id uint32) error {
+	if err := f.lock(by); err != nil {
+		return err
+	}
+	defer f.unlock()
+	if _, ok := f.decoders.Load(id); ok {
+		return nil
+	}
+	if u, ok := f.unknown[id]; ok && f.registry.now().Before(u.until) {
+		return u.err
+	}
+	var d payloadDecoder[T]
+	err := f.registry.call(by, "fetching a schema from the schema registry", func(ctx context.Context) (err error) {
+		d, err = f.requestDecoder(ctx, id)
+		return err
+	})
+	switch {
+	case err == nil:
+		f.decoders.Store(id, d)
+	case !errors.Is(err, codec.ErrUnavailable):
+		if len(f.unknown) >= maxUnknown {
+			clear(f.unknown)
+		}
+		err = fmt.Errorf("%w; is this the registry that the record was written with?", err)
+		f.unknown[id] = unknownID{err, f.registry.now().Add(unknownFor)}
+	}
+	return err
+}
+
+func (f *framing[T]) requestDecoder(ctx context.Context, id uint32) (d payloadDecoder[T], err error) {
+	r, what := f.registry, fmt.Sprintf("get schema %d", id)
+	s, err := r.client.SchemaByID(ctx, int(id))
+	switch {
+	case err != nil:
+		return d, r.failed(what, err)
+	case s.Schema == "":
+		return d, r.refused(r.describeRequest(what), errors.New("the answer has no schema"), "check sr.URLs")
+	case s.Type != f.encoding.Type:
+		d.err = fmt.Errorf("schema %d of the registry is of type %v, not %v; read Avro with registry.Avro, JSON with registry.JSON and Protobuf with protoschema.New", id, s.Type, f.encoding.Type)
+		return d, nil
+	}
+	var imports []string
+	if f.encoding.NeedsImports {
+		if imports, err = r.importedSchemas(ctx, s); err != nil {
+			return d, err
+		}
+	}
+	if d.decode, err = f.encoding.Decoder(s.Schema, imports); errors.Is(err, payload.ErrSchema) {
+		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
+	} else if err != nil {
+		d.err = fmt.Errorf("schema %d of the registry: %w", id, err)
+	}
+	return d, nil
+}
+
+// importedSchemas returns the schemas that s refers to, directly or not, including
+// soft-deleted ones. Its errors wrap codec.ErrUnavailable.
+func (r *Registry) importedSchemas(ctx context.Context, s sr.Schema) ([]string, error) {
+	var texts []string
+	seen := map[sr.SchemaReference]bool{}
+	for queue := slices.Clone(s.References); len(queue) > 0; queue = queue[1:] {
+		ref := queue[0]
+		if seen[ref] {
+			continue
+		}
+		seen[ref] = true
+		found, err := r.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
+		if err != nil {
+			what := fmt.Sprintf("get version %d of %s, which has %s", ref.Version, ref.Subject, ref.Name)
+			return nil, r.failedWithoutRecord(what, err, "register the schema that is referred to")
+		}
+		texts, queue = append(texts, found.Schema.Schema), append(queue, found.References...)
+	}
+	return texts, nil
+}
+
+// failedWithoutRecord is failed for a request that no record has determined: it is fatal
+// if the registry lacks what was asked for.
+func (r *Registry) failedWithoutRecord(what string, err error, remedy string) error {
+	failure := r.failed(what, err)
+	if errors.Is(failure, codec.ErrUnavailable) {
+		return failure
+	}
+	if answer, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return r.refused(r.describeRequest(what), describe(answer), remedy)
+	}
+	return r.refused(what, failure, remedy)
+}
+
+func (r *Registry) describeRequest(what string) string {
+	return fmt.Sprintf("schema registry at %s: %s", r.urls(), what)
+}

@@ -1,0 +1,38 @@
+// Package payload is the interface between package registry, which handles schema ids
+// and requests, and the encodings of what follows the id in a record. It lets an
+// encoding live in a package that only its users link.
+package payload
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// ErrSchema is wrapped by errors about a schema that cannot be parsed. The registry has
+// accepted that schema, so no record is at fault.
+var ErrSchema = errors.New("the schema cannot be parsed")
+
+// Encoding encodes and decodes the bytes after the schema id.
+type Encoding[T any] struct {
+	// Name is the name of the format in errors, such as "protobuf".
+	Name string
+	Type sr.SchemaType
+	// Schema returns the schema to write with. text is that of registry.Schema, or "".
+	// It is called only for a codec that has a subject or a text.
+	Schema func(text string) (*Schema, error)
+	Append func(dst []byte, v T) ([]byte, error)
+	// Decoder returns the function that decodes what was written with a schema.
+	Decoder func(writer string, imports []string) (func(src []byte) (T, error), error)
+	// NeedsImports is true if Decoder must be given the schemas that the writer's schema
+	// refers to, directly or not.
+	NeedsImports bool
+}
+
+// Schema is a schema to register, with those that it refers to.
+type Schema struct {
+	// Name is the name of the reference to an imported schema, and its subject.
+	Name    string
+	Text    string
+	Imports []*Schema
+}

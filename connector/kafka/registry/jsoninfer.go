@@ -1,0 +1,148 @@
+package registry
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+)
+
+// jsonSchema is a JSON Schema. An empty one allows every value.
+type jsonSchema = map[string]any
+
+// inferJSONSchema returns a schema that everything encoding/json writes for a t satisfies.
+func inferJSONSchema(t reflect.Type) (string, error) {
+	s, err := jsonSchemaOf(t, nil)
+	if err != nil {
+		return "", err
+	}
+	s["$schema"] = "http://json-schema.org/draft-07/schema#"
+	if t.Name() != "" {
+		s["title"] = t.Name()
+	}
+	text, err := json.Marshal(s)
+	return string(text), err
+}
+
+// jsonSchemaOf infers the schema of t. outer has the types that contain it.
+func jsonSchemaOf(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
+	switch {
+	case t == reflect.TypeFor[time.Time]() || t == reflect.TypeFor[codec.Timestamp]():
+		return jsonSchema{"type": "string", "format": "date-time"}, nil
+	case t == reflect.TypeFor[json.Number]():
+		return jsonSchema{"type": "number"}, nil
+	case t.Kind() == reflect.Interface || slices.Contains(outer, t) || hasJSONMarshaler(t):
+		return jsonSchema{}, nil
+	case t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && t.Kind() != reflect.Pointer:
+		return jsonSchema{"type": "string"}, nil
+	}
+	outer = append(outer, t)
+	switch t.Kind() {
+	case reflect.Struct:
+		return jsonObjectSchema(t, outer)
+	case reflect.Pointer:
+		s, err := jsonSchemaOf(t.Elem(), outer)
+		return orNull(s), err
+	case reflect.Map:
+		s, err := jsonSchemaOf(t.Elem(), outer)
+		return orNull(jsonSchema{"type": "object", "additionalProperties": s}), err
+	case reflect.Slice, reflect.Array:
+		s, err := jsonSchemaOf(t.Elem(), outer)
+		if t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && s["type"] == "integer" {
+			return orNull(jsonSchema{"type": "string"}), err // base64
+		}
+		return orNull(jsonSchema{"type": "array", "items": s}), err
+	}
+	if name := jsonScalarType(t.Kind()); name != "" {
+		return jsonSchema{"type": name}, nil
+	}
+	return nil, fmt.Errorf("JSON has no form for %s", t)
+}
+
+// hasJSONMarshaler reports whether a method makes the JSON type of t unknown. Whether a
+// MarshalText with a pointer receiver is called depends on where the value is.
+func hasJSONMarshaler(t reflect.Type) bool {
+	p, text := reflect.PointerTo(t), reflect.TypeFor[encoding.TextMarshaler]()
+	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(text) && !t.Implements(text)
+}
+
+func jsonScalarType(kind reflect.Kind) string {
+	switch {
+	case kind == reflect.Bool:
+		return "boolean"
+	case kind == reflect.String:
+		return "string"
+	case kind == reflect.Float32 || kind == reflect.Float64:
+		return "number"
+	case reflect.Int <= kind && kind <= reflect.Uintptr:
+		return "integer"
+	}
+	return ""
+}
+
+func orNull(s jsonSchema) jsonSchema {
+	if name, ok := s["type"].(string); ok {
+		s["type"] = []string{name, "null"}
+	}
+	return s
+}
+
+func jsonObjectSchema(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
+	properties := jsonSchema{}
+	for _, m := range jsonMembers(t) {
+		s, err := jsonSchemaOf(m.field.Type, outer)
+		if err != nil {
+			return nil, fmt.Errorf("field %s: %w", m.field.Name, err)
+		}
+		switch {
+		case properties[m.name] != nil: // One of the fields hides the other.
+			s = jsonSchema{}
+		case m.quoted && len(s) > 0 && jsonScalarType(m.field.Type.Kind()) != "":
+			s = jsonSchema{"type": "string"}
+		case m.quoted:
+			s = jsonSchema{}
+		}
+		properties[m.name] = s
+	}
+	return jsonSchema{"type": "object", "properties": properties, "additionalProperties": false}, nil
+}
+
+// jsonMember is a field as encoding/json names it.
+type jsonMember struct {
+	name   string
+	field  reflect.StructField
+	quoted bool // The tag has the option string.
+}
+
+// jsonMembers returns the fields of a struct and of the structs that it embeds,
+// including hidden ones.
+func jsonMembers(t reflect.Type, outer ...reflect.Type) []jsonMember {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	var members []jsonMember
+	for f := range t.Fields() {
+		tag, inner := f.Tag.Get("json"), f.Type
+		name, options, _ := strings.Cut(tag, ",")
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		embedded := f.Anonymous && inner.Kind() == reflect.Struct
+		switch {
+		case tag == "-" || !f.IsExported() && !embedded:
+			continue
+		case name == "" && embedded:
+			members = append(members, jsonMembers(inner, append(outer, t)...)...)
+			continue
+		case name == "":
+			name = f.Name
+		}
+		members = append(members, jsonMember{name, f, slices.Contains(strings.Split(options, ","), "string")})
+	}
+	return members
+}

@@ -1,0 +1,123 @@
+package protoschema
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka/registry"
+)
+
+// confluent sends a request to testdata/serializers.py and decodes its answer.
+func confluent(t *testing.T, format, url string, request, answer any) {
+	t.Helper()
+	input, err := json.Marshal(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), os.Getenv("WEIR_PYTHON"), "testdata/serializers.py", format, url)
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %s", err, &stderr)
+	}
+	if err := json.Unmarshal(out, answer); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func needPython(t *testing.T) {
+	t.Helper()
+	if os.Getenv("WEIR_PYTHON") == "" {
+		t.Skip("set WEIR_PYTHON to the absolute path of scripts/python.sh")
+	}
+}
+
+// serializedFiles returns the descriptors of the imports of a file, then its own.
+func serializedFiles(t *testing.T, file protoreflect.FileDescriptor) (files [][]byte) {
+	for i := range file.Imports().Len() {
+		files = append(files, serializedFiles(t, file.Imports().Get(i).FileDescriptor)...)
+	}
+	b, err := proto.Marshal(protodesc.ToFileDescriptorProto(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return append(files, b)
+}
+
+func TestInteropProtobuf(t *testing.T) {
+	needPython(t)
+	url := newFake(t).URL()
+	records, contents := map[string][]byte{}, map[string]string{}
+	for name, s := range samples {
+		m := sample(t, name)
+		b, err := newCodec(t, url, m, registry.Subject("go-"+name)).Append(nil, m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		records[name], contents[name] = b, s.content
+	}
+	files := serializedFiles(t, sample(t, "shop.Order").Descriptor().ParentFile())
+	var written map[string][]byte
+	confluent(t, "protobuf", url, map[string]any{"files": files, "records": records, "contents": contents}, &written)
+	for name := range samples {
+		wantRead(t, url, written[name], sample(t, name))
+	}
+}
+
+type audit struct {
+	By string `json:"by"`
+}
+
+// payment has the kinds of fields whose schema is easy to infer wrongly. Python validates
+// what Go writes against that schema.
+type payment struct {
+	audit
+	ID      int64            `json:"id,string"`
+	At      codec.Timestamp  `json:"at"`
+	Sent    codec.UnixMillis `json:"sent"`
+	Amount  float64          `json:"amount"`
+	Raw     []byte           `json:"raw"`
+	Tags    []string         `json:"tags"`
+	Counts  map[string]int   `json:"counts"`
+	Note    *string          `json:"note"`
+	Extra   any              `json:"extra"`
+	Refunds []payment        `json:"refunds,omitempty"`
+}
+
+func TestInteropJSON(t *testing.T) {
+	needPython(t)
+	url := newFake(t).URL()
+	r, err := registry.New(sr.URLs(url))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := registry.JSON[payment](r, registry.Subject("go-value"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := payment{
+		audit: audit{"ä"}, ID: 7, At: codec.Timestamp{Time: time.Date(2024, 3, 1, 12, 30, 0, 0, time.UTC)},
+		Sent: 1709296200123, Amount: 19.99, Raw: []byte{1}, Extra: true, Refunds: []payment{{Tags: []string{"a"}}},
+	}
+	b, err := c.Append(nil, want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var written []byte
+	confluent(t, "json", url, b, &written)
+	if got, err := c.Decode(written); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+}

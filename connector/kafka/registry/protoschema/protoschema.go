@@ -1,0 +1,111 @@
+// Package protoschema reads and writes Protobuf records whose schema is in a schema
+// registry, in Confluent's wire format. It is separate from package registry so that
+// only its users link Protobuf.
+package protoschema
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/codec/protobuf"
+	"github.com/weirstream/weir/connector/kafka/registry"
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+)
+
+// New returns the codec of the messages that have the type of example, whose content is
+// ignored:
+//
+//	protoschema.New(r, &shoppb.Order{}, registry.Subject("orders-value"))
+//
+// Reading fetches each schema once, with its references. A record is undecodable if it
+// has an Avro or JSON schema, if its message has another full name, or if a field number
+// has a type there that the example cannot read without loss.
+//
+// Writing needs registry.Subject. The first value registers the file of the message
+// there, and each file that it imports under its path as the subject, except those in
+// google/protobuf, google/type and confluent, which registries have built in. With
+// registry.LookUp all of them must be registered already. registry.Schema is an error.
+//
+// Failures of the registry are reported as by registry.Avro. The codec is a
+// codec.ContextBinder. New panics if example is a nil interface.
+func New[M proto.Message](r *registry.Registry, example M, opts ...registry.Option) (codec.Codec[M], error) {
+	plain, descriptor := protobuf.For(example), example.ProtoReflect().Descriptor()
+	indexes := encodeIndexes(descriptor)
+	return registry.Framed(r, payload.Encoding[M]{
+		Name:         "protobuf",
+		Type:         sr.TypeProtobuf,
+		NeedsImports: true,
+		Append:       func(dst []byte, v M) ([]byte, error) { return plain.Append(append(dst, indexes...), v) },
+		Schema: func(text string) (*payload.Schema, error) {
+			if text != "" {
+				return nil, errors.New("a Protobuf message has its own schema: leave out registry.Schema")
+			}
+			return schemaOf(descriptor.ParentFile(), map[string]*payload.Schema{})
+		},
+		Decoder: func(writer string, imports []string) (func([]byte) (M, error), error) {
+			w, err := parseWriter(writer, imports, descriptor)
+			if err != nil {
+				return nil, err
+			}
+			return func(src []byte) (M, error) { return decode(w, plain, src) }, nil
+		},
+	}, opts...)
+}
+
+func decode[M proto.Message](w *writerSchema, plain codec.Codec[M], src []byte) (v M, err error) {
+	m, size, err := w.root.find(src)
+	if err != nil {
+		return v, err
+	}
+	if err := w.check(m); err != nil {
+		return v, err
+	}
+	if v, err = plain.Decode(src[size:]); err != nil {
+		if bad, ok := errors.AsType[*codec.DecodeError](err); ok {
+			bad.Offset += size
+		}
+	}
+	return v, err
+}
+
+// schemaOf returns a file as Confluent's Python client sends it: a FileDescriptorProto
+// in base64. done has the files that are converted already.
+func schemaOf(file protoreflect.FileDescriptor, done map[string]*payload.Schema) (*payload.Schema, error) {
+	if s := done[file.Path()]; s != nil {
+		return s, nil
+	}
+	if file.IsPlaceholder() {
+		return nil, fmt.Errorf("the imported Protobuf file %s is not part of the program: import its Go package, and generate it under this path", file.Path())
+	}
+	descriptor := protodesc.ToFileDescriptorProto(file)
+	descriptor.SourceCodeInfo = nil
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(descriptor)
+	if err != nil {
+		return nil, fmt.Errorf("encode the descriptor of %s: %w", file.Path(), err)
+	}
+	s := &payload.Schema{Name: file.Path(), Text: base64.StdEncoding.EncodeToString(b)}
+	done[s.Name] = s
+	for i := range file.Imports().Len() {
+		if imported := file.Imports().Get(i); !isBuiltIn(imported.Path()) {
+			inner, err := schemaOf(imported.FileDescriptor, done)
+			if err != nil {
+				return nil, err
+			}
+			s.Imports = append(s.Imports, inner)
+		}
+	}
+	return s, nil
+}
+
+// isBuiltIn reports whether Confluent's clients send no reference for an import.
+func isBuiltIn(path string) bool {
+	return strings.HasPrefix(path, "google/protobuf/") || strings.HasPrefix(path, "google/type/") || strings.HasPrefix(path, "confluent/")
+}

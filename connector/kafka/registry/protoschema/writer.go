@@ -1,0 +1,139 @@
+package protoschema
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/protoshape"
+)
+
+// writerSchema is a schema of the registry, compared with the reader's message. It is
+// parsed but not linked, because the files that a registry has built in are missing.
+type writerSchema struct {
+	root   *message
+	reader protoreflect.MessageDescriptor
+	// mismatch says why the schema's message of the reader's name cannot be read, or is nil.
+	mismatch error
+}
+
+// check returns an error unless the reader can read a message of the schema.
+func (w *writerSchema) check(m *message) error {
+	if m.name == string(w.reader.FullName()) {
+		return w.mismatch
+	}
+	return protoshape.Shape{Message: m.name}.ReadableAs(w.reader)
+}
+
+func parseWriter(text string, imports []string, reader protoreflect.MessageDescriptor) (*writerSchema, error) {
+	w := &writerSchema{reader: reader}
+	d := declarations{messages: map[string]*descriptorpb.DescriptorProto{}, enums: map[string]bool{}}
+	for _, text := range append(imports, text) { // The writer's own file is the last.
+		file, err := parseFile(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", payload.ErrSchema, err)
+		}
+		w.root = d.add(file.GetPackage(), file.GetMessageType(), file.GetEnumType())
+	}
+	w.mismatch = d.shape(string(reader.FullName())).ReadableAs(reader)
+	return w, nil
+}
+
+// parseFile parses .proto text, or a FileDescriptorProto in base64.
+func parseFile(text string) (*descriptorpb.FileDescriptorProto, error) {
+	if b, err := base64.StdEncoding.DecodeString(text); err == nil {
+		file := new(descriptorpb.FileDescriptorProto)
+		return file, proto.Unmarshal(b, file)
+	}
+	handler := reporter.NewHandler(nil)
+	tree, err := parser.Parse("schema", strings.NewReader(text), handler)
+	if err != nil {
+		return nil, err
+	}
+	result, err := parser.ResultFromAST(tree, false, handler)
+	if err != nil {
+		return nil, err
+	}
+	return result.FileDescriptorProto(), nil
+}
+
+// declarations has the types of a schema and of its imports by full name.
+type declarations struct {
+	messages map[string]*descriptorpb.DescriptorProto
+	enums    map[string]bool
+}
+
+// add adds the types of a package or message, and returns the tree of its messages.
+func (d declarations) add(scope string, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) *message {
+	node := &message{name: scope}
+	for _, e := range enums {
+		d.enums[qualify(scope, e.GetName())] = true
+	}
+	for _, m := range messages {
+		name := qualify(scope, m.GetName())
+		d.messages[name] = m
+		inner := d.add(name, m.GetNestedType(), m.GetEnumType())
+		inner.mapEntry = m.GetOptions().GetMapEntry()
+		node.nested = append(node.nested, inner)
+	}
+	return node
+}
+
+func qualify(scope, name string) string {
+	if scope == "" {
+		return name
+	}
+	return scope + "." + name
+}
+
+func (d declarations) shape(root string) protoshape.Shape {
+	s := protoshape.Shape{Message: root, Types: map[string]protoshape.Fields{}}
+	for name, m := range d.messages {
+		fields := protoshape.Fields{}
+		for _, f := range m.GetField() {
+			fields[f.GetNumber()] = d.field(name, f)
+		}
+		s.Types[name] = fields
+	}
+	return s
+}
+
+func (d declarations) field(scope string, f *descriptorpb.FieldDescriptorProto) protoshape.Field {
+	field := protoshape.Field{Repeated: f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED}
+	if f.Type != nil { // The parser sets it only for scalars and groups.
+		field.Kind = protoreflect.Kind(f.GetType()).String()
+	}
+	if f.GetTypeName() == "" {
+		return field
+	}
+	name := d.resolve(scope, f.GetTypeName())
+	if d.enums[name] || f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_ENUM {
+		field.Kind = protoreflect.EnumKind.String()
+		return field
+	}
+	if field.Type = name; field.Kind == "" && d.messages[name] != nil {
+		field.Kind = protoreflect.MessageKind.String()
+	}
+	return field
+}
+
+// resolve returns the full name of a type that is named in a scope, or the name itself
+// if the type is not declared.
+func (d declarations) resolve(scope, name string) string {
+	if full, ok := strings.CutPrefix(name, "."); ok {
+		return full
+	}
+	for s := protoreflect.FullName(scope); s != ""; s = s.Parent() {
+		if full := qualify(string(s), name); d.messages[full] != nil || d.enums[full] {
+			return full
+		}
+	}
+	return name
+}
