@@ -246,3 +246,14 @@ func FuzzWriterSchema(f *testing.F) {
 		}
 	})
 }
+
+func TestSchemaSyntaxes(t *testing.T) {
+	for _, text := range []string{
+		`syntax = "proto2"; message M { required int32 n = 1; optional group G = 2 { optional int32 x = 1; } }`,
+		`edition = "2023"; message M { int32 n = 1; oneof o { M next = 2; E e = 3; } enum E { A = 0; } }`,
+	} {
+		s, want := newFake(t), prototest.Files{"m.proto": text}.Message(t, "m.proto", "M", "n: 1")
+		s.SeedSchema("m", 1, 1, sr.Schema{Schema: text, Type: sr.TypeProtobuf})
+		wantRead(t, s.URL(), record(t, 1, "\x00", want), want)
+	}
+}
