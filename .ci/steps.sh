@@ -150,6 +150,7 @@ step_storages() {
     "real_tests ./storage/hdfs ^TestReal $hdfs" "real_tests ./connector/kafka/registry ^TestReal WEIR_REGISTRY=$work/registry"
   # The tests above stop and restart their servers, so these tests run after them.
   real_tests ./cmd/weir/storages/weir ^TestReal "$s3" "$azurite" "$hdfs"
+  real_tests ./connector/kafka/registry/protoschema ^TestReal "WEIR_REGISTRY=$work/registry"
   stop_servers
 }
 
