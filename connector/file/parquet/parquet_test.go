@@ -180,18 +180,47 @@ func TestSource(t *testing.T) {
 func FuzzFile(f *testing.F) {
 	f.Add(written(f, visits(7), 3))
 	f.Add(written(f, visits(7), 3, goparquet.Compression(&goparquet.Snappy)))
+	f.Add(written(f, []cell[map[string]cell[[]int]]{{map[string]cell[[]int]{"a": {[]int{1, 2}}}}, {}}, 2))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		s := file.Split{Info: file.Info{Path: "f", Size: int64(len(content))}, To: int64(len(content)), Next: file.Begin}
+		split := file.Split{Info: file.Info{Path: "f", Size: int64(len(content))}, To: int64(len(content)), Next: file.Begin}
 		storage := file.FS(fstest.MapFS{"f": {Data: content}})
-		r, err := Format[visit]().Open(file.NewPart(t.Context(), storage, s, file.Uncompressed))
-		if err != nil {
-			return
+		r, err := FormatWithLimits[any](Limits{1 << 20, 1 << 20, 1 << 20}).Open(file.NewPart(t.Context(), storage, split, file.Uncompressed))
+		if err == nil {
+			for i := 0; i < 10 && err == nil; i++ {
+				err = r.Read(new(splitreader.Batch[any]), 100)
+			}
+			_ = r.Close()
 		}
-		var into splitreader.Batch[visit]
-		for err == nil {
-			into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
-			err = r.Read(&into, 100)
+		if err != nil && strings.Contains(err.Error(), "panic:") {
+			t.Fatal(err)
 		}
-		_ = r.Close()
 	})
+}
+
+func BenchmarkRead(b *testing.B) {
+	type order struct {
+		ID    int64            `parquet:"id"`
+		Shop  string           `parquet:"shop,dict"`
+		Price float64          `parquet:"price"`
+		At    time.Time        `parquet:"at,timestamp(microsecond)"`
+		Tags  []string         `parquet:"tags,list"`
+		Extra map[string]int32 `parquet:"extra"`
+	}
+	orders := make([]order, 100_000)
+	for i := range orders {
+		orders[i] = order{int64(i), fmt.Sprint("shop-", i%50), float64(i) / 7, time.Unix(int64(i), 0), []string{"a", "b", "c"}[:i%4], map[string]int32{"n": 1}}
+	}
+	b.Run("flat", func(b *testing.B) { benchmarkRead(b, visits(100_000)) })
+	b.Run("nested", func(b *testing.B) { benchmarkRead(b, orders) })
+}
+
+func benchmarkRead[T any](b *testing.B, rows []T) {
+	content := written(b, rows, len(rows)/2, goparquet.Compression(&goparquet.Snappy))
+	b.SetBytes(int64(len(content)))
+	b.ReportAllocs()
+	for b.Loop() {
+		if err := batches(Format[T](), "f", content, file.Begin, func([]T) {}); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

@@ -1,0 +1,389 @@
+package parquet
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"math"
+	"math/big"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	goparquet "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
+
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+)
+
+type cell[T any] struct{ V T }
+
+var noon = time.Date(2026, 3, 1, 12, 0, 5, 0, time.UTC)
+
+// batches reads a file from a position, without a source.
+func batches[T any](f file.Format[T], path string, content []byte, next int64, each func([]T)) error {
+	size := int64(len(content))
+	split := file.Split{Info: file.Info{Path: path, Size: size}, To: size, Next: next}
+	r, err := f.Open(file.NewPart(context.Background(), file.FS(fstest.MapFS{path: {Data: content}}), split, file.Uncompressed))
+	if err != nil {
+		return err
+	}
+	var into splitreader.Batch[T]
+	for err == nil {
+		into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
+		err = r.Read(&into, 1024)
+		each(into.Vals)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return errors.Join(err, r.Close())
+}
+
+func rowsAt[T any](path string, content []byte) (all []T, err error) {
+	err = batches(Format[T](), path, content, file.Begin, func(rows []T) { all = append(all, rows...) })
+	return all, err
+}
+
+func rowsOf[T any](content []byte) ([]T, error) { return rowsAt[T]("f", content) }
+
+// fileOf makes a file with the column V and one row of the given entries.
+func fileOf(t testing.TB, column goparquet.Node, entries ...goparquet.Value) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	w := goparquet.NewWriter(&b, goparquet.NewSchema("", goparquet.Group{"V": column}))
+	_, err := w.WriteRows([]goparquet.Row{entries})
+	if err = errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func one(t testing.TB, column goparquet.Node, v any) []byte {
+	return fileOf(t, column, goparquet.ValueOf(v).Level(0, 0, 0))
+}
+
+func plain[T any](t testing.TB, v T) []byte { return written(t, []cell[T]{{v}}, 1) }
+
+func givesRow[T any](t *testing.T, content []byte, want T) {
+	t.Helper()
+	if got, err := rowsOf[T](content); err != nil || !reflect.DeepEqual(got, []T{want}) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+func gives[T any](t *testing.T, content []byte, want T) {
+	t.Helper()
+	givesRow(t, content, cell[T]{want})
+}
+
+func refuses[T any](t *testing.T, content []byte, cause string) {
+	t.Helper()
+	got, err := rowsOf[cell[T]](content)
+	if err == nil || len(got) > 0 || !strings.Contains(err.Error(), `column "V`) || !strings.Contains(err.Error(), cause) || len(err.Error()) > 500 {
+		t.Errorf("got %+v, %.600v; want an error with %q", got, err, cause)
+	}
+}
+
+func TestNumbers(t *testing.T) {
+	gives(t, plain(t, uint32(4e9)), int64(4e9))
+	gives(t, plain(t, uint64(math.MaxUint64)), "18446744073709551615")
+	gives(t, plain(t, int64(math.MinInt64)), int64(math.MinInt64))
+	gives[any](t, plain(t, uint64(1<<63)), uint64(1<<63))
+	gives(t, plain(t, -3.0), int8(-3))
+	gives(t, plain(t, int64(-3)), -3.0)
+	gives(t, plain(t, "-12"), -12)
+	gives(t, plain(t, 1), true)
+	refuses[int32](t, plain(t, int64(5e9)), "out of the range of int32")
+	refuses[uint64](t, plain(t, -1), "out of the range")
+	refuses[int64](t, plain(t, uint64(1<<63)), "out of the range")
+	refuses[int](t, plain(t, 1.5), "not an integer")
+	refuses[int](t, plain(t, math.NaN()), "not an integer")
+	refuses[int](t, plain(t, strings.Repeat("x", 1e5)), "not an integer")
+	refuses[float32](t, plain(t, 1e300), "out of the range")
+	refuses[float64](t, plain(t, int64(1<<53+1)), "more digits")
+	refuses[bool](t, plain(t, 2), "not a boolean")
+	refuses[cell[int]](t, plain(t, 2), "integer, cannot be read into")
+	for half, want := range map[uint16]float64{0x3e00: 1.5, 0xc000: -2, 0x0001: 0x1p-24, 0x7bff: 65504, 0xfc00: math.Inf(-1)} {
+		if got := float([]byte{byte(half), byte(half >> 8)}); got != want {
+			t.Errorf("float16 %#x is %v, want %v", half, got, want)
+		}
+	}
+}
+
+func TestDecimals(t *testing.T) {
+	type mills struct {
+		V int64 `parquet:",decimal(3:10)"`
+	}
+	type tenths struct {
+		V int64 `parquet:",decimal(1:10)"`
+	}
+	for _, content := range [][]byte{
+		one(t, goparquet.Decimal(2, 9, goparquet.Int32Type), int32(-1999)),
+		one(t, goparquet.Decimal(2, 18, goparquet.Int64Type), int64(-1999)),
+		one(t, goparquet.Decimal(2, 9, goparquet.ByteArrayType), []byte{0xf8, 0x31}),
+		one(t, goparquet.Decimal(2, 9, goparquet.FixedLenByteArrayType(4)), [4]byte{0xff, 0xff, 0xf8, 0x31}),
+	} {
+		gives(t, content, -19.99)
+		gives(t, content, "-19.99")
+		gives(t, content, big.NewRat(-1999, 100))
+		givesRow(t, content, mills{-19990})
+		refuses[int64](t, content, "decimal(2:")
+		if got, err := rowsOf[tenths](content); err == nil {
+			t.Errorf("a place was cut off: %v", got)
+		}
+	}
+	wide := one(t, goparquet.Decimal(22, 30, goparquet.ByteArrayType), []byte{0xff, 0, 0, 0, 0, 0, 0, 0, 0})
+	gives(t, wide, "-0.0018446744073709551616")
+	gives(t, wide, -0.0018446744073709551616)
+}
+
+func TestTimes(t *testing.T) {
+	type millis struct {
+		V int64 `parquet:",timestamp(millisecond)"`
+	}
+	type nanos struct {
+		V int64 `parquet:",timestamp(nanosecond)"`
+	}
+	type seconds struct {
+		V time.Time `parquet:",timestamp(second)"`
+	}
+	micros := goparquet.Timestamp(goparquet.Microsecond)
+	for _, at := range []time.Time{noon, time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC), time.Date(1, 2, 3, 4, 5, 6, 7e6, time.UTC)} {
+		content := one(t, micros, at.UnixMicro())
+		gives(t, content, at)
+		gives(t, content, at.UnixMicro())
+		givesRow(t, content, millis{at.UnixMilli()})
+		if _, err := rowsOf[nanos](content); (err == nil) != at.Equal(noon) {
+			t.Errorf("%v in nanoseconds: %v", at, err)
+		}
+	}
+	null := fileOf(t, goparquet.Optional(micros), goparquet.NullValue().Level(0, 0, 0))
+	gives(t, null, time.Time{})
+	gives(t, null, (*time.Time)(nil))
+	gives(t, one(t, goparquet.Leaf(goparquet.Int96Type), deprecated.Int96{5, 0, julianEpoch + 1}), time.Unix(86400, 5).UTC())
+	gives(t, one(t, goparquet.Date(), int32(-1)), time.Unix(-86400, 0).UTC())
+	gives(t, one(t, goparquet.Date(), int32(-1)), "1969-12-31")
+	gives(t, one(t, goparquet.Time(goparquet.Millisecond), int32(1500)), 1500*time.Millisecond)
+	gives(t, plain(t, "2026-03-01 13:00:05+01"), noon)
+	gives(t, plain(t, noon.UnixNano()), noon)
+	givesRow(t, plain(t, noon.Unix()), seconds{noon})
+	refuses[time.Time](t, plain(t, noon.UnixMilli()), "timestamp(millisecond)")
+}
+
+func TestListLayouts(t *testing.T) {
+	type group = goparquet.Group
+	text := goparquet.String()
+	list := func(name string, repeated goparquet.Node, def int) []byte {
+		column := annotated{group{name: goparquet.Repeated(repeated)}, goparquet.List(text).Type()}
+		return fileOf(t, column, goparquet.ValueOf("a").Level(0, def, 0), goparquet.ValueOf("b").Level(1, def, 0))
+	}
+	for _, content := range [][]byte{
+		list("list", group{"element": text}, 1),
+		list("list", group{"item": goparquet.Optional(text)}, 2),
+		list("bag", group{"array_element": goparquet.Optional(text)}, 2),
+		list("array", text, 1),
+		plain(t, []string{"a", "b"}),
+	} {
+		gives(t, content, []string{"a", "b"})
+		gives[any](t, content, []any{"a", "b"})
+		refuses[string](t, content, "cannot be read into string")
+	}
+	for _, name := range []string{"array", "V_tuple"} {
+		gives(t, list(name, group{"v": text}, 1), []cell[string]{{"a"}, {"b"}})
+		gives(t, list(name, group{"v": text}, 1), []struct{}{{}, {}})
+	}
+	gives(t, list("array", group{"array": goparquet.Repeated(text)}, 2), [][]string{{"a"}, {"b"}})
+	oldMap := annotated{group{"map": goparquet.Repeated(group{"k": text, "v": goparquet.Int(32)})}, goparquet.Map(text, text).Type()}
+	gives(t, fileOf(t, oldMap, goparquet.ValueOf("a").Level(0, 1, 0), goparquet.Int32Value(1).Level(0, 1, 1)), map[string]int{"a": 1})
+}
+
+type annotated struct {
+	goparquet.Group
+	typ goparquet.Type
+}
+
+func (a annotated) Type() goparquet.Type { return a.typ }
+
+// Base is exported because an embedded pointer must be.
+type Base struct{ ID int32 }
+
+type tagged struct {
+	Base
+	Skipped  int              `parquet:"-"`
+	Millis   int64            `parquet:"millis,timestamp(millisecond)"`
+	At       time.Time        `parquet:"at,timestamp(microsecond)"`
+	Days     int32            `parquet:"days,date"`
+	Cents    int64            `parquet:"cents,decimal(2:18)"`
+	Wide     [9]byte          `parquet:"wide,decimal(2:20)"`
+	UUID     [16]byte         `parquet:"uuid,uuid"`
+	UUIDText string           `parquet:"uuid_text,uuid"`
+	Enum     string           `parquet:"enum,enum,dict"`
+	JSON     cell[int]        `parquet:"json,json"`
+	Raw      json.RawMessage  `parquet:"raw,json"`
+	Lists    [][]int16        `parquet:"lists,list"`
+	Optional []string         `parquet:"optional,list,optional"`
+	Clock    time.Duration    `parquet:"clock,time(microsecond)"`
+	Delta    int64            `parquet:"delta,delta"`
+	Prefixed string           `parquet:"prefixed,delta"`
+	Split    float32          `parquet:"split,split"`
+	Map      map[string]int64 `parquet:"map"`
+	Variant  any              `parquet:"variant,variant"`
+	Wait     time.Duration
+	Small    uint8
+	Large    uint64
+	Flag     bool
+	Bytes    []byte
+	Nested   *cell[[]cell[*string]]
+}
+
+func taggedRows(n int) []tagged {
+	rows := make([]tagged, n)
+	for i := range rows {
+		rows[i] = tagged{
+			Base: Base{int32(i)}, Millis: int64(i), At: noon.Add(time.Duration(i) * time.Hour), Days: int32(-i), Cents: 1999, Wide: [9]byte{8: 3},
+			UUID: [16]byte{1}, UUIDText: "00112233-4455-6677-8899-aabbccddeeff", Enum: "ABC"[i%3:], JSON: cell[int]{i}, Raw: []byte(`[1]`),
+			Clock: time.Second, Delta: int64(i) * 0x1234567890abcdef, Prefixed: strings.Repeat("p", i%7), Split: float32(i) / 3,
+			Wait: time.Minute, Small: 200, Large: 1 << 62, Flag: i%3 == 0, Bytes: []byte{byte(i)},
+		}
+		if r := &rows[i]; i%4 != 0 {
+			r.Lists, r.Optional, r.Map = [][]int16{{1, -2}, {}, {int16(i)}}, []string{"x"}, map[string]int64{"a": 1}
+			r.Nested, r.Variant = &cell[[]cell[*string]]{[]cell[*string]{{new("s")}, {}}}, map[string]any{"k": "v"}
+		}
+	}
+	return rows
+}
+
+// likeLibrary compares with the generic reader of parquet-go, which earlier releases used.
+func likeLibrary[T any](t *testing.T, content []byte) {
+	t.Helper()
+	want, err := goparquet.Read[T](bytes.NewReader(content), int64(len(content)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := rowsOf[T](content)
+	if err != nil || len(got) != len(want) {
+		t.Fatalf("%d of %d rows, %v", len(got), len(want), err)
+	}
+	for i := range got {
+		if g, ok := any(got[i]).(map[string]any); ok {
+			// Two *big.Float of one value differ in their fields.
+			for _, row := range []map[string]any{g, any(want[i]).(map[string]any)} {
+				if f, ok := row["wide"].(*big.Float); ok {
+					row["wide"] = f.String()
+				}
+			}
+		}
+		if !reflect.DeepEqual(got[i], want[i]) {
+			t.Fatalf("row %d\n got %#v\nwant %#v", i, got[i], want[i])
+		}
+	}
+}
+
+func TestValuesOfEarlierReleases(t *testing.T) {
+	for _, version := range []int{1, 2} {
+		content := written(t, taggedRows(700), 400, goparquet.DataPageVersion(version), goparquet.PageBufferSize(2000))
+		likeLibrary[tagged](t, content)
+		likeLibrary[*tagged](t, content)
+		likeLibrary[any](t, content)
+		likeLibrary[struct {
+			ID     string
+			Millis time.Time `parquet:"millis"`
+			At     int64     `parquet:"at"`
+			Days   string    `parquet:"days"`
+			Delta  []int64   `parquet:"delta"`
+			Small  float64
+			Flag   int
+		}](t, content)
+	}
+}
+
+func TestShreddedVariant(t *testing.T) {
+	type row struct {
+		V any `parquet:"V,variant"`
+	}
+	shredded, err := goparquet.ShreddedVariant(goparquet.Group{"a": goparquet.List(goparquet.String())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := row{map[string]any{"a": []any{"x", "y"}, "b": true}}
+	content := written(t, []row{want}, 1, goparquet.NewSchema("", goparquet.Group{"V": shredded}))
+	givesRow(t, content, want)
+	gives(t, content, struct{ A []string }{[]string{"x", "y"}})
+}
+
+func TestResumeAtEveryRow(t *testing.T) {
+	content := written(t, taggedRows(40), 25, goparquet.PageBufferSize(64))
+	want, err := rowsOf[tagged](content)
+	for next := 0; next < len(want) && err == nil; next++ {
+		var got []tagged
+		err = batches(Format[tagged](), "f", content, int64(next), func(rows []tagged) { got = append(got, rows...) })
+		if !reflect.DeepEqual(got, want[next:]) {
+			t.Fatalf("from row %d: %d rows, %v", next, len(got), err)
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMatching(t *testing.T) {
+	content := written(t, []struct {
+		ID   int32  `parquet:"ID"`
+		Name string `parquet:"USER_NAME"`
+		Town string `parquet:"city"`
+	}{{1, "Anna", "Ulm"}}, 1)
+	type loose struct {
+		*Base
+		UserName string
+		Town     string `json:"city"`
+	}
+	refuses[struct{ _ int }](t, plain(t, cell[int]{1}), "no exported field")
+	givesRow(t, content, loose{&Base{1}, "Anna", "Ulm"})
+	givesRow(t, content, map[string]string{"ID": "1", "USER_NAME": "Anna", "city": "Ulm"})
+	if _, err := rowsOf[cell[int]](content); err == nil || !strings.Contains(err.Error(), "no field matches") {
+		t.Error(err)
+	}
+}
+
+func TestMissingColumnWarnsOnce(t *testing.T) {
+	type row struct {
+		V, Forgotten int
+		Pointer      *int
+		Tagged       int `parquet:",optional"`
+	}
+	fsys := fstest.MapFS{"d/a": {Data: plain(t, 1), ModTime: noon}, "d/b": {Data: plain(t, 2), ModTime: noon}}
+	var log bytes.Buffer
+	err := runner.Run(t.Context(), "job", func(j *stream.Job) {
+		rows := stream.From(j, "in", file.Source("d", Format[row](), file.In(file.FS(fsys))))
+		stream.Print(stream.FlatMap(rows, func(row, func(string)) {}), "out")
+	}, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+	if err != nil || strings.Count(log.String(), "there is no column") != 1 || !strings.Contains(log.String(), "field Forgotten") {
+		t.Errorf("%v\n%s", err, &log)
+	}
+}
+
+func TestPartitionFolders(t *testing.T) {
+	type row struct {
+		V    int
+		City string
+		Day  time.Time
+		Hour *int
+		Shop *string
+	}
+	got, err := rowsAt[row]("city=x/V=9/city=a%2Fb+c/day=2026-03-01 12%3A00%3A05/hour=07/shop="+nullPartition+"/hour=1.parquet", plain(t, 1))
+	if err != nil || !reflect.DeepEqual(got, []row{{1, "a/b+c", noon, new(7), nil}}) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if _, err := rowsAt[row]("hour=late/f", plain(t, 1)); err == nil || !strings.Contains(err.Error(), `partition folder "hour"`) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,140 @@
+package parquet
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"reflect"
+
+	meta "github.com/parquet-go/parquet-go/format"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/splitreader"
+)
+
+const (
+	// batchBytes is the size of the rows at which a batch ends.
+	batchBytes = 4 << 20
+	// localReadBytes is how much of a column is read at a time from a local file.
+	localReadBytes = 32 << 10
+)
+
+// group is a row group and the number of its first row in the file.
+type group struct {
+	*meta.RowGroup
+	first int64
+}
+
+// reader reads row groups one after the other.
+type reader[T any] struct {
+	file    file.ReaderAtCloser // nil for a file of no bytes
+	groups  []group
+	started bool // the columns are positioned in groups[0]
+	plan    *plan
+	at      int64 // the number of the next row
+}
+
+// open finds the row groups that remain to be read, and plans how to read them.
+func (r *reader[T]) open(p *file.Part, limits Limits) error {
+	footer, err := readFooter(r.file, p.Size, limits.FooterBytes)
+	if err != nil {
+		return err
+	}
+	root, err := parseSchema(footer)
+	if err != nil {
+		return err
+	}
+	row := int64(0)
+	for i := range footer.RowGroups {
+		g := &footer.RowGroups[i]
+		if g.NumRows < 0 || g.NumRows > math.MaxInt64-row {
+			return damaged("row group %d has %d rows", i, g.NumRows)
+		}
+		if at := groupOffset(g, p.Size); g.NumRows > 0 && at >= p.From && at < p.To && row+g.NumRows > p.Next {
+			r.groups = append(r.groups, group{g, row})
+		}
+		row += g.NumRows
+	}
+	if len(r.groups) == 0 {
+		return nil
+	}
+	in := &input{file: r.file, size: p.Size, readBytes: localReadBytes, pageLimit: limits.PageBytes}
+	if b, ok := r.file.(interface{ BlockSize() int }); ok { // each read is a request
+		in.readBytes = b.BlockSize()
+	}
+	r.plan = &plan{input: in, rowLimit: limits.RowBytes, warn: p.Warn, partitions: partitionsOf(p.Path)}
+	r.plan.row, err = r.plan.value(root, reflect.TypeFor[T](), tag{})
+	return err
+}
+
+// groupOffset returns the offset of a row group's first page. It decides which
+// range the group belongs to, so stored positions depend on it.
+func groupOffset(g *meta.RowGroup, size int64) int64 {
+	at := size
+	for i := range g.Columns {
+		m := &g.Columns[i].MetaData
+		at = min(at, m.DataPageOffset)
+		if m.DictionaryPageOffset > 0 {
+			at = min(at, m.DictionaryPageOffset)
+		}
+	}
+	// Some range must have the group, even if its offset is outside the file.
+	return max(0, min(at, size-1))
+}
+
+func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
+	into.End = r.at
+	if len(r.groups) == 0 {
+		return io.EOF
+	}
+	err := guard(func() error { return r.read(into, n) })
+	into.Vals = into.Vals[:len(into.Ends)] // without a row that failed
+	into.End = r.at
+	if err == nil && len(r.groups) == 0 {
+		return io.EOF
+	}
+	return err
+}
+
+func (r *reader[T]) read(into *splitreader.Batch[T], n int) error {
+	g := r.groups[0]
+	if !r.started {
+		r.started, r.at = true, max(r.at, g.first)
+		for _, c := range r.plan.columns {
+			if err := c.start(g.RowGroup, r.at-g.first); err != nil {
+				return c.node.wrap(err)
+			}
+		}
+	}
+	var zero T
+	end := g.first + g.NumRows
+	for size := int64(0); n > 0 && r.at < end && size < batchBytes; n-- {
+		into.Vals = append(into.Vals, zero)
+		row := reflect.ValueOf(&into.Vals[len(into.Vals)-1]).Elem()
+		if err := r.plan.readRow(row); err != nil {
+			return fmt.Errorf("row %d: %w", r.at+1, err)
+		}
+		size += r.plan.rowBytes
+		r.at++
+		into.Times = append(into.Times, connector.NoTimestamp)
+		into.Ends = append(into.Ends, r.at)
+	}
+	if r.at < end {
+		return nil
+	}
+	for _, c := range r.plan.columns {
+		if err := c.finish(); err != nil {
+			return c.node.wrap(err)
+		}
+	}
+	r.groups, r.started = r.groups[1:], false
+	return nil
+}
+
+func (r *reader[T]) Close() error {
+	if r.file == nil {
+		return nil
+	}
+	return r.file.Close()
+}

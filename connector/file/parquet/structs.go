@@ -1,0 +1,143 @@
+package parquet
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/internal/printable"
+)
+
+// structField is a field of a struct, or of a struct that it embeds.
+type structField struct {
+	reflect.StructField
+	names columns.Field
+	tag   tag
+}
+
+// fieldsOf lists the fields that can take a column. outer are the structs that embed t.
+func fieldsOf(t reflect.Type, index []int, outer []reflect.Type) []structField {
+	var fields []structField
+	outer = append(outer, t)
+	for i := range t.NumField() {
+		f := t.Field(i)
+		f.Index = append(slices.Clone(index), i)
+		text := f.Tag.Get("parquet")
+		name, options, _ := strings.Cut(text, ",")
+		if name == "-" && text != "-," {
+			continue
+		}
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer && f.IsExported() {
+			inner = inner.Elem()
+		}
+		if f.Anonymous && inner.Kind() == reflect.Struct && inner != timeType {
+			if !slices.Contains(outer, inner) {
+				fields = append(fields, fieldsOf(inner, f.Index, outer)...)
+			}
+			continue
+		}
+		if name == "" {
+			name = protobufName(f.Tag)
+		}
+		if f.IsExported() {
+			fields = append(fields, structField{f, columns.FieldOf(f, name), tag{options, f.Tag}})
+		}
+	}
+	return fields
+}
+
+func protobufName(t reflect.StructTag) string {
+	for part := range strings.SplitSeq(t.Get("protobuf"), ",") {
+		if name, ok := strings.CutPrefix(part, "name="); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+func namesOf(fields []structField) []columns.Field {
+	names := make([]columns.Field, len(fields))
+	for i, f := range fields {
+		names[i] = f.names
+	}
+	return names
+}
+
+// step fills one field of a struct.
+type step struct {
+	index  []int
+	decode decoder
+}
+
+func (p *plan) structure(n *node, t reflect.Type) (decoder, error) {
+	fields := fieldsOf(t, nil, nil)
+	if len(fields) == 0 && t.NumField() > 0 && !t.Field(0).IsExported() {
+		return nil, n.wrap(fmt.Errorf("%s has no exported field that could take a column", t))
+	}
+	names := make([]string, len(n.children))
+	for i, child := range n.children {
+		names[i] = child.name
+	}
+	found, err := columns.Match(namesOf(fields), names, "parquet")
+	if err != nil {
+		return nil, n.wrap(err)
+	}
+	var steps, constants []step
+	var missing []structField
+	for i, f := range fields {
+		if found[i] == columns.Missing {
+			missing = append(missing, f)
+			continue
+		}
+		decode, err := p.field(n.children[found[i]], f.Type, f.tag)
+		if err != nil {
+			return nil, err
+		}
+		steps = append(steps, step{f.Index, decode})
+	}
+	if n.parent == nil {
+		if constants, missing, err = p.partitions.fill(missing); err != nil {
+			return nil, err
+		}
+	}
+	if len(missing) > 0 {
+		if err := columns.RequireAny(found, namesOf(fields), names, "parquet"); err != nil {
+			return nil, n.wrap(err)
+		}
+	}
+	p.warnMissing(t, missing)
+	return runSteps(append(steps, constants...)), nil
+}
+
+func (p *plan) warnMissing(t reflect.Type, missing []structField) {
+	for _, f := range missing {
+		if f.Type.Kind() != reflect.Pointer && !f.tag.has("optional") {
+			p.warn(fmt.Sprintf("there is no column %s, so field %s of %s keeps its zero value; if that is intended, give it the tag parquet:%q",
+				printable.Excerpt(f.names.Name), f.Name, t, f.names.Name+",optional"))
+		}
+	}
+}
+
+func runSteps(steps []step) decoder {
+	return func(dst reflect.Value) error {
+		for _, s := range steps {
+			field := dst.Field(s.index[0])
+			for _, i := range s.index[1:] {
+				if field.Kind() == reflect.Pointer {
+					if field.IsNil() {
+						field.Set(reflect.New(field.Type().Elem()))
+					}
+					field = field.Elem()
+				}
+				field = field.Field(i)
+			}
+			if err := s.decode(field); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
