@@ -1,0 +1,234 @@
+package avroread
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/columns"
+)
+
+var (
+	timeType     = reflect.TypeFor[time.Time]()
+	durationType = reflect.TypeFor[time.Duration]()
+	ratType      = reflect.TypeFor[big.Rat]()
+	anyType      = reflect.TypeFor[any]()
+)
+
+func isText(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+func isBytes(t reflect.Type) bool {
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) && t.Elem().Kind() == reflect.Uint8
+}
+
+func isInteger(t reflect.Type) bool { return reflect.Int <= t.Kind() && t.Kind() <= reflect.Uintptr }
+
+func isFloat(t reflect.Type) bool { return t.Kind() == reflect.Float32 || t.Kind() == reflect.Float64 }
+
+// maxPointers is how many pointers in a row the Avro library follows.
+const maxPointers = 5
+
+func indirect(t reflect.Type) reflect.Type {
+	for i := 0; i < maxPointers && t.Kind() == reflect.Pointer; i++ {
+		t = t.Elem()
+	}
+	return t
+}
+
+// field is a field of a struct, with what its tag says.
+type field struct {
+	columns.Field
+	typ     reflect.Type
+	depth   int // of embedding
+	tagged  bool
+	inline  bool
+	aliases []string
+	logical string
+	scale   int
+	preset  *string // the text of the default
+	unknown string  // an option that is not known
+}
+
+func parseTag(f reflect.StructField) field {
+	tag, preset, hasPreset := strings.Cut(f.Tag.Get("avro"), ",default=")
+	parts := splitTag(tag)
+	out := field{Field: columns.FieldOf(f, parts[0]), typ: f.Type, tagged: parts[0] != ""}
+	if hasPreset {
+		out.preset = &preset
+	}
+	for _, option := range parts[1:] {
+		key, value, _ := strings.Cut(option, "=")
+		var precision int
+		if _, err := fmt.Sscanf(option, "decimal(%d,%d)", &precision, &out.scale); err == nil {
+			out.logical = "decimal"
+			continue
+		}
+		switch {
+		case key == "alias":
+			out.aliases = append(out.aliases, strings.Split(strings.Trim(value, "[]"), ",")...)
+		case option == "inline":
+			out.inline = true
+		case option == "uuid" || units[option].kind != "":
+			out.logical = option
+		case option != "omitzero" && key != "type-alias":
+			out.unknown = option
+		}
+	}
+	return out
+}
+
+// splitTag splits at the commas outside brackets.
+func splitTag(tag string) (parts []string) {
+	depth, start := 0, 0
+	for i, c := range tag {
+		switch {
+		case c == '(' || c == '[':
+			depth++
+		case c == ')' || c == ']':
+			depth--
+		case c == ',' && depth == 0:
+			parts, start = append(parts, tag[start:i]), i+1
+		}
+	}
+	return append(parts, tag[start:])
+}
+
+// fieldsOf returns the fields that the Avro library fills, by its rules: embedded structs
+// are flattened, and of two fields with one name the tagged or else the outer one counts.
+func fieldsOf(t reflect.Type) []field {
+	var fields []field
+	index := map[string]int{}
+	for _, f := range flatten([]reflect.Type{t}) {
+		i, ok := index[f.Name]
+		switch {
+		case !ok:
+			index[f.Name] = len(fields)
+			fields = append(fields, f)
+		case f.tagged && !fields[i].tagged, f.tagged == fields[i].tagged && f.depth < fields[i].depth:
+			fields[i] = f
+		}
+	}
+	return fields
+}
+
+// flatten lists the fields of the last struct of a chain of embedded ones.
+func flatten(chain []reflect.Type) (fields []field) {
+	for sf := range chain[len(chain)-1].Fields() {
+		inner := indirect(sf.Type)
+		embedded := sf.Anonymous && inner.Kind() == reflect.Struct
+		if !embedded && !sf.IsExported() || sf.Tag.Get("avro") == "-" {
+			continue
+		}
+		f := parseTag(sf)
+		f.depth = len(chain)
+		flat := embedded && !f.tagged || !embedded && f.inline && inner.Kind() == reflect.Struct
+		if !flat {
+			fields = append(fields, f)
+		} else if !slices.Contains(chain, inner) {
+			fields = append(fields, flatten(append(slices.Clip(chain), inner))...)
+		}
+	}
+	return fields
+}
+
+// defaultField returns a field of a schema that always has the default of f, or nil if that
+// is the zero value.
+func (f field) defaultField() (object, error) {
+	if f.preset == nil {
+		return nil, nil
+	}
+	var value any = *f.preset
+	text := strings.TrimSpace(*f.preset)
+	typ := f.defaultType(indirect(f.typ), 0)
+	isString := typ["type"] == "string" || typ["type"] == "bytes"
+	switch {
+	case text == "null":
+		return nil, nil
+	case json.Valid([]byte(text)) && (!isString || text[0] == '"'):
+		value = json.RawMessage(text)
+	}
+	out := object{"name": f.Name, "type": typ, "default": value}
+	schema, err := compile(object{"type": "record", "name": "r", "fields": []any{out}}, nil)
+	var encoded []byte
+	if err == nil {
+		encoded, err = schema.Encode(object{})
+	}
+	if err == nil {
+		_, err = schema.Decode(encoded, reflect.New(reflect.MapOf(reflect.TypeFor[string](), f.typ)).Interface())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the default %q does not fit field %s of type %s: %w", *f.preset, f.Name, f.typ, err)
+	}
+	return out, nil
+}
+
+// defaultType returns the Avro type in which the default for a Go type is written.
+func (f field) defaultType(t reflect.Type, depth int) object {
+	logical := f.logical
+	switch t {
+	case timeType:
+		logical = cmp.Or(logical, "timestamp-millis")
+	case durationType:
+		logical = cmp.Or(logical, "time-millis")
+	}
+	switch {
+	case units[logical].kind != "" && t.Kind() != reflect.Slice && t.Kind() != reflect.Map:
+		return object{"type": units[logical].kind, "logicalType": logical}
+	case t == ratType:
+		return object{"type": "bytes", "logicalType": "decimal", "precision": maxScale, "scale": f.scale}
+	case t.Kind() == reflect.Bool:
+		return object{"type": "boolean"}
+	case isInteger(t):
+		return object{"type": "long"}
+	case isFloat(t):
+		return object{"type": "double"}
+	case isBytes(t) && !isText(t):
+		return object{"type": "bytes"}
+	case isText(t) || depth > maxPointers:
+	case t.Kind() == reflect.Slice:
+		return object{"type": "array", "items": f.defaultType(indirect(t.Elem()), depth+1)}
+	case t.Kind() == reflect.Map:
+		return object{"type": "map", "values": f.defaultType(indirect(t.Elem()), depth+1)}
+	}
+	return object{"type": "string"}
+}
+
+// Check returns an error if a part of t cannot hold any Avro value, or if a tag has an
+// unknown option or a default that does not fit its field.
+func Check(t reflect.Type) error { return check(t, map[reflect.Type]bool{}) }
+
+func check(t reflect.Type, seen map[reflect.Type]bool) error {
+	if seen[t] || isText(t) || t == reflect.TypeFor[avro.Duration]() {
+		return nil
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		return fmt.Errorf("type %s cannot hold an Avro value", t)
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return check(t.Elem(), seen)
+	case reflect.Struct:
+		for _, f := range fieldsOf(t) {
+			if f.unknown != "" {
+				return fmt.Errorf("field %s: unknown option %q in the avro tag", f.Name, f.unknown)
+			}
+			if _, err := f.defaultField(); err != nil {
+				return err
+			}
+			if err := check(f.typ, seen); err != nil {
+				return fmt.Errorf("field %s: %w", f.Name, err)
+			}
+		}
+	}
+	return nil
+}
