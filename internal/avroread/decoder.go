@@ -82,7 +82,7 @@ func (d *Decoder) Decode(src []byte, v any) (rest []byte, memory int64, err erro
 		return nil, 0, d.explain(err)
 	}
 	if memory == 0 {
-		memory = int64(len(src)-len(rest)) * d.meter.perByte
+		memory = d.meter.estimate(int64(len(src) - len(rest)))
 	}
 	return rest, memory, nil
 }

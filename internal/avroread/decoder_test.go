@@ -245,6 +245,13 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestBlocksWithSizes(t *testing.T) {
+	type tree struct{ V []tree }
+	schema := column(`{"type":"array","items":"R"}`)
+	reads(t, tree{[]tree{{[]tree{}}}}, schema, -1, 1, 0, 0)
+	refuses[tree](t, "stated size", schema, -1, 2, 0, 0)
+}
+
 type shape struct {
 	ID    string `avro:"id,alias=name"`
 	N     int32  `avro:"n,default=3"`

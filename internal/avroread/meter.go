@@ -2,6 +2,7 @@ package avroread
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"reflect"
 )
@@ -31,6 +32,9 @@ type meter struct {
 	// unbounded is true if the schema has no such bound: it is recursive, or repeats values
 	// of no bytes.
 	unbounded bool
+	// total bounds the cost of a value apart from its bytes. It is maxMemory if the schema
+	// has an array or a map.
+	total int64
 }
 
 func newMeter(nodes int) *meter {
@@ -66,16 +70,16 @@ func (m *meter) charge(n *node, t reflect.Type) {
 	m.own[n.id], m.entry[n.id] = max(m.own[n.id], own), max(m.entry[n.id], entry)
 }
 
-// chain is the highest cost of a value up to its first byte.
+// chain holds the highest cost of a value up to its first byte, and in total.
 type chain struct {
-	cost        int64
+	cost, total int64
 	empty, done bool
 }
 
-// prepare computes perByte and unbounded, after all calls of charge.
+// prepare computes perByte, unbounded and total, after all calls of charge.
 func (m *meter) prepare(root *node) {
 	m.root = root
-	m.chainOf(root, map[int]*chain{})
+	m.total = m.chainOf(root, map[int]*chain{}).total
 }
 
 func (m *meter) chainOf(n *node, seen map[int]*chain) chain {
@@ -88,7 +92,7 @@ func (m *meter) chainOf(n *node, seen map[int]*chain) chain {
 	var longest, empties int64
 	for _, child := range n.children {
 		part := m.chainOf(child, seen)
-		c.empty = c.empty && part.empty
+		c.empty, c.total = c.empty && part.empty, c.total+part.total
 		m.unbounded = m.unbounded || part.empty && n.kind == "array"
 		if part.empty {
 			empties += part.cost
@@ -97,29 +101,41 @@ func (m *meter) chainOf(n *node, seen map[int]*chain) chain {
 		}
 	}
 	c.cost, c.done = min(stepCost+m.own[n.id]+m.entry[n.id]+longest+empties, maxMemory), true
+	if c.total = min(c.total+stepCost+m.own[n.id], maxMemory); n.kind == "array" || n.kind == "map" {
+		c.total = maxMemory
+	}
 	m.unbounded = m.unbounded || c.cost == maxMemory
 	m.perByte = max(m.perByte, c.cost)
 	return *c
 }
 
-// check returns the cost of the first value of src, or 0 if src is too short to exceed the
+// check returns the cost of the first value of src, or 0 if it cannot exceed the
 // limit. Malformed input is left to the decoder, which stops at the same place.
 func (m *meter) check(src []byte) (int64, error) {
-	if !m.unbounded && int64(len(src))*m.perByte <= maxMemory {
+	if !m.unbounded && (m.total < maxMemory || int64(len(src))*m.perByte <= maxMemory) {
 		return 0, nil
 	}
 	w := walk{meter: m, src: src}
 	if w.value(m.root, 0); w.cost > maxMemory {
 		return 0, errTooLarge
 	}
+	if w.damaged {
+		return 0, errors.New("a block of an array or map does not have its stated size")
+	}
 	return w.cost, nil
 }
+
+// estimate bounds the cost of a value of n bytes that check did not have to measure.
+func (m *meter) estimate(n int64) int64 { return min(n*m.perByte, m.total+n) }
 
 // walk adds up the cost of a value. Its methods return false to stop.
 type walk struct {
 	*meter
 	src  []byte
 	cost int64
+	// damaged is true if the size of a block is wrong. The decoder would skip by that size,
+	// and so read other values than the walk.
+	damaged bool
 }
 
 func (w *walk) long() (int64, bool) {
@@ -177,19 +193,30 @@ func (w *walk) value(n *node, depth int) bool {
 func (w *walk) blocks(n *node, depth int) bool {
 	for {
 		count, ok := w.long()
-		if count < 0 { // The size in bytes follows.
-			count = -count
-			_, ok = w.long()
+		if !ok || count == 0 {
+			return ok
 		}
-		if !ok || count <= 0 {
-			return ok && count == 0
+		if count > 0 {
+			ok = w.items(n, count, depth)
+		} else {
+			size, sized := w.long()
+			before := len(w.src)
+			ok = sized && w.items(n, -count, depth) && int64(before-len(w.src)) == size
+			w.damaged = !ok
 		}
-		// The decoder allocates all items of a block before it reads the first.
-		w.cost += min(count, maxMemory) * w.entry[n.id]
-		for range count {
-			if n.kind == "map" && !w.text() || !w.value(n.children[0], depth) {
-				return false
-			}
+		if !ok {
+			return false
 		}
 	}
+}
+
+func (w *walk) items(n *node, count int64, depth int) bool {
+	// The decoder allocates all items of a block before it reads the first.
+	w.cost += min(max(count, 0), maxMemory) * w.entry[n.id]
+	for range count {
+		if n.kind == "map" && !w.text() || !w.value(n.children[0], depth) {
+			return false
+		}
+	}
+	return count > 0
 }
