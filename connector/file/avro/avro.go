@@ -2,29 +2,27 @@
 package avro
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"reflect"
 
-	goavro "github.com/twmb/avro"
-	"github.com/twmb/avro/ocf"
-
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/avroread"
 )
 
-// maxBlock is how many bytes a block of a file may have, stored and
-// decompressed.
-const maxBlock = 64 << 20
+// batchMemory is the estimated memory, in bytes, at which a batch ends.
+const batchMemory = 32 << 20
 
-// Format reads the objects of Avro object container files as values of T, a
-// struct as a rule. Fields are matched by name, or by tag avro:"name", with
-// those of the schema in the file: what the file has more is left out, and a
-// field that the file does not have keeps its zero value. Values are converted
-// as long as nothing is lost. Blocks may be compressed as null, deflate, snappy
-// and zstandard.
+// Format reads the objects of Avro object container files as values of T, usually a
+// struct. At every depth, a field takes the column of its name or its tag avro:"name",
+// else of an alias (avro:",alias=old"), else of its json tag, else of its name without
+// regard to case and underscores. Other columns are skipped. A field without a column gets
+// its default (avro:",default=EUR") or its zero value, with a warning unless it has a
+// default or is a pointer. It is an error if no field matches, or if a value does not fit
+// its field. Null is the zero value. Blocks may be compressed with deflate, snappy,
+// zstandard, bzip2 or lz4.
 //
 // Large files are read in ranges. A value that cannot be decoded ends the
 // reading: what follows it in its block cannot be found.
@@ -43,15 +41,14 @@ func (format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 		return nothing[T]{}, nil
 	}
 	r := &reader[T]{part: p, header: h}
-	var whole bool
-	if r.schema, whole, err = project(h.schema, reflect.TypeFor[T]()); err != nil {
-		return nil, errors.Join(err, h.codec.Close())
+	if r.decoder, err = avroread.NewDecoder(h.schema, reflect.TypeFor[T]()); err != nil {
+		return nil, fmt.Errorf("its schema and %s: %w", reflect.TypeFor[T](), err)
 	}
-	if whole {
-		r.opts = []goavro.Opt{goavro.SkipUnknown()}
+	for _, warning := range r.decoder.Warnings {
+		p.Warn(warning)
 	}
 	if r.blocks, err = openBlocks(p, h); err != nil {
-		return nil, errors.Join(err, h.codec.Close())
+		return nil, err
 	}
 	if p.Next != file.Begin {
 		r.skip = p.Next
@@ -68,17 +65,18 @@ func (nothing[T]) Close() error                          { return nil }
 // reader reads the values of a part. A position is the offset of a block and
 // the number of values read of it.
 type reader[T any] struct {
-	part   *file.Part
-	header *header
-	schema *goavro.Schema // of the file, for T
-	opts   []goavro.Opt   // of decoding
-	blocks *blocks
-	skip   int64 // values of the first block that were read before
+	part    *file.Part
+	header  *header
+	decoder *avroread.Decoder
+	blocks  *blocks
+	skip    int64 // values of the first block that were read before
 
-	values []byte // of the block at hand, those left
-	at     int64  // where the block begins
-	done   int64  // values read of it
-	count  int64
+	content []byte // of the current block
+	memory  int64  // of the values in the current batch
+	values  []byte // of the block at hand, those left
+	at      int64  // where the block begins
+	done    int64  // values read of it
+	count   int64
 }
 
 func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
@@ -88,7 +86,7 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 			return err
 		}
 	}
-	for len(into.Vals) < n && r.done < r.count {
+	for r.memory = 0; len(into.Vals) < n && r.done < r.count && r.memory < batchMemory; {
 		var zero T
 		into.Append(zero, connector.NoTimestamp, r.done+1)
 		if err := r.decode(&into.Vals[len(into.Vals)-1]); err != nil {
@@ -101,11 +99,12 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 
 // decode reads the next value.
 func (r *reader[T]) decode(v *T) error {
-	rest, err := r.schema.Decode(r.values, v, r.opts...)
+	rest, memory, err := r.decoder.Decode(r.values, v)
 	if err != nil {
 		return err
 	}
 	r.values = rest
+	r.memory += memory
 	if r.done++; r.done == r.count && len(rest) > 0 {
 		return fmt.Errorf("%d bytes behind the last value", len(rest))
 	}
@@ -119,9 +118,10 @@ func (r *reader[T]) next() error {
 		return err
 	}
 	r.at, r.done, r.count = r.blocks.began, 0, count
-	if r.values, err = r.header.decompress(stored); err != nil {
-		return fmt.Errorf("block at offset %d: %w", r.at, err)
+	if r.content, err = r.header.decompress(r.content, stored); err != nil {
+		return fmt.Errorf("block at offset %d: %w", r.at, cutShort(err))
 	}
+	r.values = r.content
 	// Values of no byte are possible, but not any number of them.
 	if count > int64(len(r.values))+4096 {
 		return fmt.Errorf("block at offset %d: %d values in %d bytes", r.at, count, len(r.values))
@@ -139,20 +139,13 @@ func (r *reader[T]) next() error {
 	return nil
 }
 
-func (r *reader[T]) Close() error { return errors.Join(r.blocks.Close(), r.header.codec.Close()) }
+func (r *reader[T]) Close() error { return r.blocks.Close() }
 
 // header is what stands at the beginning of a file.
 type header struct {
-	schema *goavro.Schema
-	codec  ocf.Codec
-	sync   [16]byte
+	schema     *avroread.Schema
+	decompress decompressor
+	sync       [16]byte
 	// end is the offset of the first block.
 	end int64
-}
-
-func (h *header) decompress(stored []byte) ([]byte, error) {
-	if b, ok := h.codec.(ocf.BoundedDecompressor); ok {
-		return b.DecompressBounded(stored, maxBlock)
-	}
-	return h.codec.Decompress(stored)
 }

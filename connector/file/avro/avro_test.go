@@ -81,6 +81,14 @@ func read[T any](t testing.TB, src *file.Files[T]) ([]T, error) {
 	return r.Values(), err
 }
 
+// null does not compress.
+type null struct{}
+
+func (null) Name() string                          { return "null" }
+func (null) Compress(src []byte) ([]byte, error)   { return src, nil }
+func (null) Decompress(src []byte) ([]byte, error) { return src, nil }
+func (null) Close() error                          { return nil }
+
 func TestCodecs(t *testing.T) {
 	want := visits(500)
 	for _, codec := range []ocf.Codec{null{}, ocf.DeflateCodec(6), ocf.SnappyCodec(), ocf.MustZstdCodec(nil, nil)} {
@@ -217,4 +225,11 @@ func FuzzContainer(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestNoMatchingFieldIsAnError(t *testing.T) {
+	_, err := read(t, source[struct{ Other string }](container(t, visits(2), 10)))
+	if err == nil || !strings.Contains(err.Error(), "d/f.avro") || !strings.Contains(err.Error(), `no field matches a column: the columns are "user"`) {
+		t.Errorf("error %v", err)
+	}
 }

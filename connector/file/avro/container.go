@@ -3,22 +3,23 @@ package avro
 import (
 	"bufio"
 	"bytes"
-	"compress/flate"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 
-	goavro "github.com/twmb/avro"
-	"github.com/twmb/avro/ocf"
-
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/avroread"
 )
 
 var magic = []byte("Obj\x01")
 
-// maxHeader is how many bytes one value of a header may have.
-const maxHeader = 16 << 20
+const (
+	// maxHeader limits the bytes of one value of a header. All together may have twice as many.
+	maxHeader = 16 << 20
+	// maxEntries limits the entries of a header.
+	maxEntries = 100_000
+)
 
 // readHeader reads the header of a file, nil if the file has no byte at all.
 func readHeader(p *file.Part) (*header, error) {
@@ -54,29 +55,18 @@ func parseHeader(in *counted) (*header, error) {
 		return nil, err
 	}
 	h.end = in.n
-	if h.schema, err = goavro.Parse(string(meta["avro.schema"])); err != nil {
+	if h.schema, err = avroread.Parse(string(meta["avro.schema"])); err != nil {
 		return nil, fmt.Errorf("schema: %w", err)
 	}
-	switch name := string(meta["avro.codec"]); name {
-	case "", "null":
-		h.codec = null{}
-	case "deflate":
-		h.codec = ocf.DeflateCodec(flate.DefaultCompression)
-	case "snappy":
-		h.codec = ocf.SnappyCodec()
-	case "zstandard":
-		if h.codec, err = ocf.ZstdCodec(nil, nil); err != nil {
-			return nil, err
-		}
-	default:
-		return nil, fmt.Errorf("its blocks are compressed by %q, which is not known here", name)
+	if h.decompress, err = newDecompressor(string(meta["avro.codec"])); err != nil {
+		return nil, err
 	}
 	return h, nil
 }
 
 // parseMeta reads a map of bytes.
 func parseMeta(in *counted) (map[string][]byte, error) {
-	meta := map[string][]byte{}
+	meta, entries := map[string][]byte{}, 0
 	for {
 		n, err := in.long()
 		if err != nil {
@@ -99,20 +89,12 @@ func parseMeta(in *counted) (map[string][]byte, error) {
 			if meta[string(key)], err = in.bytes(); err != nil {
 				return nil, err
 			}
-		}
-		if in.n > 2*maxHeader {
-			return nil, fmt.Errorf("more than %d bytes", in.n)
+			if entries++; in.n > 2*maxHeader || entries > maxEntries {
+				return nil, fmt.Errorf("it exceeds the limit of %d MiB or %d entries", 2*maxHeader>>20, maxEntries)
+			}
 		}
 	}
 }
-
-// null does not compress.
-type null struct{}
-
-func (null) Name() string                          { return "null" }
-func (null) Compress(src []byte) ([]byte, error)   { return src, nil }
-func (null) Decompress(src []byte) ([]byte, error) { return src, nil }
-func (null) Close() error                          { return nil }
 
 // counted counts what is read.
 type counted struct {
@@ -142,7 +124,7 @@ func (c *counted) bytes() ([]byte, error) {
 		return nil, err
 	}
 	if n < 0 || n > maxHeader {
-		return nil, fmt.Errorf("a value of %d bytes", n)
+		return nil, fmt.Errorf("a value has %d bytes, and the limit is %d MiB", n, maxHeader>>20)
 	}
 	return c.take(nil, n)
 }
@@ -273,8 +255,11 @@ func (b *blocks) data() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size < 0 || size > maxBlock {
-		return nil, fmt.Errorf("it has %d bytes, and may have %d", size, maxBlock)
+	if size < 0 {
+		return nil, fmt.Errorf("its size is %d: the file is damaged", size)
+	}
+	if size > maxBlock {
+		return nil, errLargeBlock
 	}
 	if b.buf, err = b.in.take(b.buf, size); err != nil {
 		return nil, err
