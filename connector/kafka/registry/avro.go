@@ -16,6 +16,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/avroread"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
@@ -44,12 +46,14 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 // its schema in the registry. It is for records of Kafka: state has codecs of its
 // own.
 //
-// Reading matches the fields of the writer's schema with those of T by name, or
-// by tag avro:"name": what the writer has more is left out, and a field that the
-// writer does not have is its default (avro:",default=EUR"), or else the zero
-// value. The tag avro:"new,alias=old" reads a field that was renamed. Values are
-// converted as long as nothing is lost. A schema that shares no field with T is
-// refused. Each schema is fetched when the first record of it is read.
+// Reading matches the columns of the writer's schema with the fields of T at every depth.
+// A field takes the column of its name or its tag avro:"name", else of an alias
+// (avro:",alias=old"), else of its json tag, else of its name without regard to case and
+// underscores. Other columns are skipped. A field without a column gets its default
+// (avro:",default=EUR") or its zero value, with one warning in the job's log unless it has
+// a default or is a pointer. It is an error if no field matches, or if a value does not fit
+// its field. Null is the zero value. A pointer to a struct follows the rules of the struct.
+// Each schema is fetched when its first record is read.
 //
 // Writing uses a schema inferred from T, in which time.Time is of milliseconds
 // unless its tag says avro:",timestamp-micros", or that of option Schema. The
@@ -57,10 +61,10 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 // would lose a field, as it does where a struct embeds time.Time. A field that is
 // shadowed by a field of the enclosing struct is left out, and is no reason to refuse.
 //
-// A record that cannot be decoded, because its bytes, its id or its schema are
-// wrong, is undecodable as any other. That the registry cannot be reached is an
-// error of codec.ErrUnavailable; one that refuses the login, or a schema that is
-// written, is connector.ErrFatal besides.
+// A record is undecodable if its bytes or its id are wrong, or if its schema is not Avro
+// or does not fit T. A failure of the registry is an error of codec.ErrUnavailable. It is
+// also connector.ErrFatal if the registry refuses the login or the schema that is written,
+// returns an invalid schema, or lacks one that another refers to.
 func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
 		return nil, errors.New("avro of a schema registry: no registry")
@@ -69,28 +73,44 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	for _, o := range opts {
 		o(&c.config)
 	}
-	t := reflect.TypeFor[T]()
-	if t.Kind() == reflect.Struct {
-		own, err := avro.SchemaFor[T](avro.WithName(recordName(t.Name())))
-		if err != nil {
-			return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
-		}
-		c.own, c.writer = own, own
+	var err error
+	if c.writer, err = writerSchema[T](c.config); err != nil {
+		return nil, err
 	}
-	if c.config.schema != "" {
-		var err error
-		if c.writer, err = avro.Parse(c.config.schema); err != nil {
-			return nil, fmt.Errorf("schema to write %s by: %w", t, err)
-		}
-	}
-	if loss := marshaler.VisibleAvroLoss(t); loss != "" && c.own != nil && c.writer == c.own && c.config.subject != "" {
-		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
-	}
-	if c.writer == nil && c.config.subject != "" {
-		return nil, fmt.Errorf("no Avro schema for %s, which is no struct: give one by registry.Schema", t)
+	if err := avroread.Check(reflect.TypeFor[T]()); err != nil {
+		return nil, fmt.Errorf("no Avro schema for %s: %w", reflect.TypeFor[T](), err)
 	}
 	c.readers.Store(&map[uint32]reader{})
 	return c, nil
+}
+
+// writerSchema returns the schema to write with. It may be nil if the codec only reads.
+func writerSchema[T any](c config) (*avro.Schema, error) {
+	t := reflect.TypeFor[T]()
+	if c.schema != "" {
+		schema, err := avro.Parse(c.schema, avro.WithLaxNames(nil))
+		if err != nil {
+			return nil, fmt.Errorf("schema to write %s by: %w", t, err)
+		}
+		return schema, nil
+	}
+	if c.subject == "" {
+		return nil, nil
+	}
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return nil, fmt.Errorf("no Avro schema for %s, which is no struct: give one by registry.Schema", t)
+	}
+	schema, err := avro.SchemaFor[T](avro.WithName(recordName(t.Name())))
+	if err != nil {
+		return nil, fmt.Errorf("no Avro schema for %s: %w; give one by registry.Schema", t, err)
+	}
+	if loss := marshaler.VisibleAvroLoss(t); loss != "" {
+		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
+	}
+	return schema, nil
 }
 
 // recordName is the name of a type as Avro allows it.
@@ -110,19 +130,20 @@ func recordName(name string) string {
 type avroCodec[T any] struct {
 	registry *Registry
 	config   config
-	own      *avro.Schema // inferred from T, nil if that is no struct
 	writer   *avro.Schema
 
 	prefix atomic.Pointer[[]byte] // of what is written, nil before the schema has an id
 
 	mu      sync.Mutex // held to change what follows, and to get the id
 	readers atomic.Pointer[map[uint32]reader]
+
+	warned sync.Map // the warnings that were logged
 }
 
 // reader decodes what was written by one schema, or says why it cannot.
 type reader struct {
-	schema *avro.Schema
-	err    error
+	decoder *avroread.Decoder
+	err     error
 }
 
 // Format identifies the encoding. What the schema is, the registry knows.
@@ -137,14 +158,14 @@ func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
 	if len(src) < headerSize || src[0] != 0 {
 		return v, undecodable(0, fmt.Errorf("no record of a schema registry: it begins with %x, not with 0 and the four bytes of an id", src[:min(len(src), headerSize)]))
 	}
-	schema, err := c.reader(by, binary.BigEndian.Uint32(src[1:]))
+	decoder, err := c.reader(by, binary.BigEndian.Uint32(src[1:]))
 	if err != nil {
 		if errors.Is(err, codec.ErrUnavailable) {
 			return v, err
 		}
 		return v, undecodable(1, err)
 	}
-	rest, err := schema.Decode(src[headerSize:], &v, avro.SkipUnknown())
+	rest, _, err := decoder.Decode(src[headerSize:], &v)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes too many", len(rest))
 	}
@@ -159,25 +180,36 @@ func undecodable(offset int, err error) error {
 	return &codec.DecodeError{Format: "avro", Offset: offset, Err: err}
 }
 
-// reader returns the schema that decodes what was written by the one of an id.
-func (c *avroCodec[T]) reader(by caller, id uint32) (*avro.Schema, error) {
+// reader returns the decoder that decodes what was written by the one of an id.
+func (c *avroCodec[T]) reader(by caller, id uint32) (*avroread.Decoder, error) {
 	if r, ok := (*c.readers.Load())[id]; ok {
-		return r.schema, r.err
+		return r.decoder, r.err
 	}
 	writer, err := c.registry.schema(by, id)
 	if err != nil {
 		return nil, err
 	}
 	var r reader
-	if r.schema, err = readAs(writer, c.own); err != nil {
+	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
 		r.err = fmt.Errorf("schema %d of the registry as %s: %w", id, reflect.TypeFor[T](), err)
+	} else {
+		c.warn(by, id, r.decoder.Warnings)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	readers := maps.Clone(*c.readers.Load())
 	readers[id] = r
 	c.readers.Store(&readers)
-	return r.schema, r.err
+	return r.decoder, r.err
+}
+
+// warn logs each warning once, however many schemas and subtasks give rise to it.
+func (c *avroCodec[T]) warn(by caller, id uint32, warnings []string) {
+	for _, warning := range warnings {
+		if _, logged := c.warned.LoadOrStore(warning, true); !logged {
+			health.Logger(by.context()).Warn(warning, "schema", id)
+		}
+	}
 }
 
 func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(caller{}, dst, v) }

@@ -116,23 +116,20 @@ func TestSharedRecords(t *testing.T) {
 		B *place `avro:"b"`
 	}
 	wantDecoded(t, event{city{"Ulm"}, &place{"Bonn", 2, "DE"}}, schema, value)
-	type contradiction struct {
+	type twoNames struct {
 		A city    `avro:"a"`
 		B renamed `avro:"b"`
 	}
-	_, err := decoded[contradiction](t, schema, value)
-	wantError(t, err, "field city of Place is to be read as", "town")
-	wantKind(t, err, false, false)
+	wantDecoded(t, twoNames{city{"Ulm"}, renamed{"Bonn"}}, schema, value)
 	type other struct {
 		City string `avro:"city"`
 		Land string `avro:"land,default=CH"`
 	}
-	type disagreement struct {
+	type twoDefaults struct {
 		A other `avro:"a"`
 		B place `avro:"b"`
 	}
-	_, err = decoded[disagreement](t, schema, value)
-	wantError(t, err, "field land, which Place lacks, is to be CH and DE")
+	wantDecoded(t, twoDefaults{other{"Ulm", "CH"}, place{"Bonn", 2, "DE"}}, schema, value)
 }
 
 func TestRecursiveRecords(t *testing.T) {

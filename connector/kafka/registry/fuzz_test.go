@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/avroread"
 )
 
 // known is a registry that has schemas already, and is never asked.
@@ -16,7 +18,11 @@ func known(t testing.TB, schemas ...string) *Registry {
 	done := make(chan struct{})
 	close(done)
 	for i, s := range schemas {
-		r.fetches[uint32(i)] = &fetch{done: done, schema: avro.MustParse(s)}
+		parsed, err := avroread.Parse(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.fetches[uint32(i)] = &fetch{done: done, schema: parsed}
 	}
 	return r
 }
@@ -48,7 +54,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	r := known(f, shapeSchema, own.String())
 	read := newAvro[shape](f, r)
-	write := newAvro[shape](f, r).(*avroCodec[shape])
+	write := newAvro[shape](f, r, Subject("s")).(*avroCodec[shape])
 	write.prefix.Store(&[]byte{0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, src []byte) {
 		src = bytes.Clone(src)
@@ -69,36 +75,6 @@ func FuzzDecode(f *testing.F) {
 		}
 		if b2, err := write.Append(nil, again); err != nil || len(b2) != len(b) {
 			t.Fatalf("%+v became %+v, %v", v, again, err)
-		}
-	})
-}
-
-// FuzzSchema reads by anything that a registry may call a schema.
-func FuzzSchema(f *testing.F) {
-	f.Add(shapeSchema, []byte("\x02a\x00\x00\x00\x00abc"))
-	f.Add(`{"type":"record","name":"a.b.S","fields":[{"name":"id","type":["null","string"],"aliases":["n"]}]}`, []byte("\x02\x02a"))
-	f.Add(`{"type":"record","name":"S","fields":[{"name":"parts","type":["null",{"type":"array","items":["S","null"]}]}]}`, []byte("\x00"))
-	own, err := avro.SchemaFor[shape](avro.WithName("shape"))
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Fuzz(func(t *testing.T, text string, body []byte) {
-		writer, err := avro.Parse(text)
-		if err != nil {
-			return
-		}
-		reader, err := readAs(writer, own)
-		if err != nil {
-			return
-		}
-		// The fields of the type change what is made of a record, not how long
-		// it is.
-		var v shape
-		var whole any
-		rest, err := reader.Decode(body, &v, avro.SkipUnknown())
-		all, wholeErr := writer.Decode(body, &whole)
-		if err == nil && wholeErr == nil && len(rest) != len(all) {
-			t.Fatalf("%d bytes are left by %s, %d by the writer's schema", len(rest), reader, len(all))
 		}
 	})
 }

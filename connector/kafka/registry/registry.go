@@ -18,11 +18,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/avroread"
 	"github.com/weirstream/weir/internal/redact"
 )
 
@@ -67,7 +67,7 @@ func New(opts ...sr.ClientOpt) (*Registry, error) {
 // fetch is a schema that was asked for, or is being.
 type fetch struct {
 	done   chan struct{}
-	schema *avro.Schema
+	schema *avroread.Schema
 	err    error
 	until  time.Time // of an error: when to ask again
 	// abandoned is true if the fetch failed because its caller was canceled.
@@ -76,7 +76,7 @@ type fetch struct {
 
 // schema returns the Avro schema of an id. Its error is that of the record, but
 // for those that wrap codec.ErrUnavailable.
-func (r *Registry) schema(by caller, id uint32) (*avro.Schema, error) {
+func (r *Registry) schema(by caller, id uint32) (*avroread.Schema, error) {
 	r.mu.Lock()
 	f := r.fetches[id]
 	if f == nil || f.failed() && !r.now().Before(f.until) {
@@ -126,7 +126,7 @@ func (r *Registry) run(by caller, f *fetch, id uint32) {
 	}
 }
 
-func (r *Registry) get(ctx context.Context, id uint32) (*avro.Schema, error) {
+func (r *Registry) get(ctx context.Context, id uint32) (*avroread.Schema, error) {
 	s, err := r.client.SchemaByID(ctx, int(id))
 	if err != nil {
 		if err = r.failed(fmt.Sprintf("get schema %d", id), err); !errors.Is(err, codec.ErrUnavailable) {
@@ -134,33 +134,45 @@ func (r *Registry) get(ctx context.Context, id uint32) (*avro.Schema, error) {
 		}
 		return nil, err
 	}
-	parsed, err := r.parse(ctx, new(avro.SchemaCache), s, map[string]bool{})
+	if s.Type != sr.TypeAvro {
+		return nil, fmt.Errorf("schema %d of the registry: it is of type %v, not Avro; read the record with the codec for that type", id, s.Type)
+	}
+	texts, err := r.avroTexts(ctx, id, s, map[sr.SchemaReference]bool{})
 	if err != nil {
-		return nil, fmt.Errorf("schema %d of the registry: %w", id, err)
+		return nil, err
+	}
+	parsed, err := avroread.Parse(texts...)
+	if err != nil {
+		return nil, r.refused(fmt.Sprintf("schema registry at %s: get schema %d", r.urls(), id), err, "check sr.URLs, and the schema in the registry")
 	}
 	return parsed, nil
 }
 
-// parse parses a schema after those that it refers to.
-func (r *Registry) parse(ctx context.Context, cache *avro.SchemaCache, s sr.Schema, seen map[string]bool) (*avro.Schema, error) {
-	if s.Type != sr.TypeAvro {
-		return nil, fmt.Errorf("it is of type %v, not Avro", s.Type)
-	}
+// avroTexts returns the texts of the schemas that s refers to, and then its own. It also
+// finds versions that were soft-deleted, since topics still have their records.
+func (r *Registry) avroTexts(ctx context.Context, id uint32, s sr.Schema, seen map[sr.SchemaReference]bool) ([]string, error) {
+	var texts []string
 	for _, ref := range s.References {
-		key := fmt.Sprint(ref.Version, " ", ref.Subject)
+		key := sr.SchemaReference{Subject: ref.Subject, Version: ref.Version}
 		if seen[key] {
 			continue
 		}
 		seen[key] = true
-		named, err := r.client.SchemaByVersion(ctx, ref.Subject, ref.Version)
+		named, err := r.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		if err != nil {
-			return nil, r.failed(fmt.Sprintf("get version %d of %s, which has %s", ref.Version, ref.Subject, ref.Name), err)
+			err = r.failed(fmt.Sprintf("get version %d of %s, which has %s", ref.Version, ref.Subject, ref.Name), err)
+			if !errors.Is(err, codec.ErrUnavailable) {
+				err = r.refused(fmt.Sprintf("schema %d refers to a schema that is missing", id), err, "restore that version in the registry")
+			}
+			return nil, err
 		}
-		if _, err := r.parse(ctx, cache, named.Schema, seen); err != nil {
-			return nil, fmt.Errorf("version %d of %s: %w", ref.Version, ref.Subject, err)
+		more, err := r.avroTexts(ctx, id, named.Schema, seen)
+		if err != nil {
+			return nil, err
 		}
+		texts = append(texts, more...)
 	}
-	return cache.Parse(s.Schema)
+	return append(texts, s.Schema), nil
 }
 
 // failed sorts out the failure of a request: an answer about the schema asked

@@ -161,7 +161,7 @@ func TestWrongBytes(t *testing.T) {
 		"cut":        {"\x00\x00\x00\x00\x07\x04a", "decode avro"},
 		"more":       {"\x00\x00\x00\x00\x07\x02a\x02b", "1 bytes too many"},
 		"no Avro":    {"\x00\x00\x00\x00\x08a", "schema 8 of the registry: it is of type PROTOBUF, not Avro"},
-		"other":      {"\x00\x00\x00\x00\x09\x02", "schema 9 of the registry as registry.order: they have no field in common"},
+		"other":      {"\x00\x00\x00\x00\x09\x02", "schema 9 of the registry as registry.order: no field matches a column"},
 		"no record":  {"\x00\x00\x00\x00\x0a\x02", "it is of type long, not a record"},
 		"other type": {"\x00\x00\x00\x00\x0b\x02a", "amount"},
 	} {
