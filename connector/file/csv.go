@@ -195,6 +195,9 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	case err == nil:
 	case errors.Is(err, io.EOF):
 		return err
+	case errors.Is(err, errBareQuote) && r.lines > 1:
+		// The quotes before this one were closed, so the lines between them are no records.
+		return r.undecodableLines(begin, r.take(r.end), err)
 	case isSyntax(err):
 		return r.part.Undecodable(begin, r.take(r.firstEnd), err)
 	default:
@@ -215,12 +218,17 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	case err == nil:
 		into.Append(r.row.value, connector.NoTimestamp, r.at)
 	case r.lines > 1:
-		r.part.Warn("file source: an undecodable CSV record has several lines; if a quote was left open, other rows are lost with it")
-		return r.part.Undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
+		return r.undecodableLines(begin, raw, err)
 	default:
 		return r.part.Undecodable(begin, raw, err)
 	}
 	return nil
+}
+
+// undecodableLines reports an undecodable record of several lines.
+func (r *csvReader[T]) undecodableLines(begin int64, raw []byte, err error) error {
+	r.part.Warn("file source: an undecodable CSV record has several lines; if a quote was left open, other rows are lost with it")
+	return r.part.Undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
 }
 
 // skipsEmptyRow decides about a row of blank fields. err is the result of decoding it.

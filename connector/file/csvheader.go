@@ -59,11 +59,7 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 		if len(line) > 0 && !s.isComment(line) {
 			h := s.bestHeader(fields, plausible(separators, line))
 			if h.err == nil {
-				if titles > 0 {
-					s.part.Warn("file source skips the lines above the header of a CSV file")
-				}
-				s.take(h.end)
-				return h, nil
+				return s.acceptHeader(fields, h, titles > 0), nil
 			}
 			if titles++; titles == 1 || h.matched > best.matched {
 				best = h
@@ -78,6 +74,27 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 	return best, best.err
 }
 
+// acceptHeader consumes all up to the end of the header. A title can contain the names of the
+// required fields, so a line below h that matches more fields is preferred.
+func (s *csvScanner) acceptHeader(fields []column, h header, titled bool) header {
+	s.comma, s.spaced = h.comma, h.spaced
+	for lines, offset := 0, h.end; h.matched < len(fields) && lines < maxTitleLines && offset < maxTitleBytes; lines++ {
+		if s.scan(offset, s.config.maxColumns) != nil || s.count > s.config.maxColumns {
+			break // The error recurs when the record is read.
+		}
+		offset = s.end
+		later := header{comma: h.comma, spaced: h.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
+		if later.match(fields) == nil && later.matched > h.matched {
+			h, titled = later, true
+		}
+	}
+	if titled {
+		s.part.Warn("file source skips the lines above the header of a CSV file")
+	}
+	s.take(h.end)
+	return h
+}
+
 func (s *csvScanner) peekFirstLine() ([]byte, error) {
 	s.end = 0
 	return s.nextLine()
@@ -90,6 +107,8 @@ func (s *csvScanner) separators() ([][]byte, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+	// A program that writes CR LF to a file in text mode on Windows produces CR CR LF.
+	line, s.doubleCR = bytes.CutSuffix(line, []byte("\r"))
 	candidates := []rune{',', ';', '\t', '|'}
 	if s.config.numbers.decimalComma {
 		candidates = []rune{';', '\t', '|', ','}
@@ -112,8 +131,8 @@ func (s *csvScanner) separators() ([][]byte, error) {
 	return separators, nil
 }
 
-// positional describes a file without a header. Its separator is the one that gives the most
-// of the first lines n fields.
+// positional describes a file without a header. Its separator is the first that gives all
+// of the first records n fields, or else the one that does so for most of them.
 func (s *csvScanner) positional(separators [][]byte, n int) header {
 	h := header{comma: separators[0], count: n}
 	for i := range n {
@@ -122,26 +141,35 @@ func (s *csvScanner) positional(separators [][]byte, n int) header {
 	if n == 1 && len(separators) > 1 && !s.config.numbers.decimalComma {
 		return h
 	}
-	most := 0
+	most, settled := 0, false
 	for _, s.comma = range separators {
-		fitting := 0
-		for lines, offset := 0, 0; lines < maxTitleLines && offset < maxTitleBytes; {
-			err := s.scan(offset, 0)
-			if err != nil && !isSyntax(err) {
-				break // The error recurs when the record is read.
-			}
-			if offset = s.end; err != nil || s.count > 0 {
-				lines++
-			}
-			if err == nil && s.count == n {
-				fitting++
-			}
-		}
-		if fitting > most {
-			h.comma, most = s.comma, fitting
+		fitting, records := s.countFitting(n)
+		all := fitting > 0 && fitting == records
+		switch {
+		case settled && all:
+			s.part.Warn(fmt.Sprintf("file source splits a CSV file without a header at %q, although %q fits as well; set file.Comma", h.comma, s.comma))
+		case !settled && (all || fitting > most):
+			h.comma, most, settled = s.comma, fitting, all
 		}
 	}
 	return h
+}
+
+// countFitting returns how many of the first records have n fields.
+func (s *csvScanner) countFitting(n int) (fitting, records int) {
+	for offset := 0; records < maxTitleLines && offset < maxTitleBytes; {
+		err := s.scan(offset, 0)
+		if err != nil && !isSyntax(err) {
+			break // The error recurs when the record is read.
+		}
+		if offset = s.end; err != nil || s.count > 0 {
+			records++
+		}
+		if err == nil && s.count == n {
+			fitting++
+		}
+	}
+	return fitting, records
 }
 
 // plausible returns the preferred separator and those others that a record may contain.

@@ -29,6 +29,8 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		"FullName,count,a;b;c;d\nAnna,12,;;;\n",
 		"count, \"FullName\"\n12, \"Anna\"\n",
 		"count, FullName\n12, Anna\n",
+		"count,full_name\r\r\n12,Anna\r\r\n",
+		"FullName | count\nAnna     | 12\n",
 		"sep=:\r\nFullName:count\r\nAnna:12\r\n",
 		"\"sep=;\"\nFullName;count\nAnna;12\n",
 		"The \"big\" count,,\ncount,\n,\n\nFullName,count\n,\nAnna,12\n  \n,\n",
@@ -37,6 +39,7 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		want(t, read(t, source(CSV[person](), content)), person{"Anna", 12})
 	}
 	want(t, read(t, source(CSV[pair](NoHeader()), "a;b,c\nd;e,f\n")), pair{"a;b", "c"}, pair{"d;e", "f"})
+	want(t, read(t, source(CSV[pair](NoHeader()), "1,\"a;\nb;\nc;\nd\"\n")), pair{"1", "a;\nb;\nc;\nd"})
 	want(t, read(t, source(CSV[pair](), "A,B\n1, 2\n")), pair{"1", " 2"})
 	want(t, read(t, source(CSV[pair](), "A,B\n,\n")), pair{})
 	want(t, read(t, source(CSV[pair](SkipEmptyRows()), "A,B\n,\n")))
@@ -45,6 +48,11 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		A string `csv:"a,optional"`
 	}
 	want(t, read(t, source(CSV[optional](), "b;A\n1;2\n")), optional{"2"})
+	type partly struct {
+		Customer string
+		Amount   int `csv:"amount,optional"`
+	}
+	want(t, read(t, source(CSV[partly](), "Customer,ACME\n\ncustomer,amount\nAnna,12\n")), partly{"Anna", 12})
 	wantError(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
 	wantError(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
 	wantError(t, fails(t, source(CSV[pair](Comma(',')), "A;B\n")), "file.Comma")
@@ -60,6 +68,7 @@ func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
 			t.Errorf("%d records counted as undecodable, want 1", n)
 		}
 	}
+	want(t, read(t, source(CSV[pair](), "A,B\n\"x\n7,8\ny\",5\" disk\n3,4\n", SkipUndecodable())), pair{"3", "4"})
 	if err := fails(t, source(CSV[pair](), "A,B\n\"1,2\n")); !errors.Is(err, csv.ErrQuote) {
 		t.Error(err)
 	}
@@ -75,6 +84,19 @@ func TestCSVWarnings(t *testing.T) {
 		start(t, source(CSV[value[time.Time]](), content, SkipUndecodable()), 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
 		if !strings.Contains(log.String(), warning) {
 			t.Errorf("%q: logged %s", content, &log)
+		}
+	}
+}
+
+func TestCSVWarnsOfAmbiguousInput(t *testing.T) {
+	for warning, src := range map[string]*Files[pair]{
+		"stray quote":    source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
+		"set file.Comma": source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),
+	} {
+		var log bytes.Buffer
+		start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+		if !strings.Contains(log.String(), warning) {
+			t.Errorf("want %q, logged %s", warning, &log)
 		}
 	}
 }

@@ -86,7 +86,12 @@ func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error)
 		}
 		name := fields[i].Name
 		if h.names != nil {
-			name = printable.Line(strings.TrimSpace(h.names[at]))
+			trimmed := strings.TrimSpace(h.names[at])
+			// Spaces around a name that the field does not ask for align the columns.
+			if exact := set; trimmed != h.names[at] && name != h.names[at] {
+				set = func(text string) error { return exact(strings.TrimSpace(text)) }
+			}
+			name = printable.Line(trimmed)
 		}
 		r.cells = append(r.cells, cell{at, strings.Clone(name), set})
 	}

@@ -19,6 +19,8 @@ type csvScanner struct {
 	comma  []byte
 	// spaced drops the spaces that follow a separator.
 	spaced bool
+	// doubleCR drops a second CR from the end of each line.
+	doubleCR bool
 
 	// The result of scan. Offsets count from the current position.
 	fields   []string // the first of count
@@ -39,7 +41,7 @@ var (
 	errMixedEnds = errors.New("the file mixes CR and LF as line ends; convert it to one of them")
 )
 
-// isSyntax reports whether an error of scan concerns only the record's first line.
+// isSyntax reports whether an error of scan concerns only the quotes of one record.
 func isSyntax(err error) bool {
 	return errors.Is(err, errOpenQuote) || errors.Is(err, errBareQuote)
 }
@@ -104,6 +106,9 @@ func (s *csvScanner) nextLine() ([]byte, error) {
 			s.invalid = err
 		}
 	}
+	if s.doubleCR {
+		line = bytes.TrimSuffix(line, []byte("\r"))
+	}
 	return line, nil
 }
 
@@ -136,7 +141,7 @@ func (s *csvScanner) plainField(line []byte) (rest []byte, more bool, err error)
 
 // quotedField is plainField for a field whose opening quote has been read.
 func (s *csvScanner) quotedField(line []byte) (rest []byte, more bool, err error) {
-	for {
+	for first := s.lines; ; {
 		i := bytes.IndexByte(line, '"')
 		if i < 0 {
 			s.values = append(s.values, line...)
@@ -156,6 +161,8 @@ func (s *csvScanner) quotedField(line []byte) (rest []byte, more bool, err error
 			return line[len(s.comma):], true, nil
 		case !s.config.lazyQuotes:
 			return nil, false, errOpenQuote
+		case s.lines > first:
+			s.part.Warn("file source: a CSV field has several lines and a stray quote; if a quote was left open, file.LazyQuotes has joined other rows into the field")
 		}
 		s.values = append(s.values, '"')
 	}

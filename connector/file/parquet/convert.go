@@ -75,16 +75,18 @@ func newConverter(n *node, t reflect.Type, tag tag) (converter, error) {
 		return via(get, assign), err
 	case t == durationType && n.kind != kindTimestamp && n.kind != kindDate:
 		return toDuration(n, tag)
+	case t == durationType:
+		return nil, nil
 	}
 	if convert := toLibraryType(n, t); convert != nil {
 		return convert, nil
 	}
 	convert, err := toBasicType(n, t, tag)
-	if !reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) || verbatim {
+	if !reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return convert, err
 	}
-	// An array with a text form, such as a UUID, does not take the bytes of that form.
-	if convert == nil || t.Kind() == reflect.Array && n.kind == kindString {
+	// Bytes with a text form, such as a UUID or an IP address, do not take the bytes of that form.
+	if convert == nil && !verbatim || isBytes(t) && n.kind == kindString {
 		return via(textOf(n, tag), unmarshalText), nil
 	}
 	return convert, err

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"math/big"
+	"net"
 	"reflect"
 	"strings"
 	"testing"
@@ -91,6 +92,11 @@ func refuses[T any](t *testing.T, content []byte, cause string) {
 	if err == nil || len(got) > 0 || !strings.Contains(err.Error(), `column "V`) || !strings.Contains(err.Error(), cause) || len(err.Error()) > 500 {
 		t.Errorf("got %+v, %.600v; want an error with %q", got, err, cause)
 	}
+}
+
+func TestTypesThatAreNotTheirUnderlyingKind(t *testing.T) {
+	gives(t, plain(t, "10.0.0.1"), net.ParseIP("10.0.0.1"))
+	refuses[time.Duration](t, plain(t, noon), "time.Duration")
 }
 
 func TestNumbers(t *testing.T) {
