@@ -5,20 +5,35 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"sync"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // Sink writes each record to w as a line "label:subtask> value", the value in
 // the form of fmt's %v, the subtask counted from 0; with an empty label
 // "subtask> value". A batch is one Write; lines of the sink's subtasks do not
 // mix. If w is shared with other writers it must be safe for concurrent use.
+// If w is a terminal, control characters other than newlines and tabs are escaped.
 // Delivery is at-least-once.
 func Sink[T any](w io.Writer, label string) connector.Sink[T, connector.NoCommit] {
+	if isTerminal(w) {
+		w = printable.Writer(w)
+	}
 	return &sink[T]{w: w, label: label}
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(interface{ Stat() (fs.FileInfo, error) })
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&fs.ModeCharDevice != 0
 }
 
 type sink[T any] struct {
