@@ -12,7 +12,7 @@ func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
 	if !interrupted(op) || *lowestWatermark(op) != 10 {
 		t.Errorf("resumed: %t, to %d; want true and 10", interrupted(op), *lowestWatermark(op))
 	}
-	if op.Subtasks[1].Watermark = nil; interrupted(op) {
-		t.Error("the advance is resumed although a subtask had no watermark")
+	if op.Subtasks[1].Watermark = nil; interrupted(op) || lowestWatermark(op) != nil {
+		t.Error("a watermark is restored although a subtask had none")
 	}
 }

@@ -202,9 +202,14 @@ func interrupted(op *snapshot.Operator) bool {
 		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
 }
 
+// lowestWatermark returns nil if a subtask had no watermark yet: the records that are replayed
+// for it must not be late.
 func lowestWatermark(op *snapshot.Operator) *int64 {
 	var low *int64
 	for _, s := range op.Subtasks {
+		if s.Watermark == nil && !s.Ended {
+			return nil
+		}
 		if s.Watermark != nil && (low == nil || *s.Watermark < *low) {
 			low = s.Watermark
 		}
