@@ -3,6 +3,7 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,15 +80,38 @@ func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
 	options := customTypes(shape.tagged == "")
 	c := avroCodec[T]{boxed: t.Kind() != reflect.Struct || isTextual(t) || t == timeType}
 	if c.boxed {
-		c.schema, err = avro.SchemaFor[box[T]](append(options, avro.WithName(boxName))...)
+		c.schema, err = inferSchema[box[T]](boxName, options)
 	} else {
-		c.schema, err = avro.SchemaFor[T](append(options, avro.WithName(recordName(t.Name())))...)
+		c.schema, err = inferSchema[T](recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
 	}
 	c.format = Format{ID: "avro", Version: 1, Schema: c.schema.String()}
 	return c, nil
+}
+
+// inferSchema returns the schema of a struct. The library refuses the numeric field types
+// of this package unless they have a logical type in their tag, because they read text
+// but do not write it. They are stored as plain numbers.
+func inferSchema[T any](name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+	inference := append(slices.Clip(options), avro.WithName(name))
+	if schema, err := avro.SchemaFor[T](inference...); err == nil {
+		return schema, nil
+	}
+	for t := range fieldTypes {
+		switch t.Kind() {
+		case reflect.Int64:
+			inference = append(inference, avro.CustomType{GoType: t, AvroType: "long"})
+		case reflect.Float64:
+			inference = append(inference, avro.CustomType{GoType: t, AvroType: "double"})
+		}
+	}
+	schema, err := avro.SchemaFor[T](inference...)
+	if err != nil {
+		return nil, err
+	}
+	return avro.Parse(schema.String(), options...) // The added types would match every long and double.
 }
 
 // checkSchema reports what is wrong with an Avro schema.

@@ -141,3 +141,47 @@ func FuzzFieldTypes(f *testing.F) {
 		}
 	})
 }
+
+func TestNumericFieldTypesAloneInState(t *testing.T) {
+	wantStoredAlone(t, UnixSeconds(1709296200.5), "1709296200.5")
+	wantStoredAlone(t, UnixMillis(1709296200123), "1709296200123")
+	wantStoredAlone(t, UnixMicros(1709296200123456), "1709296200123456")
+	wantStoredAlone(t, LenientInt(-42), "-42")
+	wantStoredAlone(t, LenientFloat(19.99), "19.99")
+
+	type mixed struct {
+		At    UnixMillis
+		Time  time.Time
+		Count uint64
+	}
+	wantStored(t, mixed{1, time.Unix(1, 1).UTC(), 1 << 63})
+}
+
+func wantStoredAlone[T any](t *testing.T, v T, number string) {
+	t.Helper()
+	wantStoredAndAvro(t, v)
+	wantStoredAndAvro(t, &v)
+	wantStoredAndAvro(t, []T{v})
+	wantStoredAndAvro(t, map[string]T{"a": v})
+	wantStoredAndAvro(t, struct{ V T }{v})
+	wantStoredAndAvro(t, struct{ V, Nil *T }{V: &v})
+	if b, err := JSON[[]T]().Append(nil, []T{v}); err != nil || string(b) != "["+number+"]" {
+		t.Errorf("JSON of %T: %s, %v", v, b, err)
+	}
+}
+
+func wantStoredAndAvro[T any](t *testing.T, want T) {
+	t.Helper()
+	wantStored(t, want)
+	c, err := Avro[T]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := c.Append(nil, want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := c.Decode(b); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+}
