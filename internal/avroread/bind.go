@@ -210,7 +210,7 @@ func match(n *node, t reflect.Type) ([]field, []int, error) {
 
 // missing gives a field without a column its default, or warns unless it is optional.
 func (b *binder) missing(record object, t reflect.Type, f field) {
-	added, err := f.defaultField()
+	added, err := f.defaultField(b.newName())
 	switch {
 	case err != nil:
 		b.err = err

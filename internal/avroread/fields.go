@@ -1,9 +1,7 @@
 package avroread
 
 import (
-	"cmp"
 	"encoding"
-	"encoding/json"
 	"fmt"
 	"math/big"
 	"reflect"
@@ -14,6 +12,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/internal/unixtime"
 )
 
 var (
@@ -141,70 +140,21 @@ func flatten(chain []reflect.Type) (fields []field) {
 	return fields
 }
 
-// defaultField returns a field of a schema that always has the default of f, or nil if that
-// is the zero value.
-func (f field) defaultField() (object, error) {
-	if f.preset == nil {
-		return nil, nil
+// checkUnit returns an error if the tag of f contradicts the unit of its type.
+func (f field) checkUnit() error {
+	t := f.typ
+	for i := 0; i < maxCollections && hasElements(t); i++ {
+		t = t.Elem()
 	}
-	var value any = *f.preset
-	text := strings.TrimSpace(*f.preset)
-	typ := f.defaultType(indirect(f.typ), 0)
-	isString := typ["type"] == "string" || typ["type"] == "bytes"
-	switch {
-	case text == "null":
-		return nil, nil
-	case json.Valid([]byte(text)) && (!isString || text[0] == '"'):
-		value = json.RawMessage(text)
+	step, tagged := unixtime.Unit(t), units[f.logical]
+	if step != 0 && tagged.step != 0 && (tagged.step != step || !tagged.instant) {
+		return fmt.Errorf("field %s: the tag option %s contradicts the unit of %s; remove it", f.Name, f.logical, t)
 	}
-	out := object{"name": f.Name, "type": typ, "default": value}
-	schema, err := compile(object{"type": "record", "name": "r", "fields": []any{out}}, nil)
-	var encoded []byte
-	if err == nil {
-		encoded, err = schema.Encode(object{})
-	}
-	if err == nil {
-		_, err = schema.Decode(encoded, reflect.New(reflect.MapOf(reflect.TypeFor[string](), f.typ)).Interface())
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the default %q does not fit field %s of type %s: %w", *f.preset, f.Name, f.typ, err)
-	}
-	return out, nil
-}
-
-// defaultType returns the Avro type in which the default for a Go type is written.
-func (f field) defaultType(t reflect.Type, depth int) object {
-	logical := f.logical
-	switch t {
-	case timeType:
-		logical = cmp.Or(logical, "timestamp-millis")
-	case durationType:
-		logical = cmp.Or(logical, "time-millis")
-	}
-	switch {
-	case units[logical].kind != "" && t.Kind() != reflect.Slice && t.Kind() != reflect.Map:
-		return object{"type": units[logical].kind, "logicalType": logical}
-	case t == ratType:
-		return object{"type": "bytes", "logicalType": "decimal", "precision": maxScale, "scale": f.scale}
-	case t.Kind() == reflect.Bool:
-		return object{"type": "boolean"}
-	case isInteger(t):
-		return object{"type": "long"}
-	case isFloat(t):
-		return object{"type": "double"}
-	case isBytes(t) && !isText(t):
-		return object{"type": "bytes"}
-	case isText(t) || depth > maxPointers:
-	case t.Kind() == reflect.Slice:
-		return object{"type": "array", "items": f.defaultType(indirect(t.Elem()), depth+1)}
-	case t.Kind() == reflect.Map:
-		return object{"type": "map", "values": f.defaultType(indirect(t.Elem()), depth+1)}
-	}
-	return object{"type": "string"}
+	return nil
 }
 
 // Check returns an error if a part of t cannot hold any Avro value, or if a tag has an
-// unknown option or a default that does not fit its field.
+// unknown option, or a unit or default that does not fit its field.
 func Check(t reflect.Type) error { return check(t, map[reflect.Type]bool{}) }
 
 func check(t reflect.Type, seen map[reflect.Type]bool) error {
@@ -222,7 +172,10 @@ func check(t reflect.Type, seen map[reflect.Type]bool) error {
 			if f.unknown != "" {
 				return fmt.Errorf("field %s: unknown option %q in the avro tag", f.Name, f.unknown)
 			}
-			if _, err := f.defaultField(); err != nil {
+			if err := f.checkUnit(); err != nil {
+				return err
+			}
+			if _, err := f.defaultField("default"); err != nil {
 				return err
 			}
 			if err := check(f.typ, seen); err != nil {

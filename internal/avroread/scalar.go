@@ -1,6 +1,10 @@
 package avroread
 
-import "reflect"
+import (
+	"reflect"
+
+	"github.com/weirstream/weir/internal/unixtime"
+)
 
 // bindScalar is bind for the primitives and fixed. t is no pointer.
 func (b *binder) bindScalar(n *node, t reflect.Type, tag string) any {
@@ -17,6 +21,8 @@ func (b *binder) bindScalar(n *node, t reflect.Type, tag string) any {
 		n.logical == "uuid" && (n.kind == "string" || n.kind == "fixed" && n.size == 16),
 		n.logical == "duration" && n.kind == "fixed" && n.size == 12:
 		schema["logicalType"] = n.logical
+	case (n.kind == "int" || n.kind == "long") && unixtime.Unit(t) != 0:
+		return b.bindUnixTime(schema, n, t)
 	case n.kind == "int" || n.kind == "long":
 		return b.bindInteger(schema, n, t, tag)
 	case n.kind == "double" && t == durationType && n.connect == microDuration:

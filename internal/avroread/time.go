@@ -8,7 +8,9 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/unixtime"
 )
 
 // unit describes an integer that stands for a time.
@@ -60,13 +62,44 @@ var connectLayouts = map[string]string{
 	"io.debezium.time.ZonedTime": "15:04:05Z07:00",
 }
 
+// timeType returns the logical type of the time that an integer stands for, or "".
+func (n *node) timeType() string {
+	if units[n.logical].step != 0 {
+		return n.logical
+	}
+	return connectUnits[n.connect]
+}
+
+// bindUnixTime reads an int or a long into one of the epoch types of package codec. An
+// integer without a unit counts in the unit of t.
+func (b *binder) bindUnixTime(schema object, n *node, t reflect.Type) any {
+	step, u := unixtime.Unit(t), units[n.timeType()]
+	if u.step == 0 {
+		u = unit{step: step, instant: true}
+	}
+	if !u.instant {
+		return b.refuse(fmt.Errorf("a %s does not fit %s; use time.Duration", n.timeType(), t))
+	}
+	return b.convert(schema, func(raw any) (any, error) {
+		at, err := u.toTime(reflect.ValueOf(raw).Int(), timeType)
+		if err != nil {
+			return nil, err
+		}
+		if step == time.Second {
+			return unixtime.Seconds(at.(time.Time))
+		}
+		count, err := unixtime.Count(at.(time.Time), step)
+		if step == time.Millisecond {
+			return codec.UnixMillis(count), err
+		}
+		return codec.UnixMicros(count), err
+	})
+}
+
 // bindInteger reads an int or a long. Its unit is the logical type, else the type in Kafka
 // Connect, else the one in the tag.
 func (b *binder) bindInteger(schema object, n *node, t reflect.Type, tag string) any {
-	logical := n.logical
-	if units[logical].step == 0 {
-		logical = connectUnits[n.connect]
-	}
+	logical := n.timeType()
 	isTime := t == timeType || t == durationType
 	if isTime && units[tag].step != 0 {
 		logical = cmp.Or(logical, tag)

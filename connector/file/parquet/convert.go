@@ -19,6 +19,7 @@ import (
 	"github.com/twpayne/go-geom/encoding/wkb"
 
 	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/unixtime"
 )
 
 // converter stores a value of a leaf in dst. It must not keep v.
@@ -77,6 +78,9 @@ func newConverter(n *node, t reflect.Type, tag tag) (converter, error) {
 		return toDuration(n, tag)
 	case t == durationType:
 		return nil, nil
+	}
+	if unixtime.Unit(t) != 0 && n.mayBeTime() {
+		return toUnixTime(n, t, tag)
 	}
 	if convert := toLibraryType(n, t); convert != nil {
 		return convert, nil

@@ -19,6 +19,7 @@ import (
 	goparquet "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/deprecated"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/runner"
@@ -392,4 +393,17 @@ func TestPartitionFolders(t *testing.T) {
 	if _, err := rowsAt[row]("hour=late/f", plain(t, 1)); err == nil || !strings.Contains(err.Error(), `partition folder "hour"`) {
 		t.Error(err)
 	}
+}
+
+func TestUnixTimesTakeTheUnitOfTheColumn(t *testing.T) {
+	micros := func(v int64) []byte { return one(t, goparquet.Timestamp(goparquet.Microsecond), v) }
+	gives(t, micros(-1500000), codec.UnixSeconds(-1.5))
+	gives(t, micros(-1500000), codec.UnixMillis(-1500))
+	gives(t, micros(1500001), new(codec.UnixMicros(1500001)))
+	gives(t, plain(t, noon), codec.UnixMicros(noon.UnixMicro()))
+	gives(t, one(t, goparquet.Date(), int32(1)), codec.UnixMillis(86400000))
+	gives(t, plain(t, int64(7)), codec.UnixMillis(7))
+	refuses[codec.UnixMillis](t, micros(1500001), "codec.UnixMicros")
+	refuses[codec.UnixSeconds](t, plain(t, noon.UnixMilli()), "9999")
+	refuses[codec.UnixMillis](t, one(t, goparquet.Time(goparquet.Millisecond), int32(1)), "codec.UnixMillis")
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/unixtime"
 )
 
 const (
@@ -132,6 +133,42 @@ func ticksOf(n *node, field tag) (getter[integer], error) {
 		}
 		return integerFrom(count), nil
 	}, nil
+}
+
+// mayBeTime reports whether a column holds times or signed integers.
+func (n *node) mayBeTime() bool {
+	switch n.kind {
+	case kindTimestamp, kindDate, kindInt96, kindTime, kindDuration, kindInterval, kindInt:
+		return true
+	}
+	return false
+}
+
+// toUnixTime converts to one of the epoch types of package codec, or returns nil if the
+// column is no point in time. An integer without a unit counts in the unit of t.
+func toUnixTime(n *node, t reflect.Type, field tag) (converter, error) {
+	unit := unixtime.Unit(t)
+	tagged, err := epochUnit(field)
+	if err != nil {
+		return nil, err
+	}
+	if tagged != 0 && tagged != unit {
+		return nil, fmt.Errorf("the unit in the tag contradicts that of %s; remove the tag option", t)
+	}
+	get, err := instantOf(n, tag{})
+	if n.kind == kindInt {
+		get = func(v []byte) (time.Time, error) { return instantAt(signed(v), unit) }
+	}
+	return via(get, func(dst reflect.Value, at time.Time) error {
+		if unit == time.Second {
+			seconds, err := unixtime.Seconds(at)
+			dst.SetFloat(float64(seconds))
+			return err
+		}
+		count, err := unixtime.Count(at, unit)
+		dst.SetInt(count)
+		return err
+	}), err
 }
 
 // spanOf returns how a time of day or a duration becomes a count of unit, or nil.

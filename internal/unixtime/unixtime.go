@@ -1,0 +1,56 @@
+// Package unixtime converts the times of typed columns to codec.UnixSeconds,
+// codec.UnixMillis and codec.UnixMicros.
+package unixtime
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+)
+
+// Unit returns the unit in which t counts, or 0 if t is none of the three types.
+func Unit(t reflect.Type) time.Duration {
+	switch t {
+	case reflect.TypeFor[codec.UnixSeconds]():
+		return time.Second
+	case reflect.TypeFor[codec.UnixMillis]():
+		return time.Millisecond
+	case reflect.TypeFor[codec.UnixMicros]():
+		return time.Microsecond
+	}
+	return 0
+}
+
+// Seconds returns t as the nearest codec.UnixSeconds. A time outside the years 0 to 9999
+// is an error.
+func Seconds(t time.Time) (codec.UnixSeconds, error) {
+	return codec.UnixSeconds(float64(t.Unix()) + float64(t.Nanosecond())/1e9), checkRange(t)
+}
+
+// Count returns t in whole units since 1970. The unit is less than a second. A remainder
+// and a time outside the years 0 to 9999 are errors.
+func Count(t time.Time, unit time.Duration) (int64, error) {
+	if err := checkRange(t); err != nil {
+		return 0, err
+	}
+	nanos := time.Duration(t.Nanosecond())
+	if nanos%unit != 0 {
+		return 0, fmt.Errorf("%s is more precise than the field's unit of %v; use time.Time, or codec.UnixMicros for microseconds", t.Format(time.RFC3339Nano), unit)
+	}
+	return t.Unix()*int64(time.Second/unit) + int64(nanos/unit), nil
+}
+
+// The years 0 to 9999, in seconds since 1970.
+const (
+	firstSecond = -62167219200
+	endSecond   = 253402300800
+)
+
+func checkRange(t time.Time) error {
+	if s := t.Unix(); s < firstSecond || s >= endSecond {
+		return fmt.Errorf("the time, %d seconds from 1970, is outside the years 0 to 9999; use a type with the unit of the column, or int64", s)
+	}
+	return nil
+}
