@@ -103,7 +103,7 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 	if t.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("no Avro schema for %s, which is no struct: give one by registry.Schema", t)
 	}
-	schema, err := avro.SchemaFor[T](avro.WithName(recordName(t.Name())))
+	schema, err := inferSchema[T](recordName(t.Name()))
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w; give one by registry.Schema", t, err)
 	}
@@ -111,6 +111,25 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
 	}
 	return schema, nil
+}
+
+// inferSchema returns the schema of a struct. The library refuses the numeric field types
+// of package codec unless they have a logical type in their tag, because they read text
+// but do not write it.
+func inferSchema[T any](name string) (*avro.Schema, error) {
+	if schema, err := avro.SchemaFor[T](avro.WithName(name)); err == nil {
+		return schema, nil
+	}
+	schema, err := avro.SchemaFor[T](avro.WithName(name),
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"})
+	if err != nil {
+		return nil, err
+	}
+	return avro.Parse(schema.String()) // The custom types would match every long and double.
 }
 
 // recordName is the name of a type as Avro allows it.

@@ -2,10 +2,13 @@ package registry
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -68,4 +71,60 @@ func TestAvroSchemasAndReferencesOfTheRegistry(t *testing.T) {
 	_, err = decode(`{"schema":"{}","schemaType":"JSON"}`, 0, "")
 	wantError(t, err, "of type JSON, not Avro")
 	wantKind(t, err, false, false)
+}
+
+func TestAvroWritesNumericFieldTypes(t *testing.T) {
+	type numbers struct {
+		S    codec.UnixSeconds
+		Ms   codec.UnixMillis
+		Us   *codec.UnixMicros
+		N    []codec.LenientInt
+		F    codec.LenientFloat
+		Time time.Time
+	}
+	r := newServer(t).client()
+	want := numbers{1.5, 2000, new(codec.UnixMicros(3)), []codec.LenientInt{4}, 5.5, time.Unix(6, 0).UTC()}
+	c := newAvro[numbers](t, r, Subject("numbers-value"))
+	b, err := c.Append(nil, want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := c.Decode(b); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if got, err := newAvro[struct{ Ms, Us time.Time }](t, r).Decode(b); err != nil || got.Ms.UnixMilli() != 2000 || got.Us.UnixMicro() != 3 {
+		t.Errorf("as times: %+v, %v", got, err)
+	}
+}
+
+// phase is an integer that is written by name.
+type phase int
+
+func (p phase) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "P%d", int(p)), nil }
+
+func (p *phase) UnmarshalText(text []byte) error {
+	_, err := fmt.Sscanf(string(text), "P%d", (*int)(p))
+	return err
+}
+
+func TestAvroDefaultsOfNamedAndCompositeTypes(t *testing.T) {
+	type place struct {
+		City string `avro:"city"`
+		Zip  int    `avro:"zip,default=7"`
+		Next *place `avro:"next"`
+	}
+	type wider struct {
+		ID     string
+		Phase  phase            `avro:"phase,default=P2"`
+		Phases []phase          `avro:"phases,default=[\"P3\"]"`
+		Home   place            `avro:"home,default={\"city\":\"x\"}"`
+		Trips  []place          `avro:"trips,default=[{\"city\":\"y\",\"next\":{\"city\":\"z\"}}]"`
+		Pair   [2]int32         `avro:"pair,default=[1,2]"`
+		Gaps   []*int           `avro:"gaps,default=[null,1]"`
+		At     codec.UnixMillis `avro:"at,default=5"`
+	}
+	wantDecoded(t, wider{
+		ID: "a", Phase: 2, Phases: []phase{3}, Home: place{"x", 7, nil}, Trips: []place{{"y", 7, &place{"z", 7, nil}}},
+		Pair: [2]int32{1, 2}, Gaps: []*int{nil, new(1)}, At: 5,
+	}, orderSchema, order{"a", 1})
 }
