@@ -91,3 +91,40 @@ func TestInferredJSONSchema(t *testing.T) {
 	_, err := inferJSONSchema(reflect.TypeFor[struct{ C chan int }]())
 	wantError(t, err, "field C")
 }
+
+func TestNestedJSONProperties(t *testing.T) {
+	type customer struct{ UserID int }
+	type base struct{ Hidden customer }
+	type order struct {
+		base
+		Hidden   any
+		Customer *customer
+		List     []customer
+		ByName   map[string][]customer
+		Next     *order
+		At       time.Time
+	}
+	const bad, tag = `{"properties":{"user_id":{}}}`, `json:"user_id"`
+	for _, c := range []struct{ properties, want string }{
+		{`"customer":` + bad, `in property "customer": field UserID`},
+		{`"customer":{"properties":{"sku":{}}}`, "no field matches"},
+		{`"customer":{"$ref":"#/$defs/a~1b%20c"}`, tag},
+		{`"customer":{"oneOf":[{"type":"null"},` + bad + `]}`, tag},
+		{`"list":{"items":` + bad + `}`, tag},
+		{`"list":{"prefixItems":[` + bad + `]}`, tag},
+		{`"byName":{"additionalProperties":{"items":` + bad + `}}`, tag},
+		{`"byName":{"patternProperties":{".":{"items":` + bad + `}}}`, tag},
+		{`"next":{"properties":{"next":{"$ref":"#"},"customer":` + bad + `}}`, tag},
+		{`"next":{"$ref":"#"},"customer":{"properties":{"userId":{},"more":{}}}`, ""},
+		{`"customer":{"$ref":"#/properties/customer"},"list":{"items":true}`, ""},
+		{`"customer":{"$ref":"other.json"},"next":{"anyOf":[{"type":["null"]},{}]}`, ""},
+		{`"hidden":` + bad + `,"at":` + bad + `,"unread":` + bad, ""},
+	} {
+		err := checkProperties(`{"$defs":{"a/b c":`+bad+`},"properties":{`+c.properties+`}}`, reflect.TypeFor[order]())
+		if c.want != "" {
+			wantError(t, err, c.want)
+		} else if err != nil {
+			t.Errorf("%s: %v", c.properties, err)
+		}
+	}
+}

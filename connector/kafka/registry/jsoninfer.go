@@ -117,6 +117,7 @@ type jsonMember struct {
 	name   string
 	field  reflect.StructField
 	quoted bool // The tag has the option string.
+	depth  int  // The number of embedded structs around the field.
 }
 
 // jsonMembers returns the fields of a struct and of the structs that it embeds,
@@ -142,7 +143,7 @@ func jsonMembers(t reflect.Type, outer ...reflect.Type) []jsonMember {
 		case name == "":
 			name = f.Name
 		}
-		members = append(members, jsonMember{name, f, slices.Contains(strings.Split(options, ","), "string")})
+		members = append(members, jsonMember{name, f, slices.Contains(strings.Split(options, ","), "string"), len(outer)})
 	}
 	return members
 }

@@ -1,0 +1,187 @@
+package registry
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/internal/printable"
+)
+
+// jsonTarget is a part of a schema and the type that its values are decoded into.
+type jsonTarget struct {
+	schema any
+	t      reflect.Type
+	// property is the name of the nearest enclosing property, or "".
+	property string
+}
+
+// checkProperties returns an error if, at any depth, the properties of a schema are not
+// those of the struct that t has there.
+func checkProperties(schema string, t reflect.Type) error {
+	var root any
+	if err := json.Unmarshal([]byte(schema), &root); err != nil {
+		return fmt.Errorf("%w: %w", payload.ErrSchema, err)
+	}
+	type visit struct {
+		node uintptr
+		t    reflect.Type
+	}
+	seen := map[visit]bool{} // References may form a cycle.
+	for queue := []jsonTarget{{root, t, ""}}; len(queue) > 0; queue = queue[1:] {
+		next := queue[0]
+		node, _ := next.schema.(jsonSchema)
+		v := visit{reflect.ValueOf(node).Pointer(), next.t}
+		if node == nil || seen[v] || reflect.PointerTo(next.t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+			continue
+		}
+		seen[v] = true
+		if next.t.Kind() == reflect.Pointer {
+			queue = append(queue, jsonTarget{node, next.t.Elem(), next.property})
+			continue
+		}
+		if same := equivalentSchema(root, node); same != nil {
+			queue = append(queue, jsonTarget{same, next.t, next.property})
+			continue
+		}
+		if err := checkNames(node, next.t); err != nil {
+			if next.property != "" {
+				err = fmt.Errorf("in property %s: %w", printable.Excerpt(next.property), err)
+			}
+			return err
+		}
+		queue = append(queue, next.children(node)...)
+	}
+	return nil
+}
+
+// children returns the fields, elements or map values of a target with their schemas.
+func (j jsonTarget) children(node jsonSchema) []jsonTarget {
+	var children []jsonTarget
+	var elements []any
+	switch kind := j.t.Kind(); {
+	case kind == reflect.Struct:
+		properties, _ := node["properties"].(jsonSchema)
+		members := jsonMembers(j.t)
+		for _, name := range slices.Sorted(maps.Keys(properties)) {
+			if t := memberType(members, name); t != nil {
+				children = append(children, jsonTarget{properties[name], t, name})
+			}
+		}
+	case kind == reflect.Slice || kind == reflect.Array:
+		tuple, _ := node["items"].([]any)
+		prefix, _ := node["prefixItems"].([]any)
+		elements = slices.Concat([]any{node["items"], node["additionalItems"]}, tuple, prefix)
+	case kind == reflect.Map:
+		elements = []any{node["additionalProperties"]}
+		for _, keyword := range []string{"properties", "patternProperties"} {
+			values, _ := node[keyword].(jsonSchema)
+			for _, name := range slices.Sorted(maps.Keys(values)) {
+				elements = append(elements, values[name])
+			}
+		}
+	}
+	for _, element := range elements {
+		children = append(children, jsonTarget{element, j.t.Elem(), j.property})
+	}
+	return children
+}
+
+// memberType returns the type of the field that takes a property, or nil. As in
+// encoding/json, an exact name comes first, and a field hides those embedded deeper.
+func memberType(members []jsonMember, property string) reflect.Type {
+	at := slices.IndexFunc(members, func(m jsonMember) bool { return m.name == property })
+	if at < 0 {
+		at = slices.IndexFunc(members, func(m jsonMember) bool { return strings.EqualFold(m.name, property) })
+	}
+	if at < 0 {
+		return nil
+	}
+	best := members[at]
+	for _, m := range members {
+		if m.name == best.name && m.depth < best.depth {
+			best = m
+		}
+	}
+	return best.field.Type
+}
+
+// checkNames compares the names of the properties with the fields of t, if t is a struct
+// and no other keyword may add properties.
+func checkNames(node jsonSchema, t reflect.Type) error {
+	listed, _ := node["properties"].(jsonSchema)
+	open := slices.ContainsFunc([]string{"$ref", "allOf", "anyOf", "oneOf", "if", "patternProperties"}, func(keyword string) bool { return node[keyword] != nil })
+	if t.Kind() != reflect.Struct || len(listed) == 0 || open {
+		return nil
+	}
+	properties := slices.Sorted(maps.Keys(listed))
+	var missing []columns.Field
+	members, unread := jsonMembers(t), slices.Clone(properties)
+	for _, m := range members {
+		matches := func(property string) bool { return strings.EqualFold(property, m.name) }
+		if !slices.ContainsFunc(properties, matches) {
+			missing = append(missing, columns.FieldOf(m.field, m.name))
+		}
+		unread = slices.DeleteFunc(unread, matches)
+	}
+	found, err := columns.Match(missing, unread, "json")
+	if err != nil {
+		return err
+	}
+	for i, at := range found {
+		if at >= 0 {
+			return fmt.Errorf("field %s of %s would stay zero; give it the tag json:%s", missing[i].Name, t, printable.Excerpt(unread[at]))
+		}
+	}
+	if len(missing) < len(members) {
+		return nil
+	}
+	return columns.RequireAny(found, missing, unread, "json")
+}
+
+// equivalentSchema returns the schema that node only stands for, or nil: the target of a
+// local reference, or the only branch of a composition that is not null.
+func equivalentSchema(root any, node jsonSchema) any {
+	var schemas []any
+	if ref, ok := node["$ref"].(string); ok {
+		schemas = append(schemas, localSchema(root, ref))
+	}
+	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {
+		branches, _ := node[keyword].([]any)
+		for _, branch := range branches {
+			if s, _ := branch.(jsonSchema); s["type"] != "null" {
+				schemas = append(schemas, branch)
+			}
+		}
+	}
+	if len(schemas) != 1 || node["properties"] != nil || node["items"] != nil {
+		return nil
+	}
+	return schemas[0]
+}
+
+// localSchema returns the part of root that a reference such as "#/$defs/a" names, or nil.
+func localSchema(root any, ref string) any {
+	ref, err := url.PathUnescape(ref)
+	path := strings.Split(ref, "/")
+	if err != nil || path[0] != "#" {
+		return nil
+	}
+	node := root
+	for _, name := range path[1:] {
+		list, _ := node.([]any)
+		object, _ := node.(jsonSchema)
+		node = object[strings.ReplaceAll(strings.ReplaceAll(name, "~1", "/"), "~0", "~")]
+		if i, err := strconv.Atoi(name); err == nil && 0 <= i && i < len(list) {
+			node = list[i]
+		}
+	}
+	return node
+}
