@@ -29,7 +29,8 @@ const formatID = "protobuf"
 //
 // The codec is a codec.Resolver. State is restored after fields were added, removed,
 // renamed, made repeated or widened (int32 to int64). It is refused if the full name of
-// the message has changed, or if a field number has a type that could lose a value.
+// the message has changed, if a field number has a type that could lose a value, or if
+// two stored fields newly share a oneof.
 //
 // For panics if example is a nil interface.
 func For[M proto.Message](example M) codec.Codec[M] {

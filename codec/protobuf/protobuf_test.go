@@ -82,6 +82,33 @@ func TestResolve(t *testing.T) {
 	}
 }
 
+func TestResolveOneofsAndMaps(t *testing.T) {
+	const (
+		apart = `string a = 1; string b = 2;`
+		joint = `oneof o { string a = 1; string b = 2; }`
+		entry = `message ItemsEntry { string key = 1; string value = 2; }`
+		asMap = `map<string, string> items = 1;`
+	)
+	for _, c := range []struct{ old, new, want string }{
+		{apart, joint, "oneof o would keep only one"},
+		{`optional string a = 1; optional string b = 2;`, joint, "oneof o"},
+		{`oneof x { string a = 1; } oneof y { string b = 2; }`, joint, "oneof o"},
+		{`oneof o { string a = 1; } string b = 2;`, joint, "oneof o"},
+		{joint, apart, ""},
+		{joint, `oneof added { bool c = 3; } oneof renamed { string b = 2; string a = 1; }`, ""},
+		{apart, `oneof o { string a = 1; bool c = 3; } optional string b = 2;`, ""},
+		{entry + `repeated ItemsEntry items = 1;`, asMap, "cannot be read as map"},
+		{`message Item { string key = 1; } repeated Item items = 1;`, asMap, "cannot be read as map"},
+		{asMap, entry + `repeated ItemsEntry items = 1;`, ""},
+	} {
+		stored := protobuf.For(order(t, "message Order {"+c.old+"}", "")).Format()
+		_, err := codec.Resolve(protobuf.For(order(t, "message Order {"+c.new+"}", "")), stored)
+		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, codec.ErrIncompatible) || !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%s to %s: got %v, want %q", c.old, c.new, err, c.want)
+		}
+	}
+}
+
 type keeper struct {
 	last state.Value[*dynamicpb.Message]
 }

@@ -35,6 +35,10 @@ type Field struct {
 	// Type is the full name of a message. If Kind is "", it may be only the end of it.
 	Type     string `json:"type,omitempty"`
 	Repeated bool   `json:"repeated,omitempty"`
+	// Map is set for a map, which is also Repeated and has its entry as Type.
+	Map bool `json:"map,omitempty"`
+	// Oneof is the position of the field's oneof in the message, counted from 1, or 0.
+	Oneof int `json:"oneof,omitempty"`
 }
 
 // String returns the type as a .proto file has it.
@@ -42,6 +46,9 @@ func (f Field) String() string {
 	name := f.Kind
 	if f.Type != "" {
 		name = f.Type
+	}
+	if f.Map {
+		return "map of " + name
 	}
 	if f.Repeated {
 		return "repeated " + name
@@ -72,7 +79,10 @@ func (s Shape) add(m protoreflect.MessageDescriptor) {
 }
 
 func fieldOf(f protoreflect.FieldDescriptor) Field {
-	field := Field{Kind: f.Kind().String(), Repeated: f.Cardinality() == protoreflect.Repeated}
+	field := Field{Kind: f.Kind().String(), Repeated: f.Cardinality() == protoreflect.Repeated, Map: f.IsMap()}
+	if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
+		field.Oneof = o.Index() + 1
+	}
 	if f.Message() != nil {
 		field.Type = string(f.Message().FullName())
 	}
@@ -94,6 +104,9 @@ func (s Shape) compare(name string, reader protoreflect.MessageDescriptor, seen 
 		return nil
 	}
 	seen[pair] = true
+	if err := s.Types[name].checkOneofs(reader); err != nil {
+		return err
+	}
 	for _, number := range slices.Sorted(maps.Keys(s.Types[name])) {
 		written, f := s.Types[name][number], reader.Fields().ByNumber(protoreflect.FieldNumber(number))
 		if f == nil {
@@ -106,6 +119,27 @@ func (s Shape) compare(name string, reader protoreflect.MessageDescriptor, seen 
 		if f.Message() != nil {
 			if err := s.compare(written.Type, f.Message(), seen); err != nil {
 				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkOneofs returns an error if a oneof of reader has two fields that could both be set
+// when they were written. Decoding would keep only the last.
+func (written Fields) checkOneofs(reader protoreflect.MessageDescriptor) error {
+	for i := range reader.Oneofs().Len() {
+		oneof := reader.Oneofs().Get(i)
+		var first protoreflect.FieldDescriptor
+		for j := range oneof.Fields().Len() {
+			f := oneof.Fields().Get(j)
+			switch w, ok := written[int32(f.Number())]; {
+			case !ok:
+			case first == nil:
+				first = f
+			case w.Oneof == 0 || w.Oneof != written[int32(first.Number())].Oneof:
+				return fmt.Errorf("fields %s (number %d) and %s (number %d) were not written in one oneof, and oneof %s would keep only one of them; keep them apart, or give the new fields new numbers",
+					first.FullName(), first.Number(), f.FullName(), f.Number(), oneof.Name())
 			}
 		}
 	}
@@ -127,13 +161,15 @@ func (f Field) fits(reader protoreflect.FieldDescriptor) bool {
 	switch {
 	case f.Repeated && !to.Repeated:
 		return false
+	case to.Map: // A map keeps one entry for each key. Its entry is named after the field.
+		return f.Map
 	case f.Kind == "":
 		if reader.Enum() != nil {
 			to.Type = string(reader.Enum().FullName())
 		}
 		return strings.HasSuffix("."+to.Type, "."+f.Type)
 	case f.Kind == to.Kind:
-		return f.Type == to.Type || reader.IsMap() // The entry of a map is named after its field.
+		return f.Type == to.Type
 	}
 	return slices.Contains(wider[f.Kind], to.Kind)
 }

@@ -3,9 +3,12 @@ package protoschema
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/weirstream/weir/internal/printable"
 )
 
 // The message indexes follow the schema id. They are the path from the file to the
@@ -37,6 +40,11 @@ type message struct {
 var errIndexes = errors.New("the message indexes after the schema id name no message of the schema")
 
 // find returns the message that the indexes at the start of src name, and their size.
+//
+// A descriptor has a nested message for the entries of each map, which .proto text lacks.
+// Some producers count these and some do not. The form of the schema does not show which,
+// because registries convert it and producers share ids. So find counts both ways, and
+// returns an error if they name different messages.
 func (m *message) find(src []byte) (*message, int, error) {
 	count, size := binary.Varint(src)
 	if size <= 0 || count < 0 || len(m.nested) == 0 {
@@ -45,34 +53,38 @@ func (m *message) find(src []byte) (*message, int, error) {
 	if count == 0 {
 		return m.nested[0], size, nil
 	}
+	withEntries, withoutEntries := m, m
 	for range count {
 		index, n := binary.Varint(src[size:])
-		if n <= 0 || index < 0 || index >= int64(len(m.nested)) {
-			return nil, 0, errIndexes
-		}
-		if m = m.child(index); m == nil {
+		withEntries, withoutEntries = withEntries.child(index, true), withoutEntries.child(index, false)
+		if n <= 0 || withEntries == nil && withoutEntries == nil {
 			return nil, 0, errIndexes
 		}
 		size += n
 	}
-	return m, size, nil
+	switch {
+	case withEntries == nil:
+		return withoutEntries, size, nil
+	case withoutEntries == nil || withoutEntries == withEntries:
+		return withEntries, size, nil
+	}
+	return nil, 0, fmt.Errorf("the message indexes are ambiguous: they name %s if the producer counts map entries and %s if it does not; declare the record's message at the top level of its file",
+		printable.Excerpt(withEntries.name), printable.Excerpt(withoutEntries.name))
 }
 
-// child returns the nested message at a valid index. A descriptor has a nested message
-// for the entries of each map, which .proto text lacks. No record is such an entry, so
-// an index that names one was counted in the text.
-func (m *message) child(index int64) *message {
-	if !m.nested[index].mapEntry {
-		return m.nested[index]
+// child returns the nested message at an index. It returns nil if m is nil, if there is
+// no such message, or if it is the entry of a map, which no record is.
+func (m *message) child(index int64, countEntries bool) *message {
+	if m == nil {
+		return nil
 	}
 	for _, inner := range m.nested {
-		if inner.mapEntry {
-			continue
-		}
-		if index == 0 {
+		if index == 0 && !inner.mapEntry {
 			return inner
 		}
-		index--
+		if countEntries || !inner.mapEntry {
+			index--
+		}
 	}
 	return nil
 }

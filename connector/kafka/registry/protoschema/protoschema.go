@@ -26,8 +26,10 @@ import (
 //	protoschema.New(r, &shoppb.Order{}, registry.Subject("orders-value"))
 //
 // Reading fetches each schema once, with its references. A record is undecodable if it
-// has an Avro or JSON schema, if its message has another full name, or if a field number
-// has a type there that the example cannot read without loss.
+// has an Avro or JSON schema, if its message has another full name, if a field number
+// has a type there that the example cannot read without loss, or if two of its fields
+// newly share a oneof. So is a nested message whose indexes name one message if map
+// entries are counted and another if they are not.
 //
 // Writing needs registry.Subject. The first value registers the file of the message
 // there, and each file that it imports under its path as the subject, except those in

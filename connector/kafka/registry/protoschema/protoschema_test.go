@@ -148,6 +148,47 @@ func TestIndexCountedWithoutMapEntries(t *testing.T) {
 	wantRead(t, s.URL(), record(t, registerText(t, s.URL(), ""), "\x04\x00\x00", want), want)
 }
 
+func TestAmbiguousIndexes(t *testing.T) {
+	const text = `syntax = "proto3"; message Outer { map<string, string> m = 1; message A { int32 n = 1; } message B { int32 n = 1; } }`
+	s, files := newFake(t), prototest.Files{"m.proto": text}
+	a, b := files.Message(t, "m.proto", "Outer.A", "n: 1"), files.Message(t, "m.proto", "Outer.B", "n: 2")
+	serialized, err := schemaOf(a.Descriptor().ParentFile(), map[string]*payload.Schema{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, schema := range []string{text, serialized.Text} {
+		id := i + 1
+		s.SeedSchema(fmt.Sprint("m", id), 1, id, sr.Schema{Schema: schema, Type: sr.TypeProtobuf})
+		for _, reader := range []*dynamicpb.Message{a, b} {
+			_, err := newCodec(t, s.URL(), reader).Decode(record(t, id, "\x04\x00\x02", b))
+			wantError(t, err, ofRecord, "ambiguous")
+		}
+		wantRead(t, s.URL(), record(t, id, "\x04\x00\x00", a), a)
+		wantRead(t, s.URL(), record(t, id, "\x04\x00\x04", b), b)
+	}
+}
+
+func TestOneofsAndMaps(t *testing.T) {
+	const joint, asMap = `oneof o { string a = 1; string b = 2; }`, `map<string, string> items = 1;`
+	file := func(fields string) string { return `syntax = "proto3"; message M {` + fields + `}` }
+	for _, c := range []struct{ written, read, want string }{
+		{`string a = 1; string b = 2;`, joint, "oneof o"},
+		{`optional string a = 1; optional string b = 2;`, joint, "oneof o"},
+		{joint, joint, ""},
+		{`message Item { string key = 1; } repeated Item items = 1;`, asMap, "cannot be read as map"},
+		{`map<string, string> renamed = 1;`, asMap, ""},
+		{`repeated ItemsEntry items = 1; message ItemsEntry { option map_entry = true; string key = 1; string value = 2; }`, asMap, ""},
+	} {
+		s, reader := newFake(t), prototest.Files{"m.proto": file(c.read)}.Message(t, "m.proto", "M", "")
+		s.SeedSchema("m", 1, 1, sr.Schema{Schema: file(c.written), Type: sr.TypeProtobuf})
+		if _, err := newCodec(t, s.URL(), reader).Decode(record(t, 1, "\x00", reader)); c.want != "" {
+			wantError(t, err, ofRecord, c.want)
+		} else if err != nil {
+			t.Errorf("%s: %v", c.written, err)
+		}
+	}
+}
+
 func TestUndecodableRecords(t *testing.T) {
 	s, order := newFake(t), sample(t, "shop.Order")
 	id := registerText(t, s.URL(), "")

@@ -80,10 +80,21 @@ func (d declarations) add(scope string, messages []*descriptorpb.DescriptorProto
 		name := qualify(scope, m.GetName())
 		d.messages[name] = m
 		inner := d.add(name, m.GetNestedType(), m.GetEnumType())
-		inner.mapEntry = m.GetOptions().GetMapEntry()
+		inner.mapEntry = isMapEntry(m)
 		node.nested = append(node.nested, inner)
 	}
 	return node
+}
+
+// isMapEntry reports whether m is the entry of a map. Text that was printed from a
+// descriptor may declare the entry with an option, which the parser does not interpret.
+func isMapEntry(m *descriptorpb.DescriptorProto) bool {
+	for _, o := range m.GetOptions().GetUninterpretedOption() {
+		if name := o.GetName(); len(name) == 1 && !name[0].GetIsExtension() && name[0].GetNamePart() == "map_entry" {
+			return o.GetIdentifierValue() == "true"
+		}
+	}
+	return m.GetOptions().GetMapEntry()
 }
 
 func qualify(scope, name string) string {
@@ -107,6 +118,9 @@ func (d declarations) shape(root string) protoshape.Shape {
 
 func (d declarations) field(scope string, f *descriptorpb.FieldDescriptorProto) protoshape.Field {
 	field := protoshape.Field{Repeated: f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED}
+	if f.OneofIndex != nil {
+		field.Oneof = int(f.GetOneofIndex()) + 1
+	}
 	if f.Type != nil { // The parser sets it only for scalars and groups.
 		field.Kind = protoreflect.Kind(f.GetType()).String()
 	}
@@ -118,6 +132,7 @@ func (d declarations) field(scope string, f *descriptorpb.FieldDescriptorProto) 
 		field.Kind = protoreflect.EnumKind.String()
 		return field
 	}
+	field.Map = field.Repeated && isMapEntry(d.messages[name])
 	if field.Type = name; field.Kind == "" && d.messages[name] != nil {
 		field.Kind = protoreflect.MessageKind.String()
 	}
