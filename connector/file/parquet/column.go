@@ -146,7 +146,7 @@ func (c *column) readPage() error {
 	case err != nil:
 		return err
 	case h.Type == meta.DictionaryPage && h.DictionaryPageHeader.Valid:
-		if e := h.DictionaryPageHeader.V.Encoding; e != meta.Plain && e != meta.PlainDictionary {
+		if e := h.DictionaryPageHeader.V.Encoding; e != meta.Plain && e != plainDictionary {
 			return fmt.Errorf("the encoding %s is not supported for dictionaries", e)
 		}
 		if data, err = c.pages.expand(&c.dictionary.data, data, int(h.UncompressedPageSize)); err != nil {

@@ -7,6 +7,9 @@ import (
 	meta "github.com/parquet-go/parquet-go/format"
 )
 
+// plainDictionary is the dictionary encoding of format version 1, which many writers still use.
+const plainDictionary = meta.PlainDictionary //nolint:staticcheck // Only writing it is deprecated.
+
 var errEncoding = damaged("the content of a page is invalid")
 
 // values decodes the values of a page one at a time. The decoders of parquet-go
@@ -30,7 +33,7 @@ func newValues(n *node, encoding meta.Encoding, data []byte, d *dictionary) (val
 	case encoding == meta.RLE && boolean:
 		bits, _, err := cutLevels(data, meta.RLE, 1, 0)
 		return &boolValues{bits}, err
-	case encoding == meta.PlainDictionary || encoding == meta.RLEDictionary:
+	case encoding == plainDictionary || encoding == meta.RLEDictionary:
 		if data[0] > 32 {
 			return nil, errEncoding
 		}
