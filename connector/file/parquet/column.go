@@ -35,14 +35,27 @@ type column struct {
 	dictionary dictionary
 }
 
-// start positions the column at a row of a group.
-func (c *column) start(g *meta.RowGroup, row int64) error {
+// start positions the column at the beginning of a group. It returns the decompressed size of
+// the first page, which it does not load.
+func (c *column) start(g *meta.RowGroup) (int64, error) {
 	chunk := &g.Columns[c.node.index]
 	if err := c.pages.start(chunk); err != nil {
-		return err
+		return 0, err
 	}
 	c.chunkLeft, c.pageLeft, c.peeked, c.dictionary.count = chunk.MetaData.NumValues, 0, false, 0
-	for range row {
+	if c.chunkLeft <= 0 || c.pages.remaining() == 0 {
+		return 0, nil
+	}
+	h, _, err := c.pages.peekHeader()
+	if err != nil {
+		return 0, err
+	}
+	// A page above its own limit gets the error of that limit when it is read.
+	return min(max(0, int64(h.UncompressedPageSize)), c.pages.pageLimit), nil
+}
+
+func (c *column) skipRows(n int64) error {
+	for range n {
 		if err := c.skip(0); err != nil {
 			return err
 		}

@@ -327,6 +327,15 @@ func TestShreddedVariant(t *testing.T) {
 	gives(t, content, struct{ A []string }{[]string{"x", "y"}})
 }
 
+func TestDecimalInAVariantIsRefused(t *testing.T) {
+	type encoded struct{ Metadata, Value []byte }
+	// An array whose one element is the decimal4 19.99.
+	price := encoded{[]byte{1, 0, 0}, []byte{3, 1, 0, 6, 8 << 2, 2, 0xcf, 7, 0, 0}}
+	content := fileOf(t, goparquet.Variant(), goparquet.ByteArrayValue(price.Metadata).Level(0, 0, 0), goparquet.ByteArrayValue(price.Value).Level(0, 0, 1))
+	refuses[any](t, content, "decimal")
+	gives(t, content, price)
+}
+
 func TestResumeAtEveryRow(t *testing.T) {
 	content := written(t, taggedRows(40), 25, goparquet.PageBufferSize(64))
 	want, err := rowsOf[tagged](content)

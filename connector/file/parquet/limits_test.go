@@ -66,6 +66,21 @@ func TestLimits(t *testing.T) {
 
 	v := strings.Repeat("x", 1<<20)
 	refusedCheaply[any](t, Limits{PageBytes: 1<<20 + 1000}, written(t, []struct{ A, B, C, D, E string }{{v, v, v, v, v}}, 1, goparquet.DataPageStatistics(false)), "total of the columns")
+	// Five columns that claim large pages. Decompressing the first would report damage.
+	claim := withPage(t, short, meta.Zstd, 250<<20, 1, []byte{0})
+	footer, err := readFooter(bytes.NewReader(claim), int64(len(claim)), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	group := &footer.RowGroups[0]
+	pages := claim[4 : 4+group.Columns[0].MetaData.TotalCompressedSize]
+	footer.Schema[0].NumChildren.V = 5
+	for _, name := range []string{"A", "B", "C", "D"} {
+		leaf := footer.Schema[1]
+		leaf.Name = name
+		footer.Schema, group.Columns = append(footer.Schema, leaf), append(group.Columns, group.Columns[0])
+	}
+	refusedCheaply[any](t, Limits{}, withFooter(pages, marshal(t, footer)), "total of the columns")
 
 	// Footers with a list of 2^31 schema elements, of two million real ones, and with deep nesting.
 	refusedCheaply[text](t, Limits{}, withFooter(nil, []byte{0x29, 0xfc, 0xff, 0xff, 0xff, 0xff, 0x07, 0}), "damaged")

@@ -23,7 +23,14 @@ type input struct {
 
 // hold accounts for memory that is about to be allocated, or freed if n is negative.
 func (in *input) hold(n int) error {
-	if in.held += int64(n); n > 0 && in.held/heldPages > in.pageLimit {
+	if in.held += int64(n); n > 0 {
+		return in.checkTotal(in.held)
+	}
+	return nil
+}
+
+func (in *input) checkTotal(bytes int64) error {
+	if bytes/heldPages > in.pageLimit {
 		return overLimit("the total of the columns' pages", in.pageLimit*heldPages, "PageBytes")
 	}
 	return nil
@@ -91,15 +98,16 @@ func (p *pages) fill(n int) error {
 	return nil
 }
 
-func (p *pages) header() (*meta.PageHeader, error) {
+// peekHeader returns the header of the next page and its length, without consuming it.
+func (p *pages) peekHeader() (*meta.PageHeader, int, error) {
 	for want := 64; ; want = 2 * len(p.unread) {
 		if err := p.fill(want); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		length, memory, err := measureThrift(p.unread)
 		if errors.Is(err, errThriftShort) && p.offset < p.end {
 			if int64(len(p.unread)) > p.pageLimit/8 {
-				return nil, overLimit("a page header", p.pageLimit/8, "PageBytes")
+				return nil, 0, overLimit("a page header", p.pageLimit/8, "PageBytes")
 			}
 			continue
 		}
@@ -111,19 +119,19 @@ func (p *pages) header() (*meta.PageHeader, error) {
 			err = decodeThrift(p.unread[:length], h)
 		}
 		if err != nil {
-			return nil, damaged("a page header: %w", err)
+			return nil, 0, damaged("a page header: %w", err)
 		}
-		p.unread = p.unread[length:]
-		return h, nil
+		return h, length, nil
 	}
 }
 
 // next returns a page. Its bytes are valid until the next call.
 func (p *pages) next() (*meta.PageHeader, []byte, error) {
-	h, err := p.header()
+	h, length, err := p.peekHeader()
 	if err != nil {
 		return nil, nil, err
 	}
+	p.unread = p.unread[length:]
 	stored := int(h.CompressedPageSize)
 	if stored < 0 || h.UncompressedPageSize < 0 || int64(stored) > p.remaining() {
 		return nil, nil, damaged("a page does not fit its column")

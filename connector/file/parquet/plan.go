@@ -18,7 +18,7 @@ type plan struct {
 	warn       func(string)
 	partitions partitions
 	rowLimit   int64
-	library    *goparquet.File // opened only for variants
+	generic    *goparquet.File // opened only for variants
 
 	row      decoder
 	columns  []*column

@@ -101,10 +101,8 @@ func (r *reader[T]) read(into *splitreader.Batch[T], n int) error {
 	g := r.groups[0]
 	if !r.started {
 		r.started, r.at = true, max(r.at, g.first)
-		for _, c := range r.plan.columns {
-			if err := c.start(g.RowGroup, r.at-g.first); err != nil {
-				return c.node.wrap(err)
-			}
+		if err := r.startGroup(g); err != nil {
+			return err
 		}
 	}
 	var zero T
@@ -129,6 +127,27 @@ func (r *reader[T]) read(into *splitreader.Batch[T], n int) error {
 		}
 	}
 	r.groups, r.started = r.groups[1:], false
+	return nil
+}
+
+// startGroup positions the columns at the next row. It checks the total of their first
+// pages before it decompresses one.
+func (r *reader[T]) startGroup(g group) error {
+	var total int64
+	for _, c := range r.plan.columns {
+		size, err := c.start(g.RowGroup)
+		if total += size; err == nil {
+			err = r.plan.input.checkTotal(total)
+		}
+		if err != nil {
+			return c.node.wrap(err)
+		}
+	}
+	for _, c := range r.plan.columns {
+		if err := c.skipRows(r.at - g.first); err != nil {
+			return c.node.wrap(err)
+		}
+	}
 	return nil
 }
 

@@ -3,11 +3,13 @@ package parquet
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 
 	goparquet "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/variant"
 )
 
 // variantValueBytes is what an entry of a variant's column counts against the limit of a row.
@@ -21,7 +23,7 @@ func (variantNode) Type() goparquet.Type { return goparquet.Variant().Type() }
 // variant plans a value of Parquet's self-describing type. parquet-go puts the
 // value together from the entries of the group's columns.
 func (p *plan) variant(n *node, t reflect.Type) (decoder, error) {
-	group, err := p.libraryColumn(n)
+	group, err := p.genericColumn(n)
 	if err != nil {
 		return nil, n.wrap(err)
 	}
@@ -32,7 +34,8 @@ func (p *plan) variant(n *node, t reflect.Type) (decoder, error) {
 	columns := p.columns[first:]
 	schema := goparquet.NewSchema("", goparquet.Group{"v": goparquet.Required(variantNode{group})})
 	holder := anyMapType
-	if isRawVariant(t) {
+	raw := isRawVariant(t)
+	if raw {
 		holder = reflect.MapOf(holder.Key(), t)
 	}
 	key := reflect.ValueOf("v")
@@ -43,6 +46,9 @@ func (p *plan) variant(n *node, t reflect.Type) (decoder, error) {
 				return err
 			}
 		}
+		if !raw && hasDecimal(row, n, columns) {
+			return n.wrap(errVariantDecimal)
+		}
 		into := reflect.New(holder)
 		into.Elem().Set(reflect.MakeMap(holder))
 		if err := schema.Reconstruct(into.Interface(), row); err != nil {
@@ -50,6 +56,39 @@ func (p *plan) variant(n *node, t reflect.Type) (decoder, error) {
 		}
 		return n.wrap(setVariant(dst, into.Elem().MapIndex(key).Interface()))
 	}, nil
+}
+
+var errVariantDecimal = errors.New("the variant holds a decimal, which cannot be converted; " +
+	"read it into a struct{ Metadata, Value []byte } and decode that with parquet-go's package variant")
+
+// hasDecimal reports whether the entries of the variant n contain a decimal. parquet-go would
+// drop its scale. Bytes that cannot be decoded are left to parquet-go's error.
+func hasDecimal(row goparquet.Row, n *node, columns []*column) bool {
+	var metadata variant.Metadata
+	for _, v := range row {
+		if leaf := columns[v.Column()].node; leaf.parent == n && leaf.name == "metadata" {
+			metadata, _ = variant.DecodeMetadata(v.ByteArray())
+		}
+	}
+	return slices.ContainsFunc(row, func(v goparquet.Value) bool {
+		leaf := columns[v.Column()].node
+		if v.IsNull() || leaf.name != "value" {
+			return !v.IsNull() && leaf.kind == kindDecimal
+		}
+		value, err := variant.Decode(metadata, v.ByteArray())
+		return err == nil && containsDecimal(value)
+	})
+}
+
+func containsDecimal(v variant.Value) bool {
+	if v.Basic() == variant.BasicObject {
+		return slices.ContainsFunc(v.ObjectValue().Fields, func(f variant.Field) bool { return containsDecimal(f.Value) })
+	}
+	if v.Basic() == variant.BasicArray {
+		return slices.ContainsFunc(v.ArrayValue().Elements, containsDecimal)
+	}
+	scaled := v.Type() == variant.PrimitiveDecimal4 || v.Type() == variant.PrimitiveDecimal8
+	return v.Basic() == variant.BasicPrimitive && (scaled && v.Scale() > 0 || v.Type() == variant.PrimitiveDecimal16)
 }
 
 // isRawVariant reports whether t takes the two encoded parts of a variant.
@@ -62,20 +101,20 @@ func isRawVariant(t reflect.Type) bool {
 	return metadata.Type == reflect.TypeFor[[]byte]() && value.Type == metadata.Type
 }
 
-func (p *plan) libraryColumn(n *node) (_ *goparquet.Column, err error) {
+func (p *plan) genericColumn(n *node) (_ *goparquet.Column, err error) {
 	if n.parent != nil {
-		parent, err := p.libraryColumn(n.parent)
+		parent, err := p.genericColumn(n.parent)
 		if err != nil {
 			return nil, err
 		}
 		return parent.Columns()[slices.Index(n.parent.children, n)], nil
 	}
-	if p.library == nil {
-		if p.library, err = goparquet.OpenFile(p.input.file, p.input.size, goparquet.SkipPageIndex(true), goparquet.SkipBloomFilters(true)); err != nil {
+	if p.generic == nil {
+		if p.generic, err = goparquet.OpenFile(p.input.file, p.input.size, goparquet.SkipPageIndex(true), goparquet.SkipBloomFilters(true)); err != nil {
 			return nil, err
 		}
 	}
-	return p.library.Root(), nil
+	return p.generic.Root(), nil
 }
 
 func (p *plan) openColumns(n *node) (err error) {
