@@ -15,4 +15,7 @@ func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
 	if op.Subtasks[1].Watermark = nil; interrupted(op) || lowestWatermark(op) != nil {
 		t.Error("a watermark is restored although a subtask had none")
 	}
+	if own := restoredWatermark(op, 0, 2); own == nil || *own != 100 || restoredWatermark(op, 1, 2) != nil || restoredWatermark(op, 0, 3) != nil {
+		t.Error("want each subtask's own watermark at the same parallelism, and none at another")
+	}
 }

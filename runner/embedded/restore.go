@@ -135,7 +135,7 @@ func (r *restored) restoreFor(ctx context.Context, n *graph.Node, subtask, paral
 	}
 	out.Lists = state.Redistribute(lists, parallelism)[subtask]
 	if r.sourcesKnown {
-		out.Watermark, out.Interrupted = lowestWatermark(op), interrupted(op)
+		out.Watermark, out.Interrupted = restoredWatermark(op, subtask, parallelism), interrupted(op)
 	}
 	if r.share && len(op.Subtasks) == parallelism && len(op.States) == r.stored(n.ID) {
 		out.Chain = &op.Subtasks[subtask]
@@ -200,6 +200,15 @@ func ended(op *snapshot.Operator, subtask, parallelism int) bool {
 func interrupted(op *snapshot.Operator) bool {
 	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted }) &&
 		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
+}
+
+// restoredWatermark returns the lowest watermark. If there is none, a subtask that keeps its
+// keys keeps its own watermark too, so that the windows that it has fired stay closed.
+func restoredWatermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
+	if low := lowestWatermark(op); low != nil || len(op.Subtasks) != parallelism {
+		return low
+	}
+	return op.Subtasks[subtask].Watermark
 }
 
 // lowestWatermark returns nil if a subtask had no watermark yet: the records that are replayed
