@@ -195,11 +195,12 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	case err == nil:
 	case errors.Is(err, io.EOF):
 		return err
-	case errors.Is(err, errBareQuote) && r.lines > 1:
-		// The quotes before this one were closed, so the lines between them are no records.
-		return r.undecodableLines(begin, r.take(r.end), err)
+	case isSyntax(err) && r.fieldLine > 1:
+		// The quotes of the earlier fields were closed, so the lines between them are no records.
+		r.lines = r.fieldLine
+		return r.undecodableLines(begin, r.take(r.fieldEnd), err)
 	case isSyntax(err):
-		return r.part.Undecodable(begin, r.take(r.firstEnd), err)
+		return r.part.Undecodable(begin, r.take(r.fieldEnd), err)
 	default:
 		return fmt.Errorf("at offset %d: %w", begin, err)
 	}

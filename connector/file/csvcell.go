@@ -17,10 +17,11 @@ import (
 type cellParser struct {
 	numbers numberStyle
 	times   timeParser
+	warn    func(string)
 }
 
 func newCellParser(c *csvConfig, warn func(string)) *cellParser {
-	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}}
+	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn}
 }
 
 var errEmpty = errors.New("the value is empty; a field that is a pointer takes it as nil")

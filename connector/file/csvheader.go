@@ -59,7 +59,7 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 		if len(line) > 0 && !s.isComment(line) {
 			h := s.bestHeader(fields, plausible(separators, line))
 			if h.err == nil {
-				return s.acceptHeader(fields, h, titles > 0), nil
+				return s.acceptHeader(fields, separators, h, titles > 0), nil
 			}
 			if titles++; titles == 1 || h.matched > best.matched {
 				best = h
@@ -75,17 +75,26 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 }
 
 // acceptHeader consumes all up to the end of the header. A title can contain the names of the
-// required fields, so a line below h that matches more fields is preferred.
-func (s *csvScanner) acceptHeader(fields []column, h header, titled bool) header {
-	s.comma, s.spaced = h.comma, h.spaced
-	for lines, offset := 0, h.end; h.matched < len(fields) && lines < maxTitleLines && offset < maxTitleBytes; lines++ {
-		if s.scan(offset, s.config.maxColumns) != nil || s.count > s.config.maxColumns {
+// required fields, so h may be one. It is taken for a title only if the next line matches more
+// fields and could not be one of its records.
+func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header, titled bool) header {
+	filled := len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
+	for rows, lines, offset := 0, 0, h.end; h.matched < len(fields) && lines < maxTitleLines && offset < maxTitleBytes; lines++ {
+		later, found := s.betterHeader(fields, separators, offset, h.matched)
+		if found && rows == 0 && later.count > filled {
+			h, titled = later, true
+			break
+		}
+		if found {
+			s.part.Warn("file source reads a row of a CSV file as a record although it looks like the header; if it is, remove the lines above it")
+			break
+		}
+		s.comma, s.spaced = h.comma, h.spaced
+		if s.scan(offset, h.count) != nil {
 			break // The error recurs when the record is read.
 		}
-		offset = s.end
-		later := header{comma: h.comma, spaced: h.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
-		if later.match(fields) == nil && later.matched > h.matched {
-			h, titled = later, true
+		if offset = s.end; !s.isEmptyRow() {
+			rows++
 		}
 	}
 	if titled {
@@ -93,6 +102,21 @@ func (s *csvScanner) acceptHeader(fields []column, h header, titled bool) header
 	}
 	s.take(h.end)
 	return h
+}
+
+// betterHeader reads the line at an offset as a header that matches more than matched fields.
+func (s *csvScanner) betterHeader(fields []column, separators [][]byte, offset, matched int) (header, bool) {
+	s.spaced = false
+	for _, s.comma = range separators {
+		if s.scan(offset, s.config.maxColumns) != nil || s.count <= matched || s.count > s.config.maxColumns {
+			continue
+		}
+		h := header{comma: s.comma, names: slices.Clone(s.fields), count: s.count, end: s.end}
+		if h.match(fields) == nil && h.matched > matched {
+			return h, true
+		}
+	}
+	return header{}, false
 }
 
 func (s *csvScanner) peekFirstLine() ([]byte, error) {
@@ -141,16 +165,18 @@ func (s *csvScanner) positional(separators [][]byte, n int) header {
 	if n == 1 && len(separators) > 1 && !s.config.numbers.decimalComma {
 		return h
 	}
-	most, settled := 0, false
+	most, settled, ambiguous := 0, false, false
 	for _, s.comma = range separators {
 		fitting, records := s.countFitting(n)
 		all := fitting > 0 && fitting == records
-		switch {
-		case settled && all:
-			s.part.Warn(fmt.Sprintf("file source splits a CSV file without a header at %q, although %q fits as well; set file.Comma", h.comma, s.comma))
-		case !settled && (all || fitting > most):
+		better := !settled && (all || fitting > most)
+		ambiguous = ambiguous || most > 0 && (all || better)
+		if better {
 			h.comma, most, settled = s.comma, fitting, all
 		}
+	}
+	if ambiguous {
+		s.part.Warn(fmt.Sprintf("file source splits a CSV file without a header at %q, although another separator fits too; set file.Comma", h.comma))
 	}
 	return h
 }

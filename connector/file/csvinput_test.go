@@ -52,7 +52,9 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 		Customer string
 		Amount   int `csv:"amount,optional"`
 	}
-	want(t, read(t, source(CSV[partly](), "Customer,ACME\n\ncustomer,amount\nAnna,12\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](), "Customer,\n,\ncustomer,amount\nAnna,12\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](), "Customer\n\ncustomer;amount\nAnna;12\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](), "Customer,x\na,b\ncustomer,amount\n")), partly{"a", 0}, partly{"customer", 0})
 	wantError(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
 	wantError(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
 	wantError(t, fails(t, source(CSV[pair](Comma(',')), "A;B\n")), "file.Comma")
@@ -69,6 +71,7 @@ func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
 		}
 	}
 	want(t, read(t, source(CSV[pair](), "A,B\n\"x\n7,8\ny\",5\" disk\n3,4\n", SkipUndecodable())), pair{"3", "4"})
+	want(t, read(t, source(CSV[pair](), "A,B\n\"x\n7,8\ny\",\"5\" disk\"\n3,4\n", SkipUndecodable())), pair{"3", "4"})
 	if err := fails(t, source(CSV[pair](), "A,B\n\"1,2\n")); !errors.Is(err, csv.ErrQuote) {
 		t.Error(err)
 	}
@@ -90,8 +93,10 @@ func TestCSVWarnings(t *testing.T) {
 
 func TestCSVWarnsOfAmbiguousInput(t *testing.T) {
 	for warning, src := range map[string]*Files[pair]{
-		"stray quote":    source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
-		"set file.Comma": source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),
+		"stray quote":       source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
+		"drops the spaces":  source(CSV[pair](), "A,B \n1,2 \n"),
+		"another separator": source(CSV[pair](NoHeader()), "a|b,1\nc|d,2\ne|f\n"),
+		"set file.Comma":    source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),
 	} {
 		var log bytes.Buffer
 		start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()

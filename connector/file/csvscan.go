@@ -23,13 +23,14 @@ type csvScanner struct {
 	doubleCR bool
 
 	// The result of scan. Offsets count from the current position.
-	fields   []string // the first of count
-	count    int      // 0 for an empty line or a comment
-	lines    int
-	firstEnd int   // the offset after the first line
-	end      int   // the offset after the last line
-	lastSize int   // of the last line
-	invalid  error // the record is not valid in the file's encoding
+	fields    []string // the first of count
+	count     int      // 0 for an empty line or a comment
+	lines     int
+	fieldEnd  int   // the offset after the line on which the last field began
+	fieldLine int   // the number of that line in the record
+	end       int   // the offset after the last line
+	lastSize  int   // of the last line
+	invalid   error // the record is not valid in the file's encoding
 
 	values []byte // the fields, unquoted
 	ends   []int  // of the fields in values
@@ -52,7 +53,6 @@ func (s *csvScanner) scan(offset, keep int) error {
 	s.count, s.lines, s.end, s.invalid = 0, 0, offset, nil
 	s.fields, s.values, s.ends = s.fields[:0], s.values[:0], s.ends[:0]
 	line, err := s.nextLine()
-	s.firstEnd = s.end
 	if err != nil || len(line) == 0 || s.isComment(line) {
 		return err
 	}
@@ -61,6 +61,7 @@ func (s *csvScanner) scan(offset, keep int) error {
 		return nil
 	}
 	for more := true; more; {
+		s.fieldEnd, s.fieldLine = s.end, s.lines
 		if len(line) > 0 && line[0] == '"' {
 			line, more, err = s.quotedField(line[1:])
 		} else {
