@@ -244,7 +244,7 @@ func (a *attempt) layOut() error {
 	if a.start.Restored == nil {
 		return nil
 	}
-	if a.restored, err = newRestored(a.start.Restored, a.job.graph, a.opts.AllowNonRestoredState); a.restored != nil {
+	if a.restored, err = newRestored(a.start.Restored, a.job.graph, a.opts); a.restored != nil {
 		a.restored.blobs, a.restored.dir = a.progress.observe(a.start.RestoredBlobs), a.start.RestoredDir
 		// All that is wrong, at once.
 		err = errors.Join(err, a.restored.check(a.job.graph), a.restored.adoptMaxParallelism(plan, a.opts.MaxParallelism))

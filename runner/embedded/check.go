@@ -66,7 +66,7 @@ func (c *RestoreCheck) refuse(err error) {
 
 // state asks what an attempt does when it lays the job out.
 func (c *RestoreCheck) state(g *graph.Graph, m *snapshot.Metadata, o Options) error {
-	r, err := newRestored(m, g, o.AllowNonRestoredState)
+	r, err := newRestored(m, g, o)
 	c.refuse(err)
 	if r == nil {
 		return nil

@@ -12,10 +12,14 @@ func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
 	if !interrupted(op) || *lowestWatermark(op) != 10 {
 		t.Errorf("resumed: %t, to %d; want true and 10", interrupted(op), *lowestWatermark(op))
 	}
-	if op.Subtasks[1].Watermark = nil; interrupted(op) || lowestWatermark(op) != nil {
-		t.Error("a watermark is restored although a subtask had none")
+	if op.Subtasks[1].Watermark = nil; interrupted(op) {
+		t.Error("the advance is resumed although a subtask had no watermark")
 	}
-	if own := restoredWatermark(op, 0, 2); own == nil || *own != 100 || restoredWatermark(op, 1, 2) != nil || restoredWatermark(op, 0, 3) != nil {
-		t.Error("want each subtask's own watermark at the same parallelism, and none at another")
+	r := &restored{atLeastOnce: true}
+	if own := r.watermark(op, 0, 2); own == nil || *own != 100 || r.watermark(op, 1, 2) != nil || r.watermark(op, 0, 3) != nil {
+		t.Error("at least once: want each subtask's own watermark at the same parallelism, and none at another")
+	}
+	if wm := new(restored).watermark(op, 1, 3); wm == nil || *wm != 100 {
+		t.Error("exactly once: the windows that have fired do not stay closed")
 	}
 }

@@ -163,7 +163,7 @@ func (a *attempt) restoredAt(ctx context.Context, id int64) (*restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := newRestored(m, a.job.graph, a.opts.AllowNonRestoredState)
+	r, err := newRestored(m, a.job.graph, a.opts)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/weirstream/weir/checkpoint"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
@@ -30,6 +31,7 @@ type restored struct {
 	// not know: its records may lie behind the stored watermarks, which then
 	// bound nothing.
 	sourcesKnown bool
+	atLeastOnce  bool
 	files        map[string]snapshot.File
 	// name is the snapshot in messages. That it is another job's may be a mistake.
 	name string
@@ -39,8 +41,10 @@ type restored struct {
 
 // newRestored refuses a snapshot with state that the job has no place for,
 // unless that is to be dropped.
-func newRestored(m *snapshot.Metadata, g *graph.Graph, drop bool) (*restored, error) {
+func newRestored(m *snapshot.Metadata, g *graph.Graph, o Options) (*restored, error) {
+	drop := o.AllowNonRestoredState
 	r := &restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
+	r.atLeastOnce = o.Checkpoint.Mode == checkpoint.AtLeastOnce
 	r.name = fmt.Sprintf("snapshot %d", m.ID)
 	if m.Job != g.Job {
 		r.name += fmt.Sprintf(" of another job, %s,", m.Job)
@@ -135,7 +139,7 @@ func (r *restored) restoreFor(ctx context.Context, n *graph.Node, subtask, paral
 	}
 	out.Lists = state.Redistribute(lists, parallelism)[subtask]
 	if r.sourcesKnown {
-		out.Watermark, out.Interrupted = restoredWatermark(op, subtask, parallelism), interrupted(op)
+		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
 	if r.share && len(op.Subtasks) == parallelism && len(op.States) == r.stored(n.ID) {
 		out.Chain = &op.Subtasks[subtask]
@@ -202,23 +206,24 @@ func interrupted(op *snapshot.Operator) bool {
 		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
 }
 
-// restoredWatermark returns the lowest watermark. If there is none, a subtask that keeps its
-// keys keeps its own watermark too, so that the windows that it has fired stay closed.
-func restoredWatermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
-	if low := lowestWatermark(op); low != nil || len(op.Subtasks) != parallelism {
-		return low
+// watermark returns the watermark with which a subtask starts: as a rule the lowest one. In
+// at-least-once mode the others may have read past the barrier while one subtask had no
+// watermark yet, and its replayed records must not be late. Each subtask then keeps its own
+// watermark, or none after rescaling, which can repeat a window but loses no record.
+func (r *restored) watermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
+	behind := slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil && !s.Ended })
+	switch {
+	case !behind || !r.atLeastOnce:
+		return lowestWatermark(op)
+	case len(op.Subtasks) == parallelism:
+		return op.Subtasks[subtask].Watermark
 	}
-	return op.Subtasks[subtask].Watermark
+	return nil
 }
 
-// lowestWatermark returns nil if a subtask had no watermark yet: the records that are replayed
-// for it must not be late.
 func lowestWatermark(op *snapshot.Operator) *int64 {
 	var low *int64
 	for _, s := range op.Subtasks {
-		if s.Watermark == nil && !s.Ended {
-			return nil
-		}
 		if s.Watermark != nil && (low == nil || *s.Watermark < *low) {
 			low = s.Watermark
 		}
