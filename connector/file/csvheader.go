@@ -76,7 +76,7 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 
 // acceptHeader consumes all up to the end of the header. A title can contain the names of the
 // required fields, so h may be one. It is taken for a title only if the next line matches more
-// fields and could not be one of its records.
+// fields and has more names.
 func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header, titled bool) header {
 	filled := len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
 	for rows, lines, offset := 0, 0, h.end; h.matched < len(fields) && lines < maxTitleLines && offset < maxTitleBytes; lines++ {
@@ -106,14 +106,19 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 
 // betterHeader reads the line at an offset as a header that matches more than matched fields.
 func (s *csvScanner) betterHeader(fields []column, separators [][]byte, offset, matched int) (header, bool) {
-	s.spaced = false
+	// With the wrong separator, a lazy quote would never be closed.
+	config, strict := s.config, *s.config
+	strict.lazyQuotes, s.config = false, &strict
+	defer func() { s.config = config }()
 	for _, s.comma = range separators {
-		if s.scan(offset, s.config.maxColumns) != nil || s.count <= matched || s.count > s.config.maxColumns {
-			continue
-		}
-		h := header{comma: s.comma, names: slices.Clone(s.fields), count: s.count, end: s.end}
-		if h.match(fields) == nil && h.matched > matched {
-			return h, true
+		for _, s.spaced = range []bool{false, true} {
+			if s.scan(offset, config.maxColumns) != nil || s.count <= matched || s.count > config.maxColumns {
+				continue
+			}
+			h := header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
+			if h.match(fields) == nil && h.matched > matched {
+				return h, true
+			}
 		}
 	}
 	return header{}, false

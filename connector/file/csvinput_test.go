@@ -54,6 +54,12 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 	}
 	want(t, read(t, source(CSV[partly](), "Customer,\n,\ncustomer,amount\nAnna,12\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](), "Customer\n\ncustomer;amount\nAnna;12\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](), "Customer\n\"customer\", \"amount\"\n\"Anna\", 12\n")), partly{"Anna", 12})
+	var log bytes.Buffer
+	lazy := source(CSV[partly](LazyQuotes()), "Customer,x\n\"Anna\",1\n\"Bob\",2\n")
+	if start(t, lazy, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd(); strings.Contains(log.String(), "stray quote") {
+		t.Errorf("a clean file is warned about: %s", &log)
+	}
 	want(t, read(t, source(CSV[partly](), "Customer,x\na,b\ncustomer,amount\n")), partly{"a", 0}, partly{"customer", 0})
 	wantError(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
 	wantError(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
