@@ -48,7 +48,7 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 	}
 	var best header
 	for titles, from := 0, s.at; titles <= maxTitleLines && (titles == 0 || s.at-from < maxTitleBytes); {
-		line, err := s.peekFirstLine()
+		line, err := s.peekLineAt(0)
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -105,34 +105,45 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 }
 
 // betterHeader reads the line at an offset as a header that matches more than matched fields.
-func (s *csvScanner) betterHeader(fields []column, separators [][]byte, offset, matched int) (header, bool) {
-	// With the wrong separator, a lazy quote would never be closed.
-	config, strict := s.config, *s.config
-	strict.lazyQuotes, s.config = false, &strict
-	defer func() { s.config = config }()
-	for _, s.comma = range separators {
-		for _, s.spaced = range []bool{false, true} {
-			if s.scan(offset, config.maxColumns) != nil || s.count <= matched || s.count > config.maxColumns {
-				continue
-			}
-			h := header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
-			if h.match(fields) == nil && h.matched > matched {
-				return h, true
-			}
+// If several separators give such a header, it returns the one that matches most fields.
+func (s *csvScanner) betterHeader(fields []column, separators [][]byte, offset, matched int) (best header, found bool) {
+	for _, comma := range separators {
+		s.comma, s.spaced = comma, s.isSpaced(fields, comma, offset)
+		if s.scanTentatively(offset) != nil || s.count <= matched || s.count > s.config.maxColumns {
+			continue
+		}
+		h := header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
+		if h.match(fields) == nil && h.matched > matched {
+			best, found, matched = h, true, h.matched
 		}
 	}
-	return header{}, false
+	return best, found
 }
 
-func (s *csvScanner) peekFirstLine() ([]byte, error) {
-	s.end = 0
+// scanTentatively is scan for a separator that may be wrong. With a wrong separator, a lazy
+// quote would never be closed, so stray quotes are accepted only in a record of one line.
+func (s *csvScanner) scanTentatively(offset int) error {
+	config, strict := s.config, *s.config
+	strict.lazyQuotes, s.config = false, &strict
+	err := s.scan(offset, config.maxColumns)
+	if s.config = config; !config.lazyQuotes || !isSyntax(err) {
+		return err
+	}
+	s.singleLine = true
+	defer func() { s.singleLine = false }()
+	return s.scan(offset, config.maxColumns)
+}
+
+// peekLineAt returns the line at an offset from the current position, in UTF-8.
+func (s *csvScanner) peekLineAt(offset int) ([]byte, error) {
+	s.end = offset
 	return s.nextLine()
 }
 
 // separators returns the possible separators, the preferred one first. It consumes the line
 // "sep=;", by which Excel is told the separator.
 func (s *csvScanner) separators() ([][]byte, error) {
-	line, err := s.peekFirstLine()
+	line, err := s.peekLineAt(0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
@@ -230,7 +241,7 @@ func (s *csvScanner) bestHeader(fields []column, separators [][]byte) (best head
 }
 
 func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
-	h := header{comma: comma, spaced: s.isSpaced(fields, comma)}
+	h := header{comma: comma, spaced: s.isSpaced(fields, comma, 0)}
 	s.comma, s.spaced = h.comma, h.spaced
 	if err := s.scan(0, s.config.maxColumns); err != nil {
 		h.err = fmt.Errorf("header: %w", err)
@@ -253,10 +264,10 @@ func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
 	return h
 }
 
-// isSpaced reports whether the current line is written as in "name, count". The spaces are
-// data if a field asks for a name that begins with one.
-func (s *csvScanner) isSpaced(fields []column, comma []byte) bool {
-	line, err := s.peekFirstLine()
+// isSpaced reports whether the line at an offset is written as in "name, count". The spaces
+// are data if a field asks for a name that begins with one.
+func (s *csvScanner) isSpaced(fields []column, comma []byte, offset int) bool {
+	line, err := s.peekLineAt(offset)
 	if err != nil || comma[0] == ' ' || slices.ContainsFunc(fields, func(f column) bool { return strings.HasPrefix(f.Name, " ") }) {
 		return false
 	}

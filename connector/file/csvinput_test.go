@@ -55,6 +55,13 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 	want(t, read(t, source(CSV[partly](), "Customer,\n,\ncustomer,amount\nAnna,12\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](), "Customer\n\ncustomer;amount\nAnna;12\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](), "Customer\n\"customer\", \"amount\"\n\"Anna\", 12\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer,,\ncustomer,amount,size 5\"\nAnna,12,x\n")), partly{"Anna", 12})
+	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer\ncustomer;amount;\"a \"b\" c\"\nAnna;12;x\n")), partly{"Anna", 12})
+	type noted struct {
+		Customer string
+		Note     string `csv:"note,optional"`
+	}
+	want(t, read(t, source(CSV[noted](), "Customer\ncustomer, note\nAnna, \"hi\"\n")), noted{"Anna", "hi"})
 	var log bytes.Buffer
 	lazy := source(CSV[partly](LazyQuotes()), "Customer,x\n\"Anna\",1\n\"Bob\",2\n")
 	if start(t, lazy, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd(); strings.Contains(log.String(), "stray quote") {

@@ -21,6 +21,8 @@ type csvScanner struct {
 	spaced bool
 	// doubleCR drops a second CR from the end of each line.
 	doubleCR bool
+	// singleLine makes a quote that is open at the end of a line an error.
+	singleLine bool
 
 	// The result of scan. Offsets count from the current position.
 	fields    []string // the first of count
@@ -144,6 +146,9 @@ func (s *csvScanner) plainField(line []byte) (rest []byte, more bool, err error)
 func (s *csvScanner) quotedField(line []byte) (rest []byte, more bool, err error) {
 	for first := s.lines; ; {
 		i := bytes.IndexByte(line, '"')
+		if i < 0 && s.singleLine {
+			return nil, false, errOpenQuote
+		}
 		if i < 0 {
 			s.values = append(s.values, line...)
 			if line, err = s.nextLine(); err != nil {
