@@ -188,13 +188,18 @@ func (r *decodedReader[T]) collect(n int) error {
 		if r.suspect {
 			line = r.convert(line)
 		}
-		if r.keepBlank || r.invalid != nil && r.invalid[len(r.lines)] != nil || len(bytes.Trim(line, " \t\r")) > 0 {
+		if r.keepBlank || r.invalid != nil && r.invalid[len(r.lines)] != nil || !isBlank(line) {
 			r.lines = append(r.lines, line)
 			r.spans = append(r.spans, span{r.at, r.at + int64(size)})
 		}
 		r.rest, r.at = r.rest[size:], r.at+int64(size)
 	}
 	return nil
+}
+
+// isBlank reports whether a line is empty or has only spaces, tabs and CRs.
+func isBlank(line []byte) bool {
+	return (len(line) == 0 || line[0] <= ' ') && len(bytes.Trim(line, " \t\r")) == 0
 }
 
 // convert returns the batch's next line in UTF-8. An invalid line is noted and stays as it is.
