@@ -35,7 +35,9 @@ type config struct {
 func Subject(name string) Option { return func(c *config) { c.subject = name } }
 
 // Schema writes by this Avro schema instead of one that is inferred from the
-// type. The type needs a field for each of its fields.
+// type. The type needs a field for each of its fields. codec.UnixSeconds, UnixMillis and
+// UnixMicros are converted to the unit of a timestamp or date column; a value that is more
+// precise than the column is an error.
 func Schema(text string) Option { return func(c *config) { c.schema = text } }
 
 // LookUp writes only by a schema that the subject has already. By default it is
@@ -79,6 +81,11 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	}
 	if err := avroread.Check(reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", reflect.TypeFor[T](), err)
+	}
+	if c.encoder = c.writer; c.config.schema != "" {
+		if c.encoder, err = avroread.ConvertingEpochs(c.writer, reflect.TypeFor[T]()); err != nil {
+			return nil, fmt.Errorf("schema to write %s by: %w", reflect.TypeFor[T](), err)
+		}
 	}
 	c.readers.Store(&map[uint32]reader{})
 	return c, nil
@@ -149,7 +156,8 @@ func recordName(name string) string {
 type avroCodec[T any] struct {
 	registry *Registry
 	config   config
-	writer   *avro.Schema
+	writer   *avro.Schema // what is registered
+	encoder  *avro.Schema // writer, with the conversion of epoch times
 
 	prefix atomic.Pointer[[]byte] // of what is written, nil before the schema has an id
 
@@ -241,7 +249,7 @@ func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 			return dst, err
 		}
 	}
-	out, err := c.writer.AppendEncode(append(dst, *prefix...), &v)
+	out, err := c.encoder.AppendEncode(append(dst, *prefix...), &v)
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
 	}
