@@ -139,6 +139,7 @@ func (b *binder) bindRecord(n *node, t reflect.Type) any {
 		if fields, found, err = match(n, t); err != nil {
 			return b.refuse(err)
 		}
+		b.warnOfLostFields(t)
 	}
 	name := b.newName()
 	b.names[binding{n.id, t}] = name
@@ -217,15 +218,29 @@ func (b *binder) missing(record object, t reflect.Type, f field) {
 	case added != nil:
 		b.defaults = append(b.defaults, addedField{record, added})
 	case f.preset == nil && f.typ.Kind() != reflect.Pointer:
-		owner := t.String()
-		if t.Name() == "" {
-			owner = "an unnamed struct"
+		b.warn(t, f, `name its column with the tag avro:"name", or make it optional with a pointer or the tag avro:",default=value"`)
+	}
+}
+
+// warnOfLostFields warns of embedded values such as time.Time, which take no column unless
+// their tag names one.
+func (b *binder) warnOfLostFields(t reflect.Type) {
+	for _, f := range flatten([]reflect.Type{t}) {
+		if f.lost {
+			b.warn(t, f, fmt.Sprintf(`an embedded %s takes a column only with the tag avro:"name", and avro:"-" leaves it out`, f.typ))
 		}
-		warning := fmt.Sprintf(`no Avro column matches field %s of %s, so it keeps its zero value; name its column with the tag avro:"name", `+
-			`or make it optional with a pointer or the tag avro:",default=value"`, f.Name, owner)
-		if !slices.Contains(b.warnings, warning) {
-			b.warnings = append(b.warnings, warning)
-		}
+	}
+}
+
+// warn notes once that field f of struct t stays zero.
+func (b *binder) warn(t reflect.Type, f field, remedy string) {
+	owner := t.String()
+	if t.Name() == "" {
+		owner = "an unnamed struct"
+	}
+	warning := fmt.Sprintf("no Avro column matches field %s of %s, so it keeps its zero value; %s", f.Name, owner, remedy)
+	if !slices.Contains(b.warnings, warning) {
+		b.warnings = append(b.warnings, warning)
 	}
 }
 

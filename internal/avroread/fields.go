@@ -51,6 +51,7 @@ type field struct {
 	depth   int // of embedding
 	tagged  bool
 	inline  bool
+	lost    bool // a value such as time.Time that the library flattens to no fields
 	aliases []string
 	logical string
 	scale   int
@@ -110,6 +111,7 @@ func fieldsOf(t reflect.Type) []field {
 	for _, f := range flatten([]reflect.Type{t}) {
 		i, ok := index[f.Name]
 		switch {
+		case f.lost:
 		case !ok:
 			index[f.Name] = len(fields)
 			fields = append(fields, f)
@@ -134,7 +136,11 @@ func flatten(chain []reflect.Type) (fields []field) {
 		if !flat {
 			fields = append(fields, f)
 		} else if !slices.Contains(chain, inner) {
-			fields = append(fields, flatten(append(slices.Clip(chain), inner))...)
+			nested := flatten(append(slices.Clip(chain), inner))
+			if f.lost = isText(inner) && !slices.ContainsFunc(nested, func(f field) bool { return !f.lost }); f.lost {
+				nested = []field{f}
+			}
+			fields = append(fields, nested...)
 		}
 	}
 	return fields
