@@ -22,7 +22,7 @@ const batchMemory = 32 << 20
 // its default (avro:",default=EUR") or its zero value, with a warning unless it has a
 // default or is a pointer. It is an error if no field matches, or if a value does not fit
 // its field. Null is the zero value. Blocks may be compressed with deflate, snappy,
-// zstandard, bzip2 or lz4.
+// zstandard, bzip2, xz or lz4.
 //
 // Large files are read in ranges. A value that cannot be decoded ends the
 // reading: what follows it in its block cannot be found.

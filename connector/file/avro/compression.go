@@ -14,6 +14,8 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+	"github.com/ulikunitz/xz"
+	"github.com/ulikunitz/xz/lzma"
 
 	"github.com/weirstream/weir/internal/printable"
 )
@@ -47,10 +49,12 @@ func newDecompressor(codec string) (decompressor, error) {
 		return decompressSnappy, nil
 	case "lz4":
 		return decompressLZ4, nil
+	case "xz":
+		return decompressXZ, nil
 	case "zstandard":
 		return newZstandard()
 	}
-	return nil, fmt.Errorf("its blocks are compressed with %s; write it with deflate, snappy, zstandard, bzip2, lz4 or null", printable.Excerpt(codec))
+	return nil, fmt.Errorf("its blocks are compressed with %s; write it with deflate, snappy, zstandard, bzip2, xz, lz4 or null", printable.Excerpt(codec))
 }
 
 func readBlock(buf []byte, r io.Reader) ([]byte, error) {
@@ -102,6 +106,21 @@ func decompressLZ4(buf, stored []byte) ([]byte, error) {
 	n, err := lz4.UncompressBlock(stored[prefix:], buf)
 	if err == nil && n != len(buf) {
 		err = io.ErrUnexpectedEOF
+	}
+	return buf, err
+}
+
+// maxDictionary limits the bytes of an xz dictionary. It is the size at the highest level, 9.
+const maxDictionary = 64 << 20
+
+func decompressXZ(buf, stored []byte) ([]byte, error) {
+	r, err := xz.ReaderConfig{DictCap: maxDictionary}.NewReader(bytes.NewReader(stored))
+	if err != nil {
+		return nil, err
+	}
+	buf, err = readBlock(buf, r)
+	if _, ok := errors.AsType[*lzma.ErrDictSize](err); ok {
+		err = fmt.Errorf("its xz dictionary is larger than the limit of %d MiB; write the file with one of the levels 0 to 9", maxDictionary>>20)
 	}
 	return buf, err
 }

@@ -48,7 +48,7 @@ func TestInteropFastavro(t *testing.T) {
 	if python == "" {
 		t.Skip("WEIR_PYTHON is not set")
 	}
-	dir, codecs := t.TempDir(), []string{"null", "deflate", "snappy", "zstandard", "bzip2", "lz4"}
+	dir, codecs := t.TempDir(), []string{"null", "deflate", "snappy", "zstandard", "bzip2", "xz", "lz4"}
 	if out, err := exec.CommandContext(t.Context(), python, append([]string{"testdata/write.py", dir}, codecs...)...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
