@@ -71,7 +71,7 @@ func (p *plan) slice(repeated, element *node, t reflect.Type, tag tag) (decoder,
 		}
 		n := dst.Len()
 		if n == dst.Cap() {
-			dst.Grow(max(n, 2))
+			p.grow(dst, size)
 		}
 		dst.SetLen(n + 1)
 		return decode(dst.Index(n))
@@ -80,6 +80,19 @@ func (p *plan) slice(repeated, element *node, t reflect.Type, tag tag) (decoder,
 		dst.Set(empty)
 		return each(repeated, columns, dst, add)
 	}, err
+}
+
+// grow makes room in a full slice whose elements count size bytes each. Near the
+// limit of a row it allocates once what the limit allows, instead of doubling.
+func (p *plan) grow(slice reflect.Value, size int) {
+	n := slice.Len()
+	if left := p.input.rowLimit - p.rowBytes; left < 2*int64(n)*int64(size) {
+		grown := reflect.MakeSlice(slice.Type(), n, n+1+int(left/int64(size)))
+		reflect.Copy(grown, slice)
+		slice.Set(grown)
+		return
+	}
+	slice.Grow(max(n, 2))
 }
 
 // mapping plans a map. entry is the repeated group of a key and a value.
@@ -93,7 +106,7 @@ func (p *plan) mapping(entry *node, t reflect.Type, tag tag) (decoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	decodeValue, err := p.field(valueNode, t.Elem(), tag.of("parquet-value"))
+	decodeValue, err := p.mapValue(valueNode, t.Elem(), tag.of("parquet-value"))
 	columns, size := p.columns[first:], int(t.Key().Size()+t.Elem().Size())+mapEntryBytes
 	key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
 	add := func(dst reflect.Value) error {
@@ -123,7 +136,8 @@ func (p *plan) mapping(entry *node, t reflect.Type, tag tag) (decoder, error) {
 	}, err
 }
 
-// structAsMap plans a map from the names of a group's columns to their values.
+// structAsMap plans a map from the names of a group's columns to their values. A
+// row that can hold any text also gets the partition folders.
 func (p *plan) structAsMap(n *node, t reflect.Type, tag tag) (decoder, error) {
 	if len(n.children) == 0 && n.parent != nil {
 		return nil, mismatch(n, t)
@@ -139,6 +153,13 @@ func (p *plan) structAsMap(n *node, t reflect.Type, tag tag) (decoder, error) {
 		var err error
 		if decoders[i], err = p.field(child, t.Elem(), tag.of("parquet-value")); err != nil {
 			return nil, err
+		}
+	}
+	if n.parent == nil && !p.untyped && (isAny(t.Elem()) || t.Elem().Kind() == reflect.String) {
+		for i, name := range p.partitions.names {
+			if !seen[name] {
+				names, decoders = append(names, reflect.ValueOf(name).Convert(t.Key())), append(decoders, p.partitions.text(i, t.Elem()))
+			}
 		}
 	}
 	value, size := reflect.New(t.Elem()).Elem(), mapBytes+len(names)*(int(t.Elem().Size())+mapEntryBytes)

@@ -21,12 +21,14 @@ const endOfColumn = -1
 // or an empty list; its definition and repetition levels say which, and where in
 // the row it belongs.
 type column struct {
-	node  *node
-	pages pages
+	node    *node
+	pages   pages
+	skipped bool // only its levels are used, so its values are no part of a row
 
 	def, rep int // of the next entry, if peeked
 	peeked   bool
 
+	groupRows  int64
 	chunkLeft  int64 // entries in the pages that follow
 	pageLeft   int
 	defs, reps runs
@@ -43,6 +45,7 @@ func (c *column) start(g *meta.RowGroup) (int64, error) {
 		return 0, err
 	}
 	c.chunkLeft, c.pageLeft, c.peeked, c.dictionary.count = chunk.MetaData.NumValues, 0, false, 0
+	c.groupRows = g.NumRows
 	if c.chunkLeft <= 0 || c.pages.remaining() == 0 {
 		return 0, nil
 	}
@@ -154,7 +157,14 @@ func (c *column) skip(rep int) error {
 }
 
 func (c *column) readPage() error {
-	h, data, err := c.pages.next()
+	h, err := c.pages.header()
+	if err != nil {
+		return err
+	}
+	if err := c.checkValues(h, c.groupRows); err != nil {
+		return err
+	}
+	data, err := c.pages.content(h)
 	switch {
 	case err != nil:
 		return err

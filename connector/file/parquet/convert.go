@@ -106,7 +106,11 @@ func toBasicType(n *node, t reflect.Type, tag tag) (converter, error) {
 	case zero.CanFloat():
 		return toFloat(n, t), nil
 	case t.Kind() == reflect.String:
-		return via(textOf(n, tag), func(dst reflect.Value, s string) error { dst.SetString(s); return nil }), nil
+		get := textOf(n, tag)
+		if n.kind == kindTimestamp && !tag.has("timestamp") { // the text that programs have always received
+			get = integerText
+		}
+		return via(get, func(dst reflect.Value, s string) error { dst.SetString(s); return nil }), nil
 	case isBytes(t) && n.kind == kindDecimal:
 		return toDecimalBytes(n, t, tag)
 	case isBytes(t) && (n.physical == meta.ByteArray || n.physical == meta.FixedLenByteArray || n.kind == kindInt96):
@@ -241,6 +245,8 @@ func boolOf(n *node) getter[bool] {
 	return nil
 }
 
+func integerText(v []byte) (string, error) { return strconv.FormatInt(signed(v), 10), nil }
+
 func textOf(n *node, tag tag) getter[string] {
 	switch {
 	case n.isText() || n.physical == meta.FixedLenByteArray && tag.has("bytes"):
@@ -257,7 +263,7 @@ func textOf(n *node, tag tag) getter[string] {
 	case kindBool:
 		return func(v []byte) (string, error) { return strconv.FormatBool(v[0] != 0), nil }
 	case kindInt, kindDuration:
-		return func(v []byte) (string, error) { return strconv.FormatInt(signed(v), 10), nil }
+		return integerText
 	case kindUint:
 		return func(v []byte) (string, error) { return strconv.FormatUint(unsigned(v), 10), nil }
 	case kindFloat:

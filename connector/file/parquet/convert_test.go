@@ -313,6 +313,61 @@ func TestValuesOfEarlierReleases(t *testing.T) {
 	}
 }
 
+func TestMapValuesOfEarlierReleases(t *testing.T) {
+	mapOf := func(value goparquet.Node, v any) []byte {
+		key := func(k string, rep int) goparquet.Value { return goparquet.ValueOf(k).Level(rep, 1, 0) }
+		if !value.Optional() {
+			return fileOf(t, goparquet.Map(goparquet.String(), value), key("a", 0), goparquet.ValueOf(v).Level(0, 1, 1))
+		}
+		return fileOf(t, goparquet.Map(goparquet.String(), value), key("a", 0), key("null", 1), goparquet.ValueOf(v).Level(0, 2, 1), goparquet.NullValue().Level(1, 1, 1))
+	}
+	for _, c := range []struct {
+		column goparquet.Node
+		value  any
+	}{
+		{goparquet.Leaf(goparquet.BooleanType), true}, {goparquet.Leaf(goparquet.FloatType), float32(1.5)}, {goparquet.Leaf(goparquet.DoubleType), 1.5},
+		{goparquet.Int(64), int64(-1)}, {goparquet.Uint(16), int32(7)}, {goparquet.Uint(64), int64(7)},
+		{goparquet.Date(), int32(1)}, {goparquet.Timestamp(goparquet.Microsecond), int64(1)},
+		{goparquet.String(), "x"}, {goparquet.JSON(), "[1]"}, {goparquet.UUID(), [16]byte{1}},
+	} {
+		likeLibrary[any](t, mapOf(c.column, c.value))
+		likeLibrary[any](t, mapOf(goparquet.Optional(c.column), c.value))
+	}
+	type object = map[string]any
+	givesRow[any](t, mapOf(goparquet.Uint(32), uint32(4e9)), object{"V": object{"a": uint32(4e9)}})
+	givesRow[any](t, mapOf(goparquet.Optional(goparquet.Uint(64)), uint64(1<<63)), object{"V": object{"a": new(uint64(1 << 63)), "null": (*int64)(nil)}})
+	givesRow[any](t, mapOf(goparquet.Decimal(2, 18, goparquet.Int64Type), int64(1999)), object{"V": object{"a": 19.99}})
+	givesRow(t, mapOf(goparquet.Optional(goparquet.String()), "x"), object{"V": object{"a": "x", "null": nil}})
+}
+
+func TestTimestampAsText(t *testing.T) {
+	type formatted struct {
+		V string `parquet:",timestamp"`
+	}
+	content := one(t, goparquet.Timestamp(goparquet.Microsecond), noon.UnixMicro())
+	likeLibrary[cell[string]](t, content)
+	givesRow(t, content, formatted{"2026-03-01T12:00:05Z"})
+}
+
+func TestPartitionFoldersInMaps(t *testing.T) {
+	const path = "V=9/city=Ulm/shop=" + nullPartition + "/f"
+	check := func(got, want any, err error) {
+		t.Helper()
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %v, %v; want %v", got, err, want)
+		}
+	}
+	content := plain(t, int64(1))
+	values, err := rowsAt[map[string]any](path, content)
+	check(values, []map[string]any{{"V": int64(1), "city": "Ulm", "shop": nil}}, err)
+	texts, err := rowsAt[map[string]string](path, content)
+	check(texts, []map[string]string{{"V": "1", "city": "Ulm", "shop": ""}}, err)
+	numbers, err := rowsAt[map[string]int](path, content)
+	check(numbers, []map[string]int{{"V": 1}}, err)
+	untyped, err := rowsAt[any](path, content)
+	check(untyped, []any{map[string]any{"V": int64(1)}}, err)
+}
+
 func TestShreddedVariant(t *testing.T) {
 	type row struct {
 		V any `parquet:"V,variant"`

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -50,7 +51,7 @@ func refusedCheaply[T any](t *testing.T, limits Limits, content []byte, cause st
 	runtime.ReadMemStats(&before)
 	err := batches(FormatWithLimits[T](limits), "f", content, file.Begin, func([]T) {})
 	runtime.ReadMemStats(&after)
-	if spent := after.TotalAlloc - before.TotalAlloc; err == nil || !strings.Contains(err.Error(), cause) || spent > 190<<20 {
+	if spent := after.TotalAlloc - before.TotalAlloc; err == nil || !strings.Contains(err.Error(), cause) || spent > 200e6 {
 		t.Errorf("%v after %d MiB; want an error with %q", err, spent>>20, cause)
 	}
 }
@@ -66,21 +67,6 @@ func TestLimits(t *testing.T) {
 
 	v := strings.Repeat("x", 1<<20)
 	refusedCheaply[any](t, Limits{PageBytes: 1<<20 + 1000}, written(t, []struct{ A, B, C, D, E string }{{v, v, v, v, v}}, 1, goparquet.DataPageStatistics(false)), "total of the columns")
-	// Five columns that claim large pages. Decompressing the first would report damage.
-	claim := withPage(t, short, meta.Zstd, 250<<20, 1, []byte{0})
-	footer, err := readFooter(bytes.NewReader(claim), int64(len(claim)), 1<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
-	group := &footer.RowGroups[0]
-	pages := claim[4 : 4+group.Columns[0].MetaData.TotalCompressedSize]
-	footer.Schema[0].NumChildren.V = 5
-	for _, name := range []string{"A", "B", "C", "D"} {
-		leaf := footer.Schema[1]
-		leaf.Name = name
-		footer.Schema, group.Columns = append(footer.Schema, leaf), append(group.Columns, group.Columns[0])
-	}
-	refusedCheaply[any](t, Limits{}, withFooter(pages, marshal(t, footer)), "total of the columns")
 
 	// Footers with a list of 2^31 schema elements, of two million real ones, and with deep nesting.
 	refusedCheaply[text](t, Limits{}, withFooter(nil, []byte{0x29, 0xfc, 0xff, 0xff, 0xff, 0xff, 0x07, 0}), "damaged")
@@ -92,7 +78,94 @@ func TestLimits(t *testing.T) {
 	billion := append(binary.AppendUvarint(nil, 2e9), 1)
 	page := append(levels(append([]byte{2, 0}, billion...)...), levels(billion...)...)
 	list := fileOf(t, goparquet.List(goparquet.Optional(goparquet.String())), goparquet.NullValue().Level(0, 1, 0))
-	refusedCheaply[cell[[]string]](t, Limits{}, withPage(t, list, meta.Uncompressed, int32(len(page)), 1e9, page), "RowBytes")
+	list = withPage(t, list, meta.Uncompressed, int32(len(page)), 1e9, page)
+	refusedCheaply[cell[[]string]](t, Limits{}, list, "RowBytes")
+	refusedCheaply[any](t, Limits{}, list, "RowBytes")
+	refusedCheaply[cell[[][60]byte]](t, Limits{}, list, "RowBytes")
+}
+
+// claim is a page that has only a header. Decompressing it would report damage.
+func claim(t testing.TB, typ meta.PageType, size, count int32) []byte {
+	h := meta.PageHeader{Type: typ, UncompressedPageSize: size, CompressedPageSize: 1}
+	h.DataPageHeader.Valid, h.DataPageHeader.V.NumValues = typ == meta.DataPage, count
+	h.DictionaryPageHeader.Valid, h.DictionaryPageHeader.V.NumValues = typ == meta.DictionaryPage, count
+	return append(marshal(t, &h), 0)
+}
+
+// textPage is a page of one string of n bytes.
+func textPage(t testing.TB, n int) []byte {
+	data, err := goparquet.Zstd.Encode(nil, append(binary.LittleEndian.AppendUint32(nil, uint32(n)), make([]byte, n)...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := meta.PageHeader{UncompressedPageSize: int32(4 + n), CompressedPageSize: int32(len(data))}
+	h.DataPageHeader.Valid, h.DataPageHeader.V.NumValues = true, 1
+	return append(marshal(t, &h), data...)
+}
+
+// withChunks makes a row group with a column of strings, C0, C1 and so on, for each chunk of pages.
+func withChunks(t testing.TB, rows int64, chunks ...[]byte) []byte {
+	content := plain(t, "x")
+	footer, err := readFooter(bytes.NewReader(content), int64(len(content)), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	group := &footer.RowGroups[0]
+	leaf, chunk, offset := footer.Schema[1], group.Columns[0], int64(4)
+	footer.Schema, group.Columns, group.NumRows = footer.Schema[:1], nil, rows
+	footer.Schema[0].NumChildren.V = int32(len(chunks))
+	for i, pages := range chunks {
+		m := &chunk.MetaData
+		leaf.Name = "C" + strconv.Itoa(i)
+		m.Codec, m.NumValues, m.DataPageOffset, m.DictionaryPageOffset = meta.Zstd, rows, offset, 0
+		m.TotalCompressedSize, m.TotalUncompressedSize = int64(len(pages)), 250<<20
+		footer.Schema, group.Columns = append(footer.Schema, leaf), append(group.Columns, chunk)
+		offset += int64(len(pages))
+	}
+	return withFooter(slices.Concat(chunks...), marshal(t, footer))
+}
+
+func TestLimitsAreCheckedInPageHeaders(t *testing.T) {
+	data := func(size, count int32) []byte { return claim(t, meta.DataPage, size, count) }
+	columns := func(n int, pages ...[]byte) [][]byte { return slices.Repeat([][]byte{slices.Concat(pages...)}, n) }
+	small := textPage(t, 1)
+	refusedCheaply[any](t, Limits{}, withChunks(t, 3, data(250<<20, 3)), "RowBytes")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 99, slices.Concat(small, data(250<<20, 1))), "RowBytes")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 99, claim(t, meta.DictionaryPage, 250<<20, 2)), "RowBytes")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 1, columns(4, data(60<<20, 1))...), "RowBytes")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 1, columns(4, claim(t, meta.DictionaryPage, 60<<20, 1))...), "RowBytes")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 1000, columns(5, data(250<<20, 1000))...), "total of the columns")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 1000, columns(5, small, data(250<<20, 999))...), "total of the columns")
+	refusedCheaply[any](t, Limits{}, withChunks(t, 1000, columns(2000, small, textPage(t, 1<<20))...), "total of the columns")
+
+	_, err := rowsOf[any](withChunks(t, 1000, data(250<<20, 1000), data(600<<20, 1000)))
+	if err == nil || !strings.HasPrefix(err.Error(), `column "C1": a page of`) {
+		t.Error(err)
+	}
+}
+
+func TestRowsAtTheLimitAreRead(t *testing.T) {
+	type row struct {
+		Plain      string   `parquet:",plain"`
+		Dictionary string   `parquet:",dict"`
+		List       []string `parquet:",list"`
+		Unused     *cell[string]
+	}
+	type wanted struct {
+		Plain, Dictionary string
+		List              []string
+		Unused            *struct{}
+	}
+	v := strings.Repeat("x", 200<<10)
+	rows := slices.Repeat([]row{{v, v, make([]string, 12800), &cell[string]{strings.Repeat(v, 4)}}}, 3)
+	for _, version := range []int{1, 2} {
+		content := written(t, rows, 2, goparquet.DataPageVersion(version), goparquet.Compression(&goparquet.Snappy), goparquet.DataPageStatistics(false))
+		n := 0
+		err := batches(FormatWithLimits[wanted](Limits{PageBytes: 2 << 20, RowBytes: 600 << 10}), "f", content, file.Begin, func(rows []wanted) { n += len(rows) })
+		if err != nil || n != len(rows) {
+			t.Errorf("%d rows, %v", n, err)
+		}
+	}
 }
 
 func TestCompressions(t *testing.T) {

@@ -18,15 +18,20 @@ type input struct {
 	size      int64
 	readBytes int // the least that is worth a read
 	pageLimit int64
+	rowLimit  int64
 	held      int64
+	preview   preview
 }
 
 // hold accounts for memory that is about to be allocated, or freed if n is negative.
 func (in *input) hold(n int) error {
-	if in.held += int64(n); n > 0 {
-		return in.checkTotal(in.held)
+	if in.held += int64(n); n <= 0 {
+		return nil
 	}
-	return nil
+	if err := in.preview.beforeAllocating(in, n); err != nil {
+		return err
+	}
+	return in.checkTotal(in.held)
 }
 
 func (in *input) checkTotal(bytes int64) error {
@@ -125,29 +130,41 @@ func (p *pages) peekHeader() (*meta.PageHeader, int, error) {
 	}
 }
 
-// next returns a page. Its bytes are valid until the next call.
-func (p *pages) next() (*meta.PageHeader, []byte, error) {
+// header consumes the header of the next page and checks its sizes.
+func (p *pages) header() (*meta.PageHeader, error) {
 	h, length, err := p.peekHeader()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	p.unread = p.unread[length:]
-	stored := int(h.CompressedPageSize)
-	if stored < 0 || h.UncompressedPageSize < 0 || int64(stored) > p.remaining() {
-		return nil, nil, damaged("a page does not fit its column")
+	if h.CompressedPageSize < 0 || h.UncompressedPageSize < 0 || int64(h.CompressedPageSize) > p.remaining() {
+		return nil, damaged("a page does not fit its column")
 	}
 	if size := max(h.CompressedPageSize, h.UncompressedPageSize); int64(size) > p.pageLimit {
-		return nil, nil, overLimit(fmt.Sprintf("a page of %d bytes", size), p.pageLimit, "PageBytes")
+		return nil, overLimit(fmt.Sprintf("a page of %d bytes", size), p.pageLimit, "PageBytes")
 	}
+	return h, nil
+}
+
+// skip passes n bytes, which must remain, without reading them.
+func (p *pages) skip(n int) {
+	buffered := min(n, len(p.unread))
+	p.unread = p.unread[buffered:]
+	p.offset += int64(n - buffered)
+}
+
+// content returns the bytes that follow a header. They are valid until the next read.
+func (p *pages) content(h *meta.PageHeader) ([]byte, error) {
+	stored := int(h.CompressedPageSize)
 	if err := p.fill(stored); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	data := p.unread[:stored:stored]
 	p.unread = p.unread[stored:]
 	if h.CRC != 0 && uint32(h.CRC) != crc32.ChecksumIEEE(data) {
-		return nil, nil, damaged("the checksum of a page is wrong")
+		return nil, damaged("the checksum of a page is wrong")
 	}
-	return h, data, nil
+	return data, nil
 }
 
 // expand decompresses data of the given size into buffer, which it may replace.

@@ -18,6 +18,7 @@ import (
 // column takes its value from a folder such as day=2026-03-01 in the file's
 // path. Failing that it keeps its zero value, with a warning unless it is a
 // pointer or has the tag option "optional". It is an error if no field matches.
+// A map of strings or of any has an entry for each such folder that is no column.
 //
 // Values are converted by the column's logical type; a null is the zero value.
 // A column or value that does not fit its field fails the job, as does a file

@@ -65,6 +65,18 @@ func (p partitions) fill(fields []structField) (steps []step, missing []structFi
 	return steps, missing, nil
 }
 
+// text returns a decoder that gives every row the value of folder i as t, a string or any.
+func (p partitions) text(i int, t reflect.Type) decoder {
+	value := reflect.Zero(t)
+	if p.values[i] != nullPartition {
+		value = reflect.ValueOf(p.values[i]).Convert(t)
+	}
+	return func(dst reflect.Value) error {
+		dst.Set(value)
+		return nil
+	}
+}
+
 // constant returns a decoder that gives every row the value of text.
 func constant(t reflect.Type, tag tag, text []byte) (decoder, error) {
 	if t.Kind() == reflect.Pointer {

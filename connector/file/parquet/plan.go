@@ -17,7 +17,7 @@ type plan struct {
 	input      *input
 	warn       func(string)
 	partitions partitions
-	rowLimit   int64
+	untyped    bool            // the rows are of type any
 	generic    *goparquet.File // opened only for variants
 
 	row      decoder
@@ -41,14 +41,14 @@ func (p *plan) readRow(dst reflect.Value) error {
 
 // spend accounts for memory that the row is about to take.
 func (p *plan) spend(n *node, bytes int) error {
-	if p.rowBytes += int64(bytes); p.rowBytes > p.rowLimit {
+	if p.rowBytes += int64(bytes); p.rowBytes > p.input.rowLimit {
 		return p.rowTooLarge(n)
 	}
 	return nil
 }
 
 func (p *plan) rowTooLarge(n *node) error {
-	return n.wrap(overLimit("the row", p.rowLimit, "RowBytes"))
+	return n.wrap(overLimit("the row", p.input.rowLimit, "RowBytes"))
 }
 
 func mismatch(n *node, t reflect.Type) error {
@@ -193,7 +193,11 @@ func (p *plan) presence(n *node) (decoder, error) {
 		return nil, leaf.wrap(errors.New("it is a group without columns"))
 	}
 	c, err := p.openColumn(leaf)
-	return func(reflect.Value) error { return leaf.wrap(c.skip(n.rep)) }, err
+	if err != nil {
+		return nil, err
+	}
+	c.skipped = true
+	return func(reflect.Value) error { return leaf.wrap(c.skip(n.rep)) }, nil
 }
 
 func (p *plan) leaf(n *node, t reflect.Type, tag tag) (decoder, error) {

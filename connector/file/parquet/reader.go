@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -59,11 +60,11 @@ func (r *reader[T]) open(p *file.Part, limits Limits) error {
 	if len(r.groups) == 0 {
 		return nil
 	}
-	in := &input{file: r.file, size: p.Size, readBytes: localReadBytes, pageLimit: limits.PageBytes}
+	in := &input{file: r.file, size: p.Size, readBytes: localReadBytes, pageLimit: limits.PageBytes, rowLimit: limits.RowBytes}
 	if b, ok := r.file.(interface{ BlockSize() int }); ok { // each read is a request
 		in.readBytes = b.BlockSize()
 	}
-	r.plan = &plan{input: in, rowLimit: limits.RowBytes, warn: p.Warn, partitions: partitionsOf(p.Path)}
+	r.plan = &plan{input: in, warn: p.Warn, partitions: partitionsOf(p.Path), untyped: isAny(reflect.TypeFor[T]())}
 	r.plan.row, err = r.plan.value(root, reflect.TypeFor[T](), tag{})
 	return err
 }
@@ -89,6 +90,7 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 		return io.EOF
 	}
 	err := guard(func() error { return r.read(into, n) })
+	err = cmp.Or(r.plan.input.preview.refusal, err)
 	into.Vals = into.Vals[:len(into.Ends)] // without a row that failed
 	into.End = r.at
 	if err == nil && len(r.groups) == 0 {
@@ -133,6 +135,7 @@ func (r *reader[T]) read(into *splitreader.Batch[T], n int) error {
 // startGroup positions the columns at the next row. It checks the total of their first
 // pages before it decompresses one.
 func (r *reader[T]) startGroup(g group) error {
+	r.plan.input.preview = newPreview(g.RowGroup, r.plan.columns)
 	var total int64
 	for _, c := range r.plan.columns {
 		size, err := c.start(g.RowGroup)
