@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // payloadDecoder decodes what was written with one schema, or says why it cannot.
@@ -51,9 +52,11 @@ func (f *framing[T]) fetchDecoder(by caller, id uint32) error {
 	if u, ok := f.unknown[id]; ok && f.registry.now().Before(u.until) {
 		return u.err
 	}
+	log := health.Logger(by.context())
+	warn := func(warning string) { log.Warn(warning, "schema", id) }
 	var d payloadDecoder[T]
 	err := f.registry.call(by, "fetching a schema from the schema registry", func(ctx context.Context) (err error) {
-		d, err = f.requestDecoder(ctx, id)
+		d, err = f.requestDecoder(ctx, id, warn)
 		return err
 	})
 	switch {
@@ -69,7 +72,7 @@ func (f *framing[T]) fetchDecoder(by caller, id uint32) error {
 	return err
 }
 
-func (f *framing[T]) requestDecoder(ctx context.Context, id uint32) (d payloadDecoder[T], err error) {
+func (f *framing[T]) requestDecoder(ctx context.Context, id uint32, warn func(string)) (d payloadDecoder[T], err error) {
 	r, what := f.registry, fmt.Sprintf("get schema %d", id)
 	s, err := r.client.SchemaByID(ctx, int(id))
 	switch {
@@ -87,7 +90,7 @@ func (f *framing[T]) requestDecoder(ctx context.Context, id uint32) (d payloadDe
 			return d, err
 		}
 	}
-	if d.decode, err = f.encoding.Decoder(s.Schema, imports); errors.Is(err, payload.ErrSchema) {
+	if d.decode, err = f.encoding.Decoder(s.Schema, imports, warn); errors.Is(err, payload.ErrSchema) {
 		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
 	} else if err != nil {
 		d.err = fmt.Errorf("schema %d of the registry: %w", id, err)

@@ -42,7 +42,7 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 			}
 			return &payload.Schema{Text: text}, nil
 		},
-		Decoder: func(writer string, _ []string) (func([]byte) (T, error), error) {
+		Decoder: func(writer string, _ []string, _ func(string)) (func([]byte) (T, error), error) {
 			return plain.Decode, checkProperties(writer, t)
 		},
 	}, opts...)

@@ -3,12 +3,9 @@ package protoschema
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"github.com/weirstream/weir/internal/printable"
 )
 
 // The message indexes follow the schema id. They are the path from the file to the
@@ -43,33 +40,29 @@ var errIndexes = errors.New("the message indexes after the schema id name no mes
 //
 // A descriptor has a nested message for the entries of each map, which .proto text lacks.
 // Some producers count these and some do not. The form of the schema does not show which,
-// because registries convert it and producers share ids. So find counts both ways, and
-// returns an error if they name different messages.
-func (m *message) find(src []byte) (*message, int, error) {
+// because registries convert it and producers share ids. So find counts both ways. If they
+// name different messages, found is the one with entries counted and rival is the other.
+func (m *message) find(src []byte) (found, rival *message, size int, err error) {
 	count, size := binary.Varint(src)
 	if size <= 0 || count < 0 || len(m.nested) == 0 {
-		return nil, 0, errIndexes
+		return nil, nil, 0, errIndexes
 	}
 	if count == 0 {
-		return m.nested[0], size, nil
+		return m.nested[0], nil, size, nil
 	}
 	withEntries, withoutEntries := m, m
 	for range count {
 		index, n := binary.Varint(src[size:])
 		withEntries, withoutEntries = withEntries.child(index, true), withoutEntries.child(index, false)
 		if n <= 0 || withEntries == nil && withoutEntries == nil {
-			return nil, 0, errIndexes
+			return nil, nil, 0, errIndexes
 		}
 		size += n
 	}
-	switch {
-	case withEntries == nil:
-		return withoutEntries, size, nil
-	case withoutEntries == nil || withoutEntries == withEntries:
-		return withEntries, size, nil
+	if withEntries == nil || withEntries == withoutEntries {
+		return withoutEntries, nil, size, nil
 	}
-	return nil, 0, fmt.Errorf("the message indexes are ambiguous: they name %s if the producer counts map entries and %s if it does not; declare the record's message at the top level of its file",
-		printable.Excerpt(withEntries.name), printable.Excerpt(withoutEntries.name))
+	return withEntries, withoutEntries, size, nil
 }
 
 // child returns the nested message at an index. It returns nil if m is nil, if there is

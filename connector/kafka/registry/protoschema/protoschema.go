@@ -28,8 +28,9 @@ import (
 // Reading fetches each schema once, with its references. A record is undecodable if it
 // has an Avro or JSON schema, if its message has another full name, if a field number
 // has a type there that the example cannot read without loss, or if two of its fields
-// newly share a oneof. So is a nested message whose indexes name one message if map
-// entries are counted and another if they are not.
+// newly share a oneof. The indexes of a nested message can name one message if map entries
+// are counted and another if they are not. The fields in the record then decide, with one
+// warning in the job's log. If they fit both, only the former message can be read.
 //
 // Writing needs registry.Subject. The first value registers the file of the message
 // there, and each file that it imports under its path as the subject, except those in
@@ -52,18 +53,22 @@ func New[M proto.Message](r *registry.Registry, example M, opts ...registry.Opti
 			}
 			return schemaOf(descriptor.ParentFile(), map[string]*payload.Schema{})
 		},
-		Decoder: func(writer string, imports []string) (func([]byte) (M, error), error) {
+		Decoder: func(writer string, imports []string, warn func(string)) (func([]byte) (M, error), error) {
 			w, err := parseWriter(writer, imports, descriptor)
 			if err != nil {
 				return nil, err
 			}
+			w.warn = warn
 			return func(src []byte) (M, error) { return decode(w, plain, src) }, nil
 		},
 	}, opts...)
 }
 
 func decode[M proto.Message](w *writerSchema, plain codec.Codec[M], src []byte) (v M, err error) {
-	m, size, err := w.root.find(src)
+	m, rival, size, err := w.root.find(src)
+	if rival != nil {
+		m, err = w.choose(m, rival, src[size:])
+	}
 	if err != nil {
 		return v, err
 	}

@@ -31,6 +31,7 @@ var shop = prototest.Files{
 		message Order {
 			string id = 1; base.Money total = 2; google.protobuf.Timestamp at = 3; map<string, int32> tags = 4; repeated Line lines = 5;
 			message Line { string sku = 1; optional sint32 count = 2; }
+			message Note { string text = 1; sint32 rank = 2; }
 		}
 		message Refund { string id = 1; }`,
 }
@@ -39,6 +40,7 @@ var shop = prototest.Files{
 var samples = map[string]struct{ content, indexes string }{
 	"shop.Order":      {`id: "ä" total { cents: -5 currency: CHF } at { seconds: 1709296200 } tags { key: "a" value: 1 } lines { sku: "s" }`, "\x00"},
 	"shop.Refund":     {`id: "r"`, "\x02\x02"},
+	"shop.Order.Note": {`text: "t"`, "\x04\x00\x04"},
 	"shop.Order.Line": {`sku: "s" count: -2`, "\x04\x00\x02"},
 }
 
@@ -146,26 +148,6 @@ func TestRoundTrips(t *testing.T) {
 func TestIndexCountedWithoutMapEntries(t *testing.T) {
 	s, want := newFake(t), sample(t, "shop.Order.Line")
 	wantRead(t, s.URL(), record(t, registerText(t, s.URL(), ""), "\x04\x00\x00", want), want)
-}
-
-func TestAmbiguousIndexes(t *testing.T) {
-	const text = `syntax = "proto3"; message Outer { map<string, string> m = 1; message A { int32 n = 1; } message B { int32 n = 1; } }`
-	s, files := newFake(t), prototest.Files{"m.proto": text}
-	a, b := files.Message(t, "m.proto", "Outer.A", "n: 1"), files.Message(t, "m.proto", "Outer.B", "n: 2")
-	serialized, err := schemaOf(a.Descriptor().ParentFile(), map[string]*payload.Schema{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, schema := range []string{text, serialized.Text} {
-		id := i + 1
-		s.SeedSchema(fmt.Sprint("m", id), 1, id, sr.Schema{Schema: schema, Type: sr.TypeProtobuf})
-		for _, reader := range []*dynamicpb.Message{a, b} {
-			_, err := newCodec(t, s.URL(), reader).Decode(record(t, id, "\x04\x00\x02", b))
-			wantError(t, err, ofRecord, "ambiguous")
-		}
-		wantRead(t, s.URL(), record(t, id, "\x04\x00\x00", a), a)
-		wantRead(t, s.URL(), record(t, id, "\x04\x00\x04", b), b)
-	}
 }
 
 func TestOneofsAndMaps(t *testing.T) {
@@ -282,7 +264,10 @@ func FuzzWriterSchema(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if m, size, err := w.root.find(src); err == nil && (m == nil || size < 1 || size > len(src)) {
+		for _, fields := range w.shape.Types {
+			fields.Describe(src)
+		}
+		if m, _, size, err := w.root.find(src); err == nil && (m == nil || size < 1 || size > len(src)) {
 			t.Errorf("found %v in %d of %d bytes", m, size, len(src))
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/protoshape"
 )
 
@@ -22,6 +24,10 @@ type writerSchema struct {
 	reader protoreflect.MessageDescriptor
 	// mismatch says why the schema's message of the reader's name cannot be read, or is nil.
 	mismatch error
+	shape    protoshape.Shape
+
+	warn   func(string)
+	warned sync.Once
 }
 
 // check returns an error unless the reader can read a message of the schema.
@@ -30,6 +36,32 @@ func (w *writerSchema) check(m *message) error {
 		return w.mismatch
 	}
 	return protoshape.Shape{Message: m.name}.ReadableAs(w.reader)
+}
+
+// choose returns which of two messages at the same indexes a record is. It is the one with
+// map entries counted, as Weir and other producers that work from descriptors count them,
+// unless only the other has the fields of the content. That is evidence but no proof, so
+// the first such record that is read gives a warning.
+func (w *writerSchema) choose(counted, uncounted *message, content []byte) (*message, error) {
+	fitsCounted, fitsUncounted := w.shape.Types[counted.name].Describe(content), w.shape.Types[uncounted.name].Describe(content)
+	ambiguity := func() string {
+		return fmt.Sprintf("the message indexes are ambiguous: they name %s if the producer counts map entries and %s if it does not",
+			printable.Excerpt(counted.name), printable.Excerpt(uncounted.name))
+	}
+	const remedy = "declare the record's message at the top level of its file"
+	chosen, wanted := counted, string(w.reader.FullName())
+	switch {
+	case fitsUncounted && !fitsCounted:
+		chosen = uncounted
+	case fitsUncounted == fitsCounted && uncounted.name == wanted:
+		return nil, fmt.Errorf("%s, and the record's fields do not show which; %s", ambiguity(), remedy)
+	}
+	if chosen.name == wanted {
+		w.warned.Do(func() {
+			w.warn(fmt.Sprintf("%s; records are read as %s unless their fields show otherwise; to be certain, %s", ambiguity(), wanted, remedy))
+		})
+	}
+	return chosen, nil
 }
 
 func parseWriter(text string, imports []string, reader protoreflect.MessageDescriptor) (*writerSchema, error) {
@@ -42,7 +74,8 @@ func parseWriter(text string, imports []string, reader protoreflect.MessageDescr
 		}
 		w.root = d.add(file.GetPackage(), file.GetMessageType(), file.GetEnumType())
 	}
-	w.mismatch = d.shape(string(reader.FullName())).ReadableAs(reader)
+	w.shape = d.shape(string(reader.FullName()))
+	w.mismatch = w.shape.ReadableAs(reader)
 	return w, nil
 }
 

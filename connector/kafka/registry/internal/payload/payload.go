@@ -22,8 +22,9 @@ type Encoding[T any] struct {
 	// It is called only for a codec that has a subject or a text.
 	Schema func(text string) (*Schema, error)
 	Append func(dst []byte, v T) ([]byte, error)
-	// Decoder returns the function that decodes what was written with a schema.
-	Decoder func(writer string, imports []string) (func(src []byte) (T, error), error)
+	// Decoder returns the function that decodes what was written with a schema. That
+	// function may call warn, which writes to the log of the job.
+	Decoder func(writer string, imports []string, warn func(string)) (func(src []byte) (T, error), error)
 	// NeedsImports is true if Decoder must be given the schemas that the writer's schema
 	// refers to, directly or not.
 	NeedsImports bool
