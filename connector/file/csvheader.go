@@ -59,7 +59,8 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 		if len(line) > 0 && !s.isComment(line) {
 			h := s.bestHeader(fields, plausible(separators, line))
 			if h.err == nil {
-				return s.acceptHeader(fields, separators, h, titles > 0), nil
+				h = s.acceptHeader(fields, separators, h, titles > 0)
+				return h, h.err
 			}
 			if titles++; titles == 1 || h.matched > best.matched {
 				best = h
@@ -76,12 +77,12 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 
 // acceptHeader consumes all up to the end of the header. A title can contain the names of the
 // required fields, so h may be one. It is taken for a title only if the next line matches more
-// fields and has more names.
+// fields and has more names. Any other early row that could be the header causes a warning.
 func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header, titled bool) header {
 	filled := len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
-	for rows, lines, offset := 0, 0, h.end; h.matched < len(fields) && lines < maxTitleLines && offset < maxTitleBytes; lines++ {
-		later, found := s.betterHeader(fields, separators, offset, h.matched)
-		if found && rows == 0 && later.count > filled {
+	for rows, lines, offset := 0, 0, h.end; lines < maxTitleLines && offset < maxTitleBytes; lines++ {
+		later, found := s.otherHeader(fields, separators, offset, h.matched)
+		if found && rows == 0 && later.matched > h.matched && later.count > filled {
 			h, titled = later, true
 			break
 		}
@@ -104,17 +105,19 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 	return h
 }
 
-// betterHeader reads the line at an offset as a header that matches more than matched fields.
+// otherHeader reads the line at an offset as a header that matches at least matched fields.
 // If several separators give such a header, it returns the one that matches most fields.
-func (s *csvScanner) betterHeader(fields []column, separators [][]byte, offset, matched int) (best header, found bool) {
+// The header has an error if it is ambiguous.
+func (s *csvScanner) otherHeader(fields []column, separators [][]byte, offset, matched int) (best header, found bool) {
 	for _, comma := range separators {
 		s.comma, s.spaced = comma, s.isSpaced(fields, comma, offset)
-		if s.scanTentatively(offset) != nil || s.count <= matched || s.count > s.config.maxColumns {
+		if s.scanTentatively(offset) != nil || s.count < matched || s.count > s.config.maxColumns {
 			continue
 		}
 		h := header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
-		if h.match(fields) == nil && h.matched > matched {
-			best, found, matched = h, true, h.matched
+		h.err = h.match(fields)
+		if (h.err == nil || h.matched == len(fields)) && h.matched >= matched {
+			best, found, matched = h, true, h.matched+1
 		}
 	}
 	return best, found

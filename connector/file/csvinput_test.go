@@ -57,6 +57,7 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 	want(t, read(t, source(CSV[partly](), "Customer\n\"customer\", \"amount\"\n\"Anna\", 12\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer,,\ncustomer,amount,size 5\"\nAnna,12,x\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer\ncustomer;amount;\"a \"b\" c\"\nAnna;12;x\n")), partly{"Anna", 12})
+	wantError(t, fails(t, source(CSV[partly](), "Customer,,\ncustomer,amount,amount\nAnna,12,13\n")), "two columns")
 	type noted struct {
 		Customer string
 		Note     string `csv:"note,optional"`
@@ -106,10 +107,11 @@ func TestCSVWarnings(t *testing.T) {
 
 func TestCSVWarnsOfAmbiguousInput(t *testing.T) {
 	for warning, src := range map[string]*Files[pair]{
-		"stray quote":       source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
-		"drops the spaces":  source(CSV[pair](), "A,B \n1,2 \n"),
-		"another separator": source(CSV[pair](NoHeader()), "a|b,1\nc|d,2\ne|f\n"),
-		"set file.Comma":    source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),
+		"stray quote":           source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
+		"drops the spaces":      source(CSV[pair](), "A,B \n1,2 \n"),
+		"another separator":     source(CSV[pair](NoHeader()), "a|b,1\nc|d,2\ne|f\n"),
+		"looks like the header": source(CSV[pair](), "A,B,\nid,a,b\n1,2,3\n"),
+		"set file.Comma":        source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),
 	} {
 		var log bytes.Buffer
 		start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
