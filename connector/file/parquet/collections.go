@@ -144,14 +144,19 @@ func (p *plan) structAsMap(n *node, t reflect.Type, tag tag) (decoder, error) {
 	}
 	names, decoders := make([]reflect.Value, len(n.children)), make([]decoder, len(n.children))
 	seen := map[string]bool{}
+	valueTag := tag.of("parquet-value")
 	for i, child := range n.children {
 		if seen[child.name] {
 			return nil, child.wrap(errors.New("two columns have this name; rename one of them"))
 		}
 		seen[child.name] = true
 		names[i] = reflect.ValueOf(child.name).Convert(t.Key())
+		childTag := valueTag
+		if n.parent == nil && child.kind == kindTimestamp && t.Elem().Kind() == reflect.String {
+			childTag.options = "timestamp" // A row has no tag with which to ask for RFC 3339.
+		}
 		var err error
-		if decoders[i], err = p.field(child, t.Elem(), tag.of("parquet-value")); err != nil {
+		if decoders[i], err = p.field(child, t.Elem(), childTag); err != nil {
 			return nil, err
 		}
 	}

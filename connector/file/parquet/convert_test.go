@@ -347,6 +347,7 @@ func TestTimestampAsText(t *testing.T) {
 	content := one(t, goparquet.Timestamp(goparquet.Microsecond), noon.UnixMicro())
 	likeLibrary[cell[string]](t, content)
 	givesRow(t, content, formatted{"2026-03-01T12:00:05Z"})
+	givesRow(t, content, map[string]string{"V": "2026-03-01T12:00:05Z"})
 }
 
 func TestPartitionFoldersInMaps(t *testing.T) {
