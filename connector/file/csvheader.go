@@ -81,12 +81,13 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header, titled bool) header {
 	filled := len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
 	for rows, lines, offset := 0, 0, h.end; lines < maxTitleLines && offset < maxTitleBytes; lines++ {
-		later, found := s.otherHeader(fields, separators, offset, h.matched)
-		if found && rows == 0 && later.matched > h.matched && later.count > filled {
-			h, titled = later, true
+		later := s.rivalHeader(fields, separators, offset)
+		wider := rows == 0 && later.count > filled
+		if wider && later.complete && later.named > h.matched {
+			h, titled = later.header, true
 			break
 		}
-		if found {
+		if later.named >= h.matched || wider && later.named > 0 {
 			s.part.Warn("file source reads a row of a CSV file as a record although it looks like the header; if it is, remove the lines above it")
 			break
 		}
@@ -105,22 +106,50 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 	return h
 }
 
-// otherHeader reads the line at an offset as a header that matches at least matched fields.
-// If several separators give such a header, it returns the one that matches most fields.
-// The header has an error if it is ambiguous.
-func (s *csvScanner) otherHeader(fields []column, separators [][]byte, offset, matched int) (best header, found bool) {
-	for _, comma := range separators {
+// rival is a row below the header, read as if it were the header.
+type rival struct {
+	header
+	// named is the number of fields that have a column, even if the match is ambiguous.
+	named int
+	// complete is true if all required fields are among them.
+	complete bool
+}
+
+// rivalHeader reads the line at an offset with the separator that names most fields. It
+// returns the zero rival if the line names no field.
+func (s *csvScanner) rivalHeader(fields []column, separators [][]byte, offset int) (best rival) {
+	line, err := s.peekLineAt(offset)
+	if err != nil {
+		return best // The error recurs when the record is read.
+	}
+	for _, comma := range plausible(separators, line) {
 		s.comma, s.spaced = comma, s.isSpaced(fields, comma, offset)
-		if s.scanTentatively(offset) != nil || s.count < matched || s.count > s.config.maxColumns {
+		if s.scanTentatively(offset) != nil || s.count > s.config.maxColumns {
 			continue
 		}
-		h := header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}
-		h.err = h.match(fields)
-		if (h.err == nil || h.matched == len(fields)) && h.matched >= matched {
-			best, found, matched = h, true, h.matched+1
+		r := rival{header: header{comma: s.comma, spaced: s.spaced, names: slices.Clone(s.fields), count: s.count, end: s.end}, complete: true}
+		r.err = r.match(fields)
+		for i, f := range fields {
+			if r.hasColumn(i, f) {
+				r.named++
+			} else if !f.optional {
+				r.complete = false
+			}
+		}
+		if r.named > best.named {
+			best = r
 		}
 	}
-	return best, found
+	return best
+}
+
+// hasColumn reports whether the field with index i has at least one column, after match.
+func (h *header) hasColumn(i int, f column) bool {
+	if h.found != nil {
+		return h.found[i] != columns.Missing
+	}
+	found, err := columns.Match([]columns.Field{f.Field}, h.names, "csv")
+	return err != nil || found[0] != columns.Missing
 }
 
 // scanTentatively is scan for a separator that may be wrong. With a wrong separator, a lazy
@@ -232,15 +261,21 @@ func plausible(separators [][]byte, firstLine []byte) [][]byte {
 func (s *csvScanner) bestHeader(fields []column, separators [][]byte) (best header) {
 	for i, comma := range separators {
 		h := s.tryHeader(fields, comma)
-		if h.count > s.config.maxColumns || h.err == nil && h.matched == len(fields) {
+		if h.count > s.config.maxColumns || h.err == nil && h.matched == len(fields) && !h.hasTab() {
 			return h
 		}
-		better := h.matched > best.matched || h.matched == best.matched && best.err != nil && h.count > best.count
+		better := h.matched > best.matched || h.matched == best.matched && (best.err != nil || best.hasTab()) && h.count > best.count
 		if i == 0 || h.err == nil && best.err != nil || (h.err == nil) == (best.err == nil) && better {
 			best = h
 		}
 	}
 	return best
+}
+
+// hasTab reports whether a matched name contains a tab. The match ignores white space, but
+// the tab may be the file's separator.
+func (h *header) hasTab() bool {
+	return slices.ContainsFunc(h.found, func(at int) bool { return at != columns.Missing && strings.Contains(h.names[at], "\t") })
 }
 
 func (s *csvScanner) tryHeader(fields []column, comma []byte) header {

@@ -58,6 +58,16 @@ func TestCSVAsPeopleSaveIt(t *testing.T) {
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer,,\ncustomer,amount,size 5\"\nAnna,12,x\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer\ncustomer;amount;\"a \"b\" c\"\nAnna;12;x\n")), partly{"Anna", 12})
 	wantError(t, fails(t, source(CSV[partly](), "Customer,,\ncustomer,amount,amount\nAnna,12,13\n")), "two columns")
+	want(t, read(t, source(CSV[partly](), ",customer,a,b\n0,Anna,amount,amount\n")), partly{"Anna", 0})
+	want(t, read(t, source(CSV[partly](), "\tcustomer\n0\tAnna\n")), partly{"Anna", 0})
+	want(t, read(t, source(CSV[value[string]](), "\tV\n0\tAnna\n")), value[string]{"Anna"})
+	for _, content := range []string{"Customer;;\nNr;Customer;Gr\xf6\xdfe\n", "Customer,,\nid,customer name,amount\n"} {
+		var log bytes.Buffer
+		start(t, source(CSV[partly](), content), 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+		if !strings.Contains(log.String(), "looks like the header") {
+			t.Errorf("%q: logged %s", content, &log)
+		}
+	}
 	type noted struct {
 		Customer string
 		Note     string `csv:"note,optional"`
