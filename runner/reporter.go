@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -86,10 +87,10 @@ func (r *reporter) sample() sample {
 func (s sample) dropped() string {
 	var parts []string
 	if s.late > 0 {
-		parts = append(parts, thousands(s.late)+" dropped as late")
+		parts = append(parts, humanize.Thousands(s.late)+" dropped as late")
 	}
 	if s.skipped > 0 {
-		parts = append(parts, thousands(s.skipped)+" skipped")
+		parts = append(parts, humanize.Thousands(s.skipped)+" skipped")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -124,7 +125,7 @@ func (r *reporter) progress() {
 // status is the line of text that progress shows.
 func status(c counts, s sample, in, out float64) string {
 	parts := []string{
-		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.State, thousands(s.in), perSecond(in), thousands(s.out), perSecond(out)),
+		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.State, humanize.Thousands(s.in), humanize.Rate(in), humanize.Thousands(s.out), humanize.Rate(out)),
 	}
 	for _, p := range s.problems {
 		parts = append(parts, strings.TrimPrefix(p.Operator+": ", ": ")+string(p.Kind))
@@ -133,13 +134,13 @@ func status(c counts, s sample, in, out float64) string {
 		parts = append(parts, dropped)
 	}
 	if c.Checkpoints > 0 {
-		parts = append(parts, fmt.Sprintf("%s, last %d took %s, %s", plural(c.Checkpoints, "checkpoint"), c.LastID, short(c.LastDuration), size(c.LastBytes)))
+		parts = append(parts, fmt.Sprintf("%s, last %d took %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), c.LastID, humanize.Duration(c.LastDuration), humanize.Size(c.LastBytes)))
 	}
 	if c.Failed > 0 {
-		parts = append(parts, plural(c.Failed, "failed checkpoint"))
+		parts = append(parts, humanize.Count(c.Failed, "failed checkpoint"))
 	}
 	if c.Restarts > 0 {
-		parts = append(parts, plural(c.Restarts, "restart"))
+		parts = append(parts, humanize.Count(c.Restarts, "restart"))
 	}
 	return strings.Join(parts, " | ")
 }
@@ -162,12 +163,12 @@ func (r *reporter) end(finishedBefore bool, err error) {
 	case c.State == suspended && c.Attempt == 0:
 		r.note("ended before it started the job; the same command starts it")
 	default:
-		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.State, short(now.at.Sub(r.began.at)),
-			plural(now.in, "record"), perSecond(in), thousands(now.out))
+		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.State, humanize.Duration(now.at.Sub(r.began.at)),
+			humanize.Count(now.in, "record"), humanize.Rate(in), humanize.Thousands(now.out))
 		if dropped := now.dropped(); dropped != "" {
 			text += ", " + dropped
 		}
-		text += fmt.Sprintf(", %s, %s", plural(c.Checkpoints, "checkpoint"), plural(c.Restarts, "restart"))
+		text += fmt.Sprintf(", %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), humanize.Count(c.Restarts, "restart"))
 		if c.State == suspended {
 			text += "; the same command goes on from here"
 		}

@@ -3,7 +3,6 @@ package runner
 import (
 	"bytes"
 	"errors"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -126,17 +125,6 @@ func TestTrackerEnds(t *testing.T) {
 		if got := tr.state(); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
-	}
-}
-
-func TestFormats(t *testing.T) {
-	got := []string{
-		thousands(0), thousands(999), thousands(1000), thousands(-1234567), perSecond(0.4), perSecond(9999), perSecond(81_300), perSecond(1_204_000),
-		size(999), size(1500), size(2_500_000), size(7_100_000_000), short(123456 * time.Microsecond), short(12345 * time.Millisecond), short(90 * time.Second), plural(1, "x"), plural(2, "x"),
-	}
-	want := "0 999 1,000 -1,234,567 0/s 9999/s 81.3 k/s 1.20 M/s 999 B 1.5 kB 2.5 MB 7.1 GB 123ms 12.3s 1m30s 1 x 2 xs"
-	if s := strings.Join(got, " "); s != want {
-		t.Errorf("got  %s\nwant %s", s, want)
 	}
 }
 

@@ -73,12 +73,12 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 // mark checks the mark beside the snapshot, if there is one: what does not name
 // the snapshot counts for nothing.
 func (v *verifier) mark() error {
-	b, err := v.s.blobs.Get(v.ctx, path.Join(v.s.dir, committedName))
+	b, err := v.s.blobs.Get(v.ctx, path.Join(v.s.dir, snapshot.MarkerName))
 	switch {
 	case errors.Is(err, storage.ErrNotFound):
 		return nil
-	case err == nil && !marks(b, v.s.meta):
-		v.wrong("%s is damaged, or that of another snapshot: it does not count, and what the snapshot has prepared counts as not committed", committedName)
+	case err == nil && !snapshot.IsMarkerOf(b, v.s.meta.Lineage, v.s.meta.Attempt, v.s.meta.ID):
+		v.wrong("%s is damaged, or that of another snapshot: it does not count, and what the snapshot has prepared counts as not committed", snapshot.MarkerName)
 	}
 	return err
 }

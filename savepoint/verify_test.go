@@ -83,7 +83,7 @@ func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
 	stored(t, from, 3, 4)
 	s, err := OpenIn(ctx, from, "saved")
 	must(t, err)
-	must(t, from.PutIfAbsent(ctx, "saved/"+committedName, fmt.Appendf(nil, `{"lineage": %q, "attempt": %d, "id": %d}`, s.meta.Lineage, s.meta.Attempt, s.meta.ID)))
+	must(t, from.PutIfAbsent(ctx, "saved/"+snapshot.MarkerName, fmt.Appendf(nil, `{"lineage": %q, "attempt": %d, "id": %d}`, s.meta.Lineage, s.meta.Attempt, s.meta.ID)))
 	for _, op := range []storagetest.Op{storagetest.Put, storagetest.PutIfAbsent} {
 		for i := range 4 {
 			to, fault := storagetest.NewFaulty(mem.New()), storagetest.Fault{Op: op, Skip: i / 2, After: i%2 == 0, Err: outage}
@@ -279,11 +279,11 @@ func TestVerifyReadsTheMark(t *testing.T) {
 	own := fmt.Sprintf("{\"lineage\": %q, \"attempt\": %d, \"id\": %d, \"time\": 5}\n", m.Lineage, m.Attempt, m.ID)
 	for mark, damaged := range map[string]bool{own: false, strings.Replace(own, `"id"`, `"ie"`, 1): true, own[:len(own)-3]: true, own + "x": true, "": true,
 		strings.Replace(own, m.Lineage, m.Lineage+"x", 1): true} {
-		must(t, blobs.Delete(t.Context(), "saved/"+committedName))
-		must(t, blobs.PutIfAbsent(t.Context(), "saved/"+committedName, []byte(mark)))
+		must(t, blobs.Delete(t.Context(), "saved/"+snapshot.MarkerName))
+		must(t, blobs.PutIfAbsent(t.Context(), "saved/"+snapshot.MarkerName, []byte(mark)))
 		r, err := VerifyIn(t.Context(), blobs, "saved", nil)
 		must(t, err)
-		if found := strings.Contains(strings.Join(r.Damage, "\n"), committedName); found != damaged || !damaged && len(r.Damage) > 0 {
+		if found := strings.Contains(strings.Join(r.Damage, "\n"), snapshot.MarkerName); found != damaged || !damaged && len(r.Damage) > 0 {
 			t.Errorf("with the mark %q: %q", mark, r.Damage)
 		}
 	}

@@ -3,7 +3,6 @@ package savepoint
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -168,36 +167,22 @@ func (w *Writer) settled(p *planned) error {
 	return fmt.Errorf("%w: %d committables. Start the job from the snapshot once, or take a savepoint of it, which is complete when they are committed", ErrCommittables, len(p.op.Committables))
 }
 
-// committedName is the mark beside a snapshot whose committables are all
-// committed: docs/format/ledger.md.
-const committedName = "_committed"
-
 // mark returns the mark of the snapshot, nil if it has none.
 func (w *Writer) mark(ctx context.Context) ([]byte, error) {
 	if w.from == nil {
 		return nil, nil
 	}
-	b, err := w.from.blobs.Get(ctx, path.Join(w.from.dir, committedName))
+	b, err := w.from.blobs.Get(ctx, path.Join(w.from.dir, snapshot.MarkerName))
 	if errors.Is(err, storage.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if !marks(b, w.from.meta) {
+	if !snapshot.IsMarkerOf(b, w.from.meta.Lineage, w.from.meta.Attempt, w.from.meta.ID) {
 		return nil, nil
 	}
 	return b, nil
-}
-
-// marks tells whether a mark is that of the snapshot: a paused process may have
-// left another one's.
-func marks(mark []byte, m *snapshot.Metadata) bool {
-	var is struct {
-		Lineage     string
-		Attempt, ID int64
-	}
-	return json.Unmarshal(mark, &is) == nil && is.Lineage == m.Lineage && is.Attempt == m.Attempt && is.ID == m.ID
 }
 
 // Write writes the savepoint into the directory dir, which must not hold a
@@ -260,7 +245,7 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 		return err
 	}
 	if mark != nil {
-		return blobs.PutIfAbsent(ctx, path.Join(dir, committedName), mark)
+		return blobs.PutIfAbsent(ctx, path.Join(dir, snapshot.MarkerName), mark)
 	}
 	return nil
 }
@@ -275,7 +260,7 @@ func retract(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.M
 	case err != nil:
 		return err
 	case there.Lineage == m.Lineage && there.Triggered == m.Triggered && slices.Equal(there.Files, m.Files):
-		names = []string{committedName, snapshot.MetadataName}
+		names = []string{snapshot.MarkerName, snapshot.MetadataName}
 	}
 	for _, f := range m.Files {
 		names = append(names, f.Name)

@@ -2,10 +2,10 @@ package stream
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/window"
 )
@@ -26,7 +26,7 @@ func newWindowDrops(c *stage.Context, lateConsumed bool) windowDrops {
 
 func (d windowDrops) describeLate(key any, ts, watermark int64) {
 	d.late.SetExample(describeRecord(key, ts), fmt.Sprintf("its windows had closed at the watermark %s; "+
-		"raise the bound of the watermark strategy, use stream.AllowedLateness, or keep such records with stream.LateTo and stream.SideOutput", formatMillis(watermark)))
+		"raise the bound of the watermark strategy, use stream.AllowedLateness, or keep such records with stream.LateTo and stream.SideOutput", humanize.EventTime(watermark)))
 }
 
 func (d windowDrops) describeGap(key any, ts int64) {
@@ -41,12 +41,10 @@ func (d windowDrops) describeLeftOut(key any, w window.Span) {
 func describeRecord(key any, ts int64) string {
 	at := "without event time"
 	if ts != connector.NoTimestamp {
-		at = "at " + formatMillis(ts)
+		at = "at " + humanize.EventTime(ts)
 	}
 	if key == (NoKey{}) {
 		return "a record " + at
 	}
 	return fmt.Sprintf("key %v %s", key, at)
 }
-
-func formatMillis(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

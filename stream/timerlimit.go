@@ -3,10 +3,10 @@ package stream
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/humanize"
 )
 
 // The default limit on endless timers is baseTimerLimit plus timerLimitPerKey for
@@ -99,7 +99,7 @@ func (g *timerGuard) check() error {
 		return nil
 	}
 	const raise = "or raise stream.TimerLimit if the timers do come to an end"
-	at := time.UnixMilli(g.firing).UTC().Format(time.RFC3339Nano)
+	at := humanize.EventTime(g.firing)
 	if g.horizon < math.MaxInt64 {
 		return connector.Fatal(fmt.Errorf("a timer keeps setting itself again after the end of the input: OnTimer has set more than %d further timers and has reached %s; "+
 			"set no further timer when ctx.Watermark() is watermark.End, %s", limit, at, raise))

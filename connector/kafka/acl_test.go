@@ -9,7 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // allow creates ACLs for a user, and waits until the broker has applied them.
@@ -20,7 +22,7 @@ func (s *secure) allow(user string, acls *kadm.ACLBuilder) {
 		err = errors.Join(err, c.Err)
 	}
 	s.mustWrite(err)
-	for ctx := s.deadline(); ; pause(ctx, minPause) {
+	for ctx := s.deadline(); ; backoff.Sleep(ctx, minPause) {
 		described, err := s.adm.DescribeACLs(ctx, acls)
 		s.mustWrite(err)
 		n := 0

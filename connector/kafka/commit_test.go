@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // Case 7.
@@ -125,7 +127,7 @@ func TestExpiredTransactionFailsLoudly(t *testing.T) {
 		s := j.checkpoint()
 		j.crash()
 		ctx := c.deadline() // real brokers look for expired ones every 10 s
-		for c.blocked(j.topic) && pause(ctx, 20*time.Millisecond) {
+		for c.blocked(j.topic) && backoff.Sleep(ctx, 20*time.Millisecond) {
 		}
 		err := j.tryStart(1, s)
 		// kfake does not keep what became of a transaction.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 const (
@@ -56,7 +57,7 @@ func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Iden
 // that are new.
 func (d discoverer) look(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	done := d.rounds.Begin()
-	if d.rounds != nil && !pause(ctx, metadataLag) {
+	if d.rounds != nil && !backoff.Sleep(ctx, metadataLag) {
 		return nil, ctx.Err()
 	}
 	topics, complete, err := d.list(ctx)
@@ -196,7 +197,7 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 		if bounded.Err() == nil || last == nil {
 			last = err
 		}
-		if !pause(bounded, retryPause) {
+		if !backoff.Sleep(bounded, retryPause) {
 			return c.unreachable(c.startTimeout, last)
 		}
 	}

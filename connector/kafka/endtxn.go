@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // Versions of EndTxn: up to 4 the epoch stays, from 5 on it grows with each
@@ -156,7 +158,7 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 		}
 	}
 	var last error
-	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
+	for delay := backoff.New(minPause, e.config.maxPause); ; {
 		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, true) })
 		switch {
 		case err == nil:
@@ -173,7 +175,7 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 		}
 		last = err
 		remind(err)
-		pause(ctx, wait)
+		delay.Wait(ctx)
 	}
 }
 
@@ -203,7 +205,7 @@ func isRefused(err error) bool {
 func (e *ender) insist(ctx context.Context, operation string, request func(context.Context) error) error {
 	r := e.newRetrier(ctx, operation)
 	defer r.end()
-	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
+	for delay := backoff.New(minPause, e.config.maxPause); ; {
 		err := r.try(ctx, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 			defer cancel()
@@ -212,7 +214,7 @@ func (e *ender) insist(ctx context.Context, operation string, request func(conte
 		if err == nil || isOver(err) || isRefused(err) {
 			return err
 		}
-		if !pause(ctx, wait) {
+		if !delay.Wait(ctx) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
@@ -362,7 +364,7 @@ func (e *ender) abort(ctx context.Context, t Transaction) error {
 	r := e.newRetrier(ctx, "aborting a Kafka transaction")
 	defer r.end()
 	var last error
-	for wait := minPause; ; wait = min(2*wait, e.config.maxPause) {
+	for delay := backoff.New(minPause, e.config.maxPause); ; {
 		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, false) })
 		switch {
 		case err == nil:
@@ -381,6 +383,6 @@ func (e *ender) abort(ctx context.Context, t Transaction) error {
 			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.refused(err))
 		}
 		last = err
-		pause(ctx, wait)
+		delay.Wait(ctx)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/backoff"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/script"
@@ -100,7 +101,7 @@ func (s *stage) run(words []string) {
 	case "count": // N: wait until so many are committed
 		ctx := s.deadline()
 		for got := -1; strconv.Itoa(got) != words[1]; got = len(s.committed(s.out)) {
-			if !pause(ctx, minPause) {
+			if !backoff.Sleep(ctx, minPause) {
 				s.Fatalf("%d records are committed, want %s", got, words[1])
 			}
 		}
@@ -125,13 +126,13 @@ func (s *stage) run(words []string) {
 	case "see": // VALUE...: wait until these are committed, and no others
 		ctx := s.deadline()
 		for got := "?"; got != strings.Join(words[1:], " "); got = s.visible() {
-			if !pause(ctx, minPause) {
+			if !backoff.Sleep(ctx, minPause) {
 				s.Fatalf("committed: %s, want %s", got, words[1:])
 			}
 		}
 	case "free": // wait until no transaction holds up readers
 		for ctx := s.deadline(); s.blocked(s.out); {
-			if !pause(ctx, minPause) {
+			if !backoff.Sleep(ctx, minPause) {
 				s.Fatal("an open transaction holds up readers")
 			}
 		}
@@ -194,7 +195,7 @@ func (s *stage) give(values []string) {
 func (s *stage) standing(p *process) {
 	s.Helper()
 	for !p.gate.isClosed() {
-		if !pause(s.deadline(), time.Millisecond) {
+		if !backoff.Sleep(s.deadline(), time.Millisecond) {
 			s.Fatal("the process does not come there")
 		}
 	}
@@ -372,7 +373,7 @@ func (s *stage) commit(dir, subtask string) {
 func (s *stage) expire() {
 	s.Helper()
 	for s.blocked(s.out) {
-		if !pause(s.deadline(), minPause) {
+		if !backoff.Sleep(s.deadline(), minPause) {
 			s.Fatal("an open transaction does not expire")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/runner/embedded"
@@ -43,7 +44,7 @@ func TestRule10FailedRecordIsNoTolerableFailure(t *testing.T) {
 		if err := run(""); err != nil {
 			t.Fatal(err)
 		}
-		for ctx := c.deadline(); c.blocked(out) && pause(ctx, minPause); {
+		for ctx := c.deadline(); c.blocked(out) && backoff.Sleep(ctx, minPause); {
 		}
 		wantValues(t, c.committed(out), "a", "b", "c")
 	})

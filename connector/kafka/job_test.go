@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 type committable = twophase.Committable[Transaction]
@@ -267,7 +269,7 @@ func (j *job) settle() {
 	j.Helper()
 	ctx := within(j.T, 10*time.Second)
 	for j.blocked(j.topic) {
-		if !pause(ctx, 10*time.Millisecond) {
+		if !backoff.Sleep(ctx, 10*time.Millisecond) {
 			j.Fatal("an open transaction holds up readers")
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/kafkaconfig"
 )
@@ -186,16 +187,4 @@ func (c *client) gaveUp(ctx context.Context, last error) error {
 		return fmt.Errorf("after %v kafka at %s still answers: %w", c.startTimeout, c.names(), last)
 	}
 	return c.unreachable(c.startTimeout, last)
-}
-
-// pause waits between two tries. It returns false when ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

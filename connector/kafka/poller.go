@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // poller is the part of a fetcher that does not depend on the element type. It assigns
@@ -241,7 +242,7 @@ func (f *poller) verify(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("kafka source: while reading: %w", err)
 	}
-	pause(ctx, retryPause) // the broker at hand does not know yet
+	backoff.Sleep(ctx, retryPause) // the broker at hand does not know yet
 	return nil
 }
 

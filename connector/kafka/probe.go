@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 const (
@@ -157,7 +158,7 @@ type probeError struct {
 
 func (p *probe) run(ctx context.Context) {
 	retry := connector.NewRetry(ctx, "reading from Kafka")
-	for pause(ctx, probeInterval) {
+	for backoff.Sleep(ctx, probeInterval) {
 		if failure := p.round(ctx); failure != nil {
 			retry.Failed(failure.address, failure.err)
 		} else {

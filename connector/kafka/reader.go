@@ -10,8 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // reader adds to the kit's reader what is committed to the consumer group.
@@ -164,7 +166,7 @@ func (g *groupCommitter) send(ctx context.Context, offsets kadm.Offsets) {
 		if answer, err = g.adm.CommitOffsets(bounded, g.group, offsets); err == nil {
 			err = answer.Error()
 		}
-		if err == nil || !kerr.IsRetriable(err) || !pause(bounded, retryPause) {
+		if err == nil || !kerr.IsRetriable(err) || !backoff.Sleep(bounded, retryPause) {
 			break
 		}
 	}

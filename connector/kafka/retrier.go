@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // slowRequest is how long a request may be without an answer before it counts as
@@ -40,7 +41,7 @@ func (r retrier) try(ctx context.Context, request func(context.Context) error) e
 		if !repeat {
 			return err
 		}
-		if !pause(ctx, retryPause) {
+		if !backoff.Sleep(ctx, retryPause) {
 			return ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 func TestRefusedLoginsAreFatalOnlyIfTheyLast(t *testing.T) {
@@ -47,7 +48,7 @@ func TestRefusedConnectionsAreReportedOnlyIfTheyLast(t *testing.T) {
 		c, start, reported := newClientConfig(), time.Now(), false
 		c.logins.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, nil)
 		r := &refusals{tell: func(error) { reported = true }, grace: c.refusalGrace}
-		for !reported && pause(t.Context(), time.Second) {
+		for !reported && backoff.Sleep(t.Context(), time.Second) {
 			r.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, kerr.SaslAuthenticationFailed)
 		}
 		if took := time.Since(start); took != time.Second+maxRefusalGrace {

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -116,7 +117,7 @@ func TestSecureJob(t *testing.T) {
 				if !failed.Load() {
 					t.Error("nothing failed on the way")
 				}
-				for ctx := s.deadline(); s.blocked(to) && pause(ctx, minPause); {
+				for ctx := s.deadline(); s.blocked(to) && backoff.Sleep(ctx, minPause); {
 				}
 				got := s.committed(to)
 				slices.Sort(got)
@@ -190,7 +191,7 @@ func (s *secure) running(t *testing.T, enough func() bool, with ...ClientOption)
 	for i := 0; i == 0 || !enough(); i++ {
 		s.put(from, 0, strconv.Itoa(i))
 		for len(s.committed(to)) <= i {
-			if !pause(ctx, minPause) {
+			if !backoff.Sleep(ctx, minPause) {
 				t.Fatalf("record %d was not copied", i)
 			}
 		}

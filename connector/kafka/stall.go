@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // stallInterval is the time between two checks, and the age at which records count as stalled.
@@ -37,7 +39,7 @@ type stallWatch struct {
 // run reports until ctx ends. linger is how long the client holds records on purpose.
 func (w *stallWatch) run(ctx context.Context, linger time.Duration) {
 	report := connector.NewRetry(ctx, "writing to Kafka")
-	for pause(ctx, stallInterval) {
+	for backoff.Sleep(ctx, stallInterval) {
 		sent, waiting := w.chunks.oldest()
 		age := time.Since(sent) - linger
 		stalled := waiting && age >= stallInterval

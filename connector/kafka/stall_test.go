@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/health"
 )
 
@@ -38,7 +40,7 @@ func (m monitored) awaitProblem(operation, cause string) {
 				return
 			}
 		}
-		if !pause(m.ctx, minPause) {
+		if !backoff.Sleep(m.ctx, minPause) {
 			m.Errorf("%q is not reported with %q; the last problems: %+v", operation, cause, problems)
 			return
 		}
@@ -47,7 +49,7 @@ func (m monitored) awaitProblem(operation, cause string) {
 
 func (m monitored) awaitNoProblem() {
 	m.Helper()
-	for len(m.monitor.Problems()) > 0 && pause(m.ctx, minPause) {
+	for len(m.monitor.Problems()) > 0 && backoff.Sleep(m.ctx, minPause) {
 	}
 	if m.ctx.Err() != nil {
 		m.Error("a problem is still reported")

@@ -10,8 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // ListedTransaction is a transaction of an exactly-once sink as the brokers
@@ -215,7 +217,7 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 		if ctx.Err() != nil && last != nil {
 			err = last // The end of the context has cut this request short, which hides the cause.
 		}
-		if last = err; pause(ctx, retryPause) {
+		if last = err; backoff.Sleep(ctx, retryPause) {
 			continue
 		}
 		interrupted := e.config.interrupted(ctx, err)

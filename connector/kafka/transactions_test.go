@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 func (c *cluster) transactions(opts ...ClientOption) *Transactions {
@@ -74,7 +75,7 @@ func TestListAndEndTransactions(t *testing.T) {
 		}
 		// The brokers have decided; their markers may take a moment.
 		for ctx := c.deadline(); len(tool.of(j, false)) != 0 || c.blocked(j.topic); {
-			if !pause(ctx, 20*time.Millisecond) {
+			if !backoff.Sleep(ctx, 20*time.Millisecond) {
 				t.Fatalf("still open: %+v", tool.of(j, false))
 			}
 		}

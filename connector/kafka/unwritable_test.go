@@ -8,8 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/health"
 )
 
@@ -169,7 +171,7 @@ func TestDeadLettersAreWrittenExactlyOnce(t *testing.T) {
 		j.write(3)
 		j.full()
 		j.settle()
-		for ctx := c.deadline(); c.blocked(dead) && pause(ctx, minPause); {
+		for ctx := c.deadline(); c.blocked(dead) && backoff.Sleep(ctx, minPause); {
 		}
 		wantValues(t, c.values(j.topic), "0:0", "0:2", "0:4")
 		wantValues(t, c.values(dead), "0:1", "0:3")
@@ -209,7 +211,7 @@ func TestRecordsForAMissingTopicAreWrittenOnceItExists(t *testing.T) {
 	}
 	c.create("later", 1)
 	// The client caches metadata for a moment.
-	for deadline := c.deadline(); write() > skipped && pause(deadline, minPause); {
+	for deadline := c.deadline(); write() > skipped && backoff.Sleep(deadline, minPause); {
 		skipped++
 	}
 	c.mustWrite(w.Flush(c.deadline()))

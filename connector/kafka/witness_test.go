@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // initialise takes a transactional id as another client does, and thereby
@@ -31,7 +33,7 @@ func (j *job) initialise(id string) int16 {
 		} else if !errors.Is(err, kerr.ConcurrentTransactions) {
 			j.Fatal(err)
 		}
-		pause(j.deadline(), minPause)
+		backoff.Sleep(j.deadline(), minPause)
 	}
 }
 

@@ -111,8 +111,8 @@ func (u *universe) written(root, at string, data []byte) error {
 		}
 		u.metas[at] = m
 		u.tooEarly(m)
-	case path.Base(at) == CommittedName:
-		if m := u.metas[path.Join(path.Dir(at), snapshot.MetadataName)]; m != nil && marks(data, refOf(m, "")) {
+	case path.Base(at) == snapshot.MarkerName:
+		if m := u.metas[path.Join(path.Dir(at), snapshot.MetadataName)]; m != nil && isMarkerOf(data, refOf(m, "")) {
 			u.checkCommitted(at, m)
 		}
 	case isLedger(at):
@@ -222,7 +222,7 @@ func (u *universe) reported(p *proc, r Request, result Result) {
 		return
 	}
 	u.reports++
-	if _, marked := u.blobs[path.Join(result.Path, CommittedName)]; !marked {
+	if _, marked := u.blobs[path.Join(result.Path, snapshot.MarkerName)]; !marked {
 		u.violated("%s is reported and has no mark", result.Path)
 	}
 }

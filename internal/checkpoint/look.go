@@ -132,7 +132,7 @@ func (s *start) look(ctx context.Context) error {
 		} else {
 			f.meta = nil
 		}
-		if has(files, CommittedName) {
+		if has(files, snapshot.MarkerName) {
 			if f.committed, err = isMarked(ctx, s.Blobs, dir, f.ref); err != nil {
 				return err
 			}

@@ -18,7 +18,7 @@ func TestMarkNamesItsSnapshot(t *testing.T) {
 		"another id":      {Ref{Lineage: "ab", Attempt: 2, ID: 8}, false},
 		"another job":     {Ref{Lineage: "cd", Attempt: 2, ID: 7}, false},
 	} {
-		if got := marks(mark{Lineage: own.Lineage, Attempt: own.Attempt, ID: own.ID, Time: 5}.encode(), c.of); got != c.want {
+		if got := isMarkerOf(snapshot.Marker{Lineage: own.Lineage, Attempt: own.Attempt, ID: own.ID, Time: 5}.Encode(), c.of); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -37,10 +37,10 @@ func TestMarkNamesItsSnapshot(t *testing.T) {
 // FuzzMark: only what names the snapshot is its mark.
 func FuzzMark(f *testing.F) {
 	own := Ref{Lineage: "ab", Attempt: 2, ID: 7}
-	f.Add(mark{Lineage: "ab", Attempt: 2, ID: 7}.encode())
+	f.Add(snapshot.Marker{Lineage: "ab", Attempt: 2, ID: 7}.Encode())
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if marks(data, own) && marks(data, Ref{Lineage: "ab", Attempt: 2, ID: 8}) {
+		if isMarkerOf(data, own) && isMarkerOf(data, Ref{Lineage: "ab", Attempt: 2, ID: 8}) {
 			t.Errorf("%q is the mark of two snapshots", data)
 		}
 	})

@@ -242,7 +242,7 @@ func deleteFiles(ctx context.Context, blobs storage.Blobs, dir string, own func(
 	killpoint.Reach("delete.half")
 	var names []string
 	err := blobs.List(ctx, dir+"/", func(name string, _ int64) error {
-		if in := strings.TrimPrefix(name, dir+"/"); in == CommittedName || own(in) {
+		if in := strings.TrimPrefix(name, dir+"/"); in == snapshot.MarkerName || own(in) {
 			names = append(names, name)
 		}
 		return nil

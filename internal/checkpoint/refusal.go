@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
@@ -61,12 +62,12 @@ func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) 
 	const byHand = "commit them by hand: weir kafka-transactions commit does it for Kafka sinks, and puts the mark"
 	if !s.ref.External {
 		return refuse("%s was written by a start that the ledger here does not know, for the ledger was lost or is another one. It holds %s and has no %s mark: "+
-			"whether they are published is not known here. Restore the ledger, which costs nothing; or %s", s.ref, v.opts.describe(open), CommittedName, byHand)
+			"whether they are published is not known here. Restore the ledger, which costs nothing; or %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
 	}
 	return refuse("%s was written by another job or into another directory, holds %s and has no %s mark: "+
 		"whether they are published is not known here, and the job that wrote it may yet commit or abort them. "+
 		"Take a savepoint that was reported as done, or the final snapshot of a stop, which costs nothing; "+
-		"or, if that job is gone for good, %s", s.ref, v.opts.describe(open), CommittedName, byHand)
+		"or, if that job is gone for good, %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
 }
 
 // instead says what a start does without -s, and what else -s takes than the
@@ -142,7 +143,7 @@ const committablesShown = 5
 func (o *StartOptions) describe(open map[string][]snapshot.Committable) string {
 	var parts []string
 	for _, op := range sortedKeys(open) {
-		part := counted(len(open[op]), "committable") + " of sink " + op
+		part := humanize.Count(len(open[op]), "committable") + " of sink " + op
 		var names []string
 		for _, c := range open[op] {
 			if name := o.inWords(op, c); name != "" {

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/humanize"
 )
 
 // The JSON form of a plan. Fields are only ever added.
@@ -93,9 +95,9 @@ func (p *Plan) WriteText(w io.Writer) error {
 	for _, s := range p.Stages {
 		operators += len(s.Nodes)
 	}
-	fmt.Fprintf(&b, "job %s: %s in %s\n", p.Job, count(operators, "operator"), count(len(p.Stages), "stage"))
+	fmt.Fprintf(&b, "job %s: %s in %s\n", p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
 	for _, s := range p.Stages {
-		fmt.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, count(s.Parallelism, "subtask"), s.MaxParallelism)
+		fmt.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
 		for _, e := range s.Inputs {
 			fmt.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.Partition)
 		}
@@ -156,13 +158,6 @@ func prefix(tag string) string {
 		return ""
 	}
 	return "[" + tag + "] "
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // WriteMermaid writes the plan as a Mermaid flow chart, one box per stage.

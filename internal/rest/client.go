@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // Client asks the REST interface of a job.
@@ -155,7 +157,7 @@ const (
 
 // Wait asks again and again until the operation has ended, or ctx.
 func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string) (Operation, error) {
-	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
+	for delay := backoff.New(firstPoll, lastPoll); ; {
 		st, err := c.Status(ctx, id, kind, trigger)
 		switch {
 		case err != nil:
@@ -163,8 +165,8 @@ func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string)
 		case st.Done():
 			return *st.Operation, nil
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return Operation{}, err
+		if !delay.Wait(ctx) {
+			return Operation{}, context.Cause(ctx)
 		}
 	}
 }
@@ -172,7 +174,7 @@ func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string)
 // WaitForEnd asks until the job has ended, or its process does not answer any
 // more, and returns its last state, "" if it was not seen.
 func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err error) {
-	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
+	for delay := backoff.New(firstPoll, lastPoll); ; {
 		job, failure := c.Job(ctx, id)
 		switch {
 		case ctx.Err() != nil:
@@ -185,8 +187,8 @@ func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err
 			return job.State, nil
 		}
 		state = job.State
-		if err := sleep(ctx, pause); err != nil {
-			return state, err
+		if !delay.Wait(ctx) {
+			return state, context.Cause(ctx)
 		}
 	}
 }
@@ -196,15 +198,4 @@ func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err
 func gone(err error) bool {
 	var says *RefusedError
 	return err != nil && (!errors.As(err, &says) || says.Code == http.StatusNotFound)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

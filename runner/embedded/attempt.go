@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/alignment"
 	"github.com/weirstream/weir/internal/backend/lsm"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/buildinfo"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/exchange"
@@ -405,7 +406,7 @@ const cancelGrace = 10 * time.Second
 // cancelled ends the attempt in order, at the end of the caller's context.
 func (a *attempt) cancelled() {
 	a.coordinator.Cancel()
-	if !pause(a.ctx, cancelGrace) {
+	if !backoff.Sleep(a.ctx, cancelGrace) {
 		return
 	}
 	a.cancel(context.Cause(a.parent))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/stage"
@@ -263,7 +264,7 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle func(any, error) error, delay, period time.Duration) {
 	e.calls.Go(func() {
 		for d := delay; ; d = period {
-			if !pause(e.ctx, d) {
+			if !backoff.Sleep(e.ctx, d) {
 				return
 			}
 			var v any
@@ -302,19 +303,4 @@ func (e *enumerator) Config() connector.Config   { return e.config }
 func (e *enumerator) Count(name string, n int64) { e.metrics.Count(e.ctx, name, n) }
 func (e *enumerator) SetGauge(name, split string, value int64) {
 	e.metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
-}
-
-// pause waits for d and reports false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
@@ -304,7 +305,7 @@ func (j *Job) pauseOrSuspend(ctx context.Context, d time.Duration) (suspended bo
 	}
 	j.endStart = cancel
 	j.mu.Unlock()
-	pause(ctx, d)
+	backoff.Sleep(ctx, d)
 	return j.isSuspended()
 }
 

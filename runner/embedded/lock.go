@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/backoff"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -94,7 +95,7 @@ func removeStale(ctx context.Context, dir staleRemover, job string, log *slog.Lo
 		remove(path.Join(job, coord.LedgerName), "")
 	}()
 	return func() {
-		pause(ctx, cleanupWait)
+		backoff.Sleep(ctx, cleanupWait)
 		cancel()
 		<-done
 	}

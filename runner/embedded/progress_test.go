@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
@@ -30,7 +31,7 @@ func TestSyncOfALargeFileIsProgressForALimitedTime(t *testing.T) {
 		seconds := 0
 		blobs := p.observe(slowSync{sync: func() {
 			for ; p.assumed() && seconds < 100; seconds++ {
-				pause(t.Context(), time.Second)
+				backoff.Sleep(t.Context(), time.Second)
 			}
 		}})
 		err := blobs.Put(t.Context(), "large", func(w io.Writer) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/backoff"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -137,7 +138,7 @@ func (r *region) restart(ctx context.Context, began time.Time, failure error) er
 		return failure
 	}
 	a.job.log.Warn("a region of the job failed, restarting it", "region", r.ID, "tasks", len(r.Tasks), "delay", delay, "error", failure)
-	if !pause(ctx, delay) {
+	if !backoff.Sleep(ctx, delay) {
 		return context.Cause(ctx)
 	}
 	from, err := a.restoredAt(ctx, id)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 )
@@ -74,7 +75,7 @@ func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 			j.log.Info("removed what killed processes left unfinished", "storage", blobs, "count", n)
 		}
 	}()
-	pause(cleaning, cleanupWait)
+	backoff.Sleep(cleaning, cleanupWait)
 	return nil
 }
 

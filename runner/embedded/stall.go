@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -57,7 +58,7 @@ func (d *stallDetector) check(g *graph.Graph, metrics map[string][]*stage.Metric
 			p.interval = min(2*p.interval, maxStallInterval)
 			p.next = now.Add(p.interval)
 			d.log.Warn("records arrive but event time stands still, so no window or event timer fires",
-				"operator", n.ID, "watermark", describeWatermark(p.watermark), "for", now.Sub(p.since).Round(time.Second), "cause", cause)
+				"operator", n.ID, "watermark", humanize.EventTime(p.watermark), "for", now.Sub(p.since).Round(time.Second), "cause", cause)
 		}
 		problems = append(problems, Problem{Kind: EventTimeStalled, Operator: n.ID, Since: p.since, Message: "event time stands still: " + cause})
 	}
@@ -118,12 +119,5 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		return fmt.Sprintf("subtask %d of %s is waiting for a split", h.subtask, source)
 	}
 	return fmt.Sprintf("split %q of %s has the watermark %s; if the split is quiet, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
-		h.ID, source, describeWatermark(h.Watermark))
-}
-
-func describeWatermark(ms int64) string {
-	if ms == math.MinInt64 {
-		return "none"
-	}
-	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
+		h.ID, source, humanize.EventTime(h.Watermark))
 }

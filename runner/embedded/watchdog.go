@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/backoff"
 )
 
 // watchdogInterval is how often a running job looks for conditions to warn about.
@@ -16,7 +18,7 @@ func (j *Job) startWatchdog() (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		stalls := stallDetector{log: j.log, operators: map[string]*eventTimeProgress{}}
-		for pause(ctx, watchdogInterval) {
+		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
 			j.checkEventTime(&stalls)
 		}

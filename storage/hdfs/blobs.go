@@ -16,6 +16,7 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 
+	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -261,21 +262,17 @@ func (b *blobs) create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
 func closeFile(ctx context.Context, f *hdfs.FileWriter) error {
 	ctx, cancel := context.WithTimeout(ctx, replicates)
 	defer cancel()
-	pause := 5 * time.Millisecond
-	for {
+	for delay := backoff.New(5*time.Millisecond, time.Second); ; {
 		err := f.Close()
 		if !hdfs.IsErrReplicating(err) {
 			return err
 		}
-		if pause == time.Second { // Shorter waits are normal.
+		if delay.AtLimit() { // Shorter waits are normal.
 			storage.WatchOf(ctx).Failed(err)
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.Wait(ctx) {
 			return errors.Join(err, ctx.Err())
-		case <-time.After(pause):
 		}
-		pause = min(2*pause, time.Second)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/humanize"
 )
 
 const checkpointsUsage = `Usage: weir checkpoints DIR [flags]
@@ -102,11 +103,11 @@ func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
 	fmt.Fprintln(w, "\nSnapshots")
 	snapshots := table{head: []string{"id", "kind", "completed", "attempt", "size", "committables", "state", "begin from it by"}}
 	for _, s := range t.Snapshots {
-		snapshots.add(snapshotNotes(s), fmt.Sprint(s.ID), orDash(string(s.Kind)), stamp(s.Completed), fmt.Sprint(s.Attempt), size(s.Bytes), committables(s), state(s), how(s))
+		snapshots.add(snapshotNotes(s), fmt.Sprint(s.ID), orDash(string(s.Kind)), stamp(s.Completed), fmt.Sprint(s.Attempt), humanize.BinarySize(s.Bytes), committables(s), state(s), how(s))
 	}
 	snapshots.write(w)
 	for _, u := range t.Unfinished {
-		fmt.Fprintf(w, "  %s: no snapshot, for it has no _metadata (yet): %d files, %s\n", u.Path, u.Files, size(u.Bytes))
+		fmt.Fprintf(w, "  %s: no snapshot, for it has no _metadata (yet): %d files, %s\n", u.Path, u.Files, humanize.BinarySize(u.Bytes))
 	}
 	writeLosses(w, t.Losses)
 }
@@ -218,16 +219,4 @@ func orDash(s string) string {
 		return "-"
 	}
 	return s
-}
-
-func size(n int64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	f, i := float64(n), 0
-	for f >= 1024 && i < len(units)-1 {
-		f, i = f/1024, i+1
-	}
-	if i == 0 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return fmt.Sprintf("%.1f %s", f, units[i])
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
@@ -132,7 +133,7 @@ func TestCommitByHandWithoutLedger(t *testing.T) {
 			"unclear: snapshot pages/chk-1 lists it, but the ledger knows no start of its lineage", "unclear: the ledger knows no start of its lineage")
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-loss")
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-duplicates")
-		if _, err := os.Stat(filepath.Join(path, checkpoint.CommittedName)); err == nil {
+		if _, err := os.Stat(filepath.Join(path, snapshot.MarkerName)); err == nil {
 			t.Fatal("marked by a command that did nothing")
 		}
 		b.run("", d, "commit", "--yes", "--accept-duplicates", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, listed+": committed", "All that snapshot pages/chk-1 lists is committed: marked so")
@@ -149,7 +150,7 @@ func TestCommitByHandOfWhatIsLost(t *testing.T) {
 		b.run("", d, "abort", "--yes", "--accept-loss", "--checkpoint-dir", d.root).want(t, exitDone)
 		b.settled(d)
 		b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root, "--job", "pages").want(t, exitFailed, listed+": failed: ", "not open: it is asked for once more")
-		if _, err := os.Stat(filepath.Join(d.root, "pages", "chk-1", checkpoint.CommittedName)); err == nil {
+		if _, err := os.Stat(filepath.Join(d.root, "pages", "chk-1", snapshot.MarkerName)); err == nil {
 			t.Error("marked as committed")
 		}
 	})

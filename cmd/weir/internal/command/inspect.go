@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/savepoint"
 )
@@ -90,7 +91,7 @@ func writeInfo(w io.Writer, info *savepoint.Info) {
 	kind := snapshot.Kind(info.Kind).Noun()
 	fmt.Fprintf(w, "%s %d of job %s, lineage %s, attempt %d\n", strings.ToUpper(kind[:1])+kind[1:], info.ID, info.Job, info.Lineage, info.Attempt)
 	fmt.Fprintf(w, "Completed %s, %v after it was triggered. Written by Weir %s, format %d. %d data files, %s\n",
-		stamp(info.Completed), info.Completed.Sub(info.Triggered), info.Weir, info.FormatVersion, len(info.Files), size(bytes))
+		stamp(info.Completed), info.Completed.Sub(info.Triggered), info.Weir, info.FormatVersion, len(info.Files), humanize.BinarySize(bytes))
 
 	operators := table{head: []string{"operator", "kind", "parallelism", "max", "keys", "event time", "ended"}}
 	states := table{head: []string{"state", "kind", "type", "entries", "size", "key groups"}}
@@ -110,7 +111,7 @@ func writeInfo(w io.Writer, info *savepoint.Info) {
 			if s.Keyed() {
 				groups = strconv.Itoa(s.Groups)
 			}
-			states.add(nil, op.ID+"/"+s.Name, s.Kind, typeText(s), strconv.FormatInt(s.Count, 10), size(s.Bytes), groups)
+			states.add(nil, op.ID+"/"+s.Name, s.Kind, typeText(s), strconv.FormatInt(s.Count, 10), humanize.BinarySize(s.Bytes), groups)
 		}
 		for _, s := range op.Splits {
 			splits.add(nil, op.ID, strconv.Itoa(s.Subtask), cell(s.Value))

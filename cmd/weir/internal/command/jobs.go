@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/rest"
 )
 
@@ -187,7 +188,7 @@ func (p *Program) writeJobs(jobs []listed) {
 		if j.PID != 0 {
 			pid = fmt.Sprint(j.PID)
 		}
-		t.add(nil, j.Name, j.ID, string(j.State), age(j.DurationMS), p.lastCheckpoint(j), pid, j.URL)
+		t.add(nil, j.Name, j.ID, string(j.State), humanize.Age(j.DurationMS), p.lastCheckpoint(j), pid, j.URL)
 	}
 	t.write(p.Stdout)
 }
@@ -197,19 +198,5 @@ func (p *Program) lastCheckpoint(j listed) string {
 	if c == nil {
 		return "none"
 	}
-	return fmt.Sprintf("%d, %s ago", c.ID, age(p.Now().UnixMilli()-c.LatestAck))
-}
-
-// age is a duration in ms with two units at most.
-func age(ms int64) string {
-	s := max(ms, 0) / 1000
-	switch {
-	case s < 60:
-		return fmt.Sprintf("%d s", s)
-	case s < 60*60:
-		return fmt.Sprintf("%d min %d s", s/60, s%60)
-	case s < 24*60*60:
-		return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
-	}
-	return fmt.Sprintf("%d d %d h", s/86400, s/3600%24)
+	return fmt.Sprintf("%d, %s ago", c.ID, humanize.Age(p.Now().UnixMilli()-c.LatestAck))
 }

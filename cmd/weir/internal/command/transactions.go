@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/kafkaconfig"
 )
 
@@ -320,7 +321,7 @@ func (t transactionFlags) missing(all []entry, commit bool) string {
 
 // confirmed asks. A signal is a no; what still reads then ends with the process.
 func (p *Program) confirmed(ctx context.Context, n int, commit bool) bool {
-	fmt.Fprintf(p.Stderr, "%s %s? [y/N] ", verb(commit), plural(n))
+	fmt.Fprintf(p.Stderr, "%s %s? [y/N] ", verb(commit), humanize.Count(n, "transaction"))
 	answers := make(chan string, 1)
 	go func() {
 		answer, _ := bufio.NewReader(p.Stdin).ReadString('\n')
@@ -340,13 +341,6 @@ func verb(commit bool) string {
 		return "Commit"
 	}
 	return "Abort"
-}
-
-func plural(n int) string {
-	if n == 1 {
-		return "1 transaction"
-	}
-	return fmt.Sprintf("%d transactions", n)
 }
 
 // end ends the transactions by the identity saved in a snapshot, or else by

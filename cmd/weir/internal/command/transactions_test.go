@@ -253,7 +253,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 		}
 		// The commit left its mark; without that the brokers tell.
 		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "No transaction of an exactly-once sink is open")
-		if err := os.Remove(filepath.Join(d.root, "pages", "chk-1", checkpoint.CommittedName)); err != nil {
+		if err := os.Remove(filepath.Join(d.root, "pages", "chk-1", snapshot.MarkerName)); err != nil {
 			t.Fatal(err)
 		}
 		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "committed: snapshot pages/chk-1 lists it, a start sees that")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/humanize"
 )
 
 // jsonEntry is a transaction for programs.
@@ -106,7 +108,7 @@ func (p *Program) ages(e entry) (age, left string) {
 
 // writePlan says what will be done and what it costs, before it is done.
 func (p *Program) writePlan(all []entry, commit bool) {
-	fmt.Fprintf(p.Stderr, "%s %s:\n", verb(commit), plural(len(all)))
+	fmt.Fprintf(p.Stderr, "%s %s:\n", verb(commit), humanize.Count(len(all), "transaction"))
 	for _, e := range all {
 		age, left := p.ages(e)
 		fmt.Fprintf(p.Stderr, "  %s\n      attempt %d of lineage %s, sink %s, subtask %d; age %s, times out in %s; holds back readers of %s\n      %s\n",

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -79,7 +80,7 @@ func (p *Program) writeReport(r *savepoint.Report) {
 	if n := len(r.Damage); n > 0 {
 		state = fmt.Sprintf("damaged, in %d places", n)
 	}
-	fmt.Fprintf(p.Stdout, "%s: %s. %d data files, %s, %d entries\n", r.Path, state, r.Files, size(r.Bytes), r.Entries)
+	fmt.Fprintf(p.Stdout, "%s: %s. %d data files, %s, %d entries\n", r.Path, state, r.Files, humanize.BinarySize(r.Bytes), r.Entries)
 	for i, d := range r.Damage {
 		if i == damageShown {
 			fmt.Fprintf(p.Stdout, "  and %d more, which --output json lists\n", len(r.Damage)-i)
