@@ -43,7 +43,7 @@ func Migrate[Old, New any](to Codec[New], from Codec[Old], convert func(Old) (Ne
 			return nil, err
 		}
 	}
-	if slices.ContainsFunc(differences(from, to.Format()), (*schema.Difference).IsNone) {
+	if slices.ContainsFunc(differences(from, to.Format()), (*schema.Difference).IsEmpty) {
 		return nil, fmt.Errorf("migrate: old and new values are both stored as %s, so nothing tells which a snapshot holds: rename a field, or give the new codec a Format of another Version", to.Format().Describe())
 	}
 	return migrating[Old, New]{to, from, convert}, nil

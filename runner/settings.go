@@ -112,7 +112,7 @@ func (j *job) check() error {
 	c := j.checkpoints()
 	errs := []error{c.Validate(), j.restarts().Validate()}
 	for _, n := range j.graph.Nodes {
-		body, sink := n.Body.(stage.SinkBody)
+		body, sink := n.Body.(stage.SinkFactory)
 		if !sink || body.Delivery() != connector.ExactlyOnce {
 			continue
 		}

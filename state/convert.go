@@ -221,7 +221,7 @@ func (f *form[T]) accumulator(stored codec.Format, same bool, chain migrations) 
 	t := reflect.TypeFor[T]()
 	old := chain.differences(t, stored)
 	// The present type may be alike an old one: the Kind tells those apart, and no others.
-	if i := slices.IndexFunc(old, (*schema.Difference).IsNone); i < 0 {
+	if i := slices.IndexFunc(old, (*schema.Difference).IsEmpty); i < 0 {
 		own := differences(stored, f.format, f.codec)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
@@ -230,7 +230,7 @@ func (f *form[T]) accumulator(stored codec.Format, same bool, chain migrations) 
 		if nearest < len(own) {
 			return conversion{}, errDetail
 		}
-	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsNone) {
+	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsEmpty) {
 		return conversion{}, errAlike
 	}
 	return f.migrated(stored, chain.last(t), chain)

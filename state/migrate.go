@@ -105,7 +105,7 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 		old, _ := m.types()
 		was := m.format(keyed)
 		for i, other := range formats {
-			if was.ID != "" && differ(was, other, types[i]).IsNone() {
+			if was.ID != "" && differ(was, other, types[i]).IsEmpty() {
 				return fmt.Errorf("migration: a %v and a %v are both stored as %s, so nothing tells which a snapshot holds: "+
 					"rename a field of the newer one, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
 			}

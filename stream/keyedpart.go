@@ -44,8 +44,8 @@ func newKeyedPart[K comparable](s *heap.Store[K], raw ...state.RawPart) keyedPar
 func (p keyedPart) States() []snapshot.State { return p.states }
 func (p keyedPart) KeyFormat() codec.Format  { return p.key }
 
-// Settle implements stage.KeyedPart.
-func (p keyedPart) Settle(store bool) error { return p.Frozen.Settle(store && len(p.raw) == 0) }
+// FlushDirty implements stage.KeyedPart.
+func (p keyedPart) FlushDirty(store bool) error { return p.Frozen.FlushDirty(store && len(p.raw) == 0) }
 
 // Store implements stage.StoringPart. What functions encode themselves has no
 // form of the lsm backend.

@@ -254,7 +254,7 @@ func (o *processOp[K, In, Out, P]) Snapshot(*stage.Barrier) (stage.Part, error) 
 }
 
 func (o *processOp[K, In, Out, P]) EndInput() error {
-	if o.hooks.endInput == nil || o.base.ctx.Over() {
+	if o.hooks.endInput == nil || o.base.ctx.EndedBeforeRestore() {
 		return nil
 	}
 	return o.run(func() error { return o.hooks.endInput.EndInput(&o.ctx) })

@@ -52,7 +52,7 @@ func fillStore[K comparable](s *heap.Store[K], c *stage.Context, raw restoreRaw)
 		return err
 	}
 	if chain := s.Chain(); chain != nil && c.Restore.Chain != nil && c.Restore.KeyFormat == s.KeyFormat() {
-		chain.GoOnFrom(c.Restore.Chain, c.Restore.States)
+		chain.ResumeFrom(c.Restore.Chain, c.Restore.States)
 	}
 	return s.Restored()
 }

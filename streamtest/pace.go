@@ -72,13 +72,13 @@ func verdict(err error) (crashed bool, _ error) {
 
 // pacedBody is the body of a source that follows a pace.
 type pacedBody struct {
-	stage.SourceBody
+	stage.SourceFactory
 	pace *pace
 }
 
 // NewOperator implements stage.Body.
 func (b pacedBody) NewOperator() stage.Operator {
-	return &pacedSource{Source: b.SourceBody.NewOperator().(stage.Source), pace: b.pace}
+	return &pacedSource{Source: b.SourceFactory.NewOperator().(stage.Source), pace: b.pace}
 }
 
 type pacedSource struct {

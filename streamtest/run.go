@@ -162,7 +162,7 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 
 // prepare makes a source follow the pace.
 func prepare(n *graph.Node, p *pace) error {
-	source, ok := n.Body.(stage.SourceBody)
+	source, ok := n.Body.(stage.SourceFactory)
 	if !ok {
 		return nil
 	}

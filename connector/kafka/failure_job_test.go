@@ -33,7 +33,7 @@ import (
 func TestFailureJobs(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		script.Run(t, "failures", func(t *testing.T, say script.Say) func([]string) {
+		script.Run(t, "failures", func(t *testing.T, say script.Printf) func([]string) {
 			return newStage(connect(t, &cluster{T: t, fake: c.fake, servers: c.servers}), say).run
 		})
 	})
@@ -42,14 +42,14 @@ func TestFailureJobs(t *testing.T) {
 // stage is where the processes of a script play: brokers and directories.
 type stage struct {
 	*cluster
-	say        script.Say
+	say        script.Printf
 	root       string
 	in, out    string
 	processes  map[string]*process
 	savepoints map[string]string // paths by name
 }
 
-func newStage(c *cluster, say script.Say) *stage {
+func newStage(c *cluster, say script.Printf) *stage {
 	return &stage{
 		cluster: c, say: say, root: c.TempDir(), in: c.topic(2), out: c.topic(1),
 		processes: map[string]*process{}, savepoints: map[string]string{},

@@ -52,7 +52,7 @@ func TestRestartOfANamesake(t *testing.T) {
 	if err := start("one", 1); !errors.Is(err, ErrFenced) {
 		t.Errorf("it took the job back: %v", err)
 	}
-	line, err := Look(t.Context(), LookOptions{Job: "job", Blobs: blobs})
+	line, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: blobs})
 	if err != nil {
 		t.Fatal(err)
 	}

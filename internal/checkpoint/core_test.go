@@ -15,7 +15,7 @@ import (
 // TestTraces feeds the core the events of each script in testdata/core. What
 // it does stands below each event.
 func TestTraces(t *testing.T) {
-	script.Run(t, "core", func(t *testing.T, say script.Say) func([]string) {
+	script.Run(t, "core", func(t *testing.T, say script.Printf) func([]string) {
 		tr := &trace{t: t}
 		return func(words []string) {
 			for _, a := range tr.run(words) {

@@ -202,7 +202,7 @@ func TestOlderLedgerPutBack(t *testing.T) {
 				t.Errorf("refused starts wrote to the ledger: %s", got)
 			}
 			look := j.look(false)
-			if s := look.Snapshots[1]; look.Next.Does != IsRefused || !look.Next.Ledger || !strings.Contains(s.Void, "knows nothing of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
+			if s := look.Snapshots[1]; look.Next.Step != IsRefused || !look.Next.Ledger || !strings.Contains(s.WhyNotRestorable, "knows nothing of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
 				t.Errorf("the look: %+v, snapshot %+v", look.Next, s)
 			}
 			// A lineage of its own counts attempts for itself.
@@ -328,7 +328,7 @@ func TestBeginsFromAWholeCopyOfADamagedSnapshot(t *testing.T) {
 				}
 			}
 			line := j.look(true)
-			if next := line.Next; next.Does != GoesOn || next.From.Path != "memory:/copy" {
+			if next := line.Next; next.Step != Resumes || next.From.Path != "memory:/copy" {
 				t.Errorf("next start: %+v", next)
 			}
 			var marked []string

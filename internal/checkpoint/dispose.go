@@ -108,11 +108,11 @@ func (d Directory) resumesFrom(ctx context.Context, o Opener, path string) (job 
 		}
 	}
 	for _, job := range jobs {
-		t, err := Look(ctx, LookOptions{Job: job, Blobs: d.Blobs, OpenPath: OpenPath(ctx, o)})
+		t, err := Inspect(ctx, InspectOptions{Job: job, Blobs: d.Blobs, OpenPath: OpenPath(ctx, o)})
 		if err != nil {
 			return "", fmt.Errorf("job %s in %s: %w", job, d.Blobs, err)
 		}
-		if from := t.restorePoint(); from != nil && SamePlace(from.Path, path) {
+		if from := t.restorePoint(); from != nil && SameLocation(from.Path, path) {
 			return job, nil
 		}
 	}
@@ -127,7 +127,7 @@ func (t *Timeline) restorePoint() *Ref {
 		return t.Next.From
 	}
 	for _, s := range slices.Backward(t.Snapshots) {
-		if s.Alive {
+		if s.Restorable {
 			return &s.Ref
 		}
 	}

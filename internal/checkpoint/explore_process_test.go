@@ -100,7 +100,7 @@ func (p *proc) main() {
 		return
 	}
 	if p.attempt != nil {
-		err = p.attempt.Overtaken(context.Background(), err)
+		err = p.attempt.WrapIfFenced(context.Background(), err)
 	}
 	if p.u.current.dead {
 		return

@@ -82,14 +82,14 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 	}
 	look := func(open func(string) (storage.Blobs, string, error)) *Timeline {
 		t.Helper()
-		line, err := Look(t.Context(), LookOptions{Job: "job", Blobs: blobs, OpenPath: open})
+		line, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: blobs, OpenPath: open})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return line
 	}
 	locked := look(func(string) (storage.Blobs, string, error) { return nil, "", fs.ErrPermission })
-	if n := locked.Next; n.Does != CannotBeTold || n.From.Path != elsewhere || len(locked.Attempts) != 1 {
+	if n := locked.Next; n.Step != Undetermined || n.From.Path != elsewhere || len(locked.Attempts) != 1 {
 		t.Errorf("where it is not let in: %+v", n)
 	}
 
@@ -98,7 +98,7 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 	}
 	wantRefusal(t, start(""), "the ledger names "+elsewhere, "and it is gone", "put it back")
 	wantRefusal(t, start(filepath.Join(root, "backup")), "not a snapshot")
-	if n := look(OpenLocal).Next; n.Does != IsRefused || !strings.Contains(n.Why, "it is gone") {
+	if n := look(OpenLocal).Next; n.Step != IsRefused || !strings.Contains(n.Reason, "it is gone") {
 		t.Errorf("next start: %+v", n)
 	}
 }

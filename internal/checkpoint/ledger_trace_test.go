@@ -23,7 +23,7 @@ import (
 // TestLedgerTraces runs the scripts in testdata/ledger: starts of a job that
 // overtake, outlive and copy each other.
 func TestLedgerTraces(t *testing.T) {
-	script.Run(t, "ledger", func(t *testing.T, say script.Say) func([]string) {
+	script.Run(t, "ledger", func(t *testing.T, say script.Printf) func([]string) {
 		w := &world{t: t, ctx: t.Context(), say: say}
 		w.reset()
 		return w.run
@@ -38,7 +38,7 @@ type world struct {
 	starts   map[string]*start
 	attempts map[string]*Attempt
 	lineages int
-	say      script.Say
+	say      script.Printf
 	expired  map[string]bool // committables
 }
 
@@ -363,7 +363,7 @@ func (c sayingCommitter) Sweep(_ context.Context, stillNewest func() error) erro
 func (sayingCommitter) Close() error { return nil }
 
 // warnings are log lines.
-type warnings struct{ say script.Say }
+type warnings struct{ say script.Printf }
 
 func (w warnings) Write(p []byte) (int, error) {
 	w.say("%s", strings.TrimSuffix(string(p), "\n"))

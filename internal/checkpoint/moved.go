@@ -95,10 +95,10 @@ func (h *history) chosen(at *found) int64 {
 	return 0
 }
 
-// Standing adds to the error of an attempt where the job stands since, if a
+// WithRestorePoint adds to the error of an attempt where the job stands since, if a
 // request has moved it there, in this attempt or an earlier one, and none has
 // completed a snapshot since; this one's own are for the caller to know.
-func (a *Attempt) Standing(err error) error {
+func (a *Attempt) WithRestorePoint(err error) error {
 	if err == nil || a.left == nil || fenced(err) {
 		return err
 	}

@@ -141,6 +141,6 @@ func (t *Timeline) addRefusals(all []refusedStart) {
 	open := slices.ContainsFunc(t.Snapshots, func(s TimelineSnapshot) bool { return s.Next && len(s.Open) > 0 })
 	passed := func(a TimelineAttempt) bool { return a.Attempt > loss.Attempt && a.Chose && !refused[a.Attempt] }
 	if loss != nil && open && !(loss.Unknown && slices.ContainsFunc(t.Attempts, passed)) {
-		t.Next.Last, t.Next.Why = loss.Attempt, loss.Why
+		t.Next.Last, t.Next.Reason = loss.Attempt, loss.Why
 	}
 }

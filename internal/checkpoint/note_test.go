@@ -20,7 +20,7 @@ func TestLossIsToldAfterManyRefusals(t *testing.T) {
 		wantRefusal(t, j.start(StartOptions{Fresh: true}), "--fresh would drop")
 	}
 	got := j.look(false)
-	if got.Next.Last != 2 || !strings.Contains(got.Next.Why, "1 lost") {
+	if got.Next.Last != 2 || !strings.Contains(got.Next.Reason, "1 lost") {
 		t.Errorf("next start: %+v", got.Next)
 	}
 	if n, err := readRefusals(t.Context(), j.blobs, "job"); err != nil || len(n) != refusalsKept+1 {

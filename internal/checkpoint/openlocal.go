@@ -61,8 +61,8 @@ func OpenPath(ctx context.Context, o Opener) func(path string) (blobs storage.Bl
 	}
 }
 
-// SamePlace reports whether two paths, as OpenPath takes them, may lead to one snapshot.
-func SamePlace(a, b string) bool {
+// SameLocation reports whether two paths, as OpenPath takes them, may lead to one snapshot.
+func SameLocation(a, b string) bool {
 	directory := func(path string) string {
 		// Only Hadoop's configuration knows which names are of one cluster.
 		if rest, ok := strings.CutPrefix(path, "hdfs://"); ok {

@@ -7,11 +7,11 @@ func TestSamePlaceOfURLs(t *testing.T) {
 		"hdfs://nn:8020/sp/x": true, "hdfs://nn/sp/x/": true, "hdfs:///sp/x/_metadata": true,
 		"hdfs://weir@nn:8020/sp/y": false, "s3://nn/sp/x": false, "/sp/x": false,
 	} {
-		if got := SamePlace("hdfs://weir@nn:8020/sp/x", other); got != want {
+		if got := SameLocation("hdfs://weir@nn:8020/sp/x", other); got != want {
 			t.Errorf("%s: %v, want %v", other, got, want)
 		}
 	}
-	if SamePlace("s3://one/sp/x", "s3://two/sp/x") {
+	if SameLocation("s3://one/sp/x", "s3://two/sp/x") {
 		t.Error("two buckets are one place")
 	}
 }

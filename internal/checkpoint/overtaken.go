@@ -6,10 +6,10 @@ import (
 	"fmt"
 )
 
-// Overtaken returns err, or ErrFenced with it if another start has claimed the
+// WrapIfFenced returns err, or ErrFenced with it if another start has claimed the
 // job since. What an attempt meets then, such as a snapshot that was deleted
 // behind its back, says nothing about the job, and its advice would do harm.
-func (a *Attempt) Overtaken(ctx context.Context, err error) error {
+func (a *Attempt) WrapIfFenced(ctx context.Context, err error) error {
 	return a.ledger.overtaken(ctx, a.Number, err)
 }
 

@@ -62,18 +62,18 @@ func TestOvertakenStartEndsFenced(t *testing.T) {
 		t.Errorf("the paused start ended with %v, want %v", err, ErrFenced)
 	}
 	lost := errors.New("a file is gone")
-	if got := first.Overtaken(t.Context(), lost); !errors.Is(got, ErrFenced) || !errors.Is(got, lost) {
+	if got := first.WrapIfFenced(t.Context(), lost); !errors.Is(got, ErrFenced) || !errors.Is(got, lost) {
 		t.Errorf("an error of an overtaken attempt is reported as %v", got)
 	}
 	for _, advised := range []error{refuse("start with --fresh"), AsFatal(WithAdvice(lost, "start with --fresh"))} {
-		if got := first.Overtaken(t.Context(), advised); !errors.Is(got, ErrFenced) || strings.Contains(got.Error(), "--fresh") {
+		if got := first.WrapIfFenced(t.Context(), advised); !errors.Is(got, ErrFenced) || strings.Contains(got.Error(), "--fresh") {
 			t.Errorf("%v of a fenced attempt is reported as %v", advised, got)
 		}
 	}
-	if got := heir.Overtaken(t.Context(), lost); got != lost { //nolint:errorlint // as it was
+	if got := heir.WrapIfFenced(t.Context(), lost); got != lost { //nolint:errorlint // as it was
 		t.Errorf("an error of the newest attempt is reported as %v", got)
 	}
-	if got := first.Overtaken(t.Context(), nil); got != nil {
+	if got := first.WrapIfFenced(t.Context(), nil); got != nil {
 		t.Errorf("no error is reported as %v", got)
 	}
 }
@@ -87,7 +87,7 @@ func TestFencedAttemptGivesNoAdviceAboutItsCheckpoint(t *testing.T) {
 		j.begin()
 		prepare(t, blobs, checkpoint.Options{})
 		j.c.Decline(source, 1, gone)
-		err := j.attempt.Overtaken(t.Context(), <-j.result)
+		err := j.attempt.WrapIfFenced(t.Context(), <-j.result)
 		if !errors.Is(err, ErrFenced) || !errors.Is(err, gone) || strings.Contains(err.Error(), "tolerable") {
 			t.Errorf("got %v", err)
 		}

@@ -283,12 +283,12 @@ func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 func TestLookShowsAllAttemptsAndDamageBelowTheSummary(t *testing.T) {
 	t.Parallel()
 	j := restartedJob(t)
-	if line := j.look(false); len(line.Attempts) != 20 || line.LedgerDamage != "" {
-		t.Errorf("%d attempts, damage %q", len(line.Attempts), line.LedgerDamage)
+	if line := j.look(false); len(line.Attempts) != 20 || line.LedgerCorruption != "" {
+		t.Errorf("%d attempts, damage %q", len(line.Attempts), line.LedgerCorruption)
 	}
 	rewriteBlob(t, j.blobs, "job/ledger/0000000010", flipLastBit)
-	if line := j.look(false); line.Next.Does != GoesOn || !strings.Contains(line.LedgerDamage, "0000000010") {
-		t.Errorf("next start %+v, damage %q", line.Next, line.LedgerDamage)
+	if line := j.look(false); line.Next.Step != Resumes || !strings.Contains(line.LedgerCorruption, "0000000010") {
+		t.Errorf("next start %+v, damage %q", line.Next, line.LedgerCorruption)
 	}
 	j.mustStart(StartOptions{})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// LookOptions say which job to look at.
-type LookOptions struct {
+// InspectOptions say which job to look at.
+type InspectOptions struct {
 	Job   string
 	Blobs storage.Blobs
 	// OpenPath opens snapshots elsewhere that the ledger names. Nil leaves
@@ -33,9 +33,9 @@ type Timeline struct {
 	// WrittenAs is the name of the job under which the directory was last
 	// written, if that is another one: it was renamed or copied.
 	WrittenAs string `json:"written_as,omitempty"`
-	// LedgerDamage names a missing or corrupt record that the ledger's summary
+	// LedgerCorruption names a missing or corrupt record that the ledger's summary
 	// covers. Starts still succeed, but Attempts holds only what the summary keeps.
-	LedgerDamage string `json:"ledger_damage,omitempty"`
+	LedgerCorruption string `json:"ledger_damage,omitempty"`
 	// Lineage is the one that the next start carries on.
 	Lineage string `json:"lineage"`
 	// ExactlyOnceSinks are those that a snapshot names. What is said of restores
@@ -58,8 +58,8 @@ type TimelineAttempt struct {
 	// Storage is the directory of checkpoints, as the attempt named it.
 	Storage string    `json:"storage"`
 	Claimed time.Time `json:"claimed"`
-	// Asked are the flags that it was started with, "" for none.
-	Asked string `json:"asked"`
+	// Flags are the flags that it was started with, "" for none.
+	Flags string `json:"asked"`
 	// Chose tells that it came to choose what to begin from: From, nil for
 	// nothing.
 	Chose bool `json:"chose"`
@@ -85,11 +85,11 @@ type TimelineSnapshot struct {
 	Open         []OpenCommittable `json:"open,omitempty"`
 	// Committed tells of the mark: all committables are committed.
 	Committed bool `json:"committed"`
-	// Alive: a start may go on from it. Else Void says why not.
-	Alive bool   `json:"alive"`
-	Void  string `json:"void,omitempty"`
-	// Damage is why it cannot be read, "" if it can, as far as was looked.
-	Damage string `json:"damage,omitempty"`
+	// Restorable: a start may go on from it. Else Void says why not.
+	Restorable       bool   `json:"alive"`
+	WhyNotRestorable string `json:"void,omitempty"`
+	// Corruption is why it cannot be read, "" if it can, as far as was looked.
+	Corruption string `json:"damage,omitempty"`
 	// Restore are the flags to begin from it; Next tells that none are needed.
 	// Refused is why it cannot be begun from. Cost is what it costs.
 	Restore string `json:"restore,omitempty"`
@@ -129,15 +129,15 @@ type AcceptedLoss struct {
 
 // NextStart is what the same command would do.
 type NextStart struct {
-	// Does is one of the constants below.
-	Does NextStep `json:"does"`
+	// Step is one of the constants below.
+	Step NextStep `json:"does"`
 	// From is what it goes on from.
 	From *Ref `json:"from"`
-	// Why is the reason of a refusal, or that nothing is left to do. Last is the
+	// Reason is the reason of a refusal, or that nothing is left to do. Last is the
 	// attempt that was refused at From, for what From holds is lost, 0 if none
 	// was: the next one will be, too, unless it is told what to do. Ledger
 	// tells that it is the ledger: then nothing said of snapshots is certain.
-	Why    string `json:"why,omitempty"`
+	Reason string `json:"why,omitempty"`
 	Last   int64  `json:"last_refused,omitempty"`
 	Ledger bool   `json:"ledger,omitempty"`
 }
@@ -147,16 +147,16 @@ type NextStep string
 
 // The steps.
 const (
-	GoesOn            NextStep = "goes on"
-	BeginsFromNothing NextStep = "begins from nothing"
-	HasFinished       NextStep = "has finished"
+	Resumes     NextStep = "goes on"
+	StartsEmpty NextStep = "begins from nothing"
+	HasFinished NextStep = "has finished"
 	// WasCanceled: a start is refused, for the checkpoints were deleted with
 	// the job; all that they held was committed before.
 	WasCanceled NextStep = "was canceled"
 	IsRefused   NextStep = "is refused"
-	// CannotBeTold: it goes on from a snapshot elsewhere that cannot be looked at
+	// Undetermined: it goes on from a snapshot elsewhere that cannot be looked at
 	// now, as where one is not let in. Why is the error.
-	CannotBeTold NextStep = "cannot be told"
+	Undetermined NextStep = "cannot be told"
 )
 
 // Jobs lists the jobs that have a directory in a storage. own tells that the
@@ -181,9 +181,9 @@ func Jobs(ctx context.Context, blobs storage.Blobs) (jobs []string, own bool, er
 // being looked at.
 const looks = 20
 
-// Look reads a job's directory, by the eyes of a start, and writes nothing. A
+// Inspect reads a job's directory, by the eyes of a start, and writes nothing. A
 // damaged ledger is part of the picture; an error is one of the storage.
-func Look(ctx context.Context, o LookOptions) (*Timeline, error) {
+func Inspect(ctx context.Context, o InspectOptions) (*Timeline, error) {
 	check := unverified
 	if o.Verify {
 		var err error
@@ -212,7 +212,7 @@ func Look(ctx context.Context, o LookOptions) (*Timeline, error) {
 
 // blurred is for a job that deletes faster than one can look: what is gone is
 // left out, and a start goes on from what is newest by now, unchecked.
-func (o LookOptions) blurred(ctx context.Context, t *Timeline, gone map[string]bool) error {
+func (o InspectOptions) blurred(ctx context.Context, t *Timeline, gone map[string]bool) error {
 	t.Snapshots = slices.DeleteFunc(t.Snapshots, func(s TimelineSnapshot) bool { return !s.External && gone[s.Path] })
 	s := o.start()
 	if err := s.ledger.load(ctx); err != nil {
@@ -222,7 +222,7 @@ func (o LookOptions) blurred(ctx context.Context, t *Timeline, gone map[string]b
 		return err
 	}
 	if all := s.view.continuation(); len(all) > 0 {
-		t.Next = NextStart{Does: GoesOn, From: &all[0].ref}
+		t.Next = NextStart{Step: Resumes, From: &all[0].ref}
 	}
 	for i := range t.Snapshots {
 		if one := &t.Snapshots[i]; one.Next {
@@ -232,7 +232,7 @@ func (o LookOptions) blurred(ctx context.Context, t *Timeline, gone map[string]b
 	return nil
 }
 
-func (o LookOptions) start() *start {
+func (o InspectOptions) start() *start {
 	so := StartOptions{Job: o.Job, Blobs: o.Blobs, OpenPath: o.OpenPath}
 	so.ensureDefaults()
 	return &start{StartOptions: so, ledger: newLedger(o.Blobs, o.Job), verify: unverified}
@@ -241,8 +241,8 @@ func (o LookOptions) start() *start {
 // gone are the directories of the snapshots that were deleted during the look,
 // if anything in the picture is bad: then that may be why. _metadata goes first.
 func (s *start) gone(ctx context.Context, t *Timeline) (map[string]bool, error) {
-	damaged := func(s TimelineSnapshot) bool { return s.Damage != "" }
-	if t.Next.Does != IsRefused && !slices.ContainsFunc(t.Snapshots, damaged) {
+	damaged := func(s TimelineSnapshot) bool { return s.Corruption != "" }
+	if t.Next.Step != IsRefused && !slices.ContainsFunc(t.Snapshots, damaged) {
 		return nil, nil
 	}
 	dirs, err := directories(ctx, s.Blobs, s.Job)
@@ -274,7 +274,7 @@ func (s *start) timeline(ctx context.Context) (*Timeline, error) {
 		return nil, err
 	}
 	t := &Timeline{
-		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(), LedgerDamage: damage,
+		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(), LedgerCorruption: damage,
 		Attempts: []TimelineAttempt{}, Snapshots: []TimelineSnapshot{}, Unfinished: []UnfinishedSnapshot{}, Losses: []AcceptedLoss{},
 	}
 	if name := s.view.writtenAs(); name != s.Job {
@@ -348,10 +348,10 @@ func (h *history) timeline() []TimelineAttempt {
 		c := h.claims[n]
 		a := TimelineAttempt{Attempt: n, Lineage: c.Lineage, Host: c.Host, PID: c.PID, Storage: c.Storage, Claimed: timeOf(c.Time)}
 		if c.Request != nil {
-			a.Asked = c.Request.String()
+			a.Flags = c.Request.String()
 		}
 		if c.AcceptLoss != 0 {
-			a.Asked = strings.TrimSpace(fmt.Sprintf("%s --accept-loss %d", a.Asked, c.AcceptLoss))
+			a.Flags = strings.TrimSpace(fmt.Sprintf("%s --accept-loss %d", a.Flags, c.AcceptLoss))
 		}
 		var r Record
 		if r, a.Chose = h.restored[n]; a.Chose {

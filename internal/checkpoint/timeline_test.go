@@ -32,7 +32,7 @@ func contents(t *testing.T, blobs storage.Blobs) map[string]string {
 func (j *lossJob) look(verify bool) *Timeline {
 	j.Helper()
 	before := contents(j.T, j.blobs)
-	t, err := Look(j.Context(), LookOptions{Job: "job", Blobs: j.blobs, Verify: verify,
+	t, err := Inspect(j.Context(), InspectOptions{Job: "job", Blobs: j.blobs, Verify: verify,
 		OpenPath: func(p string) (storage.Blobs, string, error) { return j.blobs, strings.TrimPrefix(p, "memory:/"), nil }})
 	if err != nil {
 		j.Fatal(err)
@@ -45,9 +45,9 @@ func (j *lossJob) look(verify bool) *Timeline {
 
 func verdicts(t *Timeline) (lines []string) {
 	for _, s := range t.Snapshots {
-		line := fmt.Sprintf("%d %s alive=%v open=%d/%d", s.ID, s.Kind, s.Alive, len(s.Open), s.Committables)
+		line := fmt.Sprintf("%d %s alive=%v open=%d/%d", s.ID, s.Kind, s.Restorable, len(s.Open), s.Committables)
 		switch {
-		case s.Damage != "":
+		case s.Corruption != "":
 			line += " damaged: " + s.Refused
 		case s.Next:
 			line += " next"
@@ -84,12 +84,12 @@ func TestTimeline(t *testing.T) {
 		"3 checkpoint alive=false open=1/1 refused",
 		"4 checkpoint alive=true open=1/2 by -s memory:/job/chk-4 --rewind",
 		"5 checkpoint alive=true open=2/2 next")
-	if got.Next.Does != GoesOn || got.Next.From == nil || got.Next.From.ID != 5 {
+	if got.Next.Step != Resumes || got.Next.From == nil || got.Next.From.ID != 5 {
 		t.Errorf("next start %+v", got.Next)
 	}
 	three := got.Snapshots[2]
-	if want := "attempt 2 began from job/chk-2 (id 2, attempt 1), before it"; three.Void != want {
-		t.Errorf("void because %q, want %q", three.Void, want)
+	if want := "attempt 2 began from job/chk-2 (id 2, attempt 1), before it"; three.WhyNotRestorable != want {
+		t.Errorf("void because %q, want %q", three.WhyNotRestorable, want)
 	}
 	if !strings.Contains(three.Refused, "is void") || !strings.Contains(got.Snapshots[0].Refused, "is being deleted by the completion of job/chk-4") {
 		t.Errorf("refusals %q, %q", three.Refused, got.Snapshots[0].Refused)
@@ -101,7 +101,7 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("sinks %v, unfinished %v", got.ExactlyOnceSinks, got.Unfinished)
 	}
 	a := got.Attempts
-	if len(a) != 3 || a[0].From != nil || !a[0].Chose || a[1].From.ID != 2 || a[1].Asked != "-s memory:/job/chk-2 --rewind" || a[2].Chose || a[2].Host != "host-9" || a[2].Claimed.UnixMilli() != 1000 {
+	if len(a) != 3 || a[0].From != nil || !a[0].Chose || a[1].From.ID != 2 || a[1].Flags != "-s memory:/job/chk-2 --rewind" || a[2].Chose || a[2].Host != "host-9" || a[2].Claimed.UnixMilli() != 1000 {
 		t.Errorf("attempts %+v", a)
 	}
 	wantStrings(t, "ends", []string{a[0].End, a[1].End, a[2].End},
@@ -145,17 +145,17 @@ func TestTimelineKeepsItsWord(t *testing.T) {
 				return c.a, err
 			}
 			a, err := try(StartOptions{})
-			switch look.Next.Does {
-			case GoesOn:
+			switch look.Next.Step {
+			case Resumes:
 				if err != nil || a.Restored.ID != look.Next.From.ID {
 					t.Errorf("start: %+v, %v; the look said %+v", a, err, look.Next)
 				}
 			case IsRefused:
-				if err == nil || !strings.Contains(err.Error(), look.Next.Why) {
-					t.Errorf("start: %v; the look said %q", err, look.Next.Why)
+				if err == nil || !strings.Contains(err.Error(), look.Next.Reason) {
+					t.Errorf("start: %v; the look said %q", err, look.Next.Reason)
 				}
 			default:
-				t.Errorf("the next start %s", look.Next.Does)
+				t.Errorf("the next start %s", look.Next.Step)
 			}
 			for _, s := range look.Snapshots {
 				req, rewind := strings.CutSuffix(s.Restore, " --rewind")
@@ -179,30 +179,30 @@ func TestTimelineOfDamage(t *testing.T) {
 	blobs := twoCheckpoints(t)
 	rewriteBlob(t, blobs, "job/chk-2/count-0-a1", flipLastBit)
 	look := func(verify bool) *Timeline {
-		got, err := Look(t.Context(), LookOptions{Job: "job", Blobs: blobs, Verify: verify})
+		got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: blobs, Verify: verify})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return got
 	}
-	if got := look(false); got.Snapshots[1].Damage != "" || got.Next.From.ID != 2 {
+	if got := look(false); got.Snapshots[1].Corruption != "" || got.Next.From.ID != 2 {
 		t.Errorf("a flipped bit was found without looking for it: %+v", got.Snapshots[1])
 	}
 	got := look(true)
-	if s := got.Snapshots[1]; !strings.Contains(s.Damage, "job/chk-2/count-0-a1") || s.Restore != "" || s.Next {
+	if s := got.Snapshots[1]; !strings.Contains(s.Corruption, "job/chk-2/count-0-a1") || s.Restore != "" || s.Next {
 		t.Errorf("damaged: %+v", s)
 	}
-	if got.Next.Does != GoesOn || got.Next.From.ID != 1 { // no exactly-once sinks
+	if got.Next.Step != Resumes || got.Next.From.ID != 1 { // no exactly-once sinks
 		t.Errorf("next start %+v", got.Next)
 	}
 	if err := blobs.Delete(t.Context(), "job/chk-2/count-0-a1"); err != nil {
 		t.Fatal(err)
 	}
-	if got := look(false); !strings.Contains(got.Snapshots[1].Damage, "data file count-0-a1 is missing") {
+	if got := look(false); !strings.Contains(got.Snapshots[1].Corruption, "data file count-0-a1 is missing") {
 		t.Errorf("incomplete: %+v", got.Snapshots[1])
 	}
 	rewriteBlob(t, blobs, "job/ledger/0000000002", func([]byte) []byte { return []byte("gone\n") })
-	if got := look(false); got.Next.Does != IsRefused || !strings.Contains(got.Next.Why, "0000000002") || len(got.Attempts) != 1 || len(got.Snapshots) != 2 {
+	if got := look(false); got.Next.Step != IsRefused || !strings.Contains(got.Next.Reason, "0000000002") || len(got.Attempts) != 1 || len(got.Snapshots) != 2 {
 		t.Errorf("damaged ledger: %+v", got)
 	}
 }
@@ -221,7 +221,7 @@ func TestTimelineOfEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := j.look(false)
-	if got.Attempts[0].End != "finished" || got.Next.Does != HasFinished || len(got.Snapshots[0].Open) != 0 {
+	if got.Attempts[0].End != "finished" || got.Next.Step != HasFinished || len(got.Snapshots[0].Open) != 0 {
 		t.Errorf("finished: %+v, next %+v", got.Attempts[0], got.Next)
 	}
 
@@ -248,14 +248,14 @@ func TestTimelineOfRefusals(t *testing.T) {
 	}
 	got := j.look(false)
 	a := got.Attempts[1]
-	if got.Next.Does != GoesOn || got.Next.Last != 2 || !strings.Contains(got.Next.Why, "1 lost") || a.End != "refused" || !strings.Contains(a.Refused, "1 lost") || a.Asked != "--accept-loss 7" {
+	if got.Next.Step != Resumes || got.Next.Last != 2 || !strings.Contains(got.Next.Reason, "1 lost") || a.End != "refused" || !strings.Contains(a.Refused, "1 lost") || a.Flags != "--accept-loss 7" {
 		t.Errorf("after a loss: next %+v, attempt %+v", got.Next, a)
 	}
 	// A refusal of something else says nothing of the ordinary command, and both
 	// stay known.
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "lies behind")
 	got = j.look(false)
-	if a := got.Attempts[2]; got.Next.Does != GoesOn || got.Next.Last != 2 || !strings.HasPrefix(a.Refused, "job/chk-1 (id 1, attempt 1) lies behind") {
+	if a := got.Attempts[2]; got.Next.Step != Resumes || got.Next.Last != 2 || !strings.HasPrefix(a.Refused, "job/chk-1 (id 1, attempt 1) lies behind") {
 		t.Errorf("after -s: next %+v, attempt %+v", got.Next, a)
 	}
 	if a := got.Attempts[1]; a.End != "refused" || !strings.Contains(a.Refused, "1 lost") {
@@ -341,14 +341,14 @@ func TestTimelineOfARunningJob(t *testing.T) {
 				if call == "get range" && !verify {
 					running.met(call, "job/chk-2/") // none is read then
 				}
-				got, err := Look(t.Context(), LookOptions{Job: "job", Blobs: running, Verify: verify})
+				got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: running, Verify: verify})
 				if err != nil {
 					t.Fatal(err)
 				}
 				wantStrings(t, "snapshots", verdicts(got),
 					"1 checkpoint alive=true open=0/0 by -s memory:/job/chk-1",
 					"3 checkpoint alive=true open=0/0 next")
-				if got.Next.Does != GoesOn || got.Next.From.ID != 3 {
+				if got.Next.Step != Resumes || got.Next.From.ID != 3 {
 					t.Errorf("next start %+v", got.Next)
 				}
 			})
@@ -359,17 +359,17 @@ func TestTimelineOfARunningJob(t *testing.T) {
 // One that does so at every look is no reason to call anything damaged.
 func TestTimelineOfAJobThatIsFaster(t *testing.T) {
 	running := &deleting{Blobs: twoCheckpoints(t), t: t, next: 2, more: true, on: func(c, _ string) bool { return c == "list" }}
-	got, err := Look(t.Context(), LookOptions{Job: "job", Blobs: running})
+	got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: running})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if running.next < looks {
 		t.Fatalf("looked until %d", running.next)
 	}
-	if len(got.Snapshots) != 1 || got.Snapshots[0].Damage != "" || got.Snapshots[0].Next {
+	if len(got.Snapshots) != 1 || got.Snapshots[0].Corruption != "" || got.Snapshots[0].Next {
 		t.Errorf("snapshots %+v", got.Snapshots)
 	}
-	if got.Next.Does != GoesOn || got.Next.From.ID != running.next {
+	if got.Next.Step != Resumes || got.Next.From.ID != running.next {
 		t.Errorf("next start %+v, newest is %d", got.Next, running.next)
 	}
 }

@@ -118,27 +118,27 @@ func (s *start) next(ctx context.Context, broken error) (NextStart, error) {
 		return next, err
 	}
 	if err := s.view.ended(); err != nil && s.view.final[s.view.running].Outcome == Canceled {
-		return NextStart{Does: WasCanceled, Why: err.Error()}, nil
+		return NextStart{Step: WasCanceled, Reason: err.Error()}, nil
 	}
 	from, err := s.goOn(ctx)
 	all := s.view.continuation()
 	switch {
 	case err != nil && !errors.Is(err, ErrFinished) && !errors.Is(err, ErrRefused) && len(all) > 0 && all[0].ref.External:
-		return NextStart{Does: CannotBeTold, From: &all[0].ref, Why: err.Error()}, nil
+		return NextStart{Step: Undetermined, From: &all[0].ref, Reason: err.Error()}, nil
 	case err != nil:
 		return refusal(err)
 	case from.found == nil:
-		return NextStart{Does: BeginsFromNothing}, nil
+		return NextStart{Step: StartsEmpty}, nil
 	}
-	return NextStart{Does: GoesOn, From: &from.ref}, nil
+	return NextStart{Step: Resumes, From: &from.ref}, nil
 }
 
 func refusal(err error) (NextStart, error) {
 	switch {
 	case errors.Is(err, ErrFinished):
-		return NextStart{Does: HasFinished, Why: err.Error()}, nil
+		return NextStart{Step: HasFinished, Reason: err.Error()}, nil
 	case errors.Is(err, ErrRefused):
-		return NextStart{Does: IsRefused, Why: whyRefused(err)}, nil
+		return NextStart{Step: IsRefused, Reason: whyRefused(err)}, nil
 	}
 	return NextStart{}, err
 }
@@ -172,7 +172,7 @@ func (s *start) snapshots(ctx context.Context, next *Ref) ([]TimelineSnapshot, e
 	for _, ref := range s.view.external(out) {
 		from, err := s.loadExternal(ctx, ref.Path, &ref)
 		if err != nil {
-			out = append(out, TimelineSnapshot{Ref: ref, Alive: s.view.alive(ref), Damage: err.Error(), Refused: err.Error()})
+			out = append(out, TimelineSnapshot{Ref: ref, Restorable: s.view.alive(ref), Corruption: err.Error(), Refused: err.Error()})
 			continue
 		}
 		t := s.verdict(from.found, next)
@@ -193,7 +193,7 @@ func (s *start) snapshots(ctx context.Context, next *Ref) ([]TimelineSnapshot, e
 func (v *view) external(here []TimelineSnapshot) []Ref {
 	var out []Ref
 	add := func(r *Ref) {
-		whole := func(s TimelineSnapshot) bool { return s.Damage == "" && s.same(*r) }
+		whole := func(s TimelineSnapshot) bool { return s.Corruption == "" && s.same(*r) }
 		if r != nil && r.External && !slices.ContainsFunc(out, r.same) && !slices.ContainsFunc(here, whole) {
 			out = append(out, *r)
 		}
@@ -217,7 +217,7 @@ func (s *start) inspect(ctx context.Context, from origin, t *TimelineSnapshot) e
 	if !corrupt(err) {
 		return err
 	}
-	t.Damage, t.Refused = err.Error(), "it is damaged"
+	t.Corruption, t.Refused = err.Error(), "it is damaged"
 	t.Restore, t.Cost, t.Next = "", "", false
 	return nil
 }
@@ -226,7 +226,7 @@ func (s *start) inspect(ctx context.Context, from origin, t *TimelineSnapshot) e
 func (s *start) verdict(f *found, next *Ref) TimelineSnapshot {
 	t := TimelineSnapshot{Ref: f.ref, Committed: f.committed}
 	if f.meta == nil {
-		t.Damage, t.Refused = f.err.Error(), "it cannot be read"
+		t.Corruption, t.Refused = f.err.Error(), "it cannot be read"
 		return t
 	}
 	m := f.meta
@@ -238,8 +238,8 @@ func (s *start) verdict(f *found, next *Ref) TimelineSnapshot {
 			t.Open = append(t.Open, OpenCommittable{op.ID, op.CommittableFormat, c.Checkpoint, c.Subtask, c.Data})
 		}
 	}
-	if t.Alive = s.view.alive(f.ref); !t.Alive {
-		t.Void = s.view.whyVoid(f)
+	if t.Restorable = s.view.alive(f.ref); !t.Restorable {
+		t.WhyNotRestorable = s.view.whyVoid(f)
 	}
 	if t.Next = next != nil && next.same(f.ref); t.Next {
 		return t

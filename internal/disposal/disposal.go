@@ -40,7 +40,7 @@ func CheckRunning(ctx context.Context, processes []discovery.Entry, path string,
 				return fmt.Errorf("ask job %s whether it needs the savepoint: %w", j.Name, err)
 			}
 			from, done := c.Latest.Restored, c.Latest.Completed
-			if from != nil && checkpoint.SamePlace(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
+			if from != nil && checkpoint.SameLocation(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
 				return fmt.Errorf("%s is not deleted: job %s, which runs and has completed no checkpoint since it began from it, needs it to resume", path, j.Name)
 			}
 		}

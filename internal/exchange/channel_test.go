@@ -45,13 +45,13 @@ func TestOrderAndRoom(t *testing.T) {
 func TestWakeUps(t *testing.T) {
 	p, q := stage.NewWaker(), stage.NewWaker()
 	c := New(p, q, &stage.Intake{}, nil)
-	q.Doze()
+	q.PrepareWait()
 	c.Push(data(0))
 	<-q.C
 	for i := range int64(Bound) {
 		c.Push(data(i))
 	}
-	p.Doze()
+	p.PrepareWait()
 	if c.HasRoom() {
 		t.Fatal("room beyond the bound")
 	}
@@ -110,7 +110,7 @@ func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
 	}
 	a.Push(batch(0, 1))
-	producer.Doze()
+	producer.PrepareWait()
 	if a.HasRoom() {
 		t.Fatal("room for a second batch although the intake is full")
 	}

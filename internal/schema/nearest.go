@@ -48,8 +48,8 @@ func Differ(stored, wanted *Schema) *Difference {
 // Dropped returns the number of stored fields that the wanted form lacks.
 func (d *Difference) Dropped() int { return len(d.dropped) }
 
-// IsNone tells whether the forms are alike.
-func (d *Difference) IsNone() bool { return d != nil && !d.unrelated && len(d.changed) == 0 }
+// IsEmpty tells whether the forms are alike.
+func (d *Difference) IsEmpty() bool { return d != nil && !d.unrelated && len(d.changed) == 0 }
 
 var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and a guess could skip one or repeat it: " +
 	"if it was stored after a migration take that one out, else give the old type just the stored fields")
@@ -64,13 +64,13 @@ var errJSON = errors.New("JSON does not tell which type has stored it, and each 
 // the stored fields, and the newest, which goes on changing, must be clearly nearer
 // than each of them.
 func Nearest(storedID string, versions []*Difference) (int, error) {
-	if i := slices.IndexFunc(versions, func(d *Difference) bool { return d.IsNone() && !d.former }); i >= 0 {
+	if i := slices.IndexFunc(versions, func(d *Difference) bool { return d.IsEmpty() && !d.former }); i >= 0 {
 		return i, nil
 	}
 	// Earlier releases refused migrations between types that they stored alike. So of
 	// several versions with the same former form, only the oldest can have stored it.
 	for i, d := range slices.Backward(versions) {
-		if d.IsNone() {
+		if d.IsEmpty() {
 			return i, nil
 		}
 	}

@@ -13,14 +13,14 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write what comes of each line of a script into testdata instead of comparing")
 
-// Say writes what comes of a line.
-type Say func(format string, args ...any)
+// Printf writes what comes of a line.
+type Printf func(format string, args ...any)
 
 // Run runs the scripts in a directory of testdata, each as a subtest. What comes
 // of a line stands below it, indented; -rewrite renews that. Lines that are
 // empty or begin with # are for the reader. A script is run by what begin
 // returns for it, which is given the words of each line.
-func Run(t *testing.T, dir string, begin func(*testing.T, Say) func(words []string)) {
+func Run(t *testing.T, dir string, begin func(*testing.T, Printf) func(words []string)) {
 	t.Helper()
 	scripts, err := filepath.Glob(filepath.Join("testdata", dir, "*.txt"))
 	if err != nil || len(scripts) == 0 {
@@ -44,7 +44,7 @@ func Run(t *testing.T, dir string, begin func(*testing.T, Say) func(words []stri
 	}
 }
 
-func run(t *testing.T, script string, begin func(*testing.T, Say) func(words []string)) string {
+func run(t *testing.T, script string, begin func(*testing.T, Printf) func(words []string)) string {
 	var out strings.Builder
 	step := begin(t, func(format string, args ...any) {
 		fmt.Fprintln(&out, "  "+strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n    "))

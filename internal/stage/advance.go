@@ -18,7 +18,7 @@ import (
 //     advance that follows the current one.
 //
 // The task reads only what was ahead of the barrier, so back-pressure remains in effect.
-const barrierPatience = 500 * time.Millisecond
+const maxBarrierWait = 500 * time.Millisecond
 
 // expectedBarrier is a barrier that the host has announced and that is not complete yet.
 type expectedBarrier struct {
@@ -104,7 +104,7 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 		}
 		// A record of the second input can affect every key.
 		global := e.Kind == Data && i < len(t.Second) && t.Second[i]
-		if e.Kind == Mark || e.Kind == End || urgent && !global {
+		if e.Kind == CheckpointBarrier || e.Kind == End || urgent && !global {
 			return true, t.receive(i, e)
 		}
 		t.kept[i] = keptElement{e, true}
@@ -115,7 +115,7 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 // barrierIsLate reports whether an input has failed to deliver a barrier for barrierPatience.
 func (t *Task) barrierIsLate(input int, now time.Time) bool {
 	for _, b := range t.expected {
-		if now.Sub(b.since) >= barrierPatience && t.align.awaits(input, b.id) {
+		if now.Sub(b.since) >= maxBarrierWait && t.align.awaits(input, b.id) {
 			return true
 		}
 	}

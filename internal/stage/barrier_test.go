@@ -71,7 +71,7 @@ func (t *Task) steps(tb testing.TB, steps int) {
 // the restore.
 func TestNoTimersAfterAStopBarrier(t *testing.T) {
 	op := &ticking{snapshot: func() (Part, error) { return Part{}, nil }}
-	in := &queue{{Kind: Mark, Barrier: &Barrier{ID: 1, Stop: true}}, {Kind: Mark, Barrier: &Barrier{ID: 2, Stop: true}}}
+	in := &queue{{Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1, Stop: true}}, {Kind: CheckpointBarrier, Barrier: &Barrier{ID: 2, Stop: true}}}
 	task, host := tickingTask([]Input{in}, op)
 	task.steps(t, 1)
 	if op.ticks != 1 || host.snapshots != 0 {
@@ -128,7 +128,7 @@ func TestPartsAreReleasedOnFailure(t *testing.T) {
 	} {
 		h := &held{}
 		first := &ticking{snapshot: func() (Part, error) { return Part{Keyed: h}, nil }}
-		in := &queue{{Kind: Mark, Barrier: &Barrier{ID: 1}}}
+		in := &queue{{Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1}}}
 		task, host := tickingTask([]Input{in}, &quiet{first}, &quiet{&ticking{snapshot: last}})
 		if err := task.Run(context.Background()); err == nil {
 			t.Errorf("%s: the task ended without error", name)
@@ -165,7 +165,7 @@ func TestBarriersPassWhileEverythingFires(t *testing.T) {
 	op.quiet = quiet{&ticking{snapshot: func() (Part, error) { op.note("snapshot"); return Part{}, nil }}}
 	in := &queue{
 		{Kind: Watermark, Time: math.MaxInt64}, {Kind: End},
-		{Kind: Mark, Barrier: &Barrier{ID: 1}}, {Kind: Mark, Barrier: &Barrier{ID: 2}},
+		{Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1}}, {Kind: CheckpointBarrier, Barrier: &Barrier{ID: 2}},
 	}
 	task, _ := tickingTask([]Input{in}, op)
 	task.steps(t, 7)

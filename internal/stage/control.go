@@ -18,7 +18,7 @@ func (t *Task) barrier(b *Barrier) error {
 		}
 	}
 	for _, w := range t.Outputs {
-		w.Control(Element{Kind: Mark, Barrier: b})
+		w.Control(Element{Kind: CheckpointBarrier, Barrier: b})
 	}
 	parts, err := t.freeze(b)
 	if err != nil {
@@ -44,7 +44,7 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 	}()
 	for i, op := range t.Operators {
 		p, err := op.Snapshot(b)
-		p.Operator, p.Ended = t.Contexts[i].Operator, t.done || t.Contexts[i].Over()
+		p.Operator, p.Ended = t.Contexts[i].Operator, t.done || t.Contexts[i].EndedBeforeRestore()
 		parts = append(parts, p)
 		if err != nil {
 			return nil, err

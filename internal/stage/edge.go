@@ -5,8 +5,8 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// EdgeBody makes the writers of an edge between stages.
-type EdgeBody interface {
+// EdgeFactory makes the writers of an edge between stages.
+type EdgeFactory interface {
 	// NewWriter makes the writer of one producing subtask; targets are the
 	// channels to all consuming subtasks. maxParallelism is the consumer's.
 	NewWriter(p graph.Partition, targets []Channel, subtask, maxParallelism int) (Writer, error)

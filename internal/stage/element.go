@@ -18,8 +18,8 @@ const (
 	Idle
 	// Active ends Idle.
 	Active
-	// Mark carries a barrier.
-	Mark
+	// CheckpointBarrier carries a barrier.
+	CheckpointBarrier
 	// End says that no data, watermark or status follows. Barriers still do:
 	// a subtask whose input has ended takes part in checkpoints until the job ends.
 	End

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Body is what a node of the graph is made into operators by. Bodies are
+// Factory is what a node of the graph is made into operators by. Bodies are
 // shared by all subtasks and attempts and never change.
-type Body interface {
+type Factory interface {
 	NewOperator() Operator
 }
 
@@ -79,9 +79,9 @@ type Interruptible interface {
 	Overdue() (wm int64, overdue bool)
 }
 
-// Witness is an operator that tells what it does, for messages. Its methods are
+// PanicContext is an operator that tells what it does, for messages. Its methods are
 // called on the stage's goroutine, also after a panic.
-type Witness interface {
+type PanicContext interface {
 	// Running tells whether code of the user runs, and whether for a key.
 	Running() (running, forKey bool)
 	// Key is the key it runs for, or ran for last, "" if there is none.
@@ -148,10 +148,10 @@ type KeyedPart interface {
 	States() []snapshot.State
 	KeyFormat() codec.Format
 	Groups() keygroup.Range
-	// Settle comes before the first EncodeGroup, or Store: it is the part of the
+	// FlushDirty comes before the first EncodeGroup, or Store: it is the part of the
 	// work that may hold up the stage. store says that Store follows, if there is
 	// one.
-	Settle(store bool) error
+	FlushDirty(store bool) error
 	// EncodeGroup writes the sections of a group.
 	EncodeGroup(group int, w SectionWriter) error
 	// Release gives up the frozen state; further calls do nothing. It is called when all
@@ -233,10 +233,10 @@ func (c *Context) Config() connector.Config {
 	}
 }
 
-// Over tells that the input had ended when the restored snapshot was taken, and
+// EndedBeforeRestore tells that the input had ended when the restored snapshot was taken, and
 // that nothing has come since. What the operator emits at its end lies before
 // the snapshot then.
-func (c *Context) Over() bool {
+func (c *Context) EndedBeforeRestore() bool {
 	return c.Restore != nil && c.Restore.Ended && c.Metrics.RecordsIn.Load() == 0 && c.Metrics.RecordsOut.Load() == 0
 }
 
@@ -275,9 +275,9 @@ type Restore struct {
 	Keyed func(groups keygroup.Range, fn func(group int, st snapshot.State, count int, data []byte) error) error
 }
 
-// SourceBody is the body of a source.
-type SourceBody interface {
-	Body
+// SourceFactory is the body of a source.
+type SourceFactory interface {
+	Factory
 	Bounded() bool
 	EnumeratorFormat() codec.Format
 	// ReassignSplits tells that restored splits go to the enumerator.
@@ -326,9 +326,9 @@ type Enumerator interface {
 	Close() error
 }
 
-// SinkBody is the body of a sink.
-type SinkBody interface {
-	Body
+// SinkFactory is the body of a sink.
+type SinkFactory interface {
+	Factory
 	Delivery() connector.Delivery
 	// NewCommitter returns nil if there is nothing to commit.
 	NewCommitter(c connector.CommitterContext) (Committer, error)

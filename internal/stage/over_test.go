@@ -29,7 +29,7 @@ func TestAnEndIsRememberedUntilInputComes(t *testing.T) {
 		if err != nil || parts[0].Ended != c.want {
 			t.Errorf("%s: ended is %v, want %v (%v)", name, parts[0].Ended, c.want, err)
 		}
-		if over := ctx.Over(); over != (c.want && !c.done) {
+		if over := ctx.EndedBeforeRestore(); over != (c.want && !c.done) {
 			t.Errorf("%s: over is %v", name, over)
 		}
 	}

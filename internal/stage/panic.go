@@ -30,7 +30,7 @@ func (t *Task) panicked(p any) error {
 // under way the last is the one that the others have called.
 func (t *Task) culprit() string {
 	for i := len(t.Operators) - 1; i >= 0; i-- {
-		w, ok := t.Operators[i].(Witness)
+		w, ok := t.Operators[i].(PanicContext)
 		if !ok {
 			continue
 		}
@@ -41,7 +41,7 @@ func (t *Task) culprit() string {
 	return ""
 }
 
-func describe(operator string, w Witness, forKey bool) string {
+func describe(operator string, w PanicContext, forKey bool) string {
 	text := fmt.Sprintf("operator %q", operator)
 	if key := w.Key(); forKey && key != "" {
 		text += ", key " + key

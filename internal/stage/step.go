@@ -58,16 +58,16 @@ func (t *Task) Firing() string {
 		if !(t.advancing && t.at == i) && !(has && at <= t.Now() && !t.resting() && !t.Batch) {
 			continue
 		}
-		if w, ok := op.(Witness); ok {
+		if w, ok := op.(PanicContext); ok {
 			return describe(t.Contexts[i].Operator, w, true)
 		}
 	}
 	return ""
 }
 
-// Alarm is the earliest time by the wall clock, in milliseconds, at which a
+// NextTimer is the earliest time by the wall clock, in milliseconds, at which a
 // processing-time timer may be due. Work at that time makes progress.
-func (t *Task) Alarm() (millis int64, ok bool) {
+func (t *Task) NextTimer() (millis int64, ok bool) {
 	if t.resting() || t.Batch {
 		return 0, false
 	}

@@ -212,7 +212,7 @@ func (t *Task) loop(ctx context.Context) error {
 		}
 		if o == worked {
 			if dozing {
-				t.Waker.Rouse()
+				t.Waker.CancelWait()
 				dozing = false
 			}
 			if t.streak {
@@ -238,7 +238,7 @@ func (t *Task) loop(ctx context.Context) error {
 					return err
 				}
 			}
-			t.Waker.Doze()
+			t.Waker.PrepareWait()
 			dozing = true
 			continue // look once more before waiting
 		}
@@ -259,7 +259,7 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	case <-t.timer.C:
 	case <-ctx.Done():
 	}
-	t.Waker.Rouse()
+	t.Waker.CancelWait()
 	t.last = time.Now()
 	waited := int64(t.last.Sub(now))
 	if o == full {
@@ -497,7 +497,7 @@ func (t *Task) receive(ch int, e Element) error {
 		}
 		t.combiner.Ended(ch)
 		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
-	case Mark:
+	case CheckpointBarrier:
 		v := t.align.barrier(ch, e.Barrier)
 		if v.unblock {
 			t.unblock()

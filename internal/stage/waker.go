@@ -23,8 +23,8 @@ func (w *Waker) Wake() {
 	}
 }
 
-// Doze announces that the stage is about to wait.
-func (w *Waker) Doze() { w.asleep.Store(true) }
+// PrepareWait announces that the stage is about to wait.
+func (w *Waker) PrepareWait() { w.asleep.Store(true) }
 
-// Rouse takes Doze back; a value may be left in C, which is a spurious wake-up.
-func (w *Waker) Rouse() { w.asleep.Store(false) }
+// CancelWait takes Doze back; a value may be left in C, which is a spurious wake-up.
+func (w *Waker) CancelWait() { w.asleep.Store(false) }

@@ -10,10 +10,10 @@ import (
 // io.ErrUnexpectedEOF, which tells readers that the blob is cut off.
 var ErrPastEnd = fmt.Errorf("past the end: %w", io.ErrUnexpectedEOF)
 
-// BrokenOff is err, but not if a connection ended early: that is io.EOF to its
+// WrapUnexpectedEOF is err, but not if a connection ended early: that is io.EOF to its
 // client, and would be the good end of a listing or a file, or a blob that is
 // cut off, to whoever reads.
-func BrokenOff(err error) error {
+func WrapUnexpectedEOF(err error) error {
 	if errors.Is(err, ErrPastEnd) || !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
 	}

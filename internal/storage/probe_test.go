@@ -158,7 +158,7 @@ func TestUnreached(t *testing.T) {
 		"an answer":            {errors.New("503 Service Unavailable"), false},
 		"broken off":           {&net.OpError{Op: "read", Err: io.ErrUnexpectedEOF}, false},
 	} {
-		if got := storage.Unreached(c.err); got != c.want {
+		if got := storage.IsUnreachable(c.err); got != c.want {
 			t.Errorf("%s: %t (%v)", name, got, c.err)
 		}
 	}

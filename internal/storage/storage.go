@@ -31,10 +31,10 @@ type Dated = storage.Dated
 // Scheme is a kind of storage that URLs name.
 type Scheme = storage.Scheme
 
-// Placed is implemented by Blobs whose name does not tell where they are.
-type Placed interface {
-	// Place is the server or account, without secrets.
-	Place() string
+// Locator is implemented by Blobs whose name does not tell where they are.
+type Locator interface {
+	// Endpoint is the server or account, without secrets.
+	Endpoint() string
 }
 
 // Permissions is implemented by Blobs that create files and directories with
@@ -48,8 +48,8 @@ type Permissions interface {
 // Identity tells the storage from all others: it stands in the ledger, so that
 // a directory that was copied elsewhere is found out.
 func Identity(b Blobs) string {
-	if p, ok := b.(Placed); ok && p.Place() != "" {
-		return b.String() + " at " + p.Place()
+	if p, ok := b.(Locator); ok && p.Endpoint() != "" {
+		return b.String() + " at " + p.Endpoint()
 	}
 	return b.String()
 }

@@ -7,9 +7,9 @@ import (
 	"net/http"
 )
 
-// Unreached reports whether a request came to no server that the client can
+// IsUnreachable reports whether a request came to no server that the client can
 // talk to: it may be down, or its address may be wrong.
-func Unreached(err error) bool {
+func IsUnreachable(err error) bool {
 	var lookup *net.DNSError
 	var op *net.OpError
 	var certificate *tls.CertificateVerificationError

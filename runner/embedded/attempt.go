@@ -140,7 +140,7 @@ func (a *attempt) standing(err error) error {
 	if a.start == nil || a.parent.Err() != nil || a.coordinator != nil && a.coordinator.Status().Completed > 0 {
 		return err
 	}
-	return a.start.Standing(err)
+	return a.start.WithRestorePoint(err)
 }
 
 // overtakenTimeout bounds the look into the ledger after an error.
@@ -154,7 +154,7 @@ func (a *attempt) overtaken(err error) error {
 	}
 	ctx, cancel := context.WithTimeout(a.parent, overtakenTimeout)
 	defer cancel()
-	return a.start.Overtaken(ctx, err)
+	return a.start.WrapIfFenced(ctx, err)
 }
 
 // claim starts in the ledger's order: claim, list, choose, load, record.
@@ -202,7 +202,7 @@ func (a *attempt) openDir(path string) (storage.Blobs, error) {
 
 func (a *attempt) exactlyOnce() bool {
 	for _, n := range a.job.graph.Nodes {
-		if b, ok := n.Body.(stage.SinkBody); ok && b.Delivery() == connector.ExactlyOnce {
+		if b, ok := n.Body.(stage.SinkFactory); ok && b.Delivery() == connector.ExactlyOnce {
 			return true
 		}
 	}
@@ -265,7 +265,7 @@ func (a *attempt) layOut() error {
 func (a *attempt) openCommitters() error {
 	a.committers = map[string]stage.Committer{}
 	for _, n := range a.job.graph.Nodes {
-		b, ok := n.Body.(stage.SinkBody)
+		b, ok := n.Body.(stage.SinkFactory)
 		if !ok {
 			continue
 		}
@@ -294,7 +294,7 @@ func (a *attempt) closeCommitters() {
 func (a *attempt) makeEnumerators() {
 	a.enumerators = map[string]*enumerator{}
 	for _, n := range a.job.graph.Nodes {
-		b, ok := n.Body.(stage.SourceBody)
+		b, ok := n.Body.(stage.SourceFactory)
 		if !ok {
 			continue
 		}

@@ -109,7 +109,7 @@ func settle(parts []stage.Part, store bool) error {
 		if p.Keyed == nil {
 			continue
 		}
-		err := guarded(func() error { return p.Keyed.Settle(store) })
+		err := guarded(func() error { return p.Keyed.FlushDirty(store) })
 		switch {
 		case errors.Is(err, heap.ErrTier):
 			return err

@@ -88,7 +88,7 @@ func (c *RestoreCheck) state(g *graph.Graph, m *snapshot.Metadata, o Options) er
 func (c *RestoreCheck) sinks(ctx context.Context, g *graph.Graph, m *snapshot.Metadata, blobs storage.Blobs, dir string) {
 	sinks := map[string]bool{}
 	for _, n := range g.Nodes {
-		_, sinks[n.ID] = n.Body.(stage.SinkBody)
+		_, sinks[n.ID] = n.Body.(stage.SinkFactory)
 	}
 	for _, op := range m.Operators {
 		if len(op.Committables) == 0 || sinks[op.ID] {

@@ -26,7 +26,7 @@ type enumerator struct {
 	metrics     *stage.Metrics
 	frontier    *frontier.Frontier
 	readers     []*stage.Task // by subtask
-	body        stage.SourceBody
+	body        stage.SourceFactory
 	restored    []byte
 	// back are the restored splits, by former subtask, that the enumerator is
 	// to deal out anew.
@@ -48,7 +48,7 @@ type enumerator struct {
 	calls    sync.WaitGroup
 }
 
-func newEnumerator(id string, body stage.SourceBody, w *wiring, restored []byte, log *slog.Logger) *enumerator {
+func newEnumerator(id string, body stage.SourceFactory, w *wiring, restored []byte, log *slog.Logger) *enumerator {
 	return &enumerator{
 		id: id, body: body, readers: slices.Clone(w.sources[id]), parallelism: len(w.sources[id]), restored: restored,
 		config: w.configs[id], metrics: w.enumeratorMetrics[id], frontier: w.frontiers[id],

@@ -106,7 +106,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 	var errs []error
 	for _, n := range g.Nodes {
-		b, ok := n.Body.(stage.SinkBody)
+		b, ok := n.Body.(stage.SinkFactory)
 		if !ok || b.Delivery() != connector.ExactlyOnce {
 			continue
 		}

@@ -78,7 +78,7 @@ func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
 	r.reach(hold)
 	r.checkpoint()
 	r.kill()
-	look, err := coord.Look(t.Context(), coord.LookOptions{Job: "test", Blobs: file.New(dir)})
+	look, err := coord.Inspect(t.Context(), coord.InspectOptions{Job: "test", Blobs: file.New(dir)})
 	if err != nil || !slices.Equal(look.ExactlyOnceSinks, []string{"exact"}) {
 		t.Errorf("%v: exactly-once sinks %v", err, look.ExactlyOnceSinks)
 	}

@@ -16,7 +16,7 @@ import (
 func IsBatch(g *graph.Graph, m stream.RuntimeMode) (bool, error) {
 	var endless []error
 	for _, n := range g.Nodes {
-		if b, ok := n.Body.(stage.SourceBody); ok && !b.Bounded() {
+		if b, ok := n.Body.(stage.SourceFactory); ok && !b.Bounded() {
 			endless = append(endless, fmt.Errorf("%s: source %q never ends, and execution.runtime-mode is BATCH: give the source an end, or use STREAMING or AUTOMATIC", n.Site, n.ID))
 		}
 	}

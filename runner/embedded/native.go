@@ -25,7 +25,7 @@ func (a *attempt) tier(ctx context.Context, from *restored, operator string, sub
 	}
 	return func(o *heap.Options) error {
 		name := fmt.Sprintf("%s-%d", operator, subtask)
-		o.Share, o.Settle, o.Incremental = a.disk.Share(), a.opts.incremental(), a.opts.incremental()
+		o.Share, o.AlwaysFlush, o.Incremental = a.disk.Share(), a.opts.incremental(), a.opts.incremental()
 		stored, err := from.storedFor(operator, o)
 		if err != nil {
 			return unreadable(err)

@@ -205,7 +205,7 @@ func (r *region) replace(ctx context.Context, from *restored, id int64) error {
 // readers are those of a source in this region. What they had in the checkpoint
 // comes back to the enumerator if the source wants that.
 func (r *region) readers(source *graph.Node, w *wiring, from *restored, id int64) []newReader {
-	reassign := id != 0 && source.Body.(stage.SourceBody).ReassignSplits()
+	reassign := id != 0 && source.Body.(stage.SourceFactory).ReassignSplits()
 	var readers []newReader
 	for _, t := range r.Tasks {
 		if t.Stage != source.ID {

@@ -127,7 +127,7 @@ func (r *restored) restoreFor(ctx context.Context, n *graph.Node, subtask, paral
 	}
 	op := r.ops[n.ID]
 	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: ended(op, subtask, parallelism)}
-	if b, ok := n.Body.(stage.SourceBody); !ok || !b.ReassignSplits() {
+	if b, ok := n.Body.(stage.SourceFactory); !ok || !b.ReassignSplits() {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}
 	if op.KeyFormat != nil {

@@ -15,7 +15,7 @@ type unsettled struct {
 	settle func() error
 }
 
-func (u unsettled) Settle(bool) error { return u.settle() }
+func (u unsettled) FlushDirty(bool) error { return u.settle() }
 
 // What cannot be encoded fails the attempt, by an error or a panic: no later
 // snapshot would fare better. A disk that fails may be tolerated.

@@ -160,7 +160,7 @@ func (s *Stepped) restless(rounds int) error {
 // may be due.
 func (s *Stepped) Alarm() (millis int64, ok bool) {
 	for _, t := range s.a.wiring.Load().tasks {
-		if at, has := t.Alarm(); has && (!ok || at < millis) {
+		if at, has := t.NextTimer(); has && (!ok || at < millis) {
 			millis, ok = at, true
 		}
 	}

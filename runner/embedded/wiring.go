@@ -136,7 +136,7 @@ func (a *attempt) wireRegion(r *region, from *restored, out *wiring) error {
 // connect makes the region's channels and writers of an edge between two
 // stages. A forward edge has one channel per subtask, every other one per pair.
 func (w *wirer) connect(e graph.CrossEdge) error {
-	body, ok := e.Edge.Body.(stage.EdgeBody)
+	body, ok := e.Edge.Body.(stage.EdgeFactory)
 	if !ok {
 		return fmt.Errorf("edge %s -> %s has no writer", e.Producer.ID, e.Consumer.ID)
 	}
@@ -177,7 +177,7 @@ func (w *wirer) task(s *graph.Stage, id stage.TaskID) error {
 	}
 	ops := map[*graph.Node]stage.Operator{}
 	for _, n := range s.Nodes {
-		op := n.Body.(stage.Body).NewOperator()
+		op := n.Body.(stage.Factory).NewOperator()
 		ctx := w.context(s, n, id)
 		if src, ok := op.(stage.Source); ok {
 			src.Join(ctx)

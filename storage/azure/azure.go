@@ -64,7 +64,7 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 		return nil, err
 	}
 	return bucket.New(bucket.Config{
-		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Place: place(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
+		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: place(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
 		Directories: directories,
 		Reach:       "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
 	}), nil

@@ -65,7 +65,7 @@ func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOptio
 		return nil, errors.Join(err, client.Close())
 	}
 	return bucket.New(bucket.Config{
-		Bucket: b, Name: "gs://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Place: emulator, Classify: classify, Closers: []io.Closer{client, conns},
+		Bucket: b, Name: "gs://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: emulator, Classify: classify, Closers: []io.Closer{client, conns},
 		Reach: "the way to storage.googleapis.com, or STORAGE_EMULATOR_HOST",
 	}), nil
 }

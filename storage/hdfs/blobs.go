@@ -83,8 +83,8 @@ func (b *blobs) watch(ctx context.Context, operation string) (context.Context, *
 // String returns the URL.
 func (b *blobs) String() string { return b.name }
 
-// Place returns the cluster, if the URL names none.
-func (b *blobs) Place() string { return b.place }
+// Endpoint returns the cluster, if the URL names none.
+func (b *blobs) Endpoint() string { return b.place }
 
 // Close ends the connection.
 func (b *blobs) Close() error {
@@ -162,7 +162,7 @@ func (b *blobs) failed(what, name string, err error) error {
 	case strings.Contains(err.Error(), "kerberos enabled"):
 		return fmt.Errorf("%s %s: the cluster wants Kerberos: pass hdfs.Storage an option that sets KerberosClient: %w: %w", what, where, storage.ErrFatal, err)
 	}
-	return fmt.Errorf("%s %s: %w", what, where, storage.BrokenOff(err))
+	return fmt.Errorf("%s %s: %w", what, where, storage.WrapUnexpectedEOF(err))
 }
 
 // notFound reports whether there is no file of a name, for example because
@@ -192,7 +192,7 @@ func (b *blobs) failedWrite(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) || !notFound(err) {
 		return b.failed("write", name, err)
 	}
-	return fmt.Errorf("write %s/%s: %w", b.name, name, storage.BrokenOff(err))
+	return fmt.Errorf("write %s/%s: %w", b.name, name, storage.WrapUnexpectedEOF(err))
 }
 
 func (b *blobs) put(ctx context.Context, c *hdfs.Client, final string, write func(io.Writer) error) error {

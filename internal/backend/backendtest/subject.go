@@ -269,7 +269,7 @@ func (c *collector) Section(st snapshot.State, count int, data []byte) error {
 // encode encodes all groups.
 func encode(f *heap.Frozen) ([]section, error) {
 	c := &collector{}
-	err := f.Settle(false)
+	err := f.FlushDirty(false)
 	for g := f.Groups().First; g <= f.Groups().Last; g++ {
 		c.group = g
 		err = errors.Join(err, f.EncodeGroup(g, c))

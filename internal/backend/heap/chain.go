@@ -70,9 +70,9 @@ type ChainPart interface {
 	Release()
 }
 
-// GoOnFrom says that the store was restored from a subtask that had the same
+// ResumeFrom says that the store was restored from a subtask that had the same
 // key groups and keys, and these states, and has not changed since.
-func (c *Chain) GoOnFrom(sub *snapshot.Subtask, states []snapshot.State) {
+func (c *Chain) ResumeFrom(sub *snapshot.Subtask, states []snapshot.State) {
 	if sub.File != "" {
 		c.links = append(c.links, &link{number: firstSnapshot, files: sub.DataFiles(), states: states})
 	}

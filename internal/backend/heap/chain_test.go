@@ -283,7 +283,7 @@ func TestChainGoesOnFromARestoredOne(t *testing.T) {
 		o := newChainRig(t, files...)
 		o.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 2, Stage: "s"}, files)
 		o.restore(r, s)
-		o.store.Chain().GoOnFrom(&s.sub, c.states(o.store.States()))
+		o.store.Chain().ResumeFrom(&s.sub, c.states(o.store.States()))
 		if err := o.store.Restored(); err != nil {
 			t.Fatal(err)
 		}

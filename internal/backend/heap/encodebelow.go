@@ -11,7 +11,7 @@ import (
 
 // encodeBelow writes the state of a key group from the tier.
 func (f *Frozen) encodeBelow(g int, w GroupWriter) error {
-	if err := f.Settle(false); err != nil {
+	if err := f.FlushDirty(false); err != nil {
 		return err
 	}
 	if f.settling.snap == nil {

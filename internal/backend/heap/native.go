@@ -73,7 +73,7 @@ func (f *Frozen) HasFiles() bool { return f.settling != nil && f.core.below.sett
 
 // StoreNative stores a snapshot that was settled as files.
 func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapshot.Native, error) {
-	if err := f.Settle(true); err != nil {
+	if err := f.FlushDirty(true); err != nil {
 		return nil, err
 	}
 	files := f.settling.files
@@ -107,7 +107,7 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 		_, err = io.Copy(w, contextReader{ctx, r})
 		return err
 	}
-	if !file.Lasting && file.Sum.Size == 0 { // small, and not worth a link
+	if !file.Immutable && file.Sum.Size == 0 { // small, and not worth a link
 		s, err := up.PutOwn(ctx, write)
 		return s.Name, err
 	}
@@ -126,7 +126,7 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 	if !adopted {
 		s, err = up.Put(ctx, write)
 	}
-	if err == nil && file.Lasting {
+	if err == nil && file.Immutable {
 		stored.put(file.Name, s.Name)
 	}
 	return s.Name, err

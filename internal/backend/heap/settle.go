@@ -114,11 +114,11 @@ func (f *Frozen) hasSettled() bool {
 	return s != nil && s.isOver() && !s.skipped
 }
 
-// Settle prepares a snapshot whose state reaches beyond memory, so that its
+// FlushDirty prepares a snapshot whose state reaches beyond memory, so that its
 // encoding does not hold up the stage. EncodeGroup does it if it was not
 // done. For other snapshots it does nothing. files says that StoreNative follows,
 // and not EncodeGroup, if HasFiles.
-func (f *Frozen) Settle(files bool) error {
+func (f *Frozen) FlushDirty(files bool) error {
 	s := f.settling
 	switch {
 	case s == nil:

@@ -42,10 +42,10 @@ type Options struct {
 	// Stored are files of the tier as a snapshot holds them that later ones may
 	// be able to refer to.
 	Stored []snapshot.NativeFile
-	// Settle makes every snapshot settle into the tier, also where all state fits
+	// AlwaysFlush makes every snapshot settle into the tier, also where all state fits
 	// into memory: so it can be stored as the files of the tier. With Incremental
 	// that begins when the state outgrows its memory.
-	Settle bool
+	AlwaysFlush bool
 	// Incremental lets snapshots be encoded as what has changed since an earlier
 	// one (Frozen.EncodeChanges), as long as a store with a tier fits into its
 	// memory. It takes 8 bytes per key, which a store with a tier has anyway.

@@ -88,9 +88,9 @@ type TierFiles interface {
 // TierFile is a file of a tier.
 type TierFile struct {
 	Name string
-	// Lasting files have the same content whenever they are listed under that
+	// Immutable files have the same content whenever they are listed under that
 	// name again; the others are of this moment only.
-	Lasting bool
+	Immutable bool
 	// Sum has size and checksum of the overlay, and is zero for others.
 	Sum snapshot.File
 }
@@ -151,7 +151,7 @@ type cachedGroup struct {
 }
 
 func (b *below) init(o *Options) {
-	b.tier, b.share, b.settles, b.batch = o.Tier, o.Share, o.Settle, batchStep
+	b.tier, b.share, b.settles, b.batch = o.Tier, o.Share, o.AlwaysFlush, batchStep
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())
 	b.restored = make([]bool, o.Range.Len())
@@ -183,8 +183,8 @@ func (c *core) waits(group int, p unsafe.Pointer) bool {
 const (
 	groupBytes  = 2
 	prefixBytes = groupBytes + 4
-	// LeastRowKey is the length of the shortest name of a row.
-	LeastRowKey = prefixBytes
+	// MinRowKey is the length of the shortest name of a row.
+	MinRowKey = prefixBytes
 )
 
 // appendPrefix appends what the names of all rows of a hash begin with.

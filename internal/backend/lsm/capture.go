@@ -68,7 +68,7 @@ func (c *capture) link() error {
 	for _, name := range names {
 		switch {
 		case strings.HasSuffix(name, tableSuffix):
-			c.files = append(c.files, heap.TierFile{Name: name, Lasting: true})
+			c.files = append(c.files, heap.TierFile{Name: name, Immutable: true})
 		case strings.HasPrefix(name, manifestPrefix):
 			c.files = append(c.files, heap.TierFile{Name: name})
 		}

@@ -108,7 +108,7 @@ func newNumbers(t *testing.T, d *Disk, bytes int64) *numbers {
 	tier, err := d.Tier("op")
 	s.check(err)
 	s.Store, err = heap.New[int64](heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 4,
-		Range: keygroup.Range{First: 0, Last: 3}, Pool: s.pool, Tier: tier, Share: memory.NewBudget(bytes, 1).Share(), Settle: true})
+		Range: keygroup.Range{First: 0, Last: 3}, Pool: s.pool, Tier: tier, Share: memory.NewBudget(bytes, 1).Share(), AlwaysFlush: true})
 	s.check(err)
 	return s
 }

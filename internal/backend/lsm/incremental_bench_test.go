@@ -42,7 +42,7 @@ func incrementalBench(b *testing.B, percent int, hot bool) {
 	reg := state.NewRegistry("op").Bind(cur)
 	text := state.ValueIn[string](reg, "text")
 	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 128,
-		Range: keygroup.Range{First: 0, Last: 127}, Pool: pool, Share: d.Share(), Settle: true}
+		Range: keygroup.Range{First: 0, Last: 127}, Pool: pool, Share: d.Share(), AlwaysFlush: true}
 	if o.Tier, err = d.Tier("op"); err != nil {
 		b.Fatal(err)
 	}

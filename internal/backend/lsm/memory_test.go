@@ -66,7 +66,7 @@ func TestMemoryIsKept(t *testing.T) {
 			last.Release()
 		}
 		last = s.Freeze()
-		if err := last.Settle(false); err != nil {
+		if err := last.FlushDirty(false); err != nil {
 			t.Fatal(err)
 		}
 	}

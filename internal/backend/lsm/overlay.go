@@ -151,7 +151,7 @@ func cutOverlaid(rows []overlaid, group int, data []byte) (_ []overlaid, err err
 		switch n := len(rows); {
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", snapshot.ErrMalformed, err)
-		case len(r.key) < heap.LeastRowKey || !bytes.HasPrefix(r.key, prefix):
+		case len(r.key) < heap.MinRowKey || !bytes.HasPrefix(r.key, prefix):
 			return nil, fmt.Errorf("%w: row %d has no key of that group", snapshot.ErrMalformed, n)
 		case n > 0 && bytes.Compare(rows[n-1].key, r.key) >= 0:
 			return nil, fmt.Errorf("%w: row %d comes twice or out of order", snapshot.ErrMalformed, n)

@@ -126,7 +126,7 @@ func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
 			pending = append(pending, func() {
 				defer f.Release()
 				if how := rng.IntN(6); how == 0 {
-					m.check(f.Settle(false))
+					m.check(f.FlushDirty(false))
 				} else if how > 1 && m.store(f, want).Overlay != nil {
 					overlays++
 				}
@@ -274,7 +274,7 @@ func FuzzOverlaid(f *testing.F) {
 		}
 		last := groupKey(1)
 		for _, r := range rows {
-			if len(r.key) < heap.LeastRowKey || bytes.Compare(last, r.key) >= 0 || bytes.Compare(r.key, groupKey(2)) >= 0 {
+			if len(r.key) < heap.MinRowKey || bytes.Compare(last, r.key) >= 0 || bytes.Compare(r.key, groupKey(2)) >= 0 {
 				t.Fatalf("key %q after %q", r.key, last)
 			}
 			last = r.key

@@ -54,7 +54,7 @@ func incremental(name string, bytes int64) backendtest.Backend {
 	prepare := b.Prepare
 	b.Prepare = func(t testing.TB, o *heap.Options) {
 		prepare(t, o)
-		o.Settle = true
+		o.AlwaysFlush = true
 	}
 	stored := func(t testing.TB, s *backendtest.Stored) *Stored {
 		n, err := NewStored(s.Blobs, s.Dir, s.Native, s.Files, s.Groups)
@@ -75,7 +75,7 @@ func incremental(name string, bytes int64) backendtest.Backend {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.Tier, o.Stored, o.Filled, o.Settle = tier, tier.Stored(), true, true
+		o.Tier, o.Stored, o.Filled, o.AlwaysFlush = tier, tier.Stored(), true, true
 	}
 	b.Read = func(t testing.TB, s *backendtest.Stored, key codec.Format, fn func(int, snapshot.State, int, []byte) error) {
 		v, err := OpenSnapshot(t.Context(), stored(t, s))

@@ -189,5 +189,5 @@ func (s *Server) needs(path string) bool {
 			return false
 		}
 	}
-	return checkpoint.SamePlace(h.LastRestored.Path, path)
+	return checkpoint.SameLocation(h.LastRestored.Path, path)
 }

@@ -20,9 +20,9 @@ func IsURL(where string) bool {
 	return ok && scheme != "file" && scheme != "" && !strings.ContainsAny(scheme, "/.")
 }
 
-// Settle brings where into the form in which the ledger has it: directories are
+// Normalize brings where into the form in which the ledger has it: directories are
 // absolute, URLs have no slash at the end unless nothing stands before it.
-func Settle(where string) (string, error) {
+func Normalize(where string) (string, error) {
 	if IsURL(where) {
 		u, err := parse(where)
 		if err != nil {

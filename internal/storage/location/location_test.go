@@ -29,12 +29,12 @@ func TestSettle(t *testing.T) {
 		"hdfs:///":                    "hdfs:///",
 		"hdfs:///weir/":               "hdfs:///weir",
 	} {
-		if got, err := Settle(in); err != nil || got != want {
+		if got, err := Normalize(in); err != nil || got != want {
 			t.Errorf("%q: %q, %v; want %q", in, got, err, want)
 		}
 	}
 	for _, in := range []string{"s3:///weir", "s3://bucket/a#b", "s3://u:p@bucket", "s3://bucket/%zz"} {
-		if got, err := Settle(in); err == nil {
+		if got, err := Normalize(in); err == nil {
 			t.Errorf("%q became %q and no error", in, got)
 		}
 	}
@@ -127,11 +127,11 @@ func FuzzSettle(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, where string) {
-		settled, err := Settle(where)
+		settled, err := Normalize(where)
 		if err != nil {
 			return
 		}
-		if again, err := Settle(settled); err != nil || again != settled {
+		if again, err := Normalize(settled); err != nil || again != settled {
 			t.Errorf("%q became %q and then %q, %v", where, settled, again, err)
 		}
 	})

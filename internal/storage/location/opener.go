@@ -48,7 +48,7 @@ func NewOpener(schemes ...storage.Scheme) *Opener {
 // sets the parameters of URLs in the same bucket that have none.
 func (o *Opener) Check(where string) (string, error) {
 	if !IsURL(where) {
-		return Settle(where)
+		return Normalize(where)
 	}
 	u, err := parse(where)
 	if err != nil {

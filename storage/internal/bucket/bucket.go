@@ -66,8 +66,8 @@ type Config struct {
 	// Name is the URL without parameters, Path the part of it that goes before
 	// all names, without slashes at its ends.
 	Name, Path string
-	// Place tells the server or account, if Name does not.
-	Place string
+	// Endpoint tells the server or account, if Name does not.
+	Endpoint string
 	// Classify tells what an error means, and of a fatal one what to do. It is
 	// the one place that decides.
 	Classify func(error) (kind Kind, advice string)
@@ -96,9 +96,9 @@ type Blobs struct {
 }
 
 var (
-	_ storage.Dated  = (*Blobs)(nil)
-	_ storage.Placed = (*Blobs)(nil)
-	_ io.Closer      = (*Blobs)(nil)
+	_ storage.Dated   = (*Blobs)(nil)
+	_ storage.Locator = (*Blobs)(nil)
+	_ io.Closer       = (*Blobs)(nil)
 )
 
 // New returns the storage that c describes.
@@ -107,14 +107,14 @@ func New(c Config) *Blobs { return &Blobs{Config: c} }
 // String returns the URL.
 func (b *Blobs) String() string { return b.Name }
 
-// Place implements storage.Placed.
-func (b *Blobs) Place() string { return b.Config.Place }
+// Endpoint implements storage.Placed.
+func (b *Blobs) Endpoint() string { return b.Config.Endpoint }
 
 // AlteredAdvice returns Config.Altered, for storage.Probe.
 func (b *Blobs) AlteredAdvice() string { return b.Altered }
 
 // address names the server in warnings.
-func (b *Blobs) address() string { return cmp.Or(b.Config.Place, b.Name) }
+func (b *Blobs) address() string { return cmp.Or(b.Config.Endpoint, b.Name) }
 
 // errDirectory is the result of reading a directory, which is no blob.
 var errDirectory = errors.New("it is a directory")
@@ -178,7 +178,7 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 		return fmt.Errorf("%s %s: %w", what, where, err)
 	}
 	kind, advice := b.classify(err)
-	err = redact.Error(storage.BrokenOff(err)) // The URL of a request may hold a signature.
+	err = redact.Error(storage.WrapUnexpectedEOF(err)) // The URL of a request may hold a signature.
 	if kind == NoCredentials && !b.worked.Load() {
 		kind = Fatal
 	}
@@ -194,7 +194,7 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 	case Fatal:
 		return fmt.Errorf("%s %s: %s: %w: %w", what, where, advice, storage.ErrFatal, err)
 	}
-	if storage.Unreached(err) {
+	if storage.IsUnreachable(err) {
 		return fmt.Errorf("%s %s: the server cannot be reached: it is down, or correct %s: %w", what, where, b.Reach, err)
 	}
 	return fmt.Errorf("%s %s: %w", what, where, err)

@@ -62,7 +62,7 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 func damagedOf(lines []*checkpoint.Timeline) (paths []string) {
 	for _, t := range lines {
 		for _, s := range t.Snapshots {
-			if s.Damage != "" {
+			if s.Corruption != "" {
 				paths = append(paths, s.Path)
 			}
 		}
@@ -77,8 +77,8 @@ func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
 	}
 	fmt.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\nThe same command %s\n", t.Job, t.Directory, orDash(t.Lineage), sinks, nextStart(t.Next))
 
-	if t.LedgerDamage != "" {
-		fmt.Fprintf(w, "Older attempts are not listed: %s. Starts read the ledger's summary instead; restore the record from a backup.\n", t.LedgerDamage)
+	if t.LedgerCorruption != "" {
+		fmt.Fprintf(w, "Older attempts are not listed: %s. Starts read the ledger's summary instead; restore the record from a backup.\n", t.LedgerCorruption)
 	}
 
 	fmt.Fprintln(w, "\nAttempts")
@@ -96,7 +96,7 @@ func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
 		if a.Ended != nil {
 			end += ", " + stamp(*a.Ended)
 		}
-		attempts.add(notes, fmt.Sprint(a.Attempt), stamp(a.Claimed), fmt.Sprintf("%s, pid %d", a.Host, a.PID), orDash(a.Asked), beganFrom(a), end)
+		attempts.add(notes, fmt.Sprint(a.Attempt), stamp(a.Claimed), fmt.Sprintf("%s, pid %d", a.Host, a.PID), orDash(a.Flags), beganFrom(a), end)
 	}
 	attempts.write(w)
 
@@ -126,20 +126,20 @@ func writeLosses(w io.Writer, losses []checkpoint.AcceptedLoss) {
 }
 
 func nextStart(n checkpoint.NextStart) string {
-	switch n.Does {
-	case checkpoint.GoesOn:
+	switch n.Step {
+	case checkpoint.Resumes:
 		if n.Last != 0 {
 			return fmt.Sprintf("goes on from %s, at which attempt %d was refused (below): it takes a decision.", n.From, n.Last)
 		}
 		return fmt.Sprintf("goes on from %s.", n.From)
 	case checkpoint.IsRefused, checkpoint.WasCanceled:
-		return "is refused: " + n.Why
-	case checkpoint.CannotBeTold:
-		return fmt.Sprintf("goes on from %s, if it can: that cannot be looked at: %s", n.From, n.Why)
+		return "is refused: " + n.Reason
+	case checkpoint.Undetermined:
+		return fmt.Sprintf("goes on from %s, if it can: that cannot be looked at: %s", n.From, n.Reason)
 	case checkpoint.HasFinished:
-		return "has nothing left to do: " + n.Why
+		return "has nothing left to do: " + n.Reason
 	}
-	return string(n.Does) + "."
+	return string(n.Step) + "."
 }
 
 func beganFrom(a checkpoint.TimelineAttempt) string {
@@ -154,7 +154,7 @@ func beganFrom(a checkpoint.TimelineAttempt) string {
 
 func committables(s checkpoint.TimelineSnapshot) string {
 	switch {
-	case s.Committables == 0 && s.Damage != "" && s.Kind == "":
+	case s.Committables == 0 && s.Corruption != "" && s.Kind == "":
 		return "-"
 	case s.Committables == 0:
 		return "none"
@@ -166,9 +166,9 @@ func committables(s checkpoint.TimelineSnapshot) string {
 
 func state(s checkpoint.TimelineSnapshot) string {
 	switch {
-	case s.Damage != "":
+	case s.Corruption != "":
 		return "damaged"
-	case !s.Alive:
+	case !s.Restorable:
 		return "void"
 	case s.Committed:
 		return "alive, _committed"
@@ -195,9 +195,9 @@ func snapshotNotes(s checkpoint.TimelineSnapshot) (notes []string) {
 	if s.External {
 		note("elsewhere", s.Path)
 	}
-	note("void", s.Void)
-	note("damaged", s.Damage)
-	if s.Damage == "" {
+	note("void", s.WhyNotRestorable)
+	note("damaged", s.Corruption)
+	if s.Corruption == "" {
 		note("cannot be begun from", s.Refused)
 	}
 	note("costs", s.Cost)

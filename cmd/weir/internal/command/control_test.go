@@ -207,8 +207,8 @@ func TestStopWithDrain(t *testing.T) {
 	if s := l.job.Status().State; s != "finished" {
 		t.Errorf("the job is %s", s)
 	}
-	line, err := coord.Look(t.Context(), coord.LookOptions{Job: "test", Blobs: file.New(m.dir), OpenPath: coord.OpenLocal})
-	if err != nil || line.Next.Does != coord.HasFinished {
+	line, err := coord.Inspect(t.Context(), coord.InspectOptions{Job: "test", Blobs: file.New(m.dir), OpenPath: coord.OpenLocal})
+	if err != nil || line.Next.Step != coord.HasFinished {
 		t.Errorf("next: %+v, %v", line.Next, err)
 	}
 }

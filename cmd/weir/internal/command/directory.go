@@ -120,7 +120,7 @@ func isJob(dir string) bool {
 func (d *directory) look(ctx context.Context, verify bool) ([]*checkpoint.Timeline, error) {
 	all := make([]*checkpoint.Timeline, 0, len(d.jobs))
 	for _, job := range d.jobs {
-		t, err := checkpoint.Look(ctx, checkpoint.LookOptions{Job: job, Blobs: d.blobs, OpenPath: d.openPath, Verify: verify})
+		t, err := checkpoint.Inspect(ctx, checkpoint.InspectOptions{Job: job, Blobs: d.blobs, OpenPath: d.openPath, Verify: verify})
 		if err != nil {
 			return nil, fmt.Errorf("job %s in %s: %w", job, d.blobs, err)
 		}

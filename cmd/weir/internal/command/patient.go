@@ -19,7 +19,7 @@ type patient struct {
 	stderr io.Writer
 }
 
-var _ storage.Placed = patient{}
+var _ storage.Locator = patient{}
 
 func (p patient) begin() (end func() bool) {
 	return time.AfterFunc(patience, func() {
@@ -27,9 +27,9 @@ func (p patient) begin() (end func() bool) {
 	}).Stop
 }
 
-func (p patient) Place() string {
-	if placed, ok := p.Blobs.(storage.Placed); ok {
-		return placed.Place()
+func (p patient) Endpoint() string {
+	if placed, ok := p.Blobs.(storage.Locator); ok {
+		return placed.Endpoint()
 	}
 	return ""
 }

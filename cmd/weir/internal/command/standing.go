@@ -92,11 +92,11 @@ func newRegister(lines []*checkpoint.Timeline, claimants map[string][]string, ru
 		for _, a := range t.Attempts {
 			r.jobs[a.Lineage] = t
 		}
-		if t.Next.Does == checkpoint.CannotBeTold {
-			r.unreadable[t.Job] = "what the job goes on from cannot be looked at: " + t.Next.Why
+		if t.Next.Step == checkpoint.Undetermined {
+			r.unreadable[t.Job] = "what the job goes on from cannot be looked at: " + t.Next.Reason
 		}
-		if t.Next.Does == checkpoint.IsRefused {
-			why, _, _ := strings.Cut(t.Next.Why, ". ")
+		if t.Next.Step == checkpoint.IsRefused {
+			why, _, _ := strings.Cut(t.Next.Reason, ". ")
 			r.unreadable[t.Job] = "a start of the job is refused: " + why
 			if t.Next.Ledger {
 				r.uncertain[t.Job] = r.unreadable[t.Job]
@@ -148,8 +148,8 @@ func resolved(path string) string {
 }
 
 func (r *register) take(job string, s *checkpoint.TimelineSnapshot) {
-	if s.Damage != "" && s.Kind == "" {
-		r.unreadable[job] = fmt.Sprintf("snapshot %s cannot be read: %s", s.Path, s.Damage)
+	if s.Corruption != "" && s.Kind == "" {
+		r.unreadable[job] = fmt.Sprintf("snapshot %s cannot be read: %s", s.Path, s.Corruption)
 	}
 	for _, o := range s.Open {
 		txn, ours, err := transactionOf(o)
@@ -163,7 +163,7 @@ func (r *register) take(job string, s *checkpoint.TimelineSnapshot) {
 		h := held{txn: txn, job: job, snap: s}
 		_, h.name, _ = kafka.ParseTransactionalID(txn.ID)
 		id := identityOf(txn)
-		if before, ok := r.held[id]; !ok || s.Alive || !before.snap.Alive {
+		if before, ok := r.held[id]; !ok || s.Restorable || !before.snap.Restorable {
 			r.held[id] = h
 		}
 	}
@@ -188,7 +188,7 @@ func (r *register) entryOf(l kafka.ListedTransaction) entry {
 	if listed {
 		e.snapshot, e.saved = h.snap, &h.txn
 	}
-	r.judge(&e, listed && h.snap.Alive)
+	r.judge(&e, listed && h.snap.Restorable)
 	return e
 }
 
@@ -261,7 +261,7 @@ func (r *register) ended(listed []kafka.ListedTransaction) []entry {
 	}
 	var out []entry
 	for id, h := range r.held {
-		if !h.snap.Alive || open[id] {
+		if !h.snap.Restorable || open[id] {
 			continue
 		}
 		e := entry{ListedTransaction: kafka.ListedTransaction{Transaction: h.txn, Name: h.name, State: forgotten}, snapshot: h.snap, saved: &h.txn, outcome: "unknown"}
