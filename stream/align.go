@@ -111,5 +111,5 @@ func (o *sourceOp[T, S, E]) alignSplits(limit int64) error {
 	case errors.Is(err, errors.ErrUnsupported):
 		err = fmt.Errorf("watermark alignment %q: %w: the reader cannot pause single splits; accept that with AlignUnalignedSplits, or read one split per subtask", o.align.Group, err)
 	}
-	return o.fail(connector.Fatal(err))
+	return o.Fail(connector.Fatal(err))
 }

@@ -2,177 +2,147 @@ package stream
 
 import (
 	"errors"
-	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/state"
 )
 
-// BroadcastProcessor is a function on a stream that is connected to a broadcast
-// one. Every subtask sees all records of the broadcast stream, and keeps what it
-// needs of them in state.Broadcast.
+// broadcastKind is the kind of the nodes that may declare broadcast state.
+const broadcastKind = "broadcast process"
+
+// BroadcastProcessor is a function on a stream that is connected to a broadcast stream.
+// Every subtask receives all records of the broadcast stream and keeps what it needs in
+// state.Broadcast.
 type BroadcastProcessor[K comparable, In, B, Out any] interface {
-	// Process handles a record of the first stream, as that of a Processor
-	// does. Broadcast state is read-only here, as it is in OnTimer.
+	// Process handles a record of the first stream. Broadcast state is read-only here and
+	// in OnTimer.
 	Processor[K, In, Out]
-	// ProcessBroadcast handles a record of the broadcast stream. It may write
-	// broadcast state, and must do so in the same way in every subtask. No key
-	// is current: Ctx.EachKey goes through them. What it emits, each subtask
-	// emits.
+	// ProcessBroadcast handles a record of the broadcast stream. It may write broadcast
+	// state, and must do so identically in every subtask. There is no current key;
+	// Ctx.EachKey visits all keys. Every subtask runs the method, so a record that it emits
+	// is emitted once per subtask.
 	ProcessBroadcast(ctx *Ctx[K, Out], v B) error
 }
 
-// KeyedBroadcastProcess applies a function with state to a keyed stream and a
-// broadcast one:
+// KeyedBroadcastProcess applies a function with state to a keyed stream and a broadcast
+// stream:
 //
 //	stream.KeyedBroadcastProcess(stream.Connect(keyed, stream.Broadcast(rules)), "id", newP)
 //
-// It is as Process, whose hooks and state the function may have; besides it may
-// declare broadcast state, with state.BroadcastIn.
+// The function may have the hooks and the state of Process. It may also declare broadcast
+// state with state.BroadcastIn.
 func KeyedBroadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]](c Connected[Keyed[K, In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	return broadcastProcess[K, In, B, Out](keyedEdges(c.first), c.second, id, newP, true, opts)
-}
-
-// BroadcastProcess is KeyedBroadcastProcess for a stream without keys. The function may
-// declare operator and broadcast state, but no keyed state and no timers.
-func BroadcastProcess[In, B, Out any, P BroadcastProcessor[NoKey, In, B, Out]](c Connected[Stream[In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	return broadcastProcess[NoKey, In, B, Out](edges(c.first), c.second, id, newP, false, opts)
-}
-
-func broadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]](first []graph.Edge, second Stream[B], id string, newP func(*state.Registry) P, keyed bool, opts []Option) Stream[Out] {
-	j := second.job
-	n := &graph.Node{ID: id, Kind: "broadcast process", Role: graph.Operator, Stateful: true, Keyed: keyed, Inputs: first}
-	for _, e := range edges(second) {
-		e.Second = true
-		n.Inputs = append(n.Inputs, e)
-	}
-	set := applyWithoutWindows(j, n, opts)
-	for _, in := range second.inputs {
-		if in.partition != graph.Broadcast {
-			j.failf(n.Site, "operator %q: the second stream of Connect does not go to all subtasks; put it into stream.Broadcast", n.ID)
-			break
-		}
-	}
-	b := broadcastBody[K, In, B, Out, P]{processBody[K, In, Out, P]{newP: newP, sides: sides{}, keyed: keyed, broadcast: true, timerLimit: set.timerLimit}}
-	if err := b.declare(n); err != nil {
-		j.failf(n.Site, "%w", err)
-	}
-	n.Body = &b
+	j := c.second.job
+	n := &graph.Node{ID: id, Kind: broadcastKind, Keyed: true, Inputs: twoInputs(keyedEdges(c.first), edges(c.second))}
+	spec := declareFunction[K, Out](j, n, newP, opts)
+	checkBroadcast(n, c.second)
+	n.Body = operator.NewKeyedFactory(spec.states(), func(sides operator.Sides) operator.KeyedOperator[K] {
+		op := &keyedBroadcast[K, In, B, Out, P]{}
+		op.function = newFunction[K, Out](spec, sides)
+		return op
+	})
 	return from[Out](j, j.add(n))
 }
 
-type broadcastBody[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
-	processBody[K, In, Out, P]
+// BroadcastProcess is KeyedBroadcastProcess for a stream without keys. The function may
+// declare operator state and broadcast state, but no keyed state and no timers.
+func BroadcastProcess[In, B, Out any, P BroadcastProcessor[NoKey, In, B, Out]](c Connected[Stream[In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
+	j := c.second.job
+	n := &graph.Node{ID: id, Kind: broadcastKind, Inputs: twoInputs(edges(c.first), edges(c.second))}
+	spec := declareFunction[NoKey, Out](j, n, newP, opts)
+	checkBroadcast(n, c.second)
+	n.Body = operator.NewUnkeyedFactory(spec.states(), func(sides operator.Sides) stage.Operator {
+		op := &unkeyedBroadcast[In, B, Out, P]{}
+		op.function = newFunction[NoKey, Out](spec, sides)
+		return op
+	})
+	return from[Out](j, j.add(n))
 }
 
-func (b *broadcastBody[K, In, B, Out, P]) NewOperator() stage.Operator {
-	op := b.newProcessOp()
-	side := &broadcastSide[K, In, B, Out, P]{op: op}
-	if !b.keyed {
-		return &broadcastOp[K, In, B, Out, P]{op, side}
+// checkBroadcast records a mistake in the job unless s goes to all subtasks of the node.
+func checkBroadcast[B any](n *graph.Node, s Stream[B]) {
+	if slices.ContainsFunc(s.inputs, func(in input) bool { return in.partition != graph.Broadcast }) {
+		s.job.failf(n.Site, "operator %q: the second stream of Connect does not go to all subtasks; wrap it in stream.Broadcast", n.ID)
 	}
-	keyed := &keyedOp[K, In, Out, P]{processOp: op}
-	side.each = keyed.eachKey
-	return &keyedBroadcastOp[K, In, B, Out, P]{keyed, side}
 }
 
-// broadcastOp and keyedBroadcastOp drive a function with a broadcast input.
-type (
-	broadcastOp[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
-		*processOp[K, In, Out, P]
-		side *broadcastSide[K, In, B, Out, P]
-	}
-	keyedBroadcastOp[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
-		*keyedOp[K, In, Out, P]
-		side *broadcastSide[K, In, B, Out, P]
-	}
-)
+// keyedBroadcast is the operator of KeyedBroadcastProcess.
+type keyedBroadcast[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
+	keyedProcess[K, In, Out, P]
+}
 
 // SecondInput implements stage.TwoInput.
-func (o *broadcastOp[K, In, B, Out, P]) SecondInput() any { return o.side }
-
-// SecondInput implements stage.TwoInput.
-func (o *keyedBroadcastOp[K, In, B, Out, P]) SecondInput() any { return o.side }
-
-// broadcastSide takes the records of the broadcast stream.
-type broadcastSide[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
-	op *processOp[K, In, Out, P]
-	// each goes through the keys, nil if there are none.
-	each func(func(K) error) error
+func (o *keyedBroadcast[K, In, B, Out, P]) SecondInput() any {
+	return &broadcastInput[K, In, B, Out, P]{function: &o.function, eachKey: o.eachKey}
 }
 
-// Receive implements stage.Receiver.
-func (s *broadcastSide[K, In, B, Out, P]) Receive(b *stage.Rows[B]) error {
-	o := s.op
-	o.count(len(b.Vals))
+// eachKey implements Ctx.EachKey.
+func (o *keyedBroadcast[K, In, B, Out, P]) eachKey(fn func(K) error) error {
+	err := o.EachKey(func(key K) error {
+		o.ctx.key = key
+		return fn(key)
+	})
 	var none K
-	o.ctx.key, o.ctx.each, o.runs = none, s.each, anyCode
-	o.reg.AllowBroadcast(true)
-	for i := range b.Vals {
-		o.ctx.time = b.Times[i]
-		if err := o.fn.ProcessBroadcast(&o.ctx, b.Vals[i]); err != nil {
-			return o.fail(err)
-		}
-	}
-	o.reg.AllowBroadcast(false)
-	o.ctx.each, o.runs = nil, noCode
-	return o.ctx.out.main.Err()
-}
-
-var errEachKey = errors.New("EachKey can be called in ProcessBroadcast of a function on a keyed stream, and not within itself")
-
-// EachKey calls fn for each key of the subtask that holds keyed state or timers,
-// in no particular order: the key is the current one during the call, and
-// its state can be read and written. State that has expired may be listed still;
-// it reads as none. The first error of fn ends it and is returned, with the key.
-//
-// It may be called in ProcessBroadcast only. Until it returns the subtask does
-// nothing else; with state below memory every key is read from disk.
-func (c *Ctx[K, Out]) EachKey(fn func(key K) error) error {
-	if c.each == nil {
-		return errEachKey
-	}
-	each := c.each
-	c.each = nil
-	err := each(fn)
-	c.each = each
+	o.ctx.key = none
 	return err
 }
 
-// eachBatch is how many keys are looked up together.
-const eachBatch = 256
-
-// eachKey makes each key the current one.
-func (o *keyedOp[K, In, Out, P]) eachKey(fn func(K) error) error {
-	groups := groupsOf(o.base.ctx)
-	for g := groups.First; g <= groups.Last; g++ {
-		keys, hashes := o.store.Keys(g)
-		for len(keys) > 0 {
-			n := min(len(keys), eachBatch)
-			if err := o.visit(keys[:n], hashes[:n], fn); err != nil {
-				return err
-			}
-			keys, hashes = keys[n:], hashes[n:]
-		}
-	}
-	return nil
+// unkeyedBroadcast is the operator of BroadcastProcess.
+type unkeyedBroadcast[In, B, Out any, P BroadcastProcessor[NoKey, In, B, Out]] struct {
+	unkeyedProcess[In, Out, P]
 }
 
-func (o *keyedOp[K, In, Out, P]) visit(keys []K, hashes []uint32, fn func(K) error) error {
-	o.store.Bind(keys, hashes)
-	o.runs = keyCode
-	var err error
-	for i, k := range keys {
-		o.store.Seek(i)
-		o.ctx.key = k
-		if err = fn(k); err != nil {
-			err = fmt.Errorf("key %s: %w", keyText(k), err)
-			break
+// SecondInput implements stage.TwoInput.
+func (o *unkeyedBroadcast[In, B, Out, P]) SecondInput() any {
+	return &broadcastInput[NoKey, In, B, Out, P]{function: &o.function}
+}
+
+// broadcastInput passes the records of the broadcast stream to the function.
+type broadcastInput[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
+	function *function[K, Out, P]
+	// eachKey is nil if the first stream has no keys.
+	eachKey func(func(K) error) error
+}
+
+// Receive implements stage.Receiver.
+func (in *broadcastInput[K, In, B, Out, P]) Receive(b *stage.Rows[B]) error {
+	f := in.function
+	f.base.CountIn(len(b.Vals))
+	f.base.EnterUserCode()
+	var none K
+	f.ctx.key, f.ctx.eachKey = none, in.eachKey
+	f.registry.AllowBroadcast(true)
+	for i := range b.Vals {
+		f.ctx.time = b.Times[i]
+		if err := f.fn.ProcessBroadcast(&f.ctx, b.Vals[i]); err != nil {
+			return f.base.Fail(err)
 		}
 	}
-	var none K
-	o.ctx.key, o.runs = none, anyCode
-	o.store.Release()
+	f.registry.AllowBroadcast(false)
+	f.ctx.eachKey = nil
+	f.base.LeaveUserCode()
+	return f.ctx.out.Main.Err()
+}
+
+var errEachKey = errors.New("EachKey can be called only in ProcessBroadcast of a function on a keyed stream, and calls cannot be nested")
+
+// EachKey calls fn for each key of the subtask that has keyed state or timers, in no
+// particular order. During the call that key is the current key, and its state can be read
+// and written. A key whose state has expired may still be visited; its state reads as absent.
+// EachKey stops at the first error of fn and returns it, wrapped with the key.
+//
+// EachKey may be called only in ProcessBroadcast. The subtask does nothing else until EachKey
+// returns, and with the LSM backend every key that is not in memory is read from disk.
+func (c *Ctx[K, Out]) EachKey(fn func(key K) error) error {
+	eachKey := c.eachKey
+	if eachKey == nil {
+		return errEachKey
+	}
+	c.eachKey = nil
+	err := eachKey(fn)
+	c.eachKey = eachKey
 	return err
 }

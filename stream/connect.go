@@ -1,5 +1,7 @@
 package stream
 
+import "github.com/weirstream/weir/internal/graph"
+
 // Connected are two streams of different types that one function takes
 // together: see KeyedBroadcastProcess and BroadcastProcess.
 type Connected[A, B Connectable] struct {
@@ -25,4 +27,13 @@ func Connect[A, B Connectable](first A, second B) Connected[A, B] {
 		a.failf(at, "Connect of streams of two jobs")
 	}
 	return Connected[A, B]{first, second}
+}
+
+// twoInputs returns the edges of an operator with two inputs.
+func twoInputs(first, second []graph.Edge) []graph.Edge {
+	for _, e := range second {
+		e.Second = true
+		first = append(first, e)
+	}
+	return first
 }

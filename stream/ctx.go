@@ -8,20 +8,22 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 )
 
 // Ctx is what a process function sees of the engine. It is valid during the
 // call it is passed to.
 type Ctx[K comparable, Out any] struct {
-	op     *stage.Context
-	out    outputs[Out]
-	key    K
-	time   int64
-	wm     int64
-	domain TimeDomain
-	// each goes through the keys, nil where that cannot be.
-	each func(func(K) error) error
+	op   *stage.Context
+	out  operator.Outputs[Out]
+	key  K
+	time int64
+	// watermark points into the operator.
+	watermark *int64
+	domain    TimeDomain
+	// eachKey implements EachKey. It is nil where EachKey is not allowed.
+	eachKey func(func(K) error) error
 	// skipped counts the records for side outputs without a consumer, nil before the first.
 	skipped *health.Drops
 }
@@ -40,10 +42,10 @@ const (
 func (c *Ctx[K, Out]) Key() K { return c.key }
 
 // Emit emits a record with the time of the input record, or of the timer.
-func (c *Ctx[K, Out]) Emit(v Out) { c.out.main.Emit(v, c.time) }
+func (c *Ctx[K, Out]) Emit(v Out) { c.out.Main.Emit(v, c.time) }
 
 // EmitAt emits a record with a time of its own.
-func (c *Ctx[K, Out]) EmitAt(v Out, at time.Time) { c.out.main.Emit(v, at.UnixMilli()) }
+func (c *Ctx[K, Out]) EmitAt(v Out, at time.Time) { c.out.Main.Emit(v, at.UnixMilli()) }
 
 // Time returns the event time of the input record or the time of the timer;
 // ok is false if the record has none.
@@ -57,7 +59,7 @@ func (c *Ctx[K, Out]) Millis() int64 { return c.time }
 
 // Watermark returns the event time the operator has come to in milliseconds,
 // the smallest int64 before the first watermark.
-func (c *Ctx[K, Out]) Watermark() int64 { return c.wm }
+func (c *Ctx[K, Out]) Watermark() int64 { return *c.watermark }
 
 // ProcessingTime returns the wall clock.
 func (c *Ctx[K, Out]) ProcessingTime() time.Time { return time.UnixMilli(c.op.Now()).UTC() }
@@ -71,7 +73,7 @@ func (c *Ctx[K, Out]) Context() context.Context { return c.op.Context }
 // EmitTo emits a record to a side output. Without a consumer the record is
 // dropped, and the job logs a rate-limited warning.
 func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
-	s, ok := c.out.sides[tag.name]
+	s, ok := c.out.Sides[tag.name]
 	if !ok {
 		c.skip(tag.name)
 		return

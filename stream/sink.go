@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/console"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 )
 
@@ -18,7 +19,7 @@ import (
 func To[T, C any](s Stream[T], id string, sink connector.Sink[T, C], opts ...Option) {
 	n := apply(s.job, &graph.Node{
 		ID: id, Kind: "sink", Role: graph.Sink, Stateful: true,
-		Inputs: edges(s), Body: sinkBody[T, C]{sink},
+		Inputs: edges(s), Body: sinkFactory[T, C]{sink},
 		Options: map[string]string{"delivery": sink.Delivery().String()},
 	}, opts)
 	s.job.add(n)
@@ -29,17 +30,17 @@ func To[T, C any](s Stream[T], id string, sink connector.Sink[T, C], opts ...Opt
 func Print[T any](s Stream[T], label string, opts ...Option) {
 	n := apply(s.job, &graph.Node{
 		Kind: "print", Role: graph.Sink, Inputs: edges(s),
-		Body: sinkBody[T, connector.NoCommit]{console.Sink[T](os.Stdout, label)},
+		Body: sinkFactory[T, connector.NoCommit]{console.Sink[T](os.Stdout, label)},
 	}, opts)
 	s.job.add(n)
 }
 
-type sinkBody[T, C any] struct{ sink connector.Sink[T, C] }
+type sinkFactory[T, C any] struct{ sink connector.Sink[T, C] }
 
-func (b sinkBody[T, C]) NewOperator() stage.Operator  { return &sinkOp[T, C]{sink: b.sink} }
-func (b sinkBody[T, C]) Delivery() connector.Delivery { return b.sink.Delivery() }
+func (b sinkFactory[T, C]) NewOperator() stage.Operator  { return &sinkOp[T, C]{sink: b.sink} }
+func (b sinkFactory[T, C]) Delivery() connector.Delivery { return b.sink.Delivery() }
 
-func (b sinkBody[T, C]) NewCommitter(c connector.CommitterContext) (stage.Committer, error) {
+func (b sinkFactory[T, C]) NewCommitter(c connector.CommitterContext) (stage.Committer, error) {
 	inner, err := b.sink.NewCommitter(c)
 	if err != nil || inner == nil {
 		return nil, err
@@ -47,7 +48,7 @@ func (b sinkBody[T, C]) NewCommitter(c connector.CommitterContext) (stage.Commit
 	return &committer[C]{inner: inner, codec: b.sink.CommittableCodec()}, nil
 }
 
-func (b sinkBody[T, C]) CommittableFormat() codec.Format {
+func (b sinkFactory[T, C]) CommittableFormat() codec.Format {
 	if c := b.sink.CommittableCodec(); c != nil {
 		return c.Format()
 	}
@@ -55,7 +56,7 @@ func (b sinkBody[T, C]) CommittableFormat() codec.Format {
 }
 
 // DescribeCommittable implements stage.CommittableDescriber.
-func (b sinkBody[T, C]) DescribeCommittable(data []byte) (string, error) {
+func (b sinkFactory[T, C]) DescribeCommittable(data []byte) (string, error) {
 	c, err := b.sink.CommittableCodec().Decode(data)
 	if err != nil {
 		return "", err
@@ -110,7 +111,7 @@ func (c *committer[C]) Close() error { return c.inner.Close() }
 
 // sinkOp drives a sink's writer.
 type sinkOp[T, C any] struct {
-	base
+	operator.Base
 	sink   connector.Sink[T, C]
 	writer connector.Writer[T, C]
 	codec  codec.Codec[C]
@@ -120,29 +121,29 @@ type sinkOp[T, C any] struct {
 func (o *sinkOp[T, C]) Input() any { return o }
 
 func (o *sinkOp[T, C]) Open(c *stage.Context) error {
-	if err := o.base.Open(c); err != nil {
+	if err := o.Base.Open(c); err != nil {
 		return err
 	}
-	o.runs = anyCode
+	o.EnterUserCode()
 	w, err := o.sink.NewWriter(sinkContext{c})
 	if err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
-	o.runs = noCode
+	o.LeaveUserCode()
 	o.writer, o.codec = w, o.sink.CommittableCodec()
 	return nil
 }
 
 func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
-	o.count(len(b.Vals))
-	o.runs = anyCode
+	o.CountIn(len(b.Vals))
+	o.EnterUserCode()
 	begin := time.Now()
 	if err := o.writer.Write(b.Vals, b.Times); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
-	o.cost.Observe(o.ctx.Pacer, len(b.Vals), time.Since(begin))
-	o.runs = noCode
-	o.ctx.Metrics.RecordsOut.Add(int64(len(b.Vals)))
+	o.cost.Observe(o.Context.Pacer, len(b.Vals), time.Since(begin))
+	o.LeaveUserCode()
+	o.Context.Metrics.RecordsOut.Add(int64(len(b.Vals)))
 	return nil
 }
 
@@ -152,16 +153,16 @@ func (o *sinkOp[T, C]) flushWriter() error {
 	if o.sink.Delivery() == connector.None {
 		return nil
 	}
-	return o.run(func() error { return o.writer.Flush(o.ctx.Context) })
+	return o.RunUserCode(func() error { return o.writer.Flush(o.Context.Context) })
 }
 
 func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	o.runs = anyCode
+	o.EnterUserCode()
 	cs, err := o.writer.PreCommit(b.ID)
 	if err != nil {
-		return stage.Part{}, o.fail(err)
+		return stage.Part{}, o.Fail(err)
 	}
-	o.runs = noCode
+	o.LeaveUserCode()
 	if len(cs) == 0 && o.sink.Delivery() != connector.ExactlyOnce {
 		return stage.Part{}, nil
 	}
@@ -170,7 +171,7 @@ func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	for _, c := range cs {
 		d, err := o.codec.Append(nil, c)
 		if err != nil {
-			return stage.Part{}, o.fail(err)
+			return stage.Part{}, o.Fail(err)
 		}
 		p.Committables = append(p.Committables, d)
 	}
@@ -178,11 +179,11 @@ func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 }
 
 func (o *sinkOp[T, C]) Committed(id int64) error {
-	return o.run(func() error { return o.writer.Committed(id) })
+	return o.RunUserCode(func() error { return o.writer.Committed(id) })
 }
 
 func (o *sinkOp[T, C]) EndInput() error {
-	return o.run(func() error { return o.writer.Flush(o.ctx.Context) })
+	return o.RunUserCode(func() error { return o.writer.Flush(o.Context.Context) })
 }
 
 func (o *sinkOp[T, C]) Close() error {
@@ -190,7 +191,7 @@ func (o *sinkOp[T, C]) Close() error {
 		return nil
 	}
 	if err := o.writer.Close(); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	return nil
 }

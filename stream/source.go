@@ -23,7 +23,7 @@ func From[T any, S connector.Split, E any](j *Job, id string, src connector.Sour
 
 // FromWith is From with options.
 func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], opts []Option, wm ...watermark.Strategy[T]) Stream[T] {
-	b := sourceBody[T, S, E]{src: src}
+	b := sourceFactory[T, S, E]{src: src}
 	n := apply(j, &graph.Node{ID: id, Kind: "source", Role: graph.Source, Stateful: true}, opts)
 	switch {
 	case len(wm) > 1:
@@ -55,38 +55,38 @@ func FromSlice[T any](j *Job, id string, records []T, wm ...watermark.Strategy[T
 	return From(j, id, datagen.FromSlice(records), wm...)
 }
 
-type sourceBody[T any, S connector.Split, E any] struct {
+type sourceFactory[T any, S connector.Split, E any] struct {
 	src      connector.Source[T, S, E]
 	strategy watermark.Strategy[T]
 }
 
-func (b sourceBody[T, S, E]) NewOperator() stage.Operator { return &sourceOp[T, S, E]{body: b} }
-func (b sourceBody[T, S, E]) Bounded() bool               { return b.src.Bounded() }
-func (b sourceBody[T, S, E]) EnumeratorFormat() codec.Format {
+func (b sourceFactory[T, S, E]) NewOperator() stage.Operator { return &sourceOp[T, S, E]{factory: b} }
+func (b sourceFactory[T, S, E]) Bounded() bool               { return b.src.Bounded() }
+func (b sourceFactory[T, S, E]) EnumeratorFormat() codec.Format {
 	return b.src.EnumeratorCodec().Format()
 }
 
 // CanRewind implements connector.Rewinder.
-func (b sourceBody[T, S, E]) CanRewind() bool {
+func (b sourceFactory[T, S, E]) CanRewind() bool {
 	r, ok := b.src.(connector.Rewinder)
 	return !ok || r.CanRewind()
 }
 
 // ReassignSplits implements connector.SplitReassigner.
-func (b sourceBody[T, S, E]) ReassignSplits() bool {
+func (b sourceFactory[T, S, E]) ReassignSplits() bool {
 	r, ok := b.src.(connector.SplitReassigner)
 	return ok && r.ReassignSplits()
 }
 
 // CheckRestore implements stage.RestoreChecker.
-func (b sourceBody[T, S, E]) CheckRestore(op *snapshot.Operator) error {
+func (b sourceFactory[T, S, E]) CheckRestore(op *snapshot.Operator) error {
 	if err := b.checkStored(op); err != nil {
 		return fmt.Errorf("operator %q: %w", op.ID, err)
 	}
 	return nil
 }
 
-func (b sourceBody[T, S, E]) checkStored(op *snapshot.Operator) error {
+func (b sourceFactory[T, S, E]) checkStored(op *snapshot.Operator) error {
 	if _, err := b.decodeEnumerator(op.Enumerator); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (b sourceBody[T, S, E]) checkStored(op *snapshot.Operator) error {
 }
 
 // decodeEnumerator returns nil for the state of none.
-func (b sourceBody[T, S, E]) decodeEnumerator(stored []byte) (*E, error) {
+func (b sourceFactory[T, S, E]) decodeEnumerator(stored []byte) (*E, error) {
 	if stored == nil {
 		return nil, nil
 	}
@@ -113,7 +113,7 @@ func (b sourceBody[T, S, E]) decodeEnumerator(stored []byte) (*E, error) {
 	return &v, nil
 }
 
-func (b sourceBody[T, S, E]) checkSplits(stored *codec.Format) error {
+func (b sourceFactory[T, S, E]) checkSplits(stored *codec.Format) error {
 	if now := b.src.SplitCodec().Format(); stored != nil && stored.ID != now.ID {
 		return fmt.Errorf("%w: its splits are stored as %s, the source has %s: a source of another kind needs another id, or --fresh",
 			state.ErrIncompatible, stored.ID, now.ID)
@@ -121,7 +121,7 @@ func (b sourceBody[T, S, E]) checkSplits(stored *codec.Format) error {
 	return nil
 }
 
-func (b sourceBody[T, S, E]) decodeSplits(stored [][]byte) ([]S, error) {
+func (b sourceFactory[T, S, E]) decodeSplits(stored [][]byte) ([]S, error) {
 	c := b.src.SplitCodec()
 	splits := make([]S, len(stored))
 	for i, d := range stored {
@@ -134,7 +134,7 @@ func (b sourceBody[T, S, E]) decodeSplits(stored [][]byte) ([]S, error) {
 	return splits, nil
 }
 
-func (b sourceBody[T, S, E]) NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error) {
+func (b sourceFactory[T, S, E]) NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error) {
 	from, err := b.decodeEnumerator(restored)
 	if err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func (b sourceBody[T, S, E]) NewEnumerator(c stage.EnumeratorContext, restored [
 }
 
 // DescribeSplit implements stage.SplitDescriber.
-func (b sourceBody[T, S, E]) DescribeSplit(data []byte) (id, position string, err error) {
+func (b sourceFactory[T, S, E]) DescribeSplit(data []byte) (id, position string, err error) {
 	s, err := b.src.SplitCodec().Decode(data)
 	if err != nil {
 		return "", "", err

@@ -9,23 +9,24 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/watermark"
 )
 
 // sourceOp drives a source's reader.
 type sourceOp[T any, S connector.Split, E any] struct {
-	base
-	body   sourceBody[T, S, E]
-	codec  codec.Codec[S]
-	reader connector.Reader[T, S]
-	emit   *stage.Emitter[T]
-	out    *connector.Output[T]
-	splits *watermark.Splits[T]
-	active func()
-	align  aligner
-	ahead  int64 // records counted as such
-	waited bool  // somebody was told that the reader holds back time
+	operator.Base
+	factory sourceFactory[T, S, E]
+	codec   codec.Codec[S]
+	reader  connector.Reader[T, S]
+	emit    *stage.Emitter[T]
+	out     *connector.Output[T]
+	splits  *watermark.Splits[T]
+	active  func()
+	align   aligner
+	ahead   int64 // records counted as such
+	waited  bool  // somebody was told that the reader holds back time
 
 	// rest is what a punctuated watermark cut off the last batch.
 	rest   stage.Rows[T]
@@ -50,14 +51,14 @@ func (o *sourceOp[T, S, E]) OnActive(f func()) { o.active = f }
 // Join makes the subtask a member of its alignment and of its source's frontier.
 func (o *sourceOp[T, S, E]) Join(c *stage.Context) {
 	if c.Batch {
-		o.body.strategy = o.body.strategy.TimestampsOnly()
+		o.factory.strategy = o.factory.strategy.TimestampsOnly()
 	}
-	o.align.join(c, o.body.strategy.Alignment())
-	o.shared.join(c, o.body.strategy.AwaitsDiscovery(), o.body.strategy.WallClockLag())
+	o.align.join(c, o.factory.strategy.Alignment())
+	o.shared.join(c, o.factory.strategy.AwaitsDiscovery(), o.factory.strategy.WallClockLag())
 }
 
 func (o *sourceOp[T, S, E]) Open(c *stage.Context) error {
-	if err := o.base.Open(c); err != nil {
+	if err := o.Base.Open(c); err != nil {
 		return err
 	}
 	if o.emit == nil {
@@ -70,24 +71,24 @@ func (o *sourceOp[T, S, E]) Open(c *stage.Context) error {
 	}
 	o.out = connector.NewOutput[T](limit)
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
-	o.splits = watermark.NewSplits(o.body.strategy)
-	o.codec = o.body.src.SplitCodec()
-	r, err := o.body.src.NewReader(readerContext{c})
+	o.splits = watermark.NewSplits(o.factory.strategy)
+	o.codec = o.factory.src.SplitCodec()
+	r, err := o.factory.src.NewReader(readerContext{c})
 	if err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	o.reader = r
 	if reporter, ok := r.(connector.CatchUpReporter); ok {
 		o.splits.Confirm(reporter.CaughtUp)
 	}
 	if err := r.Start(); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	if c.Restore == nil {
 		return nil
 	}
-	if err := o.body.checkSplits(c.Restore.SplitFormat); err != nil {
-		return o.fail(err)
+	if err := o.factory.checkSplits(c.Restore.SplitFormat); err != nil {
+		return o.Fail(err)
 	}
 	return o.addSplits(c.Restore.Splits)
 }
@@ -96,9 +97,9 @@ func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
 	if len(encoded) == 0 {
 		return nil
 	}
-	splits, err := o.body.decodeSplits(encoded)
+	splits, err := o.factory.decodeSplits(encoded)
 	if err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	for _, s := range splits {
 		o.addSplit(s.SplitID())
@@ -107,7 +108,7 @@ func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
 		return err
 	}
 	if err := o.reader.AddSplits(splits); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	return nil
 }
@@ -115,7 +116,7 @@ func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
 // addSplit makes a split hold event time.
 func (o *sourceOp[T, S, E]) addSplit(id string) {
 	o.splits.Add(id)
-	o.newSplit.add(id, o.ctx.Frontier.Emitted())
+	o.newSplit.add(id, o.Context.Frontier.Emitted())
 }
 
 func (o *sourceOp[T, S, E]) Event(e stage.SourceEvent) error {
@@ -133,7 +134,7 @@ func (o *sourceOp[T, S, E]) Event(e stage.SourceEvent) error {
 		err = o.reader.HandleEvent(e.Custom)
 	}
 	if err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	return nil
 }
@@ -155,13 +156,13 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 		return connector.Nothing, false, err
 	}
 	o.out.Reset()
-	o.out.Limit(o.ctx.Pacer.PollLimit())
-	o.runs = anyCode
+	o.out.Limit(o.Context.Pacer.PollLimit())
+	o.EnterUserCode()
 	begin := o.clock.now()
 	st, err := o.reader.Poll(o.out)
 	end := o.clock.now()
 	if err != nil {
-		return st, false, o.fail(err)
+		return st, false, o.Fail(err)
 	}
 	for _, id := range o.out.OpenedSplits() {
 		o.addSplit(id)
@@ -170,17 +171,17 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 	o.clock.add(begin, end, n == 0 && st != connector.More)
 	st = o.hold.polled(st, n)
 	if n == 0 {
-		o.runs = noCode
+		o.LeaveUserCode()
 		forward := o.finishSplits()
 		return st, forward, nil
 	}
 	if len(o.out.Times) != n {
-		return st, false, o.fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
+		return st, false, o.Fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
 	}
-	o.cost.Observe(o.ctx.Pacer, n, end-begin)
-	o.body.strategy.AssignAll(o.out.Vals, o.out.Times)
+	o.cost.Observe(o.Context.Pacer, n, end-begin)
+	o.factory.strategy.AssignAll(o.out.Vals, o.out.Times)
 	if id := o.out.SplitID(); o.newSplit.watches(id) {
-		o.newSplit.observe(id, o.out.Times, o.ctx.Frontier.Emitted())
+		o.newSplit.observe(id, o.out.Times, o.Context.Frontier.Emitted())
 	}
 	o.rest.Vals, o.rest.Times = o.out.Vals, o.out.Times
 	return o.pass(st)
@@ -190,19 +191,19 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 // forwarded.
 func (o *sourceOp[T, S, E]) pass(st connector.Status) (connector.Status, bool, error) {
 	rows, forward := o.rest, false
-	o.runs = anyCode // the watermark generator
-	if o.body.strategy.Generates() {
-		step := o.splits.OnBatch(o.out.SplitID(), rows.Vals, rows.Times, o.ctx.Now())
+	o.EnterUserCode() // the watermark generator
+	if o.factory.strategy.Generates() {
+		step := o.splits.OnBatch(o.out.SplitID(), rows.Vals, rows.Times, o.Context.Now())
 		if step.Active {
 			o.active()
 		}
 		rows.Vals, rows.Times = rows.Vals[:step.Taken], rows.Times[:step.Taken]
 		forward = step.Forward
 	}
-	o.runs = noCode
+	o.LeaveUserCode()
 	err := o.emit.Pass(&rows)
 	n := len(rows.Vals)
-	o.ctx.Pacer.Handled(n)
+	o.Context.Pacer.Handled(n)
 	o.rest.Vals, o.rest.Times = o.rest.Vals[n:], o.rest.Times[n:]
 	o.status = st
 	if len(o.rest.Vals) > 0 {
@@ -216,30 +217,30 @@ func (o *sourceOp[T, S, E]) finishSplits() bool {
 	for _, id := range ids {
 		o.splits.Release(id)
 		o.newSplit.remove(id)
-		o.ctx.Metrics.DropGauges(id)
+		o.Context.Metrics.DropGauges(id)
 	}
 	return len(ids) > 0
 }
 
 func (o *sourceOp[T, S, E]) Watermark(now int64, backPressured bool) (int64, bool) {
-	if !o.body.strategy.HasEventTime() {
+	if !o.factory.strategy.HasEventTime() {
 		return watermark.End, false
 	}
-	o.runs = anyCode // the reader's CaughtUp and the watermark generators
+	o.EnterUserCode() // the reader's CaughtUp and the watermark generators
 	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.stood())
 	if o.shared.wallLag > 0 {
-		o.splits.FollowWallClock(o.ctx.Now())
+		o.splits.FollowWallClock(o.Context.Now())
 	}
 	o.splits.Advance()
-	o.runs = noCode
+	o.LeaveUserCode()
 	o.newSplit.warn(false)
 	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
 	if !o.waited && o.splits.Waiting() >= time.Minute {
 		o.waited = true
-		o.ctx.Logger.Warn("a reader holds back event time, as it has no split: its enumerator tells it by Assign without splits, or NoMoreSplits, if it is to have none")
+		o.Context.Logger.Warn("a reader holds back event time, as it has no split: its enumerator tells it by Assign without splits, or NoMoreSplits, if it is to have none")
 	}
 	if n := o.splits.Ahead(); n > o.ahead {
-		o.ctx.Metrics.Counter("recordsAhead").Add(n - o.ahead)
+		o.Context.Metrics.Counter("recordsAhead").Add(n - o.ahead)
 		o.ahead = n
 	}
 	return o.shared.advance(o.splits)
@@ -252,13 +253,13 @@ func (o *sourceOp[T, S, E]) Pending() bool { return len(o.rest.Vals) > 0 }
 func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	splits, err := o.reader.Snapshot(b.ID)
 	if err != nil {
-		return stage.Part{}, o.fail(err)
+		return stage.Part{}, o.Fail(err)
 	}
 	f := o.codec.Format()
 	p := stage.Part{SplitFormat: &f, Splits: make([][]byte, len(splits))}
 	for i, s := range splits {
 		if p.Splits[i], err = o.codec.Append(nil, s); err != nil {
-			return stage.Part{}, o.fail(fmt.Errorf("split %q: %w", s.SplitID(), err))
+			return stage.Part{}, o.Fail(fmt.Errorf("split %q: %w", s.SplitID(), err))
 		}
 	}
 	return p, nil
@@ -266,7 +267,7 @@ func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 
 func (o *sourceOp[T, S, E]) CheckpointComplete(id int64) error {
 	if err := o.reader.CheckpointComplete(id); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	return nil
 }
@@ -278,7 +279,7 @@ func (o *sourceOp[T, S, E]) Close() error {
 		return nil
 	}
 	if err := o.reader.Close(); err != nil {
-		return o.fail(err)
+		return o.Fail(err)
 	}
 	return nil
 }

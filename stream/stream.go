@@ -1,11 +1,12 @@
 package stream
 
 import (
-	"fmt"
 	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/state"
 )
@@ -45,7 +46,7 @@ type settings struct {
 	// migrations are for the accumulators of an Aggregate.
 	migrations []state.Option
 	lateType   reflect.Type
-	lateSide   func() side
+	lateSide   func() operator.Side
 	// timerLimit is that of TimerLimit, nil for the default.
 	timerLimit *int64
 }
@@ -70,14 +71,14 @@ func apply(j *Job, n *graph.Node, opts []Option) *graph.Node {
 }
 
 func applyWithoutWindows(j *Job, n *graph.Node, opts []Option) *settings {
-	s := settle(j, n, opts)
+	s := applyOptions(j, n, opts)
 	if s.lateness != 0 || s.lateTag != "" || len(s.migrations) > 0 {
 		j.failf(n.Site, "AllowedLateness, LateTo and MigrateAccumulator are options of Aggregate; a %s has no windows", n.Kind)
 	}
 	return s
 }
 
-func settle(j *Job, n *graph.Node, opts []Option) *settings {
+func applyOptions(j *Job, n *graph.Node, opts []Option) *settings {
 	s := &settings{Node: n}
 	n.Site = site()
 	for i, o := range opts {
@@ -158,7 +159,7 @@ func Union[T any](s Stream[T], more ...Stream[T]) Stream[T] {
 // function must be deterministic. K is a number, a bool, a string, an array
 // of bytes or a flat struct of those.
 func KeyBy[K comparable, T any](s Stream[T], key func(T) K) Keyed[K, T] {
-	if err := keyable[K](); err != nil {
+	if _, err := keygroup.NewHasher[K](); err != nil {
 		s.job.failf(site(), "KeyBy: %w", err)
 	}
 	if key == nil {
@@ -180,45 +181,15 @@ func (t Tag[T]) Name() string { return t.name }
 func SideOutput[Out, T any](s Stream[Out], tag Tag[T]) Stream[T] {
 	out := Stream[T]{job: s.job}
 	for _, in := range s.inputs {
-		b, ok := in.node.Body.(sideBody)
+		f, ok := in.node.Body.(*operator.Factory)
 		if !ok {
 			s.job.failf(site(), "the %s of %s has no side outputs: functions and aggregates have", in.node.Kind, in.node.Site)
 			continue
 		}
-		if err := b.side(tag.name, func() side { return newSide[T]() }); err != nil {
+		if err := f.DeclareSide(tag.name, operator.NewSide[T]); err != nil {
 			s.job.failf(site(), "side output of %q: %w", in.node.ID, err)
 		}
 		out.inputs = append(out.inputs, input{node: in.node, tag: tag.name, partition: graph.Forward})
 	}
 	return out
-}
-
-// side is an emitter of a side output with its type erased.
-type side interface {
-	Connect(any) error
-	Flush() error
-}
-
-func newSide[T any]() side { return stage.NewEmitter[T]() }
-
-// sideBody is a body with side outputs.
-type sideBody interface {
-	side(tag string, make func() side) error
-}
-
-// sides are the declared side outputs of a node.
-type sides map[string]func() side
-
-func (s sides) side(tag string, make func() side) error {
-	if tag == "" {
-		return fmt.Errorf("a tag needs a name")
-	}
-	if have, ok := s[tag]; ok {
-		if fmt.Sprintf("%T", have()) != fmt.Sprintf("%T", make()) {
-			return fmt.Errorf("tag %q is used with two types", tag)
-		}
-		return nil
-	}
-	s[tag] = make
-	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/window"
@@ -107,10 +108,10 @@ const windowGroups = 5
 // open starts the operator's subtasks, of a snapshot if there is one.
 func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assigner, lateness time.Duration, parallelism int, from *stage.Restore) {
 	r.t.Helper()
-	body := &aggregateBody[int64, int64, Acc, int64, string]{sides: sides{}, windows: w, agg: a, emit: result, lateness: lateness}
+	spec := &aggregateSpec[int64, int64, Acc, int64, string]{windows: w, agg: a, emit: result, lateness: lateness}
 	r.ops = nil
 	for sub := range parallelism {
-		op := body.NewOperator().(*aggregateOp[int64, int64, Acc, int64, string])
+		op := &aggregateOp[int64, int64, Acc, int64, string]{Outputs: operator.NewOutputs[string](nil), spec: spec}
 		if err := op.Connect("", r); err != nil {
 			r.t.Fatal(err)
 		}
@@ -320,7 +321,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 	}
 	var pending []stage.Part
 	var asOfThen []windowSection
-	settle := func() {
+	compare := func() {
 		t.Helper()
 		if pending == nil {
 			return
@@ -336,7 +337,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 		if pending == nil && rng.IntN(6) == 0 {
 			asOfThen, pending = r.encode(r.freeze()), r.freeze()
 		} else if rng.IntN(6) == 0 {
-			settle()
+			compare()
 		}
 		switch rng.IntN(5) {
 		case 0:
@@ -352,7 +353,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			}
 			check(fmt.Sprint("advance to ", wm), want)
 		case 1:
-			settle()
+			compare()
 			from := r.snapshot()
 			r.close()
 			// It gets longer, or shorter, in one run: what is late for a shorter one
@@ -366,14 +367,14 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			check("records", r.receive(m, rng, base, &value))
 		}
 	}
-	settle()
+	compare()
 	r.advance(math.MaxInt64, 3)
 	check("end", m.advance(math.MaxInt64))
 	if got := r.late.Late.Load(); got != int64(m.late) {
 		t.Fatalf("seed %d: %d late, want %d", seed, got, m.late)
 	}
 	for _, op := range r.ops {
-		if n := op.store.Len(); n != 0 {
+		if n := op.Len(); n != 0 {
 			t.Fatalf("seed %d: %d keys are left at the end", seed, n)
 		}
 	}

@@ -150,8 +150,8 @@ func KeyedRaw(h Any, name string) map[int][]byte {
 	found := groupBytes{name: name}
 	declared := false
 	for _, n := range c.graph.Nodes {
-		d, ok := n.Body.(interface{ RawStates() []snapshot.State })
-		if !ok {
+		d := registryOf(n)
+		if d == nil {
 			continue
 		}
 		for _, st := range d.RawStates() {

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/runner/embedded"
@@ -26,8 +27,13 @@ import (
 // So a look changes nothing, whatever the kind of state, and sees what a
 // restored job would.
 
-// declarer is the body of an operator whose functions declare keyed state.
-type declarer interface{ Fields() []*entry.Field }
+// registryOf returns the declarations of a node's user function, or nil if it has none.
+func registryOf(n *graph.Node) *state.Registry {
+	if f, ok := n.Body.(*operator.Factory); ok {
+		return f.Registry()
+	}
+	return nil
+}
 
 // field finds a keyed state by its name, or by "operator/name".
 func (c *core) field(step, name string) (*graph.Node, *entry.Field) {
@@ -37,8 +43,8 @@ func (c *core) field(step, name string) (*graph.Node, *entry.Field) {
 	var field *entry.Field
 	var all, hits []string
 	for _, n := range c.graph.Nodes {
-		d, ok := n.Body.(declarer)
-		if !ok {
+		d := registryOf(n)
+		if d == nil {
 			continue
 		}
 		for _, f := range d.Fields() {

@@ -110,6 +110,15 @@ func TestModulesOfAStreamUser(t *testing.T) {
 	}
 }
 
+// Operators reach keyed state only through internal/operator.
+func TestStreamImportsNoBackend(t *testing.T) {
+	for _, imp := range list(t, "-f", `{{join .Imports "\n"}}`, "./stream") {
+		if strings.HasPrefix(imp, module+"/internal/backend/") {
+			t.Errorf("stream imports %s: add what it needs to internal/operator", imp)
+		}
+	}
+}
+
 // A program downloads and links the client of a storage only if it imports that storage.
 func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...") {

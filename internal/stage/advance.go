@@ -102,8 +102,8 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 		if !ok {
 			continue
 		}
-		// A record of the second input can affect every key.
-		global := e.Kind == Data && i < len(t.Second) && t.Second[i]
+		// A record without a key, as of a broadcast input, can affect every key.
+		global := e.Kind == Data && !e.Batch.Keyed()
 		if e.Kind == CheckpointBarrier || e.Kind == End || urgent && !global {
 			return true, t.receive(i, e)
 		}

@@ -53,6 +53,8 @@ type Barrier struct {
 // Batch is the untyped face of a batch.
 type Batch interface {
 	Len() int
+	// Keyed reports whether each record has a key.
+	Keyed() bool
 	// DeliverTo hands the batch to a typed receiver of the consumer.
 	DeliverTo(receiver any) error
 	// Recycle gives the batch back to the edge it came from. The caller may

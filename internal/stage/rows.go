@@ -57,6 +57,9 @@ type KeyedReceiver[K comparable, T any] interface {
 // Len is the number of records.
 func (b *Rows[T]) Len() int { return len(b.Vals) }
 
+// Keyed implements Batch.
+func (b *Rows[T]) Keyed() bool { return false }
+
 // DeliverTo implements Batch.
 func (b *Rows[T]) DeliverTo(receiver any) error {
 	r, ok := receiver.(Receiver[T])
@@ -74,6 +77,9 @@ func (b *Rows[T]) Recycle() {
 	b.Vals, b.Times = b.Vals[:0], b.Times[:0]
 	b.home.put(b)
 }
+
+// Keyed implements Batch.
+func (b *KeyedRows[K, T]) Keyed() bool { return true }
 
 // DeliverTo implements Batch.
 func (b *KeyedRows[K, T]) DeliverTo(receiver any) error {

@@ -1,4 +1,4 @@
-package stream
+package operator
 
 import (
 	"context"
@@ -7,33 +7,25 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/state"
 )
 
-type snapshotState = snapshot.State
-
-// keyable tells whether K can be a key.
-func keyable[K comparable]() error {
-	_, err := keygroup.NewHasher[K]()
-	return err
-}
-
-// keyedPart is the frozen state of a store as a part of a snapshot.
+// keyedPart is the frozen state of a store. It implements stage.StoringPart and chooses the
+// file format in which the state is stored.
 type keyedPart struct {
 	*heap.Frozen
 	states []snapshot.State
 	key    codec.Format
-	// raw is what functions encode themselves.
+	// raw is the state that a user function has encoded itself.
 	raw []state.RawPart
-	// chain is nil if the part is stored whole.
+	// chain is nil unless checkpoints of state in memory are incremental.
 	chain *heap.Chain
 }
 
-// newKeyedPart freezes a store, and goes with frozen raw state.
-func newKeyedPart[K comparable](s *heap.Store[K], raw ...state.RawPart) keyedPart {
+// newKeyedPart freezes a store and adds raw state, which is frozen already.
+func newKeyedPart[K comparable](s *heap.Store[K], raw []state.RawPart) keyedPart {
 	p := keyedPart{Frozen: s.Freeze(), states: slices.Clone(s.States()), key: s.KeyFormat(), raw: raw, chain: s.Chain()}
 	for _, r := range raw {
 		p.states = append(p.states, r.State)
@@ -47,8 +39,7 @@ func (p keyedPart) KeyFormat() codec.Format  { return p.key }
 // FlushDirty implements stage.KeyedPart.
 func (p keyedPart) FlushDirty(store bool) error { return p.Frozen.FlushDirty(store && len(p.raw) == 0) }
 
-// Store implements stage.StoringPart. What functions encode themselves has no
-// form of the lsm backend.
+// Store implements stage.StoringPart. The files of the LSM backend cannot hold raw state.
 func (p keyedPart) Store(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, sub *snapshot.Subtask) (stored bool, err error) {
 	switch {
 	case p.HasFiles() && len(p.raw) == 0:
@@ -60,8 +51,7 @@ func (p keyedPart) Store(ctx context.Context, b *stage.Barrier, up *snapshot.Upl
 	return false, nil
 }
 
-// Unchanged implements heap.ChainPart. Nobody knows what functions have done to
-// what they encode themselves.
+// Unchanged implements heap.ChainPart. Changes to raw state are not tracked.
 func (p keyedPart) Unchanged(since uint32) bool { return len(p.raw) == 0 && p.Frozen.Unchanged(since) }
 
 func (p keyedPart) EncodeGroup(group int, w stage.SectionWriter) error {
@@ -71,8 +61,7 @@ func (p keyedPart) EncodeGroup(group int, w stage.SectionWriter) error {
 	return p.encodeRaw(group, w)
 }
 
-// EncodeChanges implements heap.ChainPart: what functions encode themselves is
-// always written.
+// EncodeChanges implements heap.ChainPart. Raw state is always written in full.
 func (p keyedPart) EncodeChanges(since uint32, group int, w stage.SectionWriter) error {
 	if err := p.Frozen.EncodeChanges(since, group, w); err != nil {
 		return err

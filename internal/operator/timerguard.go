@@ -1,4 +1,4 @@
-package stream
+package operator
 
 import (
 	"fmt"
@@ -16,24 +16,11 @@ const (
 	timerLimitPerKey = 100
 )
 
-// TimerLimit is an option of a function with timers. It bounds the timers that
-// OnTimer may set, in one subtask, without getting closer to an end:
-//
-//   - timers at or before the time of the timer that fires, and
-//   - once the input has ended or is drained, event timers that are later than
-//     every record. All of them are due, so a periodic timer would never stop.
-//
-// Beyond n such timers in one round of firing the job fails. The default is one
-// million plus 100 for each key. n must be positive.
-func TimerLimit(n int64) Option {
-	return option(func(s *settings) { s.timerLimit = &n })
-}
-
-// timerGuard takes the place of a store's timers while timers fire, and counts the
-// timers that TimerLimit bounds.
+// timerGuard replaces a store's timers in the cursor while timers fire, and counts the
+// timers that stream.TimerLimit bounds.
 type timerGuard struct {
 	entry.Timers
-	// limit is that of TimerLimit, 0 for the default, which needs keys.
+	// limit is the value of stream.TimerLimit, or 0 for the default, which depends on keys.
 	limit int64
 	keys  func() int
 	// latest is the highest event time of a record or of a watermark before the final one.

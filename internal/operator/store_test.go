@@ -1,4 +1,4 @@
-package stream
+package operator
 
 import (
 	"bytes"
@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// closingTier counts how often it is closed. It has one row, and fails behind it.
+// closingTier counts how often it is closed. Its scan fails after one row.
 type closingTier struct {
 	heap.Tier
 	fail   func() error
@@ -60,7 +60,7 @@ func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 			}
 			func() {
 				defer func() { _ = recover() }()
-				s, err := openStore[int64](c, cur, reg.Fields(), func([]snapshot.State) error { return nil }, nil)
+				s, err := openStore[int64](c, cur, RegistryStates(reg))
 				if !errors.Is(err, broken) {
 					t.Errorf("%s, filled %v: error %v", name, filled, err)
 				}

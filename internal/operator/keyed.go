@@ -1,0 +1,211 @@
+package operator
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/state"
+)
+
+// KeyedConfig is what a keyed operator supplies to the kit.
+type KeyedConfig[K comparable] struct {
+	// States must equal those of the operator's factory, and be bound to Keyed.Cursor.
+	States States
+	// OnTimer is called for each due timer, with the timer's key as the current key. The time
+	// is in milliseconds. An error is returned to the stage as it is; see Keyed.FailKey.
+	OnTimer func(key K, domain entry.Domain, at int64) error
+	// TimerLimit is the value of stream.TimerLimit, or 0 for the default.
+	TimerLimit int64
+	// Windowed is true if the operator's event timers close windows. Then the watermark is
+	// restored with the state, because it decides which records are late. A record after the
+	// watermark does not wait for its key's overdue timers, because it is in none of their
+	// windows. TimerLimit does not apply, because such timers always come to an end.
+	Windowed bool
+}
+
+// Keyed is the part that all operators with keyed state share. See the package comment.
+type Keyed[K comparable] struct {
+	Base
+	// Cursor points to the entry of the current key. State handles are bound to it.
+	Cursor entry.Cursor
+	// Watermark is the operator's event time in milliseconds, math.MinInt64 before the first
+	// watermark. During an event timer of an operator without windows, it is the watermark
+	// that made the timer due. Operators only read it.
+	Watermark int64
+
+	config KeyedConfig[K]
+	store  *heap.Store[K]
+
+	// The current key is keys[index] within a batch. While index is negative it is timerKey,
+	// the key of the timer that fired last.
+	keys     []K
+	index    int
+	timerKey K
+
+	// The clock of the TTL is read again at the record nextTick, and after timersToTick timers.
+	nextTick, timersToTick int
+
+	// fire is the method fireTimer, bound once. domain is that of the timers that it fires.
+	fire        func(at int64) error
+	domain      entry.Domain
+	eventTimers bool
+	due         dueWatermarks
+	// guard is nil for a windowed operator.
+	guard *timerGuard
+}
+
+func (k *Keyed[K]) keyed() *Keyed[K] { return k }
+
+// Open sets k.Context and the initial watermark. An operator overrides it, and calls
+// OpenKeyed once its states are bound.
+func (k *Keyed[K]) Open(c *stage.Context) error {
+	k.Watermark, k.index = math.MinInt64, -1
+	return k.Base.Open(c)
+}
+
+// OpenKeyed creates the store and restores the keyed state, the timers and the watermark. It
+// returns an error that wraps state.ErrIncompatible if the snapshot does not match the states.
+func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error) {
+	if err := k.Open(c); err != nil {
+		return err
+	}
+	k.config, k.fire = config, k.fireTimer
+	k.eventTimers = slices.Contains(config.States.timers, entry.EventTime)
+	if r := config.States.registry; r != nil {
+		r.BindGroups(groupsOf(c), c.MaxParallelism)
+	}
+	if k.store, err = openStore[K](c, &k.Cursor, config.States); err != nil {
+		return err
+	}
+	if !config.Windowed {
+		k.guard = &timerGuard{limit: config.TimerLimit, keys: k.Len, latest: math.MinInt64}
+	}
+	return k.restoreWatermark()
+}
+
+// BeginBatch looks up the entries of a batch, whose slices have equal lengths, and fires the
+// overdue timers of its keys. From here until EndBatch, a panic is attributed to the current key.
+func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
+	k.CountIn(len(keys))
+	k.bind(keys, hashes)
+	if k.eventTimers && k.guard != nil {
+		k.guard.observe(times)
+	}
+	if k.due.overdue() {
+		if err := k.fireOverdue(times); err != nil {
+			return err
+		}
+		k.store.Tick()
+	}
+	k.nextTick = k.store.Pace()
+	return nil
+}
+
+func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
+	k.store.Bind(keys, hashes)
+	k.keys, k.running = keys, keyedCode
+}
+
+// Tick keeps the clock of the TTL current during a slow batch. An operator whose states can
+// have a TTL calls it before Seek(i). The two are separate so that both are inlined.
+func (k *Keyed[K]) Tick(i int) {
+	if i == k.nextTick {
+		k.readClock()
+	}
+}
+
+func (k *Keyed[K]) readClock() { k.nextTick += k.store.Tick() }
+
+// Seek makes the key of the batch's record i the current key.
+func (k *Keyed[K]) Seek(i int) {
+	k.index = i
+	k.store.Seek(i)
+}
+
+// EndBatch ends the batch. It need not be called after an error, which ends the task.
+func (k *Keyed[K]) EndBatch() {
+	k.keys, k.index, k.running = nil, -1, noUserCode
+	k.store.Release()
+}
+
+// Len returns the number of keys in memory.
+func (k *Keyed[K]) Len() int { return k.store.Len() }
+
+// eachKeyBatch is the number of keys that EachKey looks up together.
+const eachKeyBatch = 256
+
+// EachKey makes each key that has state or timers the current key and calls fn with it. It
+// stops at the first error, which it returns with the key. No batch may be in progress.
+func (k *Keyed[K]) EachKey(fn func(K) error) error {
+	groups := groupsOf(k.Context)
+	for g := groups.First; g <= groups.Last; g++ {
+		keys, hashes := k.store.Keys(g)
+		for len(keys) > 0 {
+			n := min(len(keys), eachKeyBatch)
+			if err := k.visit(keys[:n], hashes[:n], fn); err != nil {
+				return err
+			}
+			keys, hashes = keys[n:], hashes[n:]
+		}
+	}
+	return nil
+}
+
+func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error) {
+	caller := k.running
+	k.bind(keys, hashes)
+	for i, key := range keys {
+		k.Seek(i)
+		if err = fn(key); err != nil {
+			err = k.withKey(err)
+			break
+		}
+	}
+	k.EndBatch()
+	k.running = caller
+	return err
+}
+
+// Key implements stage.PanicContext. A key is data, so its control characters are escaped.
+func (k *Keyed[K]) Key() string {
+	key := k.timerKey
+	if k.index >= 0 && k.index < len(k.keys) {
+		key = k.keys[k.index]
+	}
+	return printable.Line(fmt.Sprint(key))
+}
+
+// FailKey wraps an error with the operator's id, the subtask and the current key.
+func (k *Keyed[K]) FailKey(err error) error { return k.Fail(k.withKey(err)) }
+
+func (k *Keyed[K]) withKey(err error) error { return fmt.Errorf("key %s: %w", k.Key(), err) }
+
+// Snapshot freezes the keyed state and the timers, and adds the watermark.
+func (k *Keyed[K]) Snapshot(*stage.Barrier) (stage.Part, error) {
+	var raw []state.RawPart
+	if r := k.config.States.registry; r != nil {
+		raw = r.FreezeRaw()
+	}
+	part := stage.Part{Keyed: newKeyedPart(k.store, raw)}
+	if k.eventTimers {
+		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
+	}
+	return part, nil
+}
+
+// Close releases the store. It may be called after a failed Open.
+func (k *Keyed[K]) Close() error { return k.CloseAfter(func() error { return nil }) }
+
+// CloseAfter calls f without a current key and then releases the store, even if f panics.
+func (k *Keyed[K]) CloseAfter(f func() error) error {
+	k.Cursor.P = nil // A failure leaves its key current.
+	if k.store != nil {
+		defer k.store.Close()
+	}
+	return f()
+}

@@ -1,0 +1,76 @@
+package operator
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/state"
+)
+
+// States describes the state and the timers of an operator.
+type States struct {
+	fields []*entry.Field
+	timers []entry.Domain
+	// registry is nil for a built-in operator.
+	registry *state.Registry
+}
+
+// FieldStates describes a built-in operator that has these keyed fields and timer domains.
+func FieldStates(fields []*entry.Field, timers ...entry.Domain) States {
+	return States{fields: fields, timers: timers}
+}
+
+// RegistryStates describes a user function whose constructor has declared its state in r.
+func RegistryStates(r *state.Registry) States {
+	return States{fields: r.Fields(), timers: r.TimerDomains(), registry: r}
+}
+
+// layout returns the fields of a store's entries: the states, then one for each timer domain.
+func (s States) layout() []*entry.Field {
+	fields := slices.Clip(s.fields)
+	for _, d := range s.timers {
+		fields = append(fields, heap.NewTimerField(d))
+	}
+	return fields
+}
+
+// declares reports whether the operator has a state or a timer field with this name.
+func (s States) declares(name string) bool {
+	if s.registry != nil {
+		return s.registry.Declares(name)
+	}
+	return slices.ContainsFunc(s.layout(), func(f *entry.Field) bool { return f.Name == name })
+}
+
+// check returns an error if the stored keyed states cannot be restored into the declared states.
+func (s States) check(operator string, stored []snapshot.State) error {
+	if s.registry != nil {
+		return s.registry.Check(stored)
+	}
+	return state.CheckFields(operator, s.layout(), stored)
+}
+
+// checkKeyed is States.check for an operator with keys of type K. It also compares the stored
+// key format, which may be nil.
+func checkKeyed[K comparable](s States, operator string, key *codec.Format, stored []snapshot.State) error {
+	if len(stored) == 0 {
+		return nil
+	}
+	want, err := heap.KeyFormat[K]()
+	if err != nil {
+		return fmt.Errorf("operator %q: %w", operator, err)
+	}
+	if key == nil {
+		key = &codec.Format{}
+	}
+	if !keygroup.SameKeys(*key, want) {
+		return fmt.Errorf("operator %q: %w: it is stored with keys of type %s, but the job has keys of type %s: a key type cannot change; use another operator id or start with --fresh",
+			operator, state.ErrIncompatible, key.Describe(), want.Describe())
+	}
+	return s.check(operator, stored)
+}

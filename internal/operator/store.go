@@ -1,0 +1,78 @@
+package operator
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/stage"
+)
+
+// openStore creates the keyed state of a subtask and restores it from the snapshot, if there
+// is one. If the restore fails, openStore returns the store with the error, and the caller
+// must close the store.
+func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states States) (*heap.Store[K], error) {
+	restores := c.Restore != nil && c.Restore.Keyed != nil && len(c.Restore.States) > 0
+	if restores {
+		if err := checkKeyed[K](states, c.Operator, &c.Restore.KeyFormat, c.Restore.States); err != nil {
+			return nil, err
+		}
+	}
+	s, err := newStore[K](c, heap.Options{
+		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
+		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental,
+	})
+	if err != nil || !restores {
+		return s, err
+	}
+	returned := false
+	defer func() {
+		if !returned { // A codec has panicked, and the caller never receives the store.
+			s.Close()
+		}
+	}()
+	err = restoreStore(s, c, states)
+	returned = true
+	return s, err
+}
+
+// newStore creates a store and its LSM tier, if it has one. If no store results, even because
+// a codec panics, newStore closes the tier: the end of the attempt waits for that.
+func newStore[K comparable](c *stage.Context, o heap.Options) (s *heap.Store[K], err error) {
+	if c.Tier == nil {
+		return heap.New[K](o)
+	}
+	if err := c.Tier(&o); err != nil {
+		return nil, fmt.Errorf("operator %q: %w", c.Operator, err)
+	}
+	defer func() {
+		if s == nil {
+			o.Tier.Close()
+		}
+	}()
+	return heap.New[K](o)
+}
+
+// restoreStore loads the subtask's key groups from the snapshot. Raw state goes to the registry.
+func restoreStore[K comparable](s *heap.Store[K], c *stage.Context, states States) error {
+	err := c.Restore.Keyed(groupsOf(c), func(group int, st snapshot.State, count int, data []byte) error {
+		if st.Kind == snapshot.RawKind && states.registry != nil {
+			return states.registry.RestoreRaw(group, st, data)
+		}
+		return s.RestoreSection(group, st, count, data)
+	})
+	if err != nil {
+		return err
+	}
+	if chain := s.Chain(); chain != nil && c.Restore.Chain != nil && c.Restore.KeyFormat == s.KeyFormat() {
+		chain.ResumeFrom(c.Restore.Chain, c.Restore.States)
+	}
+	return s.Restored()
+}
+
+// groupsOf returns the key groups of a subtask.
+func groupsOf(c *stage.Context) keygroup.Range {
+	return keygroup.RangeOf(c.Subtask, c.Parallelism, c.MaxParallelism)
+}

@@ -1,0 +1,117 @@
+package operator
+
+import "github.com/weirstream/weir/internal/entry"
+
+// SetTimer sets a timer for the current key at a time in milliseconds.
+func (k *Keyed[K]) SetTimer(domain entry.Domain, at int64) { k.Cursor.Timers.Set(domain, at) }
+
+// NextTimer returns the time of the current key's earliest timer in a domain.
+func (k *Keyed[K]) NextTimer(domain entry.Domain) (at int64, ok bool) {
+	return k.store.NextTimer(domain)
+}
+
+// Advance implements stage.Operator.
+func (k *Keyed[K]) Advance(wm int64, budget int) (more bool, err error) {
+	k.Announce(wm)
+	k.beginTimers(entry.EventTime, wm)
+	_, more, err = k.store.AdvanceEventTime(wm, budget, k.fire)
+	k.endTimers(more)
+	if k.running = noUserCode; !more {
+		k.due.reached(wm)
+	}
+	return more, err
+}
+
+// ProcessingTime implements stage.Operator.
+func (k *Keyed[K]) ProcessingTime(now int64, budget int) (more bool, err error) {
+	if k.Context.Batch { // In batch mode these timers fire only after the input has ended.
+		k.store.SealProcessingTimers()
+	}
+	k.beginTimers(entry.ProcessingTime, now)
+	_, more, err = k.store.AdvanceProcessingTime(now, budget, k.fire)
+	k.endTimers(more)
+	k.running = noUserCode
+	return more, err
+}
+
+// NextProcessingTime implements stage.Operator.
+func (k *Keyed[K]) NextProcessingTime() (int64, bool) { return k.store.NextProcessingTimer() }
+
+// EndInput drops the remaining processing-time timers, and counts and logs them.
+func (k *Keyed[K]) EndInput() error {
+	if n := k.store.DropProcessingTimers(); n > 0 {
+		k.Context.Metrics.Counter("processingTimersDropped").Add(int64(n))
+		k.Context.Logger.Info("processing-time timers do not fire, because the input has ended", "timers", n)
+	}
+	return nil
+}
+
+// beginTimers prepares fireTimer for the timers of a domain up to a time.
+func (k *Keyed[K]) beginTimers(domain entry.Domain, upTo int64) {
+	k.domain, k.running = domain, keyedCode
+	if k.guard != nil {
+		k.guard.begin(&k.Cursor, domain, upTo)
+	}
+}
+
+// endTimers undoes beginTimers. more is true if timers are still due.
+func (k *Keyed[K]) endTimers(more bool) {
+	if k.guard != nil {
+		k.guard.end(&k.Cursor, more)
+	}
+}
+
+// fireTimer runs the operator's callback for a timer of the store's current entry.
+func (k *Keyed[K]) fireTimer(at int64) error {
+	if k.timersToTick--; k.timersToTick <= 0 {
+		k.timersToTick = k.store.Tick()
+	}
+	k.timerKey, k.index = k.store.Key(), -1
+	if k.guard == nil {
+		return k.config.OnTimer(k.timerKey, k.domain, at)
+	}
+	newest := k.Watermark
+	if k.domain == entry.EventTime {
+		k.Watermark = k.due.firing(at, newest)
+	}
+	k.guard.firing = at
+	err := k.config.OnTimer(k.timerKey, k.domain, at)
+	if k.Watermark = newest; err != nil {
+		return err
+	}
+	if err := k.guard.check(); err != nil {
+		return k.FailKey(err)
+	}
+	return nil
+}
+
+// fireOverdue fires the overdue event timers of the keys in the current batch.
+func (k *Keyed[K]) fireOverdue(times []int64) error {
+	k.beginTimers(entry.EventTime, k.Watermark)
+	for i, ts := range times {
+		if k.config.Windowed && ts > k.Watermark {
+			continue
+		}
+		k.Seek(i)
+		if err := k.fireCurrentKey(); err != nil {
+			k.endTimers(true)
+			return err
+		}
+	}
+	k.endTimers(true)
+	return nil
+}
+
+// fireCurrentKey fires the event timers of the current key up to and including the watermark.
+func (k *Keyed[K]) fireCurrentKey() error {
+	for {
+		at, ok := k.store.NextTimer(entry.EventTime)
+		if !ok || at > k.Watermark {
+			return nil
+		}
+		k.Cursor.Timers.Delete(entry.EventTime, at)
+		if err := k.fireTimer(at); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/pane"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/window"
+)
+
+// aggregateOp is the operator of Aggregate. It keeps the slices of a key's windows in the
+// key's entry, and one timer per key: for the next window to fire or slice to expire.
+type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
+	operator.Keyed[K]
+	operator.Outputs[Out]
+	spec *aggregateSpec[K, In, Acc, Mid, Out]
+	// late is nil without the option LateTo.
+	late     *stage.Emitter[In]
+	drops    windowDrops
+	windows  window.Assigner
+	lateness int64 // in milliseconds
+	panes    *pane.Store[Acc]
+	// detach is true if a result could point into the accumulator.
+	detach bool
+
+	// If located is true, slice is the start of the previous record's slice, and expiry is
+	// the watermark from which a record of that slice is too late for all its windows.
+	slice, expiry int64
+	located       bool
+}
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) Input() any { return o }
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
+	panes, states, err := o.spec.newPanes()
+	if err != nil {
+		return fmt.Errorf("operator %q: %w", c.Operator, err)
+	}
+	panes.Bind(&o.Cursor)
+	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
+	o.Main.CountInto(&c.Metrics.RecordsOut)
+	if s, ok := o.Sides[o.spec.lateTag]; ok {
+		o.late = s.(*stage.Emitter[In])
+	}
+	o.drops = newWindowDrops(c, o.late != nil && o.late.Connected())
+	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Mid]())
+	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: states, OnTimer: o.onTimer, Windowed: true})
+}
+
+// ReceiveKeyed implements stage.KeyedReceiver.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
+	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
+		return err
+	}
+	for i, ts := range b.Times {
+		start, ok := o.panes.Locate(ts)
+		if !ok {
+			if err := o.outside(b.Keys[i], ts); err != nil {
+				return err
+			}
+			continue
+		}
+		if !o.located || start != o.slice {
+			o.locate(start)
+		}
+		if o.expiry <= o.Watermark {
+			o.tooLate(b.Keys[i], b.Vals[i], ts)
+			continue
+		}
+		o.Seek(i)
+		had := o.panes.Len()
+		acc := o.panes.At(start)
+		if err := o.spec.agg.Add(acc, b.Vals[i]); err != nil {
+			return o.FailKey(err)
+		}
+		o.panes.Keep()
+		if o.panes.Len() != had {
+			o.schedule(start)
+		}
+		if o.lateness > 0 && o.Watermark >= start {
+			if err := o.refire(b.Keys[i], ts); err != nil {
+				return err
+			}
+		}
+	}
+	o.EndBatch()
+	return o.Main.Err()
+}
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
+	end, _ := o.windows.LastEnd(start)
+	o.slice, o.located = start, true
+	o.expiry = window.Span{End: end}.Expiry(o.lateness)
+}
+
+// outside handles a record that is in no window: between two of them, which
+// is right, or without a usable time, which is not.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
+	err := o.windows.Check(ts)
+	if err == nil {
+		o.Context.Metrics.Counter("recordsInNoWindow").Add(1)
+		if o.drops.skipped.NeedsExample() {
+			o.drops.describeGap(key, ts)
+		}
+		o.drops.skipped.Add(1)
+		return nil
+	}
+	if errors.Is(err, window.ErrNoTimestamp) || ts == connector.NoTimestamp {
+		return o.Fail(fmt.Errorf("%w (stream.From takes a watermark strategy with one, for example watermark.Bounded)", err))
+	}
+	return o.Fail(err)
+}
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
+	o.Context.Metrics.Late.Add(1)
+	if o.drops.late.NeedsExample() {
+		o.drops.describeLate(key, ts, o.Watermark)
+	}
+	o.drops.late.Add(1)
+	if o.late != nil {
+		o.late.Emit(v, ts)
+	}
+}
+
+// schedule sets the key's timer for a new slice, unless an earlier one is set
+// already, which will set it.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
+	at, ok := o.due(start)
+	if !ok {
+		return
+	}
+	if next, set := o.NextTimer(entry.EventTime); !set || at < next {
+		o.SetTimer(entry.EventTime, at)
+	}
+}
+
+// due is when something is to be done for a slice: its next window fires, or
+// it expires.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) due(start int64) (at int64, ok bool) {
+	after := o.Watermark
+	if after < math.MaxInt64 {
+		after++ // windows that end at wm+1 have fired
+	}
+	if end, ok := o.windows.EndAfter(start, after); ok {
+		return end - 1, true
+	}
+	return o.expiry, o.lateness > 0
+}
+
+// refire emits again the windows of a late record that have fired.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) refire(key K, ts int64) error {
+	for w := range o.windows.Windows(ts) {
+		if w.MaxTimestamp() <= o.Watermark && w.Expiry(o.lateness) > o.Watermark {
+			if err := o.emitWindow(key, w); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) error {
+	acc, ok, err := o.panes.Window(w)
+	if err != nil {
+		return o.Fail(fmt.Errorf("key %s, window %v: %w", o.Key(), w, err))
+	}
+	if !ok {
+		return nil
+	}
+	if n := agg.Skipped(o.spec.agg, acc); n > 0 {
+		o.Context.Metrics.Counter("valuesLeftOut").Add(n)
+		if o.drops.skipped.NeedsExample() {
+			o.drops.describeLeftOut(key, w)
+		}
+		o.drops.skipped.Add(n)
+	}
+	if o.detach {
+		acc = alias.Copy(acc)
+	}
+	if r, ok := o.spec.agg.Result(acc); ok {
+		o.Main.Emit(o.spec.emit(key, w, r), w.MaxTimestamp())
+	}
+	return nil
+}
+
+// onTimer fires the window that ends behind at, drops what has expired, and
+// sets the key's next timer.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(key K, _ entry.Domain, at int64) error {
+	if end, ok := o.windows.FirstEnd(at); ok && end == at+1 {
+		if err := o.emitWindow(key, o.windows.Ending(end)); err != nil {
+			return err
+		}
+	}
+	o.panes.Expire(at)
+	next, ok := o.panes.NextEnd(at + 1)
+	next--
+	if o.lateness > 0 {
+		if e, has := o.panes.NextExpiry(); has && (!ok || e < next) {
+			next, ok = e, true
+		}
+	}
+	if ok {
+		o.SetTimer(entry.EventTime, next)
+	}
+	return nil
+}
