@@ -65,6 +65,15 @@ func split[A, B any](in stream.Stream[either[A, B]]) (stream.Stream[A], stream.S
 	return first, second
 }
 
+// CoProcess returns a harness for a function on two keyed streams. It runs stream.CoProcess
+// with the id "process". Push feeds the first stream and PushSecond the second.
+func CoProcess[K comparable, A, B, Out any, P stream.CoProcessor[K, A, B, Out]](t testing.TB, firstKey func(A) K, secondKey func(B) K, newP func(*state.Registry) P, opts ...Option) *ConnectedHarness[A, B, Out] {
+	t.Helper()
+	return NewConnected(t, func(first stream.Stream[A], second stream.Stream[B]) stream.Stream[Out] {
+		return stream.CoProcess(stream.Connect(stream.KeyBy(first, firstKey), stream.KeyBy(second, secondKey)), "process", newP)
+	}, opts...)
+}
+
 // KeyedBroadcastProcess makes a harness of a function on a keyed stream and a
 // broadcast one, which is the second: stream.KeyedBroadcastProcess with the id
 // "process".

@@ -1,0 +1,162 @@
+package stream_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+)
+
+type invoice struct {
+	Account string
+	Amount  int
+	At      int64
+}
+
+type payment struct {
+	Account string
+	Paid    int
+	At      int64
+}
+
+func invoiceAccount(v invoice) string { return v.Account }
+func paymentAccount(v payment) string { return v.Account }
+
+// balancer emits the balance of an account at the end of each 100 ms with a record.
+type balancer struct {
+	changes state.Map[int64, int]
+	timers  state.Timers
+}
+
+func newBalancer(r *state.Registry) *balancer {
+	return &balancer{state.MapIn[int64, int](r, "changes"), state.EventTimers(r)}
+}
+
+func periodEnd(at int64) int64 { return at/100*100 + 99 }
+
+func (f *balancer) ProcessFirst(c *stream.Ctx[string, string], v invoice) error {
+	return f.add(c, v.Amount)
+}
+
+func (f *balancer) ProcessSecond(c *stream.Ctx[string, string], v payment) error {
+	if v.Paid < 0 {
+		return errors.New("negative payment")
+	}
+	return f.add(c, -v.Paid)
+}
+
+func (f *balancer) add(c *stream.Ctx[string, string], amount int) error {
+	end := periodEnd(c.Millis())
+	sum, _, err := f.changes.Get(end)
+	return errors.Join(err, f.changes.Put(end, sum+amount), f.timers.Set(time.UnixMilli(end)))
+}
+
+func (f *balancer) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
+	sum, _, err := f.changes.Get(at.UnixMilli())
+	c.Emit(period{c.Key(), at.UnixMilli()}.result(sum))
+	return errors.Join(err, f.changes.Remove(at.UnixMilli()))
+}
+
+type period struct {
+	account string
+	end     int64
+}
+
+func (p period) result(sum int) string { return fmt.Sprint(p.account, " ", p.end, " ", sum) }
+
+// balanceModel computes the results of balancer.
+type balanceModel map[period]int
+
+func (m balanceModel) advance(wm int64) (results []string) {
+	maps.DeleteFunc(m, func(p period, sum int) bool {
+		if p.end <= wm {
+			results = append(results, p.result(sum))
+		}
+		return p.end <= wm
+	})
+	slices.Sort(results)
+	return results
+}
+
+func TestCoProcessAgainstAModel(t *testing.T) {
+	for seed := range uint64(8) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		h, model, wm := streamtest.CoProcess(t, invoiceAccount, paymentAccount, newBalancer), balanceModel{}, int64(0)
+		for range 300 {
+			account, amount, at := fmt.Sprint("a", r.IntN(12)), r.IntN(50), wm+1+r.Int64N(400)
+			switch n := r.IntN(40); {
+			case n < 17:
+				h.PushAt(time.UnixMilli(at), invoice{account, amount, at})
+				model[period{account, periodEnd(at)}] += amount
+			case n < 34:
+				h.PushSecondAt(time.UnixMilli(at), payment{account, amount, at})
+				model[period{account, periodEnd(at)}] -= amount
+			case n < 39:
+				wm += 1 + r.Int64N(150)
+				h.Watermark(time.UnixMilli(wm))
+				if got, want := slices.Sorted(slices.Values(h.Take())), model.advance(wm); !slices.Equal(got, want) {
+					t.Fatalf("seed %d, watermark %d: got %q, want %q", seed, wm, got, want)
+				}
+			default:
+				h = h.Rescale(1 + r.IntN(4))
+			}
+		}
+		h.End()
+		if got, want := slices.Sorted(slices.Values(h.Take())), model.advance(watermark.End); !slices.Equal(got, want) {
+			t.Fatalf("seed %d, at the end: got %q, want %q", seed, got, want)
+		}
+	}
+}
+
+func balances(j *stream.Job, invoices []invoice, payments []payment) stream.Stream[string] {
+	first := stream.FromSlice(j, "invoices", invoices, watermark.Monotonous(func(v invoice) time.Time { return time.UnixMilli(v.At) }))
+	second := stream.FromSlice(j, "payments", payments, watermark.Monotonous(func(v payment) time.Time { return time.UnixMilli(v.At) }))
+	return stream.CoProcess(stream.Connect(stream.KeyBy(first, invoiceAccount), stream.KeyBy(second, paymentAccount)), "balance", newBalancer)
+}
+
+// The invoices reach their last event time with a tenth of the records of the payments. A
+// timer that followed the watermark of one input alone would emit partial sums.
+func TestCoProcessOfTwoSourcesSurvivesCrashes(t *testing.T) {
+	var invoices []invoice
+	var payments []payment
+	model := balanceModel{}
+	for i := range 3000 {
+		account, at := fmt.Sprint("a", i%7), int64(i)
+		payments = append(payments, payment{account, i % 5, at})
+		model[period{account, periodEnd(at)}] -= i % 5
+		if i%10 == 0 {
+			invoices = append(invoices, invoice{account, i, at})
+			model[period{account, periodEnd(at)}] += i
+		}
+	}
+	got := streamtest.Survives(t, func(j *stream.Job) stream.Stream[string] { return balances(j, invoices, payments) })
+	slices.Sort(got)
+	if want := model.advance(watermark.End); !slices.Equal(got, want) {
+		t.Errorf("got %d results %.200q, want %d results %.200q", len(got), got, len(want), want)
+	}
+}
+
+func TestCoProcessErrorNamesOperatorAndKey(t *testing.T) {
+	err := fails(t, func(j *stream.Job) { stream.Print(balances(j, nil, []payment{{"anna", -1, 5}}), "out") })
+	wantError(t, err, `operator "balance"`, "key anna: negative payment")
+}
+
+func TestCoProcessRefusesBroadcastState(t *testing.T) {
+	j := stream.NewJob("test")
+	first := stream.KeyBy(stream.FromSlice(j, "invoices", []invoice{}), invoiceAccount)
+	second := stream.KeyBy(stream.FromSlice(j, "payments", []payment{}), paymentAccount)
+	stream.Print(stream.CoProcess(stream.Connect(first, second), "balance", func(r *state.Registry) *balancer {
+		state.BroadcastIn[string, int](r, "rules")
+		return newBalancer(r)
+	}), "out")
+	_, err := j.Build()
+	wantError(t, err, "coprocess_test.go", "without a broadcast input")
+}
