@@ -15,32 +15,35 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// AllowedLateness keeps windows for d after their end: a record that comes
-// late, but within d, makes its windows fire again at once, with the updated
-// result. Default 0.
+// AllowedLateness keeps each window of an Aggregate for d after its end. A record that is late by
+// less than d makes its windows fire again immediately, with the updated result. The default is 0.
 func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
 }
 
-// LateTo sends records that come too late for all their windows to a side
-// output (see SideOutput) instead of dropping them. They are counted anyway.
+// LateTo sends the records that are too late for all their windows to a side output instead of
+// dropping them; read it with SideOutput. The metric of late records still counts them.
 func LateTo[In any](tag Tag[In]) Option {
 	return option(func(s *settings) {
 		s.lateTag, s.lateType, s.lateSide = tag.name, reflect.TypeFor[In](), operator.NewSide[In]
 	})
 }
 
-// MigrateAccumulator lets an Aggregate restore windows whose accumulators were
-// stored as another type, or by another aggregate: convert makes an accumulator
-// of the present type. It is as state.Migrate otherwise.
+// MigrateAccumulator lets an Aggregate restore accumulators that were stored with another type or
+// by another aggregator. convert turns a stored accumulator into one of the current type. The rules
+// of state.Migrate apply.
 func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 	return option(func(s *settings) { s.migrations = append(s.migrations, state.Migrate(convert)) })
 }
 
-// Aggregate computes an aggregate per key and event-time window. A window
-// fires when the watermark has passed its last millisecond, and emits what
-// emit makes of key, window and result, with the time of that millisecond; a
-// window without records emits nothing.
+// Aggregate computes an aggregate per key and event-time window. The id identifies the windows in
+// snapshots.
+//
+// A window fires when the watermark reaches its last millisecond. The operator then calls emit with
+// the key, the window and the result, and emits the returned record with that millisecond as its
+// event time. A window without records emits nothing. A record that is too late for all its windows
+// is dropped and counted; see AllowedLateness and LateTo. A record without an event time fails the
+// job.
 func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
 	n := &graph.Node{

@@ -101,8 +101,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
 	o.expiry = window.Span{End: end}.Expiry(o.lateness)
 }
 
-// outside handles a record that is in no window: between two of them, which
-// is right, or without a usable time, which is not.
+// outside handles a record that is in no window. A record in the gap between two windows is counted
+// and skipped; a record without a usable time is an error.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
 	err := o.windows.Check(ts)
 	if err == nil {
@@ -114,7 +114,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
 		return nil
 	}
 	if errors.Is(err, window.ErrNoTimestamp) || ts == connector.NoTimestamp {
-		return o.Fail(fmt.Errorf("%w (stream.From takes a watermark strategy with one, for example watermark.Bounded)", err))
+		return o.Fail(fmt.Errorf("%w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)", err))
 	}
 	return o.Fail(err)
 }
@@ -130,8 +130,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
 	}
 }
 
-// schedule sets the key's timer for a new slice, unless an earlier one is set
-// already, which will set it.
+// schedule sets the key's timer for a new slice. If the key has an earlier timer, that timer
+// schedules the slice when it fires.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
 	at, ok := o.due(start)
 	if !ok {
@@ -142,8 +142,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
 	}
 }
 
-// due is when something is to be done for a slice: its next window fires, or
-// it expires.
+// due returns when a slice next needs a timer: when its next window fires, or when the slice
+// expires.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) due(start int64) (at int64, ok bool) {
 	after := o.Watermark
 	if after < math.MaxInt64 {
@@ -155,7 +155,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) due(start int64) (at int64, ok bool)
 	return o.expiry, o.lateness > 0
 }
 
-// refire emits again the windows of a late record that have fired.
+// refire emits the updated results of those windows of a late record that have already fired.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) refire(key K, ts int64) error {
 	for w := range o.windows.Windows(ts) {
 		if w.MaxTimestamp() <= o.Watermark && w.Expiry(o.lateness) > o.Watermark {
@@ -191,8 +191,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 	return nil
 }
 
-// onTimer fires the window that ends behind at, drops what has expired, and
-// sets the key's next timer.
+// onTimer fires the window whose last millisecond is at, drops the expired slices, and sets the
+// key's next timer.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 	if end, ok := o.windows.FirstEnd(at); ok && end == at+1 {
 		if err := o.emitWindow(key, o.windows.Ending(end)); err != nil {

@@ -11,21 +11,21 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// aligner is a source subtask's side of a watermark alignment. Without one it
-// does nothing.
+// aligner is a source subtask's side of watermark alignment. It does nothing if the source is not
+// aligned.
 type aligner struct {
 	watermark.Alignment
 	member *alignment.Member
-	// limit is the one that splits were last compared for.
+	// limit is the alignment limit with which the splits were last compared.
 	limit int64
-	// dueSplits says that splits may have advanced since.
+	// dueSplits is true if splits may have advanced since that comparison.
 	dueSplits bool
-	// told is the watermark that was reported last, reported when that was, known
-	// whether it ever was.
-	told, reported int64
-	known          bool
-	// held says that the source is not read, wasHeld that it was not at some time
-	// since the last watermark.
+	// reportedWatermark is the last reported watermark, and reportedAt is the time of that
+	// report. Both are valid if known is true.
+	reportedWatermark, reportedAt int64
+	known                         bool
+	// held is true while the source is not read. wasHeld is true if it was held at any time since
+	// the last watermark.
 	held, wasHeld bool
 }
 
@@ -37,22 +37,22 @@ func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
 	}
 }
 
-// report tells the group the watermark: once an interval, and whenever it has
-// moved on by the drift, as others may have come to their limit by then.
+// report sends the watermark to the group once per interval, and whenever it has advanced by the
+// drift, because other sources may then have reached their limit.
 func (a *aligner) report(now, watermark int64, idle bool) {
 	a.wasHeld, a.dueSplits = a.held, true
 	if a.member == nil || !idle && watermark == connector.NoTimestamp {
 		return
 	}
-	if a.known && now-a.reported < a.Interval && watermark < after(a.told, a.Drift) {
+	if a.known && now-a.reportedAt < a.Interval && watermark < addCapped(a.reportedWatermark, a.Drift) {
 		return
 	}
-	a.reported, a.known = now, true
-	a.tell(watermark, idle)
+	a.reportedAt, a.known = now, true
+	a.send(watermark, idle)
 }
 
-func (a *aligner) tell(watermark int64, idle bool) {
-	a.told = watermark
+func (a *aligner) send(watermark int64, idle bool) {
+	a.reportedWatermark = watermark
 	a.member.Report(watermark, idle)
 }
 
@@ -62,8 +62,8 @@ func (a *aligner) leave() {
 	}
 }
 
-// isHeld tells whether the source has to wait for others, and lets splits wait
-// that are ahead.
+// isHeld reports whether the source must wait for other sources. It also pauses the splits that are
+// ahead.
 func (o *sourceOp[T, S, E]) isHeld() (bool, error) {
 	a := &o.align
 	if a.member == nil {
@@ -72,29 +72,29 @@ func (o *sourceOp[T, S, E]) isHeld() (bool, error) {
 	own := o.splits.Watermark()
 	if limit := a.member.Limit(); limit != a.limit || a.dueSplits {
 		a.limit, a.dueSplits = limit, false
-		if err := o.alignSplits(min(limit, after(own, a.Drift))); err != nil {
+		if err := o.alignSplits(min(limit, addCapped(own, a.Drift))); err != nil {
 			return false, err
 		}
 	}
 	before := a.held
 	if a.held = own > a.limit; a.held && !before {
-		a.tell(own, false) // others may be waiting for it
+		a.send(own, false) // others may be waiting for it
 	}
 	a.wasHeld = a.wasHeld || a.held
 	return a.held, nil
 }
 
-// after is t + d, at most the largest time; d is not negative.
-func after(t, d int64) int64 {
+// addCapped returns t + d, capped at math.MaxInt64. d must not be negative.
+func addCapped(t, d int64) int64 {
 	if t > math.MaxInt64-d {
 		return math.MaxInt64
 	}
 	return t + d
 }
 
-// alignAnew lets all splits go on until the next look at them: whether a reader
-// can pause single ones may depend on those beside them.
-func (o *sourceOp[T, S, E]) alignAnew() error {
+// resumeSplits resumes all splits until the next comparison. Whether a reader can pause a split may
+// depend on its other splits.
+func (o *sourceOp[T, S, E]) resumeSplits() error {
 	if o.align.member == nil {
 		return nil
 	}

@@ -2,8 +2,8 @@ package stream
 
 import "github.com/weirstream/weir/internal/graph"
 
-// Connected are two streams of different types that one function takes
-// together: see KeyedBroadcastProcess and BroadcastProcess.
+// Connected is a pair of streams, possibly of different types, that one function consumes. See
+// CoProcess, KeyedBroadcastProcess and BroadcastProcess.
 type Connected[A, B Connectable] struct {
 	first  A
 	second B
@@ -15,16 +15,16 @@ type Connectable interface{ of() *Job }
 func (s Stream[T]) of() *Job   { return s.job }
 func (s Keyed[K, T]) of() *Job { return s.stream.job }
 
-// Connect puts two streams together for one function. Between their records
-// there is no order. The function's event time is the lower one of the two: a
-// stream that brings no watermarks, and is not idle, holds it back.
+// Connect pairs two streams of the same job for a function with two inputs. There is no order
+// between the records of the two streams. The function's watermark is the lower of the two, so a
+// stream that is not idle and has no watermarks holds back event time.
 func Connect[A, B Connectable](first A, second B) Connected[A, B] {
 	a, b := first.of(), second.of()
 	at := site()
 	a.refuseZero(at)
 	b.refuseZero(at)
 	if a != b {
-		a.failf(at, "Connect of streams of two jobs")
+		a.failf(at, "Connect: the streams belong to two jobs")
 	}
 	return Connected[A, B]{first, second}
 }

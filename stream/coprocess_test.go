@@ -137,7 +137,8 @@ func TestCoProcessOfTwoSourcesSurvivesCrashes(t *testing.T) {
 			model[period{account, periodEnd(at)}] += i
 		}
 	}
-	got := streamtest.Survives(t, func(j *stream.Job) stream.Stream[string] { return balances(j, invoices, payments) })
+	got := streamtest.Survives(t, func(j *stream.Job) stream.Stream[string] { return balances(j, invoices, payments) },
+		streamtest.Parallelism(3), streamtest.CheckpointEvery(200), streamtest.AfterCheckpoint(2), streamtest.AtRandom(1))
 	slices.Sort(got)
 	if want := model.advance(watermark.End); !slices.Equal(got, want) {
 		t.Errorf("got %d results %.200q, want %d results %.200q", len(got), got, len(want), want)

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// Ctx is what a process function sees of the engine. It is valid during the
-// call it is passed to.
+// Ctx gives a process function the current key and time, and emits its records. It is valid only
+// during the call that receives it.
 type Ctx[K comparable, Out any] struct {
 	op   *stage.Context
 	out  operator.Outputs[Out]
@@ -28,11 +28,11 @@ type Ctx[K comparable, Out any] struct {
 	skipped *health.Drops
 }
 
-// TimeDomain tells what a timer goes by.
+// TimeDomain is the clock that a timer follows.
 type TimeDomain int
 
 const (
-	// EventTime is the time of the records, as watermarks tell it.
+	// EventTime is the time of the records, which watermarks advance.
 	EventTime TimeDomain = iota
 	// ProcessingTime is the wall clock.
 	ProcessingTime
@@ -41,10 +41,10 @@ const (
 // Key returns the current key.
 func (c *Ctx[K, Out]) Key() K { return c.key }
 
-// Emit emits a record with the time of the input record, or of the timer.
+// Emit emits a record with the event time of the input record, or with the time of the timer.
 func (c *Ctx[K, Out]) Emit(v Out) { c.out.Main.Emit(v, c.time) }
 
-// EmitAt emits a record with a time of its own.
+// EmitAt emits a record with the given event time.
 func (c *Ctx[K, Out]) EmitAt(v Out, at time.Time) { c.out.Main.Emit(v, at.UnixMilli()) }
 
 // Time returns the event time of the input record or the time of the timer;
@@ -53,21 +53,21 @@ func (c *Ctx[K, Out]) Time() (at time.Time, ok bool) {
 	return time.UnixMilli(c.time).UTC(), c.time != connector.NoTimestamp
 }
 
-// Millis returns the same in milliseconds since the epoch, the smallest int64
-// if the record has no time.
+// Millis returns the result of Time in milliseconds since the epoch, or math.MinInt64 if the record
+// has no event time.
 func (c *Ctx[K, Out]) Millis() int64 { return c.time }
 
-// Watermark returns the event time the operator has come to in milliseconds,
-// the smallest int64 before the first watermark.
+// Watermark returns the operator's current watermark in milliseconds since the epoch. It is
+// math.MinInt64 before the first watermark, and watermark.End once the input has ended.
 func (c *Ctx[K, Out]) Watermark() int64 { return *c.watermark }
 
-// ProcessingTime returns the wall clock.
+// ProcessingTime returns the current wall-clock time.
 func (c *Ctx[K, Out]) ProcessingTime() time.Time { return time.UnixMilli(c.op.Now()).UTC() }
 
-// Domain tells the domain of the timer in OnTimer.
+// Domain returns the domain of the timer that fires. It is meaningful only in OnTimer.
 func (c *Ctx[K, Out]) Domain() TimeDomain { return c.domain }
 
-// Context ends when the attempt ends.
+// Context returns a context that is canceled when the attempt ends.
 func (c *Ctx[K, Out]) Context() context.Context { return c.op.Context }
 
 // EmitTo emits a record to a side output. Without a consumer the record is
@@ -96,28 +96,28 @@ func (c *Ctx[K, Out]) skip(tag string) {
 	c.skipped.Add(1)
 }
 
-// Runtime tells a function where it runs. It is passed to Initialize and Open.
+// Runtime describes the subtask in which a function runs. The hooks Initialize and Open receive it.
 type Runtime struct {
 	op       *stage.Context
 	restored bool
 }
 
-// Subtask tells which copy of the operator this is, from 0.
+// Subtask returns the index of this subtask, from 0 to Parallelism()-1.
 func (r *Runtime) Subtask() int { return r.op.Subtask }
 
-// Parallelism is the number of copies.
+// Parallelism returns the number of the operator's subtasks.
 func (r *Runtime) Parallelism() int { return r.op.Parallelism }
 
-// Attempt is the number of the job's start, from 1.
+// Attempt returns the number of the job's current attempt, starting at 1.
 func (r *Runtime) Attempt() int64 { return r.op.Attempt }
 
-// Logger logs with the operator's id.
+// Logger returns the job's logger with the operator's id as an attribute.
 func (r *Runtime) Logger() *slog.Logger { return r.op.Logger }
 
-// Context ends when the attempt ends.
+// Context returns a context that is canceled when the attempt ends.
 func (r *Runtime) Context() context.Context { return r.op.Context }
 
-// IsRestored tells whether state comes from a snapshot.
+// IsRestored reports whether the operator's state was restored from a snapshot.
 func (r *Runtime) IsRestored() bool { return r.restored }
 
 // Counter returns a function that adds to a named counter of the operator.

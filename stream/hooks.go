@@ -7,14 +7,8 @@ import (
 	"time"
 )
 
-// The hooks a function may have besides Process.
-//
-//	Initialize(*Runtime) error        state is there, restored or empty
-//	Open(*Runtime) error              after Initialize
-//	OnTimer(*Ctx[K, Out], time.Time) error   a timer is due
-//	Snapshot() error                  a snapshot follows: write what is buffered into handles
-//	EndInput(*Ctx[K, Out]) error      the input has ended; may emit
-//	Close() error                     always, also after a failure
+// hooks holds the optional methods of a user function, which Process documents. A missing hook is
+// nil.
 type hooks[K comparable, Out any] struct {
 	initialize interface{ Initialize(*Runtime) error }
 	open       interface{ Open(*Runtime) error }
@@ -26,8 +20,8 @@ type hooks[K comparable, Out any] struct {
 	close    interface{ Close() error }
 }
 
-// hooksOf finds the hooks of a function. A method that has the name of a
-// hook and another signature is an error: it would silently never be called.
+// hooksOf finds the hooks of a function. A method with the name of a hook but another signature is
+// an error, because it would never be called.
 func hooksOf[K comparable, Out any](fn any) (hooks[K, Out], error) {
 	var h hooks[K, Out]
 	var errs []error
@@ -53,11 +47,11 @@ func hook[I any](fn any, name string, to *I) error {
 	}
 	if !v.MethodByName(name).IsValid() {
 		if _, ok := reflect.PointerTo(v.Type()).MethodByName(name); ok {
-			return fmt.Errorf("method %s has the name of a hook but is one of *%T, and the constructor returns %T; return a pointer", name, fn, fn)
+			return fmt.Errorf("method %s has the name of a hook and the receiver *%T, but the constructor returns %T; return a pointer", name, fn, fn)
 		}
 		return nil
 	}
 	want, _ := reflect.TypeFor[I]().MethodByName(name)
-	return fmt.Errorf("method %s of %T has the name of a hook but is %v; a hook is %v",
+	return fmt.Errorf("method %s of %T has the name of a hook but the type %v; the hook must be %v",
 		name, fn, v.MethodByName(name).Type(), want.Type)
 }

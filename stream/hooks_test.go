@@ -25,7 +25,7 @@ func TestHookOfPointerToValue(t *testing.T) {
 	err := build(func(s Stream[int]) Stream[int] {
 		return ProcessUnkeyed(s, "half", func(*state.Registry) halfPointer { return halfPointer{} })
 	})
-	if err == nil || !strings.Contains(err.Error(), "method Close has the name of a hook but is one of *stream.halfPointer") {
+	if err == nil || !strings.Contains(err.Error(), "method Close has the name of a hook and the receiver *stream.halfPointer") {
 		t.Errorf("a value: %v", err)
 	}
 	err = build(func(s Stream[int]) Stream[int] {

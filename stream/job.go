@@ -1,13 +1,3 @@
-// Package stream is how a job is written: sources, transformations of
-// streams, keyed state, event-time windows and sinks.
-//
-// Building only records a graph; nothing runs. Errors are collected with the
-// place in the program they come from and returned together by Job.Build, or
-// by the runner. All transformations are free functions with the stream
-// first. Functions passed to stateless transformations are shared by all
-// subtasks and must not keep anything; functions with state are made by a
-// constructor once per subtask and keep everything in handles of package
-// state. A record must not be changed after it was emitted.
 package stream
 
 import (
@@ -23,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 )
 
-// Job collects a job's graph and the options set in code. It is used by one
-// goroutine.
+// Job collects a job's graph and the options that are set in code. It is not safe for concurrent
+// use.
 type Job struct {
 	name  string
 	nodes []*graph.Node
@@ -32,10 +22,10 @@ type Job struct {
 	opts  JobOptions
 }
 
-// JobOptions are the options set in code; zero values are not set. They take
-// precedence over a file and the environment; flags take precedence over them.
+// JobOptions holds the options that are set in code; a zero value means unset. These options take
+// precedence over a configuration file and the environment, and flags take precedence over them.
 type JobOptions struct {
-	// Parallelism is the number of subtasks of operators that set none.
+	// Parallelism is the number of subtasks of each operator that does not set its own.
 	Parallelism int
 	// MaxParallelism is the number of key groups. It is fixed by the first
 	// snapshot.
@@ -50,35 +40,32 @@ type JobOptions struct {
 	RuntimeMode       RuntimeMode
 }
 
-// RuntimeMode says how event time passes in a job whose sources end.
+// RuntimeMode selects how event time advances in a job whose sources are bounded.
 type RuntimeMode string
 
 const (
-	// Streaming is the default: results come while the input is read.
+	// Streaming is the default: the job emits results while it reads its input.
 	Streaming RuntimeMode = "STREAMING"
-	// Batch lets event time stand still until all sources have ended: no record
-	// is late, and results of windows and timers come once, at the end. Wall-clock
-	// timers fire then, too: processing time stands still. Sources that do not
-	// end are refused. Exactly-once sinks commit at each checkpoint, every minute
-	// if no interval is set.
+	// Batch holds event time and processing time until all sources have ended. No record is late,
+	// and windows and timers fire once, at the end. Unbounded sources are refused. Exactly-once
+	// sinks commit at each checkpoint, or every minute if no interval is set.
 	Batch RuntimeMode = "BATCH"
-	// Automatic is Batch if all sources end, and Streaming otherwise.
+	// Automatic is Batch if all sources are bounded, and Streaming otherwise.
 	Automatic RuntimeMode = "AUTOMATIC"
 )
 
-// StateBackend is where keyed state lives.
+// StateBackend selects where keyed state is kept.
 type StateBackend string
 
 const (
 	// Heap keeps all keyed state in memory. It is the default.
 	Heap StateBackend = "heap"
-	// LSM keeps what does not fit into memory on local disk. How much memory it
-	// takes is set by state.backend.lsm.memory.
+	// LSM keeps the state that does not fit in memory on local disk. The option
+	// state.backend.lsm.memory sets how much memory it uses.
 	LSM StateBackend = "lsm"
 )
 
-// NewJob starts the graph of a job. The runner calls it and passes the job to
-// the build function.
+// NewJob returns an empty job. The runner calls NewJob and passes the job to the build function.
 func NewJob(name string) *Job { return &Job{name: name} }
 
 // Name returns the name of the job.
@@ -90,33 +77,32 @@ func (j *Job) Checkpoints(o checkpoint.Options) { j.opts.Checkpoint = o }
 // Restarts sets the restart strategy.
 func (j *Job) Restarts(r checkpoint.Restart) { j.opts.Restart = r }
 
-// StateBackend sets where keyed state lives. It may change from one run to the
-// next: either restores the snapshots of the other.
+// StateBackend sets where keyed state is kept. The backend may change from one run to the next,
+// because each backend restores the snapshots of the other.
 func (j *Job) StateBackend(b StateBackend) { j.opts.StateBackend = b }
 
-// RuntimeMode sets how event time passes. It may change from one run to the next.
+// RuntimeMode sets how event time advances. The mode may change from one run to the next.
 func (j *Job) RuntimeMode(m RuntimeMode) { j.opts.RuntimeMode = m }
 
-// Parallelism sets the number of subtasks of operators that set none.
+// Parallelism sets the number of subtasks of each operator that does not set its own.
 func (j *Job) Parallelism(n int) { j.opts.Parallelism = n }
 
-// MaxParallelism sets the number of key groups, the largest parallelism the
-// job's state can ever be spread over.
+// MaxParallelism sets the number of key groups, which is the largest parallelism to which the job's
+// state can be rescaled. The first snapshot fixes it.
 func (j *Job) MaxParallelism(n int) { j.opts.MaxParallelism = n }
 
-// BufferTimeout bounds how long a record waits for its batch to fill.
-// Default 10 ms.
+// BufferTimeout bounds how long a record waits for its batch to fill. The default is 10 ms.
 func (j *Job) BufferTimeout(d time.Duration) { j.opts.BufferTimeout = d }
 
-// WatermarkInterval sets the period of source watermarks under load; an idle
-// source passes its watermark on at once. Default 200 ms.
+// WatermarkInterval sets how often a busy source emits its watermark. A source with nothing to read
+// emits it immediately. The default is 200 ms.
 func (j *Job) WatermarkInterval(d time.Duration) { j.opts.WatermarkInterval = d }
 
 // Options returns the options set in code.
 func (j *Job) Options() JobOptions { return j.opts }
 
-// Build validates and returns the graph. The error joins everything found
-// wrong, each with its place in the program.
+// Build validates the job and returns its graph, which programs should treat as opaque. The error
+// joins all mistakes, each with its file and line.
 func (j *Job) Build() (*graph.Graph, error) {
 	g := &graph.Graph{Job: j.name, Nodes: j.nodes}
 	errs := append([]error(nil), j.errs...)
@@ -129,13 +115,13 @@ func (j *Job) Build() (*graph.Graph, error) {
 	return g, nil
 }
 
-// failf records a build error at the caller's place in the program.
+// failf records a build error with the call site in the user's program.
 func (j *Job) failf(site, format string, args ...any) {
 	j.refuseZero(site)
 	j.errs = append(j.errs, fmt.Errorf("%s: %w", site, fmt.Errorf(format, args...)))
 }
 
-// refuseZero panics for the job of the zero Stream, nil, which can keep no
+// refuseZero panics if j is nil. That is the job of a zero Stream, which has nowhere to record an
 // error for Build.
 func (j *Job) refuseZero(site string) {
 	if j == nil {
@@ -143,10 +129,10 @@ func (j *Job) refuseZero(site string) {
 	}
 }
 
-// add appends a node; options have been applied.
+// add appends a node whose options have been applied.
 func (j *Job) add(n *graph.Node) *graph.Node {
 	j.refuseZero(n.Site)
-	if n.ID == "" && !n.Stateful { // state is matched by id: that of others must be given
+	if n.ID == "" && !n.Stateful { // State is matched by id, so the id of a stateful node is never generated.
 		n.ID = fmt.Sprintf("%s-%d", n.Kind, len(j.nodes)+1)
 	}
 	if n.Name == "" {
@@ -156,11 +142,10 @@ func (j *Job) add(n *graph.Node) *graph.Node {
 	return n
 }
 
-// builders are the packages that call stream for the user.
+// builders lists the packages that call stream on behalf of the user.
 var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest."}
 
-// site returns the first place on the call stack outside this package and the
-// one that tests jobs.
+// site returns the file and line of the first caller outside the builders.
 func site() string {
 	pc := make([]uintptr, 16)
 	frames := runtime.CallersFrames(pc[:runtime.Callers(2, pc)])

@@ -20,7 +20,8 @@ func transform[A, B any](s Stream[A], kind string, missing bool, opts []Option, 
 	return from[B](s.job, s.job.add(n))
 }
 
-// Map turns each record into another.
+// Map applies f to each record. The result keeps the record's event time. All subtasks share f, so
+// it must be safe for concurrent use.
 func Map[A, B any](s Stream[A], f func(A) B, opts ...Option) Stream[B] {
 	return transform[A, B](s, "map", f == nil, opts, func() stage.Operator {
 		return &mapper[A, B]{f: f, Stateless: operator.NewStateless[B]()}
@@ -49,7 +50,7 @@ func (m *mapper[A, B]) Receive(b *stage.Rows[A]) error {
 	return m.Out.Pass(&stage.Rows[B]{Vals: vals, Times: b.Times})
 }
 
-// TryMap turns each record into another; an error fails the task.
+// TryMap is Map with a function that can fail. An error fails the attempt.
 func TryMap[A, B any](s Stream[A], f func(A) (B, error), opts ...Option) Stream[B] {
 	return transform[A, B](s, "map", f == nil, opts, func() stage.Operator {
 		return &tryMapper[A, B]{f: f, Stateless: operator.NewStateless[B]()}
@@ -77,7 +78,8 @@ func (m *tryMapper[A, B]) Receive(b *stage.Rows[A]) error {
 	return m.Out.Err()
 }
 
-// FlatMap turns each record into any number of others, which keep its time.
+// FlatMap turns each record into any number of records, which keep its event time. emit is valid
+// only during the call of f.
 func FlatMap[A, B any](s Stream[A], f func(v A, emit func(B)), opts ...Option) Stream[B] {
 	return transform[A, B](s, "flatmap", f == nil, opts, func() stage.Operator {
 		return &flatMapper[A, B]{f: f, Stateless: operator.NewStateless[B]()}
@@ -104,7 +106,7 @@ func (m *flatMapper[A, B]) Receive(b *stage.Rows[A]) error {
 	return m.Out.Err()
 }
 
-// Filter passes the records that the function accepts.
+// Filter passes on the records for which keep returns true.
 func Filter[T any](s Stream[T], keep func(T) bool, opts ...Option) Stream[T] {
 	return transform[T, T](s, "filter", keep == nil, opts, func() stage.Operator {
 		return &filter[T]{keep: keep, Stateless: operator.NewStateless[T]()}

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// To writes the records of s to a sink.
+// To writes the records of s to a sink. The id identifies the sink's pending commits in snapshots.
 func To[T, C any](s Stream[T], id string, sink connector.Sink[T, C], opts ...Option) {
 	n := apply(s.job, &graph.Node{
 		ID: id, Kind: "sink", Role: graph.Sink, Stateful: true,
@@ -25,8 +25,7 @@ func To[T, C any](s Stream[T], id string, sink connector.Sink[T, C], opts ...Opt
 	s.job.add(n)
 }
 
-// Print writes each record to standard output, with the label and the subtask
-// in front.
+// Print writes each record to standard output, prefixed with the label and the subtask.
 func Print[T any](s Stream[T], label string, opts ...Option) {
 	n := apply(s.job, &graph.Node{
 		Kind: "print", Role: graph.Sink, Inputs: edges(s),
@@ -167,7 +166,7 @@ func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, nil
 	}
 	f := o.codec.Format()
-	p := stage.Part{CommittableFormat: &f} // without committables it tells of the sink
+	p := stage.Part{CommittableFormat: &f} // Even without committables, the format identifies an exactly-once sink.
 	for _, c := range cs {
 		d, err := o.codec.Append(nil, c)
 		if err != nil {

@@ -13,21 +13,22 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// From reads a source. At most one watermark strategy may be given; without
-// one records keep the source's timestamps and event time stands still until
-// the input ends. If that keeps a window or an event timer from ever firing, the
-// job warns when it starts.
+// From reads a source. The id identifies the source's positions in snapshots.
+//
+// At most one watermark strategy may be given. Without a strategy, records keep the source's
+// timestamps and event time does not advance until the input ends. If that keeps a window or an
+// event timer from ever firing, the job logs a warning when it starts.
 func From[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], wm ...watermark.Strategy[T]) Stream[T] {
 	return FromWith(j, id, src, nil, wm...)
 }
 
-// FromWith is From with options.
+// FromWith is From with operator options, such as Parallelism.
 func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], opts []Option, wm ...watermark.Strategy[T]) Stream[T] {
 	b := sourceFactory[T, S, E]{src: src}
 	n := apply(j, &graph.Node{ID: id, Kind: "source", Role: graph.Source, Stateful: true}, opts)
 	switch {
 	case len(wm) > 1:
-		j.failf(n.Site, "source %q has %d watermark strategies; one is possible", id, len(wm))
+		j.failf(n.Site, "source %q has %d watermark strategies; at most one is allowed", id, len(wm))
 	case len(wm) == 1:
 		b.strategy = wm[0]
 		if err := b.strategy.Err(); err != nil {
@@ -49,8 +50,8 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 	return from[T](j, j.add(n))
 }
 
-// FromSlice reads the records of a slice, in order, in one subtask whatever
-// the parallelism.
+// FromSlice reads the records of a slice in order. One subtask reads them all, regardless of the
+// parallelism.
 func FromSlice[T any](j *Job, id string, records []T, wm ...watermark.Strategy[T]) Stream[T] {
 	return From(j, id, datagen.FromSlice(records), wm...)
 }
@@ -101,21 +102,21 @@ func (b sourceFactory[T, S, E]) checkStored(op *snapshot.Operator) error {
 	return nil
 }
 
-// decodeEnumerator returns nil for the state of none.
+// decodeEnumerator decodes the stored state of an enumerator. It returns nil if stored is nil.
 func (b sourceFactory[T, S, E]) decodeEnumerator(stored []byte) (*E, error) {
 	if stored == nil {
 		return nil, nil
 	}
 	v, err := b.src.EnumeratorCodec().Decode(stored)
 	if err != nil {
-		return nil, fmt.Errorf("%w of the enumerator: %w: a source of another kind needs another id, or --fresh", state.ErrIncompatible, err)
+		return nil, fmt.Errorf("%w of the enumerator: %w: give a source of another kind a new id, or start with --fresh", state.ErrIncompatible, err)
 	}
 	return &v, nil
 }
 
 func (b sourceFactory[T, S, E]) checkSplits(stored *codec.Format) error {
 	if now := b.src.SplitCodec().Format(); stored != nil && stored.ID != now.ID {
-		return fmt.Errorf("%w: its splits are stored as %s, the source has %s: a source of another kind needs another id, or --fresh",
+		return fmt.Errorf("%w: its splits are stored as %s, but the source uses %s: give a source of another kind a new id, or start with --fresh",
 			state.ErrIncompatible, stored.ID, now.ID)
 	}
 	return nil

@@ -17,22 +17,22 @@ import (
 // sourceOp drives a source's reader.
 type sourceOp[T any, S connector.Split, E any] struct {
 	operator.Base
-	factory sourceFactory[T, S, E]
-	codec   codec.Codec[S]
-	reader  connector.Reader[T, S]
-	emit    *stage.Emitter[T]
-	out     *connector.Output[T]
-	splits  *watermark.Splits[T]
-	active  func()
-	align   aligner
-	ahead   int64 // records counted as such
-	waited  bool  // somebody was told that the reader holds back time
+	factory        sourceFactory[T, S, E]
+	codec          codec.Codec[S]
+	reader         connector.Reader[T, S]
+	emit           *stage.Emitter[T]
+	out            *connector.Output[T]
+	splits         *watermark.Splits[T]
+	active         func()
+	align          aligner
+	ahead          int64 // the records that the counter recordsAhead already includes
+	warnedNoSplits bool  // true once the warning about a reader without splits has been logged
 
-	// rest is what a punctuated watermark cut off the last batch.
+	// rest holds the records of the last batch that follow a punctuated watermark.
 	rest   stage.Rows[T]
 	status connector.Status
 
-	hold     hold
+	hold     holdTracker
 	clock    pollClock
 	cost     stage.CallCost
 	shared   sharedTime
@@ -104,7 +104,7 @@ func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
 	for _, s := range splits {
 		o.addSplit(s.SplitID())
 	}
-	if err := o.alignAnew(); err != nil {
+	if err := o.resumeSplits(); err != nil {
 		return err
 	}
 	if err := o.reader.AddSplits(splits); err != nil {
@@ -113,7 +113,7 @@ func (o *sourceOp[T, S, E]) addSplits(encoded [][]byte) error {
 	return nil
 }
 
-// addSplit makes a split hold event time.
+// addSplit makes a split take part in the source's watermark.
 func (o *sourceOp[T, S, E]) addSplit(id string) {
 	o.splits.Add(id)
 	o.newSplit.add(id, o.Context.Frontier.Emitted())
@@ -187,8 +187,7 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 	return o.pass(st)
 }
 
-// pass emits the records up to where the split's watermark wants to be
-// forwarded.
+// pass emits the records up to the point at which the split's watermark must be forwarded.
 func (o *sourceOp[T, S, E]) pass(st connector.Status) (connector.Status, bool, error) {
 	rows, forward := o.rest, false
 	o.EnterUserCode() // the watermark generator
@@ -227,7 +226,7 @@ func (o *sourceOp[T, S, E]) Watermark(now int64, backPressured bool) (int64, boo
 		return watermark.End, false
 	}
 	o.EnterUserCode() // the reader's CaughtUp and the watermark generators
-	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.stood())
+	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.heldAll())
 	if o.shared.wallLag > 0 {
 		o.splits.FollowWallClock(o.Context.Now())
 	}
@@ -235,9 +234,9 @@ func (o *sourceOp[T, S, E]) Watermark(now int64, backPressured bool) (int64, boo
 	o.LeaveUserCode()
 	o.newSplit.warn(false)
 	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
-	if !o.waited && o.splits.Waiting() >= time.Minute {
-		o.waited = true
-		o.Context.Logger.Warn("a reader holds back event time, as it has no split: its enumerator tells it by Assign without splits, or NoMoreSplits, if it is to have none")
+	if !o.warnedNoSplits && o.splits.Waiting() >= time.Minute {
+		o.warnedNoSplits = true
+		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
 	}
 	if n := o.splits.Ahead(); n > o.ahead {
 		o.Context.Metrics.Counter("recordsAhead").Add(n - o.ahead)

@@ -18,36 +18,35 @@ type Stream[T any] struct {
 	inputs []input
 }
 
-// input is one origin of a stream.
+// input is one of the operator outputs that make up a stream.
 type input struct {
 	node      *graph.Node
 	tag       string
 	partition graph.Partition
 }
 
-// Keyed is a stream whose records have a key: state and timers of the
-// functions applied to it belong to the key of the record.
+// Keyed is a stream whose records have a key. The state and the timers of a function on it are
+// scoped to the key of the current record. KeyBy creates it.
 type Keyed[K comparable, T any] struct {
 	stream Stream[T]
 	key    func(T) K
 }
 
-// Option sets something of an operator.
+// Option configures an operator. An option that does not apply to the operator is a build error.
 type Option interface{ apply(*settings) }
 
-// settings are what options change: a node, and what some kinds of nodes have
-// besides.
+// settings holds what options change: the node, and values that only some kinds of operator use.
 type settings struct {
 	*graph.Node
 	lateness time.Duration
-	// lateTag is the side output for late records, "" for none; lateType the
-	// type of the tag's records.
+	// lateTag is the side output for late records, or "" if there is none. lateType is the tag's
+	// record type.
 	lateTag string
 	// migrations are for the accumulators of an Aggregate.
 	migrations []state.Option
 	lateType   reflect.Type
 	lateSide   func() operator.Side
-	// timerLimit is that of TimerLimit, nil for the default.
+	// timerLimit is the value of TimerLimit, or nil for the default.
 	timerLimit *int64
 }
 
@@ -58,11 +57,11 @@ func (o option) apply(s *settings) { o(s) }
 // Parallelism sets the number of subtasks of an operator.
 func Parallelism(n int) Option { return option(func(s *settings) { s.Node.Parallelism = n }) }
 
-// Named sets the name shown to people; ids, not names, match state.
+// Named sets the operator's display name. State is matched by id, so the name may change freely.
 func Named(name string) Option { return option(func(s *settings) { s.Name = name }) }
 
-// ID sets the id of an operator that needs none: stateless ones, which are
-// numbered otherwise.
+// ID sets the id of a stateless operator. The default is its kind and its position in the job, such
+// as "map-2".
 func ID(id string) Option { return option(func(s *settings) { s.Node.ID = id }) }
 
 // apply applies the options of an operator that has no windows.
@@ -98,7 +97,7 @@ func applyOptions(j *Job, n *graph.Node, opts []Option) *settings {
 	return s
 }
 
-// edges makes the edges by which an operator consumes s.
+// edges returns the edges through which an operator consumes s.
 func edges[T any](s Stream[T]) []graph.Edge {
 	es := make([]graph.Edge, len(s.inputs))
 	for i, in := range s.inputs {
@@ -107,7 +106,7 @@ func edges[T any](s Stream[T]) []graph.Edge {
 	return es
 }
 
-// keyedEdges makes the edges by which a keyed operator consumes s.
+// keyedEdges returns the edges through which a keyed operator consumes s.
 func keyedEdges[K comparable, T any](s Keyed[K, T]) []graph.Edge {
 	es := make([]graph.Edge, len(s.stream.inputs))
 	for i, in := range s.stream.inputs {
@@ -119,7 +118,7 @@ func keyedEdges[K comparable, T any](s Keyed[K, T]) []graph.Edge {
 	return es
 }
 
-// from is the stream of a node's main output.
+// from returns the stream of a node's main output.
 func from[T any](j *Job, n *graph.Node) Stream[T] {
 	return Stream[T]{job: j, inputs: []input{{node: n, partition: graph.Forward}}}
 }
@@ -133,21 +132,20 @@ func with[T any](s Stream[T], p graph.Partition) Stream[T] {
 	return out
 }
 
-// Rebalance deals the records of s out to the consumer's subtasks in turn,
-// batch by batch.
+// Rebalance distributes the records of s round-robin, batch by batch, over the consumer's subtasks.
 func Rebalance[T any](s Stream[T]) Stream[T] { return with(s, graph.Rebalance) }
 
-// Broadcast sends every record of s to every subtask of the consumer. See
-// KeyedBroadcastProcess for functions that take such a stream beside another.
+// Broadcast sends every record of s to every subtask of the consumer. KeyedBroadcastProcess and
+// BroadcastProcess take such a stream as their second input.
 func Broadcast[T any](s Stream[T]) Stream[T] { return with(s, graph.Broadcast) }
 
-// Union merges streams of one type. Records of one stream stay in order;
-// between streams there is none. A stream given twice comes twice.
+// Union merges streams of one type. The records of each stream keep their order, but there is no
+// order between streams. If a stream is given twice, its records arrive twice.
 func Union[T any](s Stream[T], more ...Stream[T]) Stream[T] {
 	out := Stream[T]{job: s.job, inputs: append([]input(nil), s.inputs...)}
 	for _, m := range more {
 		if m.job != s.job {
-			s.job.failf(site(), "union of streams of two jobs")
+			s.job.failf(site(), "Union: the streams belong to two jobs")
 			continue
 		}
 		out.inputs = append(out.inputs, m.inputs...)
@@ -155,9 +153,9 @@ func Union[T any](s Stream[T], more ...Stream[T]) Stream[T] {
 	return out
 }
 
-// KeyBy gives each record the key that the function computes from it. The
-// function must be deterministic. K is a number, a bool, a string, an array
-// of bytes or a flat struct of those.
+// KeyBy partitions a stream by the key that the function computes from each record. The function
+// must be deterministic and safe for concurrent use. K must be a number, a bool, a string, a byte
+// array or a flat struct of such types; any other type is a build error.
 func KeyBy[K comparable, T any](s Stream[T], key func(T) K) Keyed[K, T] {
 	if _, err := keygroup.NewHasher[K](); err != nil {
 		s.job.failf(site(), "KeyBy: %w", err)
@@ -171,19 +169,20 @@ func KeyBy[K comparable, T any](s Stream[T], key func(T) K) Keyed[K, T] {
 // Tag names a side output of records of type T.
 type Tag[T any] struct{ name string }
 
-// NewTag makes a tag; names are unique within the operator that emits to it.
+// NewTag returns a tag. The name must not be empty, and must be unique within the operator that
+// emits to the tag.
 func NewTag[T any](name string) Tag[T] { return Tag[T]{name: name} }
 
 // Name returns the name of the tag.
 func (t Tag[T]) Name() string { return t.name }
 
-// SideOutput returns the records that the operator behind s emitted to the tag.
+// SideOutput returns the records that the operator which produces s emits to the tag.
 func SideOutput[Out, T any](s Stream[Out], tag Tag[T]) Stream[T] {
 	out := Stream[T]{job: s.job}
 	for _, in := range s.inputs {
 		f, ok := in.node.Body.(*operator.Factory)
 		if !ok {
-			s.job.failf(site(), "the %s of %s has no side outputs: functions and aggregates have", in.node.Kind, in.node.Site)
+			s.job.failf(site(), "the %s at %s has no side outputs; only process functions and aggregates have them", in.node.Kind, in.node.Site)
 			continue
 		}
 		if err := f.DeclareSide(tag.name, operator.NewSide[T]); err != nil {

@@ -321,7 +321,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 	}
 	var pending []stage.Part
 	var asOfThen []windowSection
-	compare := func() {
+	checkPending := func() {
 		t.Helper()
 		if pending == nil {
 			return
@@ -337,7 +337,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 		if pending == nil && rng.IntN(6) == 0 {
 			asOfThen, pending = r.encode(r.freeze()), r.freeze()
 		} else if rng.IntN(6) == 0 {
-			compare()
+			checkPending()
 		}
 		switch rng.IntN(5) {
 		case 0:
@@ -353,7 +353,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			}
 			check(fmt.Sprint("advance to ", wm), want)
 		case 1:
-			compare()
+			checkPending()
 			from := r.snapshot()
 			r.close()
 			// It gets longer, or shorter, in one run: what is late for a shorter one
@@ -367,7 +367,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			check("records", r.receive(m, rng, base, &value))
 		}
 	}
-	compare()
+	checkPending()
 	r.advance(math.MaxInt64, 3)
 	check("end", m.advance(math.MaxInt64))
 	if got := r.late.Late.Load(); got != int64(m.late) {

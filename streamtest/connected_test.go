@@ -127,7 +127,7 @@ func (f *walker) ProcessBroadcast(ctx *stream.Ctx[string, string], v string) err
 func TestEachKeyFails(t *testing.T) {
 	for says, walk := range map[string]func(*walker, *stream.Ctx[string, string], string) error{
 		`operator "process", subtask 0: key a: no more`: func(*walker, *stream.Ctx[string, string], string) error { return errors.New("no more") },
-		`key a: EachKey can be called in ProcessBroadcast`: func(_ *walker, ctx *stream.Ctx[string, string], _ string) error {
+		`key a: EachKey can be called only in ProcessBroadcast`: func(_ *walker, ctx *stream.Ctx[string, string], _ string) error {
 			return ctx.EachKey(func(string) error { return nil })
 		},
 		`operator "process", key a: panic: no more`: func(*walker, *stream.Ctx[string, string], string) error { panic("no more") },
@@ -263,7 +263,7 @@ func TestWrongUsesOfBroadcastState(t *testing.T) {
 				return ctx.EachKey(func(stream.NoKey) error { return nil })
 			}))
 			h.PushSecond("a")
-		}, []string{`operator "process", subtask 0: EachKey can be called in ProcessBroadcast`}},
+		}, []string{`operator "process", subtask 0: EachKey can be called only in ProcessBroadcast`}},
 		{"no such state", func(t testing.TB) {
 			streamtest.Broadcast[int, string](streamtest.BroadcastProcess(t, newEcho(nil)), "passed")
 		}, []string{`no operator declares a broadcast state "passed"`}},
@@ -274,7 +274,7 @@ func TestWrongUsesOfBroadcastState(t *testing.T) {
 			streamtest.NewConnected(t, func(a, b stream.Stream[string]) stream.Stream[string] {
 				return stream.BroadcastProcess(stream.Connect(a, b), "process", newEcho(nil))
 			})
-		}, []string{`operator "process": the second stream of Connect does not go to all subtasks; put it into stream.Broadcast`}},
+		}, []string{`operator "process": the second stream of Connect does not go to all subtasks; wrap it in stream.Broadcast`}},
 		{"no broadcast input", func(t testing.TB) {
 			streamtest.ProcessUnkeyed(t, newEcho(nil))
 		}, []string{`operator "process": broadcast state is declared by a function without a broadcast input`}},

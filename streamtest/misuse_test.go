@@ -66,7 +66,7 @@ func TestWrongSteps(t *testing.T) {
 				return stream.Map(in, func(w word) word { return w })
 			})
 			streamtest.Side(h, stream.NewTag[int]("late"))
-		}, []string{"Side asks the operator whose output the pipeline returns: misuse_test.go:", ": the map of misuse_test.go:", "has no side outputs", "within the pipeline, by stream.SideOutput"}},
+		}, []string{"Side asks the operator whose output the pipeline returns: misuse_test.go:", ": the map at misuse_test.go:", "has no side outputs", "within the pipeline, by stream.SideOutput"}},
 		{"side output that nothing emits to", func(t testing.TB) {
 			streamtest.Side(windowed(t, stream.LateTo(stream.NewTag[alarm]("late"))), stream.NewTag[alarm]("lated"))
 		}, []string{`nothing is emitted to tag "lated": the tag for late records is "late"`}},

@@ -1,6 +1,3 @@
-// Package graph is the logical graph of a job: operators by id, edges between
-// them, and their division into stages. It knows no type of a record: what an
-// operator does is opaque here (Node.Body, Edge.Body).
 package graph
 
 // Partition says how records are distributed over the subtasks of the
@@ -8,12 +5,12 @@ package graph
 type Partition string
 
 const (
-	// Forward hands a record to the subtask of the same index; producer and
-	// consumer have one parallelism and share a stage where possible.
+	// Forward sends a record to the subtask with the same index. Producer and consumer share a
+	// stage where possible.
 	Forward Partition = "forward"
 	// Hash sends all records of a key to one subtask.
 	Hash Partition = "hash"
-	// Rebalance deals batches out in turn.
+	// Rebalance distributes batches round-robin.
 	Rebalance Partition = "rebalance"
 	// Broadcast sends every record to every subtask.
 	Broadcast Partition = "broadcast"
@@ -22,7 +19,7 @@ const (
 // Role is the role of a node.
 type Role string
 
-// The roles: where records come from, what is done with them, where they go.
+// The roles of nodes.
 const (
 	Source   Role = "source"
 	Operator Role = "operator"
@@ -33,24 +30,24 @@ const (
 type Node struct {
 	// ID is unique in the job and stable over restarts: state is matched by it.
 	ID string
-	// Name is shown to people; the ID where none is given.
+	// Name is the display name. It defaults to the ID.
 	Name string
-	// Kind says what it is: "map", "process", "aggregate", "kafka source".
+	// Kind is the kind of operator, such as "map", "process" or "aggregate".
 	Kind string
 	Role Role
 	// Stateful nodes need an explicit id.
 	Stateful  bool
 	Keyed     bool
 	EventTime EventTime
-	// Parallelism is the number of subtasks, 0 = the job's.
+	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.
 	Inputs []Edge
-	// Site is the place in the user's program, "file.go:12".
+	// Site is the call site in the user's program, such as "file.go:12".
 	Site string
 	// Options are shown by the graph command.
 	Options map[string]string
-	// Body is what the host makes subtasks from (a stage.Body).
+	// Body is the operator factory, a stage.Factory.
 	Body any
 }
 
@@ -63,19 +60,20 @@ type Edge struct {
 	Partition Partition
 	// Second edges lead to the second input of an operator that has two.
 	Second bool
-	// Body makes writers for a non-chained edge (a stage.EdgeBody).
+	// Body is the factory of the edge's writers, a stage.EdgeFactory. A chained edge does not use
+	// it.
 	Body any
 }
 
 // Graph is a job: its operators in the order of their creation, which puts a
 // producer before its consumers.
 type Graph struct {
-	// Job names the job; its snapshots lie under this name.
+	// Job is the job's name, under which its snapshots are stored.
 	Job   string
 	Nodes []*Node
 }
 
-// Label is what people call the node: its name, or its id.
+// Label returns the node's name, or its id if it has no name.
 func (n *Node) Label() string {
 	if n.Name != "" {
 		return n.Name

@@ -13,8 +13,8 @@ type Plan struct {
 	Stages []*Stage
 }
 
-// Stage is a tree of operators that run on one goroutine per subtask and hand
-// batches on by direct call.
+// Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by
+// direct call.
 type Stage struct {
 	// ID is the id of the head, the stage's first operator.
 	ID string
@@ -41,15 +41,15 @@ type CrossEdge struct {
 	Port int
 }
 
-// Head is the stage's first operator.
+// Head returns the stage's first operator.
 func (s *Stage) Head() *Node { return s.Nodes[0] }
 
-// Plan divides the graph into stages. parallelism holds for nodes that set
-// none; maxParallelism 0 derives the number of key groups of each stage from
-// its parallelism. The graph must be valid.
+// Plan divides the graph, which must be valid, into stages. parallelism applies to the nodes that
+// do not set their own. If maxParallelism is 0, each stage derives its number of key groups from
+// its parallelism.
 //
-// A node joins the stage of its producer if it has one input, a Forward edge,
-// and equal parallelism; otherwise it heads a stage of its own.
+// A node joins the stage of its producer if it has one input, a Forward edge and the same
+// parallelism. Otherwise it is the head of a new stage.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	p := &Plan{Job: g.Job}
 	home := make(map[*Node]*Stage, len(g.Nodes))
@@ -92,8 +92,8 @@ func chain(n *Node, parallelism int, home map[*Node]*Stage) *Stage {
 	return nil
 }
 
-// connect adds the edges between stages. Only heads have any: every other
-// node has its one input within the stage.
+// connect adds the edges between stages. Only heads have such edges, because the single input of
+// any other node is within its stage.
 func (p *Plan) connect(home map[*Node]*Stage) {
 	for _, to := range p.Stages {
 		for port, e := range to.Head().Inputs {

@@ -6,11 +6,10 @@ type Task struct {
 	Subtask int
 }
 
-// Regions divides the subtasks of the plan into those that exchange records,
-// be it by way of others: Flink's pipelined regions. Subtasks are in order of
-// stage and index, regions in order of their first one.
+// Regions groups the subtasks that exchange records, directly or through others. These are Flink's
+// pipelined regions. Subtasks are ordered by stage and index, and regions by their first subtask.
 func (p *Plan) Regions() [][]Task {
-	first := map[Task]Task{} // of each region: the root of a tree
+	first := map[Task]Task{} // a union-find forest with one tree per region
 	var root func(t Task) Task
 	root = func(t Task) Task {
 		if up, ok := first[t]; ok && up != t {

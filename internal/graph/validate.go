@@ -10,9 +10,8 @@ import (
 // transactional ids, both of which are limited.
 const maxID = 128
 
-// Validate reports everything that is wrong with the graph, each problem with
-// its place in the user's program. What depends on the job's parallelism is
-// left to Plan.
+// Validate returns all mistakes in the graph, each with its call site. Plan checks what depends on
+// the job's parallelism.
 func (g *Graph) Validate() error {
 	v := &validation{}
 	if err := CheckID(g.Job); err != nil {
@@ -50,8 +49,8 @@ func (g *Graph) Warnings() []string {
 	return append(out, g.eventTimeWarnings()...)
 }
 
-// CheckID returns an error unless id may name a job or an operator: 1 to 128
-// letters, digits, dots, underscores and hyphens, the first no dot.
+// CheckID returns an error unless id is a valid name of a job or an operator: 1 to 128 letters,
+// digits, dots, underscores and hyphens, not beginning with a dot.
 func CheckID(id string) error {
 	const allowed = "use letters, digits, '.', '_' and '-'"
 	switch {
@@ -114,7 +113,7 @@ func (v *validation) ids(nodes []*Node) {
 	first := map[string]*Node{}
 	for _, n := range nodes {
 		if n.ID == "" {
-			v.at(n, "it has no id; sources, sinks and stateful operators need one, unique in the job and the same at every start")
+			v.at(n, "it has no id; sources, sinks and stateful operators need an id that is unique in the job and the same in every run")
 			continue
 		}
 		if err := CheckID(n.ID); err != nil {
@@ -155,7 +154,7 @@ func (v *validation) edges(nodes []*Node) {
 
 func site(n *Node) string {
 	if n.Site == "" {
-		return "unknown place"
+		return "unknown location"
 	}
 	return n.Site
 }

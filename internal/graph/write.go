@@ -46,7 +46,7 @@ type (
 	}
 )
 
-// MarshalJSON is the form that WriteJSON writes.
+// MarshalJSON returns the JSON that WriteJSON writes.
 func (p *Plan) MarshalJSON() ([]byte, error) {
 	out := planJSON{Job: p.Job, Stages: []stageJSON{}}
 	for _, s := range p.Stages {

@@ -12,7 +12,7 @@ import (
 //
 //   - After the final watermark only barriers and the ends of the inputs follow, so the
 //     task keeps reading them.
-//   - Otherwise, once an announced barrier has been awaited for barrierPatience, the task
+//   - Otherwise, once an announced barrier has been awaited for maxBarrierWait, the task
 //     reads each input up to that barrier. The first operator keeps the order of timers and
 //     records for each key; see Interruptible. Further watermarks are merged into one
 //     advance that follows the current one.
@@ -112,7 +112,7 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 	return false, nil
 }
 
-// barrierIsLate reports whether an input has failed to deliver a barrier for barrierPatience.
+// barrierIsLate reports whether an input has failed to deliver a barrier for maxBarrierWait.
 func (t *Task) barrierIsLate(input int, now time.Time) bool {
 	for _, b := range t.expected {
 		if now.Sub(b.since) >= maxBarrierWait && t.align.awaits(input, b.id) {
@@ -124,7 +124,7 @@ func (t *Task) barrierIsLate(input int, now time.Time) bool {
 
 // expect notes an announced barrier and forgets those that are complete or aborted.
 func (t *Task) expect(id int64) {
-	t.expected = slices.DeleteFunc(t.expected, func(b expectedBarrier) bool { return t.align.over(b.id) })
+	t.expected = slices.DeleteFunc(t.expected, func(b expectedBarrier) bool { return t.align.isResolved(b.id) })
 	t.expected = append(t.expected, expectedBarrier{id, time.Now()})
 }
 

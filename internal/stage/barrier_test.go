@@ -98,15 +98,15 @@ func TestPatienceOfTasksThatFireNothing(t *testing.T) {
 	} {
 		task, _ := tickingTask([]Input{&queue{}}, &ticking{})
 		set(task)
-		if d := task.patience(dry); d != time.Hour {
+		if d := task.maxSleep(noInput); d != time.Hour {
 			t.Errorf("%s: sleeps for %v", name, d)
 		}
 	}
 	task, _ := tickingTask([]Input{&queue{}}, &ticking{})
-	if d := task.patience(full); d != time.Hour {
+	if d := task.maxSleep(full); d != time.Hour {
 		t.Errorf("back-pressured: sleeps for %v", d)
 	}
-	if d := task.patience(dry); d != 0 {
+	if d := task.maxSleep(noInput); d != 0 {
 		t.Errorf("with a timer due: sleeps for %v", d)
 	}
 }

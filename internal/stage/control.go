@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// barrier takes the snapshot of the task: everything before the barrier goes
-// out first, then the barrier, then the state is frozen.
+// barrier takes the task's snapshot. It flushes the records that precede the barrier, forwards the
+// barrier, and then freezes the state.
 func (t *Task) barrier(b *Barrier) error {
 	begin := time.Now()
 	for _, op := range t.Operators {
@@ -32,8 +32,8 @@ func (t *Task) barrier(b *Barrier) error {
 	return nil
 }
 
-// freeze takes the operators' parts. If one fails, or panics, all are given
-// up: they hold state memory.
+// freeze collects the operators' parts. If an operator fails or panics, freeze releases all parts,
+// because they hold state memory.
 func (t *Task) freeze(b *Barrier) ([]Part, error) {
 	parts := make([]Part, 0, len(t.Operators))
 	complete := false
@@ -69,26 +69,25 @@ func (t *Task) unblock() {
 	}
 }
 
-// letters handles what the host posted. While the source holds a part of a
-// batch back a barrier waits, and with it what was posted after it: a split
-// assigned behind the barrier is in no part of the snapshot. The end of a drain
-// waits for a watermark under way, too.
-func (t *Task) letters() error {
-	ls := append(t.putOff, t.mail.take()...)
-	t.putOff = nil
+// handleMessages handles the control messages of the host. While the source holds back a part of a batch,
+// a barrier waits, and so do all later messages: a split that is assigned after the barrier must
+// not be in the reader's snapshot. A drain also waits for an advance that is in progress.
+func (t *Task) handleMessages() error {
+	ls := append(t.deferred, t.mail.take()...)
+	t.deferred = nil
 	for i, l := range ls {
 		if (l.trigger != nil || l.drain) && t.source.Pending() || l.drain && t.advancing {
-			t.putOff = ls[i:]
+			t.deferred = ls[i:]
 			return nil
 		}
-		if err := t.letter(l); err != nil {
+		if err := t.handleMessage(l); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *Task) letter(l letter) error {
+func (t *Task) handleMessage(l message) error {
 	switch {
 	case l.trigger != nil:
 		return t.barrier(l.trigger)
@@ -122,7 +121,7 @@ func (t *Task) letter(l letter) error {
 	return nil
 }
 
-// drain ends the input of a source as if it had none left.
+// drain ends the input of a source as if the source had no more records.
 func (t *Task) drain() error {
 	if t.closing || t.stopped {
 		return nil

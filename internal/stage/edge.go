@@ -5,10 +5,10 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// EdgeFactory makes the writers of an edge between stages.
+// EdgeFactory creates the writers of an edge between stages.
 type EdgeFactory interface {
-	// NewWriter makes the writer of one producing subtask; targets are the
-	// channels to all consuming subtasks. maxParallelism is the consumer's.
+	// NewWriter creates the writer of one producing subtask. targets are the channels to the
+	// consuming subtasks, and maxParallelism is that of the consumer.
 	NewWriter(p graph.Partition, targets []Channel, subtask, maxParallelism int) (Writer, error)
 }
 
@@ -56,7 +56,7 @@ type HashEdge[K comparable, T any] struct {
 	Key func(T) K
 }
 
-// NewWriter implements EdgeBody.
+// NewWriter implements EdgeFactory.
 func (e HashEdge[K, T]) NewWriter(_ graph.Partition, targets []Channel, _, maxParallelism int) (Writer, error) {
 	h, err := keygroup.NewHasher[K]()
 	if err != nil {
@@ -122,7 +122,7 @@ func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 func (w *hashWriter[K, T]) begin(t int) *KeyedRows[K, T] {
 	o := w.free.take()
 	if o == nil {
-		o = &KeyedRows[K, T]{home: w.free, Keys: make([]K, 0, w.limit), Hashes: make([]uint32, 0, w.limit)}
+		o = &KeyedRows[K, T]{freeList: w.free, Keys: make([]K, 0, w.limit), Hashes: make([]uint32, 0, w.limit)}
 		o.Vals, o.Times = make([]T, 0, w.limit), make([]int64, 0, w.limit)
 	}
 	o.limit = min(w.limit, w.channels[t].BatchLimit())
@@ -153,7 +153,7 @@ func (w *hashWriter[K, T]) Control(e Element) {
 // the same index (forward), to each in turn (rebalance) or to all (broadcast).
 type SpreadEdge[T any] struct{}
 
-// NewWriter implements EdgeBody.
+// NewWriter implements EdgeFactory.
 func (SpreadEdge[T]) NewWriter(p graph.Partition, targets []Channel, subtask, _ int) (Writer, error) {
 	return &spreadWriter[T]{
 		channels: targets, partition: p, next: subtask % len(targets),
@@ -191,7 +191,7 @@ func (w *spreadWriter[T]) Receive(b *Rows[T]) error {
 	return nil
 }
 
-// nextLimit is the size of the next batch, as its consumers want it.
+// nextLimit returns the size that the consumers want for the next batch.
 func (w *spreadWriter[T]) nextLimit() int {
 	if w.partition != graph.Broadcast {
 		return min(w.limit, w.channels[w.next].BatchLimit())
@@ -207,7 +207,7 @@ func (w *spreadWriter[T]) take() *Rows[T] {
 	if o := w.free.take(); o != nil {
 		return o
 	}
-	return &Rows[T]{home: w.free, Vals: make([]T, 0, w.limit), Times: make([]int64, 0, w.limit)}
+	return &Rows[T]{freeList: w.free, Vals: make([]T, 0, w.limit), Times: make([]int64, 0, w.limit)}
 }
 
 func (w *spreadWriter[T]) Flush() {

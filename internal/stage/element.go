@@ -1,7 +1,3 @@
-// Package stage is the one seam between a host and a job's operators: a
-// single goroutine that owns a chain of operators, their state and timers.
-// In come batches, watermarks, barriers and notices; out go the same, and
-// the parts of a snapshot. Operators never know which host they run in.
 package stage
 
 import "github.com/weirstream/weir/internal/snapshot"
@@ -12,15 +8,15 @@ type Kind uint8
 const (
 	// Data carries a batch.
 	Data Kind = iota
-	// Watermark says that no record at or before Time is to come.
+	// Watermark announces that no record at or before Time will follow.
 	Watermark
-	// Idle says that the channel does not hold back event time until Active.
+	// Idle announces that the channel does not hold back event time until Active.
 	Idle
 	// Active ends Idle.
 	Active
 	// CheckpointBarrier carries a barrier.
 	CheckpointBarrier
-	// End says that no data, watermark or status follows. Barriers still do:
+	// End announces that no data, watermark or idle status follows. Barriers still follow, because
 	// a subtask whose input has ended takes part in checkpoints until the job ends.
 	End
 )
@@ -33,8 +29,7 @@ type Element struct {
 	Barrier *Barrier
 }
 
-// Barrier separates what belongs to a snapshot from what does not. It is
-// never changed once made.
+// Barrier separates the records that a snapshot covers from later records. It is immutable.
 type Barrier struct {
 	// ID is the id of the checkpoint or savepoint.
 	ID   int64
@@ -43,22 +38,22 @@ type Barrier struct {
 	Native bool
 	// Stop makes sources emit nothing after the barrier.
 	Stop bool
-	// AtLeastOnce makes a subtask with several channels go on reading those
-	// whose barrier has come.
+	// AtLeastOnce makes a subtask with several channels keep reading the channels that have
+	// delivered the barrier.
 	AtLeastOnce bool
 	// Triggered is when the coordinator sent it, in ms since the epoch.
 	Triggered int64
 }
 
-// Batch is the untyped face of a batch.
+// Batch is a batch of records with its types erased.
 type Batch interface {
 	Len() int
 	// Keyed reports whether each record has a key.
 	Keyed() bool
 	// DeliverTo hands the batch to a typed receiver of the consumer.
 	DeliverTo(receiver any) error
-	// Recycle gives the batch back to the edge it came from. The caller may
-	// not use it afterwards.
+	// Recycle returns the batch to the free list of its edge. The caller must not use it
+	// afterwards.
 	Recycle()
 }
 
@@ -72,8 +67,8 @@ type TaskID struct {
 // Channel is the producer's end of a queue from one upstream subtask to one
 // downstream subtask.
 type Channel interface {
-	// Push appends an element. It never blocks: beyond the bound it is an
-	// overdraft, which HasRoom tells.
+	// Push appends an element. It never blocks: the queue exceeds its bound instead, and HasRoom
+	// then returns false.
 	Push(Element)
 	HasRoom() bool
 	// BatchLimit is the largest number of records that the consumer currently wants in

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// letter is a message from the host to a task; exactly one field is set.
-type letter struct {
+// message is a control message from the host to a task. Exactly one field is set.
+type message struct {
 	trigger   *Barrier
 	expect    int64
 	complete  int64
@@ -16,32 +16,32 @@ type letter struct {
 	drain     bool
 }
 
-// mailbox holds letters in order. Anybody may post; the task takes.
+// mailbox is a queue of control messages. Any goroutine may post; only the task takes.
 type mailbox struct {
 	full  atomic.Bool
 	waker *Waker
 
-	mu      sync.Mutex
-	letters []letter
+	mu       sync.Mutex
+	messages []message
 }
 
-func (m *mailbox) post(l letter) {
+func (m *mailbox) post(l message) {
 	m.mu.Lock()
-	m.letters = append(m.letters, l)
+	m.messages = append(m.messages, l)
 	m.full.Store(true)
 	m.mu.Unlock()
 	m.waker.Wake()
 }
 
-// take returns all letters, nil if there are none.
-func (m *mailbox) take() []letter {
+// take removes and returns all messages.
+func (m *mailbox) take() []message {
 	if !m.full.Load() {
 		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ls := m.letters
-	m.letters = nil
+	ls := m.messages
+	m.messages = nil
 	m.full.Store(false)
 	return ls
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/health"
 )
 
-// Metrics counts what one operator of a subtask does. The stage updates it
-// once per batch; anybody may read it.
+// Metrics holds the metrics of one operator in one subtask. The stage updates them once per batch,
+// and any goroutine may read them.
 type Metrics struct {
 	RecordsIn  atomic.Int64
 	RecordsOut atomic.Int64
@@ -39,8 +39,8 @@ type SlowestSplit struct {
 	AwaitsDiscovery bool
 }
 
-// Successor is for the task that takes the place of this one: it counts on. It
-// has no gauges.
+// Successor returns the metrics for a task that replaces this one. The counters continue, and the
+// gauges are dropped.
 func (m *Metrics) Successor() *Metrics {
 	next := &Metrics{}
 	next.RecordsIn.Store(m.RecordsIn.Load())
@@ -50,7 +50,7 @@ func (m *Metrics) Successor() *Metrics {
 	return next
 }
 
-// GaugeID names a value of a source: of a split, or of the source if Split is "".
+// GaugeID identifies a gauge of a split, or of the whole source if Split is "".
 type GaugeID struct{ Name, Split string }
 
 // SetGauge sets a value, or removes it if it is connector.UnknownGauge.
@@ -67,21 +67,21 @@ func (m *Metrics) SetGauge(id GaugeID, value int64) {
 	m.gauges[id] = value
 }
 
-// DropGauges forgets the values of a split.
+// DropGauges removes the gauges of a split.
 func (m *Metrics) DropGauges(split string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.gauges, func(id GaugeID, _ int64) bool { return id.Split == split })
 }
 
-// Gauges returns a copy of the values.
+// Gauges returns a copy of the gauges.
 func (m *Metrics) Gauges() map[GaugeID]int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.gauges)
 }
 
-// Counter returns the named counter, made at the first call.
+// Counter returns the named counter, which it creates on first use.
 func (m *Metrics) Counter(name string) *atomic.Int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,20 +114,20 @@ func (m *Metrics) Each(fn func(name string, value int64)) {
 	}
 }
 
-// Load is how the time of a subtask is spent, in nanoseconds since its start.
+// Load records how a subtask has spent its time since it started, in nanoseconds.
 type Load struct {
 	Busy, Idle, BackPressured atomic.Int64
 	// Waiting is true while the task sleeps until it has input or room for output.
 	Waiting atomic.Bool
 	// BarrierMax is the longest time spent in handling one barrier.
 	BarrierMax atomic.Int64
-	// Gaps counts the times between the beginnings of two pieces of work with
-	// no wait between them.
+	// Gaps holds the intervals between the beginnings of consecutive steps with no wait between
+	// them.
 	Gaps Histogram
 }
 
-// Histogram counts durations in buckets that are at most an eighth wide. One
-// goroutine adds; anybody may read.
+// Histogram counts durations in buckets whose relative width is at most one eighth. One goroutine
+// adds, and any goroutine may read.
 type Histogram struct{ counts [64 * 8]atomic.Int64 }
 
 // Add counts a duration in nanoseconds.

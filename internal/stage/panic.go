@@ -9,26 +9,26 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// recovered makes a panic the error of the function that defers it.
+// recovered converts a panic into the error of the function that defers it.
 func (t *Task) recovered(err *error) {
 	if p := recover(); p != nil {
 		*err = t.panicked(p)
 	}
 }
 
-// panicked makes an error of a panic. State memory that is used up, or a disk
-// that fails, ends in one, for the record in hand cannot be completed; its stack tells nothing.
+// panicked converts a panic into an error. The state backend panics if its memory is exhausted or
+// its disk fails, because the current record cannot be completed. Those errors need no stack trace.
 func (t *Task) panicked(p any) error {
 	where := fmt.Sprintf("stage %s, subtask %d", t.ID.Stage, t.ID.Subtask)
 	if err, ok := p.(error); ok && (errors.Is(err, memory.ErrBudget) || errors.Is(err, heap.ErrTier)) {
 		return fmt.Errorf("%s: %w", where, err)
 	}
-	return fmt.Errorf("%s%s: panic: %v\n%s", where, t.culprit(), p, debug.Stack())
+	return fmt.Errorf("%s%s: panic: %v\n%s", where, t.runningOperator(), p, debug.Stack())
 }
 
-// culprit names the operator whose code ran, and its key. Of those that are
-// under way the last is the one that the others have called.
-func (t *Task) culprit() string {
+// runningOperator names the operator whose user code was running, and its key. If several operators of the
+// chain are running, the last was called by the others.
+func (t *Task) runningOperator() string {
 	for i := len(t.Operators) - 1; i >= 0; i-- {
 		w, ok := t.Operators[i].(PanicContext)
 		if !ok {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"unsafe"
 )
 
@@ -15,21 +14,21 @@ const (
 	batchMax   = 1024
 )
 
-// BatchLimit is how many records a full batch of T holds.
+// BatchLimit returns the number of records in a full batch of T.
 func BatchLimit[T any]() int {
 	var t T
 	n := batchBytes / max(int(unsafe.Sizeof(t)), 1)
 	return min(max(n, batchMin), batchMax)
 }
 
-// Rows is a batch of records with their event times in ms. Between chained
-// operators a batch is valid during the call that hands it on; the callee
-// neither changes nor keeps it.
+// Rows is a batch of records with their event times in milliseconds. Between chained operators a
+// batch is valid only during the call that passes it, and the receiver must neither change nor keep
+// it.
 type Rows[T any] struct {
 	Vals  []T
 	Times []int64
 
-	home *freeList[Rows[T]]
+	freeList *freeList[Rows[T]]
 }
 
 // Receiver takes the batches of an operator's input.
@@ -44,7 +43,7 @@ type KeyedRows[K comparable, T any] struct {
 	Keys   []K
 	Hashes []uint32
 
-	home *freeList[KeyedRows[K, T]]
+	freeList *freeList[KeyedRows[K, T]]
 	// limit is the number of records at which the writer pushes the batch.
 	limit int
 }
@@ -71,11 +70,11 @@ func (b *Rows[T]) DeliverTo(receiver any) error {
 
 // Recycle implements Batch.
 func (b *Rows[T]) Recycle() {
-	if b.home.pointers {
+	if b.freeList.pointers {
 		clear(b.Vals) // release what records point to
 	}
 	b.Vals, b.Times = b.Vals[:0], b.Times[:0]
-	b.home.put(b)
+	b.freeList.put(b)
 }
 
 // Keyed implements Batch.
@@ -92,13 +91,13 @@ func (b *KeyedRows[K, T]) DeliverTo(receiver any) error {
 
 // Recycle implements Batch.
 func (b *KeyedRows[K, T]) Recycle() {
-	if b.home.pointers {
+	if b.freeList.pointers {
 		clear(b.Vals)
 		clear(b.Keys)
 	}
 	b.Vals, b.Times = b.Vals[:0], b.Times[:0]
 	b.Keys, b.Hashes = b.Keys[:0], b.Hashes[:0]
-	b.home.put(b)
+	b.freeList.put(b)
 }
 
 // freeList keeps the batches of one edge for reuse. Batches are taken by the
@@ -106,8 +105,8 @@ func (b *KeyedRows[K, T]) Recycle() {
 type freeList[B any] struct {
 	mu   sync.Mutex
 	free []*B
-	// pointers tells that records or keys hold pointers, which an unused
-	// batch must not keep alive.
+	// pointers is true if records or keys contain pointers, which an unused batch must not keep
+	// alive.
 	pointers bool
 }
 
@@ -153,92 +152,4 @@ func (l *freeList[B]) put(b *B) {
 		l.free = append(l.free, b)
 	}
 	l.mu.Unlock()
-}
-
-// Emitter collects the records an operator emits into batches and hands them
-// to its receivers. The zero value is not usable: see NewEmitter.
-type Emitter[T any] struct {
-	rows  Rows[T]
-	limit int
-	to    []Receiver[T]
-	out   *atomic.Int64
-	err   error
-
-	pointers bool
-}
-
-// NewEmitter makes an emitter.
-func NewEmitter[T any]() *Emitter[T] {
-	n := BatchLimit[T]()
-	return &Emitter[T]{limit: n, pointers: hasPointers[T](), rows: Rows[T]{Vals: make([]T, 0, n), Times: make([]int64, 0, n)}}
-}
-
-// Connect adds a receiver; it must be a Receiver[T].
-func (e *Emitter[T]) Connect(receiver any) error {
-	r, ok := receiver.(Receiver[T])
-	if !ok {
-		var t T
-		return fmt.Errorf("output of %T cannot be connected to %T", t, receiver)
-	}
-	e.to = append(e.to, r)
-	return nil
-}
-
-// CountInto makes the emitter count what it emits.
-func (e *Emitter[T]) CountInto(n *atomic.Int64) { e.out = n }
-
-// Connected reports whether anybody receives what is emitted.
-func (e *Emitter[T]) Connected() bool { return len(e.to) > 0 }
-
-// Emit appends a record. The error of a receiver, met when the batch was
-// full, is kept for Flush or Err.
-func (e *Emitter[T]) Emit(v T, time int64) {
-	e.rows.Vals = append(e.rows.Vals, v)
-	e.rows.Times = append(e.rows.Times, time)
-	if len(e.rows.Vals) >= e.limit {
-		e.pass()
-	}
-}
-
-// Err returns the first error of a receiver.
-func (e *Emitter[T]) Err() error { return e.err }
-
-// Flush hands on what was collected.
-func (e *Emitter[T]) Flush() error {
-	if len(e.rows.Vals) > 0 {
-		e.pass()
-	}
-	return e.err
-}
-
-// Pass hands on a batch as it is, after what was collected.
-func (e *Emitter[T]) Pass(b *Rows[T]) error {
-	if err := e.Flush(); err != nil || len(b.Vals) == 0 {
-		return err
-	}
-	e.deliver(b)
-	return e.err
-}
-
-func (e *Emitter[T]) pass() {
-	e.deliver(&e.rows)
-	if e.pointers {
-		clear(e.rows.Vals)
-	}
-	e.rows.Vals, e.rows.Times = e.rows.Vals[:0], e.rows.Times[:0]
-}
-
-func (e *Emitter[T]) deliver(b *Rows[T]) {
-	if e.err != nil {
-		return
-	}
-	if e.out != nil {
-		e.out.Add(int64(len(b.Vals)))
-	}
-	for _, r := range e.to {
-		if err := r.Receive(b); err != nil {
-			e.err = err
-			return
-		}
-	}
 }

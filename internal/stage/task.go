@@ -3,10 +3,8 @@ package stage
 import (
 	"context"
 	"math"
-	"slices"
 	"time"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -17,23 +15,23 @@ const advanceBudget = 1024
 // Host is what a task reports to. Its methods are called on the task's
 // goroutine and must not block.
 type Host interface {
-	// Snapshot takes over the parts of a snapshot; took is the time spent on
-	// the task's goroutine since the barrier was complete.
+	// Snapshot takes ownership of the parts of a snapshot. took is the time spent on the task's
+	// goroutine since the barrier was complete.
 	Snapshot(t TaskID, b *Barrier, parts []Part, took time.Duration)
-	// Ended says that all input has been processed.
+	// Ended reports that the task has processed all its input.
 	Ended(t TaskID)
 }
 
 // TaskConfig describes a task.
 type TaskConfig struct {
 	ID TaskID
-	// Operators in chain order and a context for each.
+	// Operators are in chain order, and Contexts has the context of each.
 	Operators []Operator
 	Contexts  []*Context
 	// Inputs are empty for a stage headed by a source.
 	Inputs []Input
-	// Second tells which of the inputs lead to the second input of the first
-	// operator; nil if none does.
+	// Second is true for each input that leads to the second input of the first operator. It may be
+	// nil.
 	Second  []bool
 	Outputs []Writer
 	Waker   *Waker
@@ -46,19 +44,18 @@ type TaskConfig struct {
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.
 	WatermarkInterval time.Duration
-	// Batch lets neither event time nor processing time pass until the input
-	// ends.
+	// Batch is true if neither event time nor processing time advances until the input ends.
 	Batch bool
 	// Now is the wall clock in ms.
 	Now func() int64
 }
 
-// Task runs a stage's operators in one subtask. Run owns the goroutine; the
-// methods named Post… may be called from any.
+// Task runs a stage's operators in one subtask, on the goroutine that calls Run. Any goroutine may
+// call the Post methods.
 type Task struct {
 	TaskConfig
 	mail     mailbox
-	putOff   []letter // taken from mail, for later
+	deferred []message // taken from mail but not handled yet
 	source   Source
 	heads    []any // the receiver of each input
 	blocked  []bool
@@ -81,7 +78,7 @@ type Task struct {
 	advancing bool
 	target    int64 // the watermark of the advance, at most wm
 	again     bool  // another advance, to wm, follows
-	at        int   // operator the advance has come to
+	at        int   // the index of the operator that the advance has reached
 	closing   bool
 	done      bool // input ended and processed
 	stopped   bool // a stop barrier has passed
@@ -96,7 +93,7 @@ type Task struct {
 	timer         *time.Timer
 }
 
-// NewTask makes a task.
+// NewTask returns a task. It sets the Pacer of each context.
 func NewTask(c TaskConfig) *Task {
 	t := &Task{TaskConfig: c, wm: math.MinInt64, align: newAligner(len(c.Inputs))}
 	t.mail.waker = c.Waker
@@ -132,25 +129,25 @@ func receivers(c *TaskConfig) []any {
 }
 
 // PostTrigger injects a barrier into a source's task.
-func (t *Task) PostTrigger(b *Barrier) { t.mail.post(letter{trigger: b}) }
+func (t *Task) PostTrigger(b *Barrier) { t.mail.post(message{trigger: b}) }
 
 // PostExpect announces to a task with inputs that the barrier with this id is on its way.
-func (t *Task) PostExpect(id int64) { t.mail.post(letter{expect: id}) }
+func (t *Task) PostExpect(id int64) { t.mail.post(message{expect: id}) }
 
 // PostDrain ends the input of a source's task.
-func (t *Task) PostDrain() { t.mail.post(letter{drain: true}) }
+func (t *Task) PostDrain() { t.mail.post(message{drain: true}) }
 
-// PostComplete tells the operators that a checkpoint is complete.
-func (t *Task) PostComplete(id int64) { t.mail.post(letter{complete: id}) }
+// PostComplete notifies the operators that a checkpoint is complete.
+func (t *Task) PostComplete(id int64) { t.mail.post(message{complete: id}) }
 
-// PostAborted tells them that it will not be.
-func (t *Task) PostAborted(id int64) { t.mail.post(letter{aborted: id}) }
+// PostAborted notifies the operators that a checkpoint was aborted, and ends its alignment.
+func (t *Task) PostAborted(id int64) { t.mail.post(message{aborted: id}) }
 
 // PostCommitted passes on Operator.Committed.
-func (t *Task) PostCommitted(id int64) { t.mail.post(letter{committed: id}) }
+func (t *Task) PostCommitted(id int64) { t.mail.post(message{committed: id}) }
 
 // PostEvent delivers a message of the enumerator to a source's task.
-func (t *Task) PostEvent(e SourceEvent) { t.mail.post(letter{event: &e}) }
+func (t *Task) PostEvent(e SourceEvent) { t.mail.post(message{event: &e}) }
 
 // Run opens the operators, works until ctx ends or something fails, and
 // closes them. It returns the first error, or the cause of ctx's end.
@@ -183,19 +180,19 @@ func (t *Task) close(failed func(*Context, error)) {
 	}
 }
 
-// outcome is what a step of the loop came to.
+// outcome is the result of one step of the loop.
 type outcome int
 
 const (
-	worked outcome = iota
-	dry            // nothing to read
-	full           // an output has no room
+	worked  outcome = iota
+	noInput         // nothing to read
+	full            // an output has no room
 )
 
 func (t *Task) loop(ctx context.Context) error {
 	t.timer = time.NewTimer(time.Hour)
 	defer t.timer.Stop()
-	dozing := false
+	preparedToWait := false
 	t.pacer.start(time.Now())
 	for {
 		if ctx.Err() != nil {
@@ -203,7 +200,7 @@ func (t *Task) loop(ctx context.Context) error {
 		}
 		now := time.Now()
 		t.pacer.measure(now)
-		if err := t.letters(); err != nil {
+		if err := t.handleMessages(); err != nil {
 			return err
 		}
 		o, err := t.step(now)
@@ -211,9 +208,9 @@ func (t *Task) loop(ctx context.Context) error {
 			return err
 		}
 		if o == worked {
-			if dozing {
+			if preparedToWait {
 				t.Waker.CancelWait()
-				dozing = false
+				preparedToWait = false
 			}
 			if t.streak {
 				t.Load.Gaps.Add(int64(now.Sub(t.lastWork)))
@@ -232,18 +229,18 @@ func (t *Task) loop(ctx context.Context) error {
 			}
 			continue
 		}
-		if !dozing {
-			if o == dry {
+		if !preparedToWait {
+			if o == noInput {
 				if err := t.flush(now); err != nil {
 					return err
 				}
 			}
 			t.Waker.PrepareWait()
-			dozing = true
-			continue // look once more before waiting
+			preparedToWait = true
+			continue // Check for work once more before waiting.
 		}
 		t.wait(ctx, o)
-		dozing, t.streak = false, false
+		preparedToWait, t.streak = false, false
 	}
 }
 
@@ -251,7 +248,7 @@ func (t *Task) loop(ctx context.Context) error {
 func (t *Task) wait(ctx context.Context, o outcome) {
 	now := time.Now()
 	t.Load.Busy.Add(int64(now.Sub(t.last)))
-	t.timer.Reset(t.patience(o))
+	t.timer.Reset(t.maxSleep(o))
 	t.Load.Waiting.Store(true)
 	defer t.Load.Waiting.Store(false)
 	select {
@@ -268,7 +265,7 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	} else {
 		t.Load.Idle.Add(waited)
 	}
-	if o == dry || !t.throttled() {
+	if o == noInput || !t.throttled() {
 		t.pacer.skip(time.Duration(waited))
 		if o == full && t.pacer.PollLimit() < batchMax {
 			// The consumer wants larger batches. A buffer timeout that has run out during
@@ -288,11 +285,11 @@ func (t *Task) throttled() (throttled bool) {
 	return throttled
 }
 
-// patience is how long the task may sleep without being woken. While outputs
-// are full no timer fires.
-func (t *Task) patience(o outcome) time.Duration {
+// maxSleep returns how long the task may sleep if it is not woken. No timer fires while an output
+// is full.
+func (t *Task) maxSleep(o outcome) time.Duration {
 	d := time.Hour
-	if o == full || t.resting() {
+	if o == full || t.outputClosed() {
 		return d
 	}
 	if t.source != nil {
@@ -356,13 +353,13 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 	return t.pollInputs()
 }
 
-// resting tells that the task emits nothing of its own accord any more: its
-// input has ended, or what it emitted would lie behind the last snapshot.
-func (t *Task) resting() bool { return t.done || t.stopped }
+// outputClosed reports whether the task must not emit any more: its input has ended, or its output would
+// follow the barrier of a stop.
+func (t *Task) outputClosed() bool { return t.done || t.stopped }
 
-// processingTime fires due timers; did tells that there were any.
+// processingTime fires due timers, and reports whether there were any.
 func (t *Task) processingTime() (did bool, err error) {
-	if t.resting() || t.Batch {
+	if t.outputClosed() || t.Batch {
 		return false, nil
 	}
 	wall := int64(math.MinInt64)
@@ -389,132 +386,6 @@ func (t *Task) processingTime() (did bool, err error) {
 	}
 	return did, nil
 }
-
-func (t *Task) pollSource(now time.Time) (outcome, error) {
-	if t.done || t.stopped {
-		return dry, nil
-	}
-	st, forward, err := t.source.Poll()
-	if err != nil {
-		return worked, err
-	}
-	if st == connector.End {
-		t.closing = true
-		return worked, t.beginAdvance(math.MaxInt64)
-	}
-	if !t.Batch && (forward || st == connector.Nothing || now.Sub(t.lastWatermark) >= t.WatermarkInterval) {
-		if err := t.sourceWatermark(now); err != nil {
-			return worked, err
-		}
-	}
-	if st == connector.Nothing && !t.advancing {
-		return dry, nil
-	}
-	return worked, nil
-}
-
-func (t *Task) sourceWatermark(now time.Time) error {
-	t.lastWatermark = now
-	wm, idle := t.source.Watermark(now.Sub(t.start).Milliseconds(), t.held)
-	t.held = false
-	return t.eventTime(wm, idle)
-}
-
-// eventTime passes on a change of event time: active, then the watermark,
-// then idle.
-func (t *Task) eventTime(wm int64, idle bool) error {
-	if t.closing {
-		return nil
-	}
-	t.idleNext = idle
-	if t.idle && !idle {
-		t.setIdle(false)
-	}
-	if wm > t.wm {
-		return t.beginAdvance(wm)
-	}
-	if idle && !t.idle && !t.advancing {
-		t.setIdle(true)
-	}
-	return nil
-}
-
-func (t *Task) setIdle(idle bool) {
-	t.idle = idle
-	e := Element{Kind: Active}
-	if idle {
-		e.Kind = Idle
-	}
-	for _, w := range t.Outputs {
-		w.Control(e)
-	}
-}
-
-func (t *Task) pollInputs() (outcome, error) {
-	for range t.Inputs {
-		i := t.next
-		t.next++
-		if t.next == len(t.Inputs) {
-			t.next = 0
-		}
-		if t.blocked[i] {
-			continue
-		}
-		e, ok := t.poll(i)
-		if !ok {
-			continue
-		}
-		return worked, t.receive(i, e)
-	}
-	return dry, nil
-}
-
-func (t *Task) receive(ch int, e Element) error {
-	switch e.Kind {
-	case Data:
-		if t.advancing {
-			t.pacer.readAhead(e.Batch.Len())
-		} else {
-			t.pacer.Handled(e.Batch.Len())
-		}
-		err := e.Batch.DeliverTo(t.heads[ch])
-		e.Batch.Recycle()
-		return err
-	case Watermark:
-		t.combiner.Advance(ch, e.Time)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
-	case Idle:
-		t.combiner.SetIdle(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
-	case Active:
-		t.combiner.SetActive(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
-	case End:
-		t.ended[ch] = true
-		if t.allEnded() {
-			t.closing = true
-			return t.beginAdvance(math.MaxInt64)
-		}
-		t.combiner.Ended(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
-	case CheckpointBarrier:
-		v := t.align.barrier(ch, e.Barrier)
-		if v.unblock {
-			t.unblock()
-		}
-		if v.block {
-			t.blocked[ch] = true
-			t.aligning = e.Barrier.ID
-		}
-		if v.done {
-			return t.barrier(e.Barrier)
-		}
-	}
-	return nil
-}
-
-// allEnded reports whether every input has ended.
-func (t *Task) allEnded() bool { return !slices.Contains(t.ended, false) }
 
 // finish ends the input of the chain.
 func (t *Task) finish() error {

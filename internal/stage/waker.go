@@ -2,15 +2,15 @@ package stage
 
 import "sync/atomic"
 
-// Waker wakes the one goroutine of a stage. A stage sleeps in three steps:
-// Doze, look once more for work, then wait for C.
+// Waker wakes the goroutine of a stage. To avoid a lost wake-up, the stage sleeps in three steps:
+// it calls PrepareWait, checks for work once more, and then receives from C.
 type Waker struct {
-	// C receives at least one value after a Wake that follows Doze.
+	// C receives at least one value after a Wake that follows PrepareWait.
 	C      chan struct{}
 	asleep atomic.Bool
 }
 
-// NewWaker makes a waker.
+// NewWaker returns a waker.
 func NewWaker() *Waker { return &Waker{C: make(chan struct{}, 1)} }
 
 // Wake may be called from any goroutine and never blocks.
@@ -26,5 +26,5 @@ func (w *Waker) Wake() {
 // PrepareWait announces that the stage is about to wait.
 func (w *Waker) PrepareWait() { w.asleep.Store(true) }
 
-// CancelWait takes Doze back; a value may be left in C, which is a spurious wake-up.
+// CancelWait undoes PrepareWait. A value may remain in C, which causes a spurious wake-up.
 func (w *Waker) CancelWait() { w.asleep.Store(false) }

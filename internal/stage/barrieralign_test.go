@@ -54,8 +54,8 @@ func TestAligner(t *testing.T) {
 					t.Fatalf("step %d, barrier %d on channel %d: got %+v, want %+v", i, s.id, s.ch, got, want)
 				}
 			}
-			if len(a.dead) > 1 || len(a.seen) > 1 {
-				t.Errorf("%d dead and %d seen barriers are kept", len(a.dead), len(a.seen))
+			if len(a.aborted) > 1 || len(a.seen) > 1 {
+				t.Errorf("%d dead and %d seen barriers are kept", len(a.aborted), len(a.seen))
 			}
 		})
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Open opens the operators of a task that its host drives by Work, on one
-// goroutine, instead of by Run. Close must follow, also after an error.
+// Open opens the operators of a task that the host drives by calling Work, on one goroutine,
+// instead of Run. Close must follow, also after an error.
 func (t *Task) Open() (err error) {
 	defer t.recovered(&err)
 	return t.open()
@@ -19,15 +19,14 @@ const (
 	WorkTimers = WorkSteps * advanceBudget
 )
 
-// Work does what there is to do: what was posted, timers that are due,
-// elements that can be read. did tells that there was anything, and that there
-// may be more; when there was nothing, all that was emitted has been passed on.
-// After an error only Close may be called.
+// Work handles control messages, due timers and available input, for at most WorkSteps steps. did
+// is true if there was work, in which case there may be more. If did is false, all emitted records
+// have been passed on. After an error only Close may be called.
 func (t *Task) Work() (did bool, err error) {
 	defer t.recovered(&err)
 	for range WorkSteps {
-		posted := t.mail.full.Load() || len(t.putOff) > 0
-		if err := t.letters(); err != nil {
+		posted := t.mail.full.Load() || len(t.deferred) > 0
+		if err := t.handleMessages(); err != nil {
 			return did, err
 		}
 		now := time.Now()
@@ -50,12 +49,12 @@ func (t *Task) Close() error {
 	return errors.Join(errs...)
 }
 
-// Firing says whose timers are due, and for which key one fired last; "" if none
-// are.
+// Firing names the operator that has due timers and the key whose timer fired last. It returns ""
+// if no timer is due.
 func (t *Task) Firing() string {
 	for i, op := range t.Operators {
 		at, has := op.NextProcessingTime()
-		if !(t.advancing && t.at == i) && !(has && at <= t.Now() && !t.resting() && !t.Batch) {
+		if !(t.advancing && t.at == i) && !(has && at <= t.Now() && !t.outputClosed() && !t.Batch) {
 			continue
 		}
 		if w, ok := op.(PanicContext); ok {
@@ -65,10 +64,10 @@ func (t *Task) Firing() string {
 	return ""
 }
 
-// NextTimer is the earliest time by the wall clock, in milliseconds, at which a
-// processing-time timer may be due. Work at that time makes progress.
+// NextTimer returns the earliest wall-clock time, in milliseconds, at which a processing-time timer
+// may be due. Calling Work at that time makes progress.
 func (t *Task) NextTimer() (millis int64, ok bool) {
-	if t.resting() || t.Batch {
+	if t.outputClosed() || t.Batch {
 		return 0, false
 	}
 	for _, op := range t.Operators {

@@ -12,10 +12,10 @@ func TestTimeInWhichAReaderHoldsBackEverything(t *testing.T) {
 		status  connector.Status
 		records int
 	}
-	var h hold
+	var h holdTracker
 	for i, test := range []struct {
-		polls []poll // since the last watermark
-		stood bool
+		polls   []poll // since the last watermark
+		heldAll bool
 	}{
 		{[]poll{{nothing, 0}}, false},
 		{[]poll{{more, 3}, {held, 0}}, false}, // some came
@@ -36,8 +36,8 @@ func TestTimeInWhichAReaderHoldsBackEverything(t *testing.T) {
 				t.Errorf("step %d: status %v for the stage, want %v", i, got, want)
 			}
 		}
-		if got := h.stood(); got != test.stood {
-			t.Errorf("step %d: stood %t, want %t", i, got, test.stood)
+		if got := h.heldAll(); got != test.heldAll {
+			t.Errorf("step %d: heldAll %t, want %t", i, got, test.heldAll)
 		}
 	}
 }

@@ -1,0 +1,33 @@
+// Package stage runs one subtask: a chain of operators on a single goroutine, which owns
+// their state and timers. It is the boundary between a host and the operators, which never
+// know their host. Batches, watermarks, barriers and control messages come in; batches,
+// watermarks, barriers and the parts of snapshots go out.
+//
+// # Order of calls
+//
+// A host creates each operator with its Factory, connects the chain and the Writer of each
+// outgoing edge, and calls NewTask. It then either calls Task.Run on a goroutine of its own,
+// or drives the task with Task.Open, Task.Work and Task.Close. It sends control messages with
+// the Post methods, and receives snapshots and the end of the input through Host.
+//
+// Each step of a task handles the control messages, then fires due processing-time timers,
+// continues an advance of event time, or reads one element from an input or the source.
+//
+// # Invariants
+//
+//   - A task takes a step only while every output has room, and Channel.Push never blocks.
+//     The engine therefore never blocks inside user code, and control messages are handled
+//     under back-pressure.
+//   - Records keep their order within a channel. A Writer flushes before it forwards a
+//     watermark or a barrier.
+//   - A watermark is forwarded only after every operator has fired its timers up to it.
+//   - At a barrier, operators only freeze their state. The host encodes and stores the
+//     parts on other goroutines, and must release them.
+//   - In exactly-once mode, a channel that has delivered a barrier is not read until all
+//     channels have delivered it or the checkpoint is aborted.
+//   - A task outlives the end of its input, and keeps taking part in checkpoints until its
+//     context ends.
+//
+// pace.go bounds the work that is ahead of a barrier, and advance.go lets a barrier pass
+// while timers fire.
+package stage

@@ -1,0 +1,134 @@
+package stage
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+)
+
+func (t *Task) pollSource(now time.Time) (outcome, error) {
+	if t.done || t.stopped {
+		return noInput, nil
+	}
+	st, forward, err := t.source.Poll()
+	if err != nil {
+		return worked, err
+	}
+	if st == connector.End {
+		t.closing = true
+		return worked, t.beginAdvance(math.MaxInt64)
+	}
+	if !t.Batch && (forward || st == connector.Nothing || now.Sub(t.lastWatermark) >= t.WatermarkInterval) {
+		if err := t.sourceWatermark(now); err != nil {
+			return worked, err
+		}
+	}
+	if st == connector.Nothing && !t.advancing {
+		return noInput, nil
+	}
+	return worked, nil
+}
+
+func (t *Task) sourceWatermark(now time.Time) error {
+	t.lastWatermark = now
+	wm, idle := t.source.Watermark(now.Sub(t.start).Milliseconds(), t.held)
+	t.held = false
+	return t.eventTime(wm, idle)
+}
+
+// eventTime forwards a change of event time, in this order: active status, watermark, idle status.
+func (t *Task) eventTime(wm int64, idle bool) error {
+	if t.closing {
+		return nil
+	}
+	t.idleNext = idle
+	if t.idle && !idle {
+		t.setIdle(false)
+	}
+	if wm > t.wm {
+		return t.beginAdvance(wm)
+	}
+	if idle && !t.idle && !t.advancing {
+		t.setIdle(true)
+	}
+	return nil
+}
+
+func (t *Task) setIdle(idle bool) {
+	t.idle = idle
+	e := Element{Kind: Active}
+	if idle {
+		e.Kind = Idle
+	}
+	for _, w := range t.Outputs {
+		w.Control(e)
+	}
+}
+
+func (t *Task) pollInputs() (outcome, error) {
+	for range t.Inputs {
+		i := t.next
+		t.next++
+		if t.next == len(t.Inputs) {
+			t.next = 0
+		}
+		if t.blocked[i] {
+			continue
+		}
+		e, ok := t.poll(i)
+		if !ok {
+			continue
+		}
+		return worked, t.receive(i, e)
+	}
+	return noInput, nil
+}
+
+func (t *Task) receive(ch int, e Element) error {
+	switch e.Kind {
+	case Data:
+		if t.advancing {
+			t.pacer.readAhead(e.Batch.Len())
+		} else {
+			t.pacer.Handled(e.Batch.Len())
+		}
+		err := e.Batch.DeliverTo(t.heads[ch])
+		e.Batch.Recycle()
+		return err
+	case Watermark:
+		t.combiner.Advance(ch, e.Time)
+		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+	case Idle:
+		t.combiner.SetIdle(ch)
+		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+	case Active:
+		t.combiner.SetActive(ch)
+		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+	case End:
+		t.ended[ch] = true
+		if t.allEnded() {
+			t.closing = true
+			return t.beginAdvance(math.MaxInt64)
+		}
+		t.combiner.Ended(ch)
+		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+	case CheckpointBarrier:
+		v := t.align.barrier(ch, e.Barrier)
+		if v.unblock {
+			t.unblock()
+		}
+		if v.block {
+			t.blocked[ch] = true
+			t.aligning = e.Barrier.ID
+		}
+		if v.done {
+			return t.barrier(e.Barrier)
+		}
+	}
+	return nil
+}
+
+// allEnded reports whether every input has ended.
+func (t *Task) allEnded() bool { return !slices.Contains(t.ended, false) }
