@@ -12,30 +12,29 @@ import (
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
-// Avro encodes values in the binary form of Avro, without any frame, by a schema
-// inferred from the type, which the format carries: so state that was stored
-// for an older form of the type can be read (Resolve), fields may be added, left
-// out, reordered and renamed, and snapshots be looked into without the program.
+// Avro returns a codec for Avro's binary encoding, without any framing. The schema is inferred from
+// T and stored in the codec's Format. State that was written for an older version of T can
+// therefore be read (see Resolve): fields may be added, removed, reordered and renamed. Snapshots
+// can also be inspected without the program.
 //
-// Structs are records with the names of their fields or of their avro:"name"
-// tags; pointers are unions with null. A nil slice or map decodes as an empty
-// one. time.Time is a string of RFC 3339 with nanoseconds and offset, and time.Duration a
-// long of nanoseconds, unless the field's tag names a logical type of Avro
-// (avro:",timestamp-millis"), which then all time fields of the type must do.
-// uint64 and uint are the long of the same bits.
+// Structs are records, whose field names come from the Go fields or their avro:"name" tags.
+// Pointers are unions with null. A nil slice or map decodes as empty. time.Time is an RFC 3339
+// string with nanoseconds and offset, and time.Duration is a long of nanoseconds, unless the
+// field's tag names an Avro logical type (avro:",timestamp-millis"). If one time field has a
+// logical type, all time fields of T must have one. uint64 and uint are stored as the long with the
+// same bits.
 //
-// As in Go, a field shadows a field of the same name in an embedded struct; the
-// shadowed field is not written. For keeps it. A nil embedded pointer is written as
-// zero fields.
+// As in Go, a field shadows a field of the same name in an embedded struct; the shadowed field is
+// not written. For keeps it. A nil embedded pointer is written as zero fields.
 //
-// Where the encoding of earlier releases lost a visible field, as it did of
-// struct{ time.Time; N int }, another encoding is used: an embedded field is a field
-// with the name of its type, logical types in tags are ignored, and a map whose keys are
-// not strings is an array of records with the fields key and value. Decode reads bytes
-// that are invalid in this encoding as LossyAvro does. Old bytes can be valid in both
-// encodings by chance, so use LossyAvro for bytes that are known to be old.
+// Where the encoding of earlier releases lost a visible field, as it did for struct{ time.Time; N
+// int }, another encoding is used: an embedded field is a field with the name of its type, logical
+// types in tags are ignored, and a map whose keys are not strings is an array of records with the
+// fields key and value. Decode reads bytes that are invalid in this encoding as LossyAvro does. Old
+// bytes can be valid in both encodings by chance, so use LossyAvro for bytes that are known to be
+// old.
 //
-// The error names the part of the type that Avro has no form for.
+// The error names the part of T that Avro cannot represent.
 func Avro[T any]() (Codec[T], error) {
 	asElement := reflect.SliceOf(reflect.TypeFor[T]()) // A root with text methods is boxed, like an element.
 	old, err := LossyAvro[T]()
@@ -114,16 +113,16 @@ func inferSchema[T any](name string, options []avro.SchemaOpt) (*avro.Schema, er
 	return avro.Parse(schema.String(), options...) // The added types would match every long and double.
 }
 
-// checkSchema reports what is wrong with an Avro schema.
+// checkSchema returns an error if text is not a valid Avro schema.
 func checkSchema(text string) error {
 	_, err := avro.Parse(text)
 	return err
 }
 
-// boxName is the name of a box and of its field in a schema.
+// boxName is the name of both the record and the field of a box in a schema.
 const boxName = "value"
 
-// box makes a record of a type that is none; its encoding is that of the type.
+// box wraps a type that is not a record in a record. The wrapper adds no bytes to the encoding.
 type box[T any] struct {
 	V T `avro:"value"`
 }
@@ -160,7 +159,7 @@ func (c avroCodec[T]) Decode(src []byte) (T, error) {
 		rest, err = c.schema.Decode(src, &v.V)
 	}
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%d bytes too many", len(rest))
+		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}
 	if err != nil {
 		var zero T
@@ -169,8 +168,7 @@ func (c avroCodec[T]) Decode(src []byte) (T, error) {
 	return v.V, nil
 }
 
-// Logical types of ours, for Go types that would lose something in those of
-// Avro.
+// These custom logical types cover Go types that Avro's own types would store with a loss.
 const (
 	logicalTime     = "go-time"
 	logicalDuration = "go-duration"

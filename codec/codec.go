@@ -1,8 +1,10 @@
-// Package codec turns values into bytes and back.
+// Package codec encodes values as bytes and decodes them, for state and for the records of
+// connectors. For returns the default codec of a type.
 //
-// A codec has a format id, a version and, where the bytes do not describe
-// themselves, a schema; a snapshot stores all three, so that a restore can
-// tell whether it understands what was written.
+// Every codec has a Format: an id, a version and, if the bytes are not self-describing, a schema. A
+// snapshot stores the Format, so that a restore can check whether it can read the stored bytes.
+// Resolve and Migrate read values that were written for an older version of a type, and Untyped
+// decodes values without their Go type.
 package codec
 
 import "context"
@@ -22,34 +24,35 @@ type Codec[T any] interface {
 type Format struct {
 	// ID names the encoding: "int64", "string", "json", "avro".
 	ID string `json:"id"`
-	// Version counts incompatible changes of the encoding, from 1.
+	// Version starts at 1 and increases with each incompatible change of the encoding.
 	Version int `json:"version"`
-	// Schema describes the encoded form where ID and Version alone do not,
-	// for example an Avro schema; empty otherwise.
+	// Schema describes the encoding if ID and Version do not suffice, for example as an Avro
+	// schema. Otherwise it is empty.
 	Schema string `json:"schema,omitempty"`
 	// Size is the number of bytes of every encoded value, 0 if it varies.
 	Size int `json:"size,omitempty"`
 }
 
-// BatchDecoder is a codec that decodes many values for less than one by one.
+// BatchDecoder is a codec that decodes a batch of values faster than it decodes them one by one.
 type BatchDecoder[T any] interface {
 	Codec[T]
-	// DecodeBatch appends the values that each of srcs encodes to dst. It
-	// decodes all or none: with an error it returns dst as it was, and Decode
-	// tells which of srcs is at fault. The values do not alias srcs, but their
-	// strings may lie together in one block of memory: who keeps one of them
-	// for long keeps all, and had better keep a copy (strings.Clone). Keyed
-	// state copies what is put into it.
+	// DecodeBatch decodes each element of srcs and appends the values to dst. It is all or nothing:
+	// on an error it returns dst unchanged, and the caller can use Decode to find the invalid
+	// element.
+	//
+	// The values do not alias srcs, but their strings may share one block of memory. Retaining one
+	// string retains the whole block, so copy long-lived strings with strings.Clone. Keyed state
+	// copies the values that it stores.
 	DecodeBatch(dst []T, srcs [][]byte) ([]T, error)
 }
 
-// Viewer is a codec that can leave out the copy of what it decodes, for
-// sources that do not change their bytes afterwards.
+// Viewer is a codec that can decode without copying. It is for sources that never modify the bytes
+// after decoding.
 type Viewer[T any] interface {
 	Codec[T]
-	// View returns the codec in a form whose values lie in the bytes that they
-	// are decoded from. These must never change then, and stay in memory as a
-	// whole for as long as one of the values is kept.
+	// View returns a variant of the codec whose decoded values alias the source bytes. The bytes
+	// must never be modified afterwards, and their whole buffer stays in memory while any value is
+	// retained.
 	View() BatchDecoder[T]
 }
 

@@ -8,35 +8,32 @@ import (
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
-// For returns the default codec of a type:
+// For returns the default codec of T:
 //
-//   - bool, integers, floats, strings, []byte, arrays of bytes, and types
-//     defined by these: the codec of that name, Int64 and so on;
-//   - integer types that implement encoding.TextMarshaler and TextUnmarshaler:
-//     their text, so that a value is stored by name and not by position, also
-//     where it is part of another one;
-//   - time.Time: Time;
-//   - other types that implement TextMarshaler and TextUnmarshaler, or else
-//     BinaryMarshaler and BinaryUnmarshaler, by value or pointer: that form;
-//   - structs, and slices, arrays, maps and pointers: Avro with a schema
-//     inferred from the type, or JSON where Avro has no such type, as for maps
-//     with integer keys (see Avro). Where that is JSON a tag with an alias or a
-//     default is refused: it would have no effect.
+//   - bool, integers, floats, strings, []byte, byte arrays, and types defined from them use the
+//     codec of that name, such as Int64.
+//   - Integer types that implement encoding.TextMarshaler and TextUnmarshaler use their text, even
+//     inside another value. An enum is therefore stored by name and not by number.
+//   - time.Time uses Time.
+//   - Other types that implement TextMarshaler and TextUnmarshaler, or else BinaryMarshaler and
+//     BinaryUnmarshaler, with value or pointer receivers, use those methods.
+//   - Structs, slices, arrays, maps and pointers use Avro with an inferred schema (see Avro), or
+//     JSON if Avro cannot represent the type, as for maps with integer keys. With JSON, an avro tag
+//     with an alias or a default is an error, because it would have no effect.
 //
-// A marshaler that a struct only inherits from an embedded field does not count
-// if the struct has other fields. A type that holds such a struct at any depth is
-// stored as Avro in which each embedded field is a field of its own; so is a type
-// in which a field hides one of an embedded struct.
-// Resolve reads what Lossy has written for these types, and so does Decode
-// for bytes that are invalid in the new encoding.
+// A marshaler that a struct only inherits from an embedded field is ignored if the struct has other
+// fields. A type that holds such a struct at any depth is stored as Avro in which each embedded
+// field is a separate field. So is a type in which a field shadows a field of an embedded struct.
+// Resolve reads the values that Lossy has written for these types, and so does Decode for bytes
+// that are invalid in the new encoding.
 //
-// A nil slice or map may decode as an empty one, and a pointer to a nil pointer, slice
-// or map as a nil pointer. In all other types than those above, a nil embedded pointer
-// decodes as a pointer to a zero struct; give the field a name if nil has a meaning.
+// A nil slice or map may decode as empty, and a pointer to a nil pointer, slice or map may decode
+// as a nil pointer. Except in the types of the previous paragraph, a nil embedded pointer decodes
+// as a pointer to a zero struct; give the field a name if nil has a meaning.
 //
-// A type is refused if part of its values would be lost: struct fields that
-// are not exported, interfaces, channels, functions. A field tagged avro:"-" is
-// left out on purpose. Give such types a codec of their own.
+// For returns an error if part of a value would be lost: unexported struct fields, interfaces,
+// channels or functions. Give such types a custom codec, or omit the field deliberately with the
+// tag avro:"-".
 func For[T any]() (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	if t == reflect.TypeFor[time.Time]() {
@@ -83,17 +80,17 @@ func defaultLoss(t reflect.Type, shape *shape) string {
 func libraryCodec[T any](shape *shape) (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	switch {
-	case shape.needsJSON != "" && shape.rule != "":
-		return nil, fmt.Errorf("no default codec for %s: %s, which Avro alone obeys, and it is stored as JSON: %s; "+
-			"keep the name of a member by a tag like json:\"Old\", or give it a codec of its own", t, shape.rule, shape.needsJSON)
+	case shape.needsJSON != "" && shape.avroOnlyTag != "":
+		return nil, fmt.Errorf("no default codec for %s: %s, which only applies to Avro, but the type is stored as JSON: %s; "+
+			"keep the stored field name with a tag like json:\"Old\", or give it a codec of its own", t, shape.avroOnlyTag, shape.needsJSON)
 	case shape.needsJSON != "":
 		return JSON[T](), nil
 	}
 	return libraryAvro[T](shape)
 }
 
-// scalarFor returns the codec of a type that is one value or a string of
-// bytes, nil for others.
+// scalarFor returns the codec of a bool, number, string, byte slice or byte array, and nil for
+// other types.
 func scalarFor[T any](t reflect.Type) Codec[T] {
 	switch t.Kind() {
 	case reflect.Bool:

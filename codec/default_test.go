@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Where the default is JSON a tag for Avro would be passed over, and the value of
-// a renamed field lost.
+// If the default codec is JSON, an avro tag would be ignored and the value of a renamed field lost.
 func TestForRefusesTagsThatHaveNoEffect(t *testing.T) {
 	type renamed struct {
 		By  map[int]string
@@ -32,7 +31,7 @@ func TestForRefusesTagsThatHaveNoEffect(t *testing.T) {
 	a, err := For[renamed]()
 	refused(a, err, `renamed.New has the tag avro:"New,alias=Old"`, "stored as JSON", "By is a map whose keys are not strings", `json:"Old"`)
 	b, err := For[preset]()
-	refused(b, err, `preset.New has the tag avro:"New,default=7"`, "In is a struct without a plain name")
+	refused(b, err, `preset.New has the tag avro:"New,default=7"`, "In is a struct whose name is not a valid Avro name")
 	c, err := For[within]()
 	refused(c, err, `New has the tag avro:"New,alias=Old"`)
 	if c, err := For[plain](); err != nil || c.Format().ID != "json" {

@@ -156,10 +156,10 @@ func wrappedDefault[T any](c Codec[T]) (f fieldwise[T], ok bool) {
 	return f, ok && f.format == c.Format()
 }
 
-// droppedFields returns how many fields are dropped on the way from the stored format to
-// the wanted format of t. ok is false if the rules of evolution do not lead there.
+// droppedFields returns how many fields a conversion from the stored format to the wanted format of
+// t drops. ok is false if the schema evolution rules allow no such conversion.
 func droppedFields(stored, wanted Format, t reflect.Type) (n int, ok bool) {
-	from, to, err := trees(stored, wanted, t)
+	from, to, err := parseSchemas(stored, wanted, t)
 	if err != nil || !from.Known() || !to.Known() {
 		return 0, false
 	}

@@ -69,7 +69,7 @@ func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any,
 		return n, tree, nil
 	}
 	if depth > maxUnnamedDepth {
-		return nil, nil, lost(path, "it contains itself without a struct in between")
+		return nil, nil, unstorableError(path, "it contains itself without a struct in between")
 	}
 	switch t.Kind() {
 	case reflect.Struct:
@@ -92,7 +92,7 @@ func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any,
 		}
 		return &fieldPlan{kind: fixedNode}, object{"type": "fixed", "name": uniqueName(p.names, "bytes_"), "size": t.Len()}, nil
 	}
-	return nil, nil, lost(path, "a value of type "+t.String()+" cannot be stored")
+	return nil, nil, unstorableError(path, "a value of type "+t.String()+" cannot be stored")
 }
 
 // planLeaf plans a type that is stored without looking at its parts. It returns
@@ -178,7 +178,7 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 		}
 		at := path + "." + f.Name
 		if !f.IsExported() && !f.Anonymous {
-			return nil, nil, lost(at, unexportedField)
+			return nil, nil, unstorableError(at, unexportedField)
 		}
 		inner, tree, err := p.plan(f.Type, at, 0)
 		if err != nil {

@@ -16,7 +16,7 @@ func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
 	r := fieldReader{rest: src}
 	r.read(n, v, 0)
 	if len(r.rest) > 0 {
-		r.fail(fmt.Errorf("%d bytes too many", len(r.rest)))
+		r.fail(fmt.Errorf("%d trailing bytes", len(r.rest)))
 	}
 	if r.err != nil {
 		return &DecodeError{Format: "avro", Offset: len(src) - len(r.rest), Err: r.err}
@@ -24,8 +24,8 @@ func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
 	return nil
 }
 
-// fieldReader reads what fieldPlan.write has written. After the first error it
-// consumes no more input.
+// fieldReader reads the encoding of fieldPlan.write. After the first error it consumes no more
+// input.
 type fieldReader struct {
 	rest []byte
 	err  error

@@ -37,7 +37,7 @@ func FuzzAvro(f *testing.F) {
 	})
 }
 
-// again checks that what decodes encodes, and to bytes that decode to the same.
+// again checks that a decoded value can be encoded, and that the result decodes to the same value.
 func again[T any](t *testing.T, c Codec[T], src []byte) {
 	v, err := c.Decode(src)
 	if err != nil {
@@ -58,7 +58,7 @@ func again[T any](t *testing.T, c Codec[T], src []byte) {
 	}
 }
 
-// FuzzScalars: what decodes encodes to the same bytes.
+// FuzzScalars checks that a decoded value encodes to the same bytes.
 func FuzzScalars(f *testing.F) {
 	for n := range 17 {
 		f.Add([]byte(strings.Repeat("\x01", n)))

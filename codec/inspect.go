@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// shape is what inspect finds out about a type.
+// shape is the result of inspect.
 type shape struct {
-	// needsJSON names the part that Avro, as inferred from types, has no form
-	// for; "" if none.
+	// needsJSON describes the first part of the type for which no Avro schema can be inferred, or
+	// is "".
 	needsJSON string
-	// tagged and untagged are time fields with and without a logical type of
-	// Avro in their tag.
+	// tagged and untagged are the paths of a time field with, and of a time field without, an Avro
+	// logical type in its tag.
 	tagged, untagged string
-	// rule is a field whose tag says what it was or is without a stored value, and
-	// what the tag is; "" if there is none. JSON would not know of it.
-	rule string
+	// avroOnlyTag describes a field whose avro tag has an alias or a default, or is "". JSON would
+	// ignore such a tag.
+	avroOnlyTag string
 
 	seen  map[reflect.Type]bool
 	names map[string]reflect.Type
@@ -28,17 +28,16 @@ var (
 	durationType = reflect.TypeFor[time.Duration]()
 )
 
-// inspect walks through a type. The error says which part of its values no
-// general codec could keep.
+// inspect walks a type. The error names the part that no general-purpose codec can store.
 func inspect(t reflect.Type) (*shape, error) {
 	s := &shape{seen: map[reflect.Type]bool{}, names: map[string]reflect.Type{}}
 	err := s.walk(t, t.String(), "")
 	return s, err
 }
 
-const unexportedField = `the field is not exported and would be lost (avro:"-" leaves it out on purpose)`
+const unexportedField = `the field is not exported and would be lost (tag it avro:"-" to omit it deliberately)`
 
-func lost(path, why string) error {
+func unstorableError(path, why string) error {
 	return fmt.Errorf("no default codec for %s: %s; give it a codec of its own", path, why)
 }
 
@@ -62,7 +61,7 @@ func (s *shape) walk(t reflect.Type, path, tag string) error {
 			return nil
 		}
 		if t.Kind() != reflect.Pointer && t.Elem().Kind() == reflect.Uint8 && isTextual(t.Elem()) {
-			s.json(path, "a list of values of one byte that have names") // which Avro takes for bytes
+			s.json(path, "a list of one-byte values with text marshalers") // Avro would store it as bytes
 		}
 		return s.walk(t.Elem(), path, tag)
 	case reflect.Map:
@@ -71,12 +70,12 @@ func (s *shape) walk(t reflect.Type, path, tag string) error {
 		return s.walkStruct(t, path)
 	case reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer,
 		reflect.Complex64, reflect.Complex128, reflect.Uintptr:
-		return lost(path, "a value of type "+t.String()+" cannot be stored")
+		return unstorableError(path, "a value of type "+t.String()+" cannot be stored")
 	}
 	return nil
 }
 
-// time notes a field whose default form in Avro would cut it to milliseconds.
+// time records a time field. Avro's default encoding would truncate it to milliseconds.
 func (s *shape) time(path, tag string) {
 	if _, options, _ := strings.Cut(tag, ","); strings.Contains(options, "time") || strings.Contains(options, "date") {
 		s.tagged = path
@@ -85,7 +84,8 @@ func (s *shape) time(path, tag string) {
 	}
 }
 
-// repeated marks a type as seen, which ends recursive ones.
+// repeated marks t as seen and reports whether it was seen before, which ends the walk of recursive
+// types.
 func (s *shape) repeated(t reflect.Type) bool {
 	seen := s.seen[t]
 	s.seen[t] = true
@@ -101,7 +101,7 @@ func (s *shape) walkMap(t reflect.Type, path string) error {
 	case reflect.Int <= kind && kind <= reflect.Uint64, isTextual(t.Key()):
 		s.json(path, "a map whose keys are not strings")
 	default:
-		return lost(path, "a map with keys of type "+t.Key().String()+" cannot be stored")
+		return unstorableError(path, "a map with keys of type "+t.Key().String()+" cannot be stored")
 	}
 	return s.walk(t.Elem(), path+"[]", "")
 }
@@ -110,26 +110,26 @@ func (s *shape) walkStruct(t reflect.Type, path string) error {
 	if s.repeated(t) {
 		return nil
 	}
-	// Avro knows records by their name.
+	// Avro identifies records by name.
 	if other, ok := s.names[t.Name()]; ok && other != t {
 		s.json(path, "one of two types with the name "+t.Name())
 	}
 	s.names[t.Name()] = t
 	if len(s.names) > 1 && recordName(t.Name()) != t.Name() {
-		s.json(path, "a struct without a plain name")
+		s.json(path, "a struct whose name is not a valid Avro name")
 	}
 	for i := range t.NumField() {
 		f := t.Field(i)
 		at := path + "." + f.Name
 		tag := f.Tag.Get("avro")
 		if _, options, _ := strings.Cut(tag, ","); strings.Contains(options, "alias=") || strings.Contains(options, "default=") {
-			s.rule = fmt.Sprintf("%s has the tag avro:%q", at, tag)
+			s.avroOnlyTag = fmt.Sprintf("%s has the tag avro:%q", at, tag)
 		}
 		if tag == "-" {
 			continue
 		}
 		if !f.IsExported() {
-			return lost(at, unexportedField)
+			return unstorableError(at, unexportedField)
 		}
 		if err := s.walk(f.Type, at, tag); err != nil {
 			return err
@@ -138,7 +138,7 @@ func (s *shape) walkStruct(t reflect.Type, path string) error {
 	return nil
 }
 
-// recordName makes a name of a type, "Pair[int,string]", one of a record.
+// recordName turns a type name such as "Pair[int,string]" into a valid Avro record name.
 func recordName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {

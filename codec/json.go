@@ -10,25 +10,22 @@ import (
 	"github.com/goccy/go-json"
 )
 
-// JSON encodes values as encoding/json does, and reads what it reads: struct
-// tags, marshalers, unknown and repeated members (the last one counts), null,
-// invalid UTF-8 (replaced by U+FFFD) and all. It is faster, most of all with
-// structs of numbers, booleans, strings and such structs; docs/adr/0003-json.md
-// says how this was found out.
+// JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
+// marshalers, unknown and repeated members (the last wins), null and invalid UTF-8 (replaced by
+// U+FFFD). It is faster, especially for structs of numbers, booleans, strings and nested such
+// structs; docs/adr/0003-json.md has the measurements.
 //
-// Append encodes a pointer to the value: MarshalJSON and MarshalText run with
-// pointer receivers, too, except in the keys and values of maps and in what
-// interfaces hold.
+// Append encodes a pointer to the value, so MarshalJSON and MarshalText methods with pointer
+// receivers are called too, except for map keys, map values and values inside interfaces.
 //
-// JSON does not keep everything that a Go value may hold: fields that are not
-// exported, members of interfaces, bytes of strings that are not UTF-8. Like
-// encoding/json it calls a marshaler that a struct inherits from an embedded
-// field, and so writes only that field; For keeps all fields.
+// JSON does not preserve every Go value: it loses unexported fields, the dynamic types of
+// interfaces, and string bytes that are not UTF-8. Like encoding/json it calls a marshaler that a
+// struct inherits from an embedded field, and so writes only that field; For keeps all fields.
 //
 // For epoch times, timestamps with a space and numbers in quotes, give a field the type
 // UnixSeconds, UnixMillis, UnixMicros, Timestamp, LenientInt or LenientFloat.
 //
-// It is a BatchDecoder.
+// The codec implements BatchDecoder.
 func JSON[T any]() Codec[T] {
 	t := reflect.TypeFor[T]()
 	p := planFor(t)
@@ -36,8 +33,8 @@ func JSON[T any]() Codec[T] {
 }
 
 type jsonCodec[T any] struct {
-	plan     *plan // nil: the library, or
-	standard bool  // encoding/json
+	plan     *plan // the fast path; nil if the type has none
+	standard bool  // without a plan, use encoding/json instead of goccy/go-json
 }
 
 func (jsonCodec[T]) Format() Format { return Format{ID: "json", Version: 1} }
@@ -68,7 +65,7 @@ func (c jsonCodec[T]) Decode(src []byte) (T, error) {
 	if c.plan != nil {
 		var v T
 		if c.plan.read(src, unsafe.Pointer(&v)) {
-			c.plan.own(unsafe.Pointer(&v), 1, 0)
+			c.plan.copyStrings(unsafe.Pointer(&v), 1, 0)
 			return v, nil
 		}
 	}
@@ -108,7 +105,7 @@ func (c jsonCodec[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
 		}
 	}
 	if c.plan != nil && len(srcs) > 0 {
-		c.plan.own(unsafe.Pointer(&dst[first]), len(srcs), unsafe.Sizeof(dst[first]))
+		c.plan.copyStrings(unsafe.Pointer(&dst[first]), len(srcs), unsafe.Sizeof(dst[first]))
 	}
 	return dst, nil
 }

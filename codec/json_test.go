@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// document has members of every kind that decoders treat apart.
+// document has members of every kind that decoders treat specially.
 type document struct {
 	A    int64            `json:"a"`
 	B    string           `json:"b"`

@@ -68,7 +68,7 @@ func shorten(message string) string {
 	return strings.ToValidUTF8(message[:maxJSONMessage], "") + "…"
 }
 
-// numberRemedy names the field type that reads what a numeric field has refused.
+// numberRemedy returns a hint that names the field type that accepts the rejected number, or "".
 func numberRemedy(e *stdjson.UnmarshalTypeError) string {
 	if e.Type == nil {
 		return ""

@@ -5,9 +5,8 @@ import (
 	"unsafe"
 )
 
-// fieldType identifies a type of this package that a plan reads although it has hooks.
-// It is not a function value, because an indirect call would move every decoded value
-// to the heap.
+// fieldType identifies a type of this package that a plan reads although it has unmarshalers. It is
+// not a function value, because an indirect call would move every decoded value to the heap.
 type fieldType uint8
 
 const (
@@ -61,7 +60,7 @@ func (t fieldType) parse(text []byte, at unsafe.Pointer) error {
 	return (*Timestamp)(at).UnmarshalText(text)
 }
 
-// appendTimestamp appends a time in quotes. It returns false if it has no JSON form.
+// appendTimestamp appends a time in quotes. It returns false if the time cannot be encoded as JSON.
 func appendTimestamp(dst []byte, t Timestamp) ([]byte, bool) {
 	out, err := t.AppendText(append(dst, '"'))
 	if err != nil {

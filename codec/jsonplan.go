@@ -8,19 +8,17 @@ import (
 	"unsafe"
 )
 
-// plan is how a plain struct is written to and read from JSON: without
-// reflection, by the offsets of its fields. Types that a plan does not cover,
-// and inputs that are in any way out of the ordinary, are left to the library.
+// plan is the fast path that writes and reads a simple struct as JSON through field offsets,
+// without reflection. Types without a plan, and any unusual input, fall back to the JSON library.
 type plan struct {
 	fields []planField
 	// lengths has bit n set if some name has n bytes.
 	lengths uint64
-	// texts are the offsets of all string fields, those of nested structs
-	// included.
+	// texts holds the offsets of all string fields, including the fields of nested structs.
 	texts []uintptr
 }
 
-// planField is a field: a plain kind, a fieldType, or a nested struct with a plan.
+// planField is a field of a plan: a basic kind, a fieldType, or a nested struct with its own plan.
 type planField struct {
 	offset    uintptr
 	kind      reflect.Kind
@@ -30,7 +28,7 @@ type planField struct {
 	name      string
 	member    string // "name":
 	nested    *plan
-	// word are the first 8 bytes of member, mask those of them there are.
+	// word holds the first 8 bytes of member. mask selects the bytes in use if member is shorter.
 	word, mask uint64
 }
 
@@ -39,7 +37,7 @@ var jsonHooks = []reflect.Type{
 	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
 }
 
-// planFor returns the plan of a struct type, nil where the library is needed.
+// planFor returns the plan of a struct type, or nil if the type needs the library.
 func planFor(t reflect.Type) *plan {
 	if t.Kind() != reflect.Struct || hasJSONHook(t) {
 		return nil
@@ -111,7 +109,8 @@ func (p *plan) add(f planField) {
 	}
 }
 
-// isPlainName says whether a name is the same in Go and in JSON.
+// isPlainName reports whether name consists of 1 to 63 ASCII letters, digits and underscores, which
+// need no escaping in JSON.
 func isPlainName(name string) bool {
 	for _, c := range []byte(name) {
 		if c != '_' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z') {
@@ -130,15 +129,15 @@ func hasJSONHook(t reflect.Type) bool {
 	return false
 }
 
-// find returns the field of a name of ASCII characters, nil if there is none.
-// It gives up on a name that may be a field's but for its case.
+// find returns the field with an ASCII name, or nil. ok is false if the name may match a field
+// case-insensitively, which the library must handle.
 func (p *plan) find(name []byte) (f *planField, ok bool) {
 	if len(name) >= 64 || p.lengths&(1<<len(name)) == 0 {
 		return nil, true
 	}
 	ok = true
 	for i := range p.fields {
-		if !alike(p.fields[i].name, name) {
+		if !equalIgnoringCaseBit(p.fields[i].name, name) {
 			continue
 		}
 		if string(name) == p.fields[i].name {
@@ -149,8 +148,9 @@ func (p *plan) find(name []byte) (f *planField, ok bool) {
 	return nil, ok
 }
 
-// alike compares without regard to the bit that tells case in letters.
-func alike(a string, b []byte) bool {
+// equalIgnoringCaseBit compares a and b, ignoring the bit that distinguishes the case of ASCII
+// letters.
+func equalIgnoringCaseBit(a string, b []byte) bool {
 	if len(a) != len(b) {
 		return false
 	}
@@ -162,9 +162,9 @@ func alike(a string, b []byte) bool {
 	return true
 }
 
-// own copies the strings of n values of a size, which alias what they were
-// read from, into one block of memory.
-func (p *plan) own(base unsafe.Pointer, n int, size uintptr) {
+// copyStrings copies the strings of n consecutive values of the given size into one block of
+// memory, so that they no longer alias the input.
+func (p *plan) copyStrings(base unsafe.Pointer, n int, size uintptr) {
 	total := 0
 	for i := range uintptr(n) {
 		for _, o := range p.texts {

@@ -9,25 +9,24 @@ import (
 	"unsafe"
 )
 
-// maxNesting is how deep the values of unknown members may nest before they
-// are left to the library.
+// maxNesting is the depth of unknown members beyond which decoding falls back to the library.
 const maxNesting = 32
 
-// read decodes src into the zero value at base. Its strings alias src. It
-// returns false for everything that it does not understand, valid or not; what
-// it has then written is to be thrown away.
+// read decodes src into the zero value at base. The decoded strings alias src. It returns false for
+// any input that it does not handle, valid or not; the caller must then discard the partly written
+// value.
 func (p *plan) read(src []byte, base unsafe.Pointer) bool {
-	i := p.object(src, space(src, 0), base)
-	return i > 0 && space(src, i) == len(src)
+	i := p.object(src, skipSpace(src, 0), base)
+	return i > 0 && skipSpace(src, i) == len(src)
 }
 
-// object reads an object at position i and returns the position behind it, 0
-// where it gives up, like all functions here.
+// object reads an object at position i. Like the other parsing functions in this file, it returns
+// the position after the value, or 0 to fall back to the library.
 func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {
 	if i >= len(src) || src[i] != '{' {
 		return 0
 	}
-	if i = space(src, i+1); i < len(src) && src[i] == '}' {
+	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
 		return i + 1
 	}
 	expected := 0
@@ -40,7 +39,7 @@ func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {
 		} else if f, i = p.member(src, i); i == 0 {
 			return 0
 		}
-		if i = space(src, i); f == nil {
+		if i = skipSpace(src, i); f == nil {
 			i = skip(src, i, maxNesting)
 		} else {
 			expected = f.index + 1
@@ -50,13 +49,13 @@ func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {
 			return 0
 		}
 		var more bool
-		if i, more = behind(src, i, '}'); !more {
+		if i, more = nextElement(src, i, '}'); !more {
 			return i
 		}
 	}
 }
 
-// begins says whether the field's name and a colon stand at position i.
+// begins reports whether the field's quoted name and a colon start at position i.
 func (f *planField) begins(src []byte, i int) bool {
 	n := len(f.member)
 	if n <= 8 && i+8 <= len(src) {
@@ -65,8 +64,8 @@ func (f *planField) begins(src []byte, i int) bool {
 	return i+n <= len(src) && string(src[i:i+n]) == f.member
 }
 
-// member reads a name and its colon and returns the field, nil if there is
-// none, and the position behind the colon.
+// member reads a member name and its colon. It returns the field, or nil if the name is unknown,
+// and the position after the colon.
 func (p *plan) member(src []byte, i int) (*planField, int) {
 	if i >= len(src) || src[i] != '"' {
 		return nil, 0
@@ -76,7 +75,7 @@ func (p *plan) member(src []byte, i int) (*planField, int) {
 		return nil, 0
 	}
 	f, ok := p.find(src[i+1 : end])
-	if i = space(src, end+1); !ok || i >= len(src) || src[i] != ':' {
+	if i = skipSpace(src, end+1); !ok || i >= len(src) || src[i] != ':' {
 		return nil, 0
 	}
 	return f, i + 1
@@ -197,8 +196,8 @@ func (f *planField) float(src []byte, i int, at unsafe.Pointer) int {
 	return end
 }
 
-// space returns the position of the first byte that is no white space.
-func space(src []byte, i int) int {
+// skipSpace returns the position of the first byte at or after i that is not white space.
+func skipSpace(src []byte, i int) int {
 	for i < len(src) && src[i] <= ' ' && (src[i] == ' ' || src[i] == '\n' || src[i] == '\r' || src[i] == '\t') {
 		i++
 	}
@@ -217,24 +216,22 @@ const (
 	highBits  = 0x8080808080808080
 )
 
-// oddBytes has the high bit set in the first byte of w, from its low end, that
-// is no plain character of a string: the quote, a backslash, control
-// characters, what is not ASCII. Above that byte the bits mean nothing.
-func oddBytes(w uint64) uint64 {
+// specialBytes sets the high bit of the lowest byte of w that is a quote, a backslash, a control
+// character or not ASCII. The bits of higher bytes are meaningless.
+func specialBytes(w uint64) uint64 {
 	return (zeros(w^'"'*everyByte) | zeros(w^'\\'*everyByte) | (w - ' '*everyByte) | w) & highBits
 }
 
-// zeros has the high bit set in the first zero byte of w; also in bytes above
-// 0x80, and perhaps in those behind the first.
+// zeros sets the high bit of the lowest zero byte of w. It also sets it in bytes above 0x80, and
+// possibly in bytes after the first zero.
 func zeros(w uint64) uint64 { return w - everyByte }
 
-// scanText returns the position of the quote that ends the string whose characters
-// begin at i, and whether all are ASCII; 0 with escapes and control
-// characters.
+// scanText scans a string whose characters begin at i. It returns the position of the closing quote
+// and whether all characters are ASCII. end is 0 if the string has escapes or control characters.
 func scanText(src []byte, i int) (end int, plain bool) {
 	plain = true
 	for i+8 <= len(src) {
-		odd := oddBytes(binary.LittleEndian.Uint64(src[i:]))
+		odd := specialBytes(binary.LittleEndian.Uint64(src[i:]))
 		if odd == 0 {
 			i += 8
 			continue
@@ -262,8 +259,8 @@ func scanText(src []byte, i int) (end int, plain bool) {
 	return 0, false
 }
 
-// digits reads digits and returns their value, which is wrong for more than 18
-// of them, and the position behind them.
+// digits returns the value of the digits at i and the position after them. The value may overflow
+// for more than 18 digits.
 func digits(src []byte, i int) (uint64, int) {
 	n := uint64(0)
 	for i+8 <= len(src) {
@@ -271,7 +268,7 @@ func digits(src []byte, i int) (uint64, int) {
 		if (w+0x76*everyByte|w)&highBits != 0 {
 			break
 		}
-		// Neighbours are joined to pairs, those to fours, those to one number.
+		// Combine eight digits at once: first into pairs, then the pairs into one number.
 		w = w*10 + w>>8
 		w = (w&0x000000ff000000ff*(100+1_000_000<<32) + w>>16&0x000000ff000000ff*(1+10_000<<32)) >> 32
 		n = n*100_000_000 + w

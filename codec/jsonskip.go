@@ -1,7 +1,7 @@
 package codec
 
-// skip checks the value at position i, which no field wants, as strictly as
-// encoding/json, and returns the position behind it; 0 where it gives up.
+// skip validates the value of an unknown member at position i, as strictly as encoding/json. It
+// returns the position after the value, or 0 to fall back to the library.
 func skip(src []byte, i, depth int) int {
 	if i >= len(src) || depth == 0 {
 		return 0
@@ -25,7 +25,7 @@ func skip(src []byte, i, depth int) int {
 }
 
 func skipObject(src []byte, i, depth int) int {
-	if i = space(src, i+1); i < len(src) && src[i] == '}' {
+	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
 		return i + 1
 	}
 	for {
@@ -35,21 +35,21 @@ func skipObject(src []byte, i, depth int) int {
 		if i = skipText(src, i+1); i == 0 {
 			return 0
 		}
-		if i = space(src, i); i >= len(src) || src[i] != ':' {
+		if i = skipSpace(src, i); i >= len(src) || src[i] != ':' {
 			return 0
 		}
-		if i = skip(src, space(src, i+1), depth-1); i == 0 {
+		if i = skip(src, skipSpace(src, i+1), depth-1); i == 0 {
 			return 0
 		}
 		var more bool
-		if i, more = behind(src, i, '}'); !more {
+		if i, more = nextElement(src, i, '}'); !more {
 			return i
 		}
 	}
 }
 
 func skipArray(src []byte, i, depth int) int {
-	if i = space(src, i+1); i < len(src) && src[i] == ']' {
+	if i = skipSpace(src, i+1); i < len(src) && src[i] == ']' {
 		return i + 1
 	}
 	for {
@@ -57,16 +57,17 @@ func skipArray(src []byte, i, depth int) int {
 			return 0
 		}
 		var more bool
-		if i, more = behind(src, i, ']'); !more {
+		if i, more = nextElement(src, i, ']'); !more {
 			return i
 		}
 	}
 }
 
-// behind goes on from the end of a member or element: to the next one if there
-// is more, or else behind the closing bracket.
-func behind(src []byte, i int, closing byte) (at int, more bool) {
-	i = space(src, i)
+// nextElement advances from the end of a member or element. It returns the position of the next
+// member or element and true, or the position after the closing bracket and false. The position is
+// 0 for invalid input.
+func nextElement(src []byte, i int, closing byte) (at int, more bool) {
+	i = skipSpace(src, i)
 	switch {
 	case i >= len(src):
 		return 0, false
@@ -75,10 +76,10 @@ func behind(src []byte, i int, closing byte) (at int, more bool) {
 	case src[i] != ',':
 		return 0, false
 	}
-	return space(src, i+1), true
+	return skipSpace(src, i+1), true
 }
 
-// skipText returns the position behind the quote that ends a string.
+// skipText returns the position after the closing quote of a string.
 func skipText(src []byte, i int) int {
 	if end, _ := scanText(src, i); end > 0 {
 		return end + 1
@@ -101,7 +102,7 @@ func skipText(src []byte, i int) int {
 	return 0
 }
 
-// escape returns the length of what follows a backslash, 0 if it is no escape.
+// escape returns the length of the escape sequence that follows a backslash, or 0 if it is invalid.
 func escape(src []byte) int {
 	if len(src) == 0 {
 		return 0
@@ -123,17 +124,17 @@ func escape(src []byte) int {
 	return 0
 }
 
-// number returns the position behind a number.
+// number returns the position after the number at i, or 0 if it is invalid.
 func number(src []byte, i int) int {
 	if i < len(src) && src[i] == '-' {
 		i++
 	}
 	begin := i
-	if i = run(src, i); i == begin || src[begin] == '0' && i-begin > 1 {
+	if i = skipDigits(src, i); i == begin || src[begin] == '0' && i-begin > 1 {
 		return 0
 	}
 	if i < len(src) && src[i] == '.' {
-		if begin, i = i+1, run(src, i+1); i == begin {
+		if begin, i = i+1, skipDigits(src, i+1); i == begin {
 			return 0
 		}
 	}
@@ -141,15 +142,15 @@ func number(src []byte, i int) int {
 		if i++; i < len(src) && (src[i] == '+' || src[i] == '-') {
 			i++
 		}
-		if begin, i = i, run(src, i); i == begin {
+		if begin, i = i, skipDigits(src, i); i == begin {
 			return 0
 		}
 	}
 	return i
 }
 
-// run returns the position behind a run of digits.
-func run(src []byte, i int) int {
+// skipDigits returns the position after the digits at i.
+func skipDigits(src []byte, i int) int {
 	for i < len(src) && src[i]-'0' <= 9 {
 		i++
 	}

@@ -8,18 +8,17 @@ import (
 	"strings"
 )
 
-// needsStandard says whether values of a type must go through encoding/json,
-// because the library writes or reads something else for them:
+// needsStandard reports whether values of t must use encoding/json, because goccy/go-json behaves
+// differently for them. A hook is a JSON or text marshaler or unmarshaler.
 //
-//   - pointers to pointers to what has hooks: it writes an address, or crashes;
-//   - the option string: it reads "NaN" and "+1", and gives hooks raw text;
-//   - hooks with pointer receivers in what is not addressable, the keys and
-//     values of maps: it calls them.
+//   - For a pointer to a pointer to a type with hooks, it writes an address or crashes.
+//   - With the tag option "string", it accepts "NaN" and "+1", and passes raw text to hooks.
+//   - It calls hooks with pointer receivers on map keys and values, which are not addressable.
 //
-// Values that interfaces hold are not known here.
+// The dynamic types of interfaces cannot be checked here.
 func needsStandard(t reflect.Type) bool { return standardWalk{}.needs(t, true) }
 
-// standardWalk has what was visited, so that recursive types end.
+// standardWalk is the set of visited types, which ends the walk of recursive types.
 type standardWalk map[standardVisit]bool
 
 type standardVisit struct {
@@ -39,7 +38,7 @@ func (w standardWalk) needs(t reflect.Type, addressable bool) bool {
 	switch t.Kind() {
 	case reflect.Pointer:
 		inner := t.Elem()
-		return inner.Kind() == reflect.Pointer && hasJSONHook(pointed(inner)) || w.needs(inner, true)
+		return inner.Kind() == reflect.Pointer && hasJSONHook(pointerTarget(inner)) || w.needs(inner, true)
 	case reflect.Slice:
 		return w.needs(t.Elem(), true)
 	case reflect.Array:
@@ -65,15 +64,15 @@ func (w standardWalk) fieldNeeds(f reflect.StructField, addressable bool) bool {
 	return slices.Contains(strings.Split(options, ","), "string") || w.needs(f.Type, addressable)
 }
 
-// pointed returns what a chain of pointers ends at.
-func pointed(t reflect.Type) reflect.Type {
+// pointerTarget returns the type at the end of a chain of pointers.
+func pointerTarget(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	return t
 }
 
-// hasPointerHook says whether only the pointer to a type writes itself.
+// hasPointerHook reports whether t has a marshaler with a pointer receiver.
 func hasPointerHook(t reflect.Type) bool {
 	for _, h := range []reflect.Type{reflect.TypeFor[stdjson.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()} {
 		if reflect.PointerTo(t).Implements(h) && !t.Implements(h) {

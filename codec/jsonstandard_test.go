@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// byValue and byPointer write themselves, with one receiver or the other.
+// byValue and byPointer have marshalers with a value and a pointer receiver.
 type (
 	byValue   struct{ N int }
 	byPointer struct{ N int }

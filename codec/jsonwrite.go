@@ -11,7 +11,7 @@ import (
 	"unsafe"
 )
 
-// write appends the value at base. It returns false if it has no JSON form.
+// write appends the value at base. It returns false if the value cannot be encoded as JSON.
 func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 	dst = append(dst, '{')
 	more := false
@@ -33,7 +33,7 @@ func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 	return append(dst, '}'), true
 }
 
-// empty is what omitempty means: structs never are.
+// empty reports whether omitempty omits the field. A struct is never empty.
 func (f *planField) empty(at unsafe.Pointer) bool {
 	switch f.kind {
 	case reflect.String:
@@ -108,7 +108,7 @@ func appendText(dst []byte, s string) []byte {
 	if !verbatim(s) {
 		b, err := stdjson.Marshal(s)
 		if err != nil {
-			panic(err) // a string always has a form
+			panic(err) // every string can be encoded
 		}
 		return append(dst, b...)
 	}
@@ -117,15 +117,15 @@ func appendText(dst []byte, s string) []byte {
 	return append(dst, '"')
 }
 
-// verbatim says whether a string is written as it is: encoding/json escapes
-// what means something in JSON, HTML or JavaScript.
+// verbatim reports whether s needs no escaping. encoding/json escapes characters that are special
+// in JSON, HTML or JavaScript.
 func verbatim(s string) bool {
 	i, plain := 0, true
 	b := unsafe.Slice(unsafe.StringData(s), len(s))
 	for ; i+8 <= len(b); i += 8 {
 		w := binary.LittleEndian.Uint64(b[i:])
 		html := (zeros(w^'<'*everyByte) | zeros(w^'>'*everyByte) | zeros(w^'&'*everyByte)) & highBits
-		if oddBytes(w)|html != 0 {
+		if specialBytes(w)|html != 0 {
 			break
 		}
 	}
@@ -140,8 +140,8 @@ func verbatim(s string) bool {
 	return plain || utf8.ValidString(s) && !strings.Contains(s, "\u2028") && !strings.Contains(s, "\u2029")
 }
 
-// appendFloat appends a number as encoding/json does: with an exponent only
-// where it is very large or very small.
+// appendFloat appends a number as encoding/json does, with an exponent only if the number is very
+// large or very small.
 func appendFloat(dst []byte, v float64, size int) ([]byte, bool) {
 	if math.IsInf(v, 0) || math.IsNaN(v) {
 		return dst, false
@@ -153,7 +153,7 @@ func appendFloat(dst []byte, v float64, size int) ([]byte, bool) {
 	}
 	dst = strconv.AppendFloat(dst, v, form, -1, size)
 	if n := len(dst); form == 'e' && n >= 4 && dst[n-4] == 'e' && dst[n-2] == '0' {
-		dst[n-2] = dst[n-1] // one digit of exponent where one will do
+		dst[n-2] = dst[n-1] // drop the exponent's leading zero
 		dst = dst[:n-1]
 	}
 	return dst, true

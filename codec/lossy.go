@@ -54,7 +54,7 @@ func (g guarded[T]) Decode(src []byte) (v T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &DecodeError{Format: g.Format().ID, Offset: len(src), Err: fmt.Errorf(
-				"an unmarshaler in %T panicked, as one does that is promoted from a nil pointer: %v; read the old state with a type that embeds the value instead of a pointer", v, p)}
+				"an unmarshaler in %T panicked, which happens if it is promoted from a nil embedded pointer: %v; read the old state with a type that embeds the value instead of a pointer", v, p)}
 		}
 	}()
 	return g.Codec.Decode(src)

@@ -6,7 +6,7 @@ import (
 	"reflect"
 )
 
-// textual serves types that implement encoding.TextMarshaler and, by pointer,
+// textual is the codec of types that implement encoding.TextMarshaler and, by pointer,
 // encoding.TextUnmarshaler.
 type textual[T any] struct {
 	// appends is true if AppendText is used in place of MarshalText.
@@ -36,8 +36,8 @@ func (c textual[T]) Decode(src []byte) (v T, err error) {
 	return v, nil
 }
 
-// binaryForm serves types that implement encoding.BinaryMarshaler and, by
-// pointer, encoding.BinaryUnmarshaler.
+// binaryForm is the codec of types that implement encoding.BinaryMarshaler and, by pointer,
+// encoding.BinaryUnmarshaler.
 type binaryForm[T any] struct {
 	// allocates is true if embedded pointers are allocated before decoding.
 	allocates bool

@@ -8,26 +8,24 @@ import (
 	"github.com/weirstream/weir/internal/schema"
 )
 
-// Migrate returns a codec of New that also reads what a codec of Old has written:
-// it decodes an Old and converts it. It is for changes of a type that no rule
-// covers, see Resolve: a field that is split, another unit, another meaning. For
-// keyed state state.Migrate does the same, and leaves values in their faster
-// default form.
+// Migrate returns a codec of New that also reads values written by a codec of Old: it decodes an
+// Old and calls convert. Use it for changes that the rules of Resolve do not cover, such as a split
+// field, a new unit or a new meaning. For keyed state, state.Migrate does the same and keeps values
+// in their faster default encoding.
 //
-// A nil codec stands for the default of its type (For). What was written in the
-// format of to is read as it is. What was written in that of from is
-// converted; from may be a Migrate in turn, so that a state may skip
-// versions:
+// A nil codec means the default codec of its type (For). Values stored in the format of to are read
+// unchanged, and values stored in the format of from are converted. from may itself be a result of
+// Migrate, so that a restore can skip versions:
 //
 //	v2, err := codec.Migrate(nil, nil, func(v1 AccountV1) (AccountV2, error) { … })
 //	v3, err := codec.Migrate(nil, v2, func(v2 AccountV2) (Account, error) { … })
 //
-// The names of Go types do not count, and other formats are resolved by to if
-// that is clearly nearest, or refused. Codecs whose formats cannot be told apart are
-// refused: rename a field, or give the new codec a Format of another Version.
+// The names of Go types are ignored. Any other stored format is resolved by to if to is clearly the
+// closest match, and is otherwise rejected. Migrate returns an error if the formats of to and from
+// are indistinguishable: rename a field, or give the new codec a Format with another Version.
 //
-// convert must depend on its argument alone; its error fails the restore. A key
-// cannot be migrated: it decides where its state lies.
+// convert must depend only on its argument. If it returns an error, the restore fails. Keys cannot
+// be migrated, because a key's encoding determines its key group.
 func Migrate[Old, New any](to Codec[New], from Codec[Old], convert func(Old) (New, error)) (Codec[New], error) {
 	if convert == nil {
 		return nil, fmt.Errorf("migrate: the function is nil")
@@ -44,7 +42,7 @@ func Migrate[Old, New any](to Codec[New], from Codec[Old], convert func(Old) (Ne
 		}
 	}
 	if slices.ContainsFunc(differences(from, to.Format()), (*schema.Difference).IsEmpty) {
-		return nil, fmt.Errorf("migrate: old and new values are both stored as %s, so nothing tells which a snapshot holds: rename a field, or give the new codec a Format of another Version", to.Format().Describe())
+		return nil, fmt.Errorf("migrate: old and new values are both stored as %s, so a restore cannot distinguish them: rename a field, or give the new codec a Format with another Version", to.Format().Describe())
 	}
 	return migrating[Old, New]{to, from, convert}, nil
 }
@@ -55,7 +53,7 @@ type migrating[Old, New any] struct {
 	convert func(Old) (New, error)
 }
 
-// differences compares a format with those that a codec reads, newest first.
+// differences compares a stored format with each format that c reads, newest first.
 func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 	if m, ok := c.(interface {
 		Differences(Format) []*schema.Difference
@@ -68,14 +66,15 @@ func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 	if c.Format() == stored {
 		return []*schema.Difference{{}}
 	}
-	from, to, err := trees(stored, c.Format(), reflect.TypeFor[T]())
+	from, to, err := parseSchemas(stored, c.Format(), reflect.TypeFor[T]())
 	if err != nil {
 		return []*schema.Difference{nil}
 	}
 	return []*schema.Difference{schema.Differ(from, to)}
 }
 
-// Differences is for package state, too, whose migrations may go on from these.
+// Differences implements differences for a migrating codec. It is exported for package state, whose
+// migrations can build on this codec.
 func (m migrating[Old, New]) Differences(stored Format) []*schema.Difference {
 	return append(differences(m.Codec, stored), differences(m.from, stored)...)
 }
@@ -101,17 +100,17 @@ func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
 		if oldErr != nil {
 			return nil, fmt.Errorf("%w; nor can it be migrated: %w", err, oldErr)
 		}
-		return m.reading(old), nil
+		return m.convertingFrom(old), nil
 	}
 	old, err := Resolve(m.from, stored)
 	if err != nil {
 		return nil, err
 	}
-	return m.reading(old), nil
+	return m.convertingFrom(old), nil
 }
 
-func (m migrating[Old, New]) reading(old Codec[Old]) Codec[New] {
-	return reading[New]{m.Codec, func(src []byte) (v New, err error) {
+func (m migrating[Old, New]) convertingFrom(old Codec[Old]) Codec[New] {
+	return withDecoder[New]{m.Codec, func(src []byte) (v New, err error) {
 		was, err := old.Decode(src)
 		if err != nil {
 			return v, err

@@ -7,31 +7,30 @@ import (
 	"github.com/weirstream/weir/internal/schema"
 )
 
-// Resolver is a codec that reads, by rules of its own, what older versions of it
-// have written.
+// Resolver is a codec with its own rules for reading values that older versions of the codec have
+// written.
 type Resolver[T any] interface {
 	Codec[T]
-	// Resolve returns a codec that decodes stored and encodes as before. Its
-	// errors wrap ErrIncompatible.
+	// Resolve returns a codec that decodes the stored format and encodes in the receiver's format.
+	// Its errors wrap ErrIncompatible.
 	Resolve(stored Format) (Codec[T], error)
 }
 
-// Resolve returns a codec that decodes what is stored in the given format:
-// c itself if that is its format, else what c, being a Resolver, makes of it.
-// Of other codecs it reads what those of this package have written for an older
-// form of the type:
+// Resolve returns a codec that decodes values of the stored format and encodes in the format of c.
+// If the formats are equal, it returns c. If c is a Resolver, it returns the result of c.Resolve.
+// Otherwise it reads values that the codecs of this package wrote for an older version of the type,
+// by these rules:
 //
-//   - integers and floats may become wider, as long as every value is kept;
-//   - structs may gain fields (zero, or the default in the tag), lose, reorder
-//     and rename them: the tag avro:"new,alias=old" names the old one. A struct
-//     that keeps none of its fields is refused;
-//   - a value may become a pointer to one;
-//   - strings and []byte may take each other's place;
-//   - what was stored as JSON is read as JSON;
-//   - what Lossy has written is read by the codec of For, with the lost fields zero.
+//   - Integers and floats may be widened, as long as every value is preserved.
+//   - Struct fields may be added, removed, reordered and renamed. A new field is zero, or has the
+//     default in its tag. The tag avro:"new,alias=old" gives the old name of a renamed field. A
+//     struct that keeps none of its fields is rejected.
+//   - A value may become a pointer to that value.
+//   - string and []byte are interchangeable.
+//   - Values that were stored as JSON are read as JSON.
+//   - The codec of For reads values that Lossy has written, with the lost fields zero.
 //
-// Values that the codec returned encodes are in the format of c. The error
-// wraps ErrIncompatible, and names both formats and the fields that differ.
+// The error wraps ErrIncompatible, and names both formats and the fields that differ.
 func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	wanted := c.Format()
 	if stored == wanted {
@@ -45,12 +44,12 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 		if err != nil {
 			return nil, err
 		}
-		return reading[T]{c, old.Decode}, nil
+		return withDecoder[T]{c, old.Decode}, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
-		return reading[T]{c, JSON[T]().Decode}, nil
+		return withDecoder[T]{c, JSON[T]().Decode}, nil
 	}
-	from, to, err := trees(stored, wanted, reflect.TypeFor[T]())
+	from, to, err := parseSchemas(stored, wanted, reflect.TypeFor[T]())
 	if err != nil {
 		return nil, incompatible(stored, wanted, err)
 	}
@@ -64,7 +63,7 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	case conv.Same:
 		return c, nil
 	}
-	return reading[T]{c, func(src []byte) (v T, err error) {
+	return withDecoder[T]{c, func(src []byte) (v T, err error) {
 		b, err := conv.Append(nil, src)
 		if err != nil {
 			return v, &DecodeError{Format: stored.ID, Offset: len(src), Err: err}
@@ -73,8 +72,8 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	}}, nil
 }
 
-// trees reads the forms off a stored format and off that of the codec of t.
-func trees(stored, wanted Format, t reflect.Type) (from, to *schema.Schema, err error) {
+// parseSchemas parses the schemas of a stored format and of the wanted format of t.
+func parseSchemas(stored, wanted Format, t reflect.Type) (from, to *schema.Schema, err error) {
 	if from, err = schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err != nil {
 		return nil, nil, err
 	}
@@ -84,13 +83,13 @@ func trees(stored, wanted Format, t reflect.Type) (from, to *schema.Schema, err 
 	return from, to.For(t), nil
 }
 
-// reading encodes as a codec does, and decodes otherwise.
-type reading[T any] struct {
+// withDecoder is a codec whose Decode is replaced.
+type withDecoder[T any] struct {
 	Codec[T]
 	decode func(src []byte) (T, error)
 }
 
-func (r reading[T]) Decode(src []byte) (T, error) { return r.decode(src) }
+func (r withDecoder[T]) Decode(src []byte) (T, error) { return r.decode(src) }
 
 func incompatible(stored, wanted Format, cause error) error {
 	if cause != nil {
@@ -99,11 +98,12 @@ func incompatible(stored, wanted Format, cause error) error {
 	return fmt.Errorf("%w: stored as %s, wanted as %s", ErrIncompatible, stored.Describe(), wanted.Describe())
 }
 
-// Describe says in words what the format is, as a type of Go where it has one.
+// Describe returns a human-readable description of the format, in the syntax of a Go type if
+// possible.
 func (f Format) Describe() string {
 	tree, err := schema.Parse(f.ID, f.Version, f.Schema, f.Size)
 	if err != nil {
-		return f.ID + " with a damaged schema"
+		return f.ID + " with a corrupt schema"
 	}
 	return tree.String()
 }

@@ -6,62 +6,61 @@ import (
 	"unsafe"
 )
 
-// Bool encodes as one byte, 0 or 1.
+// Bool returns a codec that encodes a bool as one byte, 0 or 1.
 func Bool() Codec[bool] { return boolean[bool]{} }
 
-// Int encodes as eight bytes, little endian, as Int64 does.
+// Int returns a codec that encodes an int as eight little-endian bytes, like Int64.
 func Int() Codec[int] { return machineInt[int]{} }
 
-// Int8 encodes as one byte.
+// Int8 returns a codec that encodes an int8 as one byte.
 func Int8() Codec[int8] { return word8[int8]{"int8"} }
 
-// Int16 encodes as two bytes, little endian.
+// Int16 returns a codec that encodes an int16 as two little-endian bytes.
 func Int16() Codec[int16] { return word16[int16]{"int16"} }
 
-// Int32 encodes as four bytes, little endian.
+// Int32 returns a codec that encodes an int32 as four little-endian bytes.
 func Int32() Codec[int32] { return word32[int32]{"int32"} }
 
-// Int64 encodes as eight bytes, little endian.
+// Int64 returns a codec that encodes an int64 as eight little-endian bytes.
 func Int64() Codec[int64] { return word64[int64]{"int64"} }
 
-// Uint encodes as eight bytes, little endian, as Uint64 does.
+// Uint returns a codec that encodes a uint as eight little-endian bytes, like Uint64.
 func Uint() Codec[uint] { return machineUint[uint]{} }
 
-// Uint8 encodes as one byte.
+// Uint8 returns a codec that encodes a uint8 as one byte.
 func Uint8() Codec[uint8] { return word8[uint8]{"uint8"} }
 
-// Uint16 encodes as two bytes, little endian.
+// Uint16 returns a codec that encodes a uint16 as two little-endian bytes.
 func Uint16() Codec[uint16] { return word16[uint16]{"uint16"} }
 
-// Uint32 encodes as four bytes, little endian.
+// Uint32 returns a codec that encodes a uint32 as four little-endian bytes.
 func Uint32() Codec[uint32] { return word32[uint32]{"uint32"} }
 
-// Uint64 encodes as eight bytes, little endian.
+// Uint64 returns a codec that encodes a uint64 as eight little-endian bytes.
 func Uint64() Codec[uint64] { return word64[uint64]{"uint64"} }
 
-// Float32 encodes the IEEE 754 bits as four bytes, little endian. All bits are
-// kept, those of a NaN included.
+// Float32 returns a codec that encodes the IEEE 754 bits as four little-endian bytes. It preserves
+// all bits, even of a NaN.
 func Float32() Codec[float32] { return word32[float32]{"float32"} }
 
-// Float64 encodes the IEEE 754 bits as eight bytes, little endian. All bits
-// are kept, those of a NaN included.
+// Float64 returns a codec that encodes the IEEE 754 bits as eight little-endian bytes. It preserves
+// all bits, even of a NaN.
 func Float64() Codec[float64] { return word64[float64]{"float64"} }
 
-// String encodes the bytes of the string as they are, valid UTF-8 or not. It is
-// a Viewer.
+// String returns a codec that stores the bytes of a string unchanged, even if they are not valid
+// UTF-8. The codec implements Viewer.
 func String() Codec[string] { return text[string]{} }
 
-// Bytes encodes the bytes as they are. A nil slice decodes as an empty one. It
-// is a Viewer.
+// Bytes returns a codec that stores bytes unchanged. A nil slice decodes as empty. The codec
+// implements Viewer.
 func Bytes() Codec[[]byte] { return blob[[]byte]{} }
 
-// The codecs below serve a predeclared type and all types defined by it: T
-// must have the memory form that the name says, which their constructors and
-// For see to.
+// Each codec below handles a predeclared type and all types defined from it. T must have the memory
+// layout of that type, which the constructors and For ensure.
 
 func fixedFormat(id string, size int) Format { return Format{ID: id, Version: 1, Size: size} }
 
-// as reads v as another type of the same memory form.
+// as reinterprets v as another type with the same memory layout.
 func as[To, From any](v From) To { return *(*To)(unsafe.Pointer(&v)) }
 
 type boolean[T any] struct{}
@@ -199,7 +198,7 @@ func (blob[T]) Append(dst []byte, v T) ([]byte, error) { return append(dst, as[[
 
 func (blob[T]) Decode(src []byte) (T, error) { return as[T](append([]byte{}, src...)), nil }
 
-// array serves arrays of bytes.
+// array is the codec of byte arrays.
 type array[T any] struct{}
 
 func (array[T]) size() int {

@@ -9,10 +9,9 @@ import (
 // timeSize is eight bytes of seconds and four of nanoseconds.
 const timeSize = 12
 
-// Time encodes an instant exactly, whatever the year: seconds since the Unix
-// epoch as eight bytes and nanoseconds within the second as four, little
-// endian. A decoded time is in UTC; the location and the reading of the
-// monotonic clock are not kept.
+// Time returns a codec that encodes an instant of any year exactly: eight bytes of seconds since
+// the Unix epoch, then four bytes of nanoseconds, both little-endian. A decoded time is in UTC. The
+// location and the monotonic clock reading are not stored.
 func Time() Codec[time.Time] { return instant{} }
 
 type instant struct{}
@@ -30,7 +29,7 @@ func (instant) Decode(src []byte) (time.Time, error) {
 	}
 	nanos := binary.LittleEndian.Uint32(src[8:])
 	if nanos >= 1e9 {
-		return time.Time{}, &DecodeError{Format: "time", Offset: 8, Err: fmt.Errorf("%d nanoseconds are more than a second", nanos)}
+		return time.Time{}, &DecodeError{Format: "time", Offset: 8, Err: fmt.Errorf("invalid nanoseconds %d: the maximum is 999999999", nanos)}
 	}
 	return time.Unix(int64(binary.LittleEndian.Uint64(src)), int64(nanos)).UTC(), nil
 }

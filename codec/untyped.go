@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Record is a struct as Untyped decodes it: its fields in order. As JSON it is
-// an object.
+// Record is a struct decoded by Untyped, as a list of its fields in order. It marshals to a JSON
+// object.
 type Record []Field
 
 // Field is a field of a Record.
@@ -19,7 +19,7 @@ type Field struct {
 	Value any
 }
 
-// Get returns the value of a field, and false if there is none of that name.
+// Get returns the value of the named field, and reports whether the field exists.
 func (r Record) Get(name string) (any, bool) {
 	for _, f := range r {
 		if f.Name == name {
@@ -53,9 +53,8 @@ func (r Record) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// JSONValue is a value of Untyped as something that JSON has a form for:
-// numbers that are infinite or not a number become text, complex numbers a
-// pair, durations text.
+// JSONValue converts a value decoded by Untyped into a value that encoding/json can marshal.
+// Infinities, NaN and durations become strings, and complex numbers become pairs.
 func JSONValue(v any) any {
 	switch v := v.(type) {
 	case float32:
@@ -92,11 +91,10 @@ func floatValue(f float64, as any) any {
 // Decoder decodes a value from exactly src. The value does not alias src.
 type Decoder func(src []byte) (any, error)
 
-// Untyped returns a decoder for what is stored in a format, for programs that
-// do not have the Go type: of bool, numbers, string, []byte and time.Time as
-// themselves, of structs as Record, of arrays and slices as []any, of maps as
-// map[string]any, of JSON as json.RawMessage. ok is false for formats of
-// codecs that are not of this package, and schemas that cannot be read.
+// Untyped returns a decoder for a format, for programs that do not have the Go type. Bools,
+// numbers, strings, []byte and time.Time decode as those types, structs as Record, arrays and
+// slices as []any, maps as map[string]any, and JSON as json.RawMessage. ok is false if the format
+// does not belong to this package or its schema is invalid.
 func Untyped(f Format) (d Decoder, ok bool) {
 	if f.Version != 1 {
 		return nil, false
@@ -111,7 +109,7 @@ func Untyped(f Format) (d Decoder, ok bool) {
 	case "json":
 		return func(src []byte) (any, error) {
 			if !json.Valid(src) {
-				return nil, &DecodeError{Format: "json", Err: fmt.Errorf("it is no JSON")}
+				return nil, &DecodeError{Format: "json", Err: fmt.Errorf("invalid JSON")}
 			}
 			return json.RawMessage(bytes.Clone(src)), nil
 		}, true
@@ -125,8 +123,9 @@ func Untyped(f Format) (d Decoder, ok bool) {
 	return l.decoder(), true
 }
 
-// FixedSize is the number of bytes of every value of a format, as far as that
-// follows from its id and schema; 0 if they vary or it is not known.
+// FixedSize returns the size in bytes of every value of a format, or 0 if the size varies or is
+// unknown. It derives the size from the id and the schema if possible, and otherwise returns
+// f.Size.
 func FixedSize(f Format) int {
 	switch f.ID {
 	case "time":
@@ -180,10 +179,10 @@ func decodeNumber(id string, src []byte) (any, error) {
 		part := func(b []byte) float64 { return math.Float64frombits(binary.LittleEndian.Uint64(b)) }
 		return complex(part(src), part(src[8:])), nil
 	}
-	return nil, fmt.Errorf("no number is of format %q", id)
+	return nil, fmt.Errorf("format %q is not a number format", id)
 }
 
-// numberSize is the number of bytes of a number, 0 if the id is none of one.
+// numberSize returns the size in bytes of a number or bool format, and 0 for any other id.
 func numberSize(id string) int {
 	switch id {
 	case "bool", "int8", "uint8":

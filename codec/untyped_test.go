@@ -122,7 +122,7 @@ func TestUntypedLayouts(t *testing.T) {
 			t.Errorf("%s: size %d, want %d", test.format.ID, n, test.size)
 		}
 		if _, err := d([]byte(test.src + "xyz")); err == nil {
-			t.Errorf("%s: bytes too many are accepted", test.format.ID)
+			t.Errorf("%s: trailing bytes are accepted", test.format.ID)
 		}
 	}
 	for _, id := range []string{"", "weir.kafka.split", "struct{", "struct{int64", "[x]int8", "[-1]int8", "bytesx", "int128", "struct{string}x", strings.Repeat("struct{", 2000)} {
@@ -185,10 +185,10 @@ func TestParseTextOfStructs(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		`{"From":"a"}`:                "1 fields where there are 2",
-		`{"From":"a","too":7}`:        "there is no field To",
-		`{"From":"a","To":7,"To2":1}`: "3 fields where there are 2",
-		`"a"`:                         "no array of parts",
+		`{"From":"a"}`:                "got 1 fields, want 2",
+		`{"From":"a","too":7}`:        "field To is missing",
+		`{"From":"a","To":7,"To2":1}`: "got 3 fields, want 2",
+		`"a"`:                         "not an array of parts",
 	} {
 		if _, err := ParseText(f, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)

@@ -19,14 +19,14 @@ func untypedAvro(schema string) (Decoder, bool) {
 	order.collect(root, 0)
 	return func(src []byte) (v any, err error) {
 		defer func() {
-			// The library sees bytes that nobody has looked at.
+			// The bytes are unvalidated, so the library may panic.
 			if p := recover(); p != nil {
 				v, err = nil, &DecodeError{Format: "avro", Err: fmt.Errorf("panic: %v", p)}
 			}
 		}()
 		rest, err := s.Decode(src, &v)
 		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes too many", len(rest))
+			err = fmt.Errorf("%d trailing bytes", len(rest))
 		}
 		if err != nil {
 			return nil, &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: err}
@@ -49,7 +49,7 @@ func fullName(n *avro.SchemaNode) string {
 	return n.Name
 }
 
-// collect finds the named types, to which others refer.
+// collect indexes the named types, to which other types can refer.
 func (o avroOrder) collect(n *avro.SchemaNode, depth int) {
 	if n == nil || depth > maxLayoutDepth {
 		return
@@ -89,7 +89,7 @@ func (o avroOrder) value(n *avro.SchemaNode, v any) any {
 	return v
 }
 
-// object is a record or a map.
+// object converts the decoded value of a record or a map.
 func (o avroOrder) object(n *avro.SchemaNode, v map[string]any) any {
 	if n.Type == "union" {
 		record, values := branch(n, "record", o), branch(n, "map", o)
@@ -115,7 +115,7 @@ func (o avroOrder) object(n *avro.SchemaNode, v map[string]any) any {
 	return v
 }
 
-// branch finds the branch of a union that is of a type.
+// branch returns the first branch of a union that has the given type, or nil.
 func branch(n *avro.SchemaNode, kind string, o avroOrder) *avro.SchemaNode {
 	for i := range n.Branches {
 		b := &n.Branches[i]

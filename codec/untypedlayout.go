@@ -10,11 +10,11 @@ import (
 	"unicode"
 )
 
-// layout is the form of keys and of values without pointers, read from what a
-// format says of it: "int64", "struct{Sum float64; N int64}", and of keys
-// "struct{int64;string}", "bytes16".
+// layout is the binary layout of a key or of a value without pointers. It is parsed from the
+// format's description, such as "int64" or "struct{Sum float64; N int64}", or for keys
+// "struct{int64;string}" or "bytes16".
 type layout struct {
-	// id of a number, or "string", "struct", "array", "bytes".
+	// id is the id of a number format, or "string", "struct", "array" or "bytes".
 	id     string
 	fields []layoutField
 	elem   *layout
@@ -27,7 +27,7 @@ type layoutField struct {
 	form *layout
 }
 
-// maxLayout bounds the nesting of a layout and the length of its arrays.
+// maxLayoutDepth limits the nesting of a layout, and maxArray the length of its arrays.
 const (
 	maxLayoutDepth = 100
 	maxArray       = 1 << 24
@@ -49,7 +49,7 @@ func parseLayout(f Format) (*layout, error) {
 		err = errLayout
 	}
 	if err == nil && l.id == "string" {
-		err = errLayout // alone it has no length in front
+		err = errLayout // a top-level string has no length prefix
 	}
 	return l, err
 }
@@ -62,7 +62,7 @@ func (p *layoutParser) take(prefix string) bool {
 	return ok
 }
 
-// word takes letters and digits.
+// word consumes letters, digits and underscores.
 func (p *layoutParser) word() string {
 	n := strings.IndexFunc(p.rest, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	if n < 0 {
@@ -107,7 +107,7 @@ func wordLayout(word string) (*layout, error) {
 	return &layout{id: word}, nil
 }
 
-// fields takes those of a struct: with names, or, of keys, without.
+// fields parses the fields of a struct. In the id of a key format they have no names.
 func (p *layoutParser) fields(depth int) (*layout, error) {
 	l := &layout{id: "struct"}
 	for i := 1; !p.take("}"); i++ {
@@ -131,7 +131,7 @@ func (p *layoutParser) fields(depth int) (*layout, error) {
 	return l, nil
 }
 
-// size is the number of encoded bytes, unless they vary.
+// size returns the number of encoded bytes, and whether that number is fixed.
 func (l *layout) size() (n int, fixed bool) {
 	n, fixed = l.parts()
 	return max(n, 1), fixed
@@ -161,10 +161,10 @@ func (l *layout) decoder() Decoder {
 	return func(src []byte) (any, error) {
 		v, rest, err := l.decode(src)
 		if n, fixed := l.parts(); err == nil && n == 0 && fixed && len(rest) == 1 {
-			rest = nil // what has no content is a zero in values
+			rest = nil // a value of size zero is stored as one zero byte
 		}
 		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes too many", len(rest))
+			err = fmt.Errorf("%d trailing bytes", len(rest))
 		}
 		if err != nil {
 			return nil, &DecodeError{Format: l.id, Offset: len(src) - len(rest), Err: err}
@@ -173,7 +173,7 @@ func (l *layout) decoder() Decoder {
 	}
 }
 
-var errShort = errors.New("the bytes end within a value")
+var errShort = errors.New("the value is truncated")
 
 func (l *layout) decode(src []byte) (v any, rest []byte, err error) {
 	switch l.id {
@@ -211,7 +211,7 @@ func (l *layout) decode(src []byte) (v any, rest []byte, err error) {
 
 func (l *layout) decodeArray(src []byte) (any, []byte, error) {
 	if n, fixed := l.elem.parts(); fixed && n == 0 {
-		return []any{}, src, nil // nothing is stored of it
+		return []any{}, src, nil // its elements take no bytes
 	}
 	var all []any
 	for range l.n {

@@ -11,10 +11,10 @@ import (
 	"strconv"
 )
 
-// ParseText encodes a key that a person has written, in the format that a
-// snapshot gives for keys: a string as it is, a number or bool as in Go, bytes in
-// hexadecimal digits, and a struct or array as JSON: [1,"a"], with its parts in
-// order, or {"N":1,"Name":"a"} where the format tells the names.
+// ParseText converts a key from text to its encoding in the key format f of a snapshot. A string is
+// taken literally, a number or bool is written as in Go, and bytes are hexadecimal. A struct or
+// array is JSON: either an array of its parts in order, such as [1,"a"], or, if the format has
+// field names, an object such as {"N":1,"Name":"a"}.
 func ParseText(f Format, text string) ([]byte, error) {
 	if f.ID == "string" && f.Version == 1 {
 		return []byte(text), nil
@@ -38,29 +38,29 @@ func ParseText(f Format, text string) ([]byte, error) {
 	return b, nil
 }
 
-// partsOf are the parts of a struct or array in order: v is an array of them, or
-// an object with the fields of a struct.
+// partsOf returns the parts of a struct or array in order. v is a JSON array of the parts, or an
+// object with the fields of a struct.
 func (l *layout) partsOf(v any) ([]any, error) {
 	if parts, ok := v.([]any); ok {
 		return parts, nil
 	}
 	object, ok := v.(map[string]any)
 	if !ok || l.id != "struct" {
-		return nil, fmt.Errorf("%v is no array of parts", v)
+		return nil, fmt.Errorf("%v is not an array of parts", v)
 	}
 	if len(object) != len(l.fields) {
-		return nil, fmt.Errorf("%d fields where there are %d", len(object), len(l.fields))
+		return nil, fmt.Errorf("got %d fields, want %d", len(object), len(l.fields))
 	}
 	parts := make([]any, len(l.fields))
 	for i, f := range l.fields {
 		if parts[i], ok = object[f.name]; !ok {
-			return nil, fmt.Errorf("there is no field %s", f.name)
+			return nil, fmt.Errorf("field %s is missing", f.name)
 		}
 	}
 	return parts, nil
 }
 
-// encode is the inverse of decode for values as JSON has them, and text.
+// encode is the inverse of decode. v is a decoded JSON value or a string.
 func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 	switch l.id {
 	case "struct", "array":
@@ -76,7 +76,7 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 			forms = append(forms, l.elem)
 		}
 		if len(parts) != len(forms) {
-			return nil, fmt.Errorf("%d parts where there are %d", len(parts), len(forms))
+			return nil, fmt.Errorf("got %d parts, want %d", len(parts), len(forms))
 		}
 		for i := range parts {
 			if dst, err = forms[i].encode(dst, parts[i]); err != nil {
@@ -87,7 +87,7 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 	case "string":
 		s, ok := v.(string)
 		if !ok {
-			return nil, fmt.Errorf("%v is no string", v)
+			return nil, fmt.Errorf("%v is not a string", v)
 		}
 		return append(binary.AppendUvarint(dst, uint64(len(s))), s...), nil
 	}
@@ -95,7 +95,7 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 	if l.id == "bytes" {
 		b, err := hex.DecodeString(text)
 		if err == nil && len(b) != l.n {
-			err = fmt.Errorf("%d bytes where there are %d", len(b), l.n)
+			err = fmt.Errorf("got %d bytes, want %d", len(b), l.n)
 		}
 		return append(dst, b...), err
 	}
@@ -123,7 +123,7 @@ func encodeNumber(dst []byte, id, text string) ([]byte, error) {
 		f, err = strconv.ParseFloat(text, 8*size)
 		word = canonicalFloat(f, size)
 	default:
-		err = errors.New("complex numbers are no keys")
+		err = errors.New("complex numbers cannot be keys")
 	}
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func encodeNumber(dst []byte, id, text string) ([]byte, error) {
 	return append(dst, binary.LittleEndian.AppendUint64(nil, word)[:size]...), nil
 }
 
-// canonicalFloat is the form of keys: all NaN are one, and so are both zeros.
+// canonicalFloat returns the bits of f as a key: all NaNs are equal, and so are both zeros.
 func canonicalFloat(f float64, size int) uint64 {
 	switch {
 	case f == 0:

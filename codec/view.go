@@ -6,7 +6,7 @@ func (text[T]) View() BatchDecoder[T] { return textView[T]{} }
 
 func (blob[T]) View() BatchDecoder[T] { return blobView[T]{} }
 
-// textView decodes strings that lie in what they are decoded from.
+// textView decodes strings that alias the source bytes.
 type textView[T any] struct{ text[T] }
 
 func (textView[T]) Decode(src []byte) (T, error) {
@@ -21,8 +21,8 @@ func (c textView[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
 	return dst, nil
 }
 
-// blobView decodes slices of what they are decoded from. They have no room
-// behind them: who appends to one does not write into the next.
+// blobView decodes slices that alias the source bytes. They have no spare capacity, so appending to
+// a value cannot overwrite the next value.
 type blobView[T any] struct{ blob[T] }
 
 func (blobView[T]) Decode(src []byte) (T, error) {

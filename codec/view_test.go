@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestValuesOfAViewLieInTheirSource(t *testing.T) {
+func TestViewValuesAliasTheirSource(t *testing.T) {
 	src := []byte("abcdef")
 	srcs := [][]byte{src[:2], src[2:2], src[2:4], nil}
 	texts, err := String().(Viewer[string]).View().DecodeBatch([]string{"before"}, srcs)

@@ -17,20 +17,19 @@ import (
 
 const formatID = "protobuf"
 
-// For returns the codec of the messages that have the type of example, whose content is
-// ignored:
+// For returns the codec of the messages that have the type of example, whose content is ignored:
 //
 //	protobuf.For(&shoppb.Order{})
 //
-// Within one build of a program, equal messages give equal bytes. Protobuf does not
-// promise that across builds, so do not use the codec for keys. Append refuses a nil
-// message. Decode keeps unknown fields, and reads no bytes as an empty message. The bytes
-// do not name their type, so Decode cannot always detect a message of another one.
+// Within one build of a program, equal messages give equal bytes. Protobuf does not promise that
+// across builds, so do not use the codec for keys. Append rejects a nil message. Decode keeps
+// unknown fields, and reads empty input as an empty message. The bytes do not name their type, so
+// Decode cannot always detect a message of another type.
 //
-// The codec is a codec.Resolver. State is restored after fields were added, removed,
-// renamed, made repeated or widened (int32 to int64). It is refused if the full name of
-// the message has changed, if a field number has a type that could lose a value, or if
-// two stored fields newly share a oneof.
+// The codec is a codec.Resolver. State can be restored after fields were added, removed, renamed,
+// made repeated or widened (int32 to int64). The restore fails if the full name of the message has
+// changed, if a field number has a type that could lose a value, or if two stored fields newly
+// share a oneof.
 //
 // For panics if example is a nil interface.
 func For[M proto.Message](example M) codec.Codec[M] {
@@ -84,7 +83,7 @@ func (c *messageCodec[M]) Resolve(stored codec.Format) (codec.Codec[M], error) {
 	}
 	var shape protoshape.Shape
 	if err := json.Unmarshal([]byte(stored.Schema), &shape); err != nil {
-		return nil, fmt.Errorf("%w: the stored Protobuf schema is damaged: %w", codec.ErrIncompatible, err)
+		return nil, fmt.Errorf("%w: the stored Protobuf schema is corrupt: %w", codec.ErrIncompatible, err)
 	}
 	if err := shape.ReadableAs(c.descriptor); err != nil {
 		return nil, fmt.Errorf("%w: %w", codec.ErrIncompatible, err)
