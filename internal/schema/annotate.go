@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// For adds to a form what the Go type knows beyond it: other names of fields, by
-// its avro tags, which fields are promoted out of embedded structs, and the
-// ranges of integers. The form must be that of t.
+// For annotates s with information that only the Go type has: field aliases from avro tags, fields
+// promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
+// modifies s and returns it.
 func (s *Schema) For(t reflect.Type) *Schema {
 	a := &annotator{avro: s.avro, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
@@ -55,8 +55,8 @@ func (a *annotator) node(n *Node, t reflect.Type) {
 	}
 }
 
-// record annotates the fields of a record that are those of t, a struct within
-// outer ones whose fields are promoted.
+// record annotates the fields of n that belong to the struct t. outer names the embedded structs
+// through which the fields of t are promoted.
 func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 	for i := range t.NumField() {
 		f := t.Field(i)

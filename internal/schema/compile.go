@@ -7,23 +7,24 @@ import (
 	"strings"
 )
 
-// Conversion turns stored values into another form. It may be used by several
-// goroutines.
+// Conversion converts values from a stored schema to a wanted schema. It is safe for concurrent
+// use.
 type Conversion struct {
-	// Same tells that nothing is to be done: the bytes are the same in both forms.
+	// Same is true if both schemas encode values identically, so no conversion is needed.
 	Same bool
-	// Notes say what happens to fields, in words: which are dropped, which are new.
+	// Notes are human-readable messages about the fields that are dropped or new.
 	Notes      []string
 	difference Difference
 	step       step
-	padded     bool // the stored form has no content, and one byte
-	pad        bool // so has the wanted one
+	padded     bool // stored values have size zero and are written as one byte
+	pad        bool // the same is true of wanted values
 }
 
-// step converts the value at the front of src, and returns what follows it.
+// step converts the value at the front of src, appends it to dst, and returns the rest of src.
 type step func(dst, src []byte) (out, rest []byte, err error)
 
-// Append appends the value that src is exactly, in the wanted form.
+// Append converts the stored value that fills all of src and appends it to dst. On an error it
+// returns dst unchanged.
 func (c *Conversion) Append(dst, src []byte) ([]byte, error) {
 	if c.Same {
 		return append(dst, src...), nil
@@ -48,13 +49,13 @@ func (c *Conversion) Append(dst, src []byte) ([]byte, error) {
 	return out, nil
 }
 
-// Mismatch says why a form cannot be read as another.
+// Mismatch is the error for a stored schema that cannot be converted to the wanted schema.
 type Mismatch struct {
-	// Fields are the differences, one per place, in words.
+	// Fields has one human-readable message for each incompatible field.
 	Fields []string
 }
 
-// Error lists the differences.
+// Error lists the first five differences and counts the rest.
 func (m *Mismatch) Error() string {
 	const most = 5
 	if more := len(m.Fields) - most; more > 0 {
@@ -63,10 +64,9 @@ func (m *Mismatch) Error() string {
 	return strings.Join(m.Fields, "; ")
 }
 
-// Convert returns the conversion of what is stored into what is wanted. fresh is
-// the encoding of a value from which fields that are not stored are taken, if
-// the wanted form is one of package fixed; nil stands for zero. The error is a
-// *Mismatch.
+// Convert returns the conversion from the stored schema to the wanted schema. If wanted uses the
+// encoding of package fixed, fresh may be an encoded value that supplies the fields that are not
+// stored; nil means zero. The error is a *Mismatch.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
 	c := &compiler{from: stored.avro, to: wanted.avro, records: map[pair]*compiled{}}
@@ -78,24 +78,24 @@ func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	conv.Notes, conv.difference = c.notes, c.Difference
 	conv.padded = !stored.avro && sized(w) && fixedSize(w) == 0
 	conv.pad = !wanted.avro && sized(r) && fixedSize(r) == 0
-	conv.Same = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && whole(w) && whole(r))
+	conv.Same = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && isByteString(w) && isByteString(r))
 	return conv, nil
 }
 
-// sized forms of package fixed have the same number of bytes always.
+// sized reports whether all values of n have the same size in the encoding of package fixed.
 func sized(n *Node) bool {
 	return n.Kind != String && n.Kind != Bytes && (n.Kind != Opaque || n.Size > 0)
 }
 
-// whole values of their own have no length in front.
-func whole(n *Node) bool { return n.Kind == String || n.Kind == Bytes }
+// isByteString reports whether n is a string or bytes. Outside Avro these have no length prefix.
+func isByteString(n *Node) bool { return n.Kind == String || n.Kind == Bytes }
 
 type pair struct{ stored, wanted *Node }
 
 type compiled struct{ step step }
 
 type compiler struct {
-	from, to bool // Avro
+	from, to bool // true if the stored or the wanted encoding is Avro
 	records  map[pair]*compiled
 	mismatch []string
 	notes    []string
@@ -103,12 +103,12 @@ type compiler struct {
 }
 
 var (
-	errSize  = errors.New("it is cut off or too long")
+	errSize  = errors.New("the value is truncated or too long")
 	errRange = errors.New("a number is out of the range of its new type")
 )
 
-// name is how a place within a value is called.
-func name(path string) string {
+// describePath returns the subject of a message about the field at path.
+func describePath(path string) string {
 	if path == "" {
 		return "it"
 	}
@@ -116,7 +116,7 @@ func name(path string) string {
 }
 
 func (c *compiler) differ(path string, stored, wanted *Node) step {
-	c.mismatch = append(c.mismatch, fmt.Sprintf("%s is %s in the snapshot and %s now", name(path), stored, wanted))
+	c.mismatch = append(c.mismatch, fmt.Sprintf("%s is %s in the snapshot and %s now", describePath(path), stored, wanted))
 	return nil
 }
 
@@ -127,7 +127,7 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 	case w.ID != r.ID:
 		return c.differ(path, w, r)
 	case w.Kind == r.Kind && isFloat(w.Kind):
-		return c.raw(w) // with all bits of a NaN
+		return c.raw(w) // preserves all bits of a NaN
 	case isNumber(w.Kind) && isNumber(r.Kind):
 		return c.number(w, r, path)
 	case w.Kind == Record && r.Kind == Record:
@@ -136,7 +136,7 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 		return c.sequence(w, r, path, fresh)
 	case w.Kind == Map && r.Kind == Map:
 		return c.mapping(w, r, path)
-	case whole(w) && whole(r):
+	case isByteString(w) && isByteString(r):
 		return c.text()
 	case w.Kind != r.Kind || w.Size != r.Size:
 		return c.differ(path, w, r)
@@ -148,7 +148,7 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 	return c.differ(path, w, r)
 }
 
-// raw copies a value that both forms encode alike.
+// raw copies a value that both schemas encode identically.
 func (c *compiler) raw(n *Node) step {
 	avro := c.from
 	return func(dst, src []byte) ([]byte, []byte, error) {
@@ -191,8 +191,7 @@ func (c *compiler) optional(w, r *Node, path string) step {
 	}
 }
 
-// text converts strings and bytes, which are the same but for the length that
-// Avro puts in front.
+// text converts between strings and bytes, which differ only in Avro's length prefix.
 func (c *compiler) text() step {
 	from, to := c.from, c.to
 	return func(dst, src []byte) ([]byte, []byte, error) {
@@ -221,8 +220,8 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	}
 	sources, dropped := match(w, r)
 	if len(dropped) == len(w.Fields) && len(w.Fields) > 0 && len(r.Fields) > 0 {
-		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field under the name of a stored one (%s): name it, as in `avro:\"%s,alias=%s\"`",
-			name(path), strings.Join(dropped, ", "), r.Fields[0].Name, dropped[0]))
+		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field that matches a stored field (%s): add the stored name as an alias, as in `avro:\"%s,alias=%s\"`",
+			describePath(path), strings.Join(dropped, ", "), r.Fields[0].Name, dropped[0]))
 		return nil
 	}
 	fields := make([]step, len(r.Fields))
@@ -252,8 +251,7 @@ func join(path, field string) string {
 	return path + "." + field
 }
 
-// field is the step that makes one field of a record, of the bytes that its
-// source is.
+// field returns the step that produces one wanted field from the bytes of its source.
 func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path string, fresh []byte) step {
 	at := join(path, f.Name)
 	switch {
@@ -274,18 +272,18 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 	}
 	preset, err := c.preset(f, fresh)
 	if err != nil {
-		c.mismatch = append(c.mismatch, fmt.Sprintf("field %s: its default: %v", at, err))
+		c.mismatch = append(c.mismatch, fmt.Sprintf("field %s: invalid default: %v", at, err))
 		return nil
 	}
 	note := "field " + at + " is new"
-	if d := likely(f.Name, dropped); d != "" {
-		note += fmt.Sprintf("; if it was %s, name that in its tag: `avro:\"%s,alias=%s\"`", d, f.Name, d)
+	if d := likelyOldName(f.Name, dropped); d != "" {
+		note += fmt.Sprintf("; if it was %s, add that alias to its tag: `avro:\"%s,alias=%s\"`", d, f.Name, d)
 	}
 	c.notes, c.changed, c.adds = append(c.notes, note), append(c.changed, at), true
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }
 }
 
-// compose makes the step of a record of those of its fields.
+// compose combines the steps of the fields into the step of a record.
 func (c *compiler) compose(w *Node, fields []step, sources []source) step {
 	avro := c.from
 	return func(dst, src []byte) (_, _ []byte, err error) {
@@ -312,7 +310,7 @@ func (c *compiler) compose(w *Node, fields []step, sources []source) step {
 	}
 }
 
-// within cuts a field of nested records out of an encoded record.
+// within returns the bytes of the nested field at path in an encoded record.
 func within(avro bool, n *Node, src []byte, path []int) (part []byte, err error) {
 	if len(path) == 0 {
 		return src, nil
@@ -330,7 +328,7 @@ func cut(avro bool, n *Node, src []byte) (part, rest []byte, err error) {
 	return src[:len(src)-len(rest)], rest, err
 }
 
-// same tells whether two forms in one encoding have the same bytes for all values.
+// same reports whether two schemas of the same encoding give identical bytes for all values.
 func same(w, r *Node, seen map[pair]bool) bool {
 	if w == r || seen[pair{w, r}] {
 		return true

@@ -2,8 +2,9 @@ package schema
 
 import "strings"
 
-// source is where a field of the wanted record lies in the stored one: at a path
-// of indices, or in its place if whole; nowhere if there is no path.
+// source locates a wanted field in the stored record. path is a sequence of field indexes. If whole
+// is true, the field is an embedded struct that is built from the stored record itself. The zero
+// source means that the field is not stored.
 type source struct {
 	path  []int
 	whole bool
@@ -11,9 +12,8 @@ type source struct {
 
 func (s source) known() bool { return s.whole || len(s.path) > 0 }
 
-// match finds the stored field for each field of the wanted record: by name,
-// else by its other names; then those that embedded structs hold. dropped are
-// the stored fields that none is made of.
+// match finds the stored field for each field of the wanted record: first by name, then by alias,
+// then through embedded structs. dropped lists the stored fields that no wanted field uses.
 func match(stored, wanted *Node) (sources []source, dropped []string) {
 	taken := make([]bool, len(stored.Fields))
 	sources = make([]source, len(wanted.Fields))
@@ -49,8 +49,7 @@ func match(stored, wanted *Node) (sources []source, dropped []string) {
 	return sources, dropped
 }
 
-// nested finds a field that one of the forms has in an embedded struct and the
-// other has not.
+// nested finds a field that is inside an embedded struct in only one of the two schemas.
 func nested(stored *Node, f *Field, taken []bool) source {
 	if f.embedded && f.Type.Kind == Record {
 		inner, _ := match(stored, f.Type)
@@ -87,9 +86,9 @@ func (n *Node) indexOf(name string) int {
 	return -1
 }
 
-// likely is a dropped field whose name differs from that of a new one by its
-// case only: most likely the same, exported by now.
-func likely(name string, dropped []string) string {
+// likelyOldName returns the dropped field whose name differs from name only in case, or "". It is
+// probably the same field, which has since been exported.
+func likelyOldName(name string, dropped []string) string {
 	for _, d := range dropped {
 		if strings.EqualFold(d, name) {
 			return d

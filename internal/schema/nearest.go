@@ -5,21 +5,23 @@ import (
 	"slices"
 )
 
-// Difference is how a wanted form differs from a stored one, apart from the names
-// of types. The zero value is none; nil says that no rule makes the one of the other.
+// Difference describes how a wanted schema differs from a stored schema, ignoring type names. The
+// zero value means no difference. A nil *Difference means that no conversion exists.
 type Difference struct {
-	// changed are the paths of all that is dropped, new, renamed or of another type.
+	// dropped holds the paths of dropped fields. changed holds the paths of all fields that are
+	// dropped, new, renamed or of another type.
 	dropped, changed []string
-	// adds tells that a wanted field is not stored, recoded that the encoding is another.
+	// adds is true if a wanted field is not stored, and recoded if the encodings differ.
 	adds, recoded bool
-	// unrelated tells that they are structs without a field in common, and nothing else.
+	// unrelated is true if both schemas are structs with no field in common. No other field is set
+	// then.
 	unrelated bool
-	// former is true if the wanted form is the one in which earlier releases stored the type.
+	// former is true if the wanted schema is the one in which earlier releases stored the type.
 	former bool
 }
 
-// Former marks d as the difference to the form in which earlier releases stored a
-// type, and returns it. d may be nil.
+// Former marks d as the difference to the schema in which earlier releases stored a type, and
+// returns d. d may be nil.
 func (d *Difference) Former() *Difference {
 	if d != nil {
 		d.former = true
@@ -27,7 +29,8 @@ func (d *Difference) Former() *Difference {
 	return d
 }
 
-// Differ compares two forms.
+// Differ compares two schemas. It returns nil if no conversion exists, unless both are structs with
+// no field in common.
 func Differ(stored, wanted *Schema) *Difference {
 	conv, err := Convert(stored, wanted, nil)
 	if err != nil {
@@ -45,30 +48,31 @@ func Differ(stored, wanted *Schema) *Difference {
 	return &conv.difference
 }
 
-// Dropped returns the number of stored fields that the wanted form lacks.
+// Dropped returns the number of stored fields that the wanted schema lacks.
 func (d *Difference) Dropped() int { return len(d.dropped) }
 
-// IsEmpty tells whether the forms are alike.
+// IsEmpty reports whether the schemas are equivalent. It returns false if d is nil.
 func (d *Difference) IsEmpty() bool { return d != nil && !d.unrelated && len(d.changed) == 0 }
 
-var errAmbiguous = errors.New("it is in the form of none of the types of its migrations, and a guess could skip one or repeat it: " +
-	"if it was stored after a migration take that one out, else give the old type just the stored fields")
+var errAmbiguous = errors.New("the stored schema matches none of the types of its migrations, and a guess could skip or repeat a migration: " +
+	"if it was stored after a migration, remove that migration; otherwise give the old type exactly the stored fields")
 
-var errJSON = errors.New("JSON does not tell which type has stored it, and each would read it: " +
-	"if it was stored after a migration take that one out, else give the migration codec.JSON of the old type")
+var errJSON = errors.New("JSON does not record which type stored it, and every type could read it: " +
+	"if it was stored after a migration, remove that migration; otherwise give the migration codec.JSON of the old type")
 
-// Nearest tells of the differences to the versions of a type, newest first, which
-// one has stored a value in the format storedID: 0 if none can read it.
+// Nearest returns the index of the version of a type that stored a value with the format id
+// storedID. versions holds the difference from the stored schema to each version, newest first.
+// Nearest returns 0 if no version can read the value, and an error if the choice is ambiguous.
 //
-// A wrong guess would skip a migration or repeat it. So an old version must have just
-// the stored fields, and the newest, which goes on changing, must be clearly nearer
-// than each of them.
+// A wrong guess would skip or repeat a migration. So an old version must have exactly the stored
+// fields, and the newest version, which keeps evolving, must be clearly nearer than every old
+// version.
 func Nearest(storedID string, versions []*Difference) (int, error) {
 	if i := slices.IndexFunc(versions, func(d *Difference) bool { return d.IsEmpty() && !d.former }); i >= 0 {
 		return i, nil
 	}
-	// Earlier releases refused migrations between types that they stored alike. So of
-	// several versions with the same former form, only the oldest can have stored it.
+	// Earlier releases rejected migrations between types that they stored identically. So of
+	// several versions with the same former schema, only the oldest can have stored the value.
 	for i, d := range slices.Backward(versions) {
 		if d.IsEmpty() {
 			return i, nil
@@ -85,7 +89,7 @@ func Nearest(storedID string, versions []*Difference) (int, error) {
 		nearest := i == 0 || !d.adds && len(d.dropped) == 0
 		for j, other := range versions {
 			if i != j && (other == nil || !other.unrelated) {
-				// Only another encoding accounts for other types in an old version.
+				// An old version may have other field types only if the encoding differs.
 				nearest = nearest && (i == 0 || d.recoded) && d.nearer(other, i < j)
 			}
 		}
@@ -97,9 +101,9 @@ func Nearest(storedID string, versions []*Difference) (int, error) {
 	return 0, err
 }
 
-// nearer compares two versions. One that drops what the other may keep is never nearer. A
-// stored field that only the newer one has speaks for that, unless all of the older
-// one's are there, too.
+// nearer reports whether d is nearer to the stored schema than other. A version that drops a field
+// that the other may keep is never nearer. A stored field that only the newer version has favors
+// that version, unless all fields of the older version are stored too.
 func (d *Difference) nearer(other *Difference, newer bool) bool {
 	if other == nil {
 		return len(d.dropped) == 0
@@ -108,7 +112,7 @@ func (d *Difference) nearer(other *Difference, newer bool) bool {
 		newer && other.adds && isProperSubset(d.dropped, other.dropped)
 }
 
-// isProperSubset tells whether x is a proper subset of y.
+// isProperSubset reports whether x is a proper subset of y.
 func isProperSubset(x, y []string) bool { return hasAll(y, x) && !hasAll(x, y) }
 
 func hasAll(set, of []string) bool {

@@ -10,7 +10,7 @@ import (
 func isNumber(k Kind) bool { return k >= Int8 && k <= Float64 }
 func isFloat(k Kind) bool  { return k == Float32 || k == Float64 }
 
-// candidates are the types of Go that a number may have been: Avro has two for
+// candidates returns the Go types that a stored number may have had. Avro has only two types for
 // all integers.
 func candidates(n *Node) []Kind {
 	switch {
@@ -24,7 +24,8 @@ func candidates(n *Node) []Kind {
 	return []Kind{n.Kind}
 }
 
-// bits are the bits that values of a type need, and whether they may be below zero.
+// bits gives, for each number type, the bits of magnitude that it holds exactly and whether it is
+// signed.
 var bits = map[Kind]struct {
 	size   int
 	signed bool
@@ -34,7 +35,7 @@ var bits = map[Kind]struct {
 	Float32: {24, true}, Float64: {53, true},
 }
 
-// widens tells whether all numbers of a type are numbers of another.
+// widens reports whether to can represent every value of from.
 func widens(from, to Kind) bool {
 	f, t := bits[from], bits[to]
 	if isFloat(from) && !isFloat(to) {
@@ -43,7 +44,7 @@ func widens(from, to Kind) bool {
 	return f.size <= t.size && (!f.signed || t.signed)
 }
 
-// target is the type that a number is to have.
+// target returns the Go type to which a number is converted.
 func target(n *Node) Kind {
 	switch {
 	case n.width != Opaque:
@@ -81,7 +82,7 @@ func (c *compiler) number(w, r *Node, path string) step {
 			return appendNumber(dst, r.Kind, v), rest, nil
 		}
 		if !holds(to, v, big) {
-			return nil, nil, fmt.Errorf("%s: %w: %d", name(path), errRange, v)
+			return nil, nil, fmt.Errorf("%s: %w: %d", describePath(path), errRange, v)
 		}
 		return appendInt(dst, toAvro, r.Kind, v), rest, nil
 	}
@@ -94,7 +95,7 @@ func appendNumber(dst []byte, k Kind, v int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(float64(v)))
 }
 
-// cutFloat returns the bits of a float64, or of a float32 in the lower half.
+// cutFloat reads a float32 or a float64 from src and returns its bits as a float64.
 func cutFloat(k Kind, src []byte) (bits uint64, rest []byte, err error) {
 	if k == Float32 {
 		if len(src) < 4 {
@@ -115,7 +116,7 @@ func appendFloat(dst []byte, k Kind, v uint64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, v)
 }
 
-// holds tells whether a type has a number: v, or what uint64(v) is if big.
+// holds reports whether kind k can represent v, or uint64(v) if big is true.
 func holds(k Kind, v int64, big bool) bool {
 	b := bits[k]
 	switch {
@@ -127,8 +128,8 @@ func holds(k Kind, v int64, big bool) bool {
 	return b.size >= 63 || v < 1<<b.size
 }
 
-// cutInt takes an integer off src. big tells that it is above those of an int64,
-// and v its bits.
+// cutInt reads an integer from src. If big is true, it exceeds the range of int64 and its value is
+// uint64(v).
 func cutInt(avro bool, k Kind, src []byte) (v int64, big bool, rest []byte, err error) {
 	if avro {
 		v, rest, err = cutLong(src)
@@ -174,7 +175,7 @@ func appendInt(dst []byte, avro bool, k Kind, v int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(v))
 }
 
-// appendLong and cutLong are Avro's zigzag numbers.
+// appendLong and cutLong write and read Avro's zigzag varints.
 func appendLong(dst []byte, v int64) []byte { return binary.AppendVarint(dst, v) }
 
 func cutLong(src []byte) (v int64, rest []byte, err error) {
@@ -185,7 +186,7 @@ func cutLong(src []byte) (v int64, rest []byte, err error) {
 	return v, src[n:], nil
 }
 
-// cutBytes takes bytes with their length in front off src.
+// cutBytes reads length-prefixed bytes from src.
 func cutBytes(src []byte) (b, rest []byte, err error) {
 	n, src, err := cutLong(src)
 	if err != nil || n < 0 || n > int64(len(src)) {
@@ -194,7 +195,8 @@ func cutBytes(src []byte) (b, rest []byte, err error) {
 	return src[:n:n], src[n:], nil
 }
 
-// preset is the encoding of a field that is not stored.
+// preset returns the encoded value of a field that is not stored: its default, or else fresh, or
+// else zero.
 func (c *compiler) preset(f *Field, fresh []byte) ([]byte, error) {
 	if f.preset == nil {
 		if fresh != nil {
@@ -226,7 +228,7 @@ func (c *compiler) preset(f *Field, fresh []byte) ([]byte, error) {
 		}
 		return appendInt(nil, c.to, n.Kind, v), err
 	}
-	return nil, fmt.Errorf("there is none for a %s", n)
+	return nil, fmt.Errorf("a field of type %s cannot have a default", n)
 }
 
 // zero appends the zero value.

@@ -6,10 +6,9 @@ import (
 	"strings"
 )
 
-// Parse reads the form off a format: its id, version and schema, and the bytes of
-// a value if their number is fixed. A format that has no tree is an Opaque form,
-// which is compatible with itself alone. The error says that the format is
-// damaged.
+// Parse returns the schema of a codec format, given its id, version, schema text and fixed value
+// size (0 if the size varies). A format of unknown structure gives an Opaque schema, which is
+// compatible only with itself. An error means that the schema text is corrupt.
 func Parse(id string, version int, schema string, size int) (*Schema, error) {
 	if version == 1 {
 		switch id {
@@ -33,7 +32,7 @@ func Parse(id string, version int, schema string, size int) (*Schema, error) {
 	}
 	name := id
 	if strings.Contains(id, "struct{") && schema != "" {
-		name, schema = schema, "" // a key: the same, with the names of its fields
+		name, schema = schema, "" // a key format: the schema repeats the id with field names
 	}
 	if version != 1 {
 		name += " version " + strconv.Itoa(version)
@@ -49,7 +48,7 @@ var scalars = map[string]Kind{
 	"uint8": Uint8, "uint16": Uint16, "uint32": Uint32, "uint64": Uint64, "float32": Float32, "float64": Float64,
 }
 
-// scalar is the form of a type of package fixed that has no parts, nil for others.
+// scalar returns the node of a bool or number type of package fixed, and nil for other names.
 func scalar(name string) *Node {
 	switch name {
 	case "complex64":
@@ -63,7 +62,7 @@ func scalar(name string) *Node {
 	return nil
 }
 
-// ParseFixed reads a form as package fixed describes it.
+// ParseFixed parses a type description of package fixed, such as "struct{A int64}".
 func ParseFixed(text string) (*Schema, error) {
 	n, err := parseFixed(text)
 	return &Schema{Root: n}, err
@@ -87,8 +86,8 @@ type fixedParser struct {
 	err  error
 }
 
-// maxDepth bounds how deep forms may be nested, and maxFixed how many bytes a
-// value of package fixed may have.
+// maxDepth limits the nesting of schemas, and maxFixed the size in bytes of a value of package
+// fixed.
 const (
 	maxDepth = 100
 	maxFixed = 1 << 30
@@ -136,7 +135,7 @@ func (p *fixedParser) array(depth int) *Node {
 	}
 	p.rest = rest
 	if size == 0 {
-		// What the elements are does not matter, and they need have no form.
+		// The element type of an empty array is irrelevant, and may be a type without a schema.
 		if end := strings.IndexAny(p.rest, ";}"); end >= 0 && !strings.HasPrefix(p.rest, "struct{") && !strings.HasPrefix(p.rest, "[") {
 			p.rest = p.rest[end:]
 			return &Node{Kind: Fixed}
@@ -180,8 +179,8 @@ func (p *fixedParser) record(depth int) *Node {
 	return n
 }
 
-// fixedSize is how many bytes a value takes with package fixed; 0 also if they
-// vary.
+// fixedSize returns the size of a value in the encoding of package fixed. It also returns 0 if the
+// size varies.
 func fixedSize(n *Node) int {
 	switch n.Kind {
 	case Bool, Int8, Uint8:
@@ -206,8 +205,8 @@ func fixedSize(n *Node) int {
 	return 0
 }
 
-// Size is how many bytes every value takes where the form alone tells, 0 where
-// they vary or it does not.
+// Size returns the size in bytes of every value, or 0 if the size varies or the schema does not
+// determine it.
 func (s *Schema) Size() int {
 	if s.avro || !sized(s.Root) {
 		return 0
@@ -215,5 +214,5 @@ func (s *Schema) Size() int {
 	return max(fixedSize(s.Root), 1)
 }
 
-// Known tells whether the form has a tree, and not just a name.
+// Known reports whether the structure of the schema is known, that is, its root is not Opaque.
 func (s *Schema) Known() bool { return s.Root.Kind != Opaque }

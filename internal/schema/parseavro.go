@@ -28,7 +28,7 @@ type avroField struct {
 	Default json.RawMessage `json:"default"`
 }
 
-// boxName is the record around a value that is none, and its field.
+// boxName is the name of the record that wraps a non-record value, and of its only field.
 const boxName = "value"
 
 func parseAvro(schema string) (*Schema, error) {
@@ -140,7 +140,7 @@ func (p *avroParser) object(t *avroType, depth int) (n *Node, err error) {
 	return t.logical(n), nil
 }
 
-// logical adds what values mean beyond their kind.
+// logical applies the logical type of t to n.
 func (t *avroType) logical(n *Node) *Node {
 	switch t.Logical {
 	case "":
@@ -178,7 +178,7 @@ func (p *avroParser) record(t *avroType, depth int) (*Node, error) {
 	return n, nil
 }
 
-// presetOf is a default as text, nil for null and what has parts.
+// presetOf returns an Avro default as text, or nil for null, objects and arrays.
 func presetOf(raw json.RawMessage) *string {
 	if len(raw) == 0 || raw[0] == '{' || raw[0] == '[' || string(raw) == "null" {
 		return nil

@@ -1,11 +1,3 @@
-// Package schema is the form of stored values as a tree, read off the format
-// that a snapshot names, and the conversion of bytes from one form to another.
-//
-// Two encodings have such a tree: that of package fixed, for values without
-// pointers, and Avro's. A value that was stored in either can be read as one in
-// the other: structs may gain, lose, reorder and rename fields, numbers may
-// become wider, a value optional. Neither the program that wrote a value nor its
-// Go types are needed.
 package schema
 
 import (
@@ -13,11 +5,11 @@ import (
 	"strings"
 )
 
-// Kind is what a value is.
+// Kind is the type of a Node.
 type Kind uint8
 
-// The kinds. Small and Long are the int and the long of Avro, which hold the
-// smaller types of Go, too.
+// The kinds of nodes. Small and Long are Avro's int and long, which also hold Go's smaller integer
+// types.
 const (
 	Opaque Kind = iota
 	Bool
@@ -35,39 +27,38 @@ const (
 	Float64
 	String
 	Bytes
-	// Fixed is Size bytes, Array Size elements.
+	// Fixed is an array of Size bytes, and Array is an array of Size elements.
 	Fixed
 	Array
 	List
 	Map
 	Record
-	// Optional is an element or none.
+	// Optional is either an Elem or null.
 	Optional
-	// Union is one of several branches, with Avro.
+	// Union is any other Avro union.
 	Union
 	Null
 )
 
-// Node is the form of a value.
+// Node is the schema of a value or of one of its parts.
 type Node struct {
 	Kind Kind
-	// ID tells what an Opaque value is, and of others what they mean beyond their
-	// kind: a logical type of Avro.
+	// ID names the format of an Opaque value. For other kinds it is the Avro logical type, if any.
 	ID string
-	// Size is the length of a Fixed or an Array, and the bytes of an Opaque value,
-	// 0 if they vary.
+	// Size is the length of a Fixed or an Array. For an Opaque value it is the size in bytes, or 0
+	// if the size varies.
 	Size int
 	Elem *Node
-	// Fields of a Record, Branches of a Union.
+	// Fields is set for a Record, and Branches for a Union.
 	Fields   []Field
 	Branches []*Node
 	// width is the Go type of a Small or a Long, Opaque if it is not known.
 	width Kind
-	// length is how many elements a List has if it is an array of Go, else 0.
+	// length is the number of elements of a List that is a Go array, and otherwise 0.
 	length int
-	// nullAt is the index of null in the union that an Optional is.
+	// nullAt is the index of the null branch in the union of an Optional.
 	nullAt int
-	// box marks the record around a value that is none.
+	// box is true for the record that wraps a non-record value.
 	box bool
 }
 
@@ -75,17 +66,17 @@ type Node struct {
 type Field struct {
 	Name string
 	Type *Node
-	// aliases are other names that it may be stored under.
+	// aliases are other names under which the field may be stored.
 	aliases []string
-	// outer are the embedded structs that it is promoted out of.
+	// outer names the embedded structs from which the field is promoted.
 	outer []string
-	// embedded tells that its own fields may be stored in its place.
+	// embedded is true if the field's own fields may be stored directly in the enclosing record.
 	embedded bool
-	// preset is what the field is where it is not stored, in words; nil for zero.
+	// preset is the field's default as text, used if the field is not stored. nil means zero.
 	preset *string
 }
 
-// Schema is the form of values in one of the two encodings.
+// Schema describes values in either Avro or the encoding of package fixed.
 type Schema struct {
 	Root *Node
 	avro bool
@@ -97,10 +88,10 @@ var kindNames = map[Kind]string{
 	Float32: "float32", Float64: "float64", String: "string", Bytes: "[]byte", Null: "null",
 }
 
-// maxText is where the description of a form is cut off, in bytes.
+// maxText is the length in bytes at which String truncates a description.
 const maxText = 240
 
-// String describes the form as a type of Go.
+// String describes the schema in the syntax of a Go type.
 func (s *Schema) String() string {
 	b := &strings.Builder{}
 	s.Root.unboxed().write(b)
@@ -156,8 +147,8 @@ func (n *Node) write(b *strings.Builder) {
 	}
 }
 
-// unboxed is the value within the record that Avro needs around one that is
-// none; the record adds nothing to its encoding.
+// unboxed returns the value inside the record that wraps a non-record value for Avro, or n if n is
+// no such wrapper. The wrapper adds no bytes to the encoding.
 func (n *Node) unboxed() *Node {
 	if n.box {
 		return n.Fields[0].Type

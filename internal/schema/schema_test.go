@@ -130,8 +130,8 @@ func TestConvertRecursiveTypes(t *testing.T) {
 	}
 }
 
-// Numbers of Avro say less of their type than those of package fixed; what does
-// not fit is found in the value.
+// Avro's number types are less specific than those of package fixed, so a number that is out of
+// range is detected in the value.
 func TestNumberOutOfRange(t *testing.T) {
 	type wide struct {
 		N int32
@@ -170,7 +170,7 @@ func TestString(t *testing.T) {
 	}
 }
 
-func TestParseDamaged(t *testing.T) {
+func TestParseCorrupt(t *testing.T) {
 	for _, text := range []string{"", "struct{", "struct{A}", "struct{A int64", "struct{A int64; }", "[", "[-1]int8", "[9]", "[3", "int65", "int64x", "struct{}x",
 		strings.Repeat("[1]", 200) + "bool", "[1000000000][1000000000]int64"} {
 		if _, err := schema.ParseFixed(text); err == nil {
@@ -184,7 +184,7 @@ func TestParseDamaged(t *testing.T) {
 	}
 }
 
-// Damaged bytes are errors, or values.
+// Corrupt bytes give an error or a value, never a panic.
 func FuzzConvert(f *testing.F) {
 	v := first{N: 4}
 	f.Add(encode(f, false, v), false)
@@ -216,7 +216,7 @@ func FuzzConvert(f *testing.F) {
 	})
 }
 
-// FuzzParse: any schema is an error or a form that converts to itself.
+// FuzzParse checks that any text gives an error or a schema that converts to itself.
 func FuzzParse(f *testing.F) {
 	f.Add("struct{A int64; B [3]struct{X float32}}", false)
 	c, err := codec.Avro[widerTree]()

@@ -2,10 +2,10 @@ package schema
 
 import "fmt"
 
-// isSequence tells whether values are elements in a row.
+// isSequence reports whether n is a list or an array.
 func isSequence(n *Node) bool { return n.Kind == List || n.Kind == Array }
 
-// sequence converts lists and arrays. An array of Go is a list with Avro.
+// sequence converts lists and arrays. Avro stores a Go array as a list.
 func (c *compiler) sequence(w, r *Node, path string, fresh []byte) step {
 	if w.Kind == Array && r.Kind == Array && w.Size != r.Size {
 		return c.differ(path, w, r)
@@ -20,7 +20,8 @@ func (c *compiler) sequence(w, r *Node, path string, fresh []byte) step {
 	}
 	from, to := c.from, c.to
 	return func(dst, src []byte) ([]byte, []byte, error) {
-		// The number of elements comes first, and is not known before the last.
+		// Avro writes the count first, but it is known only after the last element, so the elements
+		// are buffered.
 		var all []byte
 		if !to {
 			all = dst
@@ -35,7 +36,7 @@ func (c *compiler) sequence(w, r *Node, path string, fresh []byte) step {
 			return nil, nil, err
 		}
 		if want := max(r.Size, r.length); (r.Kind == Array || r.length > 0) && n != want {
-			return nil, nil, fmt.Errorf("%s: %d elements where an array has %d", name(path), n, want)
+			return nil, nil, fmt.Errorf("%s: got %d elements, but the array has %d", describePath(path), n, want)
 		}
 		if !to {
 			return all, rest, nil
@@ -69,8 +70,7 @@ func (c *compiler) mapping(w, r *Node, path string) step {
 	}
 }
 
-// appendBlock appends elements as Avro does: a block with their number, and the
-// end.
+// appendBlock appends n encoded elements as an Avro block, followed by the end marker.
 func appendBlock(dst []byte, n int, all []byte) []byte {
 	if n > 0 {
 		dst = append(appendLong(dst, int64(n)), all...)
@@ -81,8 +81,8 @@ func appendBlock(dst []byte, n int, all []byte) []byte {
 // maxEmpty bounds the number of elements that take no bytes.
 const maxEmpty = 1 << 16
 
-// each calls fn for the elements of a sequence at the front of src; fn returns
-// what follows the element.
+// each calls fn for each element of the sequence at the front of src. fn returns the bytes after
+// its element.
 func each(avro bool, n *Node, src []byte, fn func(src []byte) ([]byte, error)) (rest []byte, err error) {
 	if !avro {
 		for range n.Size {
@@ -118,7 +118,7 @@ func each(avro bool, n *Node, src []byte, fn func(src []byte) ([]byte, error)) (
 	}
 }
 
-// skip returns what follows the value at the front of src.
+// skip returns the bytes after the value at the front of src.
 func skip(avro bool, n *Node, src []byte) (rest []byte, err error) {
 	if !avro {
 		size := fixedSize(n)
