@@ -14,20 +14,20 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Chain reads the keyed state of a subtask from a data file and the files of
-// changes that complete it, as if it were one file. It may be used from
-// several goroutines.
+// Chain reads the keyed state of a subtask from a full data file and the deltas that follow it, as
+// if they were one file. It is safe for concurrent use.
 type Chain struct {
-	// files are oldest first.
+	// files are ordered oldest first.
 	files []*FileReader
 }
 
-// readAhead bounds how much of files of changes is read together and kept:
-// they are many and small.
+// readAhead is the total number of bytes of deltas that a Chain prefetches and keeps. Deltas are
+// many and small, so one read per file is cheaper than one per key group.
 const readAhead = 32 << 20
 
-// OpenChain opens the files of a subtask, oldest first, of the snapshot in dir;
-// groups are those that will be read.
+// OpenChain opens the data files of one subtask of the snapshot in dir. files must be ordered
+// oldest first, and every file after the first must be a delta. groups are the key groups that the
+// caller will read; they are prefetched from the deltas.
 func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range) (*Chain, error) {
 	c := &Chain{}
 	left := int64(readAhead)
@@ -36,11 +36,11 @@ func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []Fil
 		if err != nil {
 			return nil, err
 		}
-		if i > 0 && !f.changes {
-			return nil, f.wrap(malformed("it holds all state, and is to complete other files"))
+		if i > 0 && !f.isDelta {
+			return nil, f.wrap(malformed("expected a delta, but the file holds full state"))
 		}
 		if i > 0 {
-			if err := f.readTogether(ctx, groups, &left); err != nil {
+			if err := f.prefetch(ctx, groups, &left); err != nil {
 				return nil, f.wrap(err)
 			}
 		}
@@ -49,9 +49,9 @@ func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []Fil
 	return c, nil
 }
 
-// readTogether reads the payloads of the groups at once if they take no more
-// than left.
-func (f *FileReader) readTogether(ctx context.Context, groups keygroup.Range, left *int64) (err error) {
+// prefetch reads the payloads of groups in one request if they need at most *left bytes, and
+// subtracts their size from *left.
+func (f *FileReader) prefetch(ctx context.Context, groups keygroup.Range, left *int64) (err error) {
 	from, to := f.want.Size, int64(0)
 	for _, g := range f.groups {
 		if groups.Contains(g.group) {
@@ -87,16 +87,16 @@ func (c *Chain) Operators() []string {
 	return slices.Compact(ids)
 }
 
-// ReadOperator reads the state of one operator in a key group. An operator that
-// has none there gives a reader at its end.
+// ReadOperator returns the merged state of one operator in key group g: for each key, the entries
+// of the newest file that changed the key. The reader is empty if the operator has no state in g.
 func (c *Chain) ReadOperator(ctx context.Context, g int, operator string) (*GroupReader, error) {
 	r := &GroupReader{Group: g}
 	var newer keyList
 	var sections []mergedSection
 	for i := len(c.files) - 1; i >= 0; i-- {
 		f := c.files[i]
-		if len(c.files) == 1 && !f.changes {
-			return f.readAny(ctx, g, operator)
+		if len(c.files) == 1 && !f.isDelta {
+			return f.readIfPresent(ctx, g, operator)
 		}
 		p, err := f.part(ctx, g, operator)
 		if err == nil {
@@ -114,7 +114,7 @@ func (c *Chain) ReadOperator(ctx context.Context, g int, operator string) (*Grou
 		}
 		newer = newer.with(p.changed)
 	}
-	return nil, fmt.Errorf("snapshot file %s: %w", c.name(), malformed("key group %d, operator %s: no file holds all of it", g, operator))
+	return nil, fmt.Errorf("snapshot file %s: %w", c.name(), malformed("key group %d, operator %s: the files hold only deltas and no full state", g, operator))
 }
 
 func (c *Chain) name() string {
@@ -124,29 +124,29 @@ func (c *Chain) name() string {
 	return c.files[0].name
 }
 
-// readAny is ReadOperator for a key group that the file may not have.
-func (f *FileReader) readAny(ctx context.Context, g int, operator string) (*GroupReader, error) {
+// readIfPresent is like ReadOperator, but returns an empty reader if the file lacks the key group.
+func (f *FileReader) readIfPresent(ctx context.Context, g int, operator string) (*GroupReader, error) {
 	if !slices.ContainsFunc(f.groups, func(x groupIndex) bool { return x.group == g }) {
 		return &GroupReader{Group: g}, nil
 	}
 	return f.ReadOperator(ctx, g, operator)
 }
 
-// chainPart is what a file has of an operator in a key group.
+// chainPart is the state of one operator and key group in one file.
 type chainPart struct {
 	sections []mergedSection
-	// changed are the keys of which older files count no more; whole says that
-	// none does.
+	// changed lists the keys whose entries in older files are obsolete. whole is true if all
+	// entries in older files are obsolete.
 	changed keyList
 	whole   bool
 }
 
 func (f *FileReader) part(ctx context.Context, g int, operator string) (*chainPart, error) {
-	r, err := f.readAny(ctx, g, operator)
+	r, err := f.readIfPresent(ctx, g, operator)
 	if err != nil {
 		return nil, err
 	}
-	p := &chainPart{whole: !f.changes}
+	p := &chainPart{whole: !f.isDelta}
 	for {
 		h, data, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -158,7 +158,7 @@ func (f *FileReader) part(ctx context.Context, g int, operator string) (*chainPa
 		switch h.State.Kind {
 		case ChangedKeys:
 			if p.changed != nil || p.whole {
-				return nil, malformed("the keys that have changed come twice")
+				return nil, malformed("unexpected second list of changed keys")
 			}
 			if p.changed, err = changedKeys(h, data); err != nil {
 				return nil, err
@@ -169,14 +169,15 @@ func (f *FileReader) part(ctx context.Context, g int, operator string) (*chainPa
 			p.sections = append(p.sections, mergedSection{h, data})
 		default:
 			if !p.whole && p.changed == nil {
-				return nil, malformed("state %q stands before the keys that have changed", h.State.Name)
+				return nil, malformed("state %q precedes the list of changed keys", h.State.Name)
 			}
 			p.sections = append(p.sections, mergedSection{h, data})
 		}
 	}
 }
 
-// drop drops what newer files have another form of.
+// drop removes the entries of the keys that newer files have changed. Raw state is kept only in the
+// newest file.
 func (p *chainPart) drop(newer keyList, newest bool) error {
 	kept := p.sections[:0]
 	for _, s := range p.sections {
@@ -197,7 +198,7 @@ func (p *chainPart) drop(newer keyList, newest bool) error {
 	return nil
 }
 
-// drop drops the entries of keys from a section.
+// drop removes the entries of the given keys from the section.
 func (s *mergedSection) drop(keys keyList) error {
 	if len(keys) == 0 {
 		return nil
@@ -231,10 +232,10 @@ func (k hashedKey) compare(o hashedKey) int {
 	return bytes.Compare(k.key, o.key)
 }
 
-// keyList is in order, each key once.
+// keyList is sorted by hash, then by encoded key, and has no duplicates.
 type keyList []hashedKey
 
-// changedKeys takes a section of kind ChangedKeys apart. The list is not nil.
+// changedKeys decodes a section of kind ChangedKeys. On success the list is not nil.
 func changedKeys(h SectionHeader, data []byte) (keyList, error) {
 	if h.Count > len(data)/max(h.KeyFormat.Size, 1) {
 		return nil, malformed("%d changed keys in %d bytes", h.Count, len(data))
@@ -252,12 +253,12 @@ func changedKeys(h SectionHeader, data []byte) (keyList, error) {
 		keys, data = append(keys, k), rest
 	}
 	if len(data) > 0 {
-		return nil, malformed("%d bytes behind the last of %d changed keys", len(data), h.Count)
+		return nil, malformed("%d trailing bytes after the last of %d changed keys", len(data), h.Count)
 	}
 	return keys, nil
 }
 
-// with merges two lists.
+// with returns the union of two lists.
 func (l keyList) with(o keyList) keyList {
 	if len(l) == 0 {
 		return o
@@ -276,5 +277,5 @@ func (l keyList) with(o keyList) keyList {
 	return append(append(out, l...), o...)
 }
 
-// isChange tells whether a kind belongs into files of changes.
-func isChange(kind string) bool { return kind == ChangedKeys || kind == AllKeys }
+// isDeltaKind reports whether sections of this kind may only appear in deltas.
+func isDeltaKind(kind string) bool { return kind == ChangedKeys || kind == AllKeys }

@@ -53,7 +53,7 @@ func rawOf(s string) section {
 	return section{SectionHeader{"op", keyFormat, State{Name: "raw", Kind: RawKind}, 1}, []byte(s)}
 }
 
-// putChain writes a base and files of changes.
+// putChain writes a base file and deltas.
 func putChain(t testing.TB, blobs storage.Blobs, files ...map[int][]section) []File {
 	t.Helper()
 	var out []File
@@ -81,8 +81,7 @@ func putChain(t testing.TB, blobs storage.Blobs, files ...map[int][]section) []F
 
 var anyGroup = keygroup.Range{First: 0, Last: 1 << 15}
 
-// readChain returns what a chain holds of a key group, as "state key=value" and
-// "raw bytes".
+// readChain returns the content of a key group in a chain, as "state key=value" and "raw bytes".
 func readChain(ctx context.Context, blobs storage.Blobs, files []File, group int) ([]string, error) {
 	c, err := OpenChain(ctx, blobs, "", files, anyGroup)
 	if err != nil {
@@ -121,7 +120,7 @@ func readChain(ctx context.Context, blobs storage.Blobs, files []File, group int
 	return out, nil
 }
 
-// sampleChain is a base with three files of changes.
+// sampleChain is a base file with three deltas.
 func sampleChain() []map[int][]section {
 	return []map[int][]section{
 		{1: {valuesOf("x", entries{"a": 1, "b": 2, "c": 3, "d": 4}), valuesOf("y", entries{"a": 5, "e": 6}), rawOf("old")},
@@ -162,7 +161,7 @@ func TestChain(t *testing.T) {
 	if got := c.Operators(); !slices.Equal(got, []string{"op"}) {
 		t.Errorf("operators %v", got)
 	}
-	// The files before all of a group was written anew are not needed for it.
+	// A key group that was rewritten in full does not need the earlier files.
 	if got, err := readChain(t.Context(), blobs, files[2:], 3); err != nil || strings.Join(got, ", ") != wantChain[3] {
 		t.Errorf("the last files: %v, %v", got, err)
 	}
@@ -170,8 +169,8 @@ func TestChain(t *testing.T) {
 	wantErr(t, err, ErrMalformed)
 }
 
-// Files of changes are read together, not a key group at a time.
-func TestChainReadsChangesTogether(t *testing.T) {
+// Deltas are prefetched in one read, not one key group at a time.
+func TestChainPrefetchesDeltas(t *testing.T) {
 	blobs := &counting{Blobs: mem.New()}
 	files := putChain(t, blobs, sampleChain()...)
 	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
@@ -210,9 +209,9 @@ func TestChainRefuses(t *testing.T) {
 	}{
 		"keys out of order": {[]map[int][]section{base, {1: {disorder}}}, "changed key 2 of 2 is out of order"},
 		"a key twice":       {[]map[int][]section{base, {1: {twice}}}, "changed key 2 of 2 is out of order"},
-		"bytes behind":      {[]map[int][]section{base, {1: {long}}}, "1 bytes behind"},
-		"keys come twice":   {[]map[int][]section{base, {1: {keysOf("a"), keysOf("b")}}}, "come twice"},
-		"no keys":           {[]map[int][]section{base, {1: {valuesOf("x", entries{"a": 1})}}}, `state "x" stands before the keys`},
+		"trailing bytes":    {[]map[int][]section{base, {1: {long}}}, "1 trailing bytes"},
+		"keys come twice":   {[]map[int][]section{base, {1: {keysOf("a"), keysOf("b")}}}, "second list of changed keys"},
+		"no keys":           {[]map[int][]section{base, {1: {valuesOf("x", entries{"a": 1})}}}, `state "x" precedes the list of changed keys`},
 		"a short base":      {[]map[int][]section{{1: {shortBase}}, {1: {keysOf("a")}}}, "entry 2 of 2"},
 	} {
 		blobs := mem.New()
@@ -252,7 +251,7 @@ func TestGoldenChain(t *testing.T) {
 	checkChain(t, blobs, files)
 }
 
-// What is read of a chain is each key once, in its newest form.
+// A chain yields each key once, with its newest value.
 func FuzzChain(f *testing.F) {
 	old, keys, changed := valuesOf("x", entries{"a": 1, "b": 2, "c": 3}), keysOf("b", "d"), valuesOf("x", entries{"d": 4})
 	f.Add(old.Count, old.Data, keys.Count, keys.Data, changed.Count, changed.Data)

@@ -16,9 +16,9 @@ const crcLine = "crc32c "
 // crcLineSize is the length of the last line, its newline included.
 const crcLineSize = len(crcLine) + 8 + 1
 
-// EncodeMetadata returns the content of _metadata: m as indented JSON and a
-// last line with the checksum of it. FormatVersion is set to the lowest version
-// that knows all that m holds.
+// EncodeMetadata validates m and returns the content of _metadata: indented JSON, followed by a
+// line with its checksum. The encoded FormatVersion is the lowest version that can represent m. m
+// is not modified.
 func EncodeMetadata(m *Metadata) ([]byte, error) {
 	v := *m
 	v.FormatVersion = m.version()
@@ -33,9 +33,9 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 	return fmt.Appendf(b, "%s%08x\n", crcLine, checksum(b)), nil
 }
 
-// version is 3 where readers of earlier ones would miss files, and 2 where one of
-// version 1 would take a state for an even-split list, or for one that lies under
-// keys.
+// version returns the lowest format version that is safe for m. It is 3 if older readers would miss
+// files, and 2 if a version 1 reader would mistake a state for an even-split list or for per-key
+// state.
 func (m *Metadata) version() int {
 	if slices.ContainsFunc(m.Files, func(f File) bool { return IsShared(f.Name) }) {
 		return 3
@@ -58,9 +58,8 @@ func (m *Metadata) version() int {
 	return 1
 }
 
-// DecodeMetadata checks and decodes the content of _metadata. Its errors wrap
-// ErrNotSnapshot, ErrTruncated, ErrChecksum, ErrNewer or ErrMalformed. Fields
-// that it does not know are skipped.
+// DecodeMetadata validates and decodes the content of _metadata. Its errors wrap ErrNotSnapshot,
+// ErrTruncated, ErrChecksum, ErrNewer or ErrMalformed. Unknown fields are ignored.
 func DecodeMetadata(b []byte) (*Metadata, error) {
 	body, err := checkMetadata(b)
 	if err != nil {
@@ -88,7 +87,7 @@ func DecodeMetadata(b []byte) (*Metadata, error) {
 	return m, nil
 }
 
-// checkMetadata verifies the last line and returns what precedes it.
+// checkMetadata verifies the checksum in the last line and returns the JSON before it.
 func checkMetadata(b []byte) ([]byte, error) {
 	at := max(len(b)-crcLineSize, 0)
 	body, last := b[:at], b[at:]
@@ -103,5 +102,5 @@ func checkMetadata(b []byte) ([]byte, error) {
 	if len(b) > 0 && b[0] != '{' {
 		return nil, fmt.Errorf("%w: it does not begin with \"{\"", ErrNotSnapshot)
 	}
-	return nil, fmt.Errorf("%w or damaged: its last line is not \"%s\" with a checksum", ErrTruncated, crcLine)
+	return nil, fmt.Errorf("%w or corrupt: its last line is not \"%s\" with a checksum", ErrTruncated, crcLine)
 }

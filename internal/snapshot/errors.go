@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// What can be wrong with a stored snapshot. Errors wrap one of these, name the
-// file and say what was found.
+// Errors about the content of a stored snapshot wrap one of these values, and add the file and the
+// details.
 var (
-	// ErrNotSnapshot: the path or file is something else.
+	// ErrNotSnapshot means that the path or file is not part of a snapshot.
 	ErrNotSnapshot = errors.New("not a snapshot")
-	// ErrTruncated: the end is missing.
+	// ErrTruncated means that the end of a file is missing.
 	ErrTruncated = errors.New("truncated")
-	// ErrChecksum: bytes were changed after they were written.
+	// ErrChecksum means that bytes changed after they were written.
 	ErrChecksum = errors.New("checksum mismatch")
-	// ErrMalformed: checksums are right, the content is not.
+	// ErrMalformed means that the checksums match but the content is invalid.
 	ErrMalformed = errors.New("malformed")
-	// ErrNewer: written by a newer version of Weir.
+	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read.
 	ErrNewer = errors.New("written by a newer version")
 )
 
@@ -24,11 +24,11 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// checkVersion refuses what this version cannot read.
+// checkVersion returns an error unless version is between 1 and newest.
 func checkVersion(version, newest uint64) error {
 	switch {
 	case version > newest:
-		return fmt.Errorf("%w of Weir: format version %d, this one reads up to %d; upgrade to read it", ErrNewer, version, newest)
+		return fmt.Errorf("%w of Weir: format version %d, but this version reads up to %d; upgrade to read it", ErrNewer, version, newest)
 	case version == 0:
 		return malformed("format version 0")
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// encodeFooter returns footer and trailer.
+// encodeFooter returns the footer of a data file, followed by the trailer.
 func encodeFooter(groups []groupIndex, version uint32) ([]byte, error) {
 	groups = slices.SortedFunc(slices.Values(groups), func(x, y groupIndex) int { return cmp.Compare(x.group, y.group) })
 	var ids []string
@@ -52,16 +52,16 @@ func appendTrailer(footer []byte, version uint32) []byte {
 // footerSize reads the trailer and returns the length of the footer before it.
 func footerSize(trailer []byte, fileSize int64) (int64, error) {
 	if string(trailer[12:]) != trailerMagic {
-		return 0, fmt.Errorf("%w or damaged: it does not end as a data file does", ErrTruncated)
+		return 0, fmt.Errorf("%w or corrupt: the data file has no trailer", ErrTruncated)
 	}
 	n := int64(binary.LittleEndian.Uint32(trailer))
 	if n > fileSize-fileHeaderSize-trailerSize {
-		return 0, fmt.Errorf("%w in the trailer: a footer of %d bytes does not fit", ErrChecksum, n)
+		return 0, fmt.Errorf("%w in the trailer: a footer of %d bytes does not fit in the file", ErrChecksum, n)
 	}
 	return n, nil
 }
 
-// decodeFooter checks and decodes footer and trailer of a file.
+// decodeFooter validates the footer and the trailer in tail and returns the index of key groups.
 func decodeFooter(tail []byte, fileSize int64) ([]groupIndex, error) {
 	footer, trailer := tail[:len(tail)-trailerSize], tail[len(tail)-trailerSize:]
 	if checksum(footer, trailer[:8]) != binary.LittleEndian.Uint32(trailer[8:]) {
@@ -80,7 +80,7 @@ func decodeFooter(tail []byte, fileSize int64) ([]groupIndex, error) {
 		groups = append(groups, p.groupIndex(ids))
 	}
 	if p.err == nil && len(p.src) > 0 {
-		p.fail("bytes are left over")
+		p.fail("unexpected trailing bytes")
 	}
 	if p.err != nil {
 		return nil, fmt.Errorf("footer: %w", p.err)
@@ -93,7 +93,7 @@ func (p *parser) groupIndex(ids []string) groupIndex {
 	for n := p.number(); n > 0 && p.err == nil; n-- {
 		id, offset := p.number(), int64(p.number())
 		if p.err == nil && id >= len(ids) {
-			p.fail(fmt.Sprintf("there is no operator %d", id))
+			p.fail(fmt.Sprintf("operator index %d is out of range", id))
 		}
 		if p.err == nil {
 			g.parts = append(g.parts, part{ids[id], offset})
@@ -102,8 +102,8 @@ func (p *parser) groupIndex(ids []string) groupIndex {
 	return g
 }
 
-// checkTiling makes sure that the payloads, in ascending order of groups, fill
-// the file up to its footer without gap or overlap, and their parts lie inside.
+// checkTiling verifies that the key groups are listed in ascending order, that their payloads fill
+// the file up to the footer without gaps or overlaps, and that every part is inside its payload.
 func checkTiling(groups []groupIndex, end int64) error {
 	for i := 1; i < len(groups); i++ {
 		if groups[i].group <= groups[i-1].group {
@@ -114,7 +114,7 @@ func checkTiling(groups []groupIndex, end int64) error {
 	byOffset := slices.SortedFunc(slices.Values(groups), func(x, y groupIndex) int { return cmp.Compare(x.offset, y.offset) })
 	for _, g := range byOffset {
 		if g.offset != at || g.length < groupHeaderSize+endMarkerSize || g.length > end-at {
-			return malformed("footer: key group %d does not begin where the one before ends", g.group)
+			return malformed("footer: key group %d does not begin where the previous one ends", g.group)
 		}
 		at += g.length
 		last := int64(groupHeaderSize)

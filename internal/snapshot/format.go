@@ -1,6 +1,3 @@
-// Package snapshot is the stored form of snapshots: data files with keyed
-// state, one payload per key group, and _metadata, which describes the whole.
-// docs/format has both to the byte.
 package snapshot
 
 import (
@@ -13,24 +10,24 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Version is the newest version of the formats of data files and payloads. All
-// but files of changes are written as version 1, which earlier releases read.
+// Version is the newest format version of data files and payloads. Only deltas need it: all other
+// files are written as version 1, which earlier releases can read.
 const Version = 2
 
-// MetadataVersion is the newest version of the format of _metadata. What needs
-// no more is written as version 1 or 2, which earlier releases read.
+// MetadataVersion is the newest format version of _metadata. Metadata that needs none of its
+// features is written as version 1 or 2, which earlier releases can read.
 const MetadataVersion = 3
 
-// Compression says how a writer compresses chunks. A chunk that does not
-// shrink is stored as it is, whatever was asked for. The numbers are stored.
+// Compression selects how a writer compresses chunks. A chunk that does not shrink is always stored
+// uncompressed. The values are part of the stored format.
 type Compression uint8
 
 const (
-	// None stores chunks as they are.
+	// None stores chunks uncompressed.
 	None Compression = 0
-	// S2 costs little CPU; for checkpoints.
+	// S2 uses little CPU and suits checkpoints.
 	S2 Compression = 1
-	// Zstd makes the smallest files; for savepoints.
+	// Zstd produces the smallest files and suits savepoints.
 	Zstd Compression = 2
 )
 
@@ -45,18 +42,18 @@ const (
 	chunkHeaderSize = 13
 	endMarkerSize   = 21
 
-	// maxChunk is the largest chunk before compression.
+	// maxChunk is the maximum size of a chunk before compression, in bytes.
 	maxChunk = 1 << 20
-	// fastChunk is what writers cut to where they compress fast or not at
-	// all: it stays in the processor's cache. Zstd gets maxChunk.
+	// fastChunk is the chunk size for S2 and None. It is small enough to stay in the CPU cache.
+	// Zstd uses maxChunk.
 	fastChunk = 64 << 10
-	// endMarker stands where the compression of a chunk would.
+	// endMarker ends a payload. It takes the place of a chunk's compression byte.
 	endMarker = 0xFF
 
 	flagTTL = 1
 
-	// baseVersion is that of files that hold all state of their key groups,
-	// changesVersion of those that complete other files.
+	// baseVersion is the format version of files that hold the full state of their key groups, and
+	// changesVersion is the version of deltas.
 	baseVersion    = 1
 	changesVersion = 2
 )
@@ -71,8 +68,7 @@ func checksum(parts ...[]byte) uint32 {
 	return sum
 }
 
-// SectionHeader says what a section holds: one state of one operator, for one key
-// group.
+// SectionHeader describes a section, which holds one state of one operator for one key group.
 type SectionHeader struct {
 	Operator  string
 	KeyFormat codec.Format
@@ -109,8 +105,8 @@ func appendSectionHeader(dst []byte, operator string, key *codec.Format, st *Sta
 	return binary.AppendUvarint(dst, uint64(size))
 }
 
-// parser takes fields off a byte slice. The first failure sticks, and every
-// later field is zero.
+// parser reads fields from a byte slice. It keeps the first error, after which every field reads as
+// zero.
 type parser struct {
 	src []byte
 	err error
@@ -126,7 +122,7 @@ func (p *parser) fail(what string) {
 func (p *parser) uvarint() uint64 {
 	v, n := binary.Uvarint(p.src)
 	if n <= 0 {
-		p.fail("a number is cut off")
+		p.fail("a number is truncated or too long")
 		return 0
 	}
 	p.src = p.src[n:]
@@ -153,7 +149,7 @@ func (p *parser) byte() byte {
 
 func (p *parser) bytes(n int) []byte {
 	if n > len(p.src) {
-		p.fail(fmt.Sprintf("%d bytes should follow, there are %d", n, len(p.src)))
+		p.fail(fmt.Sprintf("invalid length %d: %d bytes remain", n, len(p.src)))
 		return nil
 	}
 	b := p.src[:n:n]
@@ -167,13 +163,13 @@ func (p *parser) format() codec.Format {
 	return codec.Format{ID: p.string(), Version: p.number(), Schema: p.string(), Size: p.number()}
 }
 
-// section reads a section, header and data.
+// section reads the header and the data of a section.
 func (p *parser) section() (h SectionHeader, data []byte) {
 	h, size := p.header()
 	return h, p.bytes(size)
 }
 
-// header reads what precedes the data of a section, and their size.
+// header reads the header of a section, and returns it with the size of the section's data.
 func (p *parser) header() (h SectionHeader, size int) {
 	h.Operator = p.string()
 	h.KeyFormat = p.format()
@@ -191,8 +187,7 @@ func (p *parser) header() (h SectionHeader, size int) {
 	return h, p.number()
 }
 
-// output collects small writes into large ones and keeps length and checksum
-// of all.
+// output buffers small writes and tracks the total size and checksum.
 type output struct {
 	w    io.Writer
 	buf  []byte
@@ -201,16 +196,16 @@ type output struct {
 	err  error
 }
 
-// flushAt is the number of buffered bytes from which on output writes.
+// flushAt is the number of buffered bytes at which flushIfLarge writes.
 const flushAt = 256 << 10
 
-// add appends to the buffer; grown bytes count as written.
+// add appends p to the buffer and adds its length to size.
 func (o *output) add(p ...byte) {
 	o.buf = append(o.buf, p...)
 	o.size += int64(len(p))
 }
 
-// flush writes what is buffered. After an error everything is dropped.
+// flush writes the buffer. After a write error it discards all data.
 func (o *output) flush() {
 	if o.err == nil && len(o.buf) > 0 {
 		o.sum = crc32.Update(o.sum, castagnoli, o.buf)

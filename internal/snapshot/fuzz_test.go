@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// reseal puts right checksums on a damaged payload, so that fuzzing gets
-// behind them.
+// reseal puts valid checksums on a corrupt payload, so that fuzzing reaches the code after the
+// checksum tests.
 func reseal(payload []byte) {
 	if len(payload) < groupHeaderSize+endMarkerSize {
 		return
@@ -61,7 +61,7 @@ func FuzzReadPayload(f *testing.F) {
 		var buf bytes.Buffer
 		w := NewGroupWriter(&buf, S2, r.Group)
 		for _, s := range sections {
-			if isChange(s.State.Kind) {
+			if isDeltaKind(s.State.Kind) {
 				return // not in a payload that stands alone
 			}
 			check(t, w.Section(s.Operator, s.KeyFormat, s.State, s.Count, s.Data))

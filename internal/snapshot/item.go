@@ -9,9 +9,9 @@ import (
 // errItem is wrapped by the errors of Item.
 var errItem = errors.New("malformed item")
 
-// AppendItem appends an item of a section's data. size is the size of the
-// item's format: above 0 the item is exactly that long and goes in as it is, else
-// its length goes in front, as a uvarint.
+// AppendItem appends one item, such as a key or a value, to the data of a section. size is the Size
+// of the item's format. If it is positive, item must have exactly that length and is appended
+// unchanged. Otherwise item is prefixed with its length as a uvarint.
 func AppendItem(dst []byte, size int, item []byte) []byte {
 	if size <= 0 {
 		dst = binary.AppendUvarint(dst, uint64(len(item)))
@@ -19,14 +19,14 @@ func AppendItem(dst []byte, size int, item []byte) []byte {
 	return append(dst, item...)
 }
 
-// Item takes the next item off src, as AppendItem put it there. item and rest
-// are parts of src.
+// Item reads the first item of src, as written by AppendItem with the same size. item and rest
+// alias src.
 func Item(src []byte, size int) (item, rest []byte, err error) {
 	n := uint64(size)
 	if size <= 0 {
 		length, k := binary.Uvarint(src)
 		if k <= 0 {
-			return nil, nil, fmt.Errorf("%w: its length is cut off or too large", errItem)
+			return nil, nil, fmt.Errorf("%w: its length is truncated or too large", errItem)
 		}
 		n, src = length, src[k:]
 	}

@@ -17,28 +17,28 @@ const (
 	savepointPrefix  = "savepoint-"
 )
 
-// CheckpointDir returns the directory of a job's checkpoint, below the
-// checkpoint directory of the job's options.
+// CheckpointDir returns the directory of checkpoint id of a job, relative to the configured
+// checkpoint directory.
 func CheckpointDir(job string, id int64) string {
 	return path.Join(job, checkpointPrefix+strconv.FormatInt(id, 10))
 }
 
-// SavepointDir returns the directory of a job's savepoint, below the target
-// directory of the savepoint.
+// SavepointDir returns the directory of savepoint id of a job, relative to the savepoint's target
+// directory.
 func SavepointDir(job string, id int64) string {
 	return savepointPrefix + job + "-" + strconv.FormatInt(id, 10)
 }
 
-// Name returns the name of the data file of one subtask of a stage, in the
-// directory of a snapshot. It holds the attempt, so that a process that lost
-// its claim cannot overwrite the files of the one that has it. Characters of
-// stage that do not belong into file names are replaced.
+// Name returns the name of a subtask's data file within a snapshot directory. The name includes the
+// attempt, so that a fenced attempt cannot overwrite the files of the current attempt. Characters
+// of stage that are unsafe in file names are replaced.
 func Name(stage string, subtask int, attempt int64) string {
 	return fmt.Sprintf("%s-%d-a%d", fileName(stage), subtask, attempt)
 }
 
-// fileName replaces what is not a letter, digit, dash or dot. The checksum
-// keeps apart what the replacement makes equal.
+// fileName replaces every character other than an ASCII letter, digit or dash, and truncates long
+// names. If the name changes or is empty, it appends a checksum, which keeps different inputs
+// distinct.
 func fileName(s string) string {
 	clean := strings.Map(func(r rune) rune {
 		if r < 128 && (r == '-' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z') {
@@ -53,15 +53,15 @@ func fileName(s string) string {
 	return fmt.Sprintf("%s_%08x", clean[:min(len(clean), longest)], checksum([]byte(s)))
 }
 
-// Found is a directory of a job that is, or was to become, a snapshot.
+// Found is a snapshot directory of a job. The snapshot may be incomplete.
 type Found struct {
 	// Dir is relative to the storage.
 	Dir string
 	ID  int64
-	// Kind is Checkpoint for a chk- directory, which may hold a final snapshot,
-	// and Savepoint for one that was put into the job's directory.
+	// Kind is Checkpoint for a chk- directory, which may hold a final snapshot, and Savepoint for a
+	// savepoint in the job's directory.
 	Kind Kind
-	// Complete tells whether it has _metadata.
+	// Complete is true if the directory contains _metadata.
 	Complete bool
 }
 
@@ -72,8 +72,8 @@ func List(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error)
 	return slices.DeleteFunc(dirs, func(f Found) bool { return !f.Complete }), err
 }
 
-// Dirs is like List, but returns directories without _metadata, too: what
-// failed or unfinished snapshots left behind. Their ids are used up.
+// Dirs is like List, but also returns the directories without _metadata that failed or unfinished
+// snapshots have left. Their ids must not be reused.
 func Dirs(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error) {
 	var dirs []Found
 	err := blobs.List(ctx, job, func(name string, _ int64) error {
@@ -99,7 +99,7 @@ func Dirs(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error)
 	return dirs, nil
 }
 
-// parseDir recognises the directory of a snapshot.
+// parseDir parses the name of a snapshot directory, and reports whether element is such a name.
 func parseDir(job, element string) (Found, bool) {
 	f := Found{Dir: path.Join(job, element), Kind: Checkpoint}
 	digits, ok := strings.CutPrefix(element, checkpointPrefix)

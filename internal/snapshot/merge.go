@@ -14,7 +14,7 @@ type mergedSection struct {
 	data []byte
 }
 
-// mergeSections adds sections to others, which have no key of a state in
+// mergeSections merges the sections of add into to. For any state, the two must have no key in
 // common.
 func mergeSections(to, add []mergedSection) ([]mergedSection, error) {
 	for _, s := range add {
@@ -34,7 +34,7 @@ func mergeSections(to, add []mergedSection) ([]mergedSection, error) {
 	return to, nil
 }
 
-// merge merges two sections of a state, each in order.
+// merge merges two sorted sections of the same state.
 func merge(a, b mergedSection) (mergedSection, error) {
 	out := mergedSection{a.head, make([]byte, 0, len(a.data)+len(b.data))}
 	x, y := newSectionCursor(a), newSectionCursor(b)
@@ -55,7 +55,7 @@ func merge(a, b mergedSection) (mergedSection, error) {
 	}
 }
 
-// sectionCursor goes through the entries of a section.
+// sectionCursor iterates over the entries of a section.
 type sectionCursor struct {
 	head        SectionHeader
 	key         hashedKey
@@ -71,11 +71,11 @@ func newSectionCursor(s mergedSection) sectionCursor {
 	return c
 }
 
-// advance goes to the next entry, which must come after the one before.
+// advance moves to the next entry and verifies that its key sorts after the previous key.
 func (c *sectionCursor) advance() {
 	if c.n == c.head.Count {
 		if c.done = true; len(c.rest) > 0 {
-			c.err = malformed("%d bytes behind the last of %d entries", len(c.rest), c.head.Count)
+			c.err = malformed("%d trailing bytes after the last of %d entries", len(c.rest), c.head.Count)
 		}
 		return
 	}

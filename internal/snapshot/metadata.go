@@ -2,7 +2,7 @@ package snapshot
 
 import "github.com/weirstream/weir/codec"
 
-// Kind tells checkpoints from savepoints.
+// Kind distinguishes checkpoints, savepoints and final snapshots. The values are stored.
 type Kind string
 
 // The kinds of snapshots.
@@ -14,7 +14,7 @@ const (
 	Final Kind = "final"
 )
 
-// Noun is the kind in a sentence.
+// Noun returns the human-readable name of the kind, for use in messages.
 func (k Kind) Noun() string {
 	if k == Final {
 		return "final snapshot"
@@ -24,16 +24,16 @@ func (k Kind) Noun() string {
 
 // Metadata is the content of _metadata.
 type Metadata struct {
-	// FormatVersion is what EncodeMetadata chose, at most MetadataVersion.
+	// FormatVersion is chosen by EncodeMetadata and is at most MetadataVersion.
 	FormatVersion int    `json:"format_version"`
 	Weir          string `json:"weir"`
 	Job           string `json:"job"`
 	Lineage       string `json:"lineage"`
 	Attempt       int64  `json:"attempt"`
-	// Ledger is the id of the ledger that the attempt is on record in, "" in
-	// snapshots of earlier versions.
+	// Ledger is the id of the ledger that records the attempt. It is empty in snapshots of earlier
+	// releases.
 	Ledger string `json:"ledger,omitempty"`
-	// Home is where a savepoint's job had its checkpoints.
+	// Home is the checkpoint location of the job that wrote a savepoint.
 	Home string `json:"home,omitempty"`
 	ID   int64  `json:"id"`
 	Kind Kind   `json:"kind"`
@@ -41,21 +41,21 @@ type Metadata struct {
 	Triggered int64  `json:"triggered"`
 	Completed int64  `json:"completed"`
 	KeyHash   string `json:"key_hash"`
-	// Deletes names the snapshots that the completion of this one deletes.
+	// Deletes lists the snapshots that are deleted when this snapshot completes.
 	Deletes   []string   `json:"deletes,omitempty"`
 	Operators []Operator `json:"operators"`
 	Files     []File     `json:"files"`
-	// Outside lists byte fields that Store put into a file of their own, and
-	// Load back in their place. It is empty outside of this package.
+	// Outside lists the byte fields that Store moved to a separate file. Load puts them back, so
+	// other packages see an empty list.
 	Outside []Outside `json:"outside,omitempty"`
 }
 
-// Outside is a byte field whose content lies in a file beside _metadata.
+// Outside locates a byte field whose content is stored in a file next to _metadata.
 type Outside struct {
 	// Field is the JSON pointer (RFC 6901) to the field, which is empty.
 	Field string `json:"field"`
 	File  string `json:"file"`
-	// Offset and Size say where in the file.
+	// Offset and Size are the byte range of the content in File.
 	Offset int64 `json:"offset"`
 	Size   int64 `json:"size"`
 	// CRC is the CRC32C of the content.
@@ -64,8 +64,8 @@ type Outside struct {
 
 // File is a data file, written by one subtask.
 type File struct {
-	// Name is relative to the directory of _metadata: that of a file in it, or a
-	// SharedName.
+	// Name is relative to the directory of _metadata. It is either the name of a file in that
+	// directory or a SharedName.
 	Name string `json:"name"`
 	Size int64  `json:"size"`
 	// CRC is the CRC32C of the whole file.
@@ -78,24 +78,24 @@ type Operator struct {
 	Kind           string `json:"kind"`
 	Parallelism    int    `json:"parallelism"`
 	MaxParallelism int    `json:"max_parallelism,omitempty"`
-	// KeyFormat is that of the keys of the keyed states, nil if it has none.
+	// KeyFormat is the format of the operator's keys, or nil if it has no keyed state.
 	KeyFormat *codec.Format `json:"key_format,omitempty"`
 	// States lists the keyed states with their formats.
 	States []State `json:"states,omitempty"`
 	// Subtasks are in order of their index.
 	Subtasks []Subtask `json:"subtasks"`
-	// SplitFormat, EnumeratorFormat and CommittableFormat say how the bytes
-	// below and in the subtasks are encoded.
+	// SplitFormat, EnumeratorFormat and CommittableFormat are the encodings of Subtask.Splits,
+	// Enumerator and Committable.Data.
 	SplitFormat       *codec.Format `json:"split_format,omitempty"`
 	EnumeratorFormat  *codec.Format `json:"enumerator_format,omitempty"`
 	CommittableFormat *codec.Format `json:"committable_format,omitempty"`
 	Enumerator        []byte        `json:"enumerator,omitempty"`
-	// Committables not known to be committed, those of earlier checkpoints
-	// included, in checkpoint order.
+	// Committables lists the committables that are not known to be committed, including those of
+	// earlier checkpoints, in checkpoint order.
 	Committables []Committable `json:"committables,omitempty"`
 }
 
-// State names a keyed state.
+// State describes a keyed state.
 type State struct {
 	Name   string       `json:"name"`
 	Kind   string       `json:"kind"`
@@ -103,9 +103,9 @@ type State struct {
 	Key    codec.Format `json:"key_format,omitzero"`
 	Detail string       `json:"detail,omitempty"`
 	TTL    bool         `json:"ttl,omitempty"`
-	// ItemSize is the number of bytes of each element of a list or value of a
-	// map, without its time: their format does not say it. It is 0 if it varies,
-	// for other kinds, in the headers of sections and in older snapshots.
+	// ItemSize is the size in bytes of each list element or map value, excluding its access time.
+	// Format does not carry this size. It is 0 if the size varies, for other kinds of state, in
+	// section headers and in older snapshots.
 	ItemSize int `json:"item_size,omitempty"`
 }
 
@@ -114,71 +114,70 @@ type Subtask struct {
 	Index int `json:"index"`
 	// File is the data file with the operator's keyed state, "" if none.
 	File string `json:"file,omitempty"`
-	// Increments are the data files that complete File, oldest first: what one
-	// of them holds of a key group replaces what those before it have there.
+	// Increments lists the deltas that apply on top of File, oldest first. For the keys that a
+	// delta lists as changed, it replaces the entries of all earlier files.
 	Increments []string `json:"increments,omitempty"`
-	// Native is the keyed state in the form of a backend, in place of File.
+	// Native is the keyed state in a backend's own format. It is used instead of File.
 	Native *Native `json:"native,omitempty"`
-	// Lists are the states of the subtask that belong to no key.
+	// Lists holds the subtask's operator (non-keyed) state.
 	Lists []ListState `json:"lists,omitempty"`
-	// Splits of a source's reader.
+	// Splits holds the encoded splits of a source reader.
 	Splits [][]byte `json:"splits,omitempty"`
-	// Watermark is the event time of the subtask, the bound for lateness
-	// after a restore, and up to which timers are due; nil if the operator keeps none.
+	// Watermark is the event time of the subtask, or nil if the operator tracks none. After a
+	// restore it decides which records are late and which timers are due.
 	Watermark *int64 `json:"watermark,omitempty"`
 	// Interrupted is true if timers up to Watermark had yet to fire.
 	Interrupted bool `json:"interrupted,omitempty"`
-	// Ended tells that the subtask's input had ended and been processed.
+	// Ended is true if the subtask's input had ended and was fully processed.
 	Ended bool `json:"ended,omitempty"`
 }
 
-// Native is the keyed state of one operator's subtask as files of its backend.
+// Native is the keyed state of one subtask of an operator, stored as the backend's own files.
 type Native struct {
-	// Format names the form, with its version, such as "pebble/1".
+	// Format names the backend's format and its version, such as "pebble/1".
 	Format string `json:"format"`
-	// States are the operator's states in the order they have in the files.
+	// States lists the operator's states in the order in which the files store them.
 	States []State      `json:"states,omitempty"`
 	Files  []NativeFile `json:"files"`
 }
 
 // NativeFile is one file of a backend.
 type NativeFile struct {
-	// Local is its name in the backend's directory.
+	// Local is the file's name in the backend's directory.
 	Local string `json:"local"`
-	// File is its name in Metadata.Files.
+	// File is the file's name in Metadata.Files.
 	File string `json:"file"`
 }
 
-// ListKind says how the items of a ListState are dealt out when the
-// parallelism changes. The names are stored.
+// ListKind selects how the items of a ListState are redistributed when the parallelism changes. The
+// values are stored.
 type ListKind string
 
 const (
 	// EvenSplit divides the items of all subtasks evenly.
 	EvenSplit ListKind = ""
-	// UnionList gives every subtask the items of all.
+	// UnionList gives every subtask the items of all subtasks.
 	UnionList ListKind = "union"
-	// BroadcastMap is a map that all subtasks hold alike: one item, made of the
-	// keys and values (AppendItem) in turn; none if the map is empty.
+	// BroadcastMap is a map that is identical in all subtasks. It is stored as one item of
+	// alternating keys and values (see AppendItem), or as no item if the map is empty.
 	BroadcastMap ListKind = "broadcast"
-	// RawParts are items in a form of the function's own, divided evenly.
+	// RawParts are items that the user function encodes itself. They are divided evenly.
 	RawParts ListKind = "raw"
 )
 
-// ChangedKeys is the kind of a section in a file of changes: the keys, in the
-// order of (hash, encoded key), of which all that older files hold of the
-// operator and key group is out of date. AllKeys has no entries and says so of
-// all keys.
+// ChangedKeys and AllKeys are the section kinds that only appear in deltas. A ChangedKeys section
+// lists, sorted by (hash, encoded key), the keys of one operator and key group whose entries in
+// older files are obsolete. An AllKeys section has no entries and makes all keys obsolete.
 const (
 	ChangedKeys = "changed-keys"
 	AllKeys     = "all-keys"
 )
 
-// RawKind is the kind of a keyed State whose sections hold one entry without a
-// key: bytes in a form of the function's own.
+// RawKind is the kind of a keyed State that the user function encodes itself. Each of its sections
+// holds one entry without a key.
 const RawKind = "raw"
 
-// ListState is one state of a subtask that belongs to no key.
+// ListState is one operator (non-keyed) state of a subtask.
 type ListState struct {
 	Name   string       `json:"name"`
 	Kind   ListKind     `json:"kind,omitempty"`
@@ -188,7 +187,8 @@ type ListState struct {
 	Items [][]byte     `json:"items"`
 }
 
-// Committable is what a sink's committer needs to publish.
+// Committable is the data that a sink's committer needs to commit the output of one subtask for one
+// checkpoint.
 type Committable struct {
 	Checkpoint int64  `json:"checkpoint"`
 	Subtask    int    `json:"subtask"`

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// RawGroup is the sections of one operator in a key group, in memory, for readers
-// of state that is stored in another form.
+// RawGroup holds the sections of one operator and key group in memory, uncompressed. It lets state
+// that is stored in another format be read through a Scanner or GroupReader.
 type RawGroup struct {
 	group    int
 	operator string
@@ -15,12 +15,12 @@ type RawGroup struct {
 	sections []byte
 }
 
-// NewRawGroup returns one without sections.
+// NewRawGroup returns an empty RawGroup. key is the format of the operator's keys.
 func NewRawGroup(group int, operator string, key codec.Format) *RawGroup {
 	return &RawGroup{group: group, operator: operator, key: key}
 }
 
-// Section adds a section; data is not kept.
+// Section appends a section with count entries. It copies data and always returns nil.
 func (r *RawGroup) Section(st State, count int, data []byte) error {
 	r.sections = append(appendSectionHeader(r.sections, r.operator, &r.key, &st, count, len(data)), data...)
 	return nil

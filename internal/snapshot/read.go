@@ -15,21 +15,21 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// FileReader reads a data file. It may be used from several goroutines.
+// FileReader reads a data file. It is safe for concurrent use.
 type FileReader struct {
 	blobs  storage.Blobs
 	name   string
 	want   File
 	groups []groupIndex
-	// changes tells that the file completes others.
-	changes bool
-	// ahead is what lies from aheadAt on, read together.
+	// isDelta is true if the file applies on top of other files.
+	isDelta bool
+	// ahead holds prefetched bytes of the file, starting at offset aheadAt.
 	ahead   []byte
 	aheadAt int64
 }
 
-// OpenFile reads header and footer of the data file at name, of which size and
-// checksum are known from _metadata (want.Name is not looked at).
+// OpenFile reads and validates the header and the footer of the data file at name. want gives the
+// size and the checksum that _metadata records; want.Name is ignored.
 func OpenFile(ctx context.Context, blobs storage.Blobs, name string, want File) (*FileReader, error) {
 	f := &FileReader{blobs: blobs, name: name, want: want}
 	if err := f.open(ctx); err != nil {
@@ -42,7 +42,7 @@ func (f *FileReader) wrap(err error) error {
 	return fmt.Errorf("snapshot file %s in %s: %w", f.name, f.blobs, err)
 }
 
-// read reads a range that the file must have.
+// read reads n bytes at offset off. It returns ErrTruncated if the file is shorter.
 func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
 	if at := off - f.aheadAt; at >= 0 && n >= 0 && at+n <= int64(len(f.ahead)) {
 		return f.ahead[at : at+n : at+n], nil
@@ -56,7 +56,7 @@ func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
 
 func (f *FileReader) open(ctx context.Context) error {
 	if f.want.Size < fileHeaderSize+trailerSize {
-		return malformed("_metadata gives its size as %d, less than an empty file has", f.want.Size)
+		return malformed("_metadata gives its size as %d bytes, less than the size of an empty data file", f.want.Size)
 	}
 	head, err := f.read(ctx, 0, fileHeaderSize)
 	if err != nil {
@@ -65,7 +65,7 @@ func (f *FileReader) open(ctx context.Context) error {
 	if err := checkFileHeader(head); err != nil {
 		return err
 	}
-	f.changes = binary.LittleEndian.Uint32(head[8:]) == changesVersion
+	f.isDelta = binary.LittleEndian.Uint32(head[8:]) == changesVersion
 	// One read gets the footer of most files.
 	guess := min(f.want.Size, 64<<10)
 	tail, err := f.read(ctx, f.want.Size-guess, guess)
@@ -88,7 +88,7 @@ func (f *FileReader) open(ctx context.Context) error {
 
 func checkFileHeader(head []byte) error {
 	if string(head[:len(fileMagic)]) != fileMagic {
-		return fmt.Errorf("%w, or damaged: it does not begin as a data file does", ErrNotSnapshot)
+		return fmt.Errorf("%w, or corrupt: the file has no data file header", ErrNotSnapshot)
 	}
 	if checksum(head[:12]) != binary.LittleEndian.Uint32(head[12:]) {
 		return fmt.Errorf("%w in the header", ErrChecksum)
@@ -126,7 +126,8 @@ func (f *FileReader) find(g int) (groupIndex, error) {
 	return f.groups[i], nil
 }
 
-// ReadGroup reads a key group whole and verifies every checksum in it.
+// ReadGroup reads all of key group g into memory and verifies every checksum in it. It returns an
+// error if the file lacks the key group.
 func (f *FileReader) ReadGroup(ctx context.Context, g int) (*GroupReader, error) {
 	index, err := f.find(g)
 	if err != nil {
@@ -138,7 +139,7 @@ func (f *FileReader) ReadGroup(ctx context.Context, g int) (*GroupReader, error)
 	}
 	r, err := ReadPayload(payload)
 	if err == nil && r.Group != g {
-		err = malformed("the payload is of key group %d", r.Group)
+		err = malformed("the payload belongs to key group %d", r.Group)
 	}
 	if err != nil {
 		return nil, f.wrap(fmt.Errorf("key group %d: %w", g, err))
@@ -146,8 +147,8 @@ func (f *FileReader) ReadGroup(ctx context.Context, g int) (*GroupReader, error)
 	return r, nil
 }
 
-// ReadOperator reads the sections of one operator in a key group, and no
-// others. An operator that has none there gives a reader at its end.
+// ReadOperator reads only the sections of one operator in key group g. The reader is empty if the
+// operator has no state in g. It returns an error if the file lacks the key group.
 func (f *FileReader) ReadOperator(ctx context.Context, g int, operator string) (*GroupReader, error) {
 	index, err := f.find(g)
 	if err != nil {
@@ -172,14 +173,13 @@ func (f *FileReader) ReadOperator(ctx context.Context, g int, operator string) (
 	return r, nil
 }
 
-// Verify reads the whole file and compares its size and checksum with those in
-// _metadata.
+// Verify reads the whole file and compares its size and checksum with the values in _metadata.
 func (f *FileReader) Verify(ctx context.Context) error {
 	return VerifyFile(ctx, f.blobs, f.name, f.want, func(int64) {})
 }
 
-// VerifyFile is FileReader.Verify of a file that need not be a data file. read
-// is told of the bytes that it reads.
+// VerifyFile is like FileReader.Verify, but accepts a file of any format. It calls read with the
+// number of bytes of each read, to report progress.
 func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File, read func(n int64)) error {
 	f := &FileReader{blobs: blobs, name: name, want: want}
 	size, crc := f.want.Size, uint32(0)
@@ -197,7 +197,7 @@ func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File
 		return f.wrap(fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", ErrChecksum, crc, f.want.CRC))
 	}
 	if _, err := f.blobs.GetRange(ctx, f.name, size, 1); err == nil {
-		return f.wrap(malformed("it is longer than the %d bytes that _metadata says", size))
+		return f.wrap(malformed("the file is longer than the %d bytes that _metadata lists", size))
 	}
 	return nil
 }
@@ -207,12 +207,12 @@ type GroupReader struct {
 	// Group is the key group.
 	Group    int
 	sections parser
-	// merged are the sections of a Chain.
+	// merged holds the sections if the reader comes from a Chain.
 	merged []mergedSection
 }
 
-// ReadPayload decodes the payload of a key group and verifies every checksum
-// in it. payload is not kept.
+// ReadPayload decodes the payload of a key group and verifies every checksum in it. It does not
+// retain payload.
 func ReadPayload(payload []byte) (*GroupReader, error) {
 	if len(payload) < groupHeaderSize+endMarkerSize {
 		return nil, fmt.Errorf("%w: a payload of %d bytes", ErrTruncated, len(payload))
@@ -238,7 +238,7 @@ func ReadPayload(payload []byte) (*GroupReader, error) {
 
 func checkGroupHeader(head []byte) (group int, err error) {
 	if string(head[:len(groupMagic)]) != groupMagic {
-		return 0, fmt.Errorf("%w, or damaged: it does not begin as a payload does", ErrNotSnapshot)
+		return 0, fmt.Errorf("%w, or corrupt: the payload has no key group header", ErrNotSnapshot)
 	}
 	if checksum(head[:12]) != binary.LittleEndian.Uint32(head[12:]) {
 		return 0, fmt.Errorf("%w in the header of the payload", ErrChecksum)
@@ -248,7 +248,7 @@ func checkGroupHeader(head []byte) (group int, err error) {
 
 func checkEndMarker(end []byte, before int) (rawTotal uint64, err error) {
 	if end[0] != endMarker {
-		return 0, fmt.Errorf("%w or damaged: the payload has no end marker", ErrTruncated)
+		return 0, fmt.Errorf("%w or corrupt: the payload has no end marker", ErrTruncated)
 	}
 	if checksum(end[:17]) != binary.LittleEndian.Uint32(end[17:]) {
 		return 0, fmt.Errorf("%w in the end marker of the payload", ErrChecksum)
@@ -261,9 +261,9 @@ func checkEndMarker(end []byte, before int) (rawTotal uint64, err error) {
 
 // chunk is one chunk as it is stored.
 type chunk struct {
-	how     Compression
-	rawSize int
-	stored  []byte
+	compression Compression
+	rawSize     int
+	stored      []byte
 }
 
 // readChunks verifies all chunks in src, then decompresses them into one slice.
@@ -283,7 +283,7 @@ func readChunks(src []byte) ([]byte, error) {
 	var zr *zstd.Decoder
 	for i, c := range chunks {
 		var err error
-		if c.how == Zstd && zr == nil {
+		if c.compression == Zstd && zr == nil {
 			if zr, err = newZstdReader(); err != nil {
 				return nil, err
 			}
@@ -307,25 +307,25 @@ func nextChunk(src []byte) (c chunk, rest []byte, err error) {
 	head := src[:chunkHeaderSize]
 	raw, n := binary.LittleEndian.Uint32(head[1:]), binary.LittleEndian.Uint32(head[5:])
 	if int64(n) > int64(len(src)-chunkHeaderSize) {
-		return c, nil, fmt.Errorf("%w or damaged: %d bytes should follow, there are %d", ErrTruncated, n, len(src)-chunkHeaderSize)
+		return c, nil, fmt.Errorf("%w or corrupt: invalid length %d: %d bytes remain", ErrTruncated, n, len(src)-chunkHeaderSize)
 	}
-	c = chunk{how: Compression(head[0]), rawSize: int(raw), stored: src[chunkHeaderSize : chunkHeaderSize+n]}
+	c = chunk{compression: Compression(head[0]), rawSize: int(raw), stored: src[chunkHeaderSize : chunkHeaderSize+n]}
 	if checksum(head[:9], c.stored) != binary.LittleEndian.Uint32(head[9:]) {
 		return c, nil, ErrChecksum
 	}
 	if raw > maxChunk {
-		return c, nil, malformed("%d bytes are more than a chunk may have", raw)
+		return c, nil, malformed("a chunk of %d bytes exceeds the limit of 1 MiB", raw)
 	}
 	return c, src[chunkHeaderSize+n:], nil
 }
 
-// appendTo decompresses the chunk to the end of dst, which has room for it.
+// appendTo appends the decompressed chunk to dst, which must have enough capacity.
 func (c chunk) appendTo(dst []byte, zr *zstd.Decoder) ([]byte, error) {
 	at := len(dst)
 	into := dst[at : at+c.rawSize]
 	var got []byte
 	var err error
-	switch c.how {
+	switch c.compression {
 	case None:
 		got = c.stored
 	case S2:
@@ -336,20 +336,20 @@ func (c chunk) appendTo(dst []byte, zr *zstd.Decoder) ([]byte, error) {
 	case Zstd:
 		got, err = zr.DecodeAll(c.stored, into[:0:len(into)])
 	default:
-		return nil, malformed("unknown compression %d", c.how)
+		return nil, malformed("unknown compression %d", c.compression)
 	}
 	if err != nil {
 		return nil, malformed("decompress: %v", err)
 	}
 	if len(got) != c.rawSize {
-		return nil, malformed("%d bytes, not %d as its header says", len(got), c.rawSize)
+		return nil, malformed("the chunk has %d bytes, its header says %d", len(got), c.rawSize)
 	}
 	copy(into, got) // a no-op where it was decompressed in place
 	return dst[:at+c.rawSize], nil
 }
 
-// Next returns the next section; io.EOF after the last one. data is not
-// changed later and may be kept.
+// Next returns the next section, or io.EOF after the last section. data is never modified, so the
+// caller may keep it.
 func (r *GroupReader) Next() (h SectionHeader, data []byte, err error) {
 	if len(r.merged) > 0 {
 		s := r.merged[0]

@@ -13,33 +13,33 @@ import (
 // scanAhead is how many stored bytes a Scanner reads at a time.
 const scanAhead = 256 << 10
 
-// Scanner reads the sections of one operator in a key group a chunk at a time:
-// it takes memory for two chunks and the largest item, however many there are.
-// Checksums are verified on the way. It is not safe for concurrent use; Close
-// ends it.
+// Scanner streams the sections of one operator in a key group, one chunk at a time. Its memory is
+// bounded by two chunks plus the largest item, regardless of the number of items. It verifies the
+// checksum of each chunk that it decompresses. It is not safe for concurrent use. Call Close to
+// release it.
 type Scanner struct {
 	ctx  context.Context
-	file *FileReader // nil if all is in raw
+	file *FileReader // nil if raw holds all data
 	what string
-	// ranges are what is left of the file to read, stored what was read of them.
+	// ranges are the unread byte ranges of the file. stored holds bytes that were read but not yet
+	// decompressed.
 	ranges []byteRange
 	stored []byte
-	// raw is what is decompressed and not taken yet.
+	// raw holds decompressed bytes; those from index at on are not yet consumed.
 	raw  []byte
 	at   int
 	zstd *zstd.Decoder
-	// left are the bytes of the section that are not taken yet.
+	// left is the number of unconsumed bytes of the current section.
 	left int
-	// total counts what was decompressed.
+	// total is the uncompressed size of the chunks read or skipped so far.
 	total uint64
 	err   error
 }
 
 type byteRange struct{ off, end int64 }
 
-// Scan returns a scanner of the sections of one operator in a key group, and no
-// others. An operator that has none there, or a group that is not in the file,
-// gives one at its end.
+// Scan returns a scanner over only the sections of one operator in key group g. The scanner is
+// empty if the operator has no state in g or the file lacks g.
 func (f *FileReader) Scan(ctx context.Context, g int, operator string) *Scanner {
 	s := &Scanner{ctx: ctx, file: f, what: fmt.Sprintf("key group %d, operator %s", g, operator)}
 	index, err := f.find(g)
@@ -54,7 +54,7 @@ func (f *FileReader) Scan(ctx context.Context, g int, operator string) *Scanner 
 	return s
 }
 
-// partRange is where the i-th part of a payload lies in the file.
+// partRange returns the byte range in the file of the payload's i-th part.
 func (g groupIndex) partRange(i int) byteRange {
 	end := g.length - endMarkerSize
 	if i+1 < len(g.parts) {
@@ -63,21 +63,21 @@ func (g groupIndex) partRange(i int) byteRange {
 	return byteRange{g.offset + g.parts[i].offset, g.offset + end}
 }
 
-// Next goes to the next section, over what is left of this one; io.EOF after
-// the last one.
+// Next skips the rest of the current section and returns the header of the next section, or io.EOF
+// after the last section.
 func (s *Scanner) Next() (SectionHeader, error) {
 	h, _, err := s.NextSized()
 	return h, err
 }
 
-// NextSized is Next with the bytes of the section's entries.
+// NextSized is like Next, but also returns the size of the section's data in bytes.
 func (s *Scanner) NextSized() (h SectionHeader, size int, err error) {
 	if err := s.skip(); err != nil {
 		return h, 0, err
 	}
 	if s.at == len(s.raw) {
-		if err := s.more(); err != nil {
-			return h, 0, err // io.EOF: the end of a section is a good end
+		if err := s.decompressNext(); err != nil {
+			return h, 0, err // io.EOF between sections is the normal end
 		}
 	}
 	for {
@@ -87,7 +87,7 @@ func (s *Scanner) NextSized() (h SectionHeader, size int, err error) {
 			s.at = len(s.raw) - len(p.src)
 			return h, s.left, nil
 		}
-		if err := s.more(); errors.Is(err, io.EOF) {
+		if err := s.decompressNext(); errors.Is(err, io.EOF) {
 			return h, 0, s.fail(fmt.Errorf("section: %w", p.err))
 		} else if err != nil {
 			return h, 0, err
@@ -95,9 +95,9 @@ func (s *Scanner) NextSized() (h SectionHeader, size int, err error) {
 	}
 }
 
-// Item takes the next item off the section, of the given size as in the
-// function Item; io.EOF at the end of the section. It is good until the next
-// call.
+// Item returns the next item of the current section, or io.EOF at the end of the section. size has
+// the same meaning as for the function Item. The result is valid until the next call on the
+// scanner.
 func (s *Scanner) Item(size int) ([]byte, error) {
 	if s.err != nil {
 		return nil, s.err
@@ -112,7 +112,7 @@ func (s *Scanner) Item(size int) ([]byte, error) {
 		}
 		length, k := binary.Uvarint(s.raw[s.at:min(len(s.raw), s.at+s.left)])
 		if k <= 0 {
-			return nil, s.fail(fmt.Errorf("%w: %w: its length is cut off or too large", ErrMalformed, errItem))
+			return nil, s.fail(fmt.Errorf("%w: %w: its length is truncated or too large", ErrMalformed, errItem))
 		}
 		s.at, s.left, n = s.at+k, s.left-k, length
 	}
@@ -127,10 +127,10 @@ func (s *Scanner) Item(size int) ([]byte, error) {
 	return item, nil
 }
 
-// Left is the number of bytes of the section that are not taken yet.
+// Left returns the number of unconsumed bytes of the current section.
 func (s *Scanner) Left() int { return s.left }
 
-// Close frees what the scanner holds.
+// Close releases the scanner's buffers. Next and Item fail afterwards.
 func (s *Scanner) Close() {
 	if s.zstd != nil {
 		s.zstd.Close()
@@ -151,7 +151,7 @@ func (s *Scanner) fail(err error) error {
 	return s.err
 }
 
-// skip drops what is left of the section.
+// skip discards the rest of the current section.
 func (s *Scanner) skip() error {
 	for s.err == nil && s.left > 0 {
 		n := min(s.left, len(s.raw)-s.at)
@@ -159,13 +159,13 @@ func (s *Scanner) skip() error {
 		if s.left == 0 {
 			break
 		}
-		if dropped, err := s.drop(); err != nil {
+		if dropped, err := s.skipChunk(); err != nil {
 			return err
 		} else if dropped {
 			continue
 		}
-		if err := s.more(); errors.Is(err, io.EOF) {
-			return s.cut(s.left)
+		if err := s.decompressNext(); errors.Is(err, io.EOF) {
+			return s.failShortSection(s.left)
 		} else if err != nil {
 			return err
 		}
@@ -173,9 +173,9 @@ func (s *Scanner) skip() error {
 	return s.err
 }
 
-// drop goes over a chunk that lies in the rest of the section as a whole,
-// without looking into it.
-func (s *Scanner) drop() (bool, error) {
+// skipChunk skips the next chunk without decompressing or verifying it, if the whole chunk belongs
+// to the current section. It reports whether it did so.
+func (s *Scanner) skipChunk() (bool, error) {
 	if len(s.stored) == 0 && len(s.ranges) == 0 {
 		return false, nil
 	}
@@ -188,7 +188,7 @@ func (s *Scanner) drop() (bool, error) {
 	}
 	if have := int64(len(s.stored)); have < n {
 		if len(s.ranges) == 0 || s.ranges[0].end-s.ranges[0].off < n-have {
-			return false, nil // more says what is wrong
+			return false, nil // decompressNext will report the error
 		}
 		if s.ranges[0].off += n - have; s.ranges[0].off == s.ranges[0].end {
 			s.ranges = s.ranges[1:]
@@ -199,18 +199,18 @@ func (s *Scanner) drop() (bool, error) {
 	return true, nil
 }
 
-// Total is the number of decompressed bytes that were gone over so far.
+// Total returns the uncompressed size in bytes of all chunks read or skipped so far.
 func (s *Scanner) Total() uint64 { return s.total }
 
-func (s *Scanner) cut(missing int) error {
-	return s.fail(malformed("a section has %d bytes less than its header says", missing))
+func (s *Scanner) failShortSection(missing int) error {
+	return s.fail(malformed("a section is %d bytes shorter than its header says", missing))
 }
 
-// need makes n bytes at hand.
+// need decompresses chunks until n unconsumed bytes are available.
 func (s *Scanner) need(n int) error {
 	for len(s.raw)-s.at < n {
-		if err := s.more(); errors.Is(err, io.EOF) {
-			return s.cut(n - len(s.raw) + s.at)
+		if err := s.decompressNext(); errors.Is(err, io.EOF) {
+			return s.failShortSection(n - len(s.raw) + s.at)
 		} else if err != nil {
 			return err
 		}
@@ -218,9 +218,9 @@ func (s *Scanner) need(n int) error {
 	return nil
 }
 
-// more decompresses one more chunk behind what is not taken; io.EOF if there
-// is none.
-func (s *Scanner) more() error {
+// decompressNext appends the next chunk to the unconsumed bytes of raw. It returns io.EOF if no
+// chunk remains.
+func (s *Scanner) decompressNext() error {
 	if s.err != nil {
 		return s.err
 	}
@@ -235,7 +235,7 @@ func (s *Scanner) more() error {
 	if err != nil {
 		return s.fail(err)
 	}
-	if c.how == Zstd && s.zstd == nil {
+	if c.compression == Zstd && s.zstd == nil {
 		if s.zstd, err = newZstdReader(); err != nil {
 			return s.fail(err)
 		}
@@ -250,7 +250,7 @@ func (s *Scanner) more() error {
 	return nil
 }
 
-// chunk takes the next stored chunk.
+// chunk consumes the next stored chunk and verifies its checksum.
 func (s *Scanner) chunk() (chunk, error) {
 	if err := s.read(chunkHeaderSize); err != nil {
 		return chunk{}, err
@@ -264,7 +264,7 @@ func (s *Scanner) chunk() (chunk, error) {
 	return c, err
 }
 
-// read makes n stored bytes at hand. Chunks do not go beyond their range.
+// read makes at least n bytes available in stored. A chunk never spans two ranges.
 func (s *Scanner) read(n int64) error {
 	have := int64(len(s.stored))
 	if have >= n {
@@ -275,14 +275,15 @@ func (s *Scanner) read(n int64) error {
 		left = s.ranges[0].end - s.ranges[0].off
 	}
 	if have+left < n {
-		return fmt.Errorf("%w or damaged: %d bytes should follow, there are %d", ErrTruncated, n, have+left)
+		return fmt.Errorf("%w or corrupt: invalid length %d: %d bytes remain", ErrTruncated, n, have+left)
 	}
 	r := &s.ranges[0]
 	b, err := s.file.read(s.ctx, r.off, min(max(n-have, scanAhead), left))
 	if err != nil {
 		return err
 	}
-	// What lies behind the last chunk of a range belongs to no other.
+	// The read stops at the end of the range, because the bytes after it belong to no chunk of this
+	// scan.
 	if r.off += int64(len(b)); r.off == r.end {
 		s.ranges = s.ranges[1:]
 	}
@@ -290,8 +291,8 @@ func (s *Scanner) read(n int64) error {
 	return nil
 }
 
-// CheckGroup verifies what is around the sections of a key group, and returns
-// how many bytes they should have in all, and the operators that have some.
+// CheckGroup verifies the header and the end marker of key group g. It returns the total
+// uncompressed size that the end marker records, and the operators that have sections in g.
 func (f *FileReader) CheckGroup(ctx context.Context, g int) (total uint64, operators []string, err error) {
 	index, err := f.find(g)
 	if err != nil {
@@ -301,7 +302,7 @@ func (f *FileReader) CheckGroup(ctx context.Context, g int) (total uint64, opera
 		operators = append(operators, p.operator)
 	}
 	if len(index.parts) == 0 && index.length != groupHeaderSize+endMarkerSize {
-		return 0, nil, f.wrap(malformed("key group %d has bytes, and no operator that they belong to", g))
+		return 0, nil, f.wrap(malformed("key group %d has data but lists no operator", g))
 	}
 	head, err := f.read(ctx, index.offset, groupHeaderSize)
 	if err != nil {
@@ -309,7 +310,7 @@ func (f *FileReader) CheckGroup(ctx context.Context, g int) (total uint64, opera
 	}
 	group, err := checkGroupHeader(head)
 	if err == nil && group != g {
-		err = malformed("the payload is of key group %d", group)
+		err = malformed("the payload belongs to key group %d", group)
 	}
 	if err != nil {
 		return 0, operators, f.wrap(fmt.Errorf("key group %d: %w", g, err))
@@ -324,5 +325,5 @@ func (f *FileReader) CheckGroup(ctx context.Context, g int) (total uint64, opera
 	return total, operators, nil
 }
 
-// Held is the number of bytes that the scanner holds.
+// Held returns the capacity of the scanner's buffers in bytes.
 func (s *Scanner) Held() int { return cap(s.raw) + cap(s.stored) }

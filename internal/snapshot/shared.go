@@ -14,23 +14,22 @@ const (
 	sharedPrefix = "../" + sharedDir + "/"
 )
 
-// SharedDir returns the directory of the files that checkpoints of a job share,
-// below the checkpoint directory.
+// SharedDir returns the directory of the files that a job's checkpoints share, relative to the
+// checkpoint directory.
 func SharedDir(job string) string { return path.Join(job, sharedDir) }
 
-// SharedName returns the name in _metadata of a file in SharedDir, the number
-// seq of those that a subtask of a stage writes in an attempt. No two attempts
-// write the same name: numbers of attempts only grow, and where they begin anew
-// the lineage is another.
+// SharedName returns the name under which _metadata lists a file in SharedDir. seq numbers the
+// files that the subtask writes in the attempt. No two attempts use the same name: attempt numbers
+// only grow within a lineage, and restart only with a new lineage.
 func SharedName(lineage string, attempt int64, stage string, subtask int, seq int64) string {
 	return fmt.Sprintf("%s%s-a%d-%s-%d-%d", sharedPrefix, fileName(lineage), attempt, fileName(stage), subtask, seq)
 }
 
-// IsShared reports whether a file of _metadata lies in SharedDir.
+// IsShared reports whether a file name from _metadata refers to a file in SharedDir.
 func IsShared(name string) bool { return strings.HasPrefix(name, sharedPrefix) }
 
-// SharedWriter tells who wrote a shared file, by its name in SharedDir or in
-// _metadata.
+// SharedWriter returns the lineage and the attempt that wrote a shared file. name is the file's
+// name in SharedDir or in _metadata. ok is false if the name cannot be parsed.
 func SharedWriter(name string) (lineage string, attempt int64, ok bool) {
 	lineage, rest, _ := strings.Cut(path.Base(name), "-a")
 	digits, _, found := strings.Cut(rest, "-")
@@ -41,17 +40,16 @@ func SharedWriter(name string) (lineage string, attempt int64, ok bool) {
 	return lineage, attempt, true
 }
 
-// checkFileName refuses names of data files that lead elsewhere than to the
-// snapshot's directory and to SharedDir.
+// checkFileName rejects names that point outside the snapshot's directory and SharedDir.
 func checkFileName(name string) error {
 	base := strings.TrimPrefix(name, sharedPrefix)
 	if storage.CheckName(base) != nil || path.Base(base) != base {
-		return malformed("data file %q: its name is neither that of a file in the snapshot's directory nor of one in %s", name, sharedPrefix)
+		return malformed("data file %q: the name must refer to a file in the snapshot's directory or in %s", name, sharedPrefix)
 	}
 	return nil
 }
 
-// check refuses metadata whose files cannot be what they are said to be.
+// check validates the file names in m and every subtask's references to them.
 func (m *Metadata) check() error {
 	files := make(map[string]bool, len(m.Files))
 	for _, f := range m.Files {
@@ -76,9 +74,9 @@ func (m *Metadata) check() error {
 func (s *Subtask) check(files map[string]bool) error {
 	switch {
 	case s.File == "" && len(s.Increments) > 0:
-		return malformed("it has increments and no file that they complete")
+		return malformed("it lists deltas (increments) but no base file")
 	case s.File != "" && s.Native != nil:
-		return malformed("it has a data file and files of a backend")
+		return malformed("it lists both a data file and backend files")
 	}
 	for _, name := range s.DataFiles() {
 		if !files[name] {
@@ -89,20 +87,20 @@ func (s *Subtask) check(files map[string]bool) error {
 		return nil
 	}
 	if s.Native.Format == "" {
-		return malformed("its files of a backend have no format")
+		return malformed("its backend files have no format")
 	}
 	local := map[string]bool{}
 	for _, f := range s.Native.Files {
-		// A restore makes a file of that name.
+		// A restore creates a local file with this name.
 		if storage.CheckName(f.Local) != nil || path.Base(f.Local) != f.Local || local[f.Local] {
-			return malformed("%q cannot be the name of a file of a backend, or is there twice", f.Local)
+			return malformed("backend file name %q is invalid or listed twice", f.Local)
 		}
 		local[f.Local] = true
 	}
 	return nil
 }
 
-// DataFiles are the names of the subtask's files, File first.
+// DataFiles returns the names of the subtask's files: File and its deltas, or the backend's files.
 func (s *Subtask) DataFiles() []string {
 	var names []string
 	if s.File != "" {
@@ -116,8 +114,8 @@ func (s *Subtask) DataFiles() []string {
 	return names
 }
 
-// SharedFiles are the names, in the storage, of the shared files that the
-// snapshot in dir lists.
+// SharedFiles returns the storage paths of the shared files that m lists. dir is the directory of
+// the snapshot.
 func (m *Metadata) SharedFiles(dir string) []string {
 	var names []string
 	for _, f := range m.Files {
@@ -128,7 +126,7 @@ func (m *Metadata) SharedFiles(dir string) []string {
 	return names
 }
 
-// SharedBytes is the size of the shared files that the snapshot lists.
+// SharedBytes returns the total size of the shared files that m lists.
 func (m *Metadata) SharedBytes() (n int64) {
 	for _, f := range m.Files {
 		if IsShared(f.Name) {
@@ -138,7 +136,7 @@ func (m *Metadata) SharedBytes() (n int64) {
 	return n
 }
 
-// nativeFiles are those that have the form of a backend.
+// nativeFiles returns the names of the files that are in a backend's own format.
 func (m *Metadata) nativeFiles() map[string]bool {
 	names := map[string]bool{}
 	for _, op := range m.Operators {

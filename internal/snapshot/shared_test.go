@@ -39,8 +39,8 @@ func TestSharedNames(t *testing.T) {
 	}
 }
 
-// Names in _metadata lead to files that a restore opens, and makes: they must
-// not lead elsewhere.
+// A restore opens and creates the files that _metadata names, so the names must not point to other
+// directories.
 func TestDecodeRefusesFiles(t *testing.T) {
 	for name, change := range map[string]func(*Metadata){
 		"up":             func(m *Metadata) { m.Files[0].Name = "../chk-3/x" },

@@ -13,11 +13,10 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// maxInline is the size up to which a byte field stays in _metadata itself.
+// maxInline is the largest byte field that is stored inside _metadata, in bytes.
 const maxInline = 4 << 10
 
-// Dir returns the directory of a snapshot given as the directory or as its
-// _metadata.
+// Dir returns the directory of a snapshot. name is either that directory or its _metadata file.
 func Dir(name string) string {
 	if path.Base(name) == MetadataName {
 		name = path.Dir(name)
@@ -28,11 +27,10 @@ func Dir(name string) string {
 	return name
 }
 
-// Store writes m as _metadata of the directory, which makes the directory a
-// snapshot: all data files must have been stored before, shared ones included. Enumerator state,
-// committables, splits and list items above 4 KB go into a file beside it
-// first. An error that wraps storage.ErrExists says that the directory is a
-// snapshot already. m stays as it is.
+// Store writes m as the _metadata of dir, which turns the directory into a snapshot. The caller
+// must already have stored all data files, including shared files. Enumerator state, committables,
+// splits and list items larger than 4 KiB are first written to a separate file in dir. The error
+// wraps storage.ErrExists if dir is already a snapshot. m is not modified.
 func Store(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) error {
 	m, blob := moveOut(m)
 	if len(blob) > 0 {
@@ -55,9 +53,8 @@ func Store(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) er
 	return nil
 }
 
-// Load reads the snapshot at dir, which may name the directory or its
-// _metadata. Its errors wrap those of DecodeMetadata; ErrNotSnapshot where
-// there is nothing.
+// Load reads the metadata of the snapshot at dir, which may name the directory or its _metadata.
+// Its errors wrap the errors of DecodeMetadata, or ErrNotSnapshot if there is no _metadata.
 func Load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, error) {
 	dir = Dir(dir)
 	m, err := load(ctx, blobs, dir)
@@ -67,9 +64,9 @@ func Load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	return m, nil
 }
 
-// Salvage is Load of a snapshot that may be damaged: where only byte fields in
-// other files are, it returns the rest of the metadata besides the errors of all
-// of them.
+// Salvage is like Load, for a snapshot that may be corrupt. If only byte fields stored outside
+// _metadata are unreadable, it returns the rest of the metadata together with the errors for all
+// those fields.
 func Salvage(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, error) {
 	dir = Dir(dir)
 	m, err := load(ctx, blobs, dir)
@@ -79,18 +76,18 @@ func Salvage(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, e
 	return m, nil
 }
 
-// lookFor bounds how long inside looks: an object storage lists all before it
-// tells the first.
-const lookFor = 10 * time.Second
+// hintTimeout limits the listing in nestedSnapshotsHint, because an object store lists everything
+// before it returns the first name.
+const hintTimeout = 10 * time.Second
 
-// inside names the snapshots in a directory that is none itself, as that of a
-// job: "" if there are none.
-func inside(ctx context.Context, blobs storage.Blobs, dir string) string {
-	ctx, cancel := context.WithTimeout(ctx, lookFor)
+// nestedSnapshotsHint returns the suffix of an error message that points to the snapshots below
+// dir, for a user who passed a job's directory, for example. It returns "" if there are none.
+func nestedSnapshotsHint(ctx context.Context, blobs storage.Blobs, dir string) string {
+	ctx, cancel := context.WithTimeout(ctx, hintTimeout)
 	defer cancel()
 	var last string
 	found := 0
-	// What cannot be listed holds nothing to name.
+	// The hint is optional, so a failed listing is ignored.
 	_ = blobs.List(ctx, dir, func(name string, _ int64) error {
 		if path.Base(name) == MetadataName {
 			last, found = Dir(name), found+1
@@ -103,13 +100,13 @@ func inside(ctx context.Context, blobs storage.Blobs, dir string) string {
 	case 1:
 		return fmt.Sprintf(", but %s is a snapshot", last)
 	}
-	return fmt.Sprintf(", but %d directories in it are snapshots, as %s", found, last)
+	return fmt.Sprintf(", but %d directories in it are snapshots, such as %s", found, last)
 }
 
 func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, error) {
 	b, err := blobs.Get(ctx, path.Join(dir, MetadataName))
 	if errors.Is(err, storage.ErrNotFound) {
-		return nil, fmt.Errorf("%w: the directory has no %s%s (%w)", ErrNotSnapshot, MetadataName, inside(ctx, blobs, dir), err)
+		return nil, fmt.Errorf("%w: the directory has no %s%s (%w)", ErrNotSnapshot, MetadataName, nestedSnapshotsHint(ctx, blobs, dir), err)
 	}
 	if err != nil {
 		return nil, err
@@ -132,14 +129,14 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	})
 }
 
-// Verify reads every data file of a snapshot that Load returned, a few MiB at
-// a time, and returns the errors of all that are damaged.
+// Verify reads every data file of a snapshot, a few MiB at a time, and returns the joined errors of
+// all corrupt or unreadable files. m is the result of Load.
 func Verify(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) error {
 	var errs []error
 	native := m.nativeFiles()
 	for _, file := range m.Files {
 		name := path.Join(Dir(dir), file.Name)
-		// The checksum first: a damaged file says anything of its footer's size.
+		// Verify the checksum first, because a corrupt file can claim any footer size.
 		f := &FileReader{blobs: blobs, name: name, want: file}
 		err := f.Verify(ctx)
 		if err == nil && !native[file.Name] {
@@ -150,8 +147,8 @@ func Verify(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) e
 	return errors.Join(errs...)
 }
 
-// moveOut returns m with its large byte fields moved to the blob. m itself
-// stays as it is.
+// moveOut returns a copy of m without its large byte fields, and a blob that holds those fields. m
+// is not modified.
 func moveOut(m *Metadata) (*Metadata, []byte) {
 	var blob []byte
 	var outside []Outside
@@ -164,8 +161,8 @@ func moveOut(m *Metadata) (*Metadata, []byte) {
 		blob = append(blob, *b...)
 		*b = nil
 	})
-	// Named by its content, too: a second Store into the directory cannot
-	// replace what a snapshot there refers to.
+	// The name includes the checksum, so that a second Store into the directory cannot replace the
+	// blob of an existing snapshot.
 	file := fmt.Sprintf("blob-a%d-%08x", m.Attempt, checksum(blob))
 	for i := range outside {
 		outside[i].File = file
@@ -174,7 +171,7 @@ func moveOut(m *Metadata) (*Metadata, []byte) {
 	return out, blob
 }
 
-// moveIn puts back what moveOut moved.
+// moveIn reverses moveOut.
 func (m *Metadata) moveIn(read func(Outside) ([]byte, error)) error {
 	if len(m.Outside) == 0 {
 		return nil
@@ -185,7 +182,7 @@ func (m *Metadata) moveIn(read func(Outside) ([]byte, error)) error {
 	for _, o := range m.Outside {
 		b, ok := fields[o.Field]
 		if !ok || storage.CheckName(o.File) != nil || path.Base(o.File) != o.File {
-			errs = append(errs, malformed("outside: field %q in file %q", o.Field, o.File))
+			errs = append(errs, malformed("invalid entry in outside: field %q in file %q", o.Field, o.File))
 			continue
 		}
 		content, err := read(o)
@@ -224,7 +221,7 @@ func (m *Metadata) byteFields(fn func(field string, b *[]byte)) {
 	}
 }
 
-// clone copies m so far that byteFields of the copy leave m alone.
+// clone copies m deeply enough that changes made through byteFields of the copy do not affect m.
 func (m *Metadata) clone() *Metadata {
 	c := *m
 	c.Operators = slices.Clone(m.Operators)

@@ -143,11 +143,11 @@ func TestLoadRefuses(t *testing.T) {
 		wantErr(t, err, ErrNotSnapshot)
 		wantErr(t, err, storage.ErrNotFound)
 	}
-	// The directory of a job is none, and names those that it has.
+	// A job's directory is not a snapshot, and the error names the snapshots in it.
 	for _, c := range []struct{ name, want string }{
 		{"job/shared/1", "has no _metadata ("},
 		{"job/chk-1/_metadata", "but job/chk-1 is a snapshot"},
-		{"job/chk-2/_metadata", "but 2 directories in it are snapshots, as job/chk-2"},
+		{"job/chk-2/_metadata", "but 2 directories in it are snapshots, such as job/chk-2"},
 	} {
 		store(t, blobs, c.name, nil)
 		_, err := Load(t.Context(), blobs, "job")
@@ -165,8 +165,8 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// Where a directory holds so much that to list it takes for ever, as a whole
-// bucket may, that it is no snapshot is told all the same.
+// Load reports that a directory is not a snapshot even if listing it never ends, as for a whole
+// bucket.
 func TestLoadDoesNotWaitForNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		blobs := storagetest.NewFaulty(mem.New())
@@ -417,7 +417,7 @@ func (w *widest) GetRange(ctx context.Context, name string, off, n int64) ([]byt
 	return w.Blobs.GetRange(ctx, name, off, n)
 }
 
-// A start verifies files larger than the memory it may use.
+// Recovery verifies files that are larger than its memory limit.
 func TestVerifyReadsInPieces(t *testing.T) {
 	data, want := writeFile(t, None, sample(9<<20))
 	blobs := &widest{Blobs: mem.New()}

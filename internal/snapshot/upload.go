@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Writer names the subtask that writes files, and the attempt.
+// Writer identifies the subtask and the attempt that write files.
 type Writer struct {
 	Lineage string
 	Attempt int64
@@ -23,10 +23,9 @@ type Writer struct {
 	Subtask int
 }
 
-// Uploads are the files that a subtask writes in an attempt, and knows which of
-// them a later checkpoint may refer to: those that the newest completed one
-// lists. What others list may be deleted at any time. Its methods may be called
-// from any goroutine.
+// Uploads tracks the files that one subtask writes during an attempt. A new checkpoint may only
+// refer to files that the newest completed checkpoint lists, because the files of other checkpoints
+// can be deleted at any time. Uploads is safe for concurrent use.
 type Uploads struct {
 	writer Writer
 
@@ -34,13 +33,13 @@ type Uploads struct {
 	seq       int64
 	completed int64
 	usable    map[string]File
-	// done are the uploads of checkpoints of which it is not known yet whether
-	// they complete.
+	// done holds, by checkpoint, the files of finished uploads whose checkpoint has not completed
+	// yet.
 	done map[int64][]File
 }
 
-// NewUploads returns the uploads of a subtask. restored are the files of the
-// snapshot that the attempt began from, as far as they may be referred to.
+// NewUploads returns the Uploads of a subtask. restored lists the files of the restored snapshot
+// that new checkpoints may refer to. Files that are not shared are ignored.
 func NewUploads(w Writer, restored []File) *Uploads {
 	u := &Uploads{writer: w, usable: map[string]File{}, done: map[int64][]File{}}
 	for _, f := range restored {
@@ -51,8 +50,8 @@ func NewUploads(w Writer, restored []File) *Uploads {
 	return u
 }
 
-// Complete tells that a checkpoint is completed. It comes before the trigger of
-// any later one.
+// Complete records that a checkpoint has completed, so later checkpoints may refer to its files. It
+// must be called before any later checkpoint is triggered.
 func (u *Uploads) Complete(checkpoint int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -71,8 +70,8 @@ func (u *Uploads) Complete(checkpoint int64) {
 	}
 }
 
-// Forget lets later checkpoints refer to no shared file that gone tells to be no
-// longer there, and returns the names of those.
+// Forget stops later checkpoints from referring to the shared files for which gone returns true. It
+// returns the names of those files, sorted.
 func (u *Uploads) Forget(gone func(name string) bool) []string {
 	u.mu.Lock()
 	usable := u.usable
@@ -96,20 +95,20 @@ func (u *Uploads) Forget(gone func(name string) bool) []string {
 	return names
 }
 
-// Begin returns the upload of a snapshot to the directory dir. Its files are
-// shared with later snapshots if share is set; without, it refers to none of
-// earlier ones either, and dir has all of it.
+// Begin starts the upload of a snapshot to dir. If share is true, the snapshot may refer to files
+// of earlier checkpoints, and later checkpoints may refer to its files. Otherwise the snapshot is
+// self-contained in dir.
 func (u *Uploads) Begin(checkpoint int64, blobs storage.Blobs, dir string, share bool) *Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	up := &Upload{all: u, id: checkpoint, blobs: blobs, dir: dir, share: share}
 	if share {
-		up.usable = u.usable // replaced, not changed
+		up.usable = u.usable // the map is replaced, never modified
 	}
 	return up
 }
 
-// next numbers the files.
+// next returns the next file sequence number.
 func (u *Uploads) next() int64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -117,8 +116,8 @@ func (u *Uploads) next() int64 {
 	return u.seq
 }
 
-// Upload is a subtask's part of one snapshot: the files that it writes, and
-// those that it refers to. One goroutine uses it.
+// Upload is one subtask's part of one snapshot: the files that it writes and the existing files
+// that it refers to. It is not safe for concurrent use.
 type Upload struct {
 	all    *Uploads
 	id     int64
@@ -130,12 +129,13 @@ type Upload struct {
 	files   []File
 	written []string
 	bytes   int64
-	// failed tells that the storage did, apart that it does not adopt files.
-	failed, apart bool
+	// failed is true if a write failed because of the storage. cannotAdopt is true once Adopt has
+	// failed, so that it is not tried again.
+	failed, cannotAdopt bool
 }
 
-// Name is that of the subtask's data file. In a savepoint it holds the lineage: other
-// jobs of the same name may have written, or be writing, to that directory.
+// Name returns the name of the subtask's data file. In a savepoint the name includes the lineage,
+// because other jobs with the same name may have written, or be writing, to that directory.
 func (u *Upload) Name() string {
 	w := u.all.writer
 	name := Name(w.Stage, w.Subtask, w.Attempt)
@@ -145,7 +145,7 @@ func (u *Upload) Name() string {
 	return name
 }
 
-// newName is that of one more file.
+// newName returns an unused file name.
 func (u *Upload) newName(share bool) string {
 	if w := u.all.writer; share {
 		return SharedName(w.Lineage, w.Attempt, w.Stage, w.Subtask, u.all.next())
@@ -153,35 +153,35 @@ func (u *Upload) newName(share bool) string {
 	return fmt.Sprintf("%s-%d", u.Name(), u.all.next())
 }
 
-// Usable tells whether the snapshot may refer to a file that an earlier one
-// lists, and what size and checksum that has.
+// Usable reports whether the snapshot may refer to the named file of an earlier snapshot, and
+// returns the file's size and checksum.
 func (u *Upload) Usable(name string) (File, bool) {
 	f, ok := u.usable[name]
 	return f, ok
 }
 
-// Refer adds a file that is Usable.
+// Refer adds an existing file to the snapshot. f must come from Usable.
 func (u *Upload) Refer(f File) { u.files = append(u.files, f) }
 
-// Put writes a file and adds it. Its name is the upload's to choose.
+// Put writes a file under a generated name and adds it to the snapshot. The file is stored in
+// SharedDir if the upload shares files.
 func (u *Upload) Put(ctx context.Context, write func(io.Writer) error) (File, error) {
 	return u.PutAs(ctx, u.newName(u.share), write)
 }
 
-// PutOwn is Put of a file that is of this snapshot only, and lies in its
-// directory.
+// PutOwn is like Put, but the file belongs only to this snapshot and is stored in its directory.
 func (u *Upload) PutOwn(ctx context.Context, write func(io.Writer) error) (File, error) {
 	return u.PutAs(ctx, u.newName(false), write)
 }
 
-// PutAs is Put with a name of the caller's in the directory of the snapshot.
+// PutAs is like Put, but the caller chooses the name, relative to the snapshot's directory.
 func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
 	at := path.Join(u.dir, name)
-	out := &summed{}
-	u.written = append(u.written, at) // it may stand although Put fails
+	out := &summingWriter{}
+	u.written = append(u.written, at) // the file may exist even if Put fails
 	var failed error
 	err := u.blobs.Put(ctx, at, func(w io.Writer) error {
-		*out = summed{w: w}
+		*out = summingWriter{w: w}
 		failed = write(out)
 		return failed
 	})
@@ -194,18 +194,18 @@ func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) e
 	return f, nil
 }
 
-// adopter is a storage that can take a file over without copying it.
+// adopter is a storage that can add a local file without copying it.
 type adopter interface {
 	Adopt(ctx context.Context, name, path string) error
 }
 
-// Adopt is Put of a file of this machine that nobody changes any more, but without
-// writing it: false where the storage cannot do that, and nothing has happened. The
-// error says that the file is not to be relied on. It is read for its size and
-// checksum unless f has them.
+// Adopt adds the immutable local file at path local to the snapshot without copying it. It returns
+// false and no error if the storage cannot do that; the caller should then use Put. An error wraps
+// storage.ErrUnsynced and means that the file may not be durable. If f.Size is 0, Adopt reads the
+// file to compute its size and checksum; otherwise it takes them from f.
 func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, error) {
 	blobs, ok := u.blobs.(adopter)
-	if !ok || u.apart {
+	if !ok || u.cannotAdopt {
 		return File{}, false, nil
 	}
 	f.Name = u.newName(u.share)
@@ -219,9 +219,9 @@ func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, e
 		f.Size, f.CRC, err = sumFile(local)
 	}
 	if err != nil {
-		u.apart = true
-		_ = u.blobs.Delete(ctx, at) // what stays is found by the sweep
-		return File{}, false, nil   //nolint:nilerr // Put tells what there is to tell
+		u.cannotAdopt = true
+		_ = u.blobs.Delete(ctx, at) // the sweep removes any leftover
+		return File{}, false, nil   //nolint:nilerr // The caller falls back to Put, which reports any lasting failure.
 	}
 	u.add(f)
 	return f, true, nil
@@ -238,21 +238,20 @@ func sumFile(path string) (size int64, sum uint32, err error) {
 		return 0, 0, err
 	}
 	defer f.Close()
-	all := &summed{w: io.Discard}
+	all := &summingWriter{w: io.Discard}
 	_, err = io.Copy(all, f)
 	return all.size, all.sum, err
 }
 
-// summed keeps size and checksum of what is written, and whether the storage
-// failed.
-type summed struct {
+// summingWriter tracks the size and the checksum of the written bytes, and the storage's error.
+type summingWriter struct {
 	w    io.Writer
 	size int64
 	sum  uint32
 	err  error
 }
 
-func (s *summed) Write(p []byte) (int, error) {
+func (s *summingWriter) Write(p []byte) (int, error) {
 	n, err := s.w.Write(p)
 	s.size += int64(n)
 	s.sum = crc32.Update(s.sum, castagnoli, p[:n])
@@ -262,17 +261,17 @@ func (s *summed) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Files are all that the snapshot refers to.
+// Files returns all files that the snapshot refers to, both new and existing.
 func (u *Upload) Files() []File { return u.files }
 
-// Bytes is the size of those written for it.
+// Bytes returns the total size of the files that this upload wrote or adopted.
 func (u *Upload) Bytes() int64 { return u.bytes }
 
-// StorageFailed tells that an error of Put is the storage's, and not that of
-// what was to be written.
+// StorageFailed reports whether the last error of Put came from the storage rather than from the
+// write callback.
 func (u *Upload) StorageFailed() bool { return u.failed }
 
-// Done says that all is written: once the checkpoint is completed later ones may
+// Done records that all files are written. Once the checkpoint completes, later checkpoints may
 // refer to its files.
 func (u *Upload) Done() {
 	if !u.share {
@@ -285,7 +284,8 @@ func (u *Upload) Done() {
 	}
 }
 
-// Abandon deletes what was written for a snapshot that nobody will hear of.
+// Abandon deletes the files that this upload wrote. Call it only if the upload will never be
+// acknowledged to the coordinator.
 func (u *Upload) Abandon(ctx context.Context) error {
 	var errs []error
 	for _, name := range u.written {

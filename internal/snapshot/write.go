@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// buffers is what a writer needs besides its own fields. They are reused: a
-// first touch of their pages would cost more than the encoding.
+// buffers holds a writer's scratch memory. It is pooled, because page faults on fresh buffers would
+// cost more than the encoding.
 type buffers struct {
 	raw, out []byte
 	zstd     *zstd.Encoder
@@ -23,32 +23,31 @@ type buffers struct {
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
-// GroupWriter writes the payload of one key group: see NewGroupWriter.
-// FileWriter writes a file of them. It is not safe for concurrent use.
+// GroupWriter writes the payload of one key group; see NewGroupWriter. Use FileWriter for a file
+// with several payloads. GroupWriter is not safe for concurrent use.
 type GroupWriter struct {
 	out         *output
 	version     uint32
 	compression Compression
 	mem         *buffers
-	raw         []byte // the chunk under way
-	start       int64  // of the payload in out
+	raw         []byte // the current chunk
+	start       int64  // offset of the payload in out
 	rawTotal    uint64
 	operator    string
 	parts       []part
 	open        bool
-	// plain is how many chunks of the section are yet to be stored as they are,
-	// because doubts before them, each after twice as many, have not shrunk.
-	plain, doubts int
+	// skipChunks is the number of further chunks of the section to store without trying to compress
+	// them. It doubles with misses, the number of consecutive attempts that did not shrink a chunk.
+	skipChunks, misses int
 }
 
-// part is where the sections of an operator begin in a payload.
+// part is the offset at which the sections of an operator begin in a payload.
 type part struct {
 	operator string
 	offset   int64
 }
 
-// NewGroupWriter begins the payload of key group g, on its own, in w. Close
-// ends it.
+// NewGroupWriter starts a standalone payload for key group g in w. Call Close to finish it.
 func NewGroupWriter(w io.Writer, c Compression, g int) *GroupWriter {
 	mem := bufferPool.Get().(*buffers)
 	gw := &GroupWriter{out: &output{w: w, buf: mem.out[:0]}, version: baseVersion, compression: c, mem: mem, raw: mem.raw[:0]}
@@ -70,19 +69,20 @@ type OperatorWriter struct {
 	key   codec.Format
 }
 
-// Section writes the entries of a state, count of them, encoded in data. data
-// may be reused after the call.
+// Section writes a section of state st with the count entries encoded in data. The caller may reuse
+// data after the call.
 func (o *OperatorWriter) Section(st State, count int, data []byte) error {
 	return o.group.Section(o.id, o.key, st, count, data)
 }
 
-// Section writes one section. The sections of an operator follow one another.
+// Section writes a section of state st with the count entries encoded in data. The sections of one
+// operator must be written consecutively.
 func (g *GroupWriter) Section(operator string, key codec.Format, st State, count int, data []byte) error {
 	if !g.open {
 		return errors.New("snapshot: section outside of a key group")
 	}
-	if g.version == baseVersion && isChange(st.Kind) {
-		return fmt.Errorf("snapshot: a section of kind %s outside of a file of changes", st.Kind)
+	if g.version == baseVersion && isDeltaKind(st.Kind) {
+		return fmt.Errorf("snapshot: a section of kind %s is only allowed in a delta", st.Kind)
 	}
 	if operator != g.operator || len(g.parts) == 0 {
 		// Chunks hold one operator each, so that it can be read alone.
@@ -90,11 +90,11 @@ func (g *GroupWriter) Section(operator string, key codec.Format, st State, count
 		g.parts = append(g.parts, part{operator, g.out.size - g.start})
 		g.operator = operator
 	}
-	g.plain, g.doubts = 0, 0
+	g.skipChunks, g.misses = 0, 0
 	g.raw = appendSectionHeader(g.raw, operator, &key, &st, count, len(data))
 	if len(g.raw)+len(data) > g.chunkSize() {
 		g.endChunk()
-		g.chunks(data) // not by way of raw: that would be a copy
+		g.chunks(data) // bypasses raw to avoid a copy
 	} else {
 		g.raw = append(g.raw, data...)
 	}
@@ -143,7 +143,7 @@ func (g *GroupWriter) end() {
 	g.open = false
 }
 
-// endChunk writes the chunk under way, if any.
+// endChunk writes the current chunk, if any.
 func (g *GroupWriter) endChunk() {
 	g.chunks(g.raw)
 	g.raw = g.raw[:0]
@@ -172,29 +172,30 @@ func (g *GroupWriter) chunk(raw []byte) {
 	g.out.flushIfLarge()
 }
 
-// mostDoubts bounds how many chunks are stored as they are before the next is
-// compressed: 1, 2, 4, 8, 16 and 16 again.
-const mostDoubts = 4
+// maxSkipShift caps the backoff for incompressible data: after consecutive misses the writer skips
+// compression for 1, 2, 4, 8, 16 and again 16 chunks.
+const maxSkipShift = 4
 
-// compress puts the stored form of raw behind the room for the chunk's header
-// in the output buffer, whose length stays, and returns its length.
+// compress writes the stored encoding of raw into the spare capacity of the output buffer, after
+// room for the chunk header, and returns its length and compression. The buffer's length does not
+// change.
 func (g *GroupWriter) compress(raw []byte) (int, Compression) {
 	g.out.buf = slices.Grow(g.out.buf, chunkHeaderSize+s2.MaxEncodedLen(len(raw)))
 	room := g.out.buf[len(g.out.buf)+chunkHeaderSize : cap(g.out.buf)]
-	worth := len(raw) - len(raw)/16 // below that, reading would only be slower
+	worth := len(raw) - len(raw)/16 // a smaller saving would only slow down reading
 	switch g.compression {
 	case S2:
-		if g.plain > 0 {
-			g.plain--
+		if g.skipChunks > 0 {
+			g.skipChunks--
 			break
 		}
 		if n := len(s2.Encode(room, raw)); n < worth {
-			g.doubts = 0
+			g.misses = 0
 			return n, S2
 		}
-		if len(raw) == fastChunk { // of less it would say little
-			g.plain = 1 << min(g.doubts, mostDoubts)
-			g.doubts++
+		if len(raw) == fastChunk { // a shorter chunk is too small a sample
+			g.skipChunks = 1 << min(g.misses, maxSkipShift)
+			g.misses++
 		}
 	case Zstd:
 		if packed := g.encoder().EncodeAll(raw, room[:0]); len(packed) < worth {
@@ -215,30 +216,29 @@ func (g *GroupWriter) encoder() *zstd.Encoder {
 	return g.mem.zstd
 }
 
-// FileWriter writes a data file: the payloads of any number of key groups, and
-// a footer that says where they are. It is not safe for concurrent use. Its
-// errors stick, so it is enough to look at that of Close.
+// FileWriter writes a data file: the payloads of any number of key groups, and a footer that
+// indexes them. It is not safe for concurrent use. Write errors are sticky, so Close reports them
+// too.
 type FileWriter struct {
 	out    output
 	group  GroupWriter
 	groups []groupIndex
-	number int // of the key group under way
+	number int // the current key group
 }
 
-// groupIndex is where a payload and its parts lie in a file.
+// groupIndex locates a payload and its parts in a file.
 type groupIndex struct {
 	group          int
 	offset, length int64
 	parts          []part
 }
 
-// NewFileWriter begins a data file in w.
+// NewFileWriter starts a data file with full state in w.
 func NewFileWriter(w io.Writer, c Compression) *FileWriter { return newFileWriter(w, c, baseVersion) }
 
-// NewChangesWriter begins a data file that completes others (see Chain). In each
-// key group in which an operator has changed, the operator begins with a section of kind
-// ChangedKeys or AllKeys; the other key groups need not be written. Sections of kind
-// RawKind count from the last file of a chain only.
+// NewChangesWriter starts a delta in w (see Chain). In each key group in which an operator's state
+// has changed, the operator's first section must be of kind ChangedKeys or AllKeys. Other key
+// groups may be omitted. Sections of kind RawKind are read only from the last file of a chain.
 func NewChangesWriter(w io.Writer, c Compression) *FileWriter {
 	return newFileWriter(w, c, changesVersion)
 }
@@ -254,8 +254,8 @@ func newFileWriter(w io.Writer, c Compression, version uint32) *FileWriter {
 	return f
 }
 
-// BeginGroup begins the payload of a key group; groups may come in any order,
-// each once. EndGroup must have ended the one before.
+// BeginGroup starts the payload of key group g. Key groups may be written in any order, but only
+// once each. The previous key group must have been ended with EndGroup.
 func (f *FileWriter) BeginGroup(g int) error {
 	switch {
 	case f.group.open:
@@ -270,17 +270,17 @@ func (f *FileWriter) BeginGroup(g int) error {
 	return f.out.err
 }
 
-// Operator is like GroupWriter.Operator, for whatever key group is under way.
+// Operator is like GroupWriter.Operator. The result always writes to the current key group.
 func (f *FileWriter) Operator(id string, key codec.Format) *OperatorWriter {
 	return f.group.Operator(id, key)
 }
 
-// Section is like GroupWriter.Section, for the key group under way.
+// Section is like GroupWriter.Section, for the current key group.
 func (f *FileWriter) Section(operator string, key codec.Format, st State, count int, data []byte) error {
 	return f.group.Section(operator, key, st, count, data)
 }
 
-// EndGroup ends the payload of the key group under way.
+// EndGroup ends the payload of the current key group.
 func (f *FileWriter) EndGroup() error {
 	if !f.group.open {
 		return errors.New("snapshot: no key group to end")
@@ -291,9 +291,8 @@ func (f *FileWriter) EndGroup() error {
 	return f.out.err
 }
 
-// Close writes the footer and returns size and CRC32C of the file, which
-// belong into its File in _metadata. It does not close the io.Writer. It must be
-// called once, also after an error.
+// Close writes the footer and returns the size and the CRC32C of the file, for its File entry in
+// _metadata. It does not close the io.Writer. It must be called exactly once, even after an error.
 func (f *FileWriter) Close() (size int64, crc uint32, err error) {
 	if f.group.mem == nil {
 		return 0, 0, errors.New("snapshot: the file is closed")

@@ -180,9 +180,9 @@ func TestCompressionShrinks(t *testing.T) {
 	}
 }
 
-// What does not shrink is not compressed again and again, but what follows it is:
-// in the same section before long, in the next one at once.
-func TestCompressionGivesUpAndComesBack(t *testing.T) {
+// The writer backs off from incompressible data. It soon tries again within the same section, and
+// at once in the next section.
+func TestCompressionBacksOffAndResumes(t *testing.T) {
 	noise := make([]byte, 40*fastChunk)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range noise {

@@ -1,0 +1,35 @@
+// Package snapshot reads and writes the stored format of checkpoints and savepoints.
+// docs/format specifies the format byte by byte.
+//
+// A snapshot is a directory with a _metadata file (Metadata), which describes all
+// operators and lists the data files. A data file holds keyed state as one payload per
+// key group, followed by a footer that indexes the payloads. A payload is a sequence of
+// checksummed and optionally compressed chunks, which hold sections. A section is one
+// state of one operator. A delta is a data file with only the keys that have changed.
+// Checkpoints can share files, which are stored in SharedDir.
+//
+// # Invariants
+//
+//   - A directory is a snapshot only once it has _metadata. Store writes that file last,
+//     and never replaces it.
+//   - File names include the attempt, so a fenced attempt cannot overwrite the files of
+//     the current attempt.
+//   - A checkpoint refers only to its own files and to files that the newest completed
+//     checkpoint, or the restored snapshot, lists (see Uploads).
+//   - A chunk holds sections of one operator only, so each operator can be read alone.
+//   - The entries of a section are sorted by key hash, then by encoded key. The caller of
+//     a writer must ensure this order; Chain relies on it and checks it when merging.
+//   - Writers use the lowest format version that can represent the content, so that
+//     earlier releases can read it.
+//
+// # Order of calls
+//
+// To write, each subtask calls Uploads.Begin, then Upload.Put for each file, and finally
+// Upload.Done or Upload.Abandon. Within Put, a FileWriter takes BeginGroup, Section and
+// EndGroup for each key group, and then Close. When all subtasks have finished, Store
+// writes the metadata, and Uploads.Complete makes the files available to later
+// checkpoints.
+//
+// To read, call Load, then OpenFile, or OpenChain for a subtask with deltas. ReadOperator
+// loads one operator's state in a key group into memory, and FileReader.Scan streams it.
+package snapshot
