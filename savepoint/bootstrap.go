@@ -13,10 +13,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Bootstrap adds a keyed operator with state that fill writes. newS is the
-// constructor of the job's own function, so that names, types and times to live
-// are those of the job; fill chooses a key, in any order, and sets what the
-// handles of it are for:
+// Bootstrap adds a new keyed operator whose state fill writes. Pass the constructor of the job's
+// own function as newS, so that state names, types and TTLs match the job. fill selects keys, in
+// any order, and writes their state through the handles:
 //
 //	err := savepoint.Bootstrap(w, "dedupe", newDedupe, func(keys *savepoint.Keys[string], d *dedupe) error {
 //		for _, id := range known {
@@ -28,11 +27,12 @@ import (
 //		return nil
 //	})
 //
-// Timers are set by their handles, too. Handles of operator state are those of
-// the only subtask; the job deals the elements out. fill runs in Write, with the
-// state of this operator in memory. The operator's id must be free.
+// Timers are also set through their handles. The operator is written with one subtask, which
+// receives all operator state; the job redistributes the elements when it restores. fill runs
+// during Write, and the operator's whole state is held in memory. Bootstrap returns an error if the
+// operator id is empty or already in use.
 func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state.Registry) S, fill func(keys *Keys[K], handles S) error) error {
-	d, err := begin(w, operator, newS)
+	d, err := declareNew(w, operator, newS)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state
 	p := w.add(operator)
 	p.op.KeyFormat, p.op.MaxParallelism = &key, w.max
 	all := keygroup.Range{First: 0, Last: w.max - 1}
-	p.write = func(_ context.Context, p *planned, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
+	p.write = func(_ context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
 		return withPool(func(pool *memory.Pool) error {
 			st, err := bind[K](d, all, w.max, pool, w.millis)
 			if err != nil {
@@ -76,19 +76,19 @@ func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state
 
 func (w *Writer) millis() int64 { return w.now().UnixMilli() }
 
-// begin declares the states of an operator that is new.
-func begin[S any](w *Writer, operator string, newS func(*state.Registry) S) (*declared[S], error) {
+// declareNew checks that the operator id is unused and declares the operator's states.
+func declareNew[S any](w *Writer, operator string, newS func(*state.Registry) S) (*declared[S], error) {
 	if operator == "" {
 		return nil, fmt.Errorf("an operator needs an id")
 	}
 	if _, err := w.find(operator); err == nil {
-		return nil, fmt.Errorf("operator %q is there already: change it with Edit, or Drop it first", operator)
+		return nil, fmt.Errorf("operator %q already exists: change it with Edit, or Drop it first", operator)
 	}
 	return declare(operator, newS)
 }
 
-func (w *Writer) add(operator string) *planned {
-	p := &planned{dropped: map[string]bool{}}
+func (w *Writer) add(operator string) *plannedOperator {
+	p := &plannedOperator{dropped: map[string]bool{}}
 	p.op = snapshot.Operator{ID: operator, Kind: "process", Parallelism: 1, Subtasks: []snapshot.Subtask{{}}}
 	w.ops = append(w.ops, p)
 	return p
@@ -104,10 +104,10 @@ func writeGroup(fw *snapshot.FileWriter, g int, operator string, key codec.Forma
 	return fw.EndGroup()
 }
 
-// BootstrapUnkeyed adds an operator that has operator state only, which fill
-// writes.
+// BootstrapUnkeyed is like Bootstrap for an operator that has only operator (non-keyed) state,
+// which fill writes.
 func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S, fill func(handles S) error) error {
-	d, err := begin(w, operator, newS)
+	d, err := declareNew(w, operator, newS)
 	if err != nil {
 		return err
 	}
@@ -117,29 +117,30 @@ func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Regist
 	return nil
 }
 
-// Edit changes the keyed state of an operator: fn is called for each key, or
-// for each of keys if any are given, whether they have state or not, with the
-// handles of that key. Clearing a state deletes the entry. States that newS does
-// not declare stay as they are. It has one key group in memory. Times of last
-// access that it sets are those of the snapshot. fn runs in Write; an operator can be
-// edited once.
+// Edit changes the keyed state of an operator. It calls fn for each stored key, with the handles
+// set to that key. If keys are given, it calls fn only for those keys, whether or not they have
+// state. Clearing a state deletes the entry. States that newS does not declare are copied
+// unchanged.
+//
+// fn runs during Write, with one key group in memory at a time. TTL access times are set to the
+// time of the snapshot. An operator can be edited only once.
 func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Registry) S, fn func(key K, handles S) error, keys ...K) error {
 	p, err := w.find(operator)
 	if err != nil {
 		return err
 	}
 	if p.write != nil {
-		return fmt.Errorf("operator %q is bootstrapped or edited already", operator)
+		return fmt.Errorf("operator %q has already been bootstrapped or edited", operator)
 	}
 	d, err := declare(operator, newS)
 	if err != nil {
 		return err
 	}
-	if _, err := claims[K](d, &p.op); err != nil {
+	if _, err := declaredStates[K](d, &p.op); err != nil {
 		return err
 	}
 	if p.op.KeyFormat == nil {
-		return fmt.Errorf("operator %q has no keyed state: use EditUnkeyed, or Drop it and Bootstrap it anew", operator)
+		return fmt.Errorf("operator %q has no keyed state: use EditUnkeyed, or Drop it and Bootstrap it again", operator)
 	}
 	hasher, err := keygroup.NewHasher[K]()
 	if err != nil {
@@ -158,15 +159,15 @@ func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Regi
 	return nil
 }
 
-// EditUnkeyed changes the operator state of an operator: fn is called for each
-// subtask. States that newS does not declare stay as they are.
+// EditUnkeyed changes the operator (non-keyed) state of an operator. It calls fn for each subtask
+// during Write. States that newS does not declare are copied unchanged.
 func EditUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S, fn func(subtask int, handles S) error) error {
 	p, err := w.find(operator)
 	if err != nil {
 		return err
 	}
 	if p.unkeyed != nil || p.stored == "" {
-		return fmt.Errorf("operator %q is bootstrapped or edited already", operator)
+		return fmt.Errorf("operator %q has already been bootstrapped or edited", operator)
 	}
 	d, err := declare(operator, newS)
 	if err != nil {
@@ -181,27 +182,27 @@ type editor[K comparable, S any] struct {
 	w  *Writer
 	d  *declared[S]
 	fn func(K, S) error
-	// only are the keys to visit, by key group; nil for all.
+	// only lists the keys to visit, by key group. If it is nil, all keys are visited.
 	only map[int][]K
 }
 
 // write implements keyedWriter: each key group is restored, changed and written.
-func (e *editor[K, S]) write(ctx context.Context, p *planned, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
+func (e *editor[K, S]) write(ctx context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
 	op, err := e.w.storedOperator(p)
 	if err != nil {
 		return err
 	}
-	claimed, err := claims[K](e.d, &p.op)
+	claimed, err := declaredStates[K](e.d, &p.op)
 	if err != nil {
 		return err
 	}
-	places, err := e.w.from.placesOf(ctx, op, sub)
+	locations, err := e.w.from.subtaskLocations(ctx, op, sub)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(places, func(a, b place) int { return a.group - b.group })
+	slices.SortFunc(locations, func(a, b groupLocation) int { return a.group - b.group })
 	return withPool(func(pool *memory.Pool) error {
-		for _, at := range places {
+		for _, at := range locations {
 			if err := e.group(ctx, p, op, at, claimed, pool, fw); err != nil {
 				return fmt.Errorf("key group %d: %w", at.group, err)
 			}
@@ -210,7 +211,7 @@ func (e *editor[K, S]) write(ctx context.Context, p *planned, sub *snapshot.Subt
 	})
 }
 
-func (e *editor[K, S]) group(ctx context.Context, p *planned, op *snapshot.Operator, at place, claimed map[string]bool, pool *memory.Pool, fw *snapshot.FileWriter) error {
+func (e *editor[K, S]) group(ctx context.Context, p *plannedOperator, op *snapshot.Operator, at groupLocation, claimed map[string]bool, pool *memory.Pool, fw *snapshot.FileWriter) error {
 	st, err := bind[K](e.d, keygroup.Range{First: at.group, Last: at.group}, op.MaxParallelism, pool, e.w.from.clock())
 	if err != nil {
 		return err
@@ -236,28 +237,29 @@ func (e *editor[K, S]) group(ctx context.Context, p *planned, op *snapshot.Opera
 	}
 	encode, release := st.freeze()
 	defer release()
-	if err := encode(at.group, kept{out, p.dropped}); err != nil {
+	if err := encode(at.group, dropFilter{out, p.dropped}); err != nil {
 		return err
 	}
-	p.list(st.states())
+	p.listStates(st.states())
 	return fw.EndGroup()
 }
 
-// kept writes the sections of states that are not dropped.
-type kept struct {
+// dropFilter writes only the sections of states that are not dropped.
+type dropFilter struct {
 	heap.GroupWriter
 	dropped map[string]bool
 }
 
-func (k kept) Section(st snapshot.State, count int, data []byte) error {
+func (k dropFilter) Section(st snapshot.State, count int, data []byte) error {
 	if k.dropped[st.Name] {
 		return nil
 	}
 	return k.GroupWriter.Section(st, count, data)
 }
 
-// list adds states that are declared and were not stored.
-func (p *planned) list(states []snapshot.State) {
+// listStates adds the declared states that are not dropped to the operator's metadata, replacing
+// stored states of the same name.
+func (p *plannedOperator) listStates(states []snapshot.State) {
 	for _, s := range states {
 		if p.dropped[s.Name] {
 			continue

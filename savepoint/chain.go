@@ -10,16 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// chain is the keyed state of a subtask in a data file and files of changes.
+// chain is the keyed state of a subtask that is stored as a full data file and deltas.
 type chain struct {
 	files *snapshot.Chain
 	op    *snapshot.Operator
 }
 
-// chainPlaces are the key groups of a subtask whose state is a chain.
-func (s *Snapshot) chainPlaces(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]place, error) {
+// chainLocations returns the key groups of a subtask whose state is a chain.
+func (s *Snapshot) chainLocations(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
 	if op.KeyFormat == nil || op.MaxParallelism <= 0 {
-		return nil, malformed("operator %q has keyed state, and no key format and max parallelism", op.ID)
+		return nil, malformed("operator %q has keyed state but no key format or max parallelism", op.ID)
 	}
 	var files []snapshot.File
 	for _, name := range sub.DataFiles() {
@@ -33,11 +33,11 @@ func (s *Snapshot) chainPlaces(ctx context.Context, op *snapshot.Operator, sub *
 	if err != nil {
 		return nil, fmt.Errorf("operator %q, subtask %d: %w", op.ID, sub.Index, err)
 	}
-	var places []place
+	var locations []groupLocation
 	for _, g := range c.Groups() {
-		places = append(places, place{group: g, files: &chain{c, op}})
+		locations = append(locations, groupLocation{group: g, files: &chain{c, op}})
 	}
-	return places, nil
+	return locations, nil
 }
 
 // group reads a key group.

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A checkpoint of changes is read and verified like one of all state.
-func TestCheckpointOfChanges(t *testing.T) {
+// An incremental checkpoint is read and verified like a full checkpoint.
+func TestIncrementalCheckpoint(t *testing.T) {
 	final := func(incremental bool) *savepoint.Snapshot {
 		changed := jobtest.NewGate()
 		last := jobtest.NewGate()

@@ -44,7 +44,7 @@ func TestRewritingKeepsCommittables(t *testing.T) {
 	out := written(t, w)
 	info, err := out.Info(t.Context())
 	check(t, err)
-	// The identity stays, so that a start commits what the snapshot holds, once.
+	// The identity is kept, so that a restore commits the snapshot's committables once.
 	if info.Lineage != "l" || info.Attempt != 3 || info.ID != 7 || info.Kind != "savepoint" {
 		t.Errorf("identity %+v", info)
 	}
@@ -57,7 +57,7 @@ func TestRewritingKeepsCommittables(t *testing.T) {
 	}
 }
 
-func TestCommittedOutputMayGo(t *testing.T) {
+func TestCommittedOutputCanBeDropped(t *testing.T) {
 	s := withCommittables(t)
 	mark := []byte(`{"lineage": "l", "attempt": 3, "id": 7, "time": 1}`)
 	check(t, os.WriteFile(filepath.Join(s.Path(), "_committed"), mark, 0o600))
@@ -67,14 +67,14 @@ func TestCommittedOutputMayGo(t *testing.T) {
 	if got, err := os.ReadFile(filepath.Join(out.Path(), "_committed")); err != nil || string(got) != string(mark) {
 		t.Errorf("mark %s, %v", got, err)
 	}
-	// That of another snapshot, put there by a paused process, does not count.
+	// The marker of another snapshot, written by a paused process, is ignored.
 	check(t, os.WriteFile(filepath.Join(s.Path(), "_committed"), []byte(`{"lineage": "l", "attempt": 2, "id": 7}`), 0o600))
 	if err := savepoint.From(s).Drop("out"); !errors.Is(err, savepoint.ErrCommittables) {
 		t.Errorf("error %v", err)
 	}
 }
 
-func TestNativeStateIsNotLostWithoutAWord(t *testing.T) {
+func TestNativeStateIsNotLostSilently(t *testing.T) {
 	dir := t.TempDir()
 	key := codec.Format{ID: "int64", Version: 1, Size: 8}
 	blobs := file.New(dir)

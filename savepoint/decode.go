@@ -17,12 +17,12 @@ type entryDecoder struct {
 	state      snapshot.State
 	key, value func([]byte) any
 	mapKey     func([]byte) any
-	// size is that of elements and map values, 0 if it varies.
+	// size is the size of list elements and map values in bytes, or 0 if it varies.
 	size int
-	// unsure is set where their size cannot be told.
-	unsure  bool
-	windows window.Assigner
-	known   bool // windows is
+	// sizeUnknown is true if that size cannot be determined, so entries cannot be split.
+	sizeUnknown bool
+	windows     window.Assigner
+	hasWindows  bool // true if windows is set
 }
 
 func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *entryDecoder {
@@ -40,7 +40,7 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 		if at := strings.LastIndex(st.Detail, " in "); at >= 0 {
 			var err error
 			d.windows, err = window.Parse(st.Detail[at+len(" in "):])
-			d.known = err == nil
+			d.hasWindows = err == nil
 		}
 	case List, Map:
 		d.size = st.ItemSize
@@ -48,15 +48,15 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 			d.size = codec.FixedSize(format)
 		}
 		if d.size == 0 {
-			_, d.unsure = codec.Untyped(format)
-			d.unsure = !d.unsure
+			_, d.sizeUnknown = codec.Untyped(format)
+			d.sizeUnknown = !d.sizeUnknown
 		}
 	}
 	d.value = s.decoder(format)
 	return d
 }
 
-// accumulatorFormat is the format of accumulators, by the schema of slices.
+// accumulatorFormat derives the format of accumulators from the schema of a Slices state.
 func accumulatorFormat(schema string) codec.Format {
 	f := codec.Format{ID: schema, Version: 1}
 	switch {
@@ -68,7 +68,7 @@ func accumulatorFormat(schema string) codec.Format {
 	return f
 }
 
-// decode yields what an entry holds.
+// decode yields each value of an entry. more is false if yield stopped the iteration.
 func (d *entryDecoder) decode(raw rawEntry, yield func(Entry, error) bool) (more bool, err error) {
 	e := Entry{Group: raw.group}
 	if d.state.Kind != KeyedRaw {
@@ -99,7 +99,7 @@ func (d *entryDecoder) decode(raw rawEntry, yield func(Entry, error) bool) (more
 }
 
 func (d *entryDecoder) window(start time.Time) (end time.Time, ok bool) {
-	if !d.known {
+	if !d.hasWindows {
 		return time.Time{}, false
 	}
 	w, ok := d.windows.Slice(start.UnixMilli())
@@ -114,17 +114,18 @@ type part struct {
 	accessed   time.Time
 }
 
-// parts takes an entry apart. It checks its form, whoever wants the parts.
+// parts splits an entry into its values and validates its structure. Both decoding and verification
+// use it.
 func (d *entryDecoder) parts(st snapshot.State, value []byte, yield func(part) bool) error {
 	switch st.Kind {
 	case List, Map, Slices, EventTimers, ProcessingTimers:
-		if d.unsure {
+		if d.sizeUnknown {
 			break
 		}
-		return d.many(st, value, yield)
+		return d.splitCounted(st, value, yield)
 	}
 	p := part{value: value}
-	if st.TTL && !d.unsure {
+	if st.TTL && !d.sizeUnknown {
 		var err error
 		if p.accessed, p.value, err = takeTime(value); err != nil {
 			return err
@@ -136,7 +137,7 @@ func (d *entryDecoder) parts(st snapshot.State, value []byte, yield func(part) b
 
 func takeTime(src []byte) (time.Time, []byte, error) {
 	if len(src) < 8 {
-		return time.Time{}, nil, malformed("it ends within a time")
+		return time.Time{}, nil, malformed("a timestamp is truncated")
 	}
 	return millis(int64(binary.LittleEndian.Uint64(src))), src[8:], nil
 }
@@ -145,18 +146,18 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", snapshot.ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// many takes apart what begins with a count.
-func (d *entryDecoder) many(st snapshot.State, src []byte, yield func(part) bool) error {
+// splitCounted splits an entry that begins with the number of its parts.
+func (d *entryDecoder) splitCounted(st snapshot.State, src []byte, yield func(part) bool) error {
 	n, k := binary.Uvarint(src)
 	if k <= 0 || n > uint64(len(src)-k) {
-		return malformed("it has no room for what it counts")
+		return malformed("the element count is invalid or exceeds the size of the entry")
 	}
 	src = src[k:]
 	last := int64(0)
 	for i := range int(n) {
-		p, rest, err := d.one(st, src)
+		p, rest, err := d.nextPart(st, src)
 		if err != nil {
-			return fmt.Errorf("%d of %d: %w", i+1, n, err)
+			return fmt.Errorf("element %d of %d: %w", i+1, n, err)
 		}
 		if st.Kind == Slices || st.Kind == EventTimers || st.Kind == ProcessingTimers {
 			if now := p.at.UnixMilli(); i > 0 && now <= last {
@@ -170,13 +171,13 @@ func (d *entryDecoder) many(st snapshot.State, src []byte, yield func(part) bool
 		}
 	}
 	if len(src) > 0 {
-		return malformed("%d bytes follow the last of %d", len(src), n)
+		return malformed("%d bytes follow the last of %d elements", len(src), n)
 	}
 	return nil
 }
 
-// one takes the first part off src.
-func (d *entryDecoder) one(st snapshot.State, src []byte) (p part, rest []byte, err error) {
+// nextPart reads the first part of src.
+func (d *entryDecoder) nextPart(st snapshot.State, src []byte) (p part, rest []byte, err error) {
 	switch {
 	case st.Kind == EventTimers || st.Kind == ProcessingTimers:
 		p.at, rest, err = takeTime(src)

@@ -15,32 +15,33 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Difference is one thing in which two snapshots differ.
+// Difference is one difference between two snapshots.
 type Difference struct {
 	Operator string `json:"operator"`
 	// What is "operator", "state", "schema", "max parallelism", "entry", "split",
 	// "enumerator" or "committable".
 	What  string `json:"what"`
 	State string `json:"state,omitempty"`
-	// Key is that of an entry of keyed or broadcast state, the index of one of a list.
+	// Key is the key of an entry of keyed or broadcast state, or the index of an element of an
+	// operator list.
 	Key any `json:"key,omitempty"`
-	// Before and After are nil where there is nothing. Of an entry they are all
-	// that lies under its key: the value, or []any of a list, map, timers or windows.
+	// Before and After are nil if the item is missing from that snapshot. For an entry they hold
+	// all of the state under its key: the value, or a []any for a list, a map, timers or windows.
 	Before any `json:"before"`
 	After  any `json:"after"`
 }
 
-// DiffOptions say what to compare.
+// DiffOptions configures Diff.
 type DiffOptions struct {
-	// IgnoreAccess leaves out the times of last access of states with a time to
-	// live.
+	// IgnoreAccess excludes the last access times of states with a TTL from the comparison.
 	IgnoreAccess bool
 }
 
-// Diff compares two snapshots and tells visit each difference: operators, states
-// and their schemas, and each entry, which it compares in table order, a chunk at
-// a time. It does not compare identities, times of completion, watermarks or
-// parallelism, as far as they do not matter to state. An error of visit ends it.
+// Diff compares two snapshots and calls visit for each difference in operators, states, schemas,
+// entries, splits, enumerator state and committables. It streams keyed entries in the order of
+// Snapshot.Entries, and compares them only if the key format and the max parallelism match. It
+// ignores the snapshots' identities, completion times, watermarks and parallelism. If visit returns
+// an error, Diff stops and returns it, possibly wrapped.
 func Diff(ctx context.Context, before, after *Snapshot, o DiffOptions, visit func(Difference) error) error {
 	d := &differ{ctx, before, after, o, visit}
 	for i := range before.meta.Operators {
@@ -90,11 +91,11 @@ func (d *differ) operator(a, b *snapshot.Operator) error {
 	if err := d.states(a, b, comparable); err != nil {
 		return err
 	}
-	return d.ends(a, b)
+	return d.connectorState(a, b)
 }
 
-// states compares the states of an operator. Entries of keyed states are
-// compared only where keys lie in the same order.
+// states compares the states of an operator. It compares the entries of keyed states only if
+// comparable is true, which means that both snapshots order keys in the same way.
 func (d *differ) states(a, b *snapshot.Operator, comparable bool) error {
 	was, is := statesOf(a), statesOf(b)
 	find := func(all []State, name string) *State {
@@ -138,7 +139,7 @@ func (d *differ) states(a, b *snapshot.Operator, comparable bool) error {
 	return nil
 }
 
-// form says what a state is, in one line.
+// form returns a one-line description of a state. Diff compares and reports it.
 func (s State) form() string {
 	text := s.Kind
 	if s.Detail != "" {
@@ -166,8 +167,8 @@ func formText(f codec.Format) string {
 	return text
 }
 
-// stream is the entries of a keyed state, one at hand.
-type stream struct {
+// entryCursor iterates over the entries of a keyed state and holds the current entry.
+type entryCursor struct {
 	next    func() (rawEntry, error, bool)
 	e       rawEntry
 	hash    uint32
@@ -177,12 +178,12 @@ type stream struct {
 	op      *snapshot.Operator
 }
 
-func (d *differ) open(s *Snapshot, op *snapshot.Operator, state string) (*stream, func()) {
+func (d *differ) open(s *Snapshot, op *snapshot.Operator, state string) (*entryCursor, func()) {
 	next, stop := iter.Pull2(s.rawEntries(d.ctx, op, state, nil))
-	return &stream{next: next, s: s, op: op}, stop
+	return &entryCursor{next: next, s: s, op: op}, stop
 }
 
-func (s *stream) advance() error {
+func (s *entryCursor) advance() error {
 	e, err, more := s.next()
 	if err != nil {
 		return err
@@ -197,8 +198,8 @@ func (s *stream) advance() error {
 	return nil
 }
 
-// compare orders entries as tables do; what has ended comes last.
-func (s *stream) compare(t *stream) int {
+// compare orders the current entries as state tables do. An exhausted cursor sorts last.
+func (s *entryCursor) compare(t *entryCursor) int {
 	switch {
 	case !s.more || !t.more:
 		return cmp.Compare(btoi(t.more), btoi(s.more))
@@ -215,7 +216,7 @@ func btoi(b bool) int {
 	return 0
 }
 
-// keyed merges the entries of a state of both.
+// keyed compares a keyed state by merging the sorted entries of both snapshots.
 func (d *differ) keyed(a, b *snapshot.Operator, state string) error {
 	x, stopX := d.open(d.before, a, state)
 	defer stopX()
@@ -246,8 +247,8 @@ func (d *differ) keyed(a, b *snapshot.Operator, state string) error {
 	return nil
 }
 
-// entry compares the entries at hand.
-func (d *differ) entry(operator, state string, x, y *stream, order int) (diff Difference, differs bool, err error) {
+// entry compares the current entries of x and y. order is x.compare(y).
+func (d *differ) entry(operator, state string, x, y *entryCursor, order int) (diff Difference, differs bool, err error) {
 	if order == 0 && bytes.Equal(x.e.value, y.e.value) && x.e.state.Format == y.e.state.Format && x.e.state.TTL == y.e.state.TTL {
 		return diff, false, nil
 	}
@@ -258,14 +259,14 @@ func (d *differ) entry(operator, state string, x, y *stream, order int) (diff Di
 		if was, err = x.values(); err != nil {
 			return diff, false, err
 		}
-		diff.Before = shown(x.e.state.Kind, was)
+		diff.Before = displayValue(x.e.state.Kind, was)
 	}
 	if order >= 0 {
 		diff.Key = y.key()
 		if is, err = y.values(); err != nil {
 			return diff, false, err
 		}
-		diff.After = shown(y.e.state.Kind, is)
+		diff.After = displayValue(y.e.state.Kind, is)
 	}
 	if order != 0 {
 		return diff, true, nil
@@ -274,20 +275,20 @@ func (d *differ) entry(operator, state string, x, y *stream, order int) (diff Di
 	return diff, !same, err
 }
 
-func (s *stream) key() any {
+func (s *entryCursor) key() any {
 	if s.e.state.Kind == KeyedRaw {
 		return s.e.group
 	}
 	return s.decoder.key(s.e.key)
 }
 
-func (s *stream) values() (all []Entry, err error) {
+func (s *entryCursor) values() (all []Entry, err error) {
 	_, err = s.decoder.decode(s.e, func(e Entry, _ error) bool { all = append(all, e); return true })
 	return all, err
 }
 
-// shown is what lies under a key, as a person wants to see it.
-func shown(kind string, all []Entry) any {
+// displayValue returns the state under one key in a human-readable structure.
+func displayValue(kind string, all []Entry) any {
 	values := make([]any, len(all))
 	for i, e := range all {
 		var r codec.Record
@@ -315,8 +316,8 @@ func shown(kind string, all []Entry) any {
 	return values
 }
 
-// same tells whether what lies under a key is equal, in whatever order the
-// entries of a map lie, and however the two encode it.
+// same reports whether two keys have equal state, regardless of the encoding and of the order of
+// map entries.
 func (d *differ) same(kind string, was, is []Entry) (bool, error) {
 	if len(was) != len(is) {
 		return false, nil
@@ -349,8 +350,8 @@ func (d *differ) same(kind string, was, is []Entry) (bool, error) {
 
 // lists compares operator state: lists by position, over all subtasks.
 func (d *differ) lists(a, b *snapshot.Operator, s, t State) error {
-	was, order := listed(d.before, a, s)
-	is, more := listed(d.after, b, t)
+	was, order := indexEntries(d.before, a, s)
+	is, more := indexEntries(d.after, b, t)
 	for _, k := range more {
 		if _, ok := was[k]; !ok {
 			order = append(order, k)
@@ -382,7 +383,7 @@ func (d *differ) lists(a, b *snapshot.Operator, s, t State) error {
 	return nil
 }
 
-// at is an entry's key or position.
+// at returns the entry's map key, or else its index.
 func (e Entry) at() any {
 	if e.MapKey != nil {
 		return e.MapKey
@@ -390,12 +391,13 @@ func (e Entry) at() any {
 	return e.Index
 }
 
-// listed are the entries of operator state, by position or key.
-func listed(s *Snapshot, op *snapshot.Operator, st State) (map[string]Entry, []string) {
+// indexEntries returns the entries of an operator state by index or key, and the order of the
+// entries.
+func indexEntries(s *Snapshot, op *snapshot.Operator, st State) (map[string]Entry, []string) {
 	all, order := map[string]Entry{}, []string(nil)
 	s.listEntries(op, &st, func(e Entry, err error) bool {
 		if err != nil {
-			return false // Verify says so
+			return false // Verify reports the error
 		}
 		if st.Kind != Broadcast {
 			e.Index = len(order)
@@ -408,8 +410,8 @@ func listed(s *Snapshot, op *snapshot.Operator, st State) (map[string]Entry, []s
 	return all, order
 }
 
-// ends compares where sources read and what sinks have open.
-func (d *differ) ends(a, b *snapshot.Operator) error {
+// connectorState compares the splits, the enumerator state and the committables.
+func (d *differ) connectorState(a, b *snapshot.Operator) error {
 	x, y := d.before.describe(a), d.after.describe(b)
 	values := func(o Operator) (splits, committables []any) {
 		for _, s := range o.Splits {
@@ -433,7 +435,7 @@ func (d *differ) ends(a, b *snapshot.Operator) error {
 	return d.sets(a.ID, "committable", xc, yc)
 }
 
-// sets tells what is in one of two sets only.
+// sets reports the values that are in only one of two sets.
 func (d *differ) sets(operator, what string, before, after []any) error {
 	keyed := func(all []any) map[string]any {
 		m := map[string]any{}

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// differences are those of two snapshots, a line each.
+// differences returns the differences between two snapshots, one per line.
 func differences(t *testing.T, a, b *savepoint.Snapshot, o savepoint.DiffOptions) []string {
 	t.Helper()
 	var out []string

@@ -1,13 +1,13 @@
-// Package savepoint reads and writes snapshots without a running job: to look
-// into the state of a job, to repair it, and to give a new job the state it
-// begins with.
+// Package savepoint reads and writes snapshots without a running job, like Flink's State Processor
+// API. Use it to inspect or repair the state of a job, or to create the initial state of a new job.
 //
-// Open opens a savepoint or checkpoint. Entries iterates over a state by what
-// the snapshot says of itself, without the job's types; Each gives the state
-// of one key after the other to the handles that the job's own functions declare.
+// Open opens a savepoint or a checkpoint. Snapshot.Entries iterates over a state using only the
+// formats stored in the snapshot, so it does not need the job's types. Each reads the state key by
+// key through the handles that the job's own functions declare. Verify checks a snapshot for
+// corruption, and Diff compares two snapshots.
 //
-// New and From begin a new savepoint, empty or with what another one holds.
-// Bootstrap and Edit fill and change operators by the job's own handles;
-// Writer.Rename, Writer.Drop and Writer.DropState need no types. Writer.Write
-// writes a canonical savepoint, from which a job starts with -s.
+// New starts an empty savepoint, and From starts one with the content of an existing snapshot.
+// Bootstrap and Edit add and change state through the job's own handles. Writer.Rename, Writer.Drop
+// and Writer.DropState need no types. Writer.Write writes a canonical savepoint, which a job
+// restores with -s.
 package savepoint

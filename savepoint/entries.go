@@ -14,38 +14,38 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Entry is one value of a state: of a list each element is an Entry, of a map
-// each of its entries, of timers each timer, of windows each slice.
+// Entry is one value of a state. Each list element, map entry, timer and window slice is a separate
+// Entry.
 //
-// Key, MapKey and Value are of the types that codec.Untyped tells, time.Time
-// for timers, or Undecoded.
+// Key, MapKey and Value have the types that codec.Untyped documents, or are Undecoded. The Value of
+// a timer is a time.Time.
 type Entry struct {
-	// Group is the key group, of keyed state.
+	// Group is the key group. It is set for keyed state.
 	Group int
-	// Subtask is whose it is, of operator state.
+	// Subtask is the index of the subtask that owns the entry. It is set for operator state.
 	Subtask int
 	Key     any
 	// Index is the position in a list.
 	Index int
 	// MapKey is the key within a map, or in broadcast state.
 	MapKey any
-	// Start and End are of a slice: part of the windows that cover it.
+	// Start and End are the bounds of a slice, the time range that overlapping windows share.
 	Start, End time.Time
 	Value      any
-	// Accessed is the last access, of a state with a time to live.
+	// Accessed is the time of the last access. It is set for state with a TTL.
 	Accessed time.Time
 }
 
-// Undecoded is a value of a format that nothing here can decode, or one that
-// is not as its format says.
+// Undecoded is a value whose format has no decoder, or whose bytes are invalid in its format.
 type Undecoded struct {
 	Format codec.Format `json:"format"`
 	Bytes  []byte       `json:"bytes"`
-	// Err says why, "" if only the format is unknown: see WithDecoder.
+	// Err is the decoding error. It is empty if the format has no decoder; see WithDecoder.
 	Err string `json:"error,omitempty"`
 }
 
-// decoder decodes values of a format. It never fails.
+// decoder returns a function that decodes values of format f. On failure the function returns an
+// Undecoded.
 func (s *Snapshot) decoder(f codec.Format) func([]byte) any {
 	d := s.decoders[f.ID]
 	if d == nil {
@@ -63,18 +63,21 @@ func (s *Snapshot) decoder(f codec.Format) func([]byte) any {
 	}
 }
 
-// Entries iterates over a state of an operator: of keyed state in the order of
-// the tables, which is that of key group, hash and encoded key; of operator
-// state subtask by subtask, of broadcast state those of the first. It reads as it goes, a chunk at a time; only a
-// key's own list or map is in memory as a whole. After an error it ends.
+// Entries iterates over one state of an operator. Keyed state is ordered by key group, key hash and
+// encoded key. Operator state is ordered by subtask; broadcast state is read from the first subtask
+// only.
+//
+// A full data file is streamed one chunk at a time, and only the list or map of one key is held in
+// memory whole. Deltas and backend files are read one key group at a time. The iteration ends after
+// an error, which wraps ErrUnknown if the operator or the state does not exist.
 func (s *Snapshot) Entries(ctx context.Context, operator, state string) iter.Seq2[Entry, error] {
-	return s.entries(ctx, operator, state, func(*snapshot.Operator) (*wanted, error) { return nil, nil })
+	return s.entries(ctx, operator, state, func(*snapshot.Operator) (*keyFilter, error) { return nil, nil })
 }
 
-// EntriesOf is Entries for one key, given as text (codec.ParseText). It reads
-// only the key's own key group.
+// EntriesOf is like Entries for a single key, which is given as text (see codec.ParseText). It
+// reads only the key group of that key.
 func (s *Snapshot) EntriesOf(ctx context.Context, operator, state, key string) iter.Seq2[Entry, error] {
-	return s.entries(ctx, operator, state, func(op *snapshot.Operator) (*wanted, error) {
+	return s.entries(ctx, operator, state, func(op *snapshot.Operator) (*keyFilter, error) {
 		if op.KeyFormat == nil {
 			return nil, fmt.Errorf("operator %q has no keyed state", operator)
 		}
@@ -85,25 +88,25 @@ func (s *Snapshot) EntriesOf(ctx context.Context, operator, state, key string) i
 		if err := keygroup.Check(1, op.MaxParallelism); err != nil {
 			return nil, fmt.Errorf("operator %q: %w", operator, err)
 		}
-		return &wanted{keygroup.Group(keygroup.HashEncoded(encoded), op.MaxParallelism), encoded}, nil
+		return &keyFilter{keygroup.Group(keygroup.HashEncoded(encoded), op.MaxParallelism), encoded}, nil
 	})
 }
 
-// wanted is the one key that is asked for.
-type wanted struct {
+// keyFilter selects a single key.
+type keyFilter struct {
 	group int
 	key   []byte
 }
 
-func (s *Snapshot) entries(ctx context.Context, operator, state string, only func(*snapshot.Operator) (*wanted, error)) iter.Seq2[Entry, error] {
+func (s *Snapshot) entries(ctx context.Context, operator, state string, only func(*snapshot.Operator) (*keyFilter, error)) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		op, st, err := s.state(operator, state)
-		var key *wanted
+		var key *keyFilter
 		if err == nil {
 			key, err = only(op)
 		}
 		if err == nil && key != nil && !st.Keyed() {
-			err = fmt.Errorf("state %q of operator %q belongs to no key: it is %s", state, operator, st.Kind)
+			err = fmt.Errorf("state %q of operator %q is not keyed: its kind is %s", state, operator, st.Kind)
 		}
 		switch {
 		case err != nil:
@@ -132,7 +135,7 @@ func (s *Snapshot) state(operator, state string) (*snapshot.Operator, *State, er
 	return nil, nil, fmt.Errorf("%w: state %q of operator %q; there are %s", ErrUnknown, state, operator, quoted(names))
 }
 
-func (s *Snapshot) keyedEntries(ctx context.Context, op *snapshot.Operator, state string, only *wanted, yield func(Entry, error) bool) {
+func (s *Snapshot) keyedEntries(ctx context.Context, op *snapshot.Operator, state string, only *keyFilter, yield func(Entry, error) bool) {
 	var d *entryDecoder
 	for raw, err := range s.rawEntries(ctx, op, state, only) {
 		if err != nil {
@@ -151,24 +154,24 @@ func (s *Snapshot) keyedEntries(ctx context.Context, op *snapshot.Operator, stat
 	}
 }
 
-// rawEntry is an entry of a keyed state, encoded. It is good until the next one.
+// rawEntry is an encoded entry of a keyed state. It is valid until the next entry is read.
 type rawEntry struct {
 	group      int
 	state      snapshot.State
 	key, value []byte
 }
 
-// rawEntries iterates over the entries of a keyed state, of one key if only is
-// not nil.
-func (s *Snapshot) rawEntries(ctx context.Context, op *snapshot.Operator, state string, only *wanted) iter.Seq2[rawEntry, error] {
+// rawEntries iterates over the entries of a keyed state. If only is not nil, it yields only the
+// entry of that key.
+func (s *Snapshot) rawEntries(ctx context.Context, op *snapshot.Operator, state string, only *keyFilter) iter.Seq2[rawEntry, error] {
 	return func(yield func(rawEntry, error) bool) {
-		places, err := s.places(ctx, op)
+		locations, err := s.locations(ctx, op)
 		if err != nil {
 			yield(rawEntry{}, err)
 			return
 		}
 		e := entryScan{op: op, state: state, only: only, yield: yield}
-		for _, p := range places {
+		for _, p := range locations {
 			if only != nil && only.group != p.group {
 				continue
 			}
@@ -186,13 +189,13 @@ func (s *Snapshot) rawEntries(ctx context.Context, op *snapshot.Operator, state 
 type entryScan struct {
 	op    *snapshot.Operator
 	state string
-	only  *wanted
+	only  *keyFilter
 	key   []byte
 	yield func(rawEntry, error) bool
 }
 
-// group reads those of a key group; more is false if the reader wants no more.
-func (e *entryScan) group(ctx context.Context, p place) (more bool, err error) {
+// group yields the entries of a key group. more is false if yield stopped the iteration.
+func (e *entryScan) group(ctx context.Context, p groupLocation) (more bool, err error) {
 	sc, err := p.scan(ctx, e.op.ID)
 	if err != nil {
 		return false, err
@@ -253,7 +256,7 @@ func (e *entryScan) section(sc *snapshot.Scanner, group int, h snapshot.SectionH
 	}
 }
 
-// listEntries are those of operator state.
+// listEntries yields the entries of an operator state.
 func (s *Snapshot) listEntries(op *snapshot.Operator, st *State, yield func(Entry, error) bool) {
 	value := s.decoder(st.Format)
 	for _, sub := range op.Subtasks {

@@ -11,23 +11,25 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Info says what a snapshot is and holds.
+// Info describes a snapshot and its content.
 type Info struct {
 	Path string `json:"path"`
 	Job  string `json:"job"`
-	// Kind is "checkpoint", "savepoint", or "final" for that of a job that ended.
+	// Kind is "checkpoint", "savepoint", or "final" for the last snapshot of a job that ended.
 	Kind    string `json:"kind"`
 	Lineage string `json:"lineage"`
 	Attempt int64  `json:"attempt"`
 	ID      int64  `json:"id"`
-	// Weir is the version that wrote it, FormatVersion that of its format.
+	// Weir is the version of Weir that wrote the snapshot, and FormatVersion is the format version
+	// of its _metadata.
 	Weir          string     `json:"weir"`
 	FormatVersion int        `json:"format_version"`
 	Triggered     time.Time  `json:"triggered"`
 	Completed     time.Time  `json:"completed"`
 	Operators     []Operator `json:"operators"`
 	Files         []File     `json:"files"`
-	// Unread tells which keyed states could not be counted, and why.
+	// Unread has one message for each operator whose keyed state could not be counted, with the
+	// reason.
 	Unread []string `json:"unread,omitempty"`
 }
 
@@ -37,27 +39,28 @@ type File struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// Operator is what a snapshot holds of an operator.
+// Operator describes one operator's part of a snapshot.
 type Operator struct {
 	ID             string `json:"id"`
 	Kind           string `json:"kind"`
 	Parallelism    int    `json:"parallelism"`
 	MaxParallelism int    `json:"max_parallelism,omitempty"`
-	// KeyFormat is how the keys of its keyed states are encoded.
+	// KeyFormat is the encoding of the operator's keys, or nil if it has no keyed state.
 	KeyFormat *codec.Format `json:"key_format,omitempty"`
 	States    []State       `json:"states,omitempty"`
-	// Splits and Enumerator are where a source reads.
+	// Splits and Enumerator hold the read position of a source.
 	Splits     []Split `json:"splits,omitempty"`
 	Enumerator any     `json:"enumerator,omitempty"`
-	// Committables are what a sink has not committed as far as the snapshot knows.
+	// Committables lists the output of a sink that was not known to be committed when the snapshot
+	// was taken.
 	Committables []Committable `json:"committables,omitempty"`
-	// Watermarks are the event times of the subtasks that have one.
+	// Watermarks lists the event time of each subtask that has a watermark.
 	Watermarks []Watermark `json:"watermarks,omitempty"`
-	// Ended are the subtasks whose input had ended.
+	// Ended lists the subtasks whose input had ended.
 	Ended []int `json:"ended,omitempty"`
 }
 
-// Split is a part of a source's input and how far it is read.
+// Split is a part of a source's input, with its read position.
 type Split struct {
 	Subtask int `json:"subtask"`
 	Value   any `json:"value"`
@@ -76,28 +79,27 @@ type Watermark struct {
 	Time    time.Time `json:"time"`
 }
 
-// State is a state of an operator.
+// State describes one state of an operator.
 type State struct {
 	Name string `json:"name"`
 	// Kind is one of the constants below.
 	Kind string `json:"kind"`
-	// Format is how values are encoded, MapKeyFormat how the keys of maps are.
+	// Format is the encoding of values, and MapKeyFormat is the encoding of the keys of a map.
 	Format       codec.Format  `json:"format"`
 	MapKeyFormat *codec.Format `json:"map_key_format,omitempty"`
-	// Detail is the aggregate, and the windows, of an aggregating state or of
-	// slices.
+	// Detail names the aggregate of an aggregating state, and the aggregate and the windows of a
+	// Slices state.
 	Detail string `json:"detail,omitempty"`
 	TTL    bool   `json:"ttl,omitempty"`
-	// Count is the number of keys of a keyed state, of elements of operator
-	// state. Bytes is what they take, uncompressed, Groups the number of key groups
-	// that have any.
+	// Count is the number of keys of a keyed state, or the number of elements of an operator state.
+	// Bytes is their uncompressed size. Groups is the number of key groups that have entries.
 	Count  int64 `json:"count"`
 	Bytes  int64 `json:"bytes"`
 	Groups int   `json:"groups,omitempty"`
 }
 
-// Kinds of states. Those of the last group belong to subtasks, all others to
-// keys.
+// The kinds of state. OperatorList, UnionList, Broadcast and Raw are operator state, which belongs
+// to subtasks. All others are keyed state.
 const (
 	Value            = "value"
 	List             = "list"
@@ -116,7 +118,7 @@ const (
 	Raw          = "raw-parts"
 )
 
-// Keyed reports whether the state belongs to keys.
+// Keyed reports whether s is keyed state rather than operator state.
 func (s State) Keyed() bool {
 	switch s.Kind {
 	case OperatorList, UnionList, Broadcast, Raw:
@@ -129,8 +131,8 @@ var listKinds = map[snapshot.ListKind]string{
 	snapshot.EvenSplit: OperatorList, snapshot.UnionList: UnionList, snapshot.BroadcastMap: Broadcast, snapshot.RawParts: Raw,
 }
 
-// Info describes the snapshot. It reads the headers of all states, to count
-// what they hold, but not the entries.
+// Info describes the snapshot. It counts keys and bytes from the section headers of all states, and
+// decodes no keyed entries.
 func (s *Snapshot) Info(ctx context.Context) (*Info, error) {
 	m := s.meta
 	info := &Info{
@@ -153,7 +155,8 @@ func (s *Snapshot) Info(ctx context.Context) (*Info, error) {
 	return info, nil
 }
 
-// Operators describes the operators. Keyed states are not counted: Info does.
+// Operators describes the operators from the metadata alone. Count, Bytes and Groups of keyed
+// states are zero; Info computes them.
 func (s *Snapshot) Operators() []Operator {
 	var all []Operator
 	for i := range s.meta.Operators {
@@ -162,12 +165,12 @@ func (s *Snapshot) Operators() []Operator {
 	return all
 }
 
-// AccumulatorFormat is how the accumulators in a state of slices are encoded.
+// AccumulatorFormat returns the encoding of the accumulators in a state of kind Slices.
 func AccumulatorFormat(s State) codec.Format { return accumulatorFormat(s.Format.Schema) }
 
 func millis(n int64) time.Time { return time.UnixMilli(n).UTC() }
 
-// describe is an operator without what its data files say.
+// describe describes an operator without reading its data files.
 func (s *Snapshot) describe(op *snapshot.Operator) Operator {
 	out := Operator{ID: op.ID, Kind: op.Kind, Parallelism: op.Parallelism, MaxParallelism: op.MaxParallelism, KeyFormat: op.KeyFormat, States: statesOf(op)}
 	splits := s.optional(op.SplitFormat)
@@ -199,7 +202,7 @@ func (s *Snapshot) optional(f *codec.Format) func([]byte) any {
 	return s.decoder(*f)
 }
 
-// statesOf are the states of an operator; those of subtasks are counted.
+// statesOf returns the states of an operator. Only operator states have their counts set.
 func statesOf(op *snapshot.Operator) []State {
 	var states []State
 	for _, st := range op.States {
@@ -228,8 +231,8 @@ func statesOf(op *snapshot.Operator) []State {
 	return states
 }
 
-// add counts what a subtask holds; of broadcast state, which all hold alike,
-// the largest.
+// add adds one subtask's list to the counts. Broadcast state is the same in all subtasks, so it
+// takes the maximum instead of the sum.
 func (s *State) add(l snapshot.ListState) {
 	var bytes int64
 	for _, item := range l.Items {
@@ -247,7 +250,7 @@ func (s *State) add(l snapshot.ListState) {
 				_, rest, err = snapshot.Item(rest, l.Format.Size)
 			}
 			if err != nil {
-				break // Verify says so
+				break // Verify reports the error
 			}
 			item, n = rest, n+1
 		}
@@ -257,11 +260,11 @@ func (s *State) add(l snapshot.ListState) {
 
 // measure counts the entries of keyed states.
 func (s *Snapshot) measure(ctx context.Context, op *snapshot.Operator, states []State) error {
-	places, err := s.places(ctx, op)
+	locations, err := s.locations(ctx, op)
 	if err != nil {
 		return err
 	}
-	for _, p := range places {
+	for _, p := range locations {
 		if err := measureGroup(ctx, p, op.ID, states); err != nil {
 			return err
 		}
@@ -269,7 +272,7 @@ func (s *Snapshot) measure(ctx context.Context, op *snapshot.Operator, states []
 	return nil
 }
 
-func measureGroup(ctx context.Context, p place, operator string, states []State) error {
+func measureGroup(ctx context.Context, p groupLocation, operator string, states []State) error {
 	sc, err := p.scan(ctx, operator)
 	if err != nil {
 		return err

@@ -69,8 +69,8 @@ func tallied(t *testing.T, backend embedded.Backend, parallelism int) *savepoint
 	return s
 }
 
-// TestStateInFilesOfTheBackend: what lsm stores as its own files is read,
-// compared and rewritten as what is stored canonically.
+// State in the native files of the lsm backend is read, compared and rewritten like canonical
+// state.
 func TestStateInFilesOfTheBackend(t *testing.T) {
 	native, heap := tallied(t, embedded.LSM, 2), tallied(t, embedded.Heap, 3)
 	if meta, err := os.ReadFile(filepath.Join(native.Path(), "_metadata")); err != nil || !strings.Contains(string(meta), `"native"`) {
@@ -132,7 +132,7 @@ func TestDamageInFilesOfTheBackend(t *testing.T) {
 		check(t, err)
 		bad := append([]byte(nil), good...)
 		bad[len(bad)/2] ^= 1
-		// Tables may be linked: a file of its own is damaged.
+		// Tables may be hard links, so corrupt a separate copy.
 		check(t, os.Remove(name))
 		check(t, os.WriteFile(name, bad, 0o600))
 		r, err := savepoint.Verify(t.Context(), s.Path(), nil)

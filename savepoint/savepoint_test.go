@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// entries are those of a state as lines of JSON.
+// entries returns the entries of a state as lines of JSON.
 func entries(t *testing.T, s *savepoint.Snapshot, state string) []string {
 	t.Helper()
 	var out []string
@@ -278,7 +278,7 @@ func TestWriterRefuses(t *testing.T) {
 	if err := savepoint.Bootstrap(w, "profiles", newProfile, fill(1)); err == nil {
 		t.Error("bootstrapped what is there")
 	}
-	if err := w.Write(t.Context(), s.Path()); err == nil || !strings.Contains(err.Error(), "holds a snapshot already") {
+	if err := w.Write(t.Context(), s.Path()); err == nil || !strings.Contains(err.Error(), "already holds a snapshot") {
 		t.Errorf("written over it: %v", err)
 	}
 	broken := savepoint.New("test", 0)

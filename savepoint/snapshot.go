@@ -19,21 +19,21 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// Errors of reading. They say what was found, and where.
+// Errors from reading a snapshot wrap these values, and add the location and the details.
 var (
-	// ErrNotSnapshot: the path or file is something else.
+	// ErrNotSnapshot means that the path or file is not part of a snapshot.
 	ErrNotSnapshot = snapshot.ErrNotSnapshot
-	// ErrDamaged: bytes were changed after they were written. Verify tells all.
+	// ErrDamaged means that a checksum does not match: bytes changed after they were written.
+	// Verify lists all corruption.
 	ErrDamaged = snapshot.ErrChecksum
-	// ErrNewer: a newer version of Weir wrote it.
+	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read.
 	ErrNewer = snapshot.ErrNewer
-	// ErrUnknown: there is no such operator or state.
+	// ErrUnknown means that the snapshot has no such operator or state.
 	ErrUnknown = errors.New("not in the snapshot")
 )
 
-// Snapshot is a stored snapshot, open for reading. It reads what it is asked
-// for, when it is asked. It may be used from one goroutine at a time, and needs no
-// closing.
+// Snapshot is a stored snapshot that is open for reading. It reads data files on demand. It is not
+// safe for concurrent use, and does not need to be closed.
 type Snapshot struct {
 	meta     *snapshot.Metadata
 	blobs    storage.Blobs
@@ -42,18 +42,17 @@ type Snapshot struct {
 	files    map[string]*snapshot.FileReader
 }
 
-// Option sets how a snapshot is read.
+// Option configures how a snapshot is read.
 type Option func(*Snapshot)
 
-// WithDecoder decodes values of a format of the user's own, by the id that its
-// codec gives (codec.Format.ID), where Entries and Info show them. Without it
-// they are Undecoded.
+// WithDecoder registers the decoder that Entries and Info use for a custom format. formatID is the
+// codec.Format.ID of the custom codec. Without a decoder, such values are returned as Undecoded.
 func WithDecoder(formatID string, d codec.Decoder) Option {
 	return func(s *Snapshot) { s.decoders[formatID] = d }
 }
 
-// Open opens the snapshot at path, its directory or its _metadata, on this
-// machine. The error wraps ErrNotSnapshot where there is none.
+// Open opens a snapshot in the local file system. path names its directory or its _metadata file.
+// The error wraps ErrNotSnapshot if there is no snapshot at path.
 func Open(ctx context.Context, path string, opts ...Option) (*Snapshot, error) {
 	blobs, dir, err := locate(path)
 	if err != nil {
@@ -79,7 +78,7 @@ func locate(path string) (storage.Blobs, string, error) {
 	return file.New(filepath.Dir(abs)), filepath.Base(abs), nil
 }
 
-// OpenIn is Open of a snapshot in any storage: dir is relative to it.
+// OpenIn is like Open for a snapshot in any storage. dir is relative to the storage.
 func OpenIn(ctx context.Context, blobs storage.Blobs, dir string, opts ...Option) (*Snapshot, error) {
 	m, err := snapshot.Load(ctx, blobs, dir)
 	if err != nil {
@@ -92,7 +91,7 @@ func OpenIn(ctx context.Context, blobs storage.Blobs, dir string, opts ...Option
 	return s, nil
 }
 
-// Path is the directory of the snapshot.
+// Path returns the location of the snapshot's directory.
 func (s *Snapshot) Path() string { return location.Join(s.blobs.String(), s.dir) }
 
 // operator returns an operator of the snapshot.
@@ -122,7 +121,7 @@ func quoted(names []string) string {
 	return strings.Join(out, ", ")
 }
 
-// file opens a data file, once.
+// file opens a data file and caches the reader.
 func (s *Snapshot) file(ctx context.Context, name string) (*snapshot.FileReader, error) {
 	if f := s.files[name]; f != nil {
 		return f, nil
@@ -138,9 +137,9 @@ func (s *Snapshot) file(ctx context.Context, name string) (*snapshot.FileReader,
 	return f, err
 }
 
-// place is where a key group of an operator's state lies: in a data file or, if
-// that is nil, in several files that are read together.
-type place struct {
+// groupLocation locates one key group of an operator's state: in file or, if file is nil, in
+// several files that are read together.
+type groupLocation struct {
 	group int
 	file  *snapshot.FileReader
 	files fileSet
@@ -151,8 +150,8 @@ type fileSet interface {
 	group(ctx context.Context, g int) (*snapshot.RawGroup, error)
 }
 
-// scan reads the sections of the operator there.
-func (p place) scan(ctx context.Context, operator string) (*snapshot.Scanner, error) {
+// scan returns a scanner over the operator's sections in the key group.
+func (p groupLocation) scan(ctx context.Context, operator string) (*snapshot.Scanner, error) {
 	if p.file != nil {
 		return p.file.Scan(ctx, p.group, operator), nil
 	}
@@ -163,8 +162,8 @@ func (p place) scan(ctx context.Context, operator string) (*snapshot.Scanner, er
 	return g.Scan(), nil
 }
 
-// read is scan of all that is there at once.
-func (p place) read(ctx context.Context, operator string) (*snapshot.GroupReader, error) {
+// read is like scan, but loads all sections into memory.
+func (p groupLocation) read(ctx context.Context, operator string) (*snapshot.GroupReader, error) {
 	if p.file != nil {
 		return p.file.ReadOperator(ctx, p.group, operator)
 	}
@@ -175,30 +174,30 @@ func (p place) read(ctx context.Context, operator string) (*snapshot.GroupReader
 	return g.Read(), nil
 }
 
-// places are where the key groups of an operator lie, in ascending order.
-func (s *Snapshot) places(ctx context.Context, op *snapshot.Operator) ([]place, error) {
-	if err := readable(op); err != nil {
+// locations returns the locations of an operator's key groups, in ascending order of key groups.
+func (s *Snapshot) locations(ctx context.Context, op *snapshot.Operator) ([]groupLocation, error) {
+	if err := checkReadable(op); err != nil {
 		return nil, err
 	}
-	var all []place
+	var all []groupLocation
 	for i := range op.Subtasks {
-		own, err := s.placesOf(ctx, op, &op.Subtasks[i])
+		own, err := s.subtaskLocations(ctx, op, &op.Subtasks[i])
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, own...)
 	}
-	slices.SortStableFunc(all, func(a, b place) int { return a.group - b.group })
+	slices.SortStableFunc(all, func(a, b groupLocation) int { return a.group - b.group })
 	return all, nil
 }
 
-// placesOf are those of a subtask.
-func (s *Snapshot) placesOf(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]place, error) {
+// subtaskLocations returns the locations of one subtask's key groups.
+func (s *Snapshot) subtaskLocations(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
 	switch {
 	case sub.Native != nil:
-		return s.databasePlaces(op, sub)
+		return s.databaseLocations(op, sub)
 	case len(sub.Increments) > 0:
-		return s.chainPlaces(ctx, op, sub)
+		return s.chainLocations(ctx, op, sub)
 	case sub.File == "":
 		return nil, nil
 	}
@@ -206,9 +205,9 @@ func (s *Snapshot) placesOf(ctx context.Context, op *snapshot.Operator, sub *sna
 	if err != nil {
 		return nil, err
 	}
-	var own []place
+	var own []groupLocation
 	for _, g := range f.Groups() {
-		own = append(own, place{group: g, file: f})
+		own = append(own, groupLocation{group: g, file: f})
 	}
 	return own, nil
 }

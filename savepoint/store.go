@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Keys chooses the key whose state the handles work on.
+// Keys selects the key on which the handles of keyed state operate.
 type Keys[K comparable] struct {
 	store  *heap.Store[K]
 	hasher keygroup.Hasher[K]
@@ -23,41 +23,41 @@ type Keys[K comparable] struct {
 	hash   [1]uint32
 }
 
-// Select makes key the current one for all handles of keyed state. A key under
-// which nothing is written leaves nothing behind.
+// Select makes key the current key for all handles of keyed state. A key for which no state is
+// written is not stored.
 func (k *Keys[K]) Select(key K) {
 	k.one[0], k.hash[0] = key, k.hasher.Hash(key)
 	k.store.Bind(k.one[:], k.hash[:])
 	k.store.Seek(0)
 }
 
-// declared is what a function declares, and its forms.
+// declared holds a function's constructor and the states that it declares.
 type declared[S any] struct {
 	operator string
 	reg      *state.Registry
 	newS     func(*state.Registry) S
 }
 
-// declare runs the constructor once.
+// declare runs the constructor once to collect its state declarations.
 func declare[S any](operator string, newS func(*state.Registry) S) (*declared[S], error) {
 	if newS == nil {
-		return nil, fmt.Errorf("operator %q: its constructor is nil", operator)
+		return nil, fmt.Errorf("operator %q: the constructor is nil", operator)
 	}
 	d := &declared[S]{operator, state.NewRegistry(operator), newS}
 	newS(d.reg)
 	return d, d.reg.Err()
 }
 
-// store is the state of some key groups of an operator, as a job has it.
+// store holds some key groups of an operator's state in the heap backend, as a running job does.
 type store[K comparable, S any] struct {
 	Keys[K]
 	reg *state.Registry
 	cur entry.Cursor
-	// handles are what the constructor returned.
+	// handles is the result of the constructor.
 	handles S
 }
 
-// bind makes an empty store for key groups.
+// bind returns an empty store for a range of key groups.
 func bind[K comparable, S any](d *declared[S], groups keygroup.Range, max int, pool *memory.Pool, now func() int64) (*store[K, S], error) {
 	s := &store[K, S]{}
 	s.reg = d.reg.Bind(&s.cur)
@@ -81,8 +81,9 @@ func bind[K comparable, S any](d *declared[S], groups keygroup.Range, max int, p
 	return s, err
 }
 
-// claims are the states of an operator that are declared, in forms that fit.
-func claims[K comparable, S any](d *declared[S], op *snapshot.Operator) (map[string]bool, error) {
+// declaredStates returns the names of the stored states of op that d declares. It fails if the key
+// type or a declared state is incompatible with the stored format.
+func declaredStates[K comparable, S any](d *declared[S], op *snapshot.Operator) (map[string]bool, error) {
 	key, err := heap.KeyFormat[K]()
 	if err != nil {
 		return nil, fmt.Errorf("operator %q: %w", op.ID, err)
@@ -100,9 +101,9 @@ func claims[K comparable, S any](d *declared[S], op *snapshot.Operator) (map[str
 	return names, d.reg.Check(mine)
 }
 
-// restore loads the declared states of a key group. others, unless nil, is
-// given all other sections.
-func (s *store[K, S]) restore(ctx context.Context, p place, op *snapshot.Operator, claimed map[string]bool, others func(snapshot.State, int, []byte) error) error {
+// restore loads the declared states of a key group. If others is not nil, it is called for every
+// other section.
+func (s *store[K, S]) restore(ctx context.Context, p groupLocation, op *snapshot.Operator, claimed map[string]bool, others func(snapshot.State, int, []byte) error) error {
 	r, err := p.read(ctx, op.ID)
 	if err != nil {
 		return err
@@ -129,7 +130,7 @@ func (s *store[K, S]) restore(ctx context.Context, p place, op *snapshot.Operato
 	}
 }
 
-// freeze returns a writer of what is stored now, key group by key group.
+// freeze captures the current state. encode writes one key group of it, and release frees it.
 func (s *store[K, S]) freeze() (encode func(group int, w heap.GroupWriter) error, release func()) {
 	frozen, raws := s.store.Freeze(), s.reg.FreezeRaw()
 	return func(g int, w heap.GroupWriter) error {
@@ -152,11 +153,12 @@ func (s *store[K, S]) states() []snapshot.State {
 	return append(slices.Clone(s.store.States()), s.reg.RawStates()...)
 }
 
-// Each calls fn for each key of an operator that has any of the declared
-// states, with the handles of that key: newS is the constructor of the job's function, or
-// one that declares some of its states. It reads one key group after the other, and has one in
-// memory. Times to live are those at the time of the snapshot. What fn writes
-// is lost. An error of fn ends it.
+// Each calls fn for each key of an operator that has any of the declared states, with the handles
+// set to that key. newS is the constructor of the job's function, or a constructor that declares
+// some of its states.
+//
+// Each holds one key group in memory at a time. TTLs are evaluated at the time of the snapshot.
+// Changes that fn makes are discarded. If fn returns an error, Each stops and returns it, wrapped.
 func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string, newS func(*state.Registry) S, fn func(key K, handles S) error) error {
 	op, err := s.operator(operator)
 	if err != nil {
@@ -166,16 +168,16 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 	if err != nil {
 		return err
 	}
-	claimed, err := claims[K](d, op)
+	claimed, err := declaredStates[K](d, op)
 	if err != nil {
 		return err
 	}
-	places, err := s.places(ctx, op)
+	locations, err := s.locations(ctx, op)
 	if err != nil {
 		return err
 	}
 	return withPool(func(pool *memory.Pool) error {
-		for _, p := range places {
+		for _, p := range locations {
 			groups := keygroup.Range{First: p.group, Last: p.group}
 			st, err := bind[K](d, groups, op.MaxParallelism, pool, s.clock())
 			if err != nil {
@@ -193,13 +195,13 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 	})
 }
 
-// clock stands at the time of the snapshot.
+// clock returns a clock that is fixed at the completion time of the snapshot.
 func (s *Snapshot) clock() func() int64 {
 	at := s.meta.Completed
 	return func() int64 { return at }
 }
 
-// visit calls fn for all keys of a group, or for the given ones of it.
+// visit calls fn for the keys in only, or for all keys of the group if only is nil.
 func (s *store[K, S]) visit(group int, only []K, fn func(K, S) error) error {
 	keys := only
 	if keys == nil {
@@ -215,7 +217,8 @@ func (s *store[K, S]) visit(group int, only []K, fn func(K, S) error) error {
 	return nil
 }
 
-// withPool runs fn with memory for state. That memory is used up is an error.
+// withPool runs fn with a memory pool for state, and closes the pool. It returns the error of fn,
+// or else the error of closing.
 func withPool(fn func(*memory.Pool) error) (err error) {
 	pool := memory.NewPool(0)
 	defer func() {
@@ -226,8 +229,8 @@ func withPool(fn func(*memory.Pool) error) (err error) {
 	return fn(pool)
 }
 
-// EachUnkeyed calls fn for each subtask of an operator with the handles of its
-// operator state: lists, union lists, broadcast and raw state of subtasks.
+// EachUnkeyed calls fn for each subtask of an operator, with the handles of that subtask's operator
+// state: lists, union lists, broadcast state and raw parts. Changes that fn makes are discarded.
 func EachUnkeyed[S any](s *Snapshot, operator string, newS func(*state.Registry) S, fn func(subtask int, handles S) error) error {
 	op, err := s.operator(operator)
 	if err != nil {
@@ -246,8 +249,8 @@ func EachUnkeyed[S any](s *Snapshot, operator string, newS func(*state.Registry)
 	return nil
 }
 
-// unkeyed restores the operator state of a subtask, calls fn and returns what
-// there is then.
+// unkeyed restores the operator state of a subtask, calls fn and returns the resulting state,
+// including the states that are not declared.
 func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]snapshot.ListState, error) {
 	reg := d.reg.Bind(new(entry.Cursor))
 	handles := d.newS(reg)

@@ -14,25 +14,34 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// Report is what Verify found.
+// Report is the result of Verify.
 type Report struct {
 	Path string `json:"path"`
-	// Files and Bytes were read, Entries looked at.
+	// Files and Bytes count the data files that were read, and Entries counts the entries that were
+	// checked.
 	Files   int   `json:"files"`
 	Bytes   int64 `json:"bytes"`
 	Entries int64 `json:"entries"`
-	// Damage is all that is wrong, none if the snapshot is as it was written.
+	// Damage has one message for each problem found. It is empty if the snapshot is intact.
 	Damage []string `json:"damage"`
-	// Unread is what only checksums speak for: state in the form of a backend.
+	// Unread has one message for each operator whose state is in a backend format that this version
+	// cannot read. Only the checksums of such state are verified.
 	Unread []string `json:"unread,omitempty"`
 }
 
-// Verify reads the snapshot at path whole, a few MiB at a time: all checksums;
-// that the mark of what is committed, which has none, names the snapshot;
-// the structure of all files; that each state is there as _metadata lists it,
-// with as many entries as its header says; and that each key lies once, in its key
-// group, in order. It decodes no values. progress, unless nil, is told how many of
-// how many bytes are read. The error says that it could not go on.
+// Verify reads the whole snapshot at path, a few MiB at a time, and checks that:
+//
+//   - all checksums match;
+//   - the commit marker, which has no checksum, identifies this snapshot, if there is a marker;
+//   - all files are well formed;
+//   - each stored state matches its description in _metadata, and has as many entries as its header
+//     says;
+//   - each key appears once, in the right key group and in order.
+//
+// It does not decode values. If progress is not nil, Verify calls it with the number of bytes read
+// so far and the total. Corruption is listed in the report. An error means that Verify could not
+// run to the end: there is no snapshot, its format is too new, the storage failed or ctx was
+// canceled.
 func Verify(ctx context.Context, path string, progress func(done, total int64)) (*Report, error) {
 	blobs, dir, err := locate(path)
 	if err != nil {
@@ -41,14 +50,14 @@ func Verify(ctx context.Context, path string, progress func(done, total int64)) 
 	return VerifyIn(ctx, blobs, dir, progress)
 }
 
-// VerifyIn is Verify of a snapshot in any storage: dir is relative to it.
+// VerifyIn is like Verify for a snapshot in any storage. dir is relative to the storage.
 func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress func(done, total int64)) (*Report, error) {
 	m, err := snapshot.Salvage(ctx, blobs, dir)
 	v := &verifier{ctx: ctx, progress: progress, bad: map[string]bool{}, report: &Report{Path: location.Join(blobs.String(), dir), Damage: []string{}}}
 	if errors.Is(err, ErrNotSnapshot) && m == nil && errors.Is(err, storage.ErrNotFound) || errors.Is(err, ErrNewer) {
 		return nil, err
 	}
-	if v.damaged(err) != nil {
+	if v.recordCorruption(err) != nil {
 		return nil, err
 	}
 	if m == nil {
@@ -59,7 +68,7 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 		v.total += 2 * f.Size
 	}
 	v.operators()
-	if err := v.mark(); err != nil {
+	if err := v.checkMarker(); err != nil {
 		return nil, err
 	}
 	for _, f := range m.Files {
@@ -70,29 +79,29 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 	return v.report, v.databases()
 }
 
-// mark checks the mark beside the snapshot, if there is one: what does not name
-// the snapshot counts for nothing.
-func (v *verifier) mark() error {
+// checkMarker checks the commit marker, if there is one. A marker that does not identify this
+// snapshot has no effect.
+func (v *verifier) checkMarker() error {
 	b, err := v.s.blobs.Get(v.ctx, path.Join(v.s.dir, snapshot.MarkerName))
 	switch {
 	case errors.Is(err, storage.ErrNotFound):
 		return nil
 	case err == nil && !snapshot.IsMarkerOf(b, v.s.meta.Lineage, v.s.meta.Attempt, v.s.meta.ID):
-		v.wrong("%s is damaged, or that of another snapshot: it does not count, and what the snapshot has prepared counts as not committed", snapshot.MarkerName)
+		v.reportf("%s is corrupt or belongs to another snapshot: it is ignored, and the snapshot's committables count as not committed", snapshot.MarkerName)
 	}
 	return err
 }
 
-// databases checks the entries of state that is in files of a backend.
+// databases checks the entries of state that is stored in a backend's own files.
 func (v *verifier) databases() error {
 	for i := range v.s.meta.Operators {
 		op := &v.s.meta.Operators[i]
 		for j := range op.Subtasks {
 			sub := &op.Subtasks[j]
-			if sub.Native == nil || readable(op) != nil || v.isDamaged(sub) {
+			if sub.Native == nil || checkReadable(op) != nil || v.hasCorruptFile(sub) {
 				continue
 			}
-			if err := v.damaged(v.database(op, sub)); err != nil {
+			if err := v.recordCorruption(v.database(op, sub)); err != nil {
 				return err
 			}
 		}
@@ -100,18 +109,18 @@ func (v *verifier) databases() error {
 	return nil
 }
 
-// isDamaged tells whether a checksum of the subtask's files is wrong: then their
-// backend has nothing to read.
-func (v *verifier) isDamaged(sub *snapshot.Subtask) bool {
+// hasCorruptFile reports whether any of the subtask's files failed verification. The backend must
+// not open such files.
+func (v *verifier) hasCorruptFile(sub *snapshot.Subtask) bool {
 	return slices.ContainsFunc(sub.DataFiles(), func(name string) bool { return v.bad[name] })
 }
 
 func (v *verifier) database(op *snapshot.Operator, sub *snapshot.Subtask) error {
-	places, err := v.s.databasePlaces(op, sub)
+	locations, err := v.s.databaseLocations(op, sub)
 	if err != nil {
 		return err
 	}
-	for _, p := range places {
+	for _, p := range locations {
 		at := fmt.Sprintf("operator %q, subtask %d, key group %d", op.ID, sub.Index, p.group)
 		sc, err := p.scan(v.ctx, op.ID)
 		if err != nil {
@@ -124,20 +133,21 @@ func (v *verifier) database(op *snapshot.Operator, sub *snapshot.Subtask) error 
 	return nil
 }
 
-// verifier goes through a snapshot.
+// verifier holds the state of one call of Verify.
 type verifier struct {
 	ctx         context.Context
 	s           *Snapshot
 	report      *Report
 	progress    func(done, total int64)
 	done, total int64
-	// bad are the files whose checksums are wrong.
+	// bad is true for the files that failed verification.
 	bad       map[string]bool
 	key, last []byte
 }
 
-// damaged notes damage. Other errors, of the storage, it returns.
-func (v *verifier) damaged(err error) error {
+// recordCorruption adds err to the report and returns nil if err describes corruption. It returns
+// other errors, such as storage failures.
+func (v *verifier) recordCorruption(err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -158,7 +168,7 @@ func (v *verifier) damaged(err error) error {
 	return err
 }
 
-func (v *verifier) wrong(format string, args ...any) {
+func (v *verifier) reportf(format string, args ...any) {
 	v.report.Damage = append(v.report.Damage, fmt.Sprintf(format, args...))
 }
 
@@ -169,24 +179,24 @@ func (v *verifier) read(n int64) {
 	}
 }
 
-// operators checks what _metadata alone says.
+// operators runs the checks that need only _metadata.
 func (v *verifier) operators() {
 	m := v.s.meta
 	if m.KeyHash != keygroup.HashName {
-		v.wrong("keys are hashed by %q, which this version does not know", m.KeyHash)
+		v.reportf("keys are hashed with %q, which this version does not support", m.KeyHash)
 	}
 	ids := map[string]bool{}
 	for i := range m.Operators {
 		op := &m.Operators[i]
 		if ids[op.ID] {
-			v.wrong("operator %q is listed twice", op.ID)
+			v.reportf("operator %q is listed twice", op.ID)
 		}
 		ids[op.ID] = true
-		if err := readable(op); err != nil {
+		if err := checkReadable(op); err != nil {
 			v.report.Unread = append(v.report.Unread, err.Error())
 		}
 		if len(op.States) > 0 && (op.KeyFormat == nil || keygroup.Check(max(op.Parallelism, 1), op.MaxParallelism) != nil) {
-			v.wrong("operator %q has keyed state, and no possible key format and max parallelism", op.ID)
+			v.reportf("operator %q has keyed state but no valid key format and max parallelism", op.ID)
 		}
 		v.subtasks(op)
 	}
@@ -196,12 +206,12 @@ func (v *verifier) subtasks(op *snapshot.Operator) {
 	last := -1
 	for _, sub := range op.Subtasks {
 		if sub.Index <= last || sub.Index >= max(op.Parallelism, 1) {
-			v.wrong("operator %q: subtask %d is out of order, or not below the parallelism %d", op.ID, sub.Index, op.Parallelism)
+			v.reportf("operator %q: subtask %d is out of order, or not below the parallelism %d", op.ID, sub.Index, op.Parallelism)
 		}
 		last = sub.Index
 		for _, l := range sub.Lists {
 			if err := checkList(l); err != nil {
-				v.wrong("operator %q, subtask %d, state %q: %v", op.ID, sub.Index, l.Name, err)
+				v.reportf("operator %q, subtask %d, state %q: %v", op.ID, sub.Index, l.Name, err)
 			}
 		}
 	}
@@ -209,7 +219,7 @@ func (v *verifier) subtasks(op *snapshot.Operator) {
 
 func checkList(l snapshot.ListState) error {
 	if _, ok := listKinds[l.Kind]; !ok {
-		return fmt.Errorf("it is of the unknown kind %q", l.Kind)
+		return fmt.Errorf("unknown kind %q", l.Kind)
 	}
 	if l.Kind != snapshot.BroadcastMap {
 		return nil
@@ -229,7 +239,7 @@ func checkList(l snapshot.ListState) error {
 	return nil
 }
 
-// file checks a file as a whole, then what is in it.
+// file checks the checksum of a file, then its content.
 func (v *verifier) file(f snapshot.File) error {
 	v.report.Files, v.report.Bytes = v.report.Files+1, v.report.Bytes+f.Size
 	end := v.done + 2*f.Size
@@ -237,22 +247,22 @@ func (v *verifier) file(f snapshot.File) error {
 	name := path.Join(v.s.dir, f.Name)
 	err := snapshot.VerifyFile(v.ctx, v.s.blobs, name, f, v.read)
 	v.bad[f.Name] = err != nil
-	if err := v.damaged(err); err != nil {
+	if err := v.recordCorruption(err); err != nil {
 		return err
 	}
 	if errors.Is(err, storage.ErrNotFound) {
-		return nil // there is no structure to look at
+		return nil // a missing file has no structure to check
 	}
 	native, owners := v.owners(f.Name)
 	if native {
 		return nil
 	}
 	if len(owners) == 0 {
-		v.wrong("data file %s belongs to no operator", f.Name)
+		v.reportf("data file %s belongs to no operator", f.Name)
 	}
 	r, err := v.s.file(v.ctx, f.Name)
 	if err != nil {
-		return v.damaged(err)
+		return v.recordCorruption(err)
 	}
 	for _, g := range r.Groups() {
 		if err := v.group(r, f.Name, g, owners); err != nil {
@@ -286,7 +296,7 @@ func (v *verifier) owners(file string) (native bool, owners []owner) {
 func (v *verifier) group(r *snapshot.FileReader, file string, g int, owners []owner) error {
 	total, ids, err := r.CheckGroup(v.ctx, g)
 	if err != nil {
-		if err := v.damaged(err); err != nil {
+		if err := v.recordCorruption(err); err != nil {
 			return err
 		}
 	}
@@ -296,28 +306,28 @@ func (v *verifier) group(r *snapshot.FileReader, file string, g int, owners []ow
 		o := slices.IndexFunc(owners, func(o owner) bool { return o.op.ID == id })
 		switch {
 		case slices.Contains(ids[:i], id):
-			v.wrong("%s: it is there twice", at)
+			v.reportf("%s: the operator appears twice", at)
 			continue
 		case o < 0:
-			v.wrong("%s: it is not in %s, or its state is in another file there", at, snapshot.MetadataName)
+			v.reportf("%s: %s does not list the operator, or lists another file for its state", at, snapshot.MetadataName)
 			whole = false
 			continue
 		}
 		op, sub := owners[o].op, owners[o].sub
 		if p, m := op.Parallelism, op.MaxParallelism; keygroup.Check(p, m) == nil && !keygroup.RangeOf(sub.Index, p, m).Contains(g) {
-			v.wrong("%s: subtask %d of %d does not have that group of %d", at, sub.Index, p, m)
+			v.reportf("%s: the key group does not belong to subtask %d at parallelism %d and max parallelism %d", at, sub.Index, p, m)
 		}
 		n, err := v.sections(r.Scan(v.ctx, g, op.ID), at, g, op)
 		raw += n
 		if err != nil {
 			whole = false
-			if err := v.damaged(err); err != nil {
+			if err := v.recordCorruption(err); err != nil {
 				return err
 			}
 		}
 	}
 	if whole && raw != total {
-		v.wrong("%s: key group %d has %d bytes, its end marker says %d", file, g, raw, total)
+		v.reportf("%s: key group %d has %d bytes, its end marker says %d", file, g, raw, total)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func dataFile(t *testing.T, blobs storage.Blobs) string {
 	return m.Files[0].Name
 }
 
-// A writer that is overtaken leaves the other one's savepoint whole.
+// Of two writers to one directory, the loser leaves the winner's savepoint intact.
 func TestTwoWritersToOneDirectory(t *testing.T) {
 	blobs, w := mem.New(), New("test", 4)
 	must(t, Bootstrap(w, "op", newSmall, func(*Keys[int64], *small) error {
@@ -77,7 +77,7 @@ func TestTwoWritersToOneDirectory(t *testing.T) {
 	}
 }
 
-// Whichever write fails, done or not, no _metadata stays without its files.
+// Whichever write fails, with or without effect, no _metadata remains without its files.
 func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
 	ctx, from, outage := t.Context(), mem.New(), errors.New("outage")
 	stored(t, from, 3, 4)
@@ -101,8 +101,8 @@ func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
 	}
 }
 
-// A file that is gone is one place of damage, not one for each look at it.
-func TestVerifyTellsOnceOfAMissingFile(t *testing.T) {
+// A missing file is reported once, not once for each read.
+func TestVerifyReportsAMissingFileOnce(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
 	name := dataFile(t, blobs)
@@ -181,7 +181,7 @@ func forge(t *testing.T) *forged {
 	return f
 }
 
-// entry is that of a key of a group, the n-th in order.
+// entry returns the entry of the n-th key of a key group.
 func (f *forged) entries(group int) [][]byte {
 	var out [][]byte
 	last := uint32(0)
@@ -222,18 +222,18 @@ func TestVerifyFindsWhatChecksumsDoNot(t *testing.T) {
 		want  string
 	}{
 		"good":        {func(f *forged, s func(int, ...[]byte)) { s(3, f.entries(0)...) }, ""},
-		"count":       {func(f *forged, s func(int, ...[]byte)) { s(4, f.entries(0)...) }, "its header says 4"},
+		"count":       {func(f *forged, s func(int, ...[]byte)) { s(4, f.entries(0)...) }, "the section header says 4"},
 		"group":       {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(1)[0]) }, "belongs to key group 1"},
-		"order":       {func(f *forged, s func(int, ...[]byte)) { e := f.entries(0); s(2, e[1], e[0]) }, "entry 2 is not in order"},
-		"twice":       {func(f *forged, s func(int, ...[]byte)) { e := f.entries(0); s(2, e[1], e[1]) }, "there twice"},
+		"order":       {func(f *forged, s func(int, ...[]byte)) { e := f.entries(0); s(2, e[1], e[0]) }, "entry 2 is out of order"},
+		"twice":       {func(f *forged, s func(int, ...[]byte)) { e := f.entries(0); s(2, e[1], e[1]) }, "a duplicate"},
 		"no value":    {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0][:8]) }, "has no value"},
 		"cut":         {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0][:12]) }, "malformed"},
 		"two":         {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0]); s(1, f.entries(0)[1]) }, `state "count" is there twice`},
 		"other state": {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].States[0].Name = "x"; s(1, f.entries(0)[0]) }, "not listed"},
-		"other form":  {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].States[0].TTL = true; s(1, f.entries(0)[0]) }, "its form"},
-		"other op":    {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].ID = "x"; s(1, f.entries(0)[0]) }, "it is not in _metadata"},
-		"no max":      {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].MaxParallelism = 0; s(1, f.entries(0)[0]) }, "no possible key format"},
-		"hash":        {func(f *forged, s func(int, ...[]byte)) { f.m.KeyHash = "x"; s(1, f.entries(0)[0]) }, "keys are hashed by"},
+		"other form":  {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].States[0].TTL = true; s(1, f.entries(0)[0]) }, "its format differs"},
+		"other op":    {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].ID = "x"; s(1, f.entries(0)[0]) }, "_metadata does not list the operator"},
+		"no max":      {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].MaxParallelism = 0; s(1, f.entries(0)[0]) }, "no valid key format"},
+		"hash":        {func(f *forged, s func(int, ...[]byte)) { f.m.KeyHash = "x"; s(1, f.entries(0)[0]) }, "keys are hashed with"},
 		"list":        {func(f *forged, s func(int, ...[]byte)) { f.list(); s(1, key64(first(f)), []byte("\x03\x02\x01a")) }, "malformed"},
 	} {
 		f := forge(t)
@@ -254,7 +254,7 @@ func TestVerifyFindsWhatChecksumsDoNot(t *testing.T) {
 		must(t, fw.BeginGroup(1))
 		must(t, fw.Section("op", f.key, f.state, 1, f.entries(1)[0]))
 		must(t, fw.EndGroup())
-	}); len(got) != 1 || !strings.Contains(got[0], "subtask 0 of 2 does not have that group") {
+	}); len(got) != 1 || !strings.Contains(got[0], "does not belong to subtask 0 at parallelism 2") {
 		t.Errorf("another subtask's group: %q", got)
 	}
 }
@@ -270,8 +270,8 @@ func first(f *forged) int64 {
 	return v
 }
 
-// A mark must name the snapshot.
-func TestVerifyReadsTheMark(t *testing.T) {
+// A commit marker must identify its snapshot.
+func TestVerifyChecksTheCommitMarker(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 8)
 	m, err := snapshot.Load(t.Context(), blobs, "saved")
@@ -289,7 +289,7 @@ func TestVerifyReadsTheMark(t *testing.T) {
 	}
 }
 
-func TestVerifyTellsProgress(t *testing.T) {
+func TestVerifyReportsProgress(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 100, 4)
 	var last, all int64
@@ -333,15 +333,15 @@ func TestOneKeyReadsItsGroupOnly(t *testing.T) {
 	}
 }
 
-// TestReadingTakesConstantMemory: ten times the entries take no more memory at
-// once. What is allocated and given up again is not counted.
+// Ten times as many entries need no more peak memory. Memory that is allocated and released again
+// is not counted.
 func TestReadingTakesConstantMemory(t *testing.T) {
 	peak := func(n int) int {
 		blobs := mem.New()
 		stored(t, blobs, n, 1) // one key group: no reading group by group
 		s, err := OpenIn(t.Context(), blobs, "saved")
 		must(t, err)
-		places, err := s.places(t.Context(), &s.meta.Operators[0])
+		places, err := s.locations(t.Context(), &s.meta.Operators[0])
 		must(t, err)
 		sc := places[0].file.Scan(t.Context(), 0, "op")
 		defer sc.Close()

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// sections checks those of one operator in a key group, and returns their
-// bytes.
+// sections checks the sections of one operator in a key group, and returns their total uncompressed
+// size.
 func (v *verifier) sections(sc *snapshot.Scanner, at string, g int, op *snapshot.Operator) (uint64, error) {
 	defer sc.Close()
 	seen := map[string]bool{}
@@ -26,35 +26,35 @@ func (v *verifier) sections(sc *snapshot.Scanner, at string, g int, op *snapshot
 		}
 		name := h.State.Name
 		if seen[name] {
-			v.wrong("%s: state %q is there twice", at, name)
+			v.reportf("%s: state %q appears twice", at, name)
 		}
 		seen[name] = true
 		if h.State.Kind == snapshot.ChangedKeys || h.State.Kind == snapshot.AllKeys {
-			if err := v.changed(sc, g, op, h); err != nil {
+			if err := v.changedKeys(sc, g, op, h); err != nil {
 				if !errors.Is(err, errEntry) {
 					return 0, err
 				}
-				v.wrong("%s, keys that have changed: %v", at, err)
+				v.reportf("%s, changed keys: %v", at, err)
 			}
 			continue
 		}
 		if what := v.header(h, op); what != "" {
-			v.wrong("%s, state %q: %s", at, name, what)
+			v.reportf("%s, state %q: %s", at, name, what)
 			continue
 		}
 		if err := v.entries(sc, g, op, h); err != nil {
 			if !errors.Is(err, errEntry) {
 				return 0, err
 			}
-			v.wrong("%s, state %q: %v", at, name, err)
+			v.reportf("%s, state %q: %v", at, name, err)
 		}
 	}
 }
 
-// header compares a section's header with what _metadata lists.
+// header compares a section's header with _metadata. It describes the mismatch, or returns "".
 func (v *verifier) header(h snapshot.SectionHeader, op *snapshot.Operator) string {
 	if h.Operator != op.ID {
-		return fmt.Sprintf("it is of operator %q", h.Operator)
+		return fmt.Sprintf("the section belongs to operator %q", h.Operator)
 	}
 	i := slices.IndexFunc(op.States, func(s snapshot.State) bool { return s.Name == h.State.Name })
 	if i < 0 {
@@ -63,22 +63,22 @@ func (v *verifier) header(h snapshot.SectionHeader, op *snapshot.Operator) strin
 	listed := op.States[i]
 	listed.ItemSize = 0
 	if op.KeyFormat == nil || h.KeyFormat != *op.KeyFormat || h.State != listed {
-		return "its form is not the one in " + snapshot.MetadataName
+		return "its format differs from the format in " + snapshot.MetadataName
 	}
 	return ""
 }
 
-// grouped tells whether the key group of a key can be told.
-func (v *verifier) grouped(op *snapshot.Operator) bool {
+// canComputeGroups reports whether the key group of the operator's keys can be computed.
+func (v *verifier) canComputeGroups(op *snapshot.Operator) bool {
 	return keygroup.Check(1, op.MaxParallelism) == nil && v.s.meta.KeyHash == keygroup.HashName
 }
 
-// errEntry is damage of entries; those that follow are not looked at, sections
-// are.
+// errEntry marks corrupt entries. The verifier skips the rest of their section and continues with
+// the next section.
 var errEntry = errors.New("entries")
 
-// changed checks the keys that a file of changes has another form of.
-func (v *verifier) changed(sc *snapshot.Scanner, g int, op *snapshot.Operator, h snapshot.SectionHeader) error {
+// changedKeys checks the list of changed keys in a delta.
+func (v *verifier) changedKeys(sc *snapshot.Scanner, g int, op *snapshot.Operator, h snapshot.SectionHeader) error {
 	n, lastHash := 0, uint32(0)
 	for ; ; n++ {
 		key, err := sc.Item(h.KeyFormat.Size)
@@ -90,10 +90,10 @@ func (v *verifier) changed(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		}
 		hash := keygroup.HashEncoded(key)
 		switch {
-		case v.grouped(op) && keygroup.Group(hash, op.MaxParallelism) != g:
+		case v.canComputeGroups(op) && keygroup.Group(hash, op.MaxParallelism) != g:
 			return fmt.Errorf("%w: key %d belongs to key group %d", errEntry, n+1, keygroup.Group(hash, op.MaxParallelism))
 		case n > 0 && (hash < lastHash || hash == lastHash && bytes.Compare(key, v.last) <= 0):
-			return fmt.Errorf("%w: key %d is not in order, or there twice", errEntry, n+1)
+			return fmt.Errorf("%w: key %d is out of order or a duplicate", errEntry, n+1)
 		}
 		lastHash, v.last = hash, append(v.last[:0], key...)
 	}
@@ -107,7 +107,7 @@ func (v *verifier) changed(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h snapshot.SectionHeader) error {
 	if h.State.Kind == snapshot.RawKind {
 		if h.Count != 1 {
-			return fmt.Errorf("%w: raw state counts %d", errEntry, h.Count)
+			return fmt.Errorf("%w: raw state has a count of %d instead of 1", errEntry, h.Count)
 		}
 		for sc.Left() > 0 {
 			if _, err := sc.Item(min(sc.Left(), 1<<20)); err != nil {
@@ -123,8 +123,8 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 			st.ItemSize = s.ItemSize
 		}
 	}
-	if !v.grouped(op) {
-		return nil // that is said already, and no key group can be told
+	if !v.canComputeGroups(op) {
+		return nil // already reported by operators; key groups cannot be computed
 	}
 	d := v.s.newEntryDecoder(op, st)
 	n, lastHash := 0, uint32(0)
@@ -142,7 +142,7 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		case keygroup.Group(hash, op.MaxParallelism) != g:
 			return fmt.Errorf("%w: entry %d: its key belongs to key group %d", errEntry, n+1, keygroup.Group(hash, op.MaxParallelism))
 		case n > 0 && (hash < lastHash || hash == lastHash && bytes.Compare(v.key, v.last) <= 0):
-			return fmt.Errorf("%w: entry %d is not in order, or there twice", errEntry, n+1)
+			return fmt.Errorf("%w: entry %d is out of order or a duplicate", errEntry, n+1)
 		}
 		value, err := sc.Item(h.State.Format.Size)
 		if errors.Is(err, io.EOF) {
@@ -160,7 +160,7 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		v.report.Entries++
 	}
 	if n != h.Count {
-		return fmt.Errorf("%w: there are %d, its header says %d", errEntry, n, h.Count)
+		return fmt.Errorf("%w: found %d, but the section header says %d", errEntry, n, h.Count)
 	}
 	return nil
 }

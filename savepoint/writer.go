@@ -20,46 +20,46 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// DefaultMaxParallelism is the number of key groups of operators that Bootstrap
-// makes: that of a job which sets none, up to a parallelism of 85.
+// DefaultMaxParallelism is the default number of key groups of operators that Bootstrap adds. It
+// equals the default of a job with a parallelism of up to 85.
 const DefaultMaxParallelism = 128
 
-// ErrCommittables says that a change would lose output that waits to be
-// committed.
+// ErrCommittables means that a change would lose output that is waiting to be committed.
 var ErrCommittables = errors.New("it holds output that is not known to be committed")
 
-// Writer makes a savepoint, from nothing (New) or of another one (From). Its
-// methods only note what is to be done; Write does it. It may be used once.
+// Writer creates a savepoint, either from scratch (New) or from an existing snapshot (From).
+// Changes are only recorded until Write applies them. A Writer can write only once and is not safe
+// for concurrent use.
 type Writer struct {
 	from *Snapshot
 	meta snapshot.Metadata
 	max  int
-	ops  []*planned
+	ops  []*plannedOperator
 	now  func() time.Time
 	done bool
 
 	worldReadable bool
 }
 
-// planned is an operator of the savepoint to be.
-type planned struct {
+// plannedOperator is an operator of the savepoint that will be written.
+type plannedOperator struct {
 	op snapshot.Operator
-	// stored is its id in the snapshot that it comes from, "" if it is new.
+	// stored is the operator's id in the source snapshot, or "" if the operator is new.
 	stored string
-	// dropped are states that are left out.
+	// dropped holds the names of the states to omit.
 	dropped map[string]bool
-	// write writes its keyed state, unkeyed its operator state; nil is as it was.
+	// write writes the keyed state, and unkeyed returns the operator state. If either is nil, that
+	// state is copied unchanged.
 	write   keyedWriter
 	unkeyed func(snapshot.Subtask) ([]snapshot.ListState, error)
 }
 
-// keyedWriter writes the keyed state of a subtask, and may change what is said of
-// the operator.
-type keyedWriter func(ctx context.Context, p *planned, sub *snapshot.Subtask, fw *snapshot.FileWriter) error
+// keyedWriter writes the keyed state of a subtask. It may update the operator's metadata in p.
+type keyedWriter func(ctx context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error
 
-// New begins a savepoint of a job that has none, with the given number of key
-// groups for all keyed operators, 0 for DefaultMaxParallelism. The job's options must
-// give the same number, or none.
+// New starts an empty savepoint for the named job. maxParallelism is the number of key groups of
+// all keyed operators; 0 means DefaultMaxParallelism. The job must configure the same max
+// parallelism, or none.
 func New(job string, maxParallelism int) *Writer {
 	if maxParallelism == 0 {
 		maxParallelism = DefaultMaxParallelism
@@ -71,16 +71,16 @@ func New(job string, maxParallelism int) *Writer {
 	return w
 }
 
-// From begins a savepoint with all that a snapshot holds. It keeps the
-// snapshot's identity, so that a start from it commits what waits to be
-// committed, as a start from the snapshot itself would; use one of the two.
+// From starts a savepoint with the whole content of s. The savepoint keeps the identity of s, so
+// restoring it commits the pending committables just as restoring s would. Restore only one of the
+// two.
 func From(s *Snapshot) *Writer {
 	w := &Writer{from: s, meta: *s.meta, max: DefaultMaxParallelism, now: time.Now}
 	w.meta.Weir, w.meta.Deletes = buildinfo.Read().Weir, nil
 	for i := range s.meta.Operators {
 		op := s.meta.Operators[i]
 		op.States, op.Subtasks = slices.Clone(op.States), slices.Clone(op.Subtasks)
-		w.ops = append(w.ops, &planned{op: op, stored: op.ID, dropped: map[string]bool{}})
+		w.ops = append(w.ops, &plannedOperator{op: op, stored: op.ID, dropped: map[string]bool{}})
 		if len(op.States) > 0 {
 			w.max = op.MaxParallelism
 		}
@@ -88,7 +88,7 @@ func From(s *Snapshot) *Writer {
 	return w
 }
 
-func (w *Writer) find(operator string) (*planned, error) {
+func (w *Writer) find(operator string) (*plannedOperator, error) {
 	var ids []string
 	for _, p := range w.ops {
 		if p.op.ID == operator {
@@ -99,9 +99,9 @@ func (w *Writer) find(operator string) (*planned, error) {
 	return nil, fmt.Errorf("%w: operator %q; there are %s", ErrUnknown, operator, quoted(ids))
 }
 
-// Rename gives an operator another id, as where the job's program does. A sink
-// with output that is not known to be committed is refused, with
-// ErrCommittables: the output is committed under the old id.
+// Rename changes the id of an operator, for example after the id has changed in the job's code. It
+// returns ErrCommittables for a sink with output that is not known to be committed, because that
+// output must be committed under the old id.
 func (w *Writer) Rename(operator, id string) error {
 	p, err := w.find(operator)
 	if err != nil {
@@ -111,30 +111,30 @@ func (w *Writer) Rename(operator, id string) error {
 		return errors.New("an operator needs an id")
 	}
 	if _, err := w.find(id); err == nil {
-		return fmt.Errorf("operator %q cannot be renamed to %q: there is one of that id", operator, id)
+		return fmt.Errorf("operator %q cannot be renamed to %q: an operator with that id already exists", operator, id)
 	}
-	if err := w.settled(p); err != nil {
+	if err := w.checkCommitted(p); err != nil {
 		return fmt.Errorf("operator %q cannot be renamed: %w", operator, err)
 	}
 	p.op.ID = id
 	return nil
 }
 
-// Drop leaves an operator out, with all its state. A sink with output that is not
-// known to be committed is refused, with ErrCommittables.
+// Drop removes an operator and all its state. It returns ErrCommittables for a sink with output
+// that is not known to be committed.
 func (w *Writer) Drop(operator string) error {
 	p, err := w.find(operator)
 	if err != nil {
 		return err
 	}
-	if err := w.settled(p); err != nil {
+	if err := w.checkCommitted(p); err != nil {
 		return fmt.Errorf("operator %q cannot be dropped: %w", operator, err)
 	}
-	w.ops = slices.DeleteFunc(w.ops, func(o *planned) bool { return o == p })
+	w.ops = slices.DeleteFunc(w.ops, func(o *plannedOperator) bool { return o == p })
 	return nil
 }
 
-// DropState leaves a state of an operator out, also if Edit declares it.
+// DropState removes one state of an operator, even if Edit declares that state.
 func (w *Writer) DropState(operator, state string) error {
 	p, err := w.find(operator)
 	if err != nil {
@@ -156,19 +156,20 @@ func (w *Writer) DropState(operator, state string) error {
 	return nil
 }
 
-// settled tells whether all that an operator has prepared is committed.
-func (w *Writer) settled(p *planned) error {
+// checkCommitted returns ErrCommittables unless the operator has no committables or the source
+// snapshot has a commit marker.
+func (w *Writer) checkCommitted(p *plannedOperator) error {
 	if len(p.op.Committables) == 0 {
 		return nil
 	}
-	if marked, err := w.mark(context.Background()); err != nil || marked != nil {
+	if marked, err := w.readMarker(context.Background()); err != nil || marked != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %d committables. Start the job from the snapshot once, or take a savepoint of it, which is complete when they are committed", ErrCommittables, len(p.op.Committables))
+	return fmt.Errorf("%w: %d committables. Start the job from the snapshot once, or take a savepoint of the job, which completes only after they are committed", ErrCommittables, len(p.op.Committables))
 }
 
-// mark returns the mark of the snapshot, nil if it has none.
-func (w *Writer) mark(ctx context.Context) ([]byte, error) {
+// readMarker returns the commit marker of the source snapshot, or nil if it has no valid marker.
+func (w *Writer) readMarker(ctx context.Context) ([]byte, error) {
 	if w.from == nil {
 		return nil, nil
 	}
@@ -185,9 +186,8 @@ func (w *Writer) mark(ctx context.Context) ([]byte, error) {
 	return b, nil
 }
 
-// Write writes the savepoint into the directory dir, which must not hold a
-// snapshot. What fails leaves no snapshot there, or a whole one if the storage fails
-// to delete it, too.
+// Write writes the savepoint to the local directory dir, which must not already hold a snapshot.
+// After an error dir holds no new snapshot, or a complete snapshot if the cleanup also failed.
 func (w *Writer) Write(ctx context.Context, dir string) error {
 	abs, err := filepath.Abs(strings.TrimPrefix(dir, "file://"))
 	if err != nil {
@@ -203,15 +203,15 @@ func (w *Writer) Write(ctx context.Context, dir string) error {
 // group have access. It has no effect on WriteIn.
 func (w *Writer) SetWorldReadable(on bool) { w.worldReadable = on }
 
-// WriteIn is Write into any storage: dir is relative to it.
+// WriteIn is like Write for any storage. dir is relative to the storage.
 func (w *Writer) WriteIn(ctx context.Context, blobs storage.Blobs, dir string) error {
 	at := location.Join(blobs.String(), dir)
 	if w.done {
-		return errors.New("the writer has written already: begin another one")
+		return errors.New("the Writer has already been used: create another with New or From")
 	}
 	w.done = true
 	if _, err := blobs.Get(ctx, path.Join(dir, snapshot.MetadataName)); err == nil {
-		return fmt.Errorf("%s holds a snapshot already: name another directory", at)
+		return fmt.Errorf("%s already holds a snapshot: choose another directory", at)
 	} else if !errors.Is(err, storage.ErrNotFound) {
 		return fmt.Errorf("write savepoint %s: %w", at, err)
 	}
@@ -225,9 +225,10 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	m := w.meta
 	m.Kind, m.Triggered, m.Operators, m.Files = snapshot.Savepoint, w.now().UnixMilli(), nil, nil
 	defer func() {
-		// Without files nothing tells its _metadata from that of a writer who was first.
+		// Without data files, this writer's _metadata cannot be distinguished from that of a
+		// concurrent writer that finished first, so it must not be deleted.
 		if err != nil && (len(m.Files) > 0 || !errors.Is(err, storage.ErrExists)) {
-			err = errors.Join(err, retract(context.WithoutCancel(ctx), blobs, dir, &m))
+			err = errors.Join(err, deletePartial(context.WithoutCancel(ctx), blobs, dir, &m))
 		}
 	}()
 	for _, p := range w.ops {
@@ -237,7 +238,7 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 		m.Operators = append(m.Operators, p.op)
 	}
 	m.Completed = w.now().UnixMilli()
-	mark, err := w.mark(ctx)
+	mark, err := w.readMarker(ctx)
 	if err != nil {
 		return err
 	}
@@ -250,9 +251,9 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	return nil
 }
 
-// retract deletes what was written of m. Its _metadata may be there although storing
-// it has failed, and must not outlive its files.
-func retract(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) error {
+// deletePartial deletes the files that were written for m. _metadata may exist even though storing
+// it failed. It is deleted before the data files, so that it never refers to missing files.
+func deletePartial(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) error {
 	var names []string
 	there, err := snapshot.Load(ctx, blobs, dir)
 	switch {
@@ -273,8 +274,8 @@ func retract(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.M
 	return nil
 }
 
-// operator writes what belongs to an operator, subtask by subtask.
-func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, p *planned, m *snapshot.Metadata) error {
+// operator writes the state of an operator, one subtask at a time.
+func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, p *plannedOperator, m *snapshot.Metadata) error {
 	write := p.write
 	if write == nil {
 		write = w.copy
@@ -283,7 +284,7 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 		if op, err := w.storedOperator(p); err != nil {
 			return err
 		} else if op != nil {
-			if err := readable(op); err != nil {
+			if err := checkReadable(op); err != nil {
 				return err
 			}
 		}
@@ -301,7 +302,7 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			sub.File, sub.Increments, sub.Native = "", nil, nil
 			continue
 		}
-		// Of two writers to one directory one fails, and deletes its files.
+		// The name is random because, of two writers to one directory, the loser deletes its files.
 		f := snapshot.File{Name: snapshot.Name(p.op.ID, sub.Index, m.Attempt) + "-" + strings.ToLower(rand.Text()[:8])}
 		err := blobs.Put(ctx, path.Join(dir, f.Name), func(out io.Writer) error {
 			fw := snapshot.NewFileWriter(out, snapshot.Zstd)
@@ -313,7 +314,7 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			}
 			return err
 		})
-		m.Files = append(m.Files, f) // it may be there in spite of an error
+		m.Files = append(m.Files, f) // the file may exist despite an error
 		if err != nil {
 			return err
 		}
@@ -325,26 +326,26 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 	return nil
 }
 
-// storedOperator is what an operator was, nil if it is new.
-func (w *Writer) storedOperator(p *planned) (*snapshot.Operator, error) {
+// storedOperator returns the operator in the source snapshot, or nil if the operator is new.
+func (w *Writer) storedOperator(p *plannedOperator) (*snapshot.Operator, error) {
 	if p.stored == "" {
 		return nil, nil
 	}
 	return w.from.operator(p.stored)
 }
 
-// copy writes the states of a subtask as they are.
-func (w *Writer) copy(ctx context.Context, p *planned, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
+// copy copies the keyed states of a subtask, except for dropped states.
+func (w *Writer) copy(ctx context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
 	op, err := w.storedOperator(p)
 	if err != nil {
 		return err
 	}
-	places, err := w.from.placesOf(ctx, op, sub)
+	locations, err := w.from.subtaskLocations(ctx, op, sub)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(places, func(a, b place) int { return a.group - b.group })
-	for _, at := range places {
+	slices.SortFunc(locations, func(a, b groupLocation) int { return a.group - b.group })
+	for _, at := range locations {
 		r, err := at.read(ctx, p.stored)
 		if err != nil {
 			return err

@@ -10,16 +10,17 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// UnreadableError says that the keyed state of an operator is stored in a form
-// that this version does not read.
+// UnreadableError reports that the keyed state of an operator is stored in a backend format that
+// this version cannot read. Form names that format.
 type UnreadableError struct{ Operator, Form string }
 
+// Error names the operator, the format and the remedy.
 func (e *UnreadableError) Error() string {
-	return fmt.Sprintf("operator %q: its keyed state is stored in the form %s of its backend, which this version does not read: take a canonical savepoint of the job (weir savepoint), and use that", e.Operator, e.Form)
+	return fmt.Sprintf("operator %q: its keyed state is stored in the backend format %s, which this version cannot read: take a canonical savepoint of the job (weir savepoint), and use that", e.Operator, e.Form)
 }
 
-// readable tells whether the keyed state of an operator can be read.
-func readable(op *snapshot.Operator) error {
+// checkReadable returns an *UnreadableError if this version cannot read the operator's keyed state.
+func checkReadable(op *snapshot.Operator) error {
 	for _, sub := range op.Subtasks {
 		if sub.Native != nil && !lsm.Reads(sub.Native.Format) {
 			return &UnreadableError{op.ID, sub.Native.Format}
@@ -35,10 +36,10 @@ type database struct {
 	states []snapshot.State
 }
 
-// databasePlaces are the key groups of a subtask whose state is a database.
-func (s *Snapshot) databasePlaces(op *snapshot.Operator, sub *snapshot.Subtask) ([]place, error) {
+// databaseLocations returns the key groups of a subtask whose state is a database.
+func (s *Snapshot) databaseLocations(op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
 	if op.KeyFormat == nil || keygroup.Check(max(op.Parallelism, 1), op.MaxParallelism) != nil {
-		return nil, malformed("operator %q has keyed state, and no possible key format and max parallelism", op.ID)
+		return nil, malformed("operator %q has keyed state but no valid key format and max parallelism", op.ID)
 	}
 	files := make(map[string]snapshot.File, len(s.meta.Files))
 	for _, f := range s.meta.Files {
@@ -50,15 +51,15 @@ func (s *Snapshot) databasePlaces(op *snapshot.Operator, sub *snapshot.Subtask) 
 		return nil, fmt.Errorf("operator %q, subtask %d: %w", op.ID, sub.Index, err)
 	}
 	db := &database{stored, op, sub.Native.States}
-	var places []place
+	var locations []groupLocation
 	for g := groups.First; g <= groups.Last; g++ {
-		places = append(places, place{group: g, files: db})
+		locations = append(locations, groupLocation{group: g, files: db})
 	}
-	return places, nil
+	return locations, nil
 }
 
-// group reads a key group, in the canonical form. It has the database open no
-// longer than that.
+// group reads a key group and converts it to the canonical format. The database is open only during
+// the call.
 func (d *database) group(ctx context.Context, g int) (*snapshot.RawGroup, error) {
 	v, err := lsm.OpenSnapshot(ctx, d.stored)
 	if err != nil {

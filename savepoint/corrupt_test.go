@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// allEntries are those of all states as text, and the first error.
+// allEntries returns the entries of all states as text, and the first error.
 func allEntries(t *testing.T, blobs storage.Blobs) (string, error) {
 	t.Helper()
 	s, err := OpenIn(t.Context(), blobs, "saved")
@@ -33,8 +33,7 @@ func allEntries(t *testing.T, blobs storage.Blobs) (string, error) {
 	return text.String(), nil
 }
 
-// Whoever looks at entries without verifying them sees what was written, or an
-// error, whichever byte is damaged.
+// Reading entries without Verify gives the written values or an error, whichever byte is corrupt.
 func TestEntriesAreRightOrAnError(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
