@@ -228,7 +228,7 @@ func TestVerifyFindsWhatChecksumsDoNot(t *testing.T) {
 		"twice":       {func(f *forged, s func(int, ...[]byte)) { e := f.entries(0); s(2, e[1], e[1]) }, "a duplicate"},
 		"no value":    {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0][:8]) }, "has no value"},
 		"cut":         {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0][:12]) }, "malformed"},
-		"two":         {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0]); s(1, f.entries(0)[1]) }, `state "count" is there twice`},
+		"two":         {func(f *forged, s func(int, ...[]byte)) { s(1, f.entries(0)[0]); s(1, f.entries(0)[1]) }, `state "count" appears twice`},
 		"other state": {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].States[0].Name = "x"; s(1, f.entries(0)[0]) }, "not listed"},
 		"other form":  {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].States[0].TTL = true; s(1, f.entries(0)[0]) }, "its format differs"},
 		"other op":    {func(f *forged, s func(int, ...[]byte)) { f.m.Operators[0].ID = "x"; s(1, f.entries(0)[0]) }, "_metadata does not list the operator"},
