@@ -11,37 +11,39 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// MissingOffsetError is the failure of a source whose next offset does not
-// exist: older records were deleted, or the log is shorter than it was.
+// MissingOffsetError reports that the next offset of a source does not exist, because retention has
+// deleted the records or the log has been truncated. It ends the job. OnMissingOffset makes the
+// source continue instead.
 type MissingOffsetError struct {
 	Topic     string
 	Partition int32
-	// Offset was to be read next; Start to End, End excluded, is there.
+	// Offset is the next offset to read. The broker has the offsets from Start up to, but not
+	// including, End.
 	Offset, Start, End int64
 }
 
-// Is makes it fatal: the records will not come back.
+// Is reports whether target is connector.ErrFatal. A restart cannot bring the records back.
 func (e *MissingOffsetError) Is(target error) bool { return target == connector.ErrFatal }
 
-// Error says where, what is there, and why most likely.
+// Error returns the partition, the available offsets and the most likely cause.
 func (e *MissingOffsetError) Error() string {
 	why := "retention deleted records that were not read"
 	if e.Offset > e.End {
-		why = "the log was truncated or the topic created anew"
+		why = "the log was truncated or the topic was recreated"
 	}
-	return fmt.Sprintf("kafka offset out of range: %s[%d] is to be read from offset %d, the broker has %d to %d: %s; kafka.OnMissingOffset chooses to go on",
+	return fmt.Sprintf("kafka offset out of range: cannot read %s[%d] from offset %d, the broker has %d to %d: %s; to continue at another offset, use kafka.OnMissingOffset",
 		e.Topic, e.Partition, e.Offset, e.Start, e.End, why)
 }
 
-// admission checks splits against the cluster before they are read: a fetch
-// would jump or spin.
+// offsetChecker validates the offsets and topics of splits against the cluster before they are
+// read. A fetch from an invalid offset would skip records or fail in a busy loop.
 type admission struct {
 	config  *sourceConfig
 	adm     *kadm.Client
 	counter connector.Counter
 }
 
-// admit returns the splits as they are to be read.
+// check returns the splits with the offsets to read from. It retries up to the StartTimeout.
 func (a admission) admit(ctx context.Context, splits []Split) (admitted []Split, err error) {
 	err = a.config.await(ctx, "checking Kafka offsets", func(ctx context.Context) (err error) {
 		admitted, err = a.try(ctx, splits)
@@ -81,8 +83,8 @@ func (a admission) try(ctx context.Context, splits []Split) ([]Split, error) {
 	return admitted, nil
 }
 
-// place moves a split whose offset is not there, if that is wanted. One that
-// was read to its end needs none.
+// reposition applies the MissingOffset policy to a split whose next offset does not exist. A split
+// that has been read to its end needs no valid offset.
 func (a admission) place(s Split, start, end, stable int64) (Split, error) {
 	if s.ended() && !s.beyond() || s.Next >= start && s.Next <= end {
 		return s, nil
@@ -102,7 +104,7 @@ func (a admission) place(s Split, start, end, stable int64) (Split, error) {
 	return s.At(to, -1), nil
 }
 
-// checkTopics finds topics that were deleted or created anew.
+// checkTopics returns an error if the topic of a split was deleted or recreated.
 func (a admission) checkTopics(ctx context.Context, splits []Split) error {
 	parts := make([]partition, len(splits))
 	for i, s := range splits {

@@ -8,23 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// chunk is a batch of records on their way to the brokers and the memory they
-// lie in, which is used again when all of them have arrived, or failed.
+// chunk is a batch of records to produce, together with the memory that holds them. It is reused
+// once every record has been acknowledged or has failed.
 type chunk struct {
 	records []kgo.Record
 	values  []byte
-	// failures are the records that only stand for an element that was not encoded, in order.
+	// failures lists, in order, the placeholder records of elements that could not be encoded.
 	failures []encodeFailure
 
 	home    *chunks
 	to      *produced
-	left    atomic.Int64 // records without outcome
-	by      identity     // of the last record that arrived
-	arrived bool         // one has
+	left    atomic.Int64 // records that are neither acknowledged nor failed
+	by      identity     // of the last acknowledged record
+	arrived bool         // true once a record is acknowledged
 	promise func(*kgo.Record, error)
 }
 
-// add appends a zero record. Earlier ones may move.
+// add appends a zero record. It may invalidate pointers to earlier records.
 func (c *chunk) add() *kgo.Record {
 	if n := len(c.records); n < cap(c.records) {
 		c.records = c.records[:n+1]
@@ -34,8 +34,8 @@ func (c *chunk) add() *kgo.Record {
 	return &c.records[len(c.records)-1]
 }
 
-// done is the promise of every record. The client calls promises one after
-// another, on a goroutine of its own.
+// done is the produce callback of every record. The client calls the callbacks sequentially, on its
+// own goroutine.
 func (c *chunk) done(r *kgo.Record, err error) {
 	now := identity{r.ProducerID, r.ProducerEpoch}
 	if err != nil || !c.arrived || now != c.by {
@@ -49,7 +49,7 @@ func (c *chunk) done(r *kgo.Record, err error) {
 	}
 }
 
-// chunks keeps chunks that are not in use: as many as were under way at a time.
+// chunkPool recycles chunks. It grows to the largest number that were in flight at once.
 type chunks struct {
 	mu   sync.Mutex
 	free []*chunk
@@ -92,7 +92,7 @@ func (h *chunks) get() *chunk {
 	return c
 }
 
-// maxKept is the size of a buffer that is not worth keeping.
+// maxKept is the capacity, in bytes, of the largest value buffer that is reused.
 const maxKept = 1 << 20
 
 func (h *chunks) put(c *chunk) {

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// complaint is the logger of a client. It keeps the last thing that went wrong
-// with a connection: where the library tries again until its time is up, its
-// error tells of the time alone.
+// connectionLog is the kgo.Logger of a client. It remembers the last connection problem. When the
+// library retries until a deadline, its error reports only the timeout, and the remembered problem
+// supplies the cause.
 type complaint struct {
 	mu   sync.Mutex
 	text string
@@ -31,11 +31,11 @@ func (c *complaint) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
 	c.note(msg)
 }
 
-// OnBrokerRead implements kgo.HookBrokerRead: the logger is not told of a broker
-// that hangs up while a client logs in.
+// OnBrokerRead implements kgo.HookBrokerRead. The library does not log that a broker has closed the
+// connection during authentication.
 func (c *complaint) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if err != nil && (kmsg.Key(key) == kmsg.SASLHandshake || kmsg.Key(key) == kmsg.SASLAuthenticate) {
-		c.note(fmt.Sprintf("the broker ended the connection during SASL authentication, as one does that does not know the user, the password or the mechanism: %v", err))
+		c.note(fmt.Sprintf("the broker closed the connection during SASL authentication, which may mean that the user, the password or the mechanism is wrong: %v", err))
 	}
 }
 
@@ -45,7 +45,7 @@ func (c *complaint) note(text string) {
 	c.text, c.at = text, time.Now()
 }
 
-// since returns the last complaint unless it is older than d or err has it.
+// recent returns the last problem, unless it is older than d or err already mentions it.
 func (c *complaint) since(d time.Duration, err error) (text string, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

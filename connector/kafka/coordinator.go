@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
-// coordinator commits what checkpoints hold, and aborts what no snapshot
-// needs.
+// coordinator implements twophase.Coordinator. It commits the transactions that checkpoints list,
+// and aborts open transactions that no snapshot needs.
 type coordinator struct {
 	ctx    connector.CommitterContext
 	config *sinkConfig
@@ -24,14 +24,14 @@ func newCoordinator(ctx connector.CommitterContext, c *sinkConfig) (*coordinator
 	return &coordinator{ctx: ctx, config: c, ender: newEnder(&c.client)}, nil
 }
 
-// Commit is RecoverAndCommit: one path for the usual case and for recovery.
+// Commit calls RecoverAndCommit, so that normal operation and recovery share one code path.
 func (c *coordinator) Commit(ctx context.Context, t Transaction) error {
 	return c.RecoverAndCommit(ctx, t)
 }
 
 func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error {
 	return c.ender.commit(ctx, t, func(age time.Duration, err error) {
-		c.ctx.Logger().Warn("a transaction waits for its commit: the brokers do not answer it; where they abort it after its timeout its data is lost",
+		c.ctx.Logger().Warn("a transaction is still waiting for its commit because the brokers do not confirm it; if its timeout expires, the brokers abort it and its data is lost",
 			"transaction", t.ID, "age", age, "kafka.TransactionTimeout", t.Timeout, "error", err)
 	})
 }
@@ -43,7 +43,7 @@ func (c *coordinator) Inspect(ctx context.Context, t Transaction) error {
 	return c.ender.inspect(ctx, t)
 }
 
-// Open lists the lineages' open transactions, under whatever prefix.
+// Open lists the open transactions of the lineages, regardless of their prefix.
 func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.Open[Transaction], error) {
 	ctx, cancel := c.config.bound(ctx)
 	defer cancel()
@@ -60,8 +60,8 @@ func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.O
 	return open, nil
 }
 
-// RecoverAndAbort aborts a listed transaction, bounded in time: the brokers
-// may take a while, but not for ever.
+// RecoverAndAbort aborts a transaction that Open has listed. Fencing and aborting each wait up to
+// the StartTimeout.
 func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error {
 	// With the second protocol, the abort raises the epoch and thereby fences the writer.
 	if t.EndTxn < endTxnV2 {
@@ -70,7 +70,7 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 			return nil
 		}
 		if ctx.Err() == nil {
-			c.ctx.Logger().Warn("the writer of a transaction that is being aborted could not be fenced; if it still runs it may hold up readers",
+			c.ctx.Logger().Warn("the writer of a transaction that is being aborted could not be fenced; if it is still running, it may block read_committed consumers",
 				"transaction", t.ID, "error", err)
 		}
 	}
@@ -79,14 +79,14 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 	return c.ender.abort(ctx, t)
 }
 
-// fence initializes the id of an open transaction, which aborts the transaction under a
-// new epoch. The abort markers carry that epoch to the partitions, which then refuse the
-// old writer. After a plain abort they would not: a broker before Kafka 3.6 would accept
-// further records as a transaction that no coordinator knows and that never times out.
+// fence initializes the id of an open transaction, which aborts the transaction under a new epoch.
+// The abort markers carry that epoch to the partitions, which then refuse the old writer. After a
+// plain abort they would not: a broker before Kafka 3.6 would accept further records as a
+// transaction that no coordinator knows and that never times out.
 //
-// It takes nothing that is needed: the id is of an earlier attempt, what that attempt's
-// snapshot lists has its outcome by now, and an id with a transaction to sweep says
-// nothing of the ones before.
+// Initializing the id destroys no information that is still needed. The id belongs to an earlier
+// attempt, the transactions in that attempt's snapshot are resolved by now, and an id with an open
+// transaction no longer shows the outcome of its earlier transactions.
 func (c *coordinator) fence(ctx context.Context, id string) error {
 	ctx, cancel := c.config.bound(ctx)
 	defer cancel()
@@ -96,7 +96,7 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 	}
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(c.config.timeout.Milliseconds())
-	// Not the identity known: whoever held it could then take the id back.
+	// Do not send the known id and epoch: the old writer could then reclaim the transactional id.
 	req.ProducerID, req.ProducerEpoch = noIdentity.id, noIdentity.epoch
 	return c.ender.insist(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)

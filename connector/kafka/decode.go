@@ -12,15 +12,16 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// Decoder makes elements of a record: it calls emit for each, with a
-// timestamp in milliseconds (connector.NoTimestamp for none; Millis gives the
-// record's). It is called by one goroutine per subtask. An error makes the
-// record undecodable, and drops what was emitted of it; one that wraps
-// codec.ErrUnavailable fails the attempt instead.
+// Decoder converts a record into any number of elements. It calls emit for each element, with a
+// timestamp in Unix milliseconds or connector.NoTimestamp; Record.Millis returns the timestamp of
+// the record. Each subtask calls the decoder from one goroutine.
+//
+// If the decoder returns an error, the record is undecodable and the elements already emitted for
+// it are dropped. An error that wraps codec.ErrUnavailable fails the attempt instead.
 type Decoder[T any] func(r *Record, emit func(v T, millis int64)) error
 
-// Millis returns the record's timestamp in milliseconds,
-// connector.NoTimestamp if it has none.
+// Millis returns the record's timestamp in Unix milliseconds, or connector.NoTimestamp if the
+// record has no timestamp.
 func (r *Record) Millis() int64 {
 	if r.Timestamp.IsZero() {
 		return connector.NoTimestamp
@@ -28,19 +29,18 @@ func (r *Record) Millis() int64 {
 	return r.Timestamp.UnixMilli()
 }
 
-// Decoded is a record that was decoded, or could not be.
+// Decoded is the result of decoding a record: a value, or the record and its error.
 type Decoded[T any] struct {
 	Value T
-	// Err says why the record could not be decoded, and is empty if it was.
-	// With Err, Value is the zero value, and Record has the bytes and where
-	// they come from.
+	// Err is the decoding error, or empty on success. If Err is set, Value is the zero value and
+	// Record holds the raw record and its position.
 	Err    string
 	Record Record
 }
 
-// WithUndecodable is the decoder of SourceFunc that lets undecodable records
-// into the stream, as Decoded with Err set: a process function sends them to a
-// side output, exactly once like everything else.
+// WithUndecodable returns a decoder for SourceFunc that emits undecodable records as Decoded
+// elements with Err set. A process function can send them to a side output, with the same
+// exactly-once guarantee as other elements.
 func WithUndecodable[T any](values codec.Codec[T]) Decoder[Decoded[T]] {
 	return func(r *Record, emit func(Decoded[T], int64)) error {
 		v, err := values.Decode(r.Value)
@@ -56,8 +56,7 @@ func WithUndecodable[T any](values codec.Codec[T]) Decoder[Decoded[T]] {
 	}
 }
 
-// UndecodableError is the failure of a source at a record that cannot be
-// decoded.
+// UndecodableError reports a record that a source cannot decode.
 type UndecodableError struct {
 	Topic     string
 	Partition int32
@@ -66,14 +65,14 @@ type UndecodableError struct {
 }
 
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("cannot decode record %s[%d] at offset %d: %v; kafka.SkipUndecodable and kafka.OnUndecodable go on without it", e.Topic, e.Partition, e.Offset, e.Err)
+	return fmt.Sprintf("cannot decode record %s[%d] at offset %d: %v; to skip such records, use kafka.SkipUndecodable or kafka.OnUndecodable", e.Topic, e.Partition, e.Offset, e.Err)
 }
 
 // Unwrap returns the decoder's error.
 func (e *UndecodableError) Unwrap() error { return e.Err }
 
-// errTombstone is why a nil value is undecodable by default.
-var errTombstone = errors.New("the value is nil (a tombstone); kafka.SkipTombstones drops such records, kafka.DecodeTombstones hands nil to the codec")
+// errTombstone is the decoding error of a nil value under the default policy.
+var errTombstone = errors.New("the value is nil (a tombstone); kafka.SkipTombstones drops such records, kafka.DecodeTombstones passes nil to the codec")
 
 var errTombstoneSkipped = errors.New("the value is nil (a tombstone), and the source has kafka.SkipTombstones")
 
@@ -82,25 +81,22 @@ func recordName(r *kgo.Record) string {
 	return fmt.Sprintf("%s[%d] at offset %d", r.Topic, r.Partition, r.Offset)
 }
 
-// decode appends the elements of a record to a batch. end is the position
-// behind the record.
+// decode appends the elements of a record to a batch. end is the offset after the record.
 type decode[T any] func(r *kgo.Record, into *splitreader.Batch[T], end int64) error
 
-// decoding is how a source decodes.
+// decoding holds the decode functions of a source.
 type decoding[T any] struct {
 	one decode[T]
-	// many decodes the values of records together, nil if that is not possible;
-	// nil values go to one unless tombstones are values, too.
+	// many decodes several values in one call. It is nil if the codec cannot do that. Nil values
+	// are passed to many only if tombstones is true, and otherwise to the field one.
 	many       codec.BatchDecoder[T]
 	tombstones bool
-	// copies says that elements do not alias records, whose memory may be used
-	// again.
+	// copies is true if elements do not alias records, so that fetch buffers may be reused.
 	copies bool
 }
 
-// decodeValues decodes by a codec for values. What a codec can leave where it
-// was fetched to is not copied: the client uses that memory again only if copies
-// is set.
+// decodeValues decodes the values of records with a codec. A codec.Viewer decodes without copying.
+// Its elements alias the fetch buffer, so copies is false and the client does not reuse the buffer.
 func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, counter connector.Counter) decoding[T] {
 	if b, ok := values.(codec.ContextBinder[T]); ok {
 		values = b.WithContext(counter.Context())
@@ -136,7 +132,7 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 	return d
 }
 
-// decodeRecords decodes by a function of the user.
+// decodeRecords decodes records with the user's Decoder.
 func decodeRecords[T any](fn Decoder[T]) decoding[T] {
 	var (
 		record Record
@@ -164,7 +160,7 @@ func (r *Record) fill(k *kgo.Record) {
 	}
 }
 
-// detach copies what lies in memory that is used again.
+// detach copies the key, value and headers out of the fetch buffer, which is reused.
 func (r *Record) detach() {
 	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	for i, h := range r.Headers {
@@ -172,8 +168,8 @@ func (r *Record) detach() {
 	}
 }
 
-// millis is a record's timestamp. Kafka marks "none" by -1; other negative
-// ones are no sound event times either.
+// millis returns a record's timestamp. Kafka uses -1 for a missing timestamp; other negative values
+// are not valid event times either.
 func millis(r *kgo.Record) int64 {
 	if ms := r.Timestamp.UnixMilli(); ms >= 0 {
 		return ms

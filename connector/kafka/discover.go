@@ -17,24 +17,23 @@ import (
 
 const (
 	retryPause = 250 * time.Millisecond
-	// topicGrace is how long a topic that was just created may take to be
-	// known everywhere.
+	// topicGrace is how long a new topic may take to become known to all brokers.
 	topicGrace = 5 * time.Second
 	// metadataLag is how old the metadata that a discovery sees may be. It covers the
 	// client's cache and the time that a change takes to reach all brokers.
 	metadataLag = 500 * time.Millisecond
 )
 
-// discovery is what one look at the cluster found.
+// discovery is the result of one round of partition discovery.
 type discovery struct {
 	topics map[string]kadm.TopicDetail
-	// found are the partitions not known before, with their offsets.
+	// found holds the splits of the new partitions, with resolved offsets.
 	found []Split
 	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
 	done func()
 }
 
-// discoverer looks for partitions. It holds no state of its own.
+// discoverer finds new partitions. It holds no state of its own.
 type discoverer struct {
 	config *sourceConfig
 	adm    *kadm.Client
@@ -42,8 +41,7 @@ type discoverer struct {
 	rounds *connector.Discovery
 }
 
-// lookUntilFound looks again and again until all topics are there, for the
-// time a start may take.
+// discoverAtStart repeats discover until all topics exist, up to the StartTimeout.
 func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	var found *discovery
 	err := d.config.await(ctx, "discovering Kafka partitions", func(ctx context.Context) (err error) {
@@ -53,8 +51,8 @@ func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Iden
 	return found, err
 }
 
-// look finds the partitions of the source's topics and the offsets of those
-// that are new.
+// discover lists the partitions of the source's topics and resolves the offsets of the new
+// partitions.
 func (d discoverer) look(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	done := d.rounds.Begin()
 	if d.rounds != nil && !backoff.Sleep(ctx, metadataLag) {
@@ -86,21 +84,21 @@ func (d discoverer) look(ctx context.Context, known map[partition]Identity, star
 	return found, err
 }
 
-// splits makes the splits of new partitions.
+// splits creates the splits of new partitions.
 func (d discoverer) splits(ctx context.Context, topics map[string]kadm.TopicDetail, parts []partition, started bool) ([]Split, error) {
 	r := resolver{d.adm, !d.config.readUncommitted}
 	from := d.config.start
 	if started {
-		from = Earliest() // or what came before the discovery would be lost
+		from = Earliest() // Otherwise records written before the discovery would be lost.
 	}
 	starts, err := r.resolve(ctx, from, parts)
 	if err != nil {
-		return nil, fmt.Errorf("where to start (%s): %w", from, err)
+		return nil, fmt.Errorf("resolve the start position (%s): %w", from, err)
 	}
 	var stops map[partition]int64
 	if d.config.stop != nil {
 		if stops, err = r.resolve(ctx, *d.config.stop, parts); err != nil {
-			return nil, fmt.Errorf("where to stop (%s): %w", d.config.stop, err)
+			return nil, fmt.Errorf("resolve the stop position (%s): %w", d.config.stop, err)
 		}
 	}
 	splits := make([]Split, 0, len(parts))
@@ -163,15 +161,14 @@ type missingTopicError struct {
 	topics  []string
 }
 
-// Is makes it fatal: the topic was waited for.
+// Is reports whether target is connector.ErrFatal. The connector has already waited for the topic.
 func (e *missingTopicError) Is(target error) bool { return target == connector.ErrFatal }
 
 func (e *missingTopicError) Error() string {
 	return fmt.Sprintf("kafka at %s has no topic %s; create it or correct its name", e.servers, strings.Join(e.topics, ", "))
 }
 
-// retry runs try until it succeeds, fails for good, or the time for a start is
-// over.
+// retry calls try until it succeeds, fails permanently, or the StartTimeout expires.
 func retry(ctx context.Context, c *client, try func(context.Context) error) error {
 	began := time.Now()
 	bounded, cancel := c.bound(ctx)

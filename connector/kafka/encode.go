@@ -12,21 +12,22 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Encoder makes the record of an element. The record comes with the sink's
-// topic, the event time as timestamp (zero if there is none) and Partition -1,
-// which lets the key decide, or chance without a key; the encoder sets key,
-// value and headers, and changes what else it wants. What it sets must not be
-// changed afterwards. A nil value is written as a tombstone. With ErrSkip
-// nothing is written. An error that wraps codec.ErrUnavailable fails the attempt, so that
-// the element is encoded again after a restart. Any other error means that the element can
-// never be written: it ends the job, unless the sink has SkipUnwritable or DeadLetterTopic.
+// Encoder converts an element into a record. On entry, r has the sink's topic, the event time as
+// its timestamp (zero if there is none) and Partition -1, which selects the partition by key, or
+// arbitrarily if there is no key. The encoder sets the key, value and headers, and may change the
+// other fields. It must not modify the slices afterwards. A nil value is written as a tombstone.
+//
+// If the encoder returns ErrSkip, nothing is written. An error that wraps codec.ErrUnavailable
+// fails the attempt, so that the element is encoded again after a restart. Any other error means
+// that the element can never be written: it ends the job, unless the sink has SkipUnwritable or
+// DeadLetterTopic.
 type Encoder[T any] func(v T, r *Record) error
 
-// ErrSkip, returned by an Encoder, leaves an element out, counted as
+// ErrSkip is returned by an Encoder to drop an element. Dropped elements are counted as
 // "recordsSkipped".
 var ErrSkip = errors.New("skip this element")
 
-// encode makes records of batches.
+// encode converts batches of elements into records.
 type encode[T any] interface {
 	// batch fills an empty chunk with one record for each element. The record of an
 	// element that cannot be encoded is listed in the chunk's failures.
@@ -53,7 +54,7 @@ func (c *chunk) noteFailure(err error) error {
 	return nil
 }
 
-// valueEncoder encodes values by a codec.
+// valueEncoder encodes elements as record values with a codec.
 type valueEncoder[T any] struct {
 	topic     string
 	key       func(T) []byte
@@ -114,8 +115,8 @@ func isByteSlice(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
-// StringKey makes a key function for KeyedSink of one that returns a string,
-// which is written as it is. Unlike []byte(s) it does not copy.
+// StringKey adapts a function that returns a string to a key function for KeyedSink. The key is the
+// bytes of the string. Unlike []byte(s), StringKey does not copy them.
 func StringKey[T any](key func(T) string) func(T) []byte {
 	return func(v T) []byte {
 		s := key(v)
@@ -126,15 +127,15 @@ func StringKey[T any](key func(T) string) func(T) []byte {
 	}
 }
 
-// recordEncoder encodes by a function of the user.
+// recordEncoder encodes elements with the user's Encoder.
 type recordEncoder[T any] struct {
 	topic string
 	fn    Encoder[T]
-	// printFailures is that of valueEncoder.
+	// printFailures has the same meaning as in valueEncoder.
 	printFailures bool
 }
 
-var errNoTopic = errors.New("the record has no topic; name one for the sink or have the encoder set it")
+var errNoTopic = errors.New("the record has no topic; pass a topic to the sink or set it in the encoder")
 
 func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	var r Record
@@ -161,8 +162,8 @@ func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	return nil
 }
 
-// timeOf is the Kafka timestamp of an event time. Without one the client takes
-// the time of writing.
+// timeOf converts an event time to a Kafka timestamp. For a missing or negative event time it
+// returns the zero time, which the client replaces with the time of writing.
 func timeOf(millis int64) time.Time {
 	if millis < 0 || millis == connector.NoTimestamp {
 		return time.Time{}
@@ -170,8 +171,8 @@ func timeOf(millis int64) time.Time {
 	return time.UnixMilli(millis)
 }
 
-// partitioner takes a record's Partition, and where that is negative the
-// client's usual choice: by key as Kafka's own clients, else in runs.
+// partitioner uses a record's Partition field. If the field is negative, it uses the client's
+// default: the key hash of Kafka's Java client, or sticky partitioning for records without a key.
 type partitioner struct{ usual kgo.Partitioner }
 
 func newPartitioner() kgo.Partitioner {

@@ -17,22 +17,23 @@ import (
 	"github.com/weirstream/weir/internal/backoff"
 )
 
-// Versions of EndTxn: up to 4 the epoch stays, from 5 on it grows with each
-// transaction. Brokers decide by the request, not by the cluster's level.
+// The EndTxn versions of the two transaction protocols. Up to version 4, ending a transaction keeps
+// the producer epoch; from version 5 on, it increments the epoch. Brokers choose the protocol by
+// the request version, not by the cluster's transaction.version.
 const (
 	endTxnV1 int16 = 4
 	endTxnV2 int16 = 5
 )
 
 const (
-	// attemptTimeout bounds one request; the same is sent again.
+	// requestTimeout bounds one request. A request that times out is sent again.
 	attemptTimeout = 15 * time.Second
 	minPause       = 20 * time.Millisecond
 )
 
-// ender ends transactions by their saved identity, from clients that have no
-// transactional id: such a client cannot initialise, and thereby abort, what
-// it is to commit. It is used by one goroutine.
+// txnClient commits, aborts and describes transactions by their saved producer id and epoch. Its
+// clients have no transactional id, so they cannot initialize that id, which would abort the
+// transaction to be committed. It is not safe for concurrent use.
 type ender struct {
 	config *client
 	v1, v2 *kgo.Client
@@ -82,13 +83,13 @@ func (e *ender) close() {
 	}
 }
 
-// check returns an error if the brokers do not support transactions in the protocol of
-// the version. It sends one request, until it has succeeded once.
+// check returns an error if the brokers do not support the transaction protocol of the EndTxn
+// version. A successful result is cached.
 func (e *ender) check(ctx context.Context, version int16) error {
 	if e.checked >= max(version, endTxnV1) {
 		return nil
 	}
-	// Any client will do. This is the one that also lists and describes transactions.
+	// Any client will do. This client also lists and describes transactions.
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func (e *ender) check(ctx context.Context, version int16) error {
 	return err
 }
 
-// version returns the version to end new transactions by.
+// version returns the EndTxn version for new transactions.
 func (e *ender) version(ctx context.Context) (int16, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
@@ -118,12 +119,12 @@ func (e *ender) version(ctx context.Context) (int16, error) {
 		return err
 	})
 	if err != nil {
-		return 0, fmt.Errorf("transaction.version of the cluster: %w", err)
+		return 0, fmt.Errorf("read the cluster's transaction.version: %w", err)
 	}
 	return apis.endTxnVersion(), nil
 }
 
-// end sends one request.
+// end sends one EndTxn request.
 func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
 	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
@@ -145,8 +146,8 @@ func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// commit commits a transaction, however often it takes. A repeated request is
-// answered like the first.
+// commit commits a transaction. It retries until the outcome is known, the brokers refuse the
+// request, or ctx ends. Retrying is safe because EndTxn is idempotent.
 func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Duration, err error)) error {
 	r := e.newRetrier(ctx, "committing a Kafka transaction")
 	defer r.end()
@@ -164,7 +165,7 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("commit of transaction %s did not come to an end: %w", t, e.config.gaveUp(ctx, cmp.Or(last, err)))
+			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.gaveUp(ctx, cmp.Or(last, err)))
 		case isOver(err):
 			again, err := e.resolve(ctx, t, err)
 			if !again {
@@ -179,11 +180,11 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 	}
 }
 
-// warnEvery is how often a commit that goes on failing is told of.
+// warnEvery is the interval between warnings about a commit that keeps failing.
 const warnEvery = time.Minute
 
-// isOver says whether the brokers know no open transaction of that identity:
-// it may have been committed or aborted.
+// isTxnEnded reports whether err means that the brokers have no open transaction with this producer
+// id and epoch. The transaction may have been committed or aborted.
 func isOver(err error) bool {
 	for _, over := range []error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState,
@@ -196,12 +197,13 @@ func isOver(err error) bool {
 	return false
 }
 
-// isRefused says whether asking again for the end of a transaction is of no use.
+// isPermanentTxnError reports whether retrying a transactional request cannot help. Unlike
+// isPermanent, it treats CONCURRENT_TRANSACTIONS as retriable.
 func isRefused(err error) bool {
 	return isAnswer(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
 }
 
-// insist repeats a request while its failure may pass.
+// retryRequest repeats a request while it fails with a transient error, until ctx ends.
 func (e *ender) insist(ctx context.Context, operation string, request func(context.Context) error) error {
 	r := e.newRetrier(ctx, operation)
 	defer r.end()
@@ -220,8 +222,9 @@ func (e *ender) insist(ctx context.Context, operation string, request func(conte
 	}
 }
 
-// resolve finds out what became of a transaction that is over: nil if it was
-// committed, again if the request is to be repeated.
+// resolve determines the outcome of a transaction whose commit failed with cause, an error for
+// which isTxnEnded is true. If again is true, the caller must repeat the commit. Otherwise a nil
+// error means that the transaction is committed.
 func (e *ender) resolve(ctx context.Context, t Transaction, cause error) (again bool, err error) {
 	became, d, err := e.fateOf(ctx, t)
 	switch {
@@ -236,14 +239,14 @@ func (e *ender) resolve(ctx context.Context, t Transaction, cause error) (again 
 	case err != nil:
 		return false, unknown(t, cause, err.Error())
 	case became == outcomeAborted:
-		return false, fmt.Errorf("%w (commit was answered %w)", lostError(t, d, time.Now()), cause)
+		return false, fmt.Errorf("%w (the commit returned %w)", lostError(t, d, time.Now()), cause)
 	default:
 		return false, unknown(t, cause, fmt.Sprintf("state %s, producer %d epoch %d", d.State, d.ProducerID, d.ProducerEpoch))
 	}
 }
 
-// fateOf is what the brokers, or else the witness, tell of a transaction; err is
-// theirs.
+// lookUpOutcome returns the outcome of a transaction according to DescribeTransactions or, failing
+// that, its commit proof (see Witness). err is the error of DescribeTransactions.
 func (e *ender) fateOf(ctx context.Context, t Transaction) (became fate, d kadm.DescribedTransaction, err error) {
 	d, err = e.describe(ctx, t.ID)
 	if ctx.Err() != nil {
@@ -258,8 +261,8 @@ func (e *ender) fateOf(ctx context.Context, t Transaction) (became fate, d kadm.
 	return became, d, err
 }
 
-// inspect returns an error if a commit would surely not succeed. Where the
-// brokers do not tell, the answer to a commit may.
+// inspect returns an error if a commit is certain to fail. It returns nil if the state of the id is
+// inconclusive, because the response to a commit may still reveal the outcome.
 func (e *ender) inspect(ctx context.Context, t Transaction) error {
 	became, d, err := e.fateOf(ctx, t)
 	switch {
@@ -277,23 +280,23 @@ func (e *ender) inspect(ctx context.Context, t Transaction) error {
 	return nil
 }
 
-// notKnown is why an id that the brokers do not know may be none of theirs.
+// unknownIDCause lists the possible reasons why the brokers do not know a transactional id.
 func (e *ender) notKnown() string {
-	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or this is another cluster than it was written to", e.config.names())
+	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.names())
 }
 
-// lostError is the error of a transaction that was aborted. Before its timeout that
-// was not the brokers' own doing.
+// lostError returns the error for an aborted transaction. The brokers do not abort a transaction on
+// their own before its timeout, so the time indicates the cause.
 func lostError(t Transaction, d kadm.DescribedTransaction, now time.Time) error {
 	why := "most likely because it was not committed within its timeout"
 	if now.Before(t.Opened.Add(t.Timeout)) {
-		why = "before its timeout: by hand, or by another program that used its id"
+		why = "before its timeout: manually, or by another program that used its id"
 	}
 	return fmt.Errorf("%w: %s was aborted, %s (state %s, epoch %d)", connector.ErrTransactionLost, t, why, d.State, d.ProducerEpoch)
 }
 
 func unknown(t Transaction, cause error, found string) error {
-	return fmt.Errorf("%w: %s: commit was answered %w; %s", connector.ErrTransactionUnknown, t, cause, found)
+	return fmt.Errorf("%w: %s: the commit returned %w; %s", connector.ErrTransactionUnknown, t, cause, found)
 }
 
 type fate int
@@ -305,9 +308,9 @@ const (
 	outcomeOpen
 )
 
-// outcome tells the fate of a transaction from what the brokers say of its id.
-// With the second protocol the epoch grows by one as a transaction ends; so it
-// does when the brokers end it because of its timeout, in either protocol.
+// outcome derives the outcome of a transaction from the state of its transactional id. With the
+// second protocol, ending a transaction increments the epoch. An abort after the timeout increments
+// it in both protocols.
 func outcome(t Transaction, d kadm.DescribedTransaction) fate {
 	if d.ProducerID != t.ProducerID {
 		return outcomeUnknown
@@ -323,15 +326,15 @@ func outcome(t Transaction, d kadm.DescribedTransaction) fate {
 		}
 	case "PrepareCommit":
 		if d.ProducerEpoch == t.Epoch || d.ProducerEpoch == after {
-			return outcomeOpen // decided; the request will be answered soon
+			return outcomeOpen // The commit is decided, and EndTxn will succeed soon.
 		}
 	case "CompleteCommit":
 		if d.ProducerEpoch == after {
 			return outcomeCommitted
 		}
 	case "PrepareAbort", "CompleteAbort", "PrepareEpochFence":
-		// Kafka 4.0.0 counts twice as it ends one that has timed out, with the
-		// second protocol; no later transaction of the id ends at that epoch.
+		// With the second protocol, Kafka 4.0.0 increments the epoch twice when it aborts a
+		// transaction that has timed out. No later transaction of the id ends at that epoch.
 		if d.ProducerEpoch >= t.Epoch && d.ProducerEpoch <= after+1 {
 			return outcomeAborted
 		}
@@ -339,7 +342,7 @@ func outcome(t Transaction, d kadm.DescribedTransaction) fate {
 	return outcomeUnknown
 }
 
-// describe asks for the state of a transactional id.
+// describe returns the state of a transactional id.
 func (e *ender) describe(ctx context.Context, id string) (d kadm.DescribedTransaction, err error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
@@ -370,14 +373,14 @@ func (e *ender) abort(ctx context.Context, t Transaction) error {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("abort of transaction %s did not come to an end: %w", t.ID, e.config.gaveUp(ctx, cmp.Or(last, err)))
+			return fmt.Errorf("abort of transaction %s did not complete: %w", t.ID, e.config.gaveUp(ctx, cmp.Or(last, err)))
 		case isOver(err):
 			d, err := e.describe(ctx, t.ID)
 			if err != nil && !errors.Is(err, kerr.TransactionalIDNotFound) {
 				return fmt.Errorf("abort of transaction %s: %w", t.ID, final(err))
 			}
 			if err != nil || outcome(t, d) != outcomeOpen {
-				return nil // an id the broker has forgotten has nothing open
+				return nil // An id that the broker has forgotten has no open transaction.
 			}
 		case isRefused(err):
 			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.refused(err))

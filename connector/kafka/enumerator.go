@@ -12,22 +12,22 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// enumerator discovers partitions and deals them out. Each partition has one
-// owner, which follows from its name and the parallelism.
+// enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
+// depends only on its topic, its number and the parallelism.
 type enumerator struct {
 	ctx    connector.EnumeratorContext[Split]
 	config *sourceConfig
 	client *kgo.Client
 	look   discoverer
 
-	started    bool // the first discovery of the job is done
-	ready      bool // ... of this attempt
+	started    bool // the job's first discovery is done
+	ready      bool // this attempt's first discovery is done
 	known      map[partition]Identity
-	order      []partition        // of known
-	unassigned []Split            // also those of topics that the program no longer names
-	assigned   map[partition]bool // what readers have
-	gone       map[string]bool    // topics that the last discovery missed
-	// retry reports the periodic discoveries that fail; failing is true after one did.
+	order      []partition        // the keys of known, in order of discovery
+	unassigned []Split            // includes splits of topics that the source no longer reads
+	assigned   map[partition]bool // partitions that a reader has
+	gone       map[string]bool    // topics that were missing in the last discovery
+	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
 	retry   retrier
 	failing bool
 }
@@ -60,7 +60,7 @@ func (e *enumerator) bounded() bool { return e.config.stop != nil }
 
 func (e *enumerator) Start() error {
 	if e.bounded() && e.started {
-		e.ready = true // a bounded source looks once
+		e.ready = true // A bounded source discovers partitions only once.
 		return nil
 	}
 	period := max(0, e.config.discovery)
@@ -75,8 +75,8 @@ func (e *enumerator) Start() error {
 	return nil
 }
 
-// discover runs apart from the enumerator's goroutine, but never at the same
-// time as discovered, which alone changes what it reads.
+// discover runs outside the enumerator's goroutine. It needs no lock: only discovered changes the
+// fields that it reads, and the two never run concurrently.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	if !e.ready {
 		if _, err := e.config.checkBroker(ctx, e.client, featureSource); err != nil {
@@ -110,13 +110,13 @@ func (e *enumerator) discovered(result any, err error) error {
 	for _, s := range d.found {
 		if e.has(s.partition()) {
 			d.done = nil
-			continue // one of a topic that had the name before: the next look will do
+			continue // The split of a deleted topic with this name still exists. The next discovery retries.
 		}
 		e.learn(Identity{s.Topic, s.TopicID, s.Partition})
 		if e.ready {
 			e.ctx.Logger().Info("kafka source found a new partition", "topic", s.Topic, "partition", s.Partition)
 		}
-		if !s.ended() || s.beyond() { // the reader checks an offset that was given
+		if !s.ended() || s.beyond() { // The reader validates an explicit start offset.
 			e.unassigned = append(e.unassigned, s)
 		}
 	}
@@ -132,8 +132,8 @@ func (e *enumerator) discovered(result any, err error) error {
 	return nil
 }
 
-// failed decides about a discovery that failed. Once the source runs, one that
-// cannot be done is not the end; topics that are missing twice are.
+// failed handles a failed discovery. Once the source is running, a failure is only logged, unless a
+// topic is missing twice in a row.
 func (e *enumerator) failed(err error) error {
 	missing := (*missingTopicError)(nil)
 	if !e.ready || errors.As(err, &missing) && e.missedAgain(missing.topics) {
@@ -141,13 +141,13 @@ func (e *enumerator) failed(err error) error {
 	}
 	if e.ctx.Context().Err() == nil && !e.failing {
 		e.failing = true
-		e.ctx.Logger().Warn("kafka source could not look for new partitions; it will try again", "error", err)
+		e.ctx.Logger().Warn("kafka source could not discover new partitions and will retry", "error", err)
 	}
 	return nil
 }
 
-// missedAgain notes the topics that are missing and says whether one of them
-// was missing the last time already.
+// missedAgain records the missing topics and reports whether any of them was also missing in the
+// previous discovery.
 func (e *enumerator) missedAgain(topics []string) bool {
 	again := slices.ContainsFunc(topics, func(t string) bool { return e.gone[t] })
 	clear(e.gone)
@@ -157,12 +157,12 @@ func (e *enumerator) missedAgain(topics []string) bool {
 	return again
 }
 
-// has says whether a reader has a partition or is to get it.
+// has reports whether a partition is assigned to a reader or waits for assignment.
 func (e *enumerator) has(p partition) bool {
 	return e.assigned[p] || slices.ContainsFunc(e.unassigned, func(s Split) bool { return s.partition() == p })
 }
 
-// checkTopics finds topics that went, or that are others now.
+// checkTopics detects topics that were deleted or recreated.
 func (e *enumerator) checkTopics(d *discovery) error {
 	var missing []string
 	var forgotten []partition
@@ -173,7 +173,7 @@ func (e *enumerator) checkTopics(d *discovery) error {
 		switch {
 		case ok && !recreated, !e.config.reads(k.Topic):
 		case e.config.comesAndGoes(k.Topic):
-			if !e.assigned[p] { // else its reader will find out, and give it back
+			if !e.assigned[p] { // Otherwise its reader detects the deletion and returns the split.
 				forgotten = append(forgotten, p)
 			}
 		case recreated:
@@ -189,20 +189,20 @@ func (e *enumerator) checkTopics(d *discovery) error {
 	return nil
 }
 
-// recreatedError is a topic that was deleted and made anew.
+// recreatedError reports a topic that was deleted and created again.
 type recreatedError struct{ topic string }
 
-// Is makes it fatal: the topic that was is gone.
+// Is reports whether target is connector.ErrFatal. The original topic cannot come back.
 func (e *recreatedError) Is(target error) bool { return target == connector.ErrFatal }
 
 func (e *recreatedError) Error() string {
-	return fmt.Sprintf("kafka topic %s was deleted and created anew since the source first saw it: the stored offsets mean nothing in the new one; begin anew with --fresh, or give the source another id", e.topic)
+	return fmt.Sprintf("kafka topic %s was deleted and recreated since the source first saw it: the stored offsets are invalid for the new topic; start from scratch with --fresh, or give the source another id", e.topic)
 }
 
-// AddReader serves a reader that registered, with what is known by now.
+// AddReader assigns the known splits of a reader that has just registered.
 func (e *enumerator) AddReader(subtask int) error { return e.serve(subtask) }
 
-// serve gives a reader its splits, and the end of a bounded source.
+// assignTo assigns a subtask's splits to its reader, and signals the end of a bounded source.
 func (e *enumerator) serve(subtask int) error {
 	var own []Split
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
@@ -213,22 +213,22 @@ func (e *enumerator) serve(subtask int) error {
 		}
 		return mine
 	})
-	// Once the partitions are known, none is an answer, too: a reader that has
-	// no partition must not hold back event time.
+	// Once the partitions are known, an empty assignment is sent too: a reader without partitions
+	// must not hold back the watermark.
 	if len(own) > 0 || e.ready {
 		if err := e.ctx.Assign(subtask, own...); err != nil {
 			return err
 		}
 	}
-	// Without end a reader that has no split stays, so that checkpoints go on.
+	// In an unbounded source, a reader without splits keeps running, so that checkpoints continue.
 	if e.ready && e.bounded() {
 		return e.ctx.NoMoreSplits(subtask)
 	}
 	return nil
 }
 
-// owner spreads the partitions of a topic evenly, from a start that depends
-// on the topic.
+// owner returns the subtask that reads a partition. The partitions of a topic are distributed
+// round-robin, starting at a subtask that depends on the topic's name.
 func owner(p partition, parallelism int) int {
 	h := fnv.New32a()
 	h.Write([]byte(p.topic))

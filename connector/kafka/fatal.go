@@ -9,12 +9,12 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// invalid is a configuration that cannot work, however often it is started.
+// invalid returns a fatal error for a configuration that no restart can fix.
 func invalid(message string) error { return connector.Fatal(errors.New(message)) }
 
-// lasting are the answers by which brokers refuse the job itself: what it may
-// do, how it is set up, or what it speaks. Answers that concern one record or
-// the state of the cluster are not among them. Those of logins have a remedy.
+// fatalCodes are the error codes with which brokers reject the job itself: its permissions, its
+// configuration or its protocol version. Codes that concern one record or the state of the cluster
+// are not included. handshakeRemedy handles the login errors.
 var lasting = []error{
 	kerr.SecurityDisabled,
 	kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
@@ -23,9 +23,8 @@ var lasting = []error{
 	kerr.InvalidTopicException, kerr.InvalidGroupID, kerr.InvalidRequiredAcks, kerr.InvalidConfig, kerr.PolicyViolation,
 }
 
-// final marks err as fatal where it is a lasting answer, or a connection that
-// is refused for good, and says what to do about the latter. The network is
-// none: it may come back.
+// markFatal marks err as fatal if it is one of fatalCodes or a TLS or SASL misconfiguration, and
+// adds the remedy for the latter. Network errors are not fatal, because the network may recover.
 func final(err error) error {
 	if errors.Is(err, connector.ErrFatal) {
 		return err
@@ -41,13 +40,13 @@ func final(err error) error {
 	return err
 }
 
-// refused is an answer that makes asking again useless, with who gave it.
+// refused adds the broker addresses to a permanent error and applies markFatal.
 func (c *client) refused(err error) error {
 	return fmt.Errorf("kafka at %s: %w", c.names(), final(err))
 }
 
-// isAnswer says whether asking again is of no use: the brokers answered, and
-// not with something that passes, or will not talk with this client at all.
+// isPermanent reports whether retrying cannot help: the brokers returned a non-retriable error
+// code, or the TLS or SASL handshake was rejected.
 func isAnswer(err error) bool {
 	answer := (*kerr.Error)(nil)
 	return errors.As(err, &answer) && !answer.Retriable || remedy(err) != ""

@@ -16,19 +16,20 @@ import (
 	"github.com/weirstream/weir/internal/decodelimit"
 )
 
-// batchRecords is how many elements a batch has at most, but for a record
-// that makes more by itself.
+// batchRecords is the maximum number of elements in a batch. The last record may exceed it by
+// decoding to several elements.
 const batchRecords = 1024
 
-// fetcher is the SplitReader: it polls the client and decodes what came into
-// batches of one split.
+// fetcher implements splitreader's SplitReader. It polls the client and decodes the records into
+// batches, each from one split.
 type fetcher[T any] struct {
 	*poller
 	decode decoding[T]
-	values [][]byte // of records that are decoded together
+	values [][]byte // scratch space for batch decoding
 	single int      // how many of the next records are decoded one by one
 
-	// limit bounds a batch in time. room is its value for the current batch, 0 for batchRecords.
+	// limit bounds the time to decode a batch. batchLimit is its value for the current batch, or 0
+	// for batchRecords.
 	limit decodelimit.Limit
 	room  int
 
@@ -79,14 +80,14 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 	}
 }
 
-// report tells of a split that moved without a record.
+// report returns an empty batch for a split that has ended or was repositioned.
 func (f *fetcher[T]) report(into *splitreader.Batch[T]) {
 	r := f.moved[0]
 	f.moved = f.moved[1:]
 	f.close(r, into)
 }
 
-// close fills in what does not depend on records.
+// finishBatch sets the split and position of a batch, and removes the split if it has ended.
 func (f *fetcher[T]) close(r *reading, into *splitreader.Batch[T]) {
 	into.Split, into.End, into.Epoch = r.id, r.Next, int64(r.LeaderEpoch)
 	if r.ended() {
@@ -99,12 +100,12 @@ func (f *fetcher[T]) close(r *reading, into *splitreader.Batch[T]) {
 	f.probe.moved(r.partition(), r.Next)
 }
 
-// decodeNext decodes up to a batch of what is left.
+// decodeNext decodes at most one batch from the polled records.
 func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 	for len(f.left) > 0 && f.failed == nil {
 		l := &f.left[0]
 		r := f.splits[l.part]
-		if r == nil { // ended meanwhile
+		if r == nil { // The split has ended since the poll.
 			f.left = f.left[1:]
 			continue
 		}
@@ -113,8 +114,7 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 		n, err := f.decodeRecords(r, l.records, into)
 		f.limit.Observe(n, time.Since(began))
 		if err != nil {
-			// What came before the record at fault goes with the failure: it
-			// is read again.
+			// The records before the failing record are read again after the restart.
 			f.failed = err
 			return
 		}
@@ -135,7 +135,7 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 	}
 }
 
-// decodeRecords decodes records of one split and returns how many it took.
+// decodeRecords decodes records of one split and returns how many it has consumed.
 func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *splitreader.Batch[T]) (taken int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -160,7 +160,7 @@ func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *spli
 			taken++
 			continue
 		case taken > 0 && rec.LeaderEpoch != r.LeaderEpoch:
-			return taken, nil // a batch has one epoch
+			return taken, nil // All records of a batch have the same leader epoch.
 		}
 		if !rec.Attrs.IsControl() {
 			if err := f.decodeRecord(rec, into); err != nil {
@@ -175,9 +175,9 @@ func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *spli
 	return taken, nil
 }
 
-// decodeTogether decodes the run of records at the beginning that have nothing
-// peculiar about them, and returns how many those were. If one of them cannot
-// be decoded, it decodes none and leaves all of them to be decoded one by one.
+// decodeTogether batch-decodes the leading records that need no special handling, and returns their
+// number. If any of them is undecodable, it returns 0 and arranges for all of them to be decoded
+// one by one.
 func (f *fetcher[T]) decodeTogether(r *reading, records []*kgo.Record, first bool, into *splitreader.Batch[T]) (int, error) {
 	if f.decode.many == nil || f.single > 0 {
 		return 0, nil
@@ -214,7 +214,7 @@ func (f *fetcher[T]) decodeTogether(r *reading, records []*kgo.Record, first boo
 	return n, nil
 }
 
-// decodeRecord decodes a record, or deals with it if it cannot be decoded.
+// decodeRecord decodes a record, and applies the source's policy if it is undecodable.
 func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) error {
 	before := len(into.Vals)
 	err := f.decode.one(rec, into, rec.Offset+1)
@@ -232,7 +232,7 @@ func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) e
 			r.detach()
 		}
 		if err := f.config.undecodable(r, err); err != nil {
-			return fmt.Errorf("kafka source: handler of undecodable records, at %s[%d] offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
+			return fmt.Errorf("kafka source: the kafka.OnUndecodable function failed for %s[%d] offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
 		}
 	case !f.config.skip:
 		return &UndecodableError{rec.Topic, rec.Partition, rec.Offset, err}

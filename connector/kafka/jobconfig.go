@@ -37,7 +37,7 @@ func (c *client) withJobConfig(ctx context.Context) *client {
 	return &complete
 }
 
-// addSecurity adds the options for TLS and SASL. Those of the code take precedence.
+// addSecurity adds the options for TLS and SASL. Options set in code take precedence.
 func (c *client) addSecurity(s *kafkaconfig.Settings) error {
 	var opts []kgo.Opt
 	if s.TLS {

@@ -1,8 +1,14 @@
 // Package kafka reads from and writes to Apache Kafka.
 //
-// Source reads topics as an unbounded or bounded stream whose positions live in
-// checkpoints. Sink writes to topics, on demand in transactions that are
-// committed once the checkpoint that covers them is complete.
+// [Source] and [SourceFunc] read topics as an unbounded or bounded stream. Each partition is a
+// split, and its offset is stored in checkpoints, not in a consumer group.
+//
+// [Sink], [KeyedSink] and [SinkFunc] write to topics, at least once by default. With [ExactlyOnce],
+// they write in transactions that are committed when the checkpoint that covers them is complete.
+// [Transactions] lets tools list, commit and abort these transactions.
+//
+// The broker addresses and the TLS and SASL settings come from the kafka.* keys of the job's
+// configuration, or from [Brokers] and [Client]. The client library is franz-go.
 package kafka
 
 import (
@@ -21,8 +27,8 @@ import (
 	"github.com/weirstream/weir/internal/kafkaconfig"
 )
 
-// Record is a Kafka record. What a decoder is given is valid only during the
-// call, but for Key, Value and the header's values, which may be kept.
+// Record is a Kafka record. The Record passed to a Decoder is valid only during the call, but the
+// decoder may retain Key, Value and the header values.
 type Record struct {
 	Topic     string
 	Partition int32
@@ -41,18 +47,18 @@ type Header struct {
 	Value []byte
 }
 
-// ClientOption is an option of sources and sinks alike.
+// ClientOption is an option that applies to both sources and sinks.
 type ClientOption struct{ apply func(*client) }
 
 func (o ClientOption) source(c *sourceConfig) { o.apply(&c.client) }
 func (o ClientOption) sink(c *sinkConfig)     { o.apply(&c.client) }
 
-// Brokers names the servers to start from, as HOST:PORT. An argument may be a list
-// with commas, and an address may begin with a listener name, as in
-// "PLAINTEXT://a:9092,PLAINTEXT://b:9092". A malformed address ends the job at its start.
+// Brokers sets the bootstrap servers, as HOST:PORT. An argument may be a comma-separated list, and
+// an address may begin with a listener name, as in "PLAINTEXT://a:9092,PLAINTEXT://b:9092". A
+// malformed address ends the job at its start.
 //
-// The default is kafka.bootstrap.servers of the job's configuration, or localhost:9092.
-// If a flag or an option of the runner sets that key, the key takes precedence.
+// The default is kafka.bootstrap.servers of the job's configuration, or localhost:9092. If a flag
+// or an option of the runner sets that key, the key takes precedence.
 func Brokers(servers ...string) ClientOption {
 	addresses, err := kafkaconfig.ParseBrokers(servers...)
 	return ClientOption{func(c *client) {
@@ -64,33 +70,32 @@ func Brokers(servers ...string) ClientOption {
 	}}
 }
 
-// Client passes options on to the client library, for TLS, SASL and the like.
-// Options that the connector itself sets (isolation, offsets, transactions,
-// acknowledgements) must not be among them. A source and a sink need options
-// of their own where these are about producing: the library changes what such
-// options hold while a client is made.
+// Client passes options to the franz-go client, for example for TLS and SASL. Do not pass options
+// that the connector sets itself: isolation level, offsets, transactions and acknowledgements. Do
+// not share producer option values between a source and a sink, because the library modifies their
+// contents while it creates a client.
 //
-// kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's
-// configuration. kgo.Dialer cannot be combined with TLS from the configuration.
+// kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's configuration.
+// kgo.Dialer cannot be combined with TLS from the configuration.
 func Client(opts ...kgo.Opt) ClientOption {
 	return ClientOption{func(c *client) { c.opts = append(c.opts, opts...) }}
 }
 
-// StartTimeout is how long a start waits for brokers and topics that are not
-// there before it fails. Default 30 s.
+// StartTimeout sets how long a starting source or sink waits for the brokers before it fails. It
+// also limits the wait for a missing topic, which is 5 s at most. The default is 30 s.
 func StartTimeout(d time.Duration) ClientOption {
 	return ClientOption{func(c *client) { c.startTimeout = d }}
 }
 
-// client is how to reach a cluster.
+// client holds the settings for connecting to a cluster.
 type client struct {
 	servers      []string
 	opts         []kgo.Opt
 	startTimeout time.Duration
-	maxPause     time.Duration // between two tries to end a transaction
-	warnAfter    time.Duration // of failing before a commit is told of
-	// making is held while a client is made: the library changes slices that
-	// lie in opts, which all subtasks share.
+	maxPause     time.Duration // longest backoff between tries to end a transaction
+	warnAfter    time.Duration // how long a commit may fail before the first warning
+	// createMu is held while a client is created: the library modifies slices inside opts, which
+	// all subtasks share.
 	making   *sync.Mutex
 	complain *complaint
 	// logins is shared by all subtasks and attempts of a source or sink.
@@ -112,7 +117,7 @@ func newClientConfig() client {
 	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, making: &sync.Mutex{}, complain: &complaint{}, logins: &logins{}}
 }
 
-// open makes a client of the user's options and opts, which win. It does not
+// open creates a client from the user's options and opts, which take precedence. It does not
 // connect.
 func (c *client) open(opts ...kgo.Opt) (*kgo.Client, error) {
 	return c.openWith(nil, opts)
@@ -126,7 +131,7 @@ func (c *client) openWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	common := []kgo.Opt{
 		kgo.ConnIdleTimeout(idleTimeout),
 		kgo.SeedBrokers(c.servers...),
-		// What is asked of the cluster is to be as it is, not as it was.
+		// Discovery and the topic checks need current metadata.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.complain),
 		kgo.WithHooks(c.complain, c.logins),
@@ -143,29 +148,29 @@ func (c *client) openWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 
 func (c *client) names() string { return strings.Join(c.servers, ",") }
 
-// unreachable describes a failure to get an answer within a time.
+// unreachable returns the error for a request that has not succeeded within a timeout.
 func (c *client) unreachable(within time.Duration, err error) error {
 	var missing *missingTopicError
 	if errors.As(err, &missing) {
-		return fmt.Errorf("%w (looked for %v)", err, within)
+		return fmt.Errorf("%w (waited %v)", err, within)
 	}
 	if text, ok := c.complain.since(within+time.Second, err); ok {
 		err = fmt.Errorf("%w (%s)", err, text)
 	}
-	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers run, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are right, that they can be reached from here, and that TLS and SASL (kafka.Client or kafka.security.protocol) are set up as the brokers want them", c.names(), within, err)
+	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers are running and reachable, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are correct, and that the TLS and SASL settings (kafka.Client or kafka.security.protocol) match the brokers", c.names(), within, err)
 }
 
-// errTimeUp is why a context of bound has ended that its caller still waits for.
-var errTimeUp = errors.New("the StartTimeout is over")
+// errStartTimeout is the cause of a context from withStartTimeout whose own timeout has expired.
+var errTimeUp = errors.New("the StartTimeout has expired")
 
-// bound limits a wait to the StartTimeout.
+// withStartTimeout returns a context that ends after the StartTimeout.
 func (c *client) bound(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, c.startTimeout, errTimeUp)
 }
 
-// interrupted returns an error if a context of bound has ended because its
-// caller no longer waits: that tells nothing of the brokers. What the last try
-// failed with may.
+// interrupted returns an error if a context from withStartTimeout has ended because its parent has,
+// and nil otherwise. Such an end is no evidence about the brokers, but last, the error of the last
+// try, may be, so it is included.
 func (c *client) interrupted(ctx context.Context, last error) error {
 	cause := context.Cause(ctx)
 	switch {
@@ -177,14 +182,14 @@ func (c *client) interrupted(ctx context.Context, last error) error {
 	return fmt.Errorf("the wait for kafka at %s was interrupted: %w; before that: %w", c.names(), cause, last)
 }
 
-// gaveUp is why nothing came of what was tried again and again until a context
-// of bound has ended; last is what a try failed with.
+// retryError returns the error of a retry loop whose context has ended. last is the error of the
+// last try.
 func (c *client) gaveUp(ctx context.Context, last error) error {
 	if err := c.interrupted(ctx, last); err != nil {
 		return err
 	}
 	if answer := (*kerr.Error)(nil); errors.As(last, &answer) {
-		return fmt.Errorf("after %v kafka at %s still answers: %w", c.startTimeout, c.names(), last)
+		return fmt.Errorf("after %v kafka at %s still returns: %w", c.startTimeout, c.names(), last)
 	}
 	return c.unreachable(c.startTimeout, last)
 }

@@ -92,5 +92,5 @@ func batchSize(r *kgo.Record) int {
 	return batchOverhead + field(n)
 }
 
-// String describes the limit of the size for messages.
+// String describes the size limit and its origin, for error messages.
 func (l limits) String() string { return fmt.Sprintf("%d bytes (%s)", l.maxBytes, l.sizeSetting) }

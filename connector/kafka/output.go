@@ -158,13 +158,13 @@ func (o *output) diagnose(failure *produceError) error {
 	case err != nil:
 		return errors.Join(failure, err)
 	case current != t.reported:
-		return fmt.Errorf("%w; the settings of the topic have changed, and the next attempt uses the new ones", failure)
+		return fmt.Errorf("%w; the settings of the topic have changed, and the next attempt uses the new settings", failure)
 	}
 	return connector.Fatal(fmt.Errorf("%w; %s", failure, advice))
 }
 
-// adviceFor names the setting by which the brokers refuse the content of a batch. It
-// returns "" for other errors.
+// adviceFor returns the remedy for an error with which the brokers reject the content of a batch.
+// It returns "" for other errors.
 func adviceFor(err error, t *target) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):

@@ -32,12 +32,12 @@ type transactor struct {
 	idle  map[string]idleProducer
 }
 
-// live is a transaction being written.
+// openTxn is the transaction that a subtask is writing.
 type live struct {
 	*producer // nil before the first record
 	opened    time.Time
 	topics    map[string]struct{}
-	last      string // of topics
+	last      string // the topic most recently added to topics
 	reminded  bool
 }
 
@@ -53,7 +53,7 @@ func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]
 	return &participant[T]{p, e}, nil
 }
 
-// check finds out at the start what would fail, or lose data, later.
+// check detects at startup the settings that would later cause a failure or data loss.
 func (p *transactor) check() error {
 	if p.ctx.CheckpointInterval() <= 0 {
 		return invalid("kafka sink: exactly-once needs checkpoints: set a checkpoint interval, or choose kafka.AtLeastOnce")
@@ -72,7 +72,7 @@ func (p *transactor) check() error {
 		return err
 	}
 	if least := p.ctx.CheckpointInterval() + p.ctx.CheckpointTimeout(); p.config.timeout < least && p.ctx.Subtask() == 0 {
-		p.ctx.Logger().Warn("the transaction timeout is shorter than checkpoint interval and checkpoint timeout together: a slow checkpoint loses data",
+		p.ctx.Logger().Warn("the transaction timeout is shorter than the checkpoint interval plus the checkpoint timeout, so a slow checkpoint loses data; raise kafka.TransactionTimeout",
 			"kafka.TransactionTimeout", p.config.timeout, "checkpoint interval", p.ctx.CheckpointInterval(), "checkpoint timeout", p.ctx.CheckpointTimeout())
 	}
 	return nil
@@ -80,28 +80,28 @@ func (p *transactor) check() error {
 
 const maxTimeoutKey = "transaction.max.timeout.ms"
 
-// TransactionTimeoutError says that the brokers do not allow transactions as
-// long as the sink asks for.
+// TransactionTimeoutError reports that the sink's TransactionTimeout exceeds the brokers'
+// transaction.max.timeout.ms. It ends the job.
 type TransactionTimeoutError struct {
-	// Timeout is the sink's, Maximum the brokers', zero if they do not tell.
+	// Timeout is the sink's timeout. Maximum is the brokers' limit, or zero if it is unknown.
 	Timeout, Maximum time.Duration
 }
 
-// Is makes it fatal: one of the two settings has to change.
+// Is reports whether target is connector.ErrFatal. One of the two settings has to change.
 func (e *TransactionTimeoutError) Is(target error) bool { return target == connector.ErrFatal }
 
-// Error names both, and what to do.
+// Error returns both settings and the remedy.
 func (e *TransactionTimeoutError) Error() string {
 	maximum := "unknown"
 	if e.Maximum > 0 {
 		maximum = e.Maximum.String()
 	}
-	return fmt.Sprintf("kafka sink: transaction timeout exceeds broker maximum: kafka.TransactionTimeout is %v, the brokers' %s is %s; lower the one or raise the other",
+	return fmt.Sprintf("kafka sink: transaction timeout exceeds broker maximum: kafka.TransactionTimeout is %v, the brokers' %s is %s; lower the timeout or raise the maximum",
 		e.Timeout, maxTimeoutKey, maximum)
 }
 
-// checkTimeout compares the timeout with the maximum, where the brokers tell.
-// Where they do not, the first transaction finds out.
+// checkTimeout compares the transaction timeout with the brokers' maximum. If the maximum cannot be
+// read, the first transaction detects a violation.
 func (p *transactor) checkTimeout(cl *kgo.Client) error {
 	ctx, cancel := p.config.bound(p.ctx.Context())
 	defer cancel()
@@ -112,7 +112,7 @@ func (p *transactor) checkTimeout(cl *kgo.Client) error {
 	}
 	configs, err := adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
 	if err != nil {
-		return nil // perhaps not allowed to ask
+		return nil // The job may lack the permission.
 	}
 	for _, rc := range configs {
 		for _, entry := range rc.Configs {
@@ -128,15 +128,15 @@ func (p *transactor) checkTimeout(cl *kgo.Client) error {
 	return nil
 }
 
-// Begin sends nothing: a client that begins a transaction initialises its id,
-// and elements may come to no record.
+// Begin sends no request. Beginning a Kafka transaction initializes its id, and the elements may
+// all be skipped, so that is deferred to the first record.
 func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
 	id := transactionalID(p.config.prefix, name)
 	p.live = &live{opened: time.Now(), topics: map[string]struct{}{}}
 	return Transaction{ID: id, Opened: p.live.opened, Timeout: p.config.timeout}, nil
 }
 
-// open begins the live transaction on the brokers.
+// open begins the current transaction on the brokers.
 func (p *transactor) open(id string) (err error) {
 	killpoint.Reach("kafka.open")
 	if p.live.producer, err = p.beginProducer(id); err != nil {
@@ -182,13 +182,12 @@ func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
 	return nil
 }
 
-// remind warns of a transaction that no checkpoint takes over, before it is too
-// late.
+// warnIfOld warns once if half of the transaction's timeout has passed without a checkpoint.
 func (p *transactor) remind(txn Transaction) {
 	l := p.live
 	if age := time.Since(l.opened); !l.reminded && age > p.config.timeout/2 {
 		l.reminded = true
-		p.ctx.Logger().Warn("a transaction has been open for more than half of its timeout, and no checkpoint has come; after the timeout the job fails and repeats what it holds",
+		p.ctx.Logger().Warn("a transaction has been open for more than half of its timeout without a checkpoint; if the timeout expires, the job fails and replays the transaction's records",
 			"transaction", txn.ID, "age", age, "kafka.TransactionTimeout", p.config.timeout)
 	}
 }
@@ -200,8 +199,8 @@ func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
 	return p.explain(flush(ctx, p.live.client, &p.live.produced))
 }
 
-// PreCommit sends nothing that ends the transaction: that all records have
-// arrived is all that a commit from anywhere needs.
+// PreCommit flushes the transaction and leaves it open. Kafka has no prepare request: once all
+// records are acknowledged, any process can commit with the producer id and epoch.
 func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
 	l := p.live
 	if err := p.Flush(ctx, txn); err != nil {
@@ -214,7 +213,7 @@ func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transactio
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
 	if err != nil {
-		return Transaction{}, false, fmt.Errorf("kafka sink: producer of transaction %s: %w", txn.ID, final(err))
+		return Transaction{}, false, fmt.Errorf("kafka sink: get the producer id of transaction %s: %w", txn.ID, final(err))
 	}
 	if now := (identity{id, epoch}); now != wrote {
 		return Transaction{}, false, errIdentity(wrote, now)
@@ -233,19 +232,19 @@ func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transactio
 	return txn, true, nil
 }
 
-// identityTimeout bounds the wait for an identity that is not known yet: the
-// brokers are away, and the transaction most likely not begun.
+// identityTimeout bounds the wait for a producer id and epoch. If they are still unknown, the
+// brokers are unreachable and the transaction has most likely not begun.
 const identityTimeout = time.Second
 
-// Abort ends a transaction that was not pre-committed, after its client can no
-// longer add to it.
+// Abort aborts a transaction that was not pre-committed. It closes the producer first, so that no
+// more records can be added.
 func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 	wrote, known := p.writtenBy(ctx)
 	p.release()
 	if !known {
 		return nil
 	}
-	// One try only: a job that ends does not wait for brokers that are down.
+	// Try only once: a job that is ending does not wait for unreachable brokers.
 	apis, err := requestAPIs(ctx, p.targets.admin)
 	if err != nil {
 		return p.config.refused(err)
@@ -254,8 +253,8 @@ func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 	return p.ender.abort(ctx, txn)
 }
 
-// writtenBy is who wrote the open transaction. Where no record was acknowledged
-// yet, some may be on their way.
+// writtenBy returns the producer id and epoch of the open transaction. If no record has been
+// acknowledged yet, it asks the client, because records may be in flight.
 func (p *transactor) writtenBy(ctx context.Context) (wrote identity, known bool) {
 	if p.live.producer == nil {
 		return wrote, false

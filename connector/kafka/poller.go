@@ -24,38 +24,38 @@ type poller struct {
 	meter  meter
 	probe  *probe
 	admit  admission
-	// refused ends, with the cause, when a broker refuses to talk.
+	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
 
 	splits  map[partition]*reading
 	byID    map[string]partition
-	added   []Split             // to be admitted
-	again   []*reading          // ... once more
-	moved   []*reading          // to be reported: ended, or placed elsewhere
-	left    []fetched           // polled and not decoded
-	suspect map[string]struct{} // topics that may have gone
-	failed  error               // to be reported when left is decoded
-	gone    sync.Map            // splits whose topic is, by id, until the reader gives them back
+	added   []Split             // new splits whose offsets are not checked yet
+	again   []*reading          // splits whose offsets must be checked again
+	moved   []*reading          // splits that have ended or were repositioned
+	left    []fetched           // polled records that wait for decoding
+	suspect map[string]struct{} // topics that may have been deleted
+	failed  error               // returned by Fetch once no batch is produced
+	gone    sync.Map            // splits of deleted topics, by id, until the reader returns them
 
-	bounded bool      // some split has an end
-	looked  time.Time // when endSilent last did
+	bounded bool      // some split has a stop offset
+	looked  time.Time // when finishQuietSplits last ran
 }
 
-// reading is a split and how far it was decoded.
+// activeSplit is a split that is being read. Next is the offset up to which it is decoded.
 type reading struct {
 	Split
 	id   string
-	seen int64 // Next when endSilent last looked
-	void int64 // from Next up to here nothing is to be delivered
+	seen int64 // Next at the last call of finishQuietSplits
+	void int64 // no record from Next up to this offset is ever delivered
 }
 
-// fetched is what a poll brought of one partition.
+// fetched holds the records of one partition from one poll.
 type fetched struct {
 	part    partition
 	records []*kgo.Record
 }
 
-// meter is the part of a reader's context that measures.
+// meter is the part of a reader's context that records metrics.
 type meter interface {
 	connector.Counter
 	SetGauge(name, split string, value int64)
@@ -94,7 +94,7 @@ func (f *poller) byTopic(ids []string) map[string][]int32 {
 	return parts
 }
 
-// start begins to read the added splits, and those that were taken out.
+// start checks the offsets of the splits in added and recheck, and begins to fetch them.
 func (f *poller) start(ctx context.Context) error {
 	wanted := slices.Clone(f.added)
 	for _, r := range f.again {
@@ -138,8 +138,9 @@ func (f *poller) stop(p partition) {
 	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
 }
 
-// poll waits for records, not for ever if splits may end without any or a
-// broker refuses to talk, and sorts out errors.
+// poll waits for records and handles the errors of partitions. It returns early if a broker refuses
+// connections, and after quietPeriod if a split is bounded, because such a split may end without
+// further records.
 func (f *poller) poll(ctx context.Context) {
 	ctx, cancel := until(ctx, f.refused)
 	defer cancel()
@@ -183,15 +184,15 @@ func (f *poller) failCorrupt(r *reading, p kgo.FetchPartition) {
 	}
 }
 
-// judge decides about an error of a partition.
+// handleFetchError handles the fetch error of a partition.
 func (f *poller) judge(p partition, err error) {
 	r := f.splits[p]
 	switch {
 	case r == nil && p.topic != "":
-		return // it is not read any more
+		return // The partition is no longer read.
 	case errors.Is(err, kerr.OffsetOutOfRange) && r != nil:
-		// Left to itself the client would repeat this as fast as it can. What
-		// is right is decided as at the start, behind the records that are left.
+		// The client would repeat this fetch in a busy loop. Stop fetching, and check the offset as
+		// at startup once the polled records are decoded.
 		if !slices.Contains(f.again, r) {
 			f.stop(p)
 			f.again = append(f.again, r)
@@ -213,17 +214,17 @@ func (f *poller) fail(p partition, err error) {
 		return
 	}
 	if lost := (*kgo.ErrDataLoss)(nil); errors.As(err, &lost) {
-		err = fmt.Errorf("the log was truncated behind what was read (unclean leader election?): %w", err)
+		err = fmt.Errorf("the log was truncated below the offset already read, possibly by an unclean leader election: %w", err)
 	}
 	f.failed = fmt.Errorf("kafka source: %s: %w", p, final(err))
 }
 
 func isTransient(err error) bool {
 	lost := (*kgo.ErrDataLoss)(nil)
-	return !isAnswer(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // the network
+	return !isAnswer(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
 }
 
-// verify asks whether suspected topics are still there and the same.
+// verifyTopics checks whether the suspect topics were deleted or recreated.
 func (f *poller) verify(ctx context.Context) error {
 	var splits []Split
 	for _, r := range f.splits {
@@ -242,7 +243,7 @@ func (f *poller) verify(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("kafka source: while reading: %w", err)
 	}
-	backoff.Sleep(ctx, retryPause) // the broker at hand does not know yet
+	backoff.Sleep(ctx, retryPause) // The topics exist, but the broker's metadata is stale.
 	return nil
 }
 

@@ -6,8 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pools has a consuming client use its memory again: records always, what
-// compressed batches are unpacked to if elements do not alias it.
+// pools returns the option that makes a consumer reuse memory. Record slices are always reused.
+// Decompression buffers are reused if unpacked is true, which requires that elements do not alias
+// them.
 func pools(unpacked bool) kgo.Opt {
 	if unpacked {
 		return kgo.WithPools(&recordPool{}, &bytePool{})
@@ -15,7 +16,7 @@ func pools(unpacked bool) kgo.Opt {
 	return kgo.WithPools(&recordPool{})
 }
 
-// recordPool keeps the records of fetched batches.
+// recordPool recycles the record slices of fetched batches.
 type recordPool struct{ pool sync.Pool }
 
 func (p *recordPool) GetRecords(n int) []kgo.Record {
@@ -27,7 +28,7 @@ func (p *recordPool) GetRecords(n int) []kgo.Record {
 
 func (p *recordPool) PutRecords(s []kgo.Record) { p.pool.Put(&s) }
 
-// bytePool keeps what batches were unpacked to.
+// bytePool recycles decompression buffers.
 type bytePool struct{ pool sync.Pool }
 
 func (p *bytePool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Position says where to start or to stop reading. It is turned into offsets
-// once, at the first start.
+// Position specifies where a source starts or stops reading. It is resolved to offsets once, when
+// the job first starts. The zero value is Earliest.
 type Position struct {
 	kind     positionKind
 	group    string
@@ -35,25 +35,25 @@ const (
 	specific
 )
 
-// Earliest is the first record there is.
+// Earliest returns the position of the oldest available record.
 func Earliest() Position { return Position{kind: earliest} }
 
-// Latest is the end: behind the last record. Where only committed records are
-// read that is the last stable offset.
+// Latest returns the position after the last record. Unless the source has ReadUncommitted, that is
+// the last stable offset.
 func Latest() Position { return Position{kind: latest} }
 
-// Timestamp is the first record with that timestamp or a later one; the end if
-// there is none.
+// Timestamp returns the position of the first record whose timestamp is t or later. If a partition
+// has no such record, the position is Latest.
 func Timestamp(t time.Time) Position { return Position{kind: timestamp, millis: t.UnixMilli()} }
 
-// Committed is what a consumer group has committed. For partitions without a
-// committed offset the fallback applies; without a fallback they are an error.
+// Committed returns the position that a consumer group has committed. The fallback applies to
+// partitions without a committed offset. Without a fallback, such partitions end the job.
 func Committed(group string, fallback ...Position) Position {
 	return Position{kind: committed, group: group, fallback: first(fallback)}
 }
 
-// Specific gives the offsets by topic and partition. For other partitions the
-// fallback applies; without a fallback they are an error.
+// Specific returns a position with explicit offsets by topic and partition. The fallback applies to
+// other partitions. Without a fallback, such partitions end the job.
 func Specific(offsets map[string]map[int32]int64, fallback ...Position) Position {
 	return Position{kind: specific, offsets: offsets, fallback: first(fallback)}
 }
@@ -65,7 +65,7 @@ func first(ps []Position) *Position {
 	return &ps[0]
 }
 
-// String says in words what the position is.
+// String returns a human-readable description of the position.
 func (p Position) String() string {
 	switch p.kind {
 	case earliest:
@@ -134,8 +134,8 @@ func (r resolver) end(ctx context.Context, parts []partition) (map[partition]int
 	return r.list(ctx, parts, r.adm.ListEndOffsets)
 }
 
-// after asks for the ends first: a record that comes in between must not be
-// jumped over.
+// after returns the offsets of the first records at or after a timestamp. It lists the end offsets
+// first, so that a record written between the two requests is not skipped.
 func (r resolver) after(ctx context.Context, millis int64, parts []partition) (map[partition]int64, error) {
 	ends, err := r.end(ctx, parts)
 	if err != nil {
@@ -190,7 +190,7 @@ func (r resolver) specific(ctx context.Context, pos Position, parts []partition)
 	return r.orFallback(ctx, pos, parts, offsets)
 }
 
-// orFallback adds what offsets lacks.
+// orFallback resolves the partitions that are missing in offsets with the position's fallback.
 func (r resolver) orFallback(ctx context.Context, pos Position, parts []partition, offsets map[partition]int64) (map[partition]int64, error) {
 	var lacking []partition
 	for _, p := range parts {
@@ -212,13 +212,13 @@ func (r resolver) orFallback(ctx context.Context, pos Position, parts []partitio
 	return offsets, nil
 }
 
-// noOffsetError says that a position gives no offset for some partitions.
+// noOffsetError reports that a position has no offset for some partitions.
 type noOffsetError struct {
 	pos   Position
 	parts []partition
 }
 
-// Is makes it fatal: the position has to change.
+// Is reports whether target is connector.ErrFatal. The user has to change the position.
 func (e *noOffsetError) Is(target error) bool { return target == connector.ErrFatal }
 
 func (e *noOffsetError) Error() string {
@@ -226,10 +226,10 @@ func (e *noOffsetError) Error() string {
 	for i, p := range e.parts {
 		names[i] = p.String()
 	}
-	return fmt.Sprintf("%s: there is none for %s; give a fallback such as kafka.Earliest()", e.pos, strings.Join(names, ", "))
+	return fmt.Sprintf("%s: no offset for %s; pass a fallback such as kafka.Earliest()", e.pos, strings.Join(names, ", "))
 }
 
-// partition names a partition.
+// partition identifies a partition of a topic.
 type partition struct {
 	topic  string
 	number int32

@@ -22,8 +22,8 @@ const (
 	probeInterval = 500 * time.Millisecond
 	// probeTimeout bounds each request of the probe.
 	probeTimeout = 4 * time.Second
-	// stuckAfter is how long the position of a lagging partition stands still before
-	// the probe fetches from it to find out why.
+	// stuckAfter is how long a lagging partition may make no progress before the probe fetches from
+	// it to find the cause.
 	stuckAfter = 3 * time.Second
 )
 
@@ -46,13 +46,13 @@ type probe struct {
 	fetchErr error
 }
 
-// progress is what is known about one partition.
+// progress is the probe's state for one partition.
 type progress struct {
 	// Split has the position of the fetcher, which last changed at movedAt.
 	Split
 	id      string
 	movedAt time.Time
-	// readable is the end of what the reader may read, unknownOffset if it is not known.
+	// readable is the offset up to which the reader may read, or unknownOffset.
 	readable int64
 	// end is the high watermark that a request sent at endAt returned. Records of open
 	// transactions are below it: a partition that has such records is not quiet. endAt
@@ -167,7 +167,7 @@ func (p *probe) run(ctx context.Context) {
 	}
 }
 
-// round probes every partition once and returns one of the failures, if there are any.
+// round probes every partition once. It returns one of the failures, or nil.
 func (p *probe) round(ctx context.Context) *probeError {
 	began, all := time.Now(), p.snapshot()
 	ends, failure := p.listEnds(ctx, all, false)
@@ -263,12 +263,12 @@ func (p *probe) listEnds(ctx context.Context, parts []progress, stable bool) (ma
 	return ends, failure
 }
 
-// errNoProgress describes a batch whose length field is corrupt: the client takes it for
-// a batch that the size limit of the fetch has cut off, and fetches it again for ever.
+// errNoProgress describes a batch whose length field is corrupt. The client mistakes it for a batch
+// that the fetch size limit has cut off, and fetches it again forever.
 var errNoProgress = errors.New("fetches return no complete batch; the log may be corrupt at this offset")
 
-// inspectStuck fetches from partitions that lag and do not move. Most only wait for their
-// turn, and are not fetched from again until they have moved.
+// inspectStuck fetches from lagging partitions that make no progress. Most of them merely wait for
+// their turn, and are not inspected again until they have advanced.
 func (p *probe) inspectStuck(ctx context.Context) *probeError {
 	var failure *probeError
 	for _, pr := range p.snapshot() {
@@ -287,13 +287,14 @@ func (p *probe) inspectStuck(ctx context.Context) *probeError {
 			}
 		})
 		if deliverable {
-			break // Under back-pressure all partitions stand still; one fetch per round is enough.
+			break // Under back-pressure no partition advances; one fetch per round is enough.
 		}
 	}
 	return failure
 }
 
-// scan fetches once from an offset and returns up to where nothing is to be delivered.
+// scan fetches once from an offset. It returns the end of the range that has no records to deliver,
+// and whether a deliverable record follows.
 func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, deliverable bool, err error) {
 	leader, _, err := p.client.PartitionLeader(s.Topic, s.Partition)
 	if err != nil || leader < 0 {

@@ -11,13 +11,13 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
-// produced follows what becomes of records that were handed to a client: the
-// client itself goes on after a record that failed, the sink must not.
+// produceTracker tracks the results of the records passed to a client. The client continues after a
+// record has failed, but the sink must not.
 type produced struct {
-	anybody bool // may have written: the identity may change
+	anybody bool // true outside transactions, where a new producer id is harmless
 
-	// ctx is that of the records and of the wait for them. It ends when a broker
-	// refuses to talk.
+	// ctx is the context for producing and flushing. It is canceled when a broker permanently
+	// refuses connections.
 	ctx  context.Context
 	stop context.CancelFunc
 
@@ -27,13 +27,13 @@ type produced struct {
 	identity identity
 }
 
-// producer is a client with the outcome of its records.
+// producer is a client with the tracker of its records.
 type producer struct {
 	client   *kgo.Client
 	produced produced
 }
 
-// openProducer does not connect.
+// openProducer creates a producer. It does not connect.
 func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
 	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
@@ -46,7 +46,7 @@ func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	return pr, nil
 }
 
-// close ends no transaction.
+// close closes the client. It neither commits nor aborts a transaction.
 func (pr *producer) close() {
 	pr.client.Close()
 	pr.produced.stop()
@@ -64,7 +64,7 @@ func (e *produceError) Error() string {
 
 func (e *produceError) Unwrap() error { return e.cause }
 
-// refused notes that a broker does not talk to the client.
+// refused records that a broker permanently refuses connections, and cancels ctx.
 func (p *produced) refused(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,14 +74,14 @@ func (p *produced) refused(err error) {
 	p.stop()
 }
 
-// identity is a producer's id and epoch.
+// producerIdentity is a producer's id and epoch.
 type identity struct {
 	id    int64
 	epoch int16
 }
 
-// done notes what became of a record. Records that arrived in the name of the
-// one before need not be noted.
+// done records the result of a record. The caller may omit an acknowledged record that has the same
+// producer id and epoch as the previous record.
 func (p *produced) done(r *kgo.Record, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +98,7 @@ func (p *produced) done(r *kgo.Record, err error) {
 }
 
 func errIdentity(was, is identity) error {
-	return fmt.Errorf("kafka sink: the producer was initialised anew (id %d epoch %d, before %d epoch %d): records written before may be gone",
+	return fmt.Errorf("kafka sink: the producer was reinitialized (id %d epoch %d, previously id %d epoch %d): earlier records may be lost",
 		is.id, is.epoch, was.id, was.epoch)
 }
 
@@ -109,7 +109,8 @@ func (p *produced) failure() error {
 	return p.err
 }
 
-// producedBy returns the identity that wrote the records acknowledged.
+// producedBy returns the producer id and epoch of the acknowledged records, or false if no record
+// is acknowledged.
 func (p *produced) producedBy() (identity, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,8 +124,8 @@ func (p *produced) forgetIdentity() {
 	p.acked = false
 }
 
-// produce hands a chunk to the client, which blocks while its buffer is full.
-// The chunk then belongs to its promise.
+// produce passes a chunk to the client, and blocks while the client's buffer is full. The caller
+// must not use the chunk afterwards: its callback returns it to the pool.
 func produce(cl *kgo.Client, c *chunk, p *produced) {
 	records, promise := c.records, c.promise
 	if len(records) == 0 {
@@ -139,7 +140,7 @@ func produce(cl *kgo.Client, c *chunk, p *produced) {
 	}
 }
 
-// flush waits until everything produced has arrived.
+// flush waits until all produced records are acknowledged, and returns the first failure.
 func flush(ctx context.Context, cl *kgo.Client, p *produced) error {
 	ctx, cancel := until(ctx, p.ctx)
 	defer cancel()
@@ -152,7 +153,7 @@ func flush(ctx context.Context, cl *kgo.Client, p *produced) error {
 	return p.failure()
 }
 
-// closeTimeout bounds the flush of a sink without guarantee at its end.
+// closeTimeout bounds the final flush of a sink with NoGuarantee.
 const closeTimeout = 10 * time.Second
 
 // writer writes outside of transactions.
@@ -204,7 +205,8 @@ func (w *writer[T]) PreCommit(int64) ([]twophase.Committable[Transaction], error
 
 func (w *writer[T]) Committed(int64) error { return nil }
 
-// Close waits a little for what is under way where no flush did.
+// Close closes the client. With NoGuarantee, Flush does not wait, so Close first waits up to
+// closeTimeout for the records in flight.
 func (w *writer[T]) Close() error {
 	defer w.output.close()
 	defer w.producer.close()

@@ -16,12 +16,12 @@ import (
 	"github.com/weirstream/weir/internal/backoff"
 )
 
-// reader adds to the kit's reader what is committed to the consumer group.
+// reader extends splitreader.Reader with offset commits to a consumer group.
 type reader[T any] struct {
 	*splitreader.Reader[T, Split]
 	ctx   connector.ReaderContext
 	group *groupCommitter // nil without a group
-	gone  *sync.Map       // the fetcher's
+	gone  *sync.Map       // shared with the fetcher; see poller.deleted
 
 	read    map[partition]Split    // ended splits included
 	pending map[int64]kadm.Offsets // by checkpoint
@@ -30,12 +30,12 @@ type reader[T any] struct {
 // consumer is a client that fetches.
 type consumer struct {
 	*kgo.Client
-	// refused ends, with the cause, when a broker refuses to talk to it.
+	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
 }
 
-// newReader makes a reader over cl; committer, nil without a group, is the
-// client that commits: the other one ends with the fetcher.
+// newReader returns a reader that fetches with cl. committer commits offsets, and is nil without a
+// group. It is a separate client because the fetcher closes cl.
 func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, cl consumer, committer *kgo.Client, d decoding[T]) *reader[T] {
 	f := newFetcher(c, cl, d, ctx, ctx.Logger())
 	r := &reader[T]{ctx: ctx, gone: &f.gone, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
@@ -68,8 +68,8 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 	return r.Reader.AddSplits(splits)
 }
 
-// follow notes what is read. A split that begins behind its end is not, and
-// must not move the group.
+// trackOffsets records the positions to commit to the group. A split that starts after its stop
+// offset is never read, and must not change the group's offset.
 func (r *reader[T]) follow(splits []Split) {
 	for _, s := range splits {
 		if !s.beyond() {
@@ -83,7 +83,7 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 	if err != nil || r.group == nil {
 		return splits, err
 	}
-	for p, s := range r.read { // a split that is no longer there has ended
+	for p, s := range r.read { // A split that is missing from the snapshot has ended.
 		r.read[p] = s.At(s.Stop, int64(s.LeaderEpoch))
 	}
 	r.follow(splits)
@@ -95,8 +95,8 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 	return splits, nil
 }
 
-// CheckpointComplete commits the offsets of the checkpoint, and forgets those
-// of earlier ones.
+// CheckpointComplete commits the offsets of the checkpoint to the group, and discards the offsets
+// of earlier checkpoints.
 func (r *reader[T]) CheckpointComplete(checkpoint int64) error {
 	offsets := r.pending[checkpoint]
 	maps.DeleteFunc(r.pending, func(n int64, _ kadm.Offsets) bool { return n <= checkpoint })
@@ -119,8 +119,8 @@ const (
 	groupCloseTimeout  = 2 * time.Second
 )
 
-// groupCommitter commits offsets to a group, the newest only: it is for
-// people who watch the group's lag.
+// groupCommitter commits offsets to a consumer group in the background. The offsets serve only to
+// monitor lag, so newer offsets replace any that are not sent yet.
 type groupCommitter struct {
 	group  string
 	client *kgo.Client
@@ -134,7 +134,7 @@ type groupCommitter struct {
 }
 
 func (g *groupCommitter) start(ctx context.Context) {
-	// What completed at the very end of the attempt is still sent.
+	// The offsets of a checkpoint that completes at the very end of the attempt are still sent.
 	ctx, g.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		defer close(g.done)
@@ -144,14 +144,13 @@ func (g *groupCommitter) start(ctx context.Context) {
 	}()
 }
 
-// commit hands offsets over without waiting. It runs on the goroutine that
-// closes.
+// commit queues offsets without blocking. It must run on the same goroutine as close.
 func (g *groupCommitter) commit(offsets kadm.Offsets) {
 	if g.cancel == nil {
 		return // closed: the splits may belong to another reader by now
 	}
 	select {
-	case <-g.next: // older ones that were not sent
+	case <-g.next: // Drop older offsets that were not sent.
 	default:
 	}
 	g.next <- offsets
@@ -172,11 +171,11 @@ func (g *groupCommitter) send(ctx context.Context, offsets kadm.Offsets) {
 	}
 	if err != nil && ctx.Err() == nil {
 		g.count("groupCommitsFailed", 1)
-		g.log.Warn("kafka source could not commit offsets to its group; only its monitoring suffers", "group", g.group, "error", err)
+		g.log.Warn("kafka source could not commit offsets to its consumer group; this affects only lag monitoring", "group", g.group, "error", err)
 	}
 }
 
-// close sends what is waiting, but not for long.
+// close sends the queued offsets, waiting up to groupCloseTimeout, and closes the client.
 func (g *groupCommitter) close() {
 	defer g.client.Close()
 	if g.cancel == nil {

@@ -16,10 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// remedy says what to do about a connection that cannot be made because of how
-// the client, or the brokers' listener, is set up for TLS and SASL. It is empty
-// for other errors, also for those that only may have that cause: a broker that
-// closes a connection without a word may as well be going down.
+// handshakeRemedy returns the remedy for an error that a TLS or SASL misconfiguration of the client
+// or the listener has caused. It returns "" for other errors, including ambiguous errors: a broker
+// that closes a connection without a response may just be shutting down.
 func remedy(err error) string {
 	if _, ok := errors.AsType[credentialsError](err); ok {
 		return "" // The cause concerns the provider of the credentials, not a broker.
@@ -30,7 +29,7 @@ func remedy(err error) string {
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return "set kafka.sasl.mechanism, or kgo.SASL in kafka.Client, to a mechanism that the brokers have enabled (sasl.enabled.mechanisms)"
 	case errors.Is(err, kerr.IllegalSaslState):
-		return "the listener expects no SASL: leave out kafka.sasl.mechanism and kgo.SASL, or name the port of a listener with SASL in kafka.Brokers"
+		return "the listener expects no SASL: remove kafka.sasl.mechanism and kgo.SASL, or use the port of a SASL listener in kafka.Brokers"
 	}
 	if r := remedyTLS(err); r != "" || err == nil {
 		return r
@@ -43,11 +42,11 @@ func remedy(err error) string {
 	return ""
 }
 
-// untyped has the remedies of errors that the client library has no type for.
+// remediesByText holds the remedies for errors that the client library has no type for.
 var untyped = map[string]string{
-	"user and pass must be non-empty":                   "set both for kgo.SASL in kafka.Client; is a variable of the environment missing?",
-	"a plaintext connection speaking to a tls endpoint": "the listener wants TLS: set kafka.security.protocol to SSL or SASL_SSL, set kgo.DialTLSConfig in kafka.Client, or name the port of a listener without TLS in kafka.Brokers",
-	"the beginning of an HTTP response":                 "what answers is a web server: name the port of a listener for clients in kafka.Brokers",
+	"user and pass must be non-empty":                   "set both for kgo.SASL in kafka.Client; check for a missing environment variable",
+	"a plaintext connection speaking to a tls endpoint": "the listener requires TLS: set kafka.security.protocol to SSL or SASL_SSL, set kgo.DialTLSConfig in kafka.Client, or use the port of a listener without TLS in kafka.Brokers",
+	"the beginning of an HTTP response":                 "the address belongs to a web server: use the port of a Kafka client listener in kafka.Brokers",
 }
 
 func remedyTLS(err error) string {
@@ -58,19 +57,19 @@ func remedyTLS(err error) string {
 		return "use a name of the certificate in kafka.Brokers and in the brokers' advertised.listeners, or set kafka.ssl.server-name or ServerName of the tls.Config"
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return "renew the broker's certificate, or set the clock right"
+		return "renew the broker's certificate, or correct the system clock"
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return "what answers does not speak TLS: name the port of a listener with TLS in kafka.Brokers, or turn TLS off (kafka.security.protocol, kgo.DialTLSConfig)"
+		return "the server does not speak TLS: use the port of a TLS listener in kafka.Brokers, or turn TLS off (kafka.security.protocol, kgo.DialTLSConfig)"
 	}
 	if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Op == "remote error" && isLastingAlert(remote.Err) {
-		return "the broker refused the handshake: check kafka.ssl.certificate.location or Certificates of the tls.Config (kgo.DialTLSConfig in kafka.Client), which it must trust, and the versions of TLS"
+		return "the broker refused the handshake: check that it trusts the client certificate in kafka.ssl.certificate.location or Certificates of the tls.Config (kgo.DialTLSConfig in kafka.Client), and check the versions of TLS"
 	}
 	return ""
 }
 
-// lastingAlerts are the answers of a peer that does not want the client's
-// certificate, or what it speaks (RFC 8446, section 6).
+// permanentAlerts are the TLS alerts with which a peer rejects the client's certificate or protocol
+// (RFC 8446, section 6).
 var lastingAlerts = []tls.AlertError{40, 42, 43, 44, 45, 46, 48, 49, 70, 71, 112, 116, 120}
 
 func isLastingAlert(err error) bool {
@@ -82,9 +81,9 @@ func isLastingAlert(err error) bool {
 	return false
 }
 
-// refusedInARow is how many connections a broker has to refuse, one after
-// another, to a client that runs: one may come from a broker that is starting
-// and does not know its users yet.
+// refusedInARow is how many consecutive connections a broker must refuse before the refusal counts
+// as permanent. A single refusal may come from a broker that is starting and has not loaded its
+// users yet.
 const refusedInARow = 3
 
 // maxRefusalGrace is how long a restarting broker may take to load its users.
@@ -124,8 +123,8 @@ func (s *refusalSeries) add(grace time.Duration) bool {
 	return s.count >= refusedInARow && time.Since(s.since) >= grace
 }
 
-// refusals tells of brokers that refuse connections for good. Of what fetches
-// and produces, the client library lets nobody know: it tries for ever.
+// refusalHook detects brokers that permanently refuse connections. For fetch and produce requests,
+// the client library retries forever without reporting the error.
 type refusals struct {
 	tell  func(error) // may be called more than once
 	grace func() time.Duration
@@ -154,7 +153,7 @@ func (r *refusals) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _
 	}
 }
 
-// until is ctx, but ends with refused, too.
+// withCancelOn returns a child of ctx that is also canceled when refused ends.
 func until(ctx, refused context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(refused, cancel)

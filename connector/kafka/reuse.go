@@ -22,8 +22,8 @@ type idleProducer struct {
 	last Transaction
 }
 
-// park keeps the client of the live transaction, which has been pre-committed. The client
-// sends nothing about its id until beginProducer takes it.
+// park keeps the client of the current transaction, which has been pre-committed. The client sends
+// no request for its transactional id until beginProducer reuses it.
 func (p *transactor) park(txn Transaction) {
 	for id, idle := range p.idle {
 		// A client does not notice that the cluster has changed its transaction protocol.
@@ -91,8 +91,8 @@ func (p *transactor) restart(idle idleProducer) bool {
 	return idle.client.EndTransaction(idle.produced.ctx, kgo.TryAbort) == nil && idle.client.BeginTransaction() == nil
 }
 
-// follows reports whether the id was initialized after the transaction had ended. Only
-// then can no request or description of the next transaction be taken for one of t.
+// follows reports whether the transactional id was initialized after t had ended. Only then is it
+// impossible to mistake a request or description of the next transaction for one of t.
 func (i identity) follows(t Transaction) bool {
 	ended := int(t.Epoch)
 	if t.EndTxn >= endTxnV2 {

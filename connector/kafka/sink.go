@@ -41,41 +41,39 @@ type sinkConfig struct {
 // defaultTransactionTimeout is the largest that brokers allow by default.
 const defaultTransactionTimeout = 15 * time.Minute
 
-// Sink writes the values to a topic by a codec, without keys, with the event
-// time as Kafka timestamp (mind that topics delete records older than their
-// retention time, by that timestamp). The topic must exist. Delivery is at-least-once
-// unless an option says otherwise: what was written before a checkpoint has
-// arrived when the checkpoint completes.
+// Sink returns a sink that encodes elements with a codec and writes them to a topic, without keys.
+// The topic must exist. The event time becomes the Kafka timestamp; note that the topic's retention
+// is based on that timestamp. Delivery is at-least-once by default: all records written before a
+// checkpoint are acknowledged when the checkpoint completes.
 //
-// A value that is encoded as zero bytes is written as an empty value. Only a nil byte
-// slice that is encoded as zero bytes, as by codec.Bytes, is written as a tombstone; see
-// TombstoneIf for other types. If the topic would refuse the event time as too far from
-// the present, the record gets the time of writing and the header HeaderEventTime.
+// A value that is encoded as zero bytes is written as an empty value. Only a nil byte slice that is
+// encoded as zero bytes, as by codec.Bytes, is written as a tombstone; see TombstoneIf for other
+// types. If the topic would refuse the event time as too far from the present, the record gets the
+// time of writing and the header HeaderEventTime.
 func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	return KeyedSink(topic, nil, values, opts...)
 }
 
-// KeyedSink is Sink with a key per record, which decides about the partition.
-// A nil key is none. The bytes of a key are not copied: they must stay unchanged
-// until the record is acknowledged, so key must not return memory that is used
-// again.
+// KeyedSink is like Sink, but gives each record a key, which determines its partition. If key
+// returns nil, the record has no key. The bytes of a key are not copied and must stay unchanged
+// until the record is acknowledged, so key must not reuse a buffer.
 func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), key: key, values: values}
 	if values == nil {
-		s.config.err = invalid("kafka sink: a codec is needed")
+		s.config.err = invalid("kafka sink: the codec is nil; pass a codec for the values")
 	}
 	if topic == "" {
-		s.config.err = invalid("kafka sink: no topic")
+		s.config.err = invalid("kafka sink: no topic; pass the name of the topic to write to")
 	}
 	return s
 }
 
-// SinkFunc writes the records that a function makes. Topic is the topic of
-// records whose encoder sets none; it may be empty if all set one.
+// SinkFunc returns a sink that writes the records that fn builds. topic is the default topic of the
+// records. It may be empty if fn always sets a topic.
 func SinkFunc[T any](topic string, fn Encoder[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), fn: fn}
 	if fn == nil {
-		s.config.err = invalid("kafka sink: an encoder is needed")
+		s.config.err = invalid("kafka sink: the encoder is nil; pass a function to kafka.SinkFunc")
 	}
 	return s
 }
@@ -123,23 +121,24 @@ func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
 	return c
 }
 
-// NoGuarantee writes without waiting for anything at checkpoints: a failure
-// may lose and repeat records.
+// NoGuarantee makes the sink not wait for acknowledgements at checkpoints. A failure may lose or
+// duplicate records.
 func NoGuarantee() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.delivery = connector.None })
 }
 
-// AtLeastOnce waits at each checkpoint until all that was written has arrived.
-// It is the default.
+// AtLeastOnce makes the sink wait at each checkpoint until all records are acknowledged. A failure
+// may duplicate records. It is the default.
 func AtLeastOnce() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.delivery = connector.AtLeastOnce })
 }
 
-// ExactlyOnce writes in transactions: one per subtask and checkpoint,
-// committed when the checkpoint is complete. Readers must read committed
-// records only, and see a record after up to two checkpoint intervals. The
-// prefix begins the transactional ids, unchanged; it matters for ACLs and for people who
-// look at them, for Weir keeps jobs apart by itself.
+// ExactlyOnce makes the sink write in transactions, one per subtask and checkpoint, and commit them
+// when the checkpoint is complete. The job must have checkpoints. Consumers must use the
+// read_committed isolation level, and see a record after up to two checkpoint intervals.
+//
+// The transactional ids begin with prefix, unescaped, which must not be empty. The prefix serves
+// only ACLs and operators: Weir keeps the ids of different jobs distinct by itself.
 func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.delivery, c.prefix = connector.ExactlyOnce, prefix
@@ -149,31 +148,30 @@ func ExactlyOnce(prefix string) SinkOption {
 	})
 }
 
-// TransactionTimeout is how long after its first record a transaction may be
-// committed. It must exceed the checkpoint interval, the checkpoint's duration
-// and the longest time the job may be down: what a checkpoint holds is lost
-// when the brokers abort it. It must not exceed the brokers'
-// transaction.max.timeout.ms. Default 15 min, the most that brokers allow by
-// default.
+// TransactionTimeout sets how long after its first record a transaction can be committed. It must
+// exceed the checkpoint interval, the duration of a checkpoint and the longest downtime of the job
+// together: if the brokers abort a transaction of a completed checkpoint, its records are lost. It
+// must not exceed the brokers' transaction.max.timeout.ms. The default is 15 minutes, the most that
+// brokers allow by default.
 func TransactionTimeout(d time.Duration) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.timeout = d
 		if d < time.Millisecond {
-			c.err = invalid(fmt.Sprintf("kafka sink: transaction timeout of %v", d))
+			c.err = invalid(fmt.Sprintf("kafka sink: invalid transaction timeout of %v: kafka.TransactionTimeout must be at least 1ms", d))
 		}
 	})
 }
 
-// Delivery returns what the options chose.
+// Delivery returns the delivery guarantee that the options have selected.
 func (s *TopicSink[T]) Delivery() connector.Delivery { return s.config.delivery }
 
-// CommittableCodec encodes committables.
+// CommittableCodec returns the codec that stores committables in snapshots.
 func (s *TopicSink[T]) CommittableCodec() codec.Codec[twophase.Committable[Transaction]] {
 	return s.transactions().CommittableCodec()
 }
 
-// NewWriter makes the writer of one subtask. It waits for the brokers, up to
-// the StartTimeout, and checks their version, the topics and the transaction timeout.
+// NewWriter creates the writer of one subtask. It waits for the brokers, up to the StartTimeout,
+// and checks their version, the topics and the transaction timeout.
 func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, twophase.Committable[Transaction]], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -184,7 +182,7 @@ func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T,
 	return newWriter(ctx, &s.config, s.withContext(ctx).encode())
 }
 
-// NewCommitter makes the committer; there is none but for ExactlyOnce.
+// NewCommitter creates the committer. It returns nil unless the sink has ExactlyOnce.
 func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[twophase.Committable[Transaction]], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -199,7 +197,7 @@ func (s *TopicSink[T]) transactions() connector.Sink[T, twophase.Committable[Tra
 	return twophase.Sink(protocol[T]{s}, twophase.Pooled())
 }
 
-// protocol is the sink as a two-phase-commit sink.
+// protocol adapts the sink to twophase.Protocol.
 type protocol[T any] struct{ sink *TopicSink[T] }
 
 func (p protocol[T]) HandleCodec() codec.Codec[Transaction] { return transactionCodec{} }

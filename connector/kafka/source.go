@@ -50,27 +50,28 @@ const (
 	decodeTombstones
 )
 
-// Source reads a topic, the values by a codec and each record's Kafka
-// timestamp as its source timestamp. Unless options say otherwise it reads
-// from the earliest record, without end, committed records only.
+// Source returns a source that reads a topic and decodes the values with a codec. The Kafka
+// timestamp of a record becomes its source timestamp. By default the source starts at the earliest
+// record, is unbounded, and reads only committed records. topic may be empty if Topics or Pattern
+// is given.
 func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
 	s.decode = func(counter connector.Counter) decoding[T] {
 		return decodeValues(values, s.config.tombstones, counter)
 	}
 	if values == nil {
-		s.config.err = invalid("kafka source: a codec is needed")
+		s.config.err = invalid("kafka source: the codec is nil; pass a codec for the values")
 	}
 	return s
 }
 
-// SourceFunc reads a topic by a function that sees whole records and may make
-// any number of elements of each.
+// SourceFunc is like Source, but decodes with a function that receives whole records and may emit
+// any number of elements for each.
 func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
 	s.decode = func(connector.Counter) decoding[T] { return decodeRecords(fn) }
 	if fn == nil {
-		s.config.err = invalid("kafka source: a decoder is needed")
+		s.config.err = invalid("kafka source: the decoder is nil; pass a function to kafka.SourceFunc")
 	}
 	return s
 }
@@ -84,125 +85,122 @@ func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
 		o.source(&c)
 	}
 	if c.err == nil && len(c.topics) == 0 && c.pattern == nil {
-		c.err = invalid("kafka source: no topic; name one, or give kafka.Topics or kafka.Pattern")
+		c.err = invalid("kafka source: no topic; pass a topic name, kafka.Topics or kafka.Pattern")
 	}
 	return c
 }
 
-// ReassignSplits implements connector.SplitReassigner: after a restore, too,
-// each partition is with its owner, and those of a topic are spread evenly.
+// ReassignSplits implements connector.SplitReassigner. It returns true, so that the partitions of
+// each topic are distributed evenly after a restore too.
 func (s *TopicSource[T]) ReassignSplits() bool { return true }
 
-// Topics reads these topics as well.
+// Topics adds topics for the source to read.
 func Topics(names ...string) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.topics = append(c.topics, names...) })
 }
 
-// Pattern reads all topics whose whole name matches a regular expression, as
-// well, also those that are created later. Internal topics are left out.
+// Pattern adds all topics whose whole name matches a regular expression, including topics that are
+// created later. Internal topics are excluded. An invalid expression ends the job at its start.
 func Pattern(expr string) SourceOption {
 	return sourceOption(func(c *sourceConfig) {
 		re, err := regexp.Compile("^(?:" + expr + ")$")
 		if err != nil {
-			c.err = connector.Fatal(fmt.Errorf("kafka source: pattern of topics: %w", err))
+			c.err = connector.Fatal(fmt.Errorf("kafka source: invalid kafka.Pattern: %w", err))
 			return
 		}
 		c.pattern = re
 	})
 }
 
-// StartAt says where the first start reads from. Later starts continue from
-// the snapshot. Partitions that are discovered after the first start are read
-// from their earliest record. Default Earliest.
+// StartAt sets where the source begins to read when the job first starts. The default is Earliest.
+// A restored source resumes from its snapshot instead. Partitions that are discovered after the
+// first start are read from their earliest record.
 func StartAt(p Position) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.start = p })
 }
 
-// Until makes the source bounded: it ends at the position, which is turned
-// into offsets at the first start.
+// Until makes the source bounded. The source ends at the position, which is resolved to offsets
+// when the job first starts.
 func Until(p Position) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.stop = &p })
 }
 
-// DiscoverEvery is how often an unbounded source looks for new partitions and
-// topics; 0 or less: never again after the start. Default 5 s. A bounded
-// source does so once, at its first start. Records that a partition receives
-// before it is found may be late, unless the watermark strategy has AwaitDiscovery.
+// DiscoverEvery sets how often an unbounded source checks for new partitions and topics. The
+// default is 5 s. If d is zero or negative, the source checks only at startup. A bounded source
+// checks once, when the job first starts.
+//
+// Records that a partition receives before it is discovered may be late, unless the watermark
+// strategy has AwaitDiscovery.
 func DiscoverEvery(d time.Duration) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.discovery = d })
 }
 
-// ReadUncommitted reads records of open and aborted transactions, too.
+// ReadUncommitted makes the source also read the records of open and aborted transactions.
 func ReadUncommitted() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.readUncommitted = true })
 }
 
-// Group commits the offsets of each completed checkpoint to a consumer group,
-// for monitoring only: the source never reads them back but at a first start
-// from Committed. Failing to commit is a warning.
+// Group makes the source commit the offsets of each completed checkpoint to a consumer group, for
+// monitoring only. The source reads these offsets only at a first start from the position
+// Committed. A failed commit is logged as a warning.
 func Group(id string) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.group = id })
 }
 
-// MissingOffset says what to do where the offset to read from does not exist
-// any more, or not yet.
+// MissingOffset is the policy for a next offset that no longer exists, or does not exist yet.
 type MissingOffset int
 
 const (
 	// FailOnMissing ends the job with a MissingOffsetError. It is the default.
 	FailOnMissing MissingOffset = iota
-	// GoToEarliest goes on from the earliest record.
+	// GoToEarliest resumes from the earliest record.
 	GoToEarliest
-	// GoToLatest goes on from the end.
+	// GoToLatest resumes from the end of the partition.
 	GoToLatest
 )
 
-// OnMissingOffset chooses how to go on where the offset to read from does not
-// exist. Offsets skipped thereby are counted as "offsetsSkipped".
+// OnMissingOffset sets the policy for a next offset that does not exist. Skipped offsets are
+// counted as "offsetsSkipped".
 func OnMissingOffset(m MissingOffset) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.missing = m })
 }
 
-// SkipTombstones drops records with a nil value, counted as
-// "tombstonesSkipped". By default they are undecodable. It concerns Source
-// only.
+// SkipTombstones drops records with a nil value and counts them as "tombstonesSkipped". By default
+// they are undecodable. The option has no effect on SourceFunc.
 func SkipTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = skipTombstones })
 }
 
-// DecodeTombstones has the codec decode nil values like others. With codec.Bytes
-// a tombstone becomes nil and an empty value an empty slice. It concerns Source
-// only.
+// DecodeTombstones passes nil values to the codec like other values. With codec.Bytes, a tombstone
+// becomes nil and an empty value becomes an empty slice. The option has no effect on SourceFunc.
 func DecodeTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = decodeTombstones })
 }
 
-// SkipUndecodable drops records that cannot be decoded, counted as
-// "recordsUndecodable". By default they fail the job with an
-// UndecodableError.
+// SkipUndecodable drops records that cannot be decoded and counts them as "recordsUndecodable". By
+// default they fail the job with an UndecodableError.
 func SkipUndecodable() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.skip = true })
 }
 
-// OnUndecodable has a function deal with records that cannot be decoded, and
-// goes on without them, counted as "recordsUndecodable"; its error fails the
-// job. The function is called by one goroutine per subtask, and again for the
-// same record after a failure. WithUndecodable keeps such records in the
-// stream instead.
+// OnUndecodable calls fn for each record that cannot be decoded, then drops the record and counts
+// it as "recordsUndecodable". If fn returns an error, the job fails. Each subtask calls fn from one
+// goroutine, and may call it again for the same record after a restart. To keep such records in the
+// stream, use WithUndecodable instead.
 func OnUndecodable(fn func(r Record, err error) error) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.undecodable = fn })
 }
 
-// Bounded says whether Until was given.
+// Bounded reports whether the source has the option Until.
 func (s *TopicSource[T]) Bounded() bool { return s.config.stop != nil }
 
-// SplitCodec encodes splits.
+// SplitCodec returns the codec that stores splits in snapshots.
 func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
-// EnumeratorCodec encodes the enumerator's state.
+// EnumeratorCodec returns the codec that stores the enumerator's state in snapshots.
 func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
 
-// NewEnumerator makes the enumerator. It does not connect.
+// NewEnumerator creates the enumerator. It does not connect.
 func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -215,7 +213,7 @@ func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], r
 	return newEnumerator(ctx, &s.config, cl, restored), nil
 }
 
-// NewReader makes the reader of one subtask. It does not connect.
+// NewReader creates the reader of one subtask. It does not connect.
 func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -238,18 +236,18 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	return newReader(ctx, &s.config, consumer{cl, refused}, committer, d), nil
 }
 
-// reads says whether a topic belongs to the source as it is configured.
+// reads reports whether the source's topics or pattern include a topic.
 func (c *sourceConfig) reads(topic string) bool {
 	return slices.Contains(c.topics, topic) || c.pattern != nil && c.pattern.MatchString(topic)
 }
 
-// consumerDefaults keep a partition that was just assigned from waiting for
-// a fetch that waits for the others.
+// consumerDefaults limits the wait of a fetch, because a newly assigned partition is not fetched
+// until the fetch in flight has returned.
 func consumerDefaults() []kgo.Opt {
 	return []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond)}
 }
 
-// readable is up to where what was fetched may be read.
+// readable returns the offset up to which the source's isolation level allows reading.
 func (c *sourceConfig) readable(p kgo.FetchPartition) int64 {
 	if c.readUncommitted {
 		return p.HighWatermark
@@ -264,11 +262,11 @@ func (c *sourceConfig) consumerOptions() []kgo.Opt {
 	}
 	return []kgo.Opt{
 		kgo.FetchIsolationLevel(isolation),
-		// Markers of transactions move the position: a bounded read would wait
-		// for them otherwise.
+		// Transaction markers occupy offsets. Without them, a bounded split might never reach its
+		// stop offset.
 		kgo.KeepControlRecords(),
 		kgo.KeepRetryableFetchErrors(),
-		// Never jump silently.
+		// Never reset an offset silently.
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 	}
 }

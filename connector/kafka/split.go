@@ -9,34 +9,34 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Split is a partition of a topic with absolute offsets.
+// Split is a partition of a topic, with the range of offsets that remains to be read.
 type Split struct {
 	Topic string
-	// TopicID tells a topic from another one of the same name; zero where the
-	// brokers have no ids.
+	// TopicID distinguishes the topic from a recreated topic of the same name. It is zero if the
+	// brokers have no topic ids.
 	TopicID   [16]byte
 	Partition int32
 	// Next is the offset of the next record to read.
 	Next int64
-	// Stop is the offset to stop before, NoStop for none.
+	// Stop is the first offset that is not read, or NoStop.
 	Stop int64
-	// LeaderEpoch is that of the last record read, -1 if unknown: the brokers
-	// can tell by it whether the log was truncated.
+	// LeaderEpoch is the leader epoch of the last record read, or -1 if it is unknown. It is used
+	// to detect log truncation.
 	LeaderEpoch int32
 }
 
-// NoStop is the Stop of a split without end.
+// NoStop is the Stop of an unbounded split.
 const NoStop int64 = -1
 
 // SplitID returns topic and partition as "topic-0".
 func (s Split) SplitID() string { return splitID(s.partition()) }
 
-// Position says where reading goes on, for messages.
+// Position describes the next offset, for messages.
 func (s Split) Position() string { return "offset " + strconv.FormatInt(s.Next, 10) }
 
 func splitID(p partition) string { return p.topic + "-" + strconv.Itoa(int(p.number)) }
 
-// At returns the split with the next offset and the leader epoch.
+// At returns a copy of the split with the given next offset and leader epoch.
 func (s Split) At(next, epoch int64) Split {
 	s.Next, s.LeaderEpoch = next, int32(epoch)
 	return s
@@ -44,24 +44,24 @@ func (s Split) At(next, epoch int64) Split {
 
 func (s Split) partition() partition { return partition{s.Topic, s.Partition} }
 
-// ended says whether nothing is left to read.
+// ended reports whether the split has been read up to its stop offset.
 func (s Split) ended() bool { return s.Stop != NoStop && s.Next >= s.Stop }
 
-// beyond says whether the split begins behind its end, as only a start
-// position can have it.
+// startsAfterStop reports whether the next offset is after the stop offset. Only a start position
+// can cause that.
 func (s Split) beyond() bool { return s.Stop != NoStop && s.Next > s.Stop }
 
-// Enumeration is the state of the enumerator: every partition discovered, and
-// the splits that no reader has, with their offsets resolved.
+// Enumeration is the state of the enumerator: all discovered partitions, and the unassigned splits
+// with their resolved offsets.
 type Enumeration struct {
-	// Started says that the first discovery is done: partitions found later
-	// are read from their start.
+	// Started is true once the first discovery is done. Partitions found later are read from their
+	// earliest record.
 	Started    bool
 	Known      []Identity
 	Unassigned []Split
 }
 
-// Identity is a partition that was discovered.
+// Identity identifies a discovered partition.
 type Identity struct {
 	Topic     string
 	TopicID   [16]byte
@@ -139,7 +139,7 @@ func appendString(dst []byte, s string) []byte {
 	return append(dst, s...)
 }
 
-// input reads what the append functions wrote; the first error stays.
+// input decodes the output of the append functions. It keeps the first error.
 type input struct {
 	rest []byte
 	err  error
@@ -197,7 +197,7 @@ func (in *input) split() Split {
 	}
 }
 
-// end returns the first error, also if something is left over.
+// end returns the first error, or an error if unread bytes remain.
 func (in *input) end() error {
 	if in.err == nil && len(in.rest) > 0 {
 		return fmt.Errorf("%d bytes left over", len(in.rest))

@@ -9,21 +9,19 @@ import (
 )
 
 const (
-	// silence is how long a bounded split must have brought nothing before the
-	// brokers are asked whether anything is left of it.
+	// quietPeriod is how long a bounded split must deliver no records before it is scanned.
 	silence = 500 * time.Millisecond
-	// lookTimeout bounds a round of asking, in which nothing else is read. A
-	// look waits for the client's own fetch, so it is above that one's longest
-	// wait.
+	// scanTimeout bounds a round of scans, during which the poller reads nothing else. A scan
+	// queues behind the client's own fetch, so the timeout exceeds the longest wait of that fetch.
 	lookTimeout = 15 * time.Second
-	// lookBytes is how much of a partition an answer may hold.
+	// scanBytes is the maximum number of bytes per partition in the response to a scan.
 	lookBytes = 1 << 20
 )
 
-// endSilent ends bounded splits behind whose position nothing is left before
-// their end. The client does not tell of what it passes over: records of
-// aborted transactions, and batches that compaction emptied. So a split that
-// brought nothing since the last round is looked at by a fetch of its own.
+// finishQuietSplits ends the bounded splits that have no deliverable record before their stop
+// offset. The client does not report the offsets that it skips: records of aborted transactions,
+// and batches that compaction has emptied. So each split that has not advanced since the last round
+// is scanned with a separate fetch request.
 func (f *poller) endSilent(ctx context.Context) {
 	defer func() { f.looked = time.Now() }()
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -35,7 +33,8 @@ func (f *poller) endSilent(ctx context.Context) {
 	}
 }
 
-// silentByLeader returns what brought nothing since the last call.
+// quietByLeader returns the bounded, unpaused splits that have not advanced since the last call,
+// grouped by partition leader.
 func (f *poller) silentByLeader() map[int32][]*reading {
 	paused := map[partition]bool{}
 	for topic, numbers := range f.client.PauseFetchPartitions(nil) {
@@ -56,9 +55,9 @@ func (f *poller) silentByLeader() map[int32][]*reading {
 	return silent
 }
 
-// look fetches once from where nothing is known yet, ends what is through,
-// and returns what only got further. It leaves errors to the client, which
-// reads the same.
+// scanGaps fetches once from the emptyTo offset of each split. It ends the splits that are empty up
+// to their stop offset, and returns the splits that have advanced but need another scan. It ignores
+// errors, because the client fetches the same offsets and reports them.
 func (f *poller) look(ctx context.Context, leader int32, silent []*reading) (further []*reading) {
 	req := f.config.tailRequest(len(silent))
 	for _, r := range silent {
@@ -96,8 +95,8 @@ func find(rs []*reading, t kmsg.FetchResponseTopic, number int32) *reading {
 	return nil
 }
 
-// pass moves r.void over what an answer holds, and reports whether it moved.
-// It does not if there are records for the client to deliver.
+// skipGap advances r.emptyTo past the offsets in a response, and reports whether it has advanced.
+// It does not advance if the response has records for the client to deliver.
 func (f *poller) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
 	found, next := f.config.parseFetch(r.Split, r.void, p)
 	if found.Err != nil || next <= r.void || len(found.Records) > 0 && found.Records[0].Offset < r.Stop {
@@ -107,7 +106,7 @@ func (f *poller) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
 	return true
 }
 
-// tailRequest returns a fetch request, without topics, for a number of partitions.
+// scanRequest returns a fetch request, without topics, for a number of partitions.
 func (c *sourceConfig) tailRequest(partitions int) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes = int32(min(partitions, 64) * lookBytes)
@@ -117,15 +116,15 @@ func (c *sourceConfig) tailRequest(partitions int) *kmsg.FetchRequest {
 	return req
 }
 
-// tailTopic is the part of a fetch request that reads a split from an offset.
+// scanTopic returns the part of a fetch request that reads a split from an offset.
 func tailTopic(s Split, from int64) kmsg.FetchRequestTopic {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.Partition, from, lookBytes
 	return kmsg.FetchRequestTopic{Topic: s.Topic, TopicID: s.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}
 }
 
-// parseFetch returns the records of an answer that the source would emit, and the
-// offset after the answer.
+// parseFetch returns the records of a fetch response that the source would emit, and the offset
+// after the response.
 func (c *sourceConfig) parseFetch(s Split, from int64, p *kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
 	isolation := kgo.ReadCommitted()
 	if c.readUncommitted {

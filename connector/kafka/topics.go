@@ -83,7 +83,7 @@ func (ts *targets) get(name string, partition int32) (*target, error) {
 	if t != nil && (t.missing == nil && partition < t.partitions || t.checkedIn == ts.batch) {
 		return t, nil
 	}
-	// Only the first look waits for a topic that has just been created.
+	// Only the first lookup waits for a topic that has just been created.
 	partitions, missing, err := ts.countPartitions(name, t == nil)
 	switch {
 	case err != nil:
@@ -158,7 +158,7 @@ func (ts *targets) countPartitions(name string, wait bool) (partitions int32, mi
 			}
 			return nil
 		case errors.Is(t.Err, kerr.InvalidTopicException):
-			missing = fmt.Errorf("%q is not a valid name of a topic: %w", name, t.Err)
+			missing = fmt.Errorf("%q is not a valid topic name: %w", name, t.Err)
 			return nil
 		}
 		return t.Err

@@ -10,11 +10,11 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
-// Transaction is what any process needs to commit or abort a transaction.
+// Transaction holds everything that a process needs to commit or abort a transaction.
 type Transaction struct {
 	// ID is the transactional id.
 	ID string
-	// ProducerID and Epoch are those that the records were written with.
+	// ProducerID and Epoch identify the producer that wrote the records.
 	ProducerID int64
 	Epoch      int16
 	// EndTxn is the version of the request that ends the transaction: 5 where
@@ -22,15 +22,15 @@ type Transaction struct {
 	// for all versions up to 4. The brokers recognize a repeated request only if it
 	// uses the same protocol.
 	EndTxn int16
-	// Opened is the time before the first record; Timeout is how long after it
-	// the brokers abort the transaction.
+	// Opened is when the transaction began, just before its first record. The brokers abort the
+	// transaction if it is still open after Timeout.
 	Opened  time.Time
 	Timeout time.Duration
-	// Topics that were written to.
+	// Topics lists the topics that the transaction has written to.
 	Topics []string
 }
 
-// String names the transaction for messages.
+// String describes the transaction, for messages.
 func (t Transaction) String() string {
 	return fmt.Sprintf("%s (producer %d epoch %d, opened %s, timeout %v, topics %s)",
 		t.ID, t.ProducerID, t.Epoch, t.Opened.UTC().Format(time.RFC3339), t.Timeout, strings.Join(t.Topics, ","))
@@ -42,11 +42,11 @@ func transactionalID(prefix string, name twophase.Name) string {
 	return prefix + "." + name.String()
 }
 
-// ParseTransactionalID takes a transactional id apart, and returns false for
-// every id that an exactly-once sink cannot have made.
+// ParseTransactionalID splits a transactional id into its prefix and name. It returns false if an
+// exactly-once sink cannot have created the id.
 //
-// Earlier releases wrote "%2E" for a dot and "%25" for a percent sign in the prefix. A
-// prefix of that form is returned unescaped.
+// Earlier releases wrote "%2E" for a dot and "%25" for a percent sign in the prefix. A prefix of
+// that form is returned unescaped.
 func ParseTransactionalID(id string) (prefix string, name twophase.Name, ok bool) {
 	const partsOfName = 5
 	parts := strings.Split(id, ".")
@@ -93,7 +93,7 @@ func (transactionCodec) Decode(src []byte) (Transaction, error) {
 		t.Topics = append(t.Topics, in.string())
 	}
 	if in.err == nil && t.EndTxn != 4 && t.EndTxn != 5 {
-		in.fail(fmt.Errorf("EndTxn version %d", t.EndTxn))
+		in.fail(fmt.Errorf("invalid EndTxn version %d: must be 4 or 5", t.EndTxn))
 	}
 	if err := in.end(); err != nil {
 		return Transaction{}, fmt.Errorf("kafka transaction: %w", err)

@@ -16,32 +16,30 @@ import (
 	"github.com/weirstream/weir/internal/backoff"
 )
 
-// ListedTransaction is a transaction of an exactly-once sink as the brokers
-// know it.
+// ListedTransaction is a transaction of an exactly-once sink, as the brokers describe it.
 type ListedTransaction struct {
-	// Transaction is its identity. Topics are those with partitions that it
-	// holds back, Opened is the zero time if the brokers do not tell.
+	// Transaction identifies the transaction. Its Topics are the topics of Partitions. Its Opened
+	// is the zero time if the brokers do not report a start time.
 	Transaction
-	// Prefix is that of kafka.ExactlyOnce; Name says which lineage, attempt,
-	// sink and subtask it is of.
+	// Prefix is the argument of ExactlyOnce. Name identifies the lineage, attempt, sink and subtask
+	// that wrote the transaction.
 	Prefix string
 	Name   twophase.Name
-	// State as Kafka names it: Ongoing, PrepareCommit, PrepareAbort,
-	// CompleteCommit, CompleteAbort, Empty, Dead.
+	// State is Kafka's name for the state: Ongoing, PrepareCommit, PrepareAbort, CompleteCommit,
+	// CompleteAbort, Empty or Dead.
 	State string
-	// Partitions are those whose readers of committed records wait for it, as
-	// "topic[partition]".
+	// Partitions lists, as "topic[partition]", the partitions in which the transaction blocks
+	// read_committed consumers.
 	Partitions []string
 }
 
-// Open reports whether the transaction has not ended: readers of committed
-// records wait for it.
+// Open reports whether the transaction has not ended, and so blocks read_committed consumers.
 func (t ListedTransaction) Open() bool {
 	return t.State == "Ongoing" || strings.HasPrefix(t.State, "Prepare")
 }
 
-// Outcome is what became of a transaction: "open", "committed", "lost" or
-// "unknown". Saved is its identity as a snapshot has it.
+// Outcome returns the outcome of saved, a transaction from a snapshot, given that t is the current
+// state of its transactional id. The result is "open", "committed", "lost" or "unknown".
 func (t ListedTransaction) Outcome(saved Transaction) string {
 	d := kadm.DescribedTransaction{State: t.State, ProducerID: t.ProducerID, ProducerEpoch: t.Epoch}
 	switch outcome(saved, d) {
@@ -55,16 +53,15 @@ func (t ListedTransaction) Outcome(saved Transaction) string {
 	return "unknown"
 }
 
-// Transactions lists and ends the transactions of exactly-once sinks, for
-// operators' tools. It never initialises a transactional id. It is used by one
-// goroutine.
+// Transactions lists, commits and aborts the transactions of exactly-once sinks, for administrative
+// tools. It never initializes a transactional id. It is not safe for concurrent use.
 type Transactions struct {
 	config client
 	ender  *ender
 }
 
-// NewTransactions connects to nothing yet. If an option is invalid, each method returns
-// that error.
+// NewTransactions returns a Transactions. It does not connect. If an option is invalid, each method
+// returns that error.
 func NewTransactions(opts ...ClientOption) *Transactions {
 	t := &Transactions{config: newClientConfig()}
 	for _, o := range opts {
@@ -74,13 +71,13 @@ func NewTransactions(opts ...ClientOption) *Transactions {
 	return t
 }
 
-// Close releases the connections. It ends no transaction.
+// Close releases the connections. It neither commits nor aborts a transaction.
 func (t *Transactions) Close() { t.ender.close() }
 
-// List returns all open transactions whose ids are those of exactly-once sinks,
-// and that keep accepts, sorted by id; with ended also those that the brokers
-// remember. It waits, up to the StartTimeout, until all brokers have answered:
-// an incomplete list is an error.
+// List returns the open transactions of exactly-once sinks for which keep returns true, sorted by
+// id. If ended is true, it also returns the ended transactions that the brokers still remember. It
+// waits up to the StartTimeout for all brokers to respond, and returns an error instead of an
+// incomplete list.
 func (t *Transactions) List(ctx context.Context, ended bool, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
 	ctx, cancel := t.config.bound(ctx)
 	defer cancel()
@@ -116,40 +113,40 @@ func newListed(d kadm.DescribedTransaction, version int16) ListedTransaction {
 	return l
 }
 
-// Commit commits a transaction by its identity, and waits for it up to the
-// StartTimeout. One that is lost, or whose outcome is unknown, is
-// connector.ErrTransactionLost or connector.ErrTransactionUnknown.
+// Commit commits a transaction, waiting up to the StartTimeout. The error wraps
+// connector.ErrTransactionLost if the transaction was aborted, and connector.ErrTransactionUnknown
+// if its outcome cannot be determined.
 func (t *Transactions) Commit(ctx context.Context, txn Transaction) error {
 	ctx, cancel := t.config.bound(ctx)
 	defer cancel()
 	return t.ender.commit(ctx, txn, func(time.Duration, error) {})
 }
 
-// Abort aborts a transaction by its identity, exactly that one, if it is still
-// open, and waits for it up to the StartTimeout.
+// Abort aborts a transaction if it is still open, waiting up to the StartTimeout. It never aborts a
+// later transaction with the same transactional id.
 func (t *Transactions) Abort(ctx context.Context, txn Transaction) error {
 	ctx, cancel := t.config.bound(ctx)
 	defer cancel()
 	return t.ender.abort(ctx, txn)
 }
 
-// DecodeCommittable reads a committable that a snapshot holds. It returns false
-// if the format is not that of this package's sinks.
+// DecodeCommittable decodes a committable from a snapshot. It returns false if f is not the format
+// of this package's sinks.
 func DecodeCommittable(f codec.Format, data []byte) (c twophase.Committable[Transaction], ok bool, err error) {
 	committables := new(TopicSink[[]byte]).CommittableCodec()
 	if own := committables.Format(); f.ID != own.ID {
 		return c, false, nil
 	} else if f.Version > own.Version {
-		return c, true, fmt.Errorf("committable written by a newer version of Weir (version %d, this one reads up to %d)", f.Version, own.Version)
+		return c, true, fmt.Errorf("committable written by a newer version of Weir (version %d, this program reads up to %d)", f.Version, own.Version)
 	}
 	c, err = committables.Decode(data)
 	return c, true, err
 }
 
-// find returns the transactions in these states, nil for all, whose ids are
-// those of exactly-once sinks, and that keep accepts, sorted by id. Each is as
-// it was when it was described, a little later; one forgotten by then is left
-// out.
+// find returns the transactions of exactly-once sinks for which keep returns true, sorted by id.
+// states filters the listing; nil selects all states. The transactions are described after they are
+// listed, so their state may have changed. An id that the brokers have forgotten in between is
+// omitted.
 func (e *ender) find(ctx context.Context, states []string, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
 	listed, err := e.list(ctx, states)
 	if err != nil {
@@ -181,9 +178,9 @@ func (e *ender) find(ctx context.Context, states []string, keep func(prefix stri
 	return found, nil
 }
 
-// list asks all brokers for the transactions in these states, nil for all,
-// until each has answered: a coordinator that is still loading does not know
-// its transactions.
+// list returns the transactions in the given states, or in all states if states is nil. It retries
+// until every broker has responded, because a coordinator that is still loading does not know its
+// transactions.
 func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransactions, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
@@ -201,7 +198,7 @@ func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransacti
 	return listed, err
 }
 
-// askAll repeats what is asked of all brokers until each has answered.
+// retryOnAllBrokers repeats a request that goes to all brokers until every broker has responded.
 func (e *ender) askAll(ctx context.Context, what string, ask func() error) error {
 	r := e.newRetrier(ctx, "listing Kafka transactions")
 	defer r.end()
@@ -233,8 +230,8 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 	}
 }
 
-// describeAll asks for the state of many ids; those that the brokers have
-// forgotten carry that error.
+// describeAll returns the state of several transactional ids. The entry of an id that the brokers
+// have forgotten has the error kerr.TransactionalIDNotFound.
 func (e *ender) describeAll(ctx context.Context, ids []string) (kadm.DescribedTransactions, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
@@ -251,7 +248,7 @@ func (e *ender) describeAll(ctx context.Context, ids []string) (kadm.DescribedTr
 			}
 		}
 		if err == nil && len(described) < len(ids) {
-			err = kerr.CoordinatorNotAvailable // of those without an answer
+			err = kerr.CoordinatorNotAvailable // Some coordinators have not responded.
 		}
 		return err
 	})

@@ -48,7 +48,7 @@ func DeadLetterTopic(topic string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.skipUnwritable, c.deadLetterTopic = true, topic
 		if topic == "" || topic == c.topic {
-			c.err = invalid("kafka sink: kafka.DeadLetterTopic needs the name of another topic than the sink's")
+			c.err = invalid("kafka sink: kafka.DeadLetterTopic needs a topic name that differs from the sink's topic")
 		}
 	})
 }
@@ -56,8 +56,8 @@ func DeadLetterTopic(topic string) SinkOption {
 // maxHeaderText bounds the text of a header of a dead letter, and the key of a truncated one.
 const maxHeaderText = 512
 
-// screen prepares the records of a chunk for their topics. It replaces timestamps that a
-// topic would refuse, and applies the sink's policy to records that cannot be written.
+// checkChunk prepares the records of a chunk for their topics. It replaces timestamps that a topic
+// would refuse, and applies the sink's policy to records that cannot be written.
 func (o *output) screen(c *chunk) error {
 	o.targets.batch++
 	now, failures := time.Now().UnixMilli(), c.failures
@@ -96,7 +96,7 @@ func (o *output) screen(c *chunk) error {
 	return nil
 }
 
-// screening counts what has happened to the records of a batch.
+// checkCounts counts the records of a batch that checkChunk has dropped or changed.
 type screening struct {
 	skipped, deadLettered, retimed int64
 	// record and cause describe the first skipped record.
@@ -116,7 +116,7 @@ func (s *screening) report(ctx connector.SinkContext) {
 	}
 }
 
-// admit returns why a topic cannot accept a record, and then leaves the record unchanged.
+// checkRecord returns why a topic cannot accept a record, and then leaves the record unchanged.
 // Otherwise it replaces a timestamp that the topic would refuse.
 func (o *output) admit(t *target, r *kgo.Record, now int64, outcome *screening) error {
 	if t.missing != nil || r.Timestamp.IsZero() {
@@ -169,7 +169,7 @@ func (o *output) reject(r *kgo.Record, cause error, outcome *screening) (keep bo
 	return true, nil
 }
 
-// deadLetter returns the record that stands for r in the dead-letter topic.
+// deadLetter returns the record that replaces r in the dead-letter topic.
 func deadLetter(r *kgo.Record, cause error, to *target) kgo.Record {
 	own := []kgo.RecordHeader{
 		{Key: HeaderError, Value: head([]byte(cause.Error()), maxHeaderText)},

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// comesAndGoes says whether a topic may be deleted without harm: a pattern
-// chose it, not the program by name, and no end was promised to be reached.
+// toleratesDeletion reports whether the source continues if a topic is deleted. That is the case if
+// the source is unbounded and reads the topic only because it matches the pattern.
 func (c *sourceConfig) comesAndGoes(topic string) bool {
 	return c.stop == nil && !slices.Contains(c.topics, topic) && c.reads(topic)
 }
 
-// givenBack is what a reader tells the enumerator of a split whose topic it found
-// to be gone. The enumerator looks for itself before it forgets the split.
+// splitReturned is the event with which a reader returns the split of a deleted topic. The
+// enumerator confirms the deletion by discovery before it forgets the split.
 type givenBack struct{ split Split }
 
-// letGo ends the splits of topics that, by err, are gone, and says whether that
-// is all there is to do about err.
+// dropDeletedTopics ends the splits of the topics that err reports as deleted or recreated, if the
+// source tolerates that. It reports whether it has handled err.
 func (f *poller) letGo(err error) bool {
 	var topics []string
 	missing, recreated := (*missingTopicError)(nil), (*recreatedError)(nil)
@@ -47,12 +47,12 @@ func (f *poller) letGo(err error) bool {
 			f.moved = append(f.moved, r)
 		}
 	}
-	f.client.PurgeTopicsFromConsuming(topics...) // or it would not know a new one of that name
+	f.client.PurgeTopicsFromConsuming(topics...) // Otherwise the client would not find a recreated topic.
 	return true
 }
 
-// finished gives a split back whose topic is gone, when what was read of it has
-// been emitted.
+// finished is called when all fetched records of an ended split have been emitted. If the split's
+// topic was deleted, it returns the split to the enumerator.
 func (r *reader[T]) finished(id string) {
 	gone, ok := r.gone.LoadAndDelete(id)
 	if !ok {
@@ -61,12 +61,11 @@ func (r *reader[T]) finished(id string) {
 	s := gone.(Split)
 	delete(r.read, s.partition())
 	r.ctx.Count("partitionsVanished", 1)
-	r.ctx.Logger().Warn("kafka source goes on without a partition: its topic was deleted", "topic", s.Topic, "partition", s.Partition, "offset", s.Next)
+	r.ctx.Logger().Warn("kafka source continues without a partition: its topic was deleted", "topic", s.Topic, "partition", s.Partition, "offset", s.Next)
 	r.ctx.SendEvent(givenBack{s})
 }
 
-// HandleSourceEvent takes back a split, to be assigned anew or forgotten by the
-// next discovery.
+// HandleSourceEvent takes back a split from a reader. The next discovery reassigns or forgets it.
 func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	back, ok := event.(givenBack)
 	if !ok {
@@ -75,11 +74,11 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	if err := e.AddSplitsBack([]Split{back.split}, subtask); err != nil {
 		return err
 	}
-	return e.ctx.Assign(subtask) // if it was the last one, the reader holds back event time no longer
+	return e.ctx.Assign(subtask) // A reader that has no splits left must not hold back the watermark.
 }
 
-// forget drops partitions that no reader has, and splits that came back of some
-// that were dropped before.
+// forget removes the given partitions, which must be unassigned. It also removes returned splits of
+// partitions that were forgotten earlier.
 func (e *enumerator) forget(gone []partition) {
 	for _, p := range gone {
 		delete(e.known, p)

@@ -34,7 +34,7 @@ var (
 	featureTransactionsV2 = feature{"a transaction that was written with transaction.version 2", "4.0", []apiVersion{{kmsg.EndTxn, endTxnV2}}}
 )
 
-// brokerAPIs is a broker's answer to ApiVersions.
+// brokerAPIs is a broker's ApiVersions response.
 type brokerAPIs struct{ *kmsg.ApiVersionsResponse }
 
 // requestAPIs asks any broker for the requests that it supports.

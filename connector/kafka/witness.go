@@ -11,25 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Witness has each transaction leave a mark that outlives it: an offset of a
-// consumer group, committed in the transaction itself. The group has the name
-// of the transactional id, the offset is the producer's epoch, the offset's
-// metadata is its id.
+// Witness makes each transaction write a proof of its commit that outlives the transaction: a
+// consumer group offset, committed inside the transaction itself. The group id is the transactional
+// id, the offset is the producer epoch, and the offset's metadata is the producer id.
 //
-// Where the brokers no longer tell what became of a transaction, because its
-// id was initialised by somebody else or has gone on to another transaction, a
-// start then looks for the mark before it gives up with
-// connector.ErrTransactionUnknown. The mark lives for offsets.retention.minutes
-// (7 days by default) and needs READ on the group and on the topic.
+// The brokers no longer report the outcome of a transaction once its id has been initialized by
+// another client or used for another transaction. Recovery then reads the proof before it fails
+// with connector.ErrTransactionUnknown. The proof is kept for offsets.retention.minutes (7 days by
+// default) and needs the READ permission on the group and on the topic.
 //
-// It is off by default: it costs each transaction one request, or two with
-// the first transaction protocol, while the barrier waits. It has no effect
-// without ExactlyOnce.
+// The option is off by default, because it costs each transaction one request, or two with the
+// first transaction protocol, while the barrier waits. It has no effect without ExactlyOnce.
 func Witness() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.witness = true })
 }
 
-// witness writes the mark into a flushed transaction that wrote to a topic.
+// writeCommitProof adds the proof to a transaction that is flushed and has written to a topic.
 func (e *ender) witness(ctx context.Context, t Transaction) error {
 	ctx, cancel := e.config.bound(ctx)
 	defer cancel()
@@ -41,7 +38,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 		add := kmsg.NewPtrAddOffsetsToTxnRequest()
 		add.TransactionalID, add.Group = t.ID, t.ID
 		add.ProducerID, add.ProducerEpoch = t.ProducerID, t.Epoch
-		err := e.insist(ctx, "writing the witness of a Kafka transaction", func(ctx context.Context) error {
+		err := e.insist(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 			resp, err := add.RequestWith(ctx, cl)
 			if err != nil {
 				return err
@@ -49,7 +46,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 			return kerr.ErrorForCode(resp.ErrorCode)
 		})
 		if err != nil {
-			return fmt.Errorf("kafka sink: add the witness to transaction %s: %w", t.ID, final(err))
+			return fmt.Errorf("kafka sink: add the group of kafka.Witness to transaction %s: %w", t.ID, final(err))
 		}
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -60,35 +57,34 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 	topic := kmsg.NewTxnOffsetCommitRequestTopic()
 	topic.Topic, topic.Partitions = t.Topics[0], append(topic.Partitions, part)
 	req.Topics = append(req.Topics, topic)
-	err = e.insist(ctx, "writing the witness of a Kafka transaction", func(ctx context.Context) error {
+	err = e.insist(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
 		}
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return errors.New("an answer without the partition asked for")
+			return errors.New("the response lacks the requested partition")
 		}
 		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
 	if err != nil {
-		return fmt.Errorf("kafka sink: write the witness of transaction %s: %w", t.ID, final(err))
+		return fmt.Errorf("kafka sink: write the kafka.Witness offset of transaction %s: %w", t.ID, final(err))
 	}
 	return nil
 }
 
-// noIdentity is that of no producer.
+// noIdentity is Kafka's value for an absent producer id and epoch.
 var noIdentity = identity{-1, -1}
 
-// proves reports whether a mark found under the id of a transaction proves that
-// this was committed: it is its own, or that of a later one. An id is used again
-// only after a completed checkpoint that no longer lists its transaction, which
-// therefore was committed.
+// proves reports whether i, read from the proof under t's transactional id, shows that t was
+// committed. The proof may come from t or from a later transaction: an id is reused only after a
+// completed checkpoint no longer lists its transaction, which therefore was committed.
 func (i identity) proves(t Transaction) bool {
 	return i.id == t.ProducerID && i.epoch >= t.Epoch
 }
 
-// witnessed looks for the proof that a transaction was committed. Where there
-// is none, or it cannot be read, the answer is no.
+// hasCommitProof reports whether a proof shows that t was committed. It returns false if there is
+// no proof or the proof cannot be read.
 func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	if len(t.Topics) == 0 {
 		return false
@@ -99,7 +95,7 @@ func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	if err != nil {
 		return false
 	}
-	// Not only stable offsets: the next transaction of the id may be open.
+	// Do not require stable offsets: the next transaction of the id may be open.
 	req := kmsg.NewPtrOffsetFetchRequest()
 	topic := kmsg.NewOffsetFetchRequestGroupTopic()
 	topic.Topic, topic.Partitions = t.Topics[0], []int32{0}
@@ -107,7 +103,7 @@ func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	group.Group, group.Topics = t.ID, append(group.Topics, topic)
 	req.Groups = append(req.Groups, group)
 	found := noIdentity
-	err = e.insist(ctx, "reading the witness of a Kafka transaction", func(ctx context.Context) error {
+	err = e.insist(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err

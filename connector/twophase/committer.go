@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// committer drives a coordinator.
+// committer adapts a Coordinator to connector.Committer.
 type committer[C any] struct {
 	ctx         connector.CommitterContext
 	coordinator Coordinator[C]
@@ -58,8 +58,8 @@ func (c *committer[C]) Inspect(ctx context.Context, committables []Committable[C
 	return errors.Join(failed...)
 }
 
-// settled reports whether err says what became of a transaction: the others
-// are committed all the same.
+// isLostOrUnknown reports whether err is the final outcome of one transaction. Such an error does
+// not stop the remaining transactions from being committed or inspected.
 func settled(err error) bool {
 	return errors.Is(err, connector.ErrTransactionLost) || errors.Is(err, connector.ErrTransactionUnknown)
 }
@@ -94,8 +94,8 @@ func (c *committer[C]) Sweep(ctx context.Context, stillNewest func() error) erro
 	return nil
 }
 
-// earlier reports whether an earlier attempt of this job, and no other one, has
-// opened the transaction.
+// earlier reports whether the transaction was opened by an earlier attempt of this job, in its
+// current lineage or in a former lineage.
 func (c *committer[C]) earlier(n Name) bool {
 	if n.Lineage == c.ctx.Lineage() {
 		return n.Attempt < c.ctx.Attempt()
@@ -107,7 +107,7 @@ func (c *committer[C]) earlier(n Name) bool {
 
 func (c *committer[C]) Close() error { return c.coordinator.Close() }
 
-// committableCodec puts attempt and checkpoint before the handle.
+// committableCodec encodes the attempt and the checkpoint, followed by the handle.
 type committableCodec[C any] struct{ handle codec.Codec[C] }
 
 func (c committableCodec[C]) Append(dst []byte, v Committable[C]) ([]byte, error) {
@@ -122,7 +122,7 @@ func (c committableCodec[C]) Decode(src []byte) (v Committable[C], err error) {
 		v.Checkpoint, b = binary.Varint(src[a:])
 	}
 	if a <= 0 || b <= 0 {
-		return Committable[C]{}, errors.New("committable: attempt and checkpoint cannot be read")
+		return Committable[C]{}, errors.New("decode committable: the attempt or checkpoint number is truncated or corrupt")
 	}
 	v.Txn, err = c.handle.Decode(src[a+b:])
 	return v, err

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Name is what tells the transactions of all lineages, attempts, sinks and
-// subtasks apart.
+// Name identifies a transaction across all lineages, attempts, sinks and subtasks. Slot
+// distinguishes the transactions of one subtask; see Pooled.
 type Name struct {
 	Lineage  string
 	Attempt  int64
@@ -16,19 +16,18 @@ type Name struct {
 	Slot     int
 }
 
-// String returns "lineage.attempt.operator.subtask.slot", each part escaped.
-// ParseName reads it.
+// String returns "lineage.attempt.operator.subtask.slot", with each part escaped. ParseName is its
+// inverse.
 func (n Name) String() string {
 	return Escape(n.Lineage) + "." + strconv.FormatInt(n.Attempt, 10) + "." + Escape(n.Operator) +
 		"." + strconv.Itoa(n.Subtask) + "." + strconv.Itoa(n.Slot)
 }
 
-// ParseName reads what String wrote and nothing else: for every other string
-// it is an error.
+// ParseName parses the result of Name.String. It returns an error for every other string.
 func ParseName(s string) (Name, error) {
 	parts := strings.Split(s, ".")
 	if len(parts) != 5 {
-		return Name{}, fmt.Errorf("%q is not the name of a transaction: five parts are needed", s)
+		return Name{}, fmt.Errorf("%q is not a valid transaction name: it must have five parts separated by dots", s)
 	}
 	attempt, err1 := strconv.ParseInt(parts[1], 10, 64)
 	subtask, err2 := strconv.ParseInt(parts[3], 10, 32)
@@ -41,7 +40,7 @@ func ParseName(s string) (Name, error) {
 		Slot:     int(slot),
 	}
 	if err1 != nil || err2 != nil || err3 != nil || attempt < 0 || subtask < 0 || slot < 0 || n.String() != s {
-		return Name{}, fmt.Errorf("%q is not the name of a transaction", s)
+		return Name{}, fmt.Errorf("%q is not a valid transaction name: the format is LINEAGE.ATTEMPT.OPERATOR.SUBTASK.SLOT", s)
 	}
 	return n, nil
 }
@@ -51,7 +50,7 @@ var (
 	unescaper = strings.NewReplacer("%25", "%", "%2E", ".")
 )
 
-// Escape makes a part of a name: it has no dot.
+// Escape replaces "%" with "%25" and "." with "%2E", so that the result can be a part of a name.
 func Escape(part string) string { return escaper.Replace(part) }
 
 // Unescape is the inverse of Escape.

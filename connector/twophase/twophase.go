@@ -1,11 +1,13 @@
-// Package twophase is the base of sinks over systems with transactions that
-// can be prepared: what is written between two checkpoints is one transaction
-// per subtask, pre-committed at the barrier and committed once the checkpoint
-// is complete.
+// Package twophase builds exactly-once sinks for systems whose transactions can be prepared and
+// then committed by another process. Each subtask writes the records between two checkpoints in one
+// transaction. The transaction is pre-committed at the barrier and committed when the checkpoint is
+// complete.
 //
-// The author writes a Protocol: begin, write, flush, pre-commit and abort for
-// the subtasks (Participant); commit, recover-and-commit and
-// recover-and-abort for the job (Coordinator).
+// To write such a sink, implement [Protocol] and pass it to [Sink]. Each subtask has a
+// [Participant], which receives Begin, Write, Flush and PreCommit for each transaction, in this
+// order. The job has one [Coordinator], which commits the transactions. During recovery, the
+// coordinator commits the transactions that the restored snapshot lists, and then aborts the other
+// transactions that earlier attempts have left open.
 package twophase
 
 import (
@@ -16,68 +18,65 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Protocol describes a sink with transactions: records of type T, handles of
-// type C. A handle is a plain value that says all that another process needs
-// in order to commit or abort the transaction.
+// Protocol describes a transactional sink with records of type T and handles of type C. A handle is
+// a plain value that holds everything another process needs to commit or abort the transaction.
 type Protocol[T, C any] interface {
-	// HandleCodec encodes handles for checkpoints.
+	// HandleCodec returns the codec that stores handles in checkpoints.
 	HandleCodec() codec.Codec[C]
-	// NewParticipant makes the writing side of one subtask. It may check that
-	// the external system is there and set up as needed.
+	// NewParticipant creates the writing side of one subtask. It may check that the external system
+	// is reachable and correctly configured.
 	NewParticipant(ctx connector.SinkContext) (Participant[T, C], error)
-	// NewCoordinator makes the committing side.
+	// NewCoordinator creates the committing side.
 	NewCoordinator(ctx connector.CommitterContext) (Coordinator[C], error)
 }
 
-// Participant writes the transactions of one subtask, one after the other.
-// Its methods run on the stage's goroutine. An error of any of them fails the
-// task: the job restarts from its last checkpoint.
+// Participant writes the transactions of one subtask, one after the other. Its methods run on the
+// stage's goroutine. Unless stated otherwise, an error fails the subtask, and the job restarts from
+// its last checkpoint.
 type Participant[T, C any] interface {
-	// Begin begins a transaction under a name that no other transaction of any
-	// attempt has, but for finished ones with a pooled slot (see Pooled). It is
-	// called when there is a first record to write.
+	// Begin begins a transaction and returns its handle. It is called before the first record after
+	// a barrier is written. The name is unique across all attempts, except that Pooled reuses the
+	// names of finished transactions.
 	Begin(ctx context.Context, name Name) (C, error)
-	// Write writes a batch into the transaction. Neither slice may be kept.
+	// Write writes a batch to the transaction. It must not retain either slice.
 	Write(txn C, vals []T, times []int64) error
-	// Flush waits until everything written has arrived.
+	// Flush waits until the external system has acknowledged all records of the transaction.
 	Flush(ctx context.Context, txn C) error
-	// PreCommit, called after Flush, makes the transaction ready: from now on
-	// it can be committed by any process that has the handle returned, and
-	// survives this one. It returns false if the transaction is empty after
-	// all, and then has ended it.
+	// PreCommit prepares the transaction. It is called after Flush. Afterwards the transaction must
+	// survive this process, and any process must be able to commit it with the returned handle. If
+	// the transaction turns out to be empty, PreCommit ends it and returns false.
 	PreCommit(ctx context.Context, txn C) (C, bool, error)
-	// Abort gives up a transaction that was not pre-committed. It is called
-	// when the sink closes; an error is only logged.
+	// Abort aborts a transaction that was not pre-committed. It is called when the sink closes. An
+	// error is only logged.
 	Abort(ctx context.Context, txn C) error
-	// Close releases everything, and leaves pre-committed transactions alone.
+	// Close releases all resources. It must not end pre-committed transactions.
 	Close() error
 }
 
-// Inspector is what a Coordinator may be besides: see connector.Inspector.
+// Inspector is an optional interface of a Coordinator. See connector.Inspector.
 type Inspector[C any] interface {
-	// Inspect returns connector.ErrTransactionLost or ErrTransactionUnknown if
-	// RecoverAndCommit surely would. It changes nothing.
+	// Inspect returns connector.ErrTransactionLost or connector.ErrTransactionUnknown if
+	// RecoverAndCommit is certain to return that error. It must have no side effects.
 	Inspect(ctx context.Context, txn C) error
 }
 
-// Coordinator ends transactions. Its methods run on one goroutine. It retries
-// by itself what may pass, until ctx ends; any other error is fatal.
+// Coordinator commits and aborts transactions. Its methods run on one goroutine. They must retry
+// transient failures themselves, until ctx ends; any other error is fatal.
 type Coordinator[C any] interface {
-	// Commit commits a transaction that this attempt pre-committed. It may be
-	// called again for the same one.
+	// Commit commits a transaction that this attempt has pre-committed. It may be called again for
+	// the same transaction.
 	Commit(ctx context.Context, txn C) error
-	// RecoverAndCommit commits one that an earlier attempt pre-committed, and
-	// may have committed. An outcome that is not known to be a commit is
-	// connector.ErrTransactionLost or connector.ErrTransactionUnknown.
+	// RecoverAndCommit commits a transaction that an earlier attempt has pre-committed, and may
+	// have committed already. It returns connector.ErrTransactionLost if the transaction was
+	// aborted, and connector.ErrTransactionUnknown if the outcome cannot be determined.
 	RecoverAndCommit(ctx context.Context, txn C) error
-	// Open lists the transactions of these lineages that have not ended,
-	// completely: those it cannot list for sure are an error. Others may be in
-	// the list.
+	// Open lists all transactions of the lineages that have not ended. It must return an error if
+	// the list may be incomplete. The list may include transactions of other lineages.
 	Open(ctx context.Context, lineages []string) ([]Open[C], error)
-	// RecoverAndAbort aborts a transaction that Open listed, exactly that one,
-	// if it is still open.
+	// RecoverAndAbort aborts a transaction that Open has listed, if it is still open. It must not
+	// abort a later transaction with the same name.
 	RecoverAndAbort(ctx context.Context, txn C) error
-	// Close releases everything. It ends no transaction.
+	// Close releases all resources. It must not end any transaction.
 	Close() error
 }
 
@@ -96,20 +95,20 @@ type Committable[C any] struct {
 	Txn        C
 }
 
-// String is that of the handle.
+// String formats the handle.
 func (c Committable[C]) String() string { return fmt.Sprint(c.Txn) }
 
 type options struct{ pooled bool }
 
-// Option changes a sink.
+// Option is an option of Sink.
 type Option func(*options)
 
-// Pooled has slots of finished transactions used again, for systems where a
-// name costs something. By default each transaction of an attempt has a slot
-// of its own. At least three slots are used in turn.
+// Pooled reuses the slots, and so the names, of finished transactions. Use it for systems in which
+// each distinct name has a cost. Each subtask rotates through at least three slots. By default,
+// each transaction of an attempt has its own slot.
 func Pooled() Option { return func(o *options) { o.pooled = true } }
 
-// Sink makes an exactly-once sink of a protocol.
+// Sink returns an exactly-once sink that writes with the protocol p.
 func Sink[T, C any](p Protocol[T, C], opts ...Option) connector.Sink[T, Committable[C]] {
 	s := sink[T, C]{protocol: p}
 	for _, opt := range opts {

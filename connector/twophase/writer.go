@@ -8,11 +8,11 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// abortTimeout bounds the abort of the open transaction at the end.
+// abortTimeout bounds the abort of the open transaction when the writer closes.
 const abortTimeout = 10 * time.Second
 
-// writer drives a participant: a transaction from the first record after a
-// barrier to the next barrier.
+// writer adapts a Participant to connector.Writer. A transaction lasts from the first record after
+// a barrier to the next barrier.
 type writer[T, C any] struct {
 	ctx         connector.SinkContext
 	participant Participant[T, C]
@@ -93,7 +93,7 @@ func (w *writer[T, C]) Close() error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx.Context()), abortTimeout)
 		defer cancel()
 		if err := w.participant.Abort(ctx, w.txn); err != nil {
-			w.ctx.Logger().Warn("open transaction was not aborted; the next start or the transaction's timeout will do it",
+			w.ctx.Logger().Warn("open transaction was not aborted; the next recovery or the transaction's timeout will abort it",
 				"transaction", w.name.String(), "error", err)
 		}
 	}
@@ -103,9 +103,9 @@ func (w *writer[T, C]) Close() error {
 // minSlots keeps a slot from being used again right after its commit.
 const minSlots = 3
 
-// slots hands out the slots of one subtask. A slot whose transaction is in a
-// checkpoint is used again only when a later completed checkpoint no longer
-// lists it: until then a restore may commit it once more.
+// slots allocates the slots of one subtask. The slot of a transaction in a checkpoint is reused
+// only when a later completed checkpoint no longer lists the transaction, because until then a
+// restore may commit it again.
 type slots struct {
 	pooled  bool
 	made    int

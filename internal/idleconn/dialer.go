@@ -9,23 +9,27 @@ import (
 	"time"
 )
 
-// Dialer makes connections for HTTP as Dial does, and closes those that a client keeps
-// for requests that do not come any more.
+// Dialer creates HTTP connections as Dial does, and tracks them, so that Close can close the
+// connections that a client keeps in its pool. The zero value is ready to use. A Dialer is safe for
+// concurrent use.
 type Dialer struct {
 	mu     sync.Mutex
 	open   map[*kept]struct{}
 	closed bool
 }
 
-// Configure makes t connect by the Dialer, and give up where a server stays silent.
+// Configure makes t connect through the Dialer, and fail requests to a server that is unresponsive
+// for Timeout.
 func (d *Dialer) Configure(t *http.Transport) {
 	t.DialContext = d.DialContext
 	t.ResponseHeaderTimeout = Timeout
-	// Requests share a connection of HTTP/2, and new ones would keep a dead one alive.
+	// HTTP/2 requests share a connection. Without pings, new requests would keep extending the
+	// deadline of a dead connection.
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: Timeout / 2, PingTimeout: Timeout / 2}
 }
 
-// DialContext connects, with Timeout, until the Dialer is closed.
+// DialContext returns a connection whose reads and writes are limited to Timeout. It returns
+// net.ErrClosed if the Dialer is closed.
 func (d *Dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	c, err := Dial(Timeout)(ctx, network, addr)
 	if err != nil {
@@ -51,25 +55,27 @@ func (d *Dialer) Close() error {
 	defer d.mu.Unlock()
 	d.closed = true
 	for k := range d.open {
-		_ = k.Conn.Close() // nobody waits for what it has to say
+		_ = k.Conn.Close() // The connection is abandoned, so the error is irrelevant.
 	}
 	d.open = nil
 	return nil
 }
 
+// trackedConn is a connection that its Dialer closes on Close.
 type kept struct {
 	net.Conn
 	dialer *Dialer
 }
 
-// piece is how much has to be sent within Timeout.
+// writeChunkSize is the number of bytes that must be sent within Timeout.
 const piece = 64 << 10
 
-// Write counts progress against silence: net/http waits for the answer all the while a
-// request is sent. That is not for all connections, as heartbeats would count, too.
+// Write extends the read deadline while the write makes progress, because net/http already waits
+// for the response while it sends a request. Connections from Dial do not do that: a client's
+// heartbeats would keep a dead connection alive.
 func (k *kept) Write(p []byte) (n int, err error) {
 	for part := range slices.Chunk(p, piece) {
-		_ = k.SetReadDeadline(time.Now().Add(Timeout)) // if it is closed the write tells
+		_ = k.SetReadDeadline(time.Now().Add(Timeout)) // If the connection is closed, the write fails too.
 		written, err := k.Conn.Write(part)
 		if n += written; err != nil {
 			return n, err

@@ -1,5 +1,10 @@
-// Package idleconn makes network connections that fail when the other side
-// stays silent, instead of waiting for ever.
+// Package idleconn creates network connections that fail when the peer is unresponsive, instead of
+// blocking forever.
+//
+// Each read and write gets its own deadline, so a transfer may take any time as long as it makes
+// progress. The first error closes the connection. [Dial] returns a plain dial function. [Dialer]
+// is for HTTP clients: call Configure before the transport's first request, and Close when the
+// client is no longer needed.
 package idleconn
 
 import (
@@ -10,11 +15,11 @@ import (
 	"time"
 )
 
-// Timeout is how long a storage may stay silent.
+// Timeout is how long a storage server may be unresponsive.
 const Timeout = time.Minute
 
-// Dial returns a dial function for connections of which each read and write
-// takes timeout at most.
+// Dial returns a dial function for connections on which each read and write fails after timeout.
+// Connecting is limited to timeout or 30 s, whichever is shorter.
 func Dial(timeout time.Duration) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: min(timeout, 30*time.Second), KeepAlive: 30 * time.Second}
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -49,12 +54,12 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, c.failed(err)
 }
 
-// failed closes a connection that has failed once: what comes over it later
-// may be the answer to something else.
+// failed closes the connection at its first error, because data that arrives later could be
+// mistaken for the response to another request. It adds the first error to later errors.
 func (c *conn) failed(err error) error {
 	if err == nil || c.failure.CompareAndSwap(nil, &err) {
 		if err != nil {
-			_ = c.Close() // the error is told already
+			_ = c.Close() // The caller gets err, which is the cause.
 		}
 		return err
 	}

@@ -1,15 +1,14 @@
-// Package killmatrix holds tests that kill a job again and again.
+// Package killmatrix holds the crash-recovery tests, which kill a job repeatedly.
 //
-// The job has keyed state, event-time windows and two exactly-once sinks. It
-// runs as a child process while its input is being written; it is killed at
-// random moments and at every kill point of the code, stopped and resumed,
-// paused and overtaken, and each time started again at another parallelism. In
-// the end the output must be what a straight computation finds: nothing lost,
-// duplicated or changed.
+// The job has keyed state, event-time windows and two exactly-once sinks. It runs as a child
+// process while its input is being written. The tests kill it at random moments and at every kill
+// point, stop and resume it, and pause it until a newer attempt has fenced it. Each restart uses
+// another parallelism. In the end, the output must equal the result of a sequential computation: no
+// record is lost, duplicated or changed.
 //
 //	go test -tags killpoints ./internal/killmatrix -seeds 5
 //	go test -tags killpoints ./internal/killmatrix -run Random -kills 50 -seeds 20 -timeout 0
 //
-// With -servers HOST:PORT it uses a real Kafka instead of one inside the test.
-// Without the tag only random moments are tried. docs/kill-matrix.md has more.
+// With -servers HOST:PORT, the tests use a real Kafka cluster instead of an in-process fake.
+// Without the build tag, they kill only at random moments. See docs/kill-matrix.md.
 package killmatrix

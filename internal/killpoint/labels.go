@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Labels returns all labels. Those with a kind ("ledger.append.claim") come
-// from a call that names the rest at run time.
+// Labels returns all labels, sorted. In a label with a kind, such as "ledger.append.claim", the
+// caller supplies the kind at run time.
 func Labels() []string {
 	labels := slices.Clone(plain)
 	for label, kinds := range kinded() {
@@ -18,9 +18,9 @@ func Labels() []string {
 	return labels
 }
 
-// plain are the labels of Reach, in the order in which a process comes by.
+// plainLabels are the labels of Reach, in the order in which a process reaches them.
 var plain = []string{
-	// A start.
+	// Recovery.
 	"start.begin", "start.claimed", "start.listed", "start.load", "start.chosen", "start.recorded",
 	"resolve.begin", "resolve.committed", "resolve.swept",
 	"sweep.list", "sweep.listed", "sweep.reread", "sweep.abort", "sweep.aborted",
@@ -34,13 +34,13 @@ var plain = []string{
 	"commit.begin", "commit.send", "commit.sent", "commit.end",
 	"delete.begin", "delete.half", "delete.end", "discard.begin", "abandoned.begin", "shared.delete", "shared.sweep",
 	"mark.begin", "mark.end",
-	// The end.
+	// The end of the job.
 	"job.ended",
 }
 
-// kinded are the labels of ReachKind, ReachFile and Tear, with their kinds. A
-// variable would be filled at the start of every program, and put the labels
-// into it.
+// labelsWithKinds returns the labels of ReachKind, ReachFile and Tear, with their kinds. It is a
+// function because a map variable would be initialized in every program, which would link the
+// labels into builds without the tag.
 func kinded() map[string][]string {
 	records := []string{"claim", "restored", "stopping", "stopped", "accepted-loss"}
 	files := []string{"ledger", "metadata", "mark", "data"}
@@ -53,7 +53,7 @@ func kinded() map[string][]string {
 	}
 }
 
-// kindOf is the kind of a file by its path.
+// kindOf returns the kind of the file at a path.
 func kindOf(path string) string {
 	dir, name := "", path
 	if i := strings.LastIndexByte(path, '/'); i >= 0 {

@@ -4,19 +4,17 @@ package killpoint
 
 import "os"
 
-// On tells whether the kill points are compiled in.
+// On is true if kill points are compiled in.
 const On = false
 
-// Reach says that the process has come to the label.
+// Reach marks a kill point. It does nothing in this build.
 func Reach(string) {}
 
-// ReachKind says that the process has come to the label with a kind.
+// ReachKind marks the kill point "label.kind". It does nothing in this build.
 func ReachKind(_, _ string) {}
 
-// ReachFile says that the process has come to the label with a file, whose
-// path tells its kind.
+// ReachFile marks a kill point whose kind depends on a file's path. It does nothing in this build.
 func ReachFile(_, _ string) {}
 
-// Tear cuts a file under construction in half before the process dies; path
-// is the name that the file is to have.
+// Tear marks a kill point that simulates a torn write. It does nothing in this build.
 func Tear(_, _ string, _ *os.File) {}

@@ -13,23 +13,22 @@ import (
 	"syscall"
 )
 
-// On tells whether the kill points are compiled in.
+// On is true if kill points are compiled in.
 const On = true
 
-// point is one that the environment names.
+// point is a kill point that the environment variable selects.
 type point struct {
 	label  string
 	count  int64
 	signal syscall.Signal
-	// reached is how often the process has come to it.
+	// reached is how often the process has reached the point.
 	reached atomic.Int64
 }
 
 var wanted = sync.OnceValue(func() []*point { return parse(os.Getenv(Variable)) })
 
-// parse reads LABEL[,COUNT[,stop]], more of them behind semicolons. A mistake,
-// in the label too, ends the process: a test would pass without having tested
-// anything.
+// parse parses a semicolon-separated list of LABEL[,COUNT[,stop]]. It panics on an invalid entry or
+// an unknown label, because a test would otherwise pass without testing anything.
 func parse(s string) []*point {
 	if s == "" {
 		return nil
@@ -48,13 +47,13 @@ func parse(s string) []*point {
 func parsePoint(text string) (*point, error) {
 	fields := strings.Split(text, ",")
 	if !slices.Contains(Labels(), fields[0]) {
-		return nil, fmt.Errorf("there is no label %q; internal/killpoint/labels.go has all", fields[0])
+		return nil, fmt.Errorf("unknown label %q; internal/killpoint/labels.go lists all labels", fields[0])
 	}
 	p := &point{label: fields[0], count: 1, signal: syscall.SIGKILL}
 	if len(fields) > 1 {
 		n, err := strconv.ParseInt(fields[1], 10, 64)
 		if err != nil || n < 1 {
-			return nil, fmt.Errorf("the count %q is no number from 1", fields[1])
+			return nil, fmt.Errorf("invalid count %q: must be an integer of at least 1", fields[1])
 		}
 		p.count = n
 	}
@@ -62,12 +61,12 @@ func parsePoint(text string) (*point, error) {
 	case len(fields) == 3 && fields[2] == "stop":
 		p.signal = syscall.SIGSTOP
 	case len(fields) > 2:
-		return nil, fmt.Errorf("%q is none of LABEL, LABEL,COUNT and LABEL,COUNT,stop", text)
+		return nil, fmt.Errorf("invalid entry %q: must be LABEL, LABEL,COUNT or LABEL,COUNT,stop", text)
 	}
 	return p, nil
 }
 
-// due returns the point whose time has come.
+// due counts a visit of the label, and returns the point that has reached its count, or nil.
 func due(label string) *point {
 	for _, p := range wanted() {
 		if p.label == label && p.reached.Add(1) == p.count {
@@ -77,7 +76,7 @@ func due(label string) *point {
 	return nil
 }
 
-// strike sends the signal. After SIGKILL no code of the process runs.
+// trigger sends the point's signal. After SIGKILL it does not return.
 func (p *point) strike() {
 	if err := raise(p.signal); err != nil {
 		panic(fmt.Sprintf("%s: %s: %v", Variable, p.label, err))
@@ -87,22 +86,22 @@ func (p *point) strike() {
 	}
 }
 
-// Reach says that the process has come to the label.
+// Reach marks a kill point. It kills or pauses the process if Variable selects the label and the
+// label has been reached the given number of times.
 func Reach(label string) {
 	if p := due(label); p != nil {
 		p.strike()
 	}
 }
 
-// ReachKind says that the process has come to the label with a kind.
+// ReachKind is Reach for the label "label.kind".
 func ReachKind(label, kind string) { Reach(label + "." + kind) }
 
-// ReachFile says that the process has come to the label with a file, whose
-// path tells its kind.
+// ReachFile is ReachKind with the kind of the file at path.
 func ReachFile(label, path string) { ReachKind(label, kindOf(path)) }
 
-// Tear cuts a file under construction in half before the process dies; path
-// is the name that the file is to have.
+// Tear is like ReachFile, but simulates a torn write: before it kills the process, it truncates f
+// to half its size. path is the final name of the file.
 func Tear(label, path string, f *os.File) {
 	p := due(label + "." + kindOf(path))
 	if p == nil {

@@ -8,9 +8,8 @@ import (
 	"syscall"
 )
 
-// raise sends a signal to the calling thread, so that it does not run on: of
-// one for the process the kernel tells any thread, which stops the others a
-// while later.
+// raise sends a signal to the calling thread, so that the thread stops at once. The kernel may
+// deliver a signal for the process to any thread, and the caller would keep running briefly.
 func raise(s syscall.Signal) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

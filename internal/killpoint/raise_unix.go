@@ -7,6 +7,5 @@ import (
 	"syscall"
 )
 
-// raise sends a signal to the process. One that is to be stopped may run on for
-// a moment.
+// raise sends a signal to the process. After SIGSTOP, the caller may keep running briefly.
 func raise(s syscall.Signal) error { return syscall.Kill(os.Getpid(), s) }

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
-// Option is an option of Avro.
+// Option is an option of Avro, JSON and protoschema.New.
 type Option func(*config)
 
 type config struct {
@@ -30,46 +30,44 @@ type config struct {
 	lookup  bool
 }
 
-// Subject names the subject whose schema values are written by, as a rule
-// TOPIC-value. A codec without one only reads.
+// Subject sets the subject of the schema that values are written with, usually TOPIC-value. A codec
+// without a subject can only decode.
 func Subject(name string) Option { return func(c *config) { c.subject = name } }
 
-// Schema writes by this Avro schema instead of one that is inferred from the
-// type. The type needs a field for each of its fields. codec.UnixSeconds, UnixMillis and
-// UnixMicros are converted to the unit of a timestamp or date column; a value that is more
-// precise than the column is an error.
+// Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
+// type needs a field for each field of the schema. codec.UnixSeconds, UnixMillis and UnixMicros are
+// converted to the unit of a timestamp or date column; a value that is more precise than the column
+// is an error.
 func Schema(text string) Option { return func(c *config) { c.schema = text } }
 
-// LookUp writes only by a schema that the subject has already. By default it is
-// registered, unless the subject has it.
+// LookUp makes the codec write only with a schema that the subject already has. By default, the
+// codec registers a schema that the subject lacks.
 func LookUp() Option { return func(c *config) { c.lookup = true } }
 
-// Avro returns a codec of values that are written in Avro, each behind the id of
-// its schema in the registry. It is for records of Kafka: state has codecs of its
-// own.
+// Avro returns a codec that encodes each value in Avro, preceded by the id of its schema in the
+// registry. Use it for Kafka records, not for state, which has its own codecs.
 //
-// Reading matches the columns of the writer's schema with the fields of T at every depth.
-// A field takes the column of its name or its tag avro:"name", else of an alias
-// (avro:",alias=old"), else of its json tag, else of its name without regard to case and
-// underscores. Other columns are skipped. A field without a column gets its default
-// (avro:",default=EUR") or its zero value, with one warning in the job's log unless it has
-// a default or is a pointer. It is an error if no field matches, or if a value does not fit
-// its field. Null is the zero value. A pointer to a struct follows the rules of the struct.
-// Each schema is fetched when its first record is read.
+// Reading matches the columns of the writer's schema with the fields of T at every depth. A field
+// takes the column of its name or its tag avro:"name", else of an alias (avro:",alias=old"), else
+// of its json tag, else of its name without regard to case and underscores. Other columns are
+// skipped. A field without a column gets its default (avro:",default=EUR") or its zero value, with
+// one warning in the job's log unless it has a default or is a pointer. It is an error if no field
+// matches, or if a value does not fit its field. Null is the zero value. A pointer to a struct
+// follows the rules of the struct. Each schema is fetched when its first record is read.
 //
-// Writing uses a schema inferred from T, in which time.Time is of milliseconds
-// unless its tag says avro:",timestamp-micros", or that of option Schema. The
-// first value that is written registers it. A type is refused if the inferred schema
-// would lose a field, as it does where a struct embeds time.Time. A field that is
-// shadowed by a field of the enclosing struct is left out, and is no reason to refuse.
+// Writing uses the schema of the option Schema, or else a schema inferred from T, in which
+// time.Time has millisecond precision unless its tag is avro:",timestamp-micros". The schema is
+// registered when the first value is written. A type is refused if the inferred schema would lose a
+// field, as it does where a struct embeds time.Time. A field that is shadowed by a field of the
+// enclosing struct is omitted without an error.
 //
-// A record is undecodable if its bytes or its id are wrong, or if its schema is not Avro
-// or does not fit T. A failure of the registry is an error of codec.ErrUnavailable. It is
-// also connector.ErrFatal if the registry refuses the login or the schema that is written,
-// returns an invalid schema, or lacks one that another refers to.
+// A record is undecodable if its bytes or its id are wrong, or if its schema is not Avro or is
+// incompatible with T. A failure of the registry returns an error that wraps codec.ErrUnavailable.
+// The error is also connector.ErrFatal if the registry refuses the login or the schema that is
+// written, returns an invalid schema, or lacks a referenced schema.
 func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
-		return nil, errors.New("avro of a schema registry: no registry")
+		return nil, errors.New("avro codec for a schema registry: the registry is nil; create it with registry.New")
 	}
 	c := &avroCodec[T]{registry: r}
 	for _, o := range opts {
@@ -84,7 +82,7 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	}
 	if c.encoder = c.writer; c.config.schema != "" {
 		if c.encoder, err = avroread.ConvertingEpochs(c.writer, reflect.TypeFor[T]()); err != nil {
-			return nil, fmt.Errorf("schema to write %s by: %w", reflect.TypeFor[T](), err)
+			return nil, fmt.Errorf("writer schema for %s: %w", reflect.TypeFor[T](), err)
 		}
 	}
 	c.readers.Store(&map[uint32]reader{})
@@ -97,7 +95,7 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 	if c.schema != "" {
 		schema, err := avro.Parse(c.schema, avro.WithLaxNames(nil))
 		if err != nil {
-			return nil, fmt.Errorf("schema to write %s by: %w", t, err)
+			return nil, fmt.Errorf("writer schema for %s: %w", t, err)
 		}
 		return schema, nil
 	}
@@ -108,14 +106,14 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 		t = t.Elem()
 	}
 	if t.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("no Avro schema for %s, which is no struct: give one by registry.Schema", t)
+		return nil, fmt.Errorf("no Avro schema for %s, which is not a struct: set the schema with registry.Schema", t)
 	}
 	schema, err := inferSchema[T](recordName(t.Name()))
 	if err != nil {
-		return nil, fmt.Errorf("no Avro schema for %s: %w; give one by registry.Schema", t, err)
+		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
 	}
 	if loss := marshaler.VisibleAvroLoss(t); loss != "" {
-		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or give the schema by registry.Schema", t, loss)
+		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or set the schema with registry.Schema", t, loss)
 	}
 	return schema, nil
 }
@@ -139,7 +137,7 @@ func inferSchema[T any](name string) (*avro.Schema, error) {
 	return avro.Parse(schema.String()) // The custom types would match every long and double.
 }
 
-// recordName is the name of a type as Avro allows it.
+// recordName converts the name of a type to a valid Avro name.
 func recordName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
@@ -156,24 +154,24 @@ func recordName(name string) string {
 type avroCodec[T any] struct {
 	registry *Registry
 	config   config
-	writer   *avro.Schema // what is registered
+	writer   *avro.Schema // the schema that is registered
 	encoder  *avro.Schema // writer, with the conversion of epoch times
 
-	prefix atomic.Pointer[[]byte] // of what is written, nil before the schema has an id
+	prefix atomic.Pointer[[]byte] // the header of written records; nil until the schema has an id
 
-	mu      sync.Mutex // held to change what follows, and to get the id
+	mu      sync.Mutex // held to change the fields below, and to get the id
 	readers atomic.Pointer[map[uint32]reader]
 
 	warned sync.Map // the warnings that were logged
 }
 
-// reader decodes what was written by one schema, or says why it cannot.
+// reader decodes the records of one writer schema, or holds the reason why it cannot.
 type reader struct {
 	decoder *avroread.Decoder
 	err     error
 }
 
-// Format identifies the encoding. What the schema is, the registry knows.
+// Format identifies the encoding. It has no schema, because the registry stores the schemas.
 func (c *avroCodec[T]) Format() codec.Format { return codec.Format{ID: "registry-avro", Version: 1} }
 
 // headerSize is the size of the magic byte and the id.
@@ -183,7 +181,7 @@ func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{},
 
 func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
 	if len(src) < headerSize || src[0] != 0 {
-		return v, undecodable(0, fmt.Errorf("no record of a schema registry: it begins with %x, not with 0 and the four bytes of an id", src[:min(len(src), headerSize)]))
+		return v, undecodable(0, fmt.Errorf("not in the schema registry wire format: the record begins with %x, not with 0 and a four-byte schema id", src[:min(len(src), headerSize)]))
 	}
 	decoder, err := c.reader(by, binary.BigEndian.Uint32(src[1:]))
 	if err != nil {
@@ -207,7 +205,7 @@ func undecodable(offset int, err error) error {
 	return &codec.DecodeError{Format: "avro", Offset: offset, Err: err}
 }
 
-// reader returns the decoder that decodes what was written by the one of an id.
+// reader returns the decoder for records that were written with the schema of an id.
 func (c *avroCodec[T]) reader(by caller, id uint32) (*avroread.Decoder, error) {
 	if r, ok := (*c.readers.Load())[id]; ok {
 		return r.decoder, r.err
@@ -259,7 +257,7 @@ func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 // register gets the id of the schema that is written.
 func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
 	if c.config.subject == "" {
-		return nil, connector.Fatal(errors.New("encode avro: which schema? name its subject by registry.Subject"))
+		return nil, connector.Fatal(errors.New("encode avro: the codec has no subject; set it with registry.Subject"))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // the subpackages of this package; programs use Avro, JSON or protoschema.New.
 func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
-		return nil, fmt.Errorf("%s of a schema registry: no registry", encoding.Name)
+		return nil, fmt.Errorf("%s codec for a schema registry: the registry is nil; create it with registry.New", encoding.Name)
 	}
 	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[uint32]unknownID{}}
 	for _, o := range opts {
@@ -42,13 +42,13 @@ type framing[T any] struct {
 	prefix   atomic.Pointer[[]byte] // nil before the writer's schema has an id
 	decoders sync.Map               // from id to payloadDecoder[T]
 
-	// turn is a lock whose wait can be canceled. It is held during requests, so that each
-	// is sent once, and guards unknown.
+	// turn is a lock whose wait can be canceled. It guards unknown, and is held during requests so
+	// that each request is sent once.
 	turn    chan struct{}
 	unknown map[uint32]unknownID
 }
 
-// lock takes the turn. The caller returns it with unlock unless there is an error.
+// lock acquires f.turn. Unless it returns an error, the caller must call unlock.
 func (f *framing[T]) lock(by caller) error {
 	select {
 	case f.turn <- struct{}{}:
@@ -78,7 +78,7 @@ func (c framedCodec[T]) Decode(src []byte) (T, error) {
 	var zero T
 	if len(src) < headerSize || src[0] != 0 {
 		return zero, &codec.DecodeError{Format: c.encoding.Name, Err: fmt.Errorf(
-			"no record of a schema registry: it begins with %x, not with 0 and the four bytes of an id", src[:min(len(src), headerSize)])}
+			"not in the schema registry wire format: the record begins with %x, not with 0 and a four-byte schema id", src[:min(len(src), headerSize)])}
 	}
 	decode, err := c.decoder(c.by, binary.BigEndian.Uint32(src[1:]))
 	if errors.Is(err, codec.ErrUnavailable) {
@@ -100,7 +100,7 @@ func (c framedCodec[T]) Decode(src []byte) (T, error) {
 
 func (c framedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
 	if c.config.subject == "" {
-		return dst, connector.Fatal(fmt.Errorf("encode %s: the codec has no subject; name one with registry.Subject", c.encoding.Name))
+		return dst, connector.Fatal(fmt.Errorf("encode %s: the codec has no subject; set it with registry.Subject", c.encoding.Name))
 	}
 	prefix, err := c.header(c.by)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/health"
 )
 
-// payloadDecoder decodes what was written with one schema, or says why it cannot.
+// payloadDecoder decodes the payloads of one schema, or holds the reason why it cannot.
 type payloadDecoder[T any] struct {
 	decode func([]byte) (T, error)
 	err    error
@@ -26,8 +26,8 @@ type unknownID struct {
 	until time.Time
 }
 
-// decoder returns the decoder for a schema id. Its error is that of the record, unless
-// it wraps codec.ErrUnavailable.
+// decoder returns the decoder for a schema id. An error means that the record is undecodable,
+// unless it wraps codec.ErrUnavailable.
 func (f *framing[T]) decoder(by caller, id uint32) (func([]byte) (T, error), error) {
 	cached, ok := f.decoders.Load(id)
 	if !ok {
@@ -119,8 +119,8 @@ func (r *Registry) importedSchemas(ctx context.Context, s sr.Schema) ([]string, 
 	return texts, nil
 }
 
-// failedWithoutRecord is failed for a request that no record has determined: it is fatal
-// if the registry lacks what was asked for.
+// failedWithoutRecord is like failed, for a request that does not depend on a record's content. The
+// error is fatal if the registry lacks the requested schema.
 func (r *Registry) failedWithoutRecord(what string, err error, remedy string) error {
 	failure := r.failed(what, err)
 	if errors.Is(failure, codec.ErrUnavailable) {

@@ -12,19 +12,17 @@ import (
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
 )
 
-// JSON returns a codec of values that are written as codec.JSON writes them, each behind
-// the id of a JSON Schema in the registry. Values are not validated against the schema.
+// JSON returns a codec that encodes each value as codec.JSON does, preceded by the id of a JSON
+// Schema in the registry. Values are not validated against the schema.
 //
-// Reading fetches each schema once. Each struct in T, at any depth, is compared with the
-// properties that the schema lists for it. A record is undecodable if no property matches
-// a field of the struct, or if a field would stay zero only because its name differs from
-// a property in underscores, hyphens or spaces. A record with an Avro or Protobuf schema
-// is undecodable too.
+// Reading fetches each schema once. Each struct in T, at any depth, is compared with the properties
+// that the schema lists for it. A record is undecodable if no property matches a field of the
+// struct, or if a field would stay zero only because its name differs from a property in
+// underscores, hyphens or spaces. A record with an Avro or Protobuf schema is undecodable too.
 //
-// Writing needs Subject. It uses the schema of option Schema, or a draft-07 schema
-// inferred from T, in which a struct has no "required" list and has
-// "additionalProperties": false, so that adding a field is backward compatible.
-// Failures of the registry are reported as by Avro.
+// Writing needs Subject. It uses the schema of option Schema, or a draft-07 schema inferred from T,
+// in which a struct has no "required" list and has "additionalProperties": false, so that adding a
+// field is backward compatible. Failures of the registry are reported as by Avro.
 func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	plain, t := codec.JSON[T](), reflect.TypeFor[T]()
 	return Framed(r, payload.Encoding[T]{

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// jsonSchema is a JSON Schema. An empty one allows every value.
+// jsonSchema is a JSON Schema. An empty schema allows every value.
 type jsonSchema = map[string]any
 
 // inferJSONSchema returns a schema that everything encoding/json writes for a t satisfies.
@@ -61,7 +61,7 @@ func jsonSchemaOf(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
 	if name := jsonScalarType(t.Kind()); name != "" {
 		return jsonSchema{"type": name}, nil
 	}
-	return nil, fmt.Errorf("JSON has no form for %s", t)
+	return nil, fmt.Errorf("%s has no JSON encoding", t)
 }
 
 // hasJSONMarshaler reports whether a method makes the JSON type of t unknown. Whether a

@@ -1,9 +1,9 @@
-// Package registry reads and writes Kafka records whose schema is kept by a
-// schema registry: in the wire format of Confluent, which Karapace, Redpanda,
-// Apicurio and others speak, too.
+// Package registry reads and writes Kafka records whose schemas are stored in a schema registry. It
+// uses Confluent's wire format, which Karapace, Redpanda, Apicurio and others support too.
 //
-// A record begins with a byte 0 and the four bytes of its schema's id; what
-// follows is encoded by that schema.
+// A record begins with a zero byte and the four-byte id of its schema. The rest of the record is
+// encoded with that schema. Create a client with [New], and a codec with [Avro], [JSON] or
+// protoschema.New.
 package registry
 
 import (
@@ -27,11 +27,10 @@ import (
 )
 
 const (
-	// requestTimeout bounds what the registry is asked for one schema.
+	// requestTimeout bounds all requests for one schema together.
 	requestTimeout = 10 * time.Second
-	// unknownFor is how long an id that the registry does not know is not asked
-	// for again: its copies may lag behind one another, but records that are
-	// skipped must not cost a request each.
+	// unknownFor is how long an unknown schema id is cached. The entry expires because replicas of
+	// the registry may lag. It exists so that skipped records do not cost a request each.
 	unknownFor = 5 * time.Second
 	// maxUnknown is how many such ids are remembered.
 	maxUnknown = 10_000
@@ -47,9 +46,9 @@ type Registry struct {
 	fetches map[uint32]*fetch
 }
 
-// New makes a client. It does not connect. Options say where the registry is
-// (sr.URLs, default http://localhost:8081), how to log in (sr.BasicAuth,
-// sr.BearerToken) and whom to trust (sr.DialTLSConfig).
+// New returns a client. It does not connect. The options set the address (sr.URLs, by default
+// http://localhost:8081), the credentials (sr.BasicAuth, sr.BearerToken) and the TLS configuration
+// (sr.DialTLSConfig).
 func New(opts ...sr.ClientOpt) (*Registry, error) {
 	client, err := sr.NewClient(opts...)
 	if err != nil {
@@ -64,18 +63,18 @@ func New(opts ...sr.ClientOpt) (*Registry, error) {
 	return &Registry{client: client, now: time.Now, fetches: map[uint32]*fetch{}}, nil
 }
 
-// fetch is a schema that was asked for, or is being.
+// fetch is a request for a schema, either in progress or completed.
 type fetch struct {
 	done   chan struct{}
 	schema *avroread.Schema
 	err    error
-	until  time.Time // of an error: when to ask again
+	until  time.Time // when a cached error expires
 	// abandoned is true if the fetch failed because its caller was canceled.
 	abandoned bool
 }
 
-// schema returns the Avro schema of an id. Its error is that of the record, but
-// for those that wrap codec.ErrUnavailable.
+// schema returns the Avro schema of an id. An error means that the record is undecodable, unless it
+// wraps codec.ErrUnavailable.
 func (r *Registry) schema(by caller, id uint32) (*avroread.Schema, error) {
 	r.mu.Lock()
 	f := r.fetches[id]
@@ -102,7 +101,7 @@ func (r *Registry) schema(by caller, id uint32) (*avroread.Schema, error) {
 	return f.schema, f.err
 }
 
-// failed says whether it is over, without a schema.
+// failed reports whether the fetch has ended without a schema.
 func (f *fetch) failed() bool {
 	select {
 	case <-f.done:
@@ -114,7 +113,7 @@ func (f *fetch) failed() bool {
 
 func (r *Registry) run(by caller, f *fetch, id uint32) {
 	defer close(f.done)
-	f.err = errors.New("it was not fetched") // should the parser panic
+	f.err = errors.New("the schema was not fetched") // This error remains if the parser panics.
 	f.err = r.call(by, "fetching a schema from the schema registry", func(ctx context.Context) (err error) {
 		f.schema, err = r.get(ctx, id)
 		return err
@@ -175,9 +174,8 @@ func (r *Registry) avroTexts(ctx context.Context, id uint32, s sr.Schema, seen m
 	return append(texts, s.Schema), nil
 }
 
-// failed sorts out the failure of a request: an answer about the schema asked
-// for is the record's, one that somebody has to act on is fatal, and anything
-// else may be over by the next time.
+// failed classifies the error of a request. An error about the requested schema makes the record
+// undecodable. An error that an operator must fix is fatal. Any other error is transient.
 func (r *Registry) failed(what string, err error) error {
 	where := fmt.Sprintf("schema registry at %s: %s", r.urls(), what)
 	err = redact.Error(err) // The client quotes the URL of the request.
@@ -185,26 +183,26 @@ func (r *Registry) failed(what string, err error) error {
 	switch {
 	case !ok:
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-			return r.refused(where, err, "give sr.DialTLSConfig the authority that signed its certificate, and sr.URLs a name that it has")
+			return r.refused(where, err, "pass the authority that signed the registry's certificate to sr.DialTLSConfig, and use a host name of that certificate in sr.URLs")
 		}
-		return unavailable{fmt.Errorf("%s: %w; it will be asked again", where, err)}
+		return unavailable{fmt.Errorf("%s: %w; the request will be retried", where, err)}
 	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
-		return r.refused(where, describe(answer), "check sr.BasicAuth or sr.BearerToken, and what the user may do")
+		return r.refused(where, describe(answer), "check sr.BasicAuth or sr.BearerToken, and the user's permissions")
 	case sr.IsNotFoundError(answer.ErrorCode):
 		return fmt.Errorf("%s: %w", where, describe(answer))
 	case answer.StatusCode == http.StatusConflict:
 		return r.refused(where, describe(answer), "the subject has another schema: change the type so that it is compatible, or the subject's compatibility level")
 	case answer.StatusCode == http.StatusRequestTimeout || answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode >= 500:
-		return unavailable{fmt.Errorf("%s: %w; it will be asked again", where, describe(answer))}
+		return unavailable{fmt.Errorf("%s: %w; the request will be retried", where, describe(answer))}
 	}
-	return r.refused(where, describe(answer), "check sr.URLs, and the schema if it is about that")
+	return r.refused(where, describe(answer), "check sr.URLs, and the schema if the error concerns it")
 }
 
 func (r *Registry) refused(where string, err error, remedy string) error {
 	return connector.Fatal(unavailable{fmt.Errorf("%s: %w; %s", where, err, remedy)})
 }
 
-// describe adds the status to an answer, whose own text may be anything.
+// describe adds the HTTP status to an error response, whose own text is arbitrary.
 func describe(answer *sr.ResponseError) error {
 	return fmt.Errorf("%d %s: %w", answer.StatusCode, http.StatusText(answer.StatusCode), answer)
 }
@@ -218,7 +216,7 @@ func (r *Registry) urls() string {
 	return strings.Join(shown, ",")
 }
 
-// unavailable is an error that no record is to blame for.
+// unavailable is a failure of the registry, not of a record.
 type unavailable struct{ error }
 
 func (e unavailable) Unwrap() error      { return e.error }

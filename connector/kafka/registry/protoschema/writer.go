@@ -22,7 +22,8 @@ import (
 type writerSchema struct {
 	root   *message
 	reader protoreflect.MessageDescriptor
-	// mismatch says why the schema's message of the reader's name cannot be read, or is nil.
+	// mismatch is the reason why the schema's message with the reader's name cannot be read, or
+	// nil.
 	mismatch error
 	shape    protoshape.Shape
 
