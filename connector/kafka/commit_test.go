@@ -235,9 +235,9 @@ func TestInspectTellsWhatIsLost(t *testing.T) {
 		says  string
 	}{
 		{"CompleteCommit", txn.Epoch + 1, 0, nil, ""},
-		{"CompleteAbort", txn.Epoch + 1, 0, connector.ErrTransactionLost, "before its timeout: by hand"},
+		{"CompleteAbort", txn.Epoch + 1, 0, connector.ErrTransactionLost, "before its timeout: manually"},
 		{"Empty", txn.Epoch + 1, 0, nil, ""}, // the answer to a commit may tell
-		{"Empty", 0, kerr.TransactionalIDNotFound.Code, connector.ErrTransactionUnknown, "this is another cluster"},
+		{"Empty", 0, kerr.TransactionalIDNotFound.Code, connector.ErrTransactionUnknown, "written to a different cluster"},
 	} {
 		fault(c.fake, kmsg.DescribeTransactions, 1, describeTransactions(test.state, txn.ProducerID, test.epoch, test.code))
 		err := inspector.Inspect(j.deadline(), j.pending)
@@ -280,7 +280,7 @@ func TestAbortOfOrphansIsRepeatedAndBounded(t *testing.T) {
 	j.crash()
 	j.opts = append(j.opts, StartTimeout(shortTimeout))
 	fault(c.fake, kmsg.EndTxn, -1, endTxn(kerr.ConcurrentTransactions))
-	wantError(t, j.tryStart(1, nil), "did not come to an end", "after "+shortTimeout.String(), "CONCURRENT_TRANSACTIONS")
+	wantError(t, j.tryStart(1, nil), "did not complete", "after "+shortTimeout.String(), "CONCURRENT_TRANSACTIONS")
 }
 
 // Case 46.

@@ -50,7 +50,7 @@ func TestRecreatedTopicIsFatal(t *testing.T) {
 	}
 	c.create(topic, 1)
 	err := c.failed(src, snap)
-	wantError(t, err, "deleted and created anew")
+	wantError(t, err, "deleted and recreated")
 	wantFatal(t, err, true)
 }
 

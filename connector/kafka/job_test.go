@@ -263,8 +263,8 @@ func (j *job) wantExact(counts []int) {
 	}
 }
 
-// settle waits until no transaction is open: real brokers answer before they
-// have written the markers.
+// awaitMarkers waits until no transaction is open: real brokers respond before they have written
+// the transaction markers.
 func (j *job) settle() {
 	j.Helper()
 	ctx := within(j.T, 10*time.Second)

@@ -193,8 +193,8 @@ func answering(t *testing.T, text string) (address string) {
 func TestWrongPort(t *testing.T) {
 	parallel(t)
 	for answer, want := range map[string]string{
-		"\x15\x03\x03\x00\x02\x02\x50": "the listener wants TLS", // the alert of Kafka's brokers
-		"HTTP/1.1 400 Bad Request\r\n": "what answers is a web server",
+		"\x15\x03\x03\x00\x02\x02\x50": "the listener requires TLS", // the alert of Kafka's brokers
+		"HTTP/1.1 400 Bad Request\r\n": "the address belongs to a web server",
 	} {
 		address := answering(t, answer)
 		wantRefused(t, secured([]string{address}), want, address)

@@ -147,7 +147,7 @@ func TestSecureBrokerRefuses(t *testing.T) {
 			"mechanism":     {s.login, []kgo.Opt{s.trusting(), kgo.SASL(oauth.Auth{Token: "token"}.AsMechanism())}, []string{"UNSUPPORTED_SASL_MECHANISM", "sasl.enabled.mechanisms"}},
 			"SASL where there is none": {s.certificate, []kgo.Opt{s.trusting(s.own), right},
 				[]string{"expects no SASL"}},
-			"no TLS":                    {s.login, nil, []string{"the listener wants TLS"}},
+			"no TLS":                    {s.login, nil, []string{"the listener requires TLS"}},
 			"authority":                 {s.login, []kgo.Opt{right, kgo.DialTLSConfig(stranger.client())}, []string{"signed by unknown authority", "RootCAs"}},
 			"name":                      {"localhost:" + port, []kgo.Opt{right, s.trusting()}, []string{"localhost", "advertised.listeners", "ServerName"}},
 			"no certificate":            {s.certificate, []kgo.Opt{s.trusting()}, []string{"Certificates of the tls.Config"}},

@@ -41,7 +41,7 @@ func TestTopicDeletedOrRecreated(t *testing.T) {
 		connect(t, c) // a client that does not know the old one
 		c.put(topic, 0, "x", "y", "z")
 		r = c.start(src, 1, snap)
-		if err := r.Run(c.deadline()); err == nil || !strings.Contains(err.Error(), "anew") {
+		if err := r.Run(c.deadline()); err == nil || !strings.Contains(err.Error(), "recreated") {
 			t.Errorf("restoring with a recreated topic gave %v", err)
 		}
 	})

@@ -183,7 +183,7 @@ func TestUnusableDeadLetterTopic(t *testing.T) {
 	c := newCluster(t)
 	topic := c.topic(1)
 	for dead, want := range map[string]string{
-		"": "another topic", topic: "another topic", "nowhere": "no topic nowhere", c.strictTopic(): "use cleanup.policy=delete",
+		"": "differs from the sink's topic", topic: "differs from the sink's topic", "nowhere": "no topic nowhere", c.strictTopic(): "use cleanup.policy=delete",
 	} {
 		_, err := Sink(topic, text{}, DeadLetterTopic(dead), StartTimeout(shortTimeout), c.brokers()).NewWriter(&connectortest.Context{Ctx: t.Context()})
 		wantError(t, err, want)

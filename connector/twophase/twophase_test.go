@@ -322,9 +322,9 @@ func FuzzCommittable(f *testing.F) {
 	})
 }
 
-// TestCommitGoesOnBehindWhatIsSettled: a start takes every committable that is
-// not named in the error for committed, so those behind a lost one have to be;
-// behind a failure that may pass nothing is, so that the order stays.
+// Recovery treats every committable that the error does not name as committed, so the committables
+// after a lost transaction must be committed. After a transient failure nothing more is committed,
+// which preserves the order.
 func TestCommitGoesOnBehindWhatIsSettled(t *testing.T) {
 	for _, test := range []struct {
 		fails error

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 )
 
-// account is what the tests of one run have done.
+// account records what the tests of one run have covered.
 type account struct {
 	kills, halts, zombies, leaders, records atomic.Int64
 
@@ -20,14 +20,14 @@ type account struct {
 
 var all = account{points: map[string]int{}}
 
-// at notes a kill at a kill point.
+// at records a kill at a kill point.
 func (a *account) at(label string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.points[label]++
 }
 
-// missing are the labels at which nothing was killed.
+// missing returns the labels at which no process was killed.
 func (a *account) missing(labels []string) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -22,11 +22,11 @@ var servers = flag.String("servers", "", "Kafka to use, HOST:PORT[,HOST:PORT], i
 // topics are the names of the topics of one campaign.
 type topics struct{ in, numbered, totals string }
 
-// campaigns counts them, for names of topics.
+// campaigns counts the campaigns, to make topic names unique.
 var campaigns atomic.Int64
 
-// startBroker starts a Kafka broker inside this process, on a port that the
-// job can reach, unless there is one to use, and creates topics.
+// startBroker creates the topics. Unless a real cluster is given, it first starts an in-process
+// broker on a port that the job can reach.
 func startBroker(t *testing.T) (address string, names topics) {
 	t.Helper()
 	_, address, names = startCluster(t)
@@ -69,8 +69,8 @@ func connect(t *testing.T, address string, opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// feeder writes the input while the job is killed: at a rate, so that a
-// process always has something to read, and by request the rest.
+// feeder writes the input while the job is being killed. It writes at a fixed rate, so that a
+// process always has something to read, and writes the remainder on request.
 type feeder struct {
 	client   *kgo.Client
 	readings []reading
@@ -134,7 +134,7 @@ func (f *feeder) write(ctx context.Context, n int) error {
 	return f.client.ProduceSync(ctx, records...).FirstErr()
 }
 
-// rest writes what is left, once.
+// rest writes the remaining input, once.
 func (f *feeder) rest(t *testing.T) {
 	t.Helper()
 	f.stop()
@@ -151,8 +151,8 @@ func (f *feeder) rest(t *testing.T) {
 	}
 }
 
-// committed reads all committed records of a topic. No transaction may be open
-// any more: it would hide what lies behind it.
+// committed reads all committed records of a topic. No transaction may be open, because it would
+// hide the records after it.
 func committed[T any](t *testing.T, address, topic string) []T {
 	t.Helper()
 	cl := connect(t, address, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
@@ -181,8 +181,8 @@ func committed[T any](t *testing.T, address, topic string) []T {
 	return out
 }
 
-// settled waits until what was committed is visible: a broker answers before
-// it has written the markers. What then still hides records is open.
+// awaitMarkers waits until committed records are visible: a broker responds before it has written
+// the transaction markers. A transaction that still hides records afterwards is open.
 func settled(t *testing.T, adm *kadm.Client, topic string) (ends kadm.ListedOffsets, withRecords int) {
 	t.Helper()
 	deadline := time.Now().Add(20 * time.Second)

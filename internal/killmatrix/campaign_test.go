@@ -12,9 +12,8 @@ import (
 	"time"
 )
 
-// longest is how long a process may live before it is killed at a random
-// moment. Starting and restoring take part of it, a checkpoint is due every
-// tenth of a second.
+// longest is the maximum time that a process runs before a random kill. Startup and restore take
+// part of it, and a checkpoint is due every 100 ms.
 const longest = 1500 * time.Millisecond
 
 // campaign is one job with its topics, killed many times.
@@ -54,10 +53,10 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 
 func (c *campaign) checkpoints() string { return filepath.Join(c.dir, "checkpoints") }
 
-// local is where state lies on local disk, if it does.
+// local returns the location of the state on local disk, if the job uses the disk.
 func (c *campaign) local() string { return filepath.Join(c.dir, "state") }
 
-// start starts the job; point is where it dies or stops.
+// start starts the job. point is the kill point at which it dies or pauses.
 func (c *campaign) start(point string) *process {
 	c.Helper()
 	parallelism := c.parallelism
@@ -92,11 +91,11 @@ func (c *campaign) want(p *process, e event, codes ...int) {
 	c.Fatalf("process %d ended with code %d, status %v, want one of %v\n%s", p.pid, e.code(), e.status, codes, p.tail())
 }
 
-// life is how long a process lives that is killed at a random moment.
+// life returns how long a process runs before a random kill.
 func (c *campaign) life() time.Duration { return time.Duration(c.random.Int64N(int64(longest))) }
 
-// killAtRandom kills a process at a random moment. In some its attempt fails
-// before, and is followed by another.
+// killAtRandom kills a process at a random moment. In some processes, an attempt fails and restarts
+// before that.
 func (c *campaign) killAtRandom() {
 	c.Helper()
 	p := c.start("")
@@ -111,13 +110,13 @@ func (c *campaign) killAtRandom() {
 	all.kills.Add(1)
 }
 
-// tries is how many checkpoints a process completes before it is killed
-// although it has not come to its kill point.
+// tries is how many checkpoints a process may complete without reaching its kill point before it is
+// killed anyway.
 const tries = 15
 
-// killAt has a process die at a point; nudge is the signal that leads it
-// there, sent after its first checkpoint, 0 for none. It returns false if the
-// process has not come there: it was killed elsewhere, or stopped.
+// killAt makes a process die at a kill point. nudge is a signal that leads the process there and is
+// sent after the first checkpoint, or 0. killAt returns false if the process did not reach the
+// point, because it was killed elsewhere or has stopped.
 func (c *campaign) killAt(point string, nudge syscall.Signal) (reached bool) {
 	c.Helper()
 	p := c.start(point)
@@ -145,7 +144,7 @@ func (c *campaign) killAt(point string, nudge syscall.Signal) (reached bool) {
 	}
 }
 
-// halt has a process end by itself, by a signal after n checkpoints.
+// halt makes a process exit on its own, by sending a signal after n checkpoints.
 func (c *campaign) halt(n int, signal syscall.Signal, code int) {
 	c.Helper()
 	p := c.start("")
@@ -160,8 +159,8 @@ func (c *campaign) halt(n int, signal syscall.Signal, code int) {
 	}
 }
 
-// finish writes the rest of the input, kills the job up to n times while it
-// reads it, and lets it come to its end.
+// finish writes the rest of the input, kills the job up to n times while it reads, and lets it run
+// to completion.
 func (c *campaign) finish(n int) {
 	c.Helper()
 	c.feeder.rest(c.T)
@@ -189,7 +188,7 @@ func (c *campaign) faults() []fault {
 		checkTotals(c.readings, committed[total](c.T, c.address, c.names.totals))...)
 }
 
-// conclude brings the job to its end and holds its output to be exact.
+// conclude runs the job to completion and checks that its output is exact.
 func (c *campaign) conclude() {
 	c.Helper()
 	c.finish(2)

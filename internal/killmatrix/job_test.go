@@ -36,8 +36,8 @@ func (r reading) time() time.Time { return time.UnixMilli(r.At) }
 func (r reading) key() int64      { return r.Key }
 func (r reading) value() int64    { return r.Value }
 
-// numbered is a reading with its number among those of its key, from 1: each
-// number must come once, whatever order the partitions are read in.
+// numbered is a reading with its sequence number within its key, from 1. Each number must occur
+// once, regardless of the order in which partitions are read.
 type numbered struct {
 	Reading reading `json:"reading"`
 	Number  int64   `json:"n"`
@@ -120,7 +120,7 @@ func (j *job) build(s *stream.Job) {
 	stream.To(totals, "totals", kafka.Sink(j.totals, codec.JSON[total](), servers, j.delivery(j.totals)))
 }
 
-// ends are the offsets that a whole input ends at, while it is still written.
+// ends returns the end offsets of the complete input, even while it is still being written.
 func (j *job) ends() map[string]map[int32]int64 {
 	ends := map[int32]int64{}
 	for p := range int64(partitions) {

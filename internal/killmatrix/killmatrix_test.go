@@ -40,7 +40,7 @@ func needKillPoints(t *testing.T) {
 	}
 }
 
-// keep saves what a failed campaign has left.
+// keep saves the files of a failed campaign.
 func (c *campaign) keep() {
 	c.Helper()
 	if *logs == "" {
@@ -86,8 +86,8 @@ func TestKillsAtEveryPoint(t *testing.T) {
 	})
 }
 
-// A stop publishes all that was read before it returns, and the same command
-// goes on behind it.
+// A stop commits the output of all records read before it returns, and the same command resumes
+// after them.
 func TestStopsAndResumes(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 20_000)
@@ -108,10 +108,9 @@ func TestStopsAndResumes(t *testing.T) {
 	})
 }
 
-// A paused process that goes on after another has taken its place changes
-// nothing, and one of the two ends fenced. It must have been paused at every
-// label; whether also at the last count of it, on the way to a stop, depends on
-// what there is to commit.
+// A paused process that resumes after another process has replaced it changes nothing, and one of
+// the two ends fenced. The test must pause a process at every label. Whether it also reaches a
+// label's last count, during a stop, depends on what there is to commit.
 func TestPausedProcessesAreOvertaken(t *testing.T) {
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {
@@ -136,8 +135,8 @@ func TestPausedProcessesAreOvertaken(t *testing.T) {
 	})
 }
 
-// overtake pauses a process, starts another one, and lets the first go on. It
-// reports whether the process came to the point.
+// pauseAndReplace pauses a process, starts another process, and resumes the first. It reports
+// whether the first process reached the point.
 func (c *campaign) overtake(b blow) bool {
 	c.Helper()
 	var zombie *process
@@ -159,8 +158,8 @@ func (c *campaign) overtake(b blow) bool {
 	return true
 }
 
-// pause starts a process and returns it when it is paused, nil if it does not
-// come to that.
+// pause starts a process and returns it once it is paused. It returns nil if the process does not
+// reach the point.
 func (c *campaign) pause(b blow) *process {
 	c.Helper()
 	point := ""
@@ -191,9 +190,9 @@ func (c *campaign) pause(b blow) *process {
 	}
 }
 
-// oneEnds waits until one of two processes has ended, fenced, and kills the
-// other once it has completed checkpoints alone. A paused one that had as good
-// as stopped may end so.
+// oneEnds waits until one of two processes has ended fenced, and kills the other once that has
+// completed checkpoints alone. A paused process that had almost finished a stop may end as stopped
+// instead.
 func (c *campaign) oneEnds(paused, heir *process, b blow) {
 	c.Helper()
 	deadline := time.After(patience)
@@ -225,8 +224,8 @@ func (c *campaign) oneEnds(paused, heir *process, b blow) {
 	}
 }
 
-// The comparison must find what a sink that promises less does. The job dies
-// when all of an interval is written and its checkpoint is not yet complete.
+// The comparison must detect the duplicates of an at-least-once sink. The job dies when all records
+// of an interval are written and the checkpoint is not yet complete.
 func TestAtLeastOnceIsNotEnough(t *testing.T) {
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {

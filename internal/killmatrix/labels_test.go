@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// The places where jobs are killed and paused must be in the code, and the
-// page that tells of them must count them right.
+// The labels at which jobs are killed and paused must exist in the code, and the documentation must
+// state their number correctly.
 func TestPlacesAreLabels(t *testing.T) {
 	labels := killpoint.Labels()
 	seen := map[blow]bool{}

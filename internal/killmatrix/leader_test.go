@@ -55,7 +55,7 @@ func TestLeadersAreKilled(t *testing.T) {
 	})
 }
 
-// drain forgets what a process has said until now.
+// drain discards the events that a process has reported so far.
 func drain(p *process) {
 	for {
 		select {
@@ -70,7 +70,7 @@ func drain(p *process) {
 	}
 }
 
-// kafka does something with one broker.
+// kafka runs a command on one broker.
 func (c *campaign) kafka(command string, broker int32) {
 	c.Helper()
 	out, err := exec.Command("../../scripts/kafka/kafka.sh", command, *cluster, fmt.Sprint(broker)).CombinedOutput()
@@ -93,8 +93,8 @@ func (c *campaign) leader(topic string) int32 {
 	return described[topic].Partitions[0].Leader
 }
 
-// awaitReplicas waits until all replicas of a topic are in sync: another
-// broker must not be killed before.
+// awaitReplicas waits until all replicas of a topic are in sync. No other broker may be killed
+// before that.
 func (c *campaign) awaitReplicas(topic string) {
 	c.Helper()
 	adm := kadm.NewClient(connect(c.T, c.address))

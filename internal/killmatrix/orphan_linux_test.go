@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// withTest has the kernel kill a process when the test's process ends, or
-// rather the thread that started it: Go ends none before. After a timeout no
-// clean-up runs, and a paused victim would stay for ever.
+// withTest makes the kernel kill a child process when the thread that started it ends, which in Go
+// is when the test process ends. After a test timeout no cleanup runs, and a paused child would
+// remain forever.
 func withTest() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
 // A victim ends with the test that started it, however that ends.

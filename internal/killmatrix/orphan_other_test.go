@@ -4,5 +4,5 @@ package killmatrix
 
 import "syscall"
 
-// withTest would have a process end with the test's process, which takes Linux.
+// withTest does nothing: only Linux can kill a child process when the test process ends.
 func withTest() *syscall.SysProcAttr { return nil }

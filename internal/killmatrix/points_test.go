@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// blow is one way to die.
+// killCase is one way to kill the job.
 type blow struct {
 	label string
 	count int
@@ -26,16 +26,16 @@ func (b blow) String() string {
 	return s
 }
 
-// discardPoint lies where a checkpoint under way is given up. For that the
-// process is stopped within one and cancelled before it goes on.
+// discardPoint is reached when a checkpoint in progress is aborted. To get there, the process is
+// paused during a checkpoint and canceled before it resumes.
 const discardPoint = "discard.begin"
 
-// operatorKind is the kind of the ledger's records that only an operator's
-// decision after a loss writes: these jobs lose nothing.
+// operatorKind is the kind of ledger record that is written only when an operator accepts a loss.
+// These jobs lose nothing.
 const operatorKind = "accepted-loss"
 
-// sharedPoint reports whether only jobs come by a label whose checkpoints share
-// files, which are those with state on disk.
+// sharedPoint reports whether a label is reached only by jobs whose checkpoints share files, that
+// is, jobs with state on disk.
 func sharedPoint(label string) bool { return strings.HasPrefix(label, "shared.") }
 
 // needed are the labels at which a process must have been killed.
@@ -45,8 +45,7 @@ func needed() []string {
 	})
 }
 
-// blows are all labels, at several counts where a process comes by more than
-// once.
+// killCases covers all labels, at several counts if a process reaches a label more than once.
 func blows() (all []blow) {
 	add := func(label string, nudge syscall.Signal, counts ...int) {
 		for _, n := range counts {
@@ -89,15 +88,15 @@ func blows() (all []blow) {
 	return all
 }
 
-// strike has the job die of a blow.
+// runKillCase kills the job as a killCase describes.
 func (c *campaign) strike(b blow) (reached bool) {
 	c.Helper()
 	return c.insist(func() bool { return c.killAt(fmt.Sprintf("%s,%d", b.label, b.count), b.nudge) })
 }
 
-// insist starts the job until it comes to a point, six times at most. Some
-// points are only on the way of a start that finds something left behind: then
-// a process before it leaves it.
+// retryUntilReached starts the job until it reaches a point, at most six times. Recovery reaches
+// some points only if it finds something to clean up, so a process before it is killed to leave
+// that behind.
 func (c *campaign) insist(comes func() bool) (reached bool) {
 	c.Helper()
 	for try := range 6 {
@@ -112,7 +111,7 @@ func (c *campaign) insist(comes func() bool) (reached bool) {
 	return false
 }
 
-// strikeDiscard has the job die where it gives up a checkpoint.
+// killAtDiscard kills the job while it aborts a checkpoint.
 func (c *campaign) strikeDiscard() (reached bool) {
 	c.Helper()
 	for range 20 {
@@ -132,8 +131,8 @@ func (c *campaign) strikeDiscard() (reached bool) {
 	return false
 }
 
-// pauses are where a process is paused, and overtaken by another start; at a
-// random moment where there is no label.
+// pauses lists the points at which a process is paused and then fenced by a new attempt. An entry
+// without a label pauses at a random moment.
 func pauses() []blow {
 	all := make([]blow, 4)
 	for label, counts := range map[string][]int{

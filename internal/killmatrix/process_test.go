@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/internal/killpoint"
 )
 
-// patience is how long a process may do nothing before the test gives up.
+// eventTimeout is how long a process may report nothing before the test fails.
 const patience = 3 * time.Minute
 
-// event is something that a process says or that happens to it.
+// event is a line that a process prints, or a change of its state.
 type event struct {
 	kind   string // started, failed, completed; paused, exited, silence
 	status syscall.WaitStatus
@@ -39,7 +39,7 @@ type process struct {
 	killed bool
 }
 
-// launch starts a victim; point is where it dies or stops, "" for nowhere.
+// launch starts a victim. point is the kill point at which it dies or pauses, or "".
 func launch(t *testing.T, log, point string, args ...string) *process {
 	t.Helper()
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -108,7 +108,7 @@ func (p *process) next(t *testing.T) event {
 	return e
 }
 
-// within waits for the next event, or silence.
+// within waits for the next event, up to a timeout.
 func (p *process) within(d time.Duration) event {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -156,8 +156,8 @@ func (p *process) kill(t *testing.T) event {
 	return p.await(t, "exited")
 }
 
-// live lets the process run for a time and kills it then, unless it has ended
-// before. It returns the end; on is told what happens until then.
+// live lets the process run for a time and then kills it, unless it has already ended. It passes
+// the events until then to on, and returns the exit event.
 func (p *process) live(t *testing.T, d time.Duration, on func(event)) event {
 	t.Helper()
 	over := time.After(d)
@@ -175,7 +175,7 @@ func (p *process) live(t *testing.T, d time.Duration, on func(event)) event {
 	}
 }
 
-// end leaves nothing behind.
+// end cleans up the process.
 func (p *process) end() {
 	p.signal(syscall.SIGKILL)
 	for !p.exited && p.within(patience).kind != "silence" {

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
-// wantNothingLeft holds the files that checkpoints share to be exactly those
-// that one of them refers to, and the newest checkpoint to be whole. Of others
-// that an overtaken process has published late there may be _metadata only.
+// wantNothingLeft checks that the shared files are exactly the files that checkpoints refer to, and
+// that the newest checkpoint is complete. Of a checkpoint that a fenced process has published late,
+// only _metadata may exist.
 func (c *campaign) wantNothingLeft() {
 	c.Helper()
 	blobs, referred := file.New(c.checkpoints()), map[string]bool{}

@@ -75,7 +75,7 @@ type soak struct {
 	samples  []sample
 }
 
-// sample is what a job takes at a time.
+// sample is the resource usage of a job at one time.
 type sample struct {
 	at time.Duration
 	// rss in bytes; files are open ones. Of the checkpoint directory without

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// How a victim ends by itself.
+// The exit codes of a victim.
 const (
 	exitFinished = 0
 	exitFailed   = 1
@@ -31,7 +31,7 @@ const (
 	exitCanceled = 12
 )
 
-// What a victim is told by signals.
+// The signals that control a victim.
 const (
 	suspendSignal   = syscall.SIGTERM
 	cancelSignal    = syscall.SIGINT
@@ -53,8 +53,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// victim is the job as a process. It says on its standard output what happens
-// to it, a word a line.
+// victim is the job as a child process. It reports events on its standard output, one per line.
 type victim struct {
 	job
 	dir         string
@@ -134,7 +133,7 @@ func (v *victim) make() (*embedded.Job, error) {
 	return embedded.New(g, o)
 }
 
-// listen does what signals say until ctx ends.
+// listen handles the control signals until ctx ends.
 func (v *victim) listen(ctx context.Context, j *embedded.Job, cancel context.CancelCauseFunc) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, suspendSignal, cancelSignal, failSignal, savepointSignal, stopSignal)

@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// calls finds the labels of all calls in the repository's code: of Reach as
-// they are, of the others as what stands before the kind.
+// calls finds the labels of all calls in the repository's code: the whole label for Reach, and the
+// part before the kind for the other functions.
 func calls(t *testing.T) (plain, kinded map[string]string) {
 	t.Helper()
 	plain, kinded = map[string]string{}, map[string]string{}
@@ -118,7 +118,7 @@ func TestKindOfAFile(t *testing.T) {
 	}
 }
 
-// probe builds a program that comes to four kill points.
+// probe builds a program that reaches four kill points.
 func probe(t *testing.T, tags string) string {
 	t.Helper()
 	if testing.Short() {

@@ -80,7 +80,7 @@ func TestStopsAtTheLabelAndGoesOn(t *testing.T) {
 	}
 }
 
-// A value that cannot be read must not pass for none.
+// An invalid value must not be treated as an empty value.
 func TestMistakesEndTheProcess(t *testing.T) {
 	program := probe(t, "killpoints")
 	for _, value := range []string{"start.begin,x", "start.begin,0", "start.begin,1,stopp", "start.begin,1,stop,2", "start.begin;ledger.append.claim,x",

@@ -154,15 +154,15 @@ func TestWrongBytes(t *testing.T) {
 		src  string
 		want string
 	}{
-		"nothing":    {"", "no record of a schema registry"},
+		"nothing":    {"", "not in the schema registry wire format"},
 		"JSON":       {`{"id":"a"}`, "begins with 7b226964"},
-		"no id":      {"\x00\x00\x00\x00", "begins with 00000000, not with 0 and the four bytes"},
+		"no id":      {"\x00\x00\x00\x00", "begins with 00000000, not with 0 and a four-byte"},
 		"no body":    {"\x00\x00\x00\x00\x07", "decode avro: at byte 5"},
 		"cut":        {"\x00\x00\x00\x00\x07\x04a", "decode avro"},
 		"more":       {"\x00\x00\x00\x00\x07\x02a\x02b", "1 bytes too many"},
 		"no Avro":    {"\x00\x00\x00\x00\x08a", "schema 8 of the registry: it is of type PROTOBUF, not Avro"},
 		"other":      {"\x00\x00\x00\x00\x09\x02", "schema 9 of the registry as registry.order: no field matches a column"},
-		"no record":  {"\x00\x00\x00\x00\x0a\x02", "it is of type long, not a record"},
+		"not in the schema registry wire format":  {"\x00\x00\x00\x00\x0a\x02", "it is of type long, not a record"},
 		"other type": {"\x00\x00\x00\x00\x0b\x02a", "amount"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -394,13 +394,13 @@ func TestLookUp(t *testing.T) {
 func TestUnusableTypes(t *testing.T) {
 	r := newServer(t).client()
 	_, err := Avro[order](nil)
-	wantError(t, err, "no registry")
+	wantError(t, err, "the registry is nil")
 	_, err = Avro[struct{ C chan int }](r)
 	wantError(t, err, "no Avro schema for struct")
 	_, err = Avro[order](r, Schema("{"))
-	wantError(t, err, "schema to write registry.order by")
+	wantError(t, err, "writer schema for registry.order")
 	_, err = Avro[any](r, Subject("s"))
-	wantError(t, err, "give one by registry.Schema")
+	wantError(t, err, "set the schema with registry.Schema")
 	_, err = newAvro[order](t, r).Append(nil, order{})
 	wantError(t, err, "registry.Subject")
 	if !errors.Is(err, connector.ErrFatal) {

@@ -181,7 +181,7 @@ func TestUndecodableRecords(t *testing.T) {
 		"of type AVRO, not PROTOBUF":  record(t, 100, "\x00", order),
 		"name no message":             record(t, id, "\x02\x08", order),
 		"is this the registry":        record(t, 999, "\x00", order),
-		"no record of a schema":       {1, 2},
+		"not in the schema registry wire format":       {1, 2},
 		"invalid wire-format":         append(record(t, id, "\x00", order), 0xff),
 		"indexes after the schema id": record(t, id, "", nil),
 	} {
