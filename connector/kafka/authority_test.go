@@ -57,8 +57,8 @@ func (a *authority) sign(cert *x509.Certificate, key *ecdsa.PrivateKey) *x509.Ce
 	return signed
 }
 
-// certificate is one for brokers at 127.0.0.1 and for clients; change makes it
-// another one.
+// certificate returns a certificate for brokers at 127.0.0.1 and for clients. change may modify it
+// before it is signed.
 func (a *authority) certificate(change func(*x509.Certificate)) tls.Certificate {
 	a.Helper()
 	key := newKey(a.T)
@@ -87,8 +87,8 @@ func (a *authority) broker() *tls.Config {
 
 func (a *authority) client() *tls.Config { return &tls.Config{RootCAs: a.pool()} }
 
-// line is how clients reach the brokers; it can be cut, and what they trust be
-// changed.
+// line is the clients' connection to the brokers. A test can cut it and change the trusted
+// authorities.
 type line struct {
 	own []tls.Certificate // of the client
 
@@ -116,7 +116,7 @@ func (l *line) dialed() int {
 	return len(l.conns)
 }
 
-// distrust breaks all connections, and lets nobody trust the brokers any more.
+// distrust breaks all connections, and makes the clients reject the brokers' certificates.
 func (l *line) distrust() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -16,12 +16,12 @@ type chunk struct {
 	// failures lists, in order, the placeholder records of elements that could not be encoded.
 	failures []encodeFailure
 
-	home    *chunks
-	to      *produced
-	left    atomic.Int64 // records that are neither acknowledged nor failed
-	by      identity     // of the last acknowledged record
-	arrived bool         // true once a record is acknowledged
-	promise func(*kgo.Record, error)
+	pool         *chunkPool
+	tracker      *produceTracker
+	pending      atomic.Int64     // records that are neither acknowledged nor failed
+	lastIdentity producerIdentity // of the last acknowledged record
+	acked        bool             // true once a record is acknowledged
+	promise      func(*kgo.Record, error)
 }
 
 // add appends a zero record. It may invalidate pointers to earlier records.
@@ -37,20 +37,20 @@ func (c *chunk) add() *kgo.Record {
 // done is the produce callback of every record. The client calls the callbacks sequentially, on its
 // own goroutine.
 func (c *chunk) done(r *kgo.Record, err error) {
-	now := identity{r.ProducerID, r.ProducerEpoch}
-	if err != nil || !c.arrived || now != c.by {
-		c.to.done(r, err)
+	now := producerIdentity{r.ProducerID, r.ProducerEpoch}
+	if err != nil || !c.acked || now != c.lastIdentity {
+		c.tracker.done(r, err)
 	}
 	if err == nil {
-		c.by, c.arrived = now, true
+		c.lastIdentity, c.acked = now, true
 	}
-	if c.left.Add(-1) == 0 {
-		c.home.put(c)
+	if c.pending.Add(-1) == 0 {
+		c.pool.put(c)
 	}
 }
 
 // chunkPool recycles chunks. It grows to the largest number that were in flight at once.
-type chunks struct {
+type chunkPool struct {
 	mu   sync.Mutex
 	free []*chunk
 	// sent holds the time at which each chunk in flight was handed to a client.
@@ -58,7 +58,7 @@ type chunks struct {
 }
 
 // markSent notes that a chunk is in flight until it is put back.
-func (h *chunks) markSent(c *chunk) {
+func (h *chunkPool) markSent(c *chunk) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.sent == nil {
@@ -68,7 +68,7 @@ func (h *chunks) markSent(c *chunk) {
 }
 
 // oldest returns when the oldest chunk in flight was sent, or false if there is none.
-func (h *chunks) oldest() (sent time.Time, ok bool) {
+func (h *chunkPool) oldest() (sent time.Time, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, at := range h.sent {
@@ -79,7 +79,7 @@ func (h *chunks) oldest() (sent time.Time, ok bool) {
 	return sent, ok
 }
 
-func (h *chunks) get() *chunk {
+func (h *chunkPool) get() *chunk {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if n := len(h.free); n > 0 {
@@ -87,7 +87,7 @@ func (h *chunks) get() *chunk {
 		h.free = h.free[:n-1]
 		return c
 	}
-	c := &chunk{home: h}
+	c := &chunk{pool: h}
 	c.promise = c.done
 	return c
 }
@@ -95,11 +95,11 @@ func (h *chunks) get() *chunk {
 // maxKept is the capacity, in bytes, of the largest value buffer that is reused.
 const maxKept = 1 << 20
 
-func (h *chunks) put(c *chunk) {
+func (h *chunkPool) put(c *chunk) {
 	clear(c.records)
 	clear(c.failures)
 	c.failures = c.failures[:0]
-	c.records, c.values, c.to, c.arrived = c.records[:0], c.values[:0], nil, false
+	c.records, c.values, c.tracker, c.acked = c.records[:0], c.values[:0], nil, false
 	if cap(c.values) > maxKept {
 		c.values = nil
 	}

@@ -8,16 +8,16 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// underWay is a chunk of n records that were handed to a client.
-func underWay(t *testing.T, home *chunks, p *produced, n int) *chunk {
+// inFlight is a chunk of n records that were handed to a client.
+func inFlight(t *testing.T, home *chunkPool, p *produceTracker, n int) *chunk {
 	t.Helper()
 	c := home.get()
 	err := Sink("t", codec.Int64()).encode().batch(c, make([]int64, n), make([]int64, n))
 	if err != nil || len(c.records) != n {
 		t.Fatalf("%d records, error %v", len(c.records), err)
 	}
-	c.to = p
-	c.left.Store(int64(n))
+	c.tracker = p
+	c.pending.Store(int64(n))
 	return c
 }
 
@@ -27,12 +27,12 @@ func by(id int64, epoch int16) *kgo.Record {
 
 func TestChunkIsUsedAgainWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
 	parallel(t)
-	var home chunks
-	var p produced
-	c := underWay(t, &home, &p, 3)
+	var home chunkPool
+	var p produceTracker
+	c := inFlight(t, &home, &p, 3)
 	c.promise(by(1, 0), nil)
 	c.promise(by(1, 0), nil)
-	if other := underWay(t, &home, &p, 1); other == c {
+	if other := inFlight(t, &home, &p, 1); other == c {
 		t.Fatal("a chunk was used again before its last record arrived")
 	}
 	c.promise(by(1, 0), errors.New("refused"))
@@ -52,31 +52,31 @@ func TestChunkIsUsedAgainWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
 
 func TestChunkNotesAChangedIdentity(t *testing.T) {
 	parallel(t)
-	var home chunks
-	for name, outcome := range map[string]func(p *produced){
-		"within a chunk": func(p *produced) {
-			c := underWay(t, &home, p, 3)
+	var home chunkPool
+	for name, outcome := range map[string]func(p *produceTracker){
+		"within a chunk": func(p *produceTracker) {
+			c := inFlight(t, &home, p, 3)
 			c.promise(by(1, 0), nil)
 			c.promise(by(1, 0), nil)
 			c.promise(by(1, 1), nil)
 		},
-		"from one chunk to the next": func(p *produced) {
-			underWay(t, &home, p, 1).promise(by(1, 0), nil)
-			underWay(t, &home, p, 1).promise(by(2, 0), nil)
+		"from one chunk to the next": func(p *produceTracker) {
+			inFlight(t, &home, p, 1).promise(by(1, 0), nil)
+			inFlight(t, &home, p, 1).promise(by(2, 0), nil)
 		},
 	} {
-		var strict produced
+		var strict produceTracker
 		if outcome(&strict); strict.failure() == nil {
 			t.Errorf("%s: not noticed", name)
 		}
-		lax := produced{anybody: true}
+		lax := produceTracker{identityMayChange: true}
 		if outcome(&lax); lax.failure() != nil {
 			t.Errorf("%s: %v", name, lax.failure())
 		}
 	}
-	var p produced
-	underWay(t, &home, &p, 2).promise(by(7, 3), nil)
-	if id, ok := p.producedBy(); !ok || id != (identity{7, 3}) {
+	var p produceTracker
+	inFlight(t, &home, &p, 2).promise(by(7, 3), nil)
+	if id, ok := p.producedBy(); !ok || id != (producerIdentity{7, 3}) {
 		t.Errorf("produced by %v, %v", id, ok)
 	}
 }

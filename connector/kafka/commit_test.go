@@ -141,7 +141,7 @@ func TestExpiredTransactionFailsLoudly(t *testing.T) {
 	})
 }
 
-// Cases 26 and 30: what the brokers say of an id, and what it means.
+// Cases 26 and 30: the states of a transactional id, and the outcomes that they imply.
 func TestOutcome(t *testing.T) {
 	parallel(t)
 	v1 := Transaction{ID: "x", ProducerID: 7, Epoch: 3, EndTxn: 4}
@@ -151,7 +151,7 @@ func TestOutcome(t *testing.T) {
 		state string
 		id    int64
 		epoch int16
-		want  fate
+		want  txnOutcome
 	}{
 		{v1, "Ongoing", 7, 3, outcomeOpen},
 		{v1, "Ongoing", 7, 4, outcomeUnknown},
@@ -180,7 +180,7 @@ func TestOutcome(t *testing.T) {
 	}
 }
 
-// Cases 26, 35 and 47: fenced and the like is not success by itself.
+// Cases 26, 35 and 47: PRODUCER_FENCED and similar errors do not by themselves mean success.
 func TestFencedCommitIsResolved(t *testing.T) {
 	parallel(t)
 	for _, code := range []*kerr.Error{kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping} {
@@ -214,7 +214,7 @@ func TestFencedCommitIsResolved(t *testing.T) {
 	}
 }
 
-// A start that would go back asks before, and nothing is ended by that.
+// A recovery that would rewind inspects the transactions first, which ends none of them.
 func TestInspectTellsWhatIsLost(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)

@@ -15,13 +15,13 @@ import (
 // coordinator implements twophase.Coordinator. It commits the transactions that checkpoints list,
 // and aborts open transactions that no snapshot needs.
 type coordinator struct {
-	ctx    connector.CommitterContext
-	config *sinkConfig
-	ender  *ender
+	ctx       connector.CommitterContext
+	config    *sinkConfig
+	txnClient *txnClient
 }
 
 func newCoordinator(ctx connector.CommitterContext, c *sinkConfig) (*coordinator, error) {
-	return &coordinator{ctx: ctx, config: c, ender: newEnder(&c.client)}, nil
+	return &coordinator{ctx: ctx, config: c, txnClient: newTxnClient(&c.client)}, nil
 }
 
 // Commit calls RecoverAndCommit, so that normal operation and recovery share one code path.
@@ -30,7 +30,7 @@ func (c *coordinator) Commit(ctx context.Context, t Transaction) error {
 }
 
 func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error {
-	return c.ender.commit(ctx, t, func(age time.Duration, err error) {
+	return c.txnClient.commit(ctx, t, func(age time.Duration, err error) {
 		c.ctx.Logger().Warn("a transaction is still waiting for its commit because the brokers do not confirm it; if its timeout expires, the brokers abort it and its data is lost",
 			"transaction", t.ID, "age", age, "kafka.TransactionTimeout", t.Timeout, "error", err)
 	})
@@ -38,16 +38,16 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 // Inspect implements twophase.Inspector.
 func (c *coordinator) Inspect(ctx context.Context, t Transaction) error {
-	ctx, cancel := c.config.bound(ctx)
+	ctx, cancel := c.config.withStartTimeout(ctx)
 	defer cancel()
-	return c.ender.inspect(ctx, t)
+	return c.txnClient.inspect(ctx, t)
 }
 
 // Open lists the open transactions of the lineages, regardless of their prefix.
 func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.Open[Transaction], error) {
-	ctx, cancel := c.config.bound(ctx)
+	ctx, cancel := c.config.withStartTimeout(ctx)
 	defer cancel()
-	found, err := c.ender.find(ctx, []string{"Ongoing"}, func(_ string, name twophase.Name) bool { return slices.Contains(lineages, name.Lineage) })
+	found, err := c.txnClient.find(ctx, []string{"Ongoing"}, func(_ string, name twophase.Name) bool { return slices.Contains(lineages, name.Lineage) })
 	if err != nil {
 		return nil, fmt.Errorf("kafka sink: %w", err)
 	}
@@ -74,9 +74,9 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 				"transaction", t.ID, "error", err)
 		}
 	}
-	ctx, cancel := c.config.bound(ctx)
+	ctx, cancel := c.config.withStartTimeout(ctx)
 	defer cancel()
-	return c.ender.abort(ctx, t)
+	return c.txnClient.abort(ctx, t)
 }
 
 // fence initializes the id of an open transaction, which aborts the transaction under a new epoch.
@@ -88,9 +88,9 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 // attempt, the transactions in that attempt's snapshot are resolved by now, and an id with an open
 // transaction no longer shows the outcome of its earlier transactions.
 func (c *coordinator) fence(ctx context.Context, id string) error {
-	ctx, cancel := c.config.bound(ctx)
+	ctx, cancel := c.config.withStartTimeout(ctx)
 	defer cancel()
-	cl, err := c.ender.client(ctx, endTxnV1)
+	cl, err := c.txnClient.client(ctx, endTxnV1)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(c.config.timeout.Milliseconds())
 	// Do not send the known id and epoch: the old writer could then reclaim the transactional id.
 	req.ProducerID, req.ProducerEpoch = noIdentity.id, noIdentity.epoch
-	return c.ender.insist(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
+	return c.txnClient.retryRequest(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
@@ -108,6 +108,6 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 }
 
 func (c *coordinator) Close() error {
-	c.ender.close()
+	c.txnClient.close()
 	return nil
 }

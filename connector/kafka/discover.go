@@ -42,10 +42,10 @@ type discoverer struct {
 }
 
 // discoverAtStart repeats discover until all topics exist, up to the StartTimeout.
-func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
+func (d discoverer) discoverAtStart(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	var found *discovery
 	err := d.config.await(ctx, "discovering Kafka partitions", func(ctx context.Context) (err error) {
-		found, err = d.look(ctx, known, started)
+		found, err = d.discover(ctx, known, started)
 		return err
 	})
 	return found, err
@@ -53,7 +53,7 @@ func (d discoverer) lookUntilFound(ctx context.Context, known map[partition]Iden
 
 // discover lists the partitions of the source's topics and resolves the offsets of the new
 // partitions.
-func (d discoverer) look(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
+func (d discoverer) discover(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	done := d.rounds.Begin()
 	if d.rounds != nil && !backoff.Sleep(ctx, metadataLag) {
 		return nil, ctx.Err()
@@ -134,7 +134,7 @@ func (d discoverer) list(ctx context.Context) (topics map[string]kadm.TopicDetai
 			}
 		}
 		if len(missing) > 0 {
-			return nil, false, &missingTopicError{d.config.names(), missing}
+			return nil, false, &missingTopicError{d.config.addresses(), missing}
 		}
 	}
 	if d.config.pattern != nil {
@@ -171,7 +171,7 @@ func (e *missingTopicError) Error() string {
 // retry calls try until it succeeds, fails permanently, or the StartTimeout expires.
 func retry(ctx context.Context, c *client, try func(context.Context) error) error {
 	began := time.Now()
-	bounded, cancel := c.bound(ctx)
+	bounded, cancel := c.withStartTimeout(ctx)
 	defer cancel()
 	var last error
 	for {
@@ -188,7 +188,7 @@ func retry(ctx context.Context, c *client, try func(context.Context) error) erro
 			}
 		} else if errors.Is(err, connector.ErrFatal) {
 			return err
-		} else if isAnswer(err) {
+		} else if isPermanent(err) {
 			return c.refused(err)
 		}
 		if bounded.Err() == nil || last == nil {

@@ -15,10 +15,10 @@ import (
 // enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
 // depends only on its topic, its number and the parallelism.
 type enumerator struct {
-	ctx    connector.EnumeratorContext[Split]
-	config *sourceConfig
-	client *kgo.Client
-	look   discoverer
+	ctx        connector.EnumeratorContext[Split]
+	config     *sourceConfig
+	client     *kgo.Client
+	discoverer discoverer
 
 	started    bool // the job's first discovery is done
 	ready      bool // this attempt's first discovery is done
@@ -26,7 +26,7 @@ type enumerator struct {
 	order      []partition        // the keys of known, in order of discovery
 	unassigned []Split            // includes splits of topics that the source no longer reads
 	assigned   map[partition]bool // partitions that a reader has
-	gone       map[string]bool    // topics that were missing in the last discovery
+	missing    map[string]bool    // topics that were missing in the last discovery
 	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
 	retry   retrier
 	failing bool
@@ -35,22 +35,22 @@ type enumerator struct {
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *kgo.Client, restored *Enumeration) *enumerator {
 	e := &enumerator{
 		ctx: ctx, config: c, client: cl,
-		look:     discoverer{config: c, adm: kadm.NewClient(cl)},
-		known:    map[partition]Identity{},
-		assigned: map[partition]bool{},
-		gone:     map[string]bool{},
+		discoverer: discoverer{config: c, adm: kadm.NewClient(cl)},
+		known:      map[partition]Identity{},
+		assigned:   map[partition]bool{},
+		missing:    map[string]bool{},
 	}
 	if restored != nil {
 		e.started = restored.Started
 		e.unassigned = slices.Clone(restored.Unassigned)
 		for _, k := range restored.Known {
-			e.learn(k)
+			e.addKnown(k)
 		}
 	}
 	return e
 }
 
-func (e *enumerator) learn(k Identity) {
+func (e *enumerator) addKnown(k Identity) {
 	p := partition{k.Topic, k.Partition}
 	e.known[p] = k
 	e.order = append(e.order, p)
@@ -68,7 +68,7 @@ func (e *enumerator) Start() error {
 		period = 0
 	}
 	if period > 0 {
-		e.look.rounds = connector.NewDiscovery(e.ctx.Context())
+		e.discoverer.rounds = connector.NewDiscovery(e.ctx.Context())
 	}
 	e.retry = e.config.newRetrier(e.ctx.Context(), "discovering Kafka partitions")
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
@@ -82,13 +82,13 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 		if _, err := e.config.checkBroker(ctx, e.client, featureSource); err != nil {
 			return nil, err
 		}
-		return e.look.lookUntilFound(ctx, e.known, e.started)
+		return e.discoverer.discoverAtStart(ctx, e.known, e.started)
 	}
-	bounded, cancel := e.config.bound(ctx)
+	bounded, cancel := e.config.withStartTimeout(ctx)
 	defer cancel()
 	var found *discovery
 	err := e.retry.send(bounded, func(ctx context.Context) (err error) {
-		found, err = e.look.look(ctx, e.known, e.started)
+		found, err = e.discoverer.discover(ctx, e.known, e.started)
 		return err
 	})
 	if err != nil {
@@ -112,17 +112,17 @@ func (e *enumerator) discovered(result any, err error) error {
 			d.done = nil
 			continue // The split of a deleted topic with this name still exists. The next discovery retries.
 		}
-		e.learn(Identity{s.Topic, s.TopicID, s.Partition})
+		e.addKnown(Identity{s.Topic, s.TopicID, s.Partition})
 		if e.ready {
 			e.ctx.Logger().Info("kafka source found a new partition", "topic", s.Topic, "partition", s.Partition)
 		}
-		if !s.ended() || s.beyond() { // The reader validates an explicit start offset.
+		if !s.ended() || s.startsAfterStop() { // The reader validates an explicit start offset.
 			e.unassigned = append(e.unassigned, s)
 		}
 	}
 	e.started, e.ready, e.failing = true, true, false
 	for _, subtask := range e.ctx.Readers() {
-		if err := e.serve(subtask); err != nil {
+		if err := e.assignTo(subtask); err != nil {
 			return err
 		}
 	}
@@ -149,10 +149,10 @@ func (e *enumerator) failed(err error) error {
 // missedAgain records the missing topics and reports whether any of them was also missing in the
 // previous discovery.
 func (e *enumerator) missedAgain(topics []string) bool {
-	again := slices.ContainsFunc(topics, func(t string) bool { return e.gone[t] })
-	clear(e.gone)
+	again := slices.ContainsFunc(topics, func(t string) bool { return e.missing[t] })
+	clear(e.missing)
 	for _, t := range topics {
-		e.gone[t] = true
+		e.missing[t] = true
 	}
 	return again
 }
@@ -172,7 +172,7 @@ func (e *enumerator) checkTopics(d *discovery) error {
 		recreated := ok && k.TopicID != t.ID && k.TopicID != [16]byte{} && t.ID != [16]byte{}
 		switch {
 		case ok && !recreated, !e.config.reads(k.Topic):
-		case e.config.comesAndGoes(k.Topic):
+		case e.config.toleratesDeletion(k.Topic):
 			if !e.assigned[p] { // Otherwise its reader detects the deletion and returns the split.
 				forgotten = append(forgotten, p)
 			}
@@ -184,7 +184,7 @@ func (e *enumerator) checkTopics(d *discovery) error {
 	}
 	e.forget(forgotten)
 	if e.missedAgain(missing) {
-		return fmt.Errorf("kafka source: while reading: %w", &missingTopicError{e.config.names(), missing})
+		return fmt.Errorf("kafka source: while reading: %w", &missingTopicError{e.config.addresses(), missing})
 	}
 	return nil
 }
@@ -200,10 +200,10 @@ func (e *recreatedError) Error() string {
 }
 
 // AddReader assigns the known splits of a reader that has just registered.
-func (e *enumerator) AddReader(subtask int) error { return e.serve(subtask) }
+func (e *enumerator) AddReader(subtask int) error { return e.assignTo(subtask) }
 
 // assignTo assigns a subtask's splits to its reader, and signals the end of a bounded source.
-func (e *enumerator) serve(subtask int) error {
+func (e *enumerator) assignTo(subtask int) error {
 	var own []Split
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
 		mine := owner(s.partition(), e.ctx.Parallelism()) == subtask && e.config.reads(s.Topic)

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// answers is what Apache Kafka's coordinator says of a transaction that was
-// written by producer p at epoch e: codes to EndTxn, the last one for ever, and
-// the state that it describes. kfake does not keep what became of one.
+// answers scripts the responses of Apache Kafka's coordinator for a transaction that producer p
+// wrote at epoch e: the error codes for EndTxn, of which the last repeats forever, and the
+// described state. kfake does not keep the outcome of a transaction.
 type answers struct {
 	name  string
 	v4    []*kerr.Error // nil stands for no error

@@ -14,9 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// gate stands between a process and the world: its brokers and its storage.
-// While it is closed nothing goes out and nothing comes in, as of a process
-// that is paused.
+// gate sits between a process and its brokers and storage. While it is closed, no data passes in
+// either direction, as if the process were paused.
 type gate struct {
 	mu     sync.Mutex
 	closed chan struct{} // nil while open
@@ -42,7 +41,7 @@ func (g *gate) pauseAt(file string) {
 	g.at = file
 }
 
-// creates is told before a file is created.
+// creates is called before a file is created.
 func (g *gate) creates(name string) {
 	g.mu.Lock()
 	at := g.at

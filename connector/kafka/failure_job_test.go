@@ -39,7 +39,7 @@ func TestFailureJobs(t *testing.T) {
 	})
 }
 
-// stage is where the processes of a script play: brokers and directories.
+// stage holds the brokers and directories that the processes of a script share.
 type stage struct {
 	*cluster
 	say        script.Printf
@@ -77,7 +77,7 @@ func (s *stage) run(words []string) {
 			id, err := p.job.Checkpoint(context.WithoutCancel(s.Context()))
 			p.taken <- result{id, err}
 		}()
-		s.standing(p)
+		s.awaitPaused(p)
 	case "result": // NAME: of that checkpoint
 		r := <-s.processes[words[1]].taken
 		s.tell(fmt.Sprintf("checkpoint %d", r.id), r.err)
@@ -110,7 +110,7 @@ func (s *stage) run(words []string) {
 	case "resume": // NAME
 		s.processes[words[1]].gate.resume()
 	case "standing": // NAME: until it stands, as stands= said
-		s.standing(s.processes[words[1]])
+		s.awaitPaused(s.processes[words[1]])
 	case "end": // NAME: how it ends
 		s.tell("ended", s.processes[words[1]].end(s))
 	case "copy": // PATH PATH: of directories
@@ -157,8 +157,8 @@ func (s *stage) visible() string {
 	return strings.Join(slices.Sorted(slices.Values(run.Values())), " ")
 }
 
-// tell says how something ended, in the fewest words: the texts of refusals are
-// those of internal/checkpoint.
+// tell summarizes how a process has ended. The tests of internal/checkpoint check the full error
+// texts.
 func (s *stage) tell(done string, err error) {
 	switch {
 	case err == nil:
@@ -191,8 +191,8 @@ func (s *stage) give(values []string) {
 	}
 }
 
-// standing waits until a process stands where it was told to.
-func (s *stage) standing(p *process) {
+// awaitPaused waits until a process has paused at the requested point.
+func (s *stage) awaitPaused(p *process) {
 	s.Helper()
 	for !p.gate.isClosed() {
 		if !backoff.Sleep(s.deadline(), time.Millisecond) {
@@ -361,15 +361,15 @@ func (s *stage) commit(dir, subtask string) {
 	}
 	config := newClientConfig()
 	config.servers = s.servers
-	e := newEnder(&config)
+	e := newTxnClient(&config)
 	defer e.close()
 	if err := e.end(s.deadline(), s.transactions(dir)[n], true); err != nil {
 		s.Fatal(err)
 	}
 }
 
-// expire waits until no transaction is open, and from then on has the brokers
-// say of those that snapshots list what Kafka says and kfake forgets.
+// expire waits until no transaction is open. Afterwards the brokers describe the transactions in
+// snapshots as Kafka would; kfake forgets them.
 func (s *stage) expire() {
 	s.Helper()
 	for s.blocked(s.out) {

@@ -62,7 +62,7 @@ func TestFailure45LateOrphanIsSweptLater(t *testing.T) {
 		j.start(1, nil)
 		j.write(1)
 		j.full()
-		j.settle()
+		j.awaitMarkers()
 		if err := errors.Join(zombie.Write([]string{"0:99"}, []int64{now()}), zombie.Flush(j.deadline())); err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Failure 11: the coordinator moves while the commit is under way.
+// Failure 11: the coordinator moves while the commit is in progress.
 func TestFailure11CoordinatorMovesDuringTheCommit(t *testing.T) {
 	parallel(t)
 	for name, opts := range map[string][]kfake.Opt{"V2": nil, "V1": {v1()}} {
@@ -123,8 +123,7 @@ func TestFailure14InitProducerIDIsRepeated(t *testing.T) {
 	j.wantExact([]int{2})
 }
 
-// Failure 14: a start does not wait for ever for a fence, which it can do
-// without.
+// Failure 14: recovery does not wait forever for fencing, which is optional.
 func TestFailure14FencingIsBounded(t *testing.T) {
 	parallel(t)
 	c := newV1(t)
@@ -205,8 +204,8 @@ func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 	}
 }
 
-// Failure 35: the id of a committable has gone on to another transaction, and
-// the snapshot that lists the committable is restored all the same.
+// Failure 35: the id of a committable has been reused for another transaction, and the snapshot
+// that lists the committable is restored anyway.
 func TestFailure35IDUsedAgain(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -226,7 +225,7 @@ func TestFailure35IDUsedAgain(t *testing.T) {
 		}
 		j.crash()
 		j.start(1, first)
-		j.settle()
+		j.awaitMarkers()
 		if got := len(j.committed(j.topic)); got != 3 {
 			t.Errorf("%d records are visible, want the 3 that were committed", got)
 		}
@@ -280,8 +279,8 @@ func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
 	})
 }
 
-// Failures 47 and 52: what the brokers no longer know, or do not allow, is
-// never dropped.
+// Failures 47 and 52: a transaction that the brokers have forgotten, or refuse to commit, is never
+// dropped silently.
 func TestFailure47IDForgotten(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -317,7 +316,7 @@ func TestFailure30EpochsUsedUp(t *testing.T) {
 		}
 		j.complete(s)
 		j.commit(s.id)
-		j.settle()
+		j.awaitMarkers()
 		for range 2 {
 			j.crash()
 			j.start(1, s)

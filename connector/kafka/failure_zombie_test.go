@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Failure 45, and the rest that the first protocol leaves: a sweep ends a
-// zombie's transaction, and the zombie, which keeps its client, begins none
-// anew by writing to another partition.
+// Failure 45 with the first protocol: after a sweep has ended a zombie's transaction, the zombie,
+// which keeps its client, cannot begin a new transaction by writing to another partition.
 func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -38,12 +37,12 @@ func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
 		if err == nil {
 			t.Error("the zombie went on writing")
 		}
-		j.settle() // the zombie holds up no reader
+		j.awaitMarkers() // the zombie holds up no reader
 		if err := j.writers[0].Write([]string{"0:0@0", "0:1@1"}, []int64{now(), now()}); err != nil {
 			t.Fatal(err)
 		}
 		j.full()
-		j.settle()
+		j.awaitMarkers()
 		if got := len(j.committed(j.topic)); got != 2 {
 			t.Errorf("%d records are visible, want 2", got)
 		}

@@ -30,8 +30,8 @@ type fetcher[T any] struct {
 
 	// limit bounds the time to decode a batch. batchLimit is its value for the current batch, or 0
 	// for batchRecords.
-	limit decodelimit.Limit
-	room  int
+	limit      decodelimit.Limit
+	batchLimit int
 
 	warning splitreader.PanicWarning
 }
@@ -48,27 +48,27 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 		if f.failed != nil {
 			return f.failed
 		}
-		if len(f.added)+len(f.again) > 0 {
+		if len(f.added)+len(f.recheck) > 0 {
 			if err := f.start(ctx); err != nil {
 				return err
 			}
 		}
-		if len(f.moved) > 0 {
+		if len(f.toReport) > 0 {
 			f.report(into)
 			return nil
 		}
 		if len(f.suspect) > 0 {
-			if err := f.verify(ctx); err != nil {
+			if err := f.verifyTopics(ctx); err != nil {
 				return err
 			}
 			continue
 		}
-		if f.bounded && time.Since(f.looked) >= silence {
-			if f.endSilent(ctx); len(f.moved) > 0 {
+		if f.bounded && time.Since(f.lastScan) >= quietPeriod {
+			if f.finishQuietSplits(ctx); len(f.toReport) > 0 {
 				continue
 			}
 		}
-		if f.poll(ctx); len(f.left) > 0 {
+		if f.poll(ctx); len(f.undecoded) > 0 {
 			continue
 		}
 		if ctx.Err() != nil {
@@ -82,13 +82,13 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 
 // report returns an empty batch for a split that has ended or was repositioned.
 func (f *fetcher[T]) report(into *splitreader.Batch[T]) {
-	r := f.moved[0]
-	f.moved = f.moved[1:]
-	f.close(r, into)
+	r := f.toReport[0]
+	f.toReport = f.toReport[1:]
+	f.finishBatch(r, into)
 }
 
 // finishBatch sets the split and position of a batch, and removes the split if it has ended.
-func (f *fetcher[T]) close(r *reading, into *splitreader.Batch[T]) {
+func (f *fetcher[T]) finishBatch(r *activeSplit, into *splitreader.Batch[T]) {
 	into.Split, into.End, into.Epoch = r.id, r.Next, int64(r.LeaderEpoch)
 	if r.ended() {
 		into.Finished = true
@@ -102,14 +102,14 @@ func (f *fetcher[T]) close(r *reading, into *splitreader.Batch[T]) {
 
 // decodeNext decodes at most one batch from the polled records.
 func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
-	for len(f.left) > 0 && f.failed == nil {
-		l := &f.left[0]
+	for len(f.undecoded) > 0 && f.failed == nil {
+		l := &f.undecoded[0]
 		r := f.splits[l.part]
 		if r == nil { // The split has ended since the poll.
-			f.left = f.left[1:]
+			f.undecoded = f.undecoded[1:]
 			continue
 		}
-		f.room = f.limit.Next(batchRecords)
+		f.batchLimit = f.limit.Next(batchRecords)
 		began := time.Now()
 		n, err := f.decodeRecords(r, l.records, into)
 		f.limit.Observe(n, time.Since(began))
@@ -119,30 +119,30 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 			return
 		}
 		if l.records = l.records[n:]; len(l.records) == 0 {
-			f.left = f.left[1:]
+			f.undecoded = f.undecoded[1:]
 		}
 		if n > 0 {
-			f.close(r, into)
+			f.finishBatch(r, into)
 			return
 		}
 		if r.ended() {
-			f.close(r, into)
+			f.finishBatch(r, into)
 			return
 		}
 	}
-	if len(f.left) == 0 {
-		f.left = nil
+	if len(f.undecoded) == 0 {
+		f.undecoded = nil
 	}
 }
 
 // decodeRecords decodes records of one split and returns how many it has consumed.
-func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *splitreader.Batch[T]) (taken int, err error) {
+func (f *fetcher[T]) decodeRecords(r *activeSplit, records []*kgo.Record, into *splitreader.Batch[T]) (taken int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("decoder panicked: %v\n%s", p, debug.Stack())}
 		}
 	}()
-	for taken < len(records) && len(into.Vals) < cmp.Or(f.room, batchRecords) {
+	for taken < len(records) && len(into.Vals) < cmp.Or(f.batchLimit, batchRecords) {
 		n, err := f.decodeTogether(r, records[taken:], taken == 0, into)
 		if err != nil {
 			return taken, err
@@ -178,7 +178,7 @@ func (f *fetcher[T]) decodeRecords(r *reading, records []*kgo.Record, into *spli
 // decodeTogether batch-decodes the leading records that need no special handling, and returns their
 // number. If any of them is undecodable, it returns 0 and arranges for all of them to be decoded
 // one by one.
-func (f *fetcher[T]) decodeTogether(r *reading, records []*kgo.Record, first bool, into *splitreader.Batch[T]) (int, error) {
+func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first bool, into *splitreader.Batch[T]) (int, error) {
 	if f.decode.many == nil || f.single > 0 {
 		return 0, nil
 	}
@@ -187,7 +187,7 @@ func (f *fetcher[T]) decodeTogether(r *reading, records []*kgo.Record, first boo
 		epoch = records[0].LeaderEpoch
 	}
 	f.values = f.values[:0]
-	for _, rec := range records[:min(len(records), cmp.Or(f.room, batchRecords)-len(into.Vals))] {
+	for _, rec := range records[:min(len(records), cmp.Or(f.batchLimit, batchRecords)-len(into.Vals))] {
 		if rec.Offset < next || r.Stop != NoStop && rec.Offset >= r.Stop || rec.LeaderEpoch != epoch ||
 			rec.Attrs.IsControl() || rec.Value == nil && !f.decode.tombstones {
 			break

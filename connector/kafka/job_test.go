@@ -246,7 +246,7 @@ func (j *job) full() *snapshot {
 // the counts once, in order per subtask, and is not held up.
 func (j *job) wantExact(counts []int) {
 	j.Helper()
-	j.settle()
+	j.awaitMarkers()
 	next := make([]int, len(counts))
 	for _, v := range j.committed(j.topic) {
 		var subtask, n int
@@ -265,7 +265,7 @@ func (j *job) wantExact(counts []int) {
 
 // awaitMarkers waits until no transaction is open: real brokers respond before they have written
 // the transaction markers.
-func (j *job) settle() {
+func (j *job) awaitMarkers() {
 	j.Helper()
 	ctx := within(j.T, 10*time.Second)
 	for j.blocked(j.topic) {
@@ -325,7 +325,7 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-// twophaseName is the name of a slot of subtask 0 in the attempt under way.
+// twophaseName returns the name of a slot of subtask 0 in the current attempt.
 func twophaseName(j *job, slot int) twophase.Name {
 	return twophase.Name{Lineage: j.lineage, Attempt: j.attempt, Operator: "out", Slot: slot}
 }

@@ -32,7 +32,7 @@ func (c *client) withJobConfig(ctx context.Context) *client {
 		complete.servers = s.Brokers
 	}
 	if err := complete.addSecurity(s); err != nil {
-		complete.err = connector.Fatal(fmt.Errorf("kafka client for %s: %w", complete.names(), err))
+		complete.err = connector.Fatal(fmt.Errorf("kafka client for %s: %w", complete.addresses(), err))
 	}
 	return &complete
 }

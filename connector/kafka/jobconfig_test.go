@@ -115,8 +115,8 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 			logins = append(logins, m.Name())
 		}
 		cl.Close()
-		if config.names() != test.brokers || strings.Join(logins, " ") != test.loginsBy {
-			t.Errorf("got %s and %q, want %s and %q", config.names(), logins, test.brokers, test.loginsBy)
+		if config.addresses() != test.brokers || strings.Join(logins, " ") != test.loginsBy {
+			t.Errorf("got %s and %q, want %s and %q", config.addresses(), logins, test.brokers, test.loginsBy)
 		}
 	}
 }

@@ -96,8 +96,8 @@ type client struct {
 	warnAfter    time.Duration // how long a commit may fail before the first warning
 	// createMu is held while a client is created: the library modifies slices inside opts, which
 	// all subtasks share.
-	making   *sync.Mutex
-	complain *complaint
+	createMu *sync.Mutex
+	connLog  *connectionLog
 	// logins is shared by all subtasks and attempts of a source or sink.
 	logins *logins
 
@@ -114,7 +114,7 @@ type client struct {
 const idleTimeout = 9 * time.Minute
 
 func newClientConfig() client {
-	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, making: &sync.Mutex{}, complain: &complaint{}, logins: &logins{}}
+	return client{servers: []string{"localhost:9092"}, startTimeout: 30 * time.Second, maxPause: time.Second, warnAfter: 10 * time.Second, createMu: &sync.Mutex{}, connLog: &connectionLog{}, logins: &logins{}}
 }
 
 // open creates a client from the user's options and opts, which take precedence. It does not
@@ -133,20 +133,20 @@ func (c *client) openWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 		kgo.SeedBrokers(c.servers...),
 		// Discovery and the topic checks need current metadata.
 		kgo.MetadataMinAge(250 * time.Millisecond),
-		kgo.WithLogger(c.complain),
-		kgo.WithHooks(c.complain, c.logins),
+		kgo.WithLogger(c.connLog),
+		kgo.WithHooks(c.connLog, c.logins),
 	}
 	all := slices.Concat(common, defaults, c.opts, opts)
-	c.making.Lock()
+	c.createMu.Lock()
 	cl, err := kgo.NewClient(all...)
-	c.making.Unlock()
+	c.createMu.Unlock()
 	if err != nil {
-		return nil, connector.Fatal(fmt.Errorf("kafka client for %s: %w", c.names(), err))
+		return nil, connector.Fatal(fmt.Errorf("kafka client for %s: %w", c.addresses(), err))
 	}
 	return cl, nil
 }
 
-func (c *client) names() string { return strings.Join(c.servers, ",") }
+func (c *client) addresses() string { return strings.Join(c.servers, ",") }
 
 // unreachable returns the error for a request that has not succeeded within a timeout.
 func (c *client) unreachable(within time.Duration, err error) error {
@@ -154,18 +154,18 @@ func (c *client) unreachable(within time.Duration, err error) error {
 	if errors.As(err, &missing) {
 		return fmt.Errorf("%w (waited %v)", err, within)
 	}
-	if text, ok := c.complain.since(within+time.Second, err); ok {
+	if text, ok := c.connLog.recent(within+time.Second, err); ok {
 		err = fmt.Errorf("%w (%s)", err, text)
 	}
-	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers are running and reachable, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are correct, and that the TLS and SASL settings (kafka.Client or kafka.security.protocol) match the brokers", c.names(), within, err)
+	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers are running and reachable, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are correct, and that the TLS and SASL settings (kafka.Client or kafka.security.protocol) match the brokers", c.addresses(), within, err)
 }
 
 // errStartTimeout is the cause of a context from withStartTimeout whose own timeout has expired.
-var errTimeUp = errors.New("the StartTimeout has expired")
+var errStartTimeout = errors.New("the StartTimeout has expired")
 
 // withStartTimeout returns a context that ends after the StartTimeout.
-func (c *client) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.startTimeout, errTimeUp)
+func (c *client) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, c.startTimeout, errStartTimeout)
 }
 
 // interrupted returns an error if a context from withStartTimeout has ended because its parent has,
@@ -174,22 +174,22 @@ func (c *client) bound(ctx context.Context) (context.Context, context.CancelFunc
 func (c *client) interrupted(ctx context.Context, last error) error {
 	cause := context.Cause(ctx)
 	switch {
-	case cause == nil || errors.Is(cause, errTimeUp):
+	case cause == nil || errors.Is(cause, errStartTimeout):
 		return nil
 	case last == nil || errors.Is(last, ctx.Err()):
-		return fmt.Errorf("the wait for kafka at %s was interrupted: %w", c.names(), cause)
+		return fmt.Errorf("the wait for kafka at %s was interrupted: %w", c.addresses(), cause)
 	}
-	return fmt.Errorf("the wait for kafka at %s was interrupted: %w; before that: %w", c.names(), cause, last)
+	return fmt.Errorf("the wait for kafka at %s was interrupted: %w; before that: %w", c.addresses(), cause, last)
 }
 
 // retryError returns the error of a retry loop whose context has ended. last is the error of the
 // last try.
-func (c *client) gaveUp(ctx context.Context, last error) error {
+func (c *client) retryError(ctx context.Context, last error) error {
 	if err := c.interrupted(ctx, last); err != nil {
 		return err
 	}
 	if answer := (*kerr.Error)(nil); errors.As(last, &answer) {
-		return fmt.Errorf("after %v kafka at %s still returns: %w", c.startTimeout, c.names(), last)
+		return fmt.Errorf("after %v kafka at %s still returns: %w", c.startTimeout, c.addresses(), last)
 	}
 	return c.unreachable(c.startTimeout, last)
 }

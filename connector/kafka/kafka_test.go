@@ -158,7 +158,7 @@ func (c *cluster) committed(topic string) []string {
 	return run.Values()
 }
 
-// blocked says whether a reader of committed records is held up in a topic.
+// blocked reports whether an open transaction blocks read_committed consumers of a topic.
 func (c *cluster) blocked(topic string) bool {
 	c.Helper()
 	stable, err := c.adm.ListCommittedOffsets(c.Context(), topic)

@@ -33,7 +33,7 @@ func newLag(c *cluster, topic string, opts ...SourceOption) *lag {
 			c.Error(err)
 		}
 	})
-	topics, err := l.fetcher.admit.adm.ListTopics(c.deadline(), topic)
+	topics, err := l.fetcher.checker.adm.ListTopics(c.deadline(), topic)
 	if err != nil {
 		c.Fatal(err)
 	}

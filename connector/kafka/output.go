@@ -19,7 +19,7 @@ import (
 type output struct {
 	ctx     connector.SinkContext
 	config  *sinkConfig
-	chunks  chunks
+	chunks  chunkPool
 	targets targets
 	// deadLetters is nil without DeadLetterTopic.
 	deadLetters *target
@@ -114,7 +114,7 @@ func prepare[T any](o *output, e encode[T], vals []T, times []int64) (*chunk, er
 	}
 	c := o.chunks.get()
 	if o.failed = e.batch(c, vals, times); o.failed == nil {
-		o.failed = o.screen(c)
+		o.failed = o.checkChunk(c)
 	}
 	if o.failed != nil {
 		o.chunks.put(c)
@@ -136,14 +136,14 @@ func (o *output) explain(err error) error {
 }
 
 func (o *output) diagnose(failure *produceError) error {
-	if remedy(failure) != "" {
+	if handshakeRemedy(failure) != "" {
 		// The client library fails buffered records at the first refused connection. Only
 		// further refusals make that fatal.
 		r := o.config.newRetrier(o.ctx.Context(), "connecting to Kafka")
 		defer r.end()
-		ctx, cancel := o.config.bound(o.ctx.Context())
+		ctx, cancel := o.config.withStartTimeout(o.ctx.Context())
 		defer cancel()
-		if err := r.try(ctx, o.targets.admin.Ping); remedy(err) != "" {
+		if err := r.try(ctx, o.targets.admin.Ping); handshakeRemedy(err) != "" {
 			return fmt.Errorf("kafka sink: %w", o.config.refused(err))
 		}
 		return failure
@@ -151,7 +151,7 @@ func (o *output) diagnose(failure *produceError) error {
 	t := o.targets.known[failure.topic]
 	advice := adviceFor(failure, t)
 	if advice == "" {
-		return final(failure)
+		return markFatal(failure)
 	}
 	current, _, err := o.targets.readLimits(t.name)
 	switch {

@@ -27,18 +27,18 @@ type participant[T any] struct {
 // protocol version. Closing a client does not end its transaction.
 type transactor struct {
 	*output
-	ender *ender
-	live  *live // the transaction being written
-	idle  map[string]idleProducer
+	txnClient *txnClient
+	current   *openTxn // the transaction being written
+	idle      map[string]idleProducer
 }
 
 // openTxn is the transaction that a subtask is writing.
-type live struct {
+type openTxn struct {
 	*producer // nil before the first record
 	opened    time.Time
 	topics    map[string]struct{}
-	last      string // the topic most recently added to topics
-	reminded  bool
+	lastTopic string // the topic most recently added to topics
+	warned    bool
 }
 
 func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*participant[T], error) {
@@ -46,7 +46,7 @@ func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]
 	if err != nil {
 		return nil, err
 	}
-	p := &transactor{output: o, ender: newEnder(&o.config.client), idle: map[string]idleProducer{}}
+	p := &transactor{output: o, txnClient: newTxnClient(&o.config.client), idle: map[string]idleProducer{}}
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -61,7 +61,7 @@ func (p *transactor) check() error {
 	if p.ctx.Lineage() == "" {
 		return invalid("kafka sink: exactly-once needs the lineage of the job")
 	}
-	cl, err := p.ender.client(p.ctx.Context(), endTxnV2)
+	cl, err := p.txnClient.client(p.ctx.Context(), endTxnV2)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (e *TransactionTimeoutError) Error() string {
 // checkTimeout compares the transaction timeout with the brokers' maximum. If the maximum cannot be
 // read, the first transaction detects a violation.
 func (p *transactor) checkTimeout(cl *kgo.Client) error {
-	ctx, cancel := p.config.bound(p.ctx.Context())
+	ctx, cancel := p.config.withStartTimeout(p.ctx.Context())
 	defer cancel()
 	adm := kadm.NewClient(cl)
 	brokers, err := adm.ListBrokers(ctx)
@@ -132,24 +132,24 @@ func (p *transactor) checkTimeout(cl *kgo.Client) error {
 // all be skipped, so that is deferred to the first record.
 func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
 	id := transactionalID(p.config.prefix, name)
-	p.live = &live{opened: time.Now(), topics: map[string]struct{}{}}
-	return Transaction{ID: id, Opened: p.live.opened, Timeout: p.config.timeout}, nil
+	p.current = &openTxn{opened: time.Now(), topics: map[string]struct{}{}}
+	return Transaction{ID: id, Opened: p.current.opened, Timeout: p.config.timeout}, nil
 }
 
 // open begins the current transaction on the brokers.
 func (p *transactor) open(id string) (err error) {
 	killpoint.Reach("kafka.open")
-	if p.live.producer, err = p.beginProducer(id); err != nil {
+	if p.current.producer, err = p.beginProducer(id); err != nil {
 		return err
 	}
-	p.live.opened = time.Now()
+	p.current.opened = time.Now()
 	killpoint.Reach("kafka.opened")
 	return nil
 }
 
 func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
-	if p.live.producer != nil {
-		if err := p.explain(p.live.produced.failure()); err != nil {
+	if p.current.producer != nil {
+		if err := p.explain(p.current.produced.failure()); err != nil {
 			return err
 		}
 	}
@@ -162,7 +162,7 @@ func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
 
 // writeChunk produces encoded records, and opens the transaction at the first record.
 func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
-	l := p.live
+	l := p.current
 	if len(c.records) == 0 {
 		p.chunks.put(c)
 		return nil
@@ -172,10 +172,10 @@ func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
 			return p.failed
 		}
 	}
-	p.remind(txn)
+	p.warnIfOld(txn)
 	for i := range c.records {
-		if t := c.records[i].Topic; t != l.last {
-			l.topics[t], l.last = struct{}{}, t
+		if t := c.records[i].Topic; t != l.lastTopic {
+			l.topics[t], l.lastTopic = struct{}{}, t
 		}
 	}
 	produce(l.client, c, &l.produced)
@@ -183,26 +183,26 @@ func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
 }
 
 // warnIfOld warns once if half of the transaction's timeout has passed without a checkpoint.
-func (p *transactor) remind(txn Transaction) {
-	l := p.live
-	if age := time.Since(l.opened); !l.reminded && age > p.config.timeout/2 {
-		l.reminded = true
+func (p *transactor) warnIfOld(txn Transaction) {
+	l := p.current
+	if age := time.Since(l.opened); !l.warned && age > p.config.timeout/2 {
+		l.warned = true
 		p.ctx.Logger().Warn("a transaction has been open for more than half of its timeout without a checkpoint; if the timeout expires, the job fails and replays the transaction's records",
 			"transaction", txn.ID, "age", age, "kafka.TransactionTimeout", p.config.timeout)
 	}
 }
 
 func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
-	if p.live.producer == nil {
+	if p.current.producer == nil {
 		return p.failed
 	}
-	return p.explain(flush(ctx, p.live.client, &p.live.produced))
+	return p.explain(flush(ctx, p.current.client, &p.current.produced))
 }
 
 // PreCommit flushes the transaction and leaves it open. Kafka has no prepare request: once all
 // records are acknowledged, any process can commit with the producer id and epoch.
 func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
-	l := p.live
+	l := p.current
 	if err := p.Flush(ctx, txn); err != nil {
 		return Transaction{}, false, err
 	}
@@ -213,18 +213,18 @@ func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transactio
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
 	if err != nil {
-		return Transaction{}, false, fmt.Errorf("kafka sink: get the producer id of transaction %s: %w", txn.ID, final(err))
+		return Transaction{}, false, fmt.Errorf("kafka sink: get the producer id of transaction %s: %w", txn.ID, markFatal(err))
 	}
-	if now := (identity{id, epoch}); now != wrote {
+	if now := (producerIdentity{id, epoch}); now != wrote {
 		return Transaction{}, false, errIdentity(wrote, now)
 	}
-	if txn.EndTxn, err = p.ender.version(ctx); err != nil {
+	if txn.EndTxn, err = p.txnClient.version(ctx); err != nil {
 		return Transaction{}, false, fmt.Errorf("kafka sink: pre-commit: %w", err)
 	}
 	txn.ProducerID, txn.Epoch, txn.Opened = id, epoch, l.opened
 	txn.Topics = slices.Sorted(maps.Keys(l.topics))
 	if p.config.witness {
-		if err := p.ender.witness(ctx, txn); err != nil {
+		if err := p.txnClient.writeCommitProof(ctx, txn); err != nil {
 			return Transaction{}, false, err
 		}
 	}
@@ -250,40 +250,40 @@ func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 		return p.config.refused(err)
 	}
 	txn.ProducerID, txn.Epoch, txn.EndTxn = wrote.id, wrote.epoch, apis.endTxnVersion()
-	return p.ender.abort(ctx, txn)
+	return p.txnClient.abort(ctx, txn)
 }
 
 // writtenBy returns the producer id and epoch of the open transaction. If no record has been
 // acknowledged yet, it asks the client, because records may be in flight.
-func (p *transactor) writtenBy(ctx context.Context) (wrote identity, known bool) {
-	if p.live.producer == nil {
+func (p *transactor) writtenBy(ctx context.Context) (wrote producerIdentity, known bool) {
+	if p.current.producer == nil {
 		return wrote, false
 	}
-	if wrote, known = p.live.produced.producedBy(); known {
+	if wrote, known = p.current.produced.producedBy(); known {
 		return wrote, known
 	}
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
 	defer cancel()
-	id, epoch, err := p.live.client.ProducerID(ctx)
-	return identity{id, epoch}, err == nil && id >= 0
+	id, epoch, err := p.current.client.ProducerID(ctx)
+	return producerIdentity{id, epoch}, err == nil && id >= 0
 }
 
 func (p *transactor) release() {
-	if p.live.producer != nil {
-		p.live.close()
+	if p.current.producer != nil {
+		p.current.close()
 	}
-	p.live = nil
+	p.current = nil
 }
 
 func (p *transactor) Close() error {
-	if p.live != nil {
+	if p.current != nil {
 		p.release()
 	}
 	for id, idle := range p.idle {
 		idle.close()
 		delete(p.idle, id)
 	}
-	p.ender.close()
+	p.txnClient.close()
 	p.close()
 	return nil
 }

@@ -19,34 +19,34 @@ import (
 // poller is the part of a fetcher that does not depend on the element type. It assigns
 // partitions to the client, polls records and handles the errors of partitions.
 type poller struct {
-	config *sourceConfig
-	client *kgo.Client
-	meter  meter
-	probe  *probe
-	admit  admission
+	config  *sourceConfig
+	client  *kgo.Client
+	meter   meter
+	probe   *probe
+	checker offsetChecker
 	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
 
-	splits  map[partition]*reading
-	byID    map[string]partition
-	added   []Split             // new splits whose offsets are not checked yet
-	again   []*reading          // splits whose offsets must be checked again
-	moved   []*reading          // splits that have ended or were repositioned
-	left    []fetched           // polled records that wait for decoding
-	suspect map[string]struct{} // topics that may have been deleted
-	failed  error               // returned by Fetch once no batch is produced
-	gone    sync.Map            // splits of deleted topics, by id, until the reader returns them
+	splits    map[partition]*activeSplit
+	byID      map[string]partition
+	added     []Split             // new splits whose offsets are not checked yet
+	recheck   []*activeSplit      // splits whose offsets must be checked again
+	toReport  []*activeSplit      // splits that have ended or were repositioned
+	undecoded []fetched           // polled records that wait for decoding
+	suspect   map[string]struct{} // topics that may have been deleted
+	failed    error               // returned by Fetch once no batch is produced
+	deleted   sync.Map            // splits of deleted topics, by id, until the reader returns them
 
-	bounded bool      // some split has a stop offset
-	looked  time.Time // when finishQuietSplits last ran
+	bounded  bool      // some split has a stop offset
+	lastScan time.Time // when finishQuietSplits last ran
 }
 
 // activeSplit is a split that is being read. Next is the offset up to which it is decoded.
-type reading struct {
+type activeSplit struct {
 	Split
-	id   string
-	seen int64 // Next at the last call of finishQuietSplits
-	void int64 // no record from Next up to this offset is ever delivered
+	id         string
+	nextAtScan int64 // Next at the last call of finishQuietSplits
+	emptyTo    int64 // no record from Next up to this offset is ever delivered
 }
 
 // fetched holds the records of one partition from one poll.
@@ -64,8 +64,8 @@ type meter interface {
 func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 	return &poller{
 		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: newProbe(c, cl.Client, m),
-		admit:   admission{c, kadm.NewClient(cl.Client), m},
-		splits:  map[partition]*reading{},
+		checker: offsetChecker{c, kadm.NewClient(cl.Client), m},
+		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},
 	}
@@ -97,11 +97,11 @@ func (f *poller) byTopic(ids []string) map[string][]int32 {
 // start checks the offsets of the splits in added and recheck, and begins to fetch them.
 func (f *poller) start(ctx context.Context) error {
 	wanted := slices.Clone(f.added)
-	for _, r := range f.again {
+	for _, r := range f.recheck {
 		wanted = append(wanted, r.Split)
 	}
-	admitted, err := f.admit.admit(ctx, wanted)
-	if f.letGo(err) {
+	admitted, err := f.checker.check(ctx, wanted)
+	if f.dropDeletedTopics(err) {
 		return nil
 	}
 	if err != nil {
@@ -109,11 +109,11 @@ func (f *poller) start(ctx context.Context) error {
 	}
 	offsets := map[string]map[int32]kgo.Offset{}
 	for i, s := range admitted {
-		r := &reading{Split: s, id: s.SplitID(), seen: s.Next}
+		r := &activeSplit{Split: s, id: s.SplitID(), nextAtScan: s.Next}
 		f.splits[s.partition()] = r
 		f.bounded = f.bounded || s.Stop != NoStop
 		if s.ended() || s.Next != wanted[i].Next {
-			f.moved = append(f.moved, r)
+			f.toReport = append(f.toReport, r)
 		}
 		if s.ended() {
 			continue
@@ -124,7 +124,7 @@ func (f *poller) start(ctx context.Context) error {
 		}
 		offsets[s.Topic][s.Partition] = kgo.NewOffset().At(s.Next).WithEpoch(s.LeaderEpoch)
 	}
-	f.added, f.again, f.looked = nil, nil, time.Now()
+	f.added, f.recheck, f.lastScan = nil, nil, time.Now()
 	f.client.AddConsumePartitions(offsets)
 	return nil
 }
@@ -142,10 +142,10 @@ func (f *poller) stop(p partition) {
 // connections, and after quietPeriod if a split is bounded, because such a split may end without
 // further records.
 func (f *poller) poll(ctx context.Context) {
-	ctx, cancel := until(ctx, f.refused)
+	ctx, cancel := withCancelOn(ctx, f.refused)
 	defer cancel()
 	if f.bounded {
-		ctx, cancel = context.WithTimeout(ctx, silence)
+		ctx, cancel = context.WithTimeout(ctx, quietPeriod)
 		defer cancel()
 	}
 	fetches := f.client.PollFetches(ctx)
@@ -155,12 +155,12 @@ func (f *poller) poll(ctx context.Context) {
 			f.probe.fetched(part, f.config.readable(p.FetchPartition))
 		}
 		if len(p.Records) > 0 {
-			f.left = append(f.left, fetched{part, p.Records})
+			f.undecoded = append(f.undecoded, fetched{part, p.Records})
 		}
 		if r := f.splits[part]; r != nil && isCorrupt(p.FetchPartition) {
 			f.failCorrupt(r, p.FetchPartition)
 		} else if p.Err != nil && (p.Topic != "" || ctx.Err() == nil) {
-			f.judge(part, p.Err)
+			f.handleFetchError(part, p.Err)
 		}
 	})
 }
@@ -173,7 +173,7 @@ func isCorrupt(p kgo.FetchPartition) bool {
 	return errors.Is(p.Err, kerr.CorruptMessage) || p.Err != nil && !answered && p.HighWatermark > 0
 }
 
-func (f *poller) failCorrupt(r *reading, p kgo.FetchPartition) {
+func (f *poller) failCorrupt(r *activeSplit, p kgo.FetchPartition) {
 	offset := r.Next
 	if n := len(p.Records); n > 0 {
 		offset = p.Records[n-1].Offset + 1
@@ -185,7 +185,7 @@ func (f *poller) failCorrupt(r *reading, p kgo.FetchPartition) {
 }
 
 // handleFetchError handles the fetch error of a partition.
-func (f *poller) judge(p partition, err error) {
+func (f *poller) handleFetchError(p partition, err error) {
 	r := f.splits[p]
 	switch {
 	case r == nil && p.topic != "":
@@ -193,9 +193,9 @@ func (f *poller) judge(p partition, err error) {
 	case errors.Is(err, kerr.OffsetOutOfRange) && r != nil:
 		// The client would repeat this fetch in a busy loop. Stop fetching, and check the offset as
 		// at startup once the polled records are decoded.
-		if !slices.Contains(f.again, r) {
+		if !slices.Contains(f.recheck, r) {
 			f.stop(p)
-			f.again = append(f.again, r)
+			f.recheck = append(f.recheck, r)
 		}
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.InconsistentTopicID):
 		f.suspect[p.topic] = struct{}{}
@@ -216,16 +216,16 @@ func (f *poller) fail(p partition, err error) {
 	if lost := (*kgo.ErrDataLoss)(nil); errors.As(err, &lost) {
 		err = fmt.Errorf("the log was truncated below the offset already read, possibly by an unclean leader election: %w", err)
 	}
-	f.failed = fmt.Errorf("kafka source: %s: %w", p, final(err))
+	f.failed = fmt.Errorf("kafka source: %s: %w", p, markFatal(err))
 }
 
 func isTransient(err error) bool {
 	lost := (*kgo.ErrDataLoss)(nil)
-	return !isAnswer(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
+	return !isPermanent(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
 }
 
 // verifyTopics checks whether the suspect topics were deleted or recreated.
-func (f *poller) verify(ctx context.Context) error {
+func (f *poller) verifyTopics(ctx context.Context) error {
 	var splits []Split
 	for _, r := range f.splits {
 		if _, ok := f.suspect[r.Topic]; ok {
@@ -236,8 +236,8 @@ func (f *poller) verify(ctx context.Context) error {
 	if len(splits) == 0 {
 		return nil
 	}
-	err := f.config.await(ctx, "checking Kafka topics", func(ctx context.Context) error { return f.admit.checkTopics(ctx, splits) })
-	if f.letGo(err) {
+	err := f.config.await(ctx, "checking Kafka topics", func(ctx context.Context) error { return f.checker.checkTopics(ctx, splits) })
+	if f.dropDeletedTopics(err) {
 		return nil
 	}
 	if err != nil {

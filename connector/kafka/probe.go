@@ -202,7 +202,7 @@ func (p *probe) round(ctx context.Context) *probeError {
 	case stableFailure != nil:
 		return stableFailure
 	case fetchErr != nil:
-		return &probeError{p.config.names(), fetchErr}
+		return &probeError{p.config.addresses(), fetchErr}
 	}
 	return p.inspectStuck(ctx)
 }
@@ -241,7 +241,7 @@ func (p *probe) listEnds(ctx context.Context, parts []progress, stable bool) (ma
 	ends := make(map[partition]int64, len(parts))
 	var failure *probeError
 	for _, shard := range p.client.RequestSharded(ctx, req) {
-		address := p.config.names()
+		address := p.config.addresses()
 		if shard.Meta.Host != "" {
 			address = net.JoinHostPort(shard.Meta.Host, strconv.Itoa(int(shard.Meta.Port)))
 		}
@@ -278,7 +278,7 @@ func (p *probe) inspectStuck(ctx context.Context) *probeError {
 		from := max(pr.Next, pr.emptyTo)
 		emptyTo, deliverable, err := p.scan(ctx, pr.Split, from)
 		if err != nil {
-			failure = &probeError{p.config.names(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
+			failure = &probeError{p.config.addresses(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
 			continue
 		}
 		p.update(pr.partition(), func(now *progress) {
@@ -300,10 +300,10 @@ func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, d
 	if err != nil || leader < 0 {
 		return from, false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	req := p.config.tailRequest(1)
-	req.Topics = append(req.Topics, tailTopic(s, from))
+	req := p.config.scanRequest(1)
+	req.Topics = append(req.Topics, scanTopic(s, from))
 	answer, err := p.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {
 		return from, false, err

@@ -13,8 +13,8 @@ import (
 
 // produceTracker tracks the results of the records passed to a client. The client continues after a
 // record has failed, but the sink must not.
-type produced struct {
-	anybody bool // true outside transactions, where a new producer id is harmless
+type produceTracker struct {
+	identityMayChange bool // true outside transactions, where a new producer id is harmless
 
 	// ctx is the context for producing and flushing. It is canceled when a broker permanently
 	// refuses connections.
@@ -24,13 +24,13 @@ type produced struct {
 	mu       sync.Mutex
 	err      error
 	acked    bool
-	identity identity
+	identity producerIdentity
 }
 
 // producer is a client with the tracker of its records.
 type producer struct {
 	client   *kgo.Client
-	produced produced
+	produced produceTracker
 }
 
 // openProducer creates a producer. It does not connect.
@@ -38,7 +38,7 @@ func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
 	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
 	var err error
-	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusals{tell: pr.produced.refused, grace: o.config.refusalGrace})))
+	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusalHook{onPermanent: pr.produced.refused, grace: o.config.refusalGrace})))
 	if err != nil {
 		pr.produced.stop()
 		return nil, err
@@ -65,7 +65,7 @@ func (e *produceError) Error() string {
 func (e *produceError) Unwrap() error { return e.cause }
 
 // refused records that a broker permanently refuses connections, and cancels ctx.
-func (p *produced) refused(err error) {
+func (p *produceTracker) refused(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.err == nil {
@@ -75,35 +75,35 @@ func (p *produced) refused(err error) {
 }
 
 // producerIdentity is a producer's id and epoch.
-type identity struct {
+type producerIdentity struct {
 	id    int64
 	epoch int16
 }
 
 // done records the result of a record. The caller may omit an acknowledged record that has the same
 // producer id and epoch as the previous record.
-func (p *produced) done(r *kgo.Record, err error) {
+func (p *produceTracker) done(r *kgo.Record, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := identity{r.ProducerID, r.ProducerEpoch}
+	now := producerIdentity{r.ProducerID, r.ProducerEpoch}
 	switch {
 	case p.err != nil:
 	case err != nil:
 		p.err = &produceError{r.Topic, err}
-	case p.acked && now != p.identity && !p.anybody:
+	case p.acked && now != p.identity && !p.identityMayChange:
 		p.err = errIdentity(p.identity, now)
 	default:
 		p.acked, p.identity = true, now
 	}
 }
 
-func errIdentity(was, is identity) error {
+func errIdentity(was, is producerIdentity) error {
 	return fmt.Errorf("kafka sink: the producer was reinitialized (id %d epoch %d, previously id %d epoch %d): earlier records may be lost",
 		is.id, is.epoch, was.id, was.epoch)
 }
 
 // failure returns the first error.
-func (p *produced) failure() error {
+func (p *produceTracker) failure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err
@@ -111,14 +111,14 @@ func (p *produced) failure() error {
 
 // producedBy returns the producer id and epoch of the acknowledged records, or false if no record
 // is acknowledged.
-func (p *produced) producedBy() (identity, bool) {
+func (p *produceTracker) producedBy() (producerIdentity, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.identity, p.acked
 }
 
 // forgetIdentity prepares for the next transaction, which has another epoch.
-func (p *produced) forgetIdentity() {
+func (p *produceTracker) forgetIdentity() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.acked = false
@@ -126,29 +126,29 @@ func (p *produced) forgetIdentity() {
 
 // produce passes a chunk to the client, and blocks while the client's buffer is full. The caller
 // must not use the chunk afterwards: its callback returns it to the pool.
-func produce(cl *kgo.Client, c *chunk, p *produced) {
+func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
 	records, promise := c.records, c.promise
 	if len(records) == 0 {
-		c.home.put(c)
+		c.pool.put(c)
 		return
 	}
-	c.to = p
-	c.home.markSent(c)
-	c.left.Store(int64(len(records)))
+	c.tracker = p
+	c.pool.markSent(c)
+	c.pending.Store(int64(len(records)))
 	for i := range records {
 		cl.Produce(p.ctx, &records[i], promise)
 	}
 }
 
 // flush waits until all produced records are acknowledged, and returns the first failure.
-func flush(ctx context.Context, cl *kgo.Client, p *produced) error {
-	ctx, cancel := until(ctx, p.ctx)
+func flush(ctx context.Context, cl *kgo.Client, p *produceTracker) error {
+	ctx, cancel := withCancelOn(ctx, p.ctx)
 	defer cancel()
 	if err := cl.Flush(ctx); err != nil {
 		if first := p.failure(); first != nil {
 			return first
 		}
-		return fmt.Errorf("kafka sink: flush: %w", final(err))
+		return fmt.Errorf("kafka sink: flush: %w", markFatal(err))
 	}
 	return p.failure()
 }
@@ -172,7 +172,7 @@ func newWriter[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*w
 	if err != nil {
 		return nil, err
 	}
-	pr.produced.anybody = true // outside of transactions a new producer id is harmless
+	pr.produced.identityMayChange = true // outside of transactions a new producer id is harmless
 	if err := o.start(pr.client, featureSink); err != nil {
 		pr.close()
 		return nil, err

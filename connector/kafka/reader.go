@@ -19,9 +19,9 @@ import (
 // reader extends splitreader.Reader with offset commits to a consumer group.
 type reader[T any] struct {
 	*splitreader.Reader[T, Split]
-	ctx   connector.ReaderContext
-	group *groupCommitter // nil without a group
-	gone  *sync.Map       // shared with the fetcher; see poller.deleted
+	ctx     connector.ReaderContext
+	group   *groupCommitter // nil without a group
+	deleted *sync.Map       // shared with the fetcher; see poller.deleted
 
 	read    map[partition]Split    // ended splits included
 	pending map[int64]kadm.Offsets // by checkpoint
@@ -38,7 +38,7 @@ type consumer struct {
 // group. It is a separate client because the fetcher closes cl.
 func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, cl consumer, committer *kgo.Client, d decoding[T]) *reader[T] {
 	f := newFetcher(c, cl, d, ctx, ctx.Logger())
-	r := &reader[T]{ctx: ctx, gone: &f.gone, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
+	r := &reader[T]{ctx: ctx, deleted: &f.deleted, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
 	r.Reader = splitreader.New(ctx, f, splitreader.OnFinished(r.finished))
 	if committer != nil {
 		r.group = &groupCommitter{
@@ -64,15 +64,15 @@ func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
 }
 
 func (r *reader[T]) AddSplits(splits []Split) error {
-	r.follow(splits)
+	r.trackOffsets(splits)
 	return r.Reader.AddSplits(splits)
 }
 
 // trackOffsets records the positions to commit to the group. A split that starts after its stop
 // offset is never read, and must not change the group's offset.
-func (r *reader[T]) follow(splits []Split) {
+func (r *reader[T]) trackOffsets(splits []Split) {
 	for _, s := range splits {
-		if !s.beyond() {
+		if !s.startsAfterStop() {
 			r.read[s.partition()] = s
 		}
 	}
@@ -86,7 +86,7 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 	for p, s := range r.read { // A split that is missing from the snapshot has ended.
 		r.read[p] = s.At(s.Stop, int64(s.LeaderEpoch))
 	}
-	r.follow(splits)
+	r.trackOffsets(splits)
 	offsets := kadm.Offsets{}
 	for _, s := range r.read {
 		offsets.Add(kadm.Offset{Topic: s.Topic, Partition: s.Partition, At: s.Next, LeaderEpoch: s.LeaderEpoch})

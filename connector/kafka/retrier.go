@@ -34,8 +34,8 @@ func (r retrier) try(ctx context.Context, request func(context.Context) error) e
 	var refused refusalSeries
 	for {
 		err := r.send(ctx, request)
-		repeat := remedy(err) != "" && !refused.add(r.config.refusalGrace())
-		if err != nil && ctx.Err() == nil && (repeat || !isRefused(err)) {
+		repeat := handshakeRemedy(err) != "" && !refused.add(r.config.refusalGrace())
+		if err != nil && ctx.Err() == nil && (repeat || !isPermanentTxnError(err)) {
 			r.failed(err)
 		}
 		if !repeat {
@@ -61,10 +61,10 @@ func (r retrier) send(ctx context.Context, request func(context.Context) error) 
 }
 
 func (r retrier) failed(err error) {
-	if text, ok := r.config.complain.since(attemptTimeout, err); ok {
+	if text, ok := r.config.connLog.recent(requestTimeout, err); ok {
 		err = fmt.Errorf("%w (%s)", err, text)
 	}
-	r.report.Failed(r.config.names(), err)
+	r.report.Failed(r.config.addresses(), err)
 }
 
 // await repeats a request until it succeeds, fails permanently or the StartTimeout is over.

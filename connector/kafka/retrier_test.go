@@ -47,7 +47,7 @@ func TestRefusedConnectionsAreReportedOnlyIfTheyLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, start, reported := newClientConfig(), time.Now(), false
 		c.logins.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, nil)
-		r := &refusals{tell: func(error) { reported = true }, grace: c.refusalGrace}
+		r := &refusalHook{onPermanent: func(error) { reported = true }, grace: c.refusalGrace}
 		for !reported && backoff.Sleep(t.Context(), time.Second) {
 			r.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, kerr.SaslAuthenticationFailed)
 		}

@@ -27,8 +27,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// secure is a real broker that lets in whom it knows, by two listeners with TLS.
-// The cluster is by the third, which lets in anybody.
+// secure is a real broker with two TLS listeners that require authentication. Its cluster connects
+// through a third listener without authentication.
 type secure struct {
 	*cluster
 	login, certificate string // addresses of the listeners, by what they want
@@ -162,7 +162,7 @@ func TestSecureBrokerRefuses(t *testing.T) {
 	})
 }
 
-// What only closes the connection may be going down.
+// A broker that only closes the connection may be shutting down.
 func TestSecureBrokerIsMistaken(t *testing.T) {
 	parallel(t)
 	t.Run("real", func(t *testing.T) {

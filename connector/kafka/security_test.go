@@ -178,9 +178,8 @@ func TestJobOverTLSAndSASL(t *testing.T) {
 	}
 }
 
-// A connection that does not come about may come about later, so that the job may
-// try again; but each try says what is wrong. (A broker that answers that it
-// refuses the login is another thing: TestRefusedLoginIsFatal.)
+// A failed connection may succeed later, so the job may restart, but each error names the cause.
+// TestRefusedLoginIsFatal covers a broker that explicitly refuses the login.
 func TestRefusedByTLSAndSASL(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)

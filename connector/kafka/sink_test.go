@@ -234,7 +234,7 @@ func TestFlushDeadline(t *testing.T) {
 	}
 }
 
-// Case 24: somebody initialises the producer's id anew within an interval.
+// Case 24: another client initializes the producer's transactional id within a checkpoint interval.
 func TestChangedIdentityFailsTheTask(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -273,7 +273,7 @@ func TestChangedIdentityFailsTheTask(t *testing.T) {
 
 func TestProducedNotesAChangedIdentity(t *testing.T) {
 	parallel(t)
-	var p produced
+	var p produceTracker
 	p.done(&kgo.Record{ProducerID: 1, ProducerEpoch: 0}, nil)
 	p.done(&kgo.Record{ProducerID: 1, ProducerEpoch: 0}, nil)
 	if err := p.failure(); err != nil {

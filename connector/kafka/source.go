@@ -221,7 +221,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	s = s.withJobConfig(ctx.Context())
 	d := s.decode(ctx)
 	refused, refuse := context.WithCancelCause(context.Background())
-	hooks := kgo.WithHooks(&refusals{tell: refuse, grace: s.config.refusalGrace})
+	hooks := kgo.WithHooks(&refusalHook{onPermanent: refuse, grace: s.config.refusalGrace})
 	cl, err := s.config.client.openWith(consumerDefaults(), append(s.config.consumerOptions(), pools(d.copies), hooks))
 	if err != nil {
 		return nil, err

@@ -363,7 +363,7 @@ func TestK06RestoredOffsetNoLongerExists(t *testing.T) {
 	})
 }
 
-func TestOffsetBehindTheEnd(t *testing.T) {
+func TestOffsetAfterTheEnd(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
@@ -513,7 +513,7 @@ func TestReaderWithoutPartitionIsTold(t *testing.T) {
 	e := newEnumerator(ctx, &sourceConfig{topics: []string{"t"}}, nil, nil)
 	serveAll := func() {
 		for subtask := range ctx.parallelism {
-			if err := e.serve(subtask); err != nil {
+			if err := e.assignTo(subtask); err != nil {
 				t.Fatal(err)
 			}
 		}

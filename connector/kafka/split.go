@@ -49,7 +49,7 @@ func (s Split) ended() bool { return s.Stop != NoStop && s.Next >= s.Stop }
 
 // startsAfterStop reports whether the next offset is after the stop offset. Only a start position
 // can cause that.
-func (s Split) beyond() bool { return s.Stop != NoStop && s.Next > s.Stop }
+func (s Split) startsAfterStop() bool { return s.Stop != NoStop && s.Next > s.Stop }
 
 // Enumeration is the state of the enumerator: all discovered partitions, and the unassigned splits
 // with their resolved offsets.

@@ -25,7 +25,7 @@ const stallInterval = 500 * time.Millisecond
 // the oldest unacknowledged batch, and takes the cause from the library's hooks and log.
 type stallWatch struct {
 	config *client
-	chunks *chunks
+	chunks *chunkPool
 	// stalled turns the library's debug log on. Only that log has the retriable
 	// answers of brokers, such as NOT_ENOUGH_REPLICAS.
 	stalled atomic.Bool
@@ -49,7 +49,7 @@ func (w *stallWatch) run(ctx context.Context, linger time.Duration) {
 		case stalled && cause != nil:
 			report.Failed(address, cause)
 		case stalled && age >= slowRequest:
-			report.Failed(w.config.names(), fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second)))
+			report.Failed(w.config.addresses(), fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second)))
 		default:
 			report.Succeeded()
 		}
@@ -107,17 +107,17 @@ var retriedAnswer = regexp.MustCompile(`retrying@-?\d+,\d+\((.*?)\)}`)
 func (w *stallWatch) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	warning := level <= kgo.LogLevelWarn
 	if warning {
-		w.config.complain.Log(level, msg, keyvals...)
+		w.config.connLog.Log(level, msg, keyvals...)
 	}
 	for i := 1; i < len(keyvals); i += 2 {
 		switch value := keyvals[i].(type) {
 		case error:
 			if warning {
-				w.note(w.config.names(), value)
+				w.note(w.config.addresses(), value)
 			}
 		case string:
 			if m := retriedAnswer.FindStringSubmatch(value); m != nil {
-				w.note(w.config.names(), errors.New(m[1]))
+				w.note(w.config.addresses(), errors.New(m[1]))
 			}
 		}
 	}

@@ -153,7 +153,7 @@ func (ts *targets) countPartitions(name string, wait bool) (partitions int32, mi
 			partitions = notCreatedYet
 			return nil
 		case unknown:
-			if missing = (&missingTopicError{ts.config.names(), []string{name}}); wait {
+			if missing = (&missingTopicError{ts.config.addresses(), []string{name}}); wait {
 				return missing
 			}
 			return nil
@@ -179,7 +179,7 @@ func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
 			return nil
 		}
 		described, err := kadm.NewClient(ts.admin).DescribeTopicConfigs(ctx, name)
-		if isAnswer(err) && remedy(err) == "" {
+		if isPermanent(err) && handshakeRemedy(err) == "" {
 			unreadable = err // The brokers deny the request, not the connection.
 			return nil
 		}

@@ -33,8 +33,7 @@ func (r remote) DecodeBatch(dst []string, srcs [][]byte) ([]string, error) {
 	return dst, nil
 }
 
-// A record is not to blame, and not skipped, where the codec lacks something
-// else.
+// A record is not skipped if the codec fails because a dependency is unavailable.
 func TestUnavailableIsNotUndecodable(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)

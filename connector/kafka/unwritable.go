@@ -58,12 +58,12 @@ const maxHeaderText = 512
 
 // checkChunk prepares the records of a chunk for their topics. It replaces timestamps that a topic
 // would refuse, and applies the sink's policy to records that cannot be written.
-func (o *output) screen(c *chunk) error {
+func (o *output) checkChunk(c *chunk) error {
 	o.targets.batch++
 	now, failures := time.Now().UnixMilli(), c.failures
 	var t *target
 	var kept int
-	var outcome screening
+	var outcome checkCounts
 	for i := range c.records {
 		r := &c.records[i]
 		var cause error
@@ -76,7 +76,7 @@ func (o *output) screen(c *chunk) error {
 					return err
 				}
 			}
-			cause = o.admit(t, r, now, &outcome)
+			cause = o.checkRecord(t, r, now, &outcome)
 		}
 		if cause != nil {
 			if keep, err := o.reject(r, cause, &outcome); err != nil {
@@ -97,14 +97,14 @@ func (o *output) screen(c *chunk) error {
 }
 
 // checkCounts counts the records of a batch that checkChunk has dropped or changed.
-type screening struct {
+type checkCounts struct {
 	skipped, deadLettered, retimed int64
 	// record and cause describe the first skipped record.
 	record string
 	cause  error
 }
 
-func (s *screening) report(ctx connector.SinkContext) {
+func (s *checkCounts) report(ctx connector.SinkContext) {
 	if s.skipped > 0 {
 		connector.ReportSkipped(ctx, s.skipped, s.record, s.cause)
 	}
@@ -118,7 +118,7 @@ func (s *screening) report(ctx connector.SinkContext) {
 
 // checkRecord returns why a topic cannot accept a record, and then leaves the record unchanged.
 // Otherwise it replaces a timestamp that the topic would refuse.
-func (o *output) admit(t *target, r *kgo.Record, now int64, outcome *screening) error {
+func (o *output) checkRecord(t *target, r *kgo.Record, now int64, outcome *checkCounts) error {
 	if t.missing != nil || r.Timestamp.IsZero() {
 		return t.check(r)
 	}
@@ -144,7 +144,7 @@ func (o *output) admit(t *target, r *kgo.Record, now int64, outcome *screening) 
 
 // reject applies the sink's policy to a record that cannot be written. It returns true if
 // it has turned the record into a dead letter.
-func (o *output) reject(r *kgo.Record, cause error, outcome *screening) (keep bool, err error) {
+func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep bool, err error) {
 	onPurpose := errors.Is(cause, ErrSkip)
 	if !onPurpose && !o.config.skipUnwritable {
 		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w; to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic",

@@ -170,7 +170,7 @@ func TestDeadLettersAreWrittenExactlyOnce(t *testing.T) {
 		j.start(1, s)
 		j.write(3)
 		j.full()
-		j.settle()
+		j.awaitMarkers()
 		for ctx := c.deadline(); c.blocked(dead) && backoff.Sleep(ctx, minPause); {
 		}
 		wantValues(t, c.values(j.topic), "0:0", "0:2", "0:4")

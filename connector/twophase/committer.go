@@ -29,7 +29,7 @@ func (c *committer[C]) Commit(ctx context.Context, committables []Committable[C]
 		if err := commit(ctx, t.Txn); err != nil {
 			err = fmt.Errorf("commit of checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)
 			failed = append(failed, &connector.CommitError{Index: i, Err: err})
-			if !settled(err) {
+			if !isLostOrUnknown(err) {
 				break
 			}
 		}
@@ -51,7 +51,7 @@ func (c *committer[C]) Inspect(ctx context.Context, committables []Committable[C
 			continue
 		}
 		failed = append(failed, &connector.CommitError{Index: i, Err: fmt.Errorf("checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)})
-		if !settled(err) {
+		if !isLostOrUnknown(err) {
 			break
 		}
 	}
@@ -60,7 +60,7 @@ func (c *committer[C]) Inspect(ctx context.Context, committables []Committable[C
 
 // isLostOrUnknown reports whether err is the final outcome of one transaction. Such an error does
 // not stop the remaining transactions from being committed or inspected.
-func settled(err error) bool {
+func isLostOrUnknown(err error) bool {
 	return errors.Is(err, connector.ErrTransactionLost) || errors.Is(err, connector.ErrTransactionUnknown)
 }
 

@@ -325,7 +325,7 @@ func FuzzCommittable(f *testing.F) {
 // Recovery treats every committable that the error does not name as committed, so the committables
 // after a lost transaction must be committed. After a transient failure nothing more is committed,
 // which preserves the order.
-func TestCommitGoesOnBehindWhatIsSettled(t *testing.T) {
+func TestCommitContinuesAfterALostTransaction(t *testing.T) {
 	for _, test := range []struct {
 		fails error
 		calls []string

@@ -14,7 +14,7 @@ import (
 // concurrent use.
 type Dialer struct {
 	mu     sync.Mutex
-	open   map[*kept]struct{}
+	open   map[*trackedConn]struct{}
 	closed bool
 }
 
@@ -42,9 +42,9 @@ func (d *Dialer) DialContext(ctx context.Context, network, addr string) (net.Con
 		return nil, net.ErrClosed
 	}
 	if d.open == nil {
-		d.open = map[*kept]struct{}{}
+		d.open = map[*trackedConn]struct{}{}
 	}
-	k := &kept{c, d}
+	k := &trackedConn{c, d}
 	d.open[k] = struct{}{}
 	return k, nil
 }
@@ -62,19 +62,19 @@ func (d *Dialer) Close() error {
 }
 
 // trackedConn is a connection that its Dialer closes on Close.
-type kept struct {
+type trackedConn struct {
 	net.Conn
 	dialer *Dialer
 }
 
 // writeChunkSize is the number of bytes that must be sent within Timeout.
-const piece = 64 << 10
+const writeChunkSize = 64 << 10
 
 // Write extends the read deadline while the write makes progress, because net/http already waits
 // for the response while it sends a request. Connections from Dial do not do that: a client's
 // heartbeats would keep a dead connection alive.
-func (k *kept) Write(p []byte) (n int, err error) {
-	for part := range slices.Chunk(p, piece) {
+func (k *trackedConn) Write(p []byte) (n int, err error) {
+	for part := range slices.Chunk(p, writeChunkSize) {
 		_ = k.SetReadDeadline(time.Now().Add(Timeout)) // If the connection is closed, the write fails too.
 		written, err := k.Conn.Write(part)
 		if n += written; err != nil {
@@ -84,7 +84,7 @@ func (k *kept) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-func (k *kept) Close() error {
+func (k *trackedConn) Close() error {
 	k.dialer.mu.Lock()
 	delete(k.dialer.open, k)
 	k.dialer.mu.Unlock()

@@ -17,7 +17,7 @@ func TestSlowUploadIsNotSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pieces = 10
 		client, server := net.Pipe()
-		c, answer := &kept{Conn: &conn{Conn: client, timeout: Timeout}}, make(chan error)
+		c, answer := &trackedConn{Conn: &conn{Conn: client, timeout: Timeout}}, make(chan error)
 		go func() {
 			_, err := c.Read(make([]byte, 1))
 			answer <- err
@@ -25,10 +25,10 @@ func TestSlowUploadIsNotSilence(t *testing.T) {
 		go func() {
 			for range pieces {
 				time.Sleep(Timeout / 2) //nolint:forbidigo // the virtual clock moves
-				_, _ = io.CopyN(io.Discard, server, piece)
+				_, _ = io.CopyN(io.Discard, server, writeChunkSize)
 			}
 		}()
-		if n, err := c.Write(make([]byte, pieces*piece)); n != pieces*piece || err != nil {
+		if n, err := c.Write(make([]byte, pieces*writeChunkSize)); n != pieces*writeChunkSize || err != nil {
 			t.Errorf("%d bytes are sent: %v", n, err)
 		}
 		if err := <-answer; !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -76,7 +76,7 @@ func TestRequestsDoNotKeepADeadConnection(t *testing.T) {
 			client, server := net.Pipe()
 			t.Cleanup(func() { _ = client.Close() })
 			go func() { _, _ = io.Copy(io.Discard, server) }()
-			return &kept{&conn{Conn: client, timeout: Timeout}, &d}, nil
+			return &trackedConn{&conn{Conn: client, timeout: Timeout}, &d}, nil
 		}
 		client := http.Client{Transport: transport, Timeout: Timeout * 2 / 7}
 		for range 6 {

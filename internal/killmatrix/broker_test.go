@@ -157,7 +157,7 @@ func committed[T any](t *testing.T, address, topic string) []T {
 	t.Helper()
 	cl := connect(t, address, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	adm := kadm.NewClient(cl)
-	ends, behind := settled(t, adm, topic)
+	ends, behind := awaitMarkers(t, adm, topic)
 	var out []T
 	for behind > 0 {
 		fetches := cl.PollFetches(t.Context())
@@ -183,7 +183,7 @@ func committed[T any](t *testing.T, address, topic string) []T {
 
 // awaitMarkers waits until committed records are visible: a broker responds before it has written
 // the transaction markers. A transaction that still hides records afterwards is open.
-func settled(t *testing.T, adm *kadm.Client, topic string) (ends kadm.ListedOffsets, withRecords int) {
+func awaitMarkers(t *testing.T, adm *kadm.Client, topic string) (ends kadm.ListedOffsets, withRecords int) {
 	t.Helper()
 	deadline := time.Now().Add(20 * time.Second)
 	for {

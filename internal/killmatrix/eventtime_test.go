@@ -214,11 +214,11 @@ func (r *timedRun) conclude() {
 func (r *timedRun) awaitKey(key int64) {
 	r.Helper()
 	consumer := connect(r.T, r.address, kgo.ConsumeTopics(r.names.totals), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	defer time.AfterFunc(patience, consumer.Close).Stop()
+	defer time.AfterFunc(eventTimeout, consumer.Close).Stop()
 	for {
 		fetches := consumer.PollFetches(r.Context())
 		if fetches.IsClientClosed() {
-			r.Fatalf("event time has not reached the end of the input after %v\n%s", patience, r.process.tail())
+			r.Fatalf("event time has not reached the end of the input after %v\n%s", eventTimeout, r.process.tail())
 		}
 		for _, record := range fetches.Records() {
 			var t total

@@ -67,16 +67,16 @@ func TestKillsAtEveryPoint(t *testing.T) {
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 150_000)
-		list := blows()
+		list := killCases()
 		c.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		for _, b := range list {
-			if !c.strike(b) {
+			if !c.runKillCase(b) {
 				t.Logf("not reached: %v", b)
 				continue
 			}
 			all.at(b.label)
 		}
-		if c.strikeDiscard() {
+		if c.killAtDiscard() {
 			all.at(discardPoint)
 		}
 		c.conclude()
@@ -120,7 +120,7 @@ func TestPausedProcessesAreOvertaken(t *testing.T) {
 		c.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		paused := map[string]bool{}
 		for _, b := range list {
-			if !c.overtake(b) {
+			if !c.pauseAndReplace(b) {
 				t.Logf("not reached: pause at %v", b)
 				continue
 			}
@@ -137,10 +137,10 @@ func TestPausedProcessesAreOvertaken(t *testing.T) {
 
 // pauseAndReplace pauses a process, starts another process, and resumes the first. It reports
 // whether the first process reached the point.
-func (c *campaign) overtake(b blow) bool {
+func (c *campaign) pauseAndReplace(b killCase) bool {
 	c.Helper()
 	var zombie *process
-	c.insist(func() bool { zombie = c.pause(b); return zombie != nil })
+	c.retryUntilReached(func() bool { zombie = c.pause(b); return zombie != nil })
 	if zombie == nil {
 		return false
 	}
@@ -160,7 +160,7 @@ func (c *campaign) overtake(b blow) bool {
 
 // pause starts a process and returns it once it is paused. It returns nil if the process does not
 // reach the point.
-func (c *campaign) pause(b blow) *process {
+func (c *campaign) pause(b killCase) *process {
 	c.Helper()
 	point := ""
 	if b.label != "" {
@@ -193,9 +193,9 @@ func (c *campaign) pause(b blow) *process {
 // oneEnds waits until one of two processes has ended fenced, and kills the other once that has
 // completed checkpoints alone. A paused process that had almost finished a stop may end as stopped
 // instead.
-func (c *campaign) oneEnds(paused, heir *process, b blow) {
+func (c *campaign) oneEnds(paused, heir *process, b killCase) {
 	c.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(eventTimeout)
 	for {
 		var e event
 		p, other := paused, heir

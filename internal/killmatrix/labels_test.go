@@ -17,9 +17,9 @@ import (
 // state their number correctly.
 func TestPlacesAreLabels(t *testing.T) {
 	labels := killpoint.Labels()
-	seen := map[blow]bool{}
+	seen := map[killCase]bool{}
 	paused := 0
-	for _, b := range append(blows(), pauses()...) {
+	for _, b := range append(killCases(), pauses()...) {
 		if b.label != "" && !slices.Contains(labels, b.label) {
 			t.Errorf("there is no label %q", b.label)
 		}

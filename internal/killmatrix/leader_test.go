@@ -98,7 +98,7 @@ func (c *campaign) leader(topic string) int32 {
 func (c *campaign) awaitReplicas(topic string) {
 	c.Helper()
 	adm := kadm.NewClient(connect(c.T, c.address))
-	for deadline := time.Now().Add(patience); ; <-time.After(200 * time.Millisecond) {
+	for deadline := time.Now().Add(eventTimeout); ; <-time.After(200 * time.Millisecond) {
 		described, err := adm.ListTopicsWithInternal(c.Context(), topic, c.names.numbered, c.names.totals, c.names.in, "__transaction_state")
 		behind := 0
 		if err == nil {
@@ -112,7 +112,7 @@ func (c *campaign) awaitReplicas(topic string) {
 			}
 		}
 		if time.Now().After(deadline) {
-			c.Fatalf("%d replicas are not in sync after %v (%v)", behind, patience, err)
+			c.Fatalf("%d replicas are not in sync after %v (%v)", behind, eventTimeout, err)
 		}
 	}
 }

@@ -12,13 +12,13 @@ import (
 )
 
 // killCase is one way to kill the job.
-type blow struct {
+type killCase struct {
 	label string
 	count int
 	nudge syscall.Signal
 }
 
-func (b blow) String() string {
+func (b killCase) String() string {
 	s := fmt.Sprintf("%s,%d", b.label, b.count)
 	if b.nudge != 0 {
 		s += " by " + b.nudge.String()
@@ -46,10 +46,10 @@ func needed() []string {
 }
 
 // killCases covers all labels, at several counts if a process reaches a label more than once.
-func blows() (all []blow) {
+func killCases() (all []killCase) {
 	add := func(label string, nudge syscall.Signal, counts ...int) {
 		for _, n := range counts {
-			all = append(all, blow{label, n, nudge})
+			all = append(all, killCase{label, n, nudge})
 		}
 	}
 	for _, label := range killpoint.Labels() {
@@ -89,15 +89,15 @@ func blows() (all []blow) {
 }
 
 // runKillCase kills the job as a killCase describes.
-func (c *campaign) strike(b blow) (reached bool) {
+func (c *campaign) runKillCase(b killCase) (reached bool) {
 	c.Helper()
-	return c.insist(func() bool { return c.killAt(fmt.Sprintf("%s,%d", b.label, b.count), b.nudge) })
+	return c.retryUntilReached(func() bool { return c.killAt(fmt.Sprintf("%s,%d", b.label, b.count), b.nudge) })
 }
 
 // retryUntilReached starts the job until it reaches a point, at most six times. Recovery reaches
 // some points only if it finds something to clean up, so a process before it is killed to leave
 // that behind.
-func (c *campaign) insist(comes func() bool) (reached bool) {
+func (c *campaign) retryUntilReached(comes func() bool) (reached bool) {
 	c.Helper()
 	for try := range 6 {
 		if try > 0 {
@@ -112,7 +112,7 @@ func (c *campaign) insist(comes func() bool) (reached bool) {
 }
 
 // killAtDiscard kills the job while it aborts a checkpoint.
-func (c *campaign) strikeDiscard() (reached bool) {
+func (c *campaign) killAtDiscard() (reached bool) {
 	c.Helper()
 	for range 20 {
 		p := c.start("snapshot.ack,2,stop;" + discardPoint + ",1")
@@ -133,8 +133,8 @@ func (c *campaign) strikeDiscard() (reached bool) {
 
 // pauses lists the points at which a process is paused and then fenced by a new attempt. An entry
 // without a label pauses at a random moment.
-func pauses() []blow {
-	all := make([]blow, 4)
+func pauses() []killCase {
+	all := make([]killCase, 4)
 	for label, counts := range map[string][]int{
 		"start.begin": {1}, "ledger.append.claim": {1}, "start.claimed": {1}, "start.listed": {1}, "start.chosen": {1},
 		"ledger.append.restored": {1}, "start.recorded": {1}, "resolve.committed": {1}, "sweep.list": {1}, "sweep.listed": {1}, "sweep.reread": {2},
@@ -145,7 +145,7 @@ func pauses() []blow {
 		"commit.begin": {2}, "commit.send": {2}, "commit.sent": {2}, "commit.end": {2}, "delete.begin": {2}, "delete.half": {1},
 	} {
 		for _, n := range counts {
-			all = append(all, blow{label: label, count: n})
+			all = append(all, killCase{label: label, count: n})
 		}
 	}
 	for _, label := range []string{
@@ -156,8 +156,8 @@ func pauses() []blow {
 		if label == "commit.send" || label == "commit.end" {
 			n = 3
 		}
-		all = append(all, blow{label, n, suspendSignal})
+		all = append(all, killCase{label, n, suspendSignal})
 	}
-	slices.SortFunc(all, func(a, b blow) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(all, func(a, b killCase) int { return strings.Compare(a.String(), b.String()) })
 	return all
 }

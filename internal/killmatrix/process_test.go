@@ -19,7 +19,7 @@ import (
 )
 
 // eventTimeout is how long a process may report nothing before the test fails.
-const patience = 3 * time.Minute
+const eventTimeout = 3 * time.Minute
 
 // event is a line that a process prints, or a change of its state.
 type event struct {
@@ -101,9 +101,9 @@ func (p *process) watch(heard <-chan struct{}) {
 // next waits for the next event.
 func (p *process) next(t *testing.T) event {
 	t.Helper()
-	e := p.within(patience)
+	e := p.within(eventTimeout)
 	if e.kind == "silence" {
-		t.Fatalf("process %d has done nothing for %v\n%s", p.pid, patience, p.tail())
+		t.Fatalf("process %d has done nothing for %v\n%s", p.pid, eventTimeout, p.tail())
 	}
 	return e
 }
@@ -178,7 +178,7 @@ func (p *process) live(t *testing.T, d time.Duration, on func(event)) event {
 // end cleans up the process.
 func (p *process) end() {
 	p.signal(syscall.SIGKILL)
-	for !p.exited && p.within(patience).kind != "silence" {
+	for !p.exited && p.within(eventTimeout).kind != "silence" {
 	}
 }
 

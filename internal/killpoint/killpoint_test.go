@@ -79,21 +79,21 @@ func TestLabelsAreThoseOfTheCode(t *testing.T) {
 		t.Fatalf("only %d and %d labels found in the code", len(inCode), len(kindedInCode))
 	}
 	for label, path := range inCode {
-		if !slices.Contains(plain, label) {
+		if !slices.Contains(plainLabels, label) {
 			t.Errorf("label %s of %s is not in the list", label, path)
 		}
 	}
-	for _, label := range plain {
+	for _, label := range plainLabels {
 		if _, ok := inCode[label]; !ok {
 			t.Errorf("label %s is nowhere in the code", label)
 		}
 	}
 	for label, path := range kindedInCode {
-		if _, ok := kinded()[label]; !ok {
+		if _, ok := labelsWithKinds()[label]; !ok {
 			t.Errorf("label %s of %s is not in the list of those with a kind", label, path)
 		}
 	}
-	for label := range kinded() {
+	for label := range labelsWithKinds() {
 		if _, ok := kindedInCode[label]; !ok {
 			t.Errorf("label %s, with a kind, is nowhere in the code", label)
 		}

@@ -8,8 +8,8 @@ import (
 // Labels returns all labels, sorted. In a label with a kind, such as "ledger.append.claim", the
 // caller supplies the kind at run time.
 func Labels() []string {
-	labels := slices.Clone(plain)
-	for label, kinds := range kinded() {
+	labels := slices.Clone(plainLabels)
+	for label, kinds := range labelsWithKinds() {
 		for _, kind := range kinds {
 			labels = append(labels, label+"."+kind)
 		}
@@ -19,7 +19,7 @@ func Labels() []string {
 }
 
 // plainLabels are the labels of Reach, in the order in which a process reaches them.
-var plain = []string{
+var plainLabels = []string{
 	// Recovery.
 	"start.begin", "start.claimed", "start.listed", "start.load", "start.chosen", "start.recorded",
 	"resolve.begin", "resolve.committed", "resolve.swept",
@@ -41,7 +41,7 @@ var plain = []string{
 // labelsWithKinds returns the labels of ReachKind, ReachFile and Tear, with their kinds. It is a
 // function because a map variable would be initialized in every program, which would link the
 // labels into builds without the tag.
-func kinded() map[string][]string {
+func labelsWithKinds() map[string][]string {
 	records := []string{"claim", "restored", "stopping", "stopped", "accepted-loss"}
 	files := []string{"ledger", "metadata", "mark", "data"}
 	return map[string][]string{

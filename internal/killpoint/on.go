@@ -77,7 +77,7 @@ func due(label string) *point {
 }
 
 // trigger sends the point's signal. After SIGKILL it does not return.
-func (p *point) strike() {
+func (p *point) trigger() {
 	if err := raise(p.signal); err != nil {
 		panic(fmt.Sprintf("%s: %s: %v", Variable, p.label, err))
 	}
@@ -90,7 +90,7 @@ func (p *point) strike() {
 // label has been reached the given number of times.
 func Reach(label string) {
 	if p := due(label); p != nil {
-		p.strike()
+		p.trigger()
 	}
 }
 
@@ -112,5 +112,5 @@ func Tear(label, path string, f *os.File) {
 			_ = f.Truncate(info.Size() / 2)
 		}
 	}
-	p.strike()
+	p.trigger()
 }

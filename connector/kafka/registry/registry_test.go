@@ -154,16 +154,16 @@ func TestWrongBytes(t *testing.T) {
 		src  string
 		want string
 	}{
-		"nothing":    {"", "not in the schema registry wire format"},
-		"JSON":       {`{"id":"a"}`, "begins with 7b226964"},
-		"no id":      {"\x00\x00\x00\x00", "begins with 00000000, not with 0 and a four-byte"},
-		"no body":    {"\x00\x00\x00\x00\x07", "decode avro: at byte 5"},
-		"cut":        {"\x00\x00\x00\x00\x07\x04a", "decode avro"},
-		"more":       {"\x00\x00\x00\x00\x07\x02a\x02b", "1 bytes too many"},
-		"no Avro":    {"\x00\x00\x00\x00\x08a", "schema 8 of the registry: it is of type PROTOBUF, not Avro"},
-		"other":      {"\x00\x00\x00\x00\x09\x02", "schema 9 of the registry as registry.order: no field matches a column"},
-		"not in the schema registry wire format":  {"\x00\x00\x00\x00\x0a\x02", "it is of type long, not a record"},
-		"other type": {"\x00\x00\x00\x00\x0b\x02a", "amount"},
+		"nothing":                                {"", "not in the schema registry wire format"},
+		"JSON":                                   {`{"id":"a"}`, "begins with 7b226964"},
+		"no id":                                  {"\x00\x00\x00\x00", "begins with 00000000, not with 0 and a four-byte"},
+		"no body":                                {"\x00\x00\x00\x00\x07", "decode avro: at byte 5"},
+		"cut":                                    {"\x00\x00\x00\x00\x07\x04a", "decode avro"},
+		"more":                                   {"\x00\x00\x00\x00\x07\x02a\x02b", "1 bytes too many"},
+		"no Avro":                                {"\x00\x00\x00\x00\x08a", "schema 8 of the registry: it is of type PROTOBUF, not Avro"},
+		"other":                                  {"\x00\x00\x00\x00\x09\x02", "schema 9 of the registry as registry.order: no field matches a column"},
+		"not in the schema registry wire format": {"\x00\x00\x00\x00\x0a\x02", "it is of type long, not a record"},
+		"other type":                             {"\x00\x00\x00\x00\x0b\x02a", "amount"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := c.Decode([]byte(test.src))

@@ -177,13 +177,13 @@ func TestUndecodableRecords(t *testing.T) {
 	s.SeedSchema("avro", 1, 100, sr.Schema{Schema: `"string"`})
 	c := newCodec(t, s.URL(), order)
 	for text, src := range map[string][]byte{
-		`written as "shop.Refund"`:    record(t, id, "\x02\x02", sample(t, "shop.Refund")),
-		"of type AVRO, not PROTOBUF":  record(t, 100, "\x00", order),
-		"name no message":             record(t, id, "\x02\x08", order),
-		"is this the registry":        record(t, 999, "\x00", order),
-		"not in the schema registry wire format":       {1, 2},
-		"invalid wire-format":         append(record(t, id, "\x00", order), 0xff),
-		"indexes after the schema id": record(t, id, "", nil),
+		`written as "shop.Refund"`:               record(t, id, "\x02\x02", sample(t, "shop.Refund")),
+		"of type AVRO, not PROTOBUF":             record(t, 100, "\x00", order),
+		"name no message":                        record(t, id, "\x02\x08", order),
+		"is this the registry":                   record(t, 999, "\x00", order),
+		"not in the schema registry wire format": {1, 2},
+		"invalid wire-format":                    append(record(t, id, "\x00", order), 0xff),
+		"indexes after the schema id":            record(t, id, "", nil),
 	} {
 		_, err := c.Decode(src)
 		wantError(t, err, ofRecord, text)

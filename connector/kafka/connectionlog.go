@@ -13,16 +13,16 @@ import (
 // connectionLog is the kgo.Logger of a client. It remembers the last connection problem. When the
 // library retries until a deadline, its error reports only the timeout, and the remembered problem
 // supplies the cause.
-type complaint struct {
+type connectionLog struct {
 	mu   sync.Mutex
 	text string
 	at   time.Time
 }
 
-func (*complaint) Level() kgo.LogLevel { return kgo.LogLevelWarn }
+func (*connectionLog) Level() kgo.LogLevel { return kgo.LogLevelWarn }
 
 // Log implements kgo.Logger.
-func (c *complaint) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
+func (c *connectionLog) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
 	for i := 0; i+1 < len(keyvals); i += 2 {
 		if keyvals[i] == "err" && keyvals[i+1] != nil {
 			msg = fmt.Sprintf("%s: %v", msg, keyvals[i+1])
@@ -33,20 +33,20 @@ func (c *complaint) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
 
 // OnBrokerRead implements kgo.HookBrokerRead. The library does not log that a broker has closed the
 // connection during authentication.
-func (c *complaint) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+func (c *connectionLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if err != nil && (kmsg.Key(key) == kmsg.SASLHandshake || kmsg.Key(key) == kmsg.SASLAuthenticate) {
 		c.note(fmt.Sprintf("the broker closed the connection during SASL authentication, which may mean that the user, the password or the mechanism is wrong: %v", err))
 	}
 }
 
-func (c *complaint) note(text string) {
+func (c *connectionLog) note(text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.text, c.at = text, time.Now()
 }
 
 // recent returns the last problem, unless it is older than d or err already mentions it.
-func (c *complaint) since(d time.Duration, err error) (text string, ok bool) {
+func (c *connectionLog) recent(d time.Duration, err error) (text string, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.text, c.text != "" && time.Since(c.at) <= d && !strings.Contains(err.Error(), c.text)

@@ -37,22 +37,22 @@ func (e *MissingOffsetError) Error() string {
 
 // offsetChecker validates the offsets and topics of splits against the cluster before they are
 // read. A fetch from an invalid offset would skip records or fail in a busy loop.
-type admission struct {
+type offsetChecker struct {
 	config  *sourceConfig
 	adm     *kadm.Client
 	counter connector.Counter
 }
 
 // check returns the splits with the offsets to read from. It retries up to the StartTimeout.
-func (a admission) admit(ctx context.Context, splits []Split) (admitted []Split, err error) {
+func (a offsetChecker) check(ctx context.Context, splits []Split) (admitted []Split, err error) {
 	err = a.config.await(ctx, "checking Kafka offsets", func(ctx context.Context) (err error) {
-		admitted, err = a.try(ctx, splits)
+		admitted, err = a.checkOnce(ctx, splits)
 		return err
 	})
 	return admitted, err
 }
 
-func (a admission) try(ctx context.Context, splits []Split) ([]Split, error) {
+func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, error) {
 	if err := a.checkTopics(ctx, splits); err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (a admission) try(ctx context.Context, splits []Split) ([]Split, error) {
 	admitted := make([]Split, len(splits))
 	for i, s := range splits {
 		p := parts[i]
-		if admitted[i], err = a.place(s, starts[p], ends[p], stable[p]); err != nil {
+		if admitted[i], err = a.reposition(s, starts[p], ends[p], stable[p]); err != nil {
 			return nil, err
 		}
 	}
@@ -85,8 +85,8 @@ func (a admission) try(ctx context.Context, splits []Split) ([]Split, error) {
 
 // reposition applies the MissingOffset policy to a split whose next offset does not exist. A split
 // that has been read to its end needs no valid offset.
-func (a admission) place(s Split, start, end, stable int64) (Split, error) {
-	if s.ended() && !s.beyond() || s.Next >= start && s.Next <= end {
+func (a offsetChecker) reposition(s Split, start, end, stable int64) (Split, error) {
+	if s.ended() && !s.startsAfterStop() || s.Next >= start && s.Next <= end {
 		return s, nil
 	}
 	to := start
@@ -105,7 +105,7 @@ func (a admission) place(s Split, start, end, stable int64) (Split, error) {
 }
 
 // checkTopics returns an error if the topic of a split was deleted or recreated.
-func (a admission) checkTopics(ctx context.Context, splits []Split) error {
+func (a offsetChecker) checkTopics(ctx context.Context, splits []Split) error {
 	parts := make([]partition, len(splits))
 	for i, s := range splits {
 		parts[i] = s.partition()
@@ -124,7 +124,7 @@ func (a admission) checkTopics(ctx context.Context, splits []Split) error {
 		}
 	}
 	if len(missing) > 0 {
-		return &missingTopicError{a.config.names(), missing}
+		return &missingTopicError{a.config.addresses(), missing}
 	}
 	for _, s := range splits {
 		id := [16]byte(listed[s.Topic].ID)

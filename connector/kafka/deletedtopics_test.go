@@ -16,8 +16,8 @@ func (c *cluster) deleteTopic(topic string) {
 	}
 }
 
-// Topics of a pattern come and go, as those of a day do: the others are read on,
-// after a restore, too, and one that comes under the same name is new.
+// Topics that match a pattern may be created and deleted, as daily topics are. The source keeps
+// reading the other topics, also after a restore, and treats a recreated topic as new.
 func TestPatternOutlivesItsTopics(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -66,8 +66,8 @@ func TestPatternOutlivesItsTopics(t *testing.T) {
 	})
 }
 
-// A topic that the program no longer names is no longer read, and goes on where
-// it was when it is named again.
+// A topic that is removed from the source is no longer read. If it is added again, reading resumes
+// at its old offsets.
 func TestTopicTakenOutOfTheSource(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -100,8 +100,8 @@ type oneReader struct{ assignments }
 
 func (oneReader) Readers() []int { return []int{0} }
 
-// What a reader gives back is read on from there if its topic exists after all.
-func TestSplitGivenBackInError(t *testing.T) {
+// A split that a reader returns is resumed at its offset if its topic still exists.
+func TestSplitReturnedInError(t *testing.T) {
 	parallel(t)
 	ctx := oneReader{assignments{parallelism: 1, splits: map[int]int{}}}
 	e := newEnumerator(ctx, &sourceConfig{pattern: regexp.MustCompile(".*")}, nil, nil)
@@ -111,7 +111,7 @@ func TestSplitGivenBackInError(t *testing.T) {
 	if err := e.discovered(&discovery{topics: there, found: []Split{s}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.HandleSourceEvent(0, givenBack{s.At(7, 1)}); err != nil {
+	if err := e.HandleSourceEvent(0, splitReturned{s.At(7, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := e.discovered(&discovery{topics: there}, nil); err != nil {
@@ -123,7 +123,7 @@ func TestSplitGivenBackInError(t *testing.T) {
 
 	// If it does not, it is forgotten, also when it comes back a second time.
 	for range 2 {
-		if err := e.HandleSourceEvent(0, givenBack{s}); err != nil {
+		if err := e.HandleSourceEvent(0, splitReturned{s}); err != nil {
 			t.Fatal(err)
 		}
 		if err := e.discovered(&discovery{}, nil); err != nil {

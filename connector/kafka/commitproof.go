@@ -27,8 +27,8 @@ func Witness() SinkOption {
 }
 
 // writeCommitProof adds the proof to a transaction that is flushed and has written to a topic.
-func (e *ender) witness(ctx context.Context, t Transaction) error {
-	ctx, cancel := e.config.bound(ctx)
+func (e *txnClient) writeCommitProof(ctx context.Context, t Transaction) error {
+	ctx, cancel := e.config.withStartTimeout(ctx)
 	defer cancel()
 	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
@@ -38,7 +38,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 		add := kmsg.NewPtrAddOffsetsToTxnRequest()
 		add.TransactionalID, add.Group = t.ID, t.ID
 		add.ProducerID, add.ProducerEpoch = t.ProducerID, t.Epoch
-		err := e.insist(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
+		err := e.retryRequest(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 			resp, err := add.RequestWith(ctx, cl)
 			if err != nil {
 				return err
@@ -46,7 +46,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 			return kerr.ErrorForCode(resp.ErrorCode)
 		})
 		if err != nil {
-			return fmt.Errorf("kafka sink: add the group of kafka.Witness to transaction %s: %w", t.ID, final(err))
+			return fmt.Errorf("kafka sink: add the group of kafka.Witness to transaction %s: %w", t.ID, markFatal(err))
 		}
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -57,7 +57,7 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 	topic := kmsg.NewTxnOffsetCommitRequestTopic()
 	topic.Topic, topic.Partitions = t.Topics[0], append(topic.Partitions, part)
 	req.Topics = append(req.Topics, topic)
-	err = e.insist(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
+	err = e.retryRequest(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
@@ -68,28 +68,28 @@ func (e *ender) witness(ctx context.Context, t Transaction) error {
 		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
 	if err != nil {
-		return fmt.Errorf("kafka sink: write the kafka.Witness offset of transaction %s: %w", t.ID, final(err))
+		return fmt.Errorf("kafka sink: write the kafka.Witness offset of transaction %s: %w", t.ID, markFatal(err))
 	}
 	return nil
 }
 
 // noIdentity is Kafka's value for an absent producer id and epoch.
-var noIdentity = identity{-1, -1}
+var noIdentity = producerIdentity{-1, -1}
 
 // proves reports whether i, read from the proof under t's transactional id, shows that t was
 // committed. The proof may come from t or from a later transaction: an id is reused only after a
 // completed checkpoint no longer lists its transaction, which therefore was committed.
-func (i identity) proves(t Transaction) bool {
+func (i producerIdentity) proves(t Transaction) bool {
 	return i.id == t.ProducerID && i.epoch >= t.Epoch
 }
 
 // hasCommitProof reports whether a proof shows that t was committed. It returns false if there is
 // no proof or the proof cannot be read.
-func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
+func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
 	if len(t.Topics) == 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
@@ -103,18 +103,18 @@ func (e *ender) witnessed(ctx context.Context, t Transaction) bool {
 	group.Group, group.Topics = t.ID, append(group.Topics, topic)
 	req.Groups = append(req.Groups, group)
 	found := noIdentity
-	err = e.insist(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {
+	err = e.retryRequest(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
 		}
-		found, err = readMark(resp)
+		found, err = parseCommitProof(resp)
 		return err
 	})
 	return err == nil && found.proves(t)
 }
 
-func readMark(resp *kmsg.OffsetFetchResponse) (identity, error) {
+func parseCommitProof(resp *kmsg.OffsetFetchResponse) (producerIdentity, error) {
 	if len(resp.Groups) != 1 || len(resp.Groups[0].Topics) != 1 || len(resp.Groups[0].Topics[0].Partitions) != 1 {
 		return noIdentity, nil
 	}
@@ -132,5 +132,5 @@ func readMark(resp *kmsg.OffsetFetchResponse) (identity, error) {
 	if err != nil {
 		return noIdentity, nil //nolint:nilerr // not a mark of ours
 	}
-	return identity{id, int16(p.Offset)}, nil
+	return producerIdentity{id, int16(p.Offset)}, nil
 }

@@ -37,8 +37,8 @@ func (j *job) initialise(id string) int16 {
 	}
 }
 
-// Rule 9: where the state of the id no longer tells, the witness does, and only
-// of what was committed.
+// Rule 9: if the state of the id no longer shows the outcome, the commit proof does. It exists only
+// for committed transactions.
 func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -54,7 +54,7 @@ func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 				s := j.checkpoint()
 				j.complete(s)
 				j.commit(s.id)
-				j.settle()
+				j.awaitMarkers()
 				j.write(1)
 				lost := j.checkpoint() // its transaction is aborted by somebody
 				for _, held := range [][]byte{s.held[0], lost.held[0]} {
@@ -82,8 +82,8 @@ func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 	})
 }
 
-// A job with witnesses is exact as one without, and its marks stand in the
-// order of its transactions.
+// A job with Witness is exactly-once like a job without, and its proofs are in the order of its
+// transactions.
 func TestRule09CrashesWithWitness(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -107,7 +107,7 @@ func TestRule09CrashesWithWitness(t *testing.T) {
 	})
 }
 
-// A witness that cannot be written fails the task: the transaction may be gone.
+// A proof that cannot be written fails the subtask, because the transaction may be gone.
 func TestRule09RefusedWitnessFailsTheTask(t *testing.T) {
 	parallel(t)
 	for _, opts := range []func(*testing.T) *cluster{func(t *testing.T) *cluster { return newCluster(t) }, newV1} {
@@ -137,7 +137,7 @@ func TestRule09RefusedWitnessFailsTheTask(t *testing.T) {
 func TestWitnessProves(t *testing.T) {
 	parallel(t)
 	txn := Transaction{ProducerID: 7, Epoch: 3}
-	for found, want := range map[identity]bool{
+	for found, want := range map[producerIdentity]bool{
 		noIdentity: false, {7, 3}: true, {7, 4}: true, {7, 2}: false, {8, 3}: false, {8, 9}: false,
 	} {
 		if got := found.proves(txn); got != want {
@@ -154,7 +154,7 @@ func FuzzReadMark(f *testing.F) {
 		resp := &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{{Topics: []kmsg.OffsetFetchResponseGroupTopic{{
 			Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: epoch, Metadata: &producer}},
 		}}}}}
-		got, err := readMark(resp)
+		got, err := parseCommitProof(resp)
 		if err != nil || got != noIdentity && int64(got.epoch) != epoch {
 			t.Errorf("%q %d was read as %v, %v", producer, epoch, got, err)
 		}

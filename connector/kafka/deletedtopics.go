@@ -7,17 +7,17 @@ import (
 
 // toleratesDeletion reports whether the source continues if a topic is deleted. That is the case if
 // the source is unbounded and reads the topic only because it matches the pattern.
-func (c *sourceConfig) comesAndGoes(topic string) bool {
+func (c *sourceConfig) toleratesDeletion(topic string) bool {
 	return c.stop == nil && !slices.Contains(c.topics, topic) && c.reads(topic)
 }
 
 // splitReturned is the event with which a reader returns the split of a deleted topic. The
 // enumerator confirms the deletion by discovery before it forgets the split.
-type givenBack struct{ split Split }
+type splitReturned struct{ split Split }
 
 // dropDeletedTopics ends the splits of the topics that err reports as deleted or recreated, if the
 // source tolerates that. It reports whether it has handled err.
-func (f *poller) letGo(err error) bool {
+func (f *poller) dropDeletedTopics(err error) bool {
 	var topics []string
 	missing, recreated := (*missingTopicError)(nil), (*recreatedError)(nil)
 	switch {
@@ -26,25 +26,25 @@ func (f *poller) letGo(err error) bool {
 	case errors.As(err, &recreated):
 		topics = []string{recreated.topic}
 	}
-	if len(topics) == 0 || slices.ContainsFunc(topics, func(t string) bool { return !f.config.comesAndGoes(t) }) {
+	if len(topics) == 0 || slices.ContainsFunc(topics, func(t string) bool { return !f.config.toleratesDeletion(t) }) {
 		return false
 	}
 	f.added = slices.DeleteFunc(f.added, func(s Split) bool {
 		gone := slices.Contains(topics, s.Topic)
 		if gone {
-			f.splits[s.partition()] = &reading{Split: s, id: s.SplitID()}
+			f.splits[s.partition()] = &activeSplit{Split: s, id: s.SplitID()}
 		}
 		return gone
 	})
-	f.again = slices.DeleteFunc(f.again, func(r *reading) bool { return slices.Contains(topics, r.Topic) })
+	f.recheck = slices.DeleteFunc(f.recheck, func(r *activeSplit) bool { return slices.Contains(topics, r.Topic) })
 	for _, r := range f.splits {
 		if !slices.Contains(topics, r.Topic) {
 			continue
 		}
-		f.gone.Store(r.id, r.Split)
+		f.deleted.Store(r.id, r.Split)
 		r.Stop = r.Next
-		if !slices.Contains(f.moved, r) {
-			f.moved = append(f.moved, r)
+		if !slices.Contains(f.toReport, r) {
+			f.toReport = append(f.toReport, r)
 		}
 	}
 	f.client.PurgeTopicsFromConsuming(topics...) // Otherwise the client would not find a recreated topic.
@@ -54,7 +54,7 @@ func (f *poller) letGo(err error) bool {
 // finished is called when all fetched records of an ended split have been emitted. If the split's
 // topic was deleted, it returns the split to the enumerator.
 func (r *reader[T]) finished(id string) {
-	gone, ok := r.gone.LoadAndDelete(id)
+	gone, ok := r.deleted.LoadAndDelete(id)
 	if !ok {
 		return
 	}
@@ -62,12 +62,12 @@ func (r *reader[T]) finished(id string) {
 	delete(r.read, s.partition())
 	r.ctx.Count("partitionsVanished", 1)
 	r.ctx.Logger().Warn("kafka source continues without a partition: its topic was deleted", "topic", s.Topic, "partition", s.Partition, "offset", s.Next)
-	r.ctx.SendEvent(givenBack{s})
+	r.ctx.SendEvent(splitReturned{s})
 }
 
 // HandleSourceEvent takes back a split from a reader. The next discovery reassigns or forgets it.
 func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
-	back, ok := event.(givenBack)
+	back, ok := event.(splitReturned)
 	if !ok {
 		return nil
 	}
@@ -86,6 +86,6 @@ func (e *enumerator) forget(gone []partition) {
 	e.order = slices.DeleteFunc(e.order, func(p partition) bool { return slices.Contains(gone, p) })
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
 		_, ok := e.known[s.partition()]
-		return !ok && e.config.comesAndGoes(s.Topic)
+		return !ok && e.config.toleratesDeletion(s.Topic)
 	})
 }

@@ -68,7 +68,7 @@ func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Spli
 		d.many = nil
 	}
 	f := &fetcher[visit]{poller: &poller{config: &c, meter: counter}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
-	r := &reading{Split: s}
+	r := &activeSplit{Split: s}
 	for len(records) > 0 {
 		var into splitreader.Batch[visit]
 		n, err := f.decodeRecords(r, records, &into)
@@ -153,7 +153,7 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	f := &fetcher[visit]{poller: &poller{config: &c, meter: &connectortest.Context{}}, decode: d}
 	rec := &kgo.Record{Value: []byte("bad"), Key: []byte("key"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}
 	memory := rec.Value
-	n, err := f.decodeRecords(&reading{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &splitreader.Batch[visit]{})
+	n, err := f.decodeRecords(&activeSplit{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &splitreader.Batch[visit]{})
 	if n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
@@ -168,7 +168,7 @@ func TestOneRecordAtFaultIsNamed(t *testing.T) {
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig
 	f := &fetcher[visit]{poller: &poller{config: &c}, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
-	_, err := f.decodeRecords(&reading{Split: Split{Topic: "t", Stop: NoStop}}, records, &splitreader.Batch[visit]{})
+	_, err := f.decodeRecords(&activeSplit{Split: Split{Topic: "t", Stop: NoStop}}, records, &splitreader.Batch[visit]{})
 	bad := (*UndecodableError)(nil)
 	if !errors.As(err, &bad) || bad.Offset != 5 {
 		t.Errorf("got %v, want the record at offset 5", err)

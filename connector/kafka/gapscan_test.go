@@ -40,8 +40,8 @@ func (c *cluster) abort(cl *kgo.Client) {
 	}
 }
 
-// Case 53: what lies before the end is aborted, by a marker that an open
-// transaction keeps behind the end: nothing at or behind the end comes.
+// Case 53: the records before the stop offset are aborted, and an open transaction keeps the abort
+// marker beyond the last stable offset. Nothing at or after the stop offset is delivered.
 func TestFailure53AbortedTailBeforeAnOpenTransaction(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -75,8 +75,8 @@ func TestFailure53AbortedTailBeforeAnOpenTransaction(t *testing.T) {
 	})
 }
 
-// Case 53: an end in the middle of what is there, behind nothing but aborted
-// records of several fetches.
+// Case 53: the stop offset is in the middle of the log, after several fetches of only aborted
+// records.
 func TestFailure53LongAbortedTail(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -90,7 +90,7 @@ func TestFailure53LongAbortedTail(t *testing.T) {
 	})
 }
 
-// Case 53: a silent partition whose records are still to come does not end.
+// Case 53: a quiet partition whose records are still to come does not end.
 func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -105,7 +105,7 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 			var n atomic.Int32
 			c.fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				c.fake.KeepControl()
-				if isLook(req) && n.Add(1) == 2 {
+				if isScan(req) && n.Add(1) == 2 {
 					close(looked)
 				}
 				return nil, nil, false
@@ -127,8 +127,8 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 	})
 }
 
-// Case 53: a look ends a split only if nothing is to be delivered before its
-// end, whatever lies behind.
+// Case 53: a scan ends a split only if no record before its stop offset is deliverable, regardless
+// of later records.
 func TestFailure53LookLeavesRecordsToTheClient(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -157,11 +157,11 @@ func TestFailure53LookLeavesRecordsToTheClient(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := newFetcher(&src.config, consumer{cl, t.Context()}, src.decode(nil), &connectortest.Context{}, nil)
-			r := &reading{Split: Split{Topic: topic, TopicID: listed[topic].ID, Next: test.next, Stop: test.stop}}
-			for again := []*reading{r}; len(again) > 0; {
-				again = f.look(c.deadline(), listed[topic].Partitions[0].Leader, again)
+			r := &activeSplit{Split: Split{Topic: topic, TopicID: listed[topic].ID, Next: test.next, Stop: test.stop}}
+			for again := []*activeSplit{r}; len(again) > 0; {
+				again = f.scanGaps(c.deadline(), listed[topic].Partitions[0].Leader, again)
 			}
-			if ended := len(f.moved) == 1; ended != test.ended || ended && r.Next != test.stop || !ended && r.Next != test.next {
+			if ended := len(f.toReport) == 1; ended != test.ended || ended && r.Next != test.stop || !ended && r.Next != test.next {
 				t.Errorf("from %d to %d: ended %t at %d, want %t", test.next, test.stop, ended, r.Next, test.ended)
 			}
 			cl.Close()
@@ -169,9 +169,9 @@ func TestFailure53LookLeavesRecordsToTheClient(t *testing.T) {
 	})
 }
 
-// isLook tells the fetches of endSilent from those of the client: they belong
-// to no session.
-func isLook(req kmsg.Request) bool {
+// isScan distinguishes the fetches of finishQuietSplits from the client's: they belong to no fetch
+// session.
+func isScan(req kmsg.Request) bool {
 	r := req.(*kmsg.FetchRequest)
 	return r.SessionEpoch == -1 && r.MinBytes == 0
 }
@@ -186,7 +186,7 @@ func TestFailure53CompactedTail(t *testing.T) {
 	c.fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()
 		r := req.(*kmsg.FetchRequest)
-		if isLook(req) {
+		if isScan(req) {
 			looks.Add(1)
 		}
 		if len(r.Topics) == 0 || r.Topics[0].Partitions[0].FetchOffset == 0 {
@@ -218,7 +218,7 @@ func emptyBatch(first, last int64) []byte {
 	return raw
 }
 
-// Case 53: neither an unbounded source nor one whose records flow asks.
+// Case 53: neither an unbounded source nor a source whose records flow scans.
 func TestFailure53NoLooksWhileRecordsFlow(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -228,7 +228,7 @@ func TestFailure53NoLooksWhileRecordsFlow(t *testing.T) {
 	idle := make(chan struct{}, 100)
 	c.fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()
-		if isLook(req) {
+		if isScan(req) {
 			looks.Add(1)
 		}
 		select {

@@ -36,7 +36,7 @@ func (p *transactor) park(txn Transaction) {
 		p.release()
 		return
 	}
-	p.idle[txn.ID], p.live = idleProducer{p.live.producer, txn}, nil
+	p.idle[txn.ID], p.current = idleProducer{p.current.producer, txn}, nil
 }
 
 // beginProducer returns a client that has begun a transaction under a new epoch of the
@@ -93,7 +93,7 @@ func (p *transactor) restart(idle idleProducer) bool {
 
 // follows reports whether the transactional id was initialized after t had ended. Only then is it
 // impossible to mistake a request or description of the next transaction for one of t.
-func (i identity) follows(t Transaction) bool {
+func (i producerIdentity) follows(t Transaction) bool {
 	ended := int(t.Epoch)
 	if t.EndTxn >= endTxnV2 {
 		ended++
@@ -102,8 +102,8 @@ func (i identity) follows(t Transaction) bool {
 }
 
 // initialize waits until the client has its producer id and epoch.
-func (p *transactor) initialize(pr *producer) (now identity, err error) {
-	err = p.ender.insist(pr.produced.ctx, "beginning a Kafka transaction", func(ctx context.Context) (err error) {
+func (p *transactor) initialize(pr *producer) (now producerIdentity, err error) {
+	err = p.txnClient.retryRequest(pr.produced.ctx, "beginning a Kafka transaction", func(ctx context.Context) (err error) {
 		now.id, now.epoch, err = pr.client.ProducerID(ctx)
 		return err
 	})

@@ -27,32 +27,32 @@ const (
 
 const (
 	// requestTimeout bounds one request. A request that times out is sent again.
-	attemptTimeout = 15 * time.Second
+	requestTimeout = 15 * time.Second
 	minPause       = 20 * time.Millisecond
 )
 
 // txnClient commits, aborts and describes transactions by their saved producer id and epoch. Its
 // clients have no transactional id, so they cannot initialize that id, which would abort the
 // transaction to be committed. It is not safe for concurrent use.
-type ender struct {
+type txnClient struct {
 	config *client
 	v1, v2 *kgo.Client
 	// checked is the newest protocol, as a version of EndTxn, that the brokers are known to support.
 	checked int16
 }
 
-func newEnder(c *client) *ender { return &ender{config: c} }
+func newTxnClient(c *client) *txnClient { return &txnClient{config: c} }
 
 // newRetrier is client.newRetrier with the job's configuration. A committer learns that
 // configuration only from the context of its first call.
-func (e *ender) newRetrier(ctx context.Context, operation string) retrier {
+func (e *txnClient) newRetrier(ctx context.Context, operation string) retrier {
 	e.config = e.config.withJobConfig(ctx)
 	return e.config.newRetrier(ctx, operation)
 }
 
 // client returns the client that sends EndTxn in the protocol of the version. With the
 // first protocol it sends the newest version that the broker has; Kafka 3.7 has only 3.
-func (e *ender) client(ctx context.Context, version int16) (*kgo.Client, error) {
+func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, error) {
 	e.config = e.config.withJobConfig(ctx)
 	cl := &e.v2
 	if version <= endTxnV1 {
@@ -75,7 +75,7 @@ func (e *ender) client(ctx context.Context, version int16) (*kgo.Client, error) 
 	return *cl, nil
 }
 
-func (e *ender) close() {
+func (e *txnClient) close() {
 	for _, cl := range []*kgo.Client{e.v1, e.v2} {
 		if cl != nil {
 			cl.Close()
@@ -85,7 +85,7 @@ func (e *ender) close() {
 
 // check returns an error if the brokers do not support the transaction protocol of the EndTxn
 // version. A successful result is cached.
-func (e *ender) check(ctx context.Context, version int16) error {
+func (e *txnClient) check(ctx context.Context, version int16) error {
 	if e.checked >= max(version, endTxnV1) {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (e *ender) check(ctx context.Context, version int16) error {
 }
 
 // version returns the EndTxn version for new transactions.
-func (e *ender) version(ctx context.Context) (int16, error) {
+func (e *txnClient) version(ctx context.Context) (int16, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return 0, err
@@ -125,12 +125,12 @@ func (e *ender) version(ctx context.Context) (int16, error) {
 }
 
 // end sends one EndTxn request.
-func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
+func (e *txnClient) end(ctx context.Context, t Transaction, commit bool) error {
 	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := e.check(ctx, t.EndTxn); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (e *ender) end(ctx context.Context, t Transaction, commit bool) error {
 
 // commit commits a transaction. It retries until the outcome is known, the brokers refuse the
 // request, or ctx ends. Retrying is safe because EndTxn is idempotent.
-func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Duration, err error)) error {
+func (e *txnClient) commit(ctx context.Context, t Transaction, warn func(age time.Duration, err error)) error {
 	r := e.newRetrier(ctx, "committing a Kafka transaction")
 	defer r.end()
 	next := time.Now().Add(e.config.warnAfter)
@@ -165,13 +165,13 @@ func (e *ender) commit(ctx context.Context, t Transaction, warn func(age time.Du
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.gaveUp(ctx, cmp.Or(last, err)))
-		case isOver(err):
+			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.retryError(ctx, cmp.Or(last, err)))
+		case isTxnEnded(err):
 			again, err := e.resolve(ctx, t, err)
 			if !again {
 				return err
 			}
-		case isRefused(err):
+		case isPermanentTxnError(err):
 			return fmt.Errorf("commit of transaction %s: %w", t, e.config.refused(err))
 		}
 		last = err
@@ -185,7 +185,7 @@ const warnEvery = time.Minute
 
 // isTxnEnded reports whether err means that the brokers have no open transaction with this producer
 // id and epoch. The transaction may have been committed or aborted.
-func isOver(err error) bool {
+func isTxnEnded(err error) bool {
 	for _, over := range []error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState,
 		kerr.InvalidProducerIDMapping, kerr.UnknownProducerID, kerr.TransactionalIDNotFound,
@@ -199,21 +199,21 @@ func isOver(err error) bool {
 
 // isPermanentTxnError reports whether retrying a transactional request cannot help. Unlike
 // isPermanent, it treats CONCURRENT_TRANSACTIONS as retriable.
-func isRefused(err error) bool {
-	return isAnswer(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
+func isPermanentTxnError(err error) bool {
+	return isPermanent(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
 }
 
 // retryRequest repeats a request while it fails with a transient error, until ctx ends.
-func (e *ender) insist(ctx context.Context, operation string, request func(context.Context) error) error {
+func (e *txnClient) retryRequest(ctx context.Context, operation string, request func(context.Context) error) error {
 	r := e.newRetrier(ctx, operation)
 	defer r.end()
 	for delay := backoff.New(minPause, e.config.maxPause); ; {
 		err := r.try(ctx, func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
 			return request(ctx)
 		})
-		if err == nil || isOver(err) || isRefused(err) {
+		if err == nil || isTxnEnded(err) || isPermanentTxnError(err) {
 			return err
 		}
 		if !delay.Wait(ctx) {
@@ -225,8 +225,8 @@ func (e *ender) insist(ctx context.Context, operation string, request func(conte
 // resolve determines the outcome of a transaction whose commit failed with cause, an error for
 // which isTxnEnded is true. If again is true, the caller must repeat the commit. Otherwise a nil
 // error means that the transaction is committed.
-func (e *ender) resolve(ctx context.Context, t Transaction, cause error) (again bool, err error) {
-	became, d, err := e.fateOf(ctx, t)
+func (e *txnClient) resolve(ctx context.Context, t Transaction, cause error) (again bool, err error) {
+	became, d, err := e.lookUpOutcome(ctx, t)
 	switch {
 	case ctx.Err() != nil:
 		return false, fmt.Errorf("outcome of transaction %s: %w", t, ctx.Err())
@@ -235,19 +235,19 @@ func (e *ender) resolve(ctx context.Context, t Transaction, cause error) (again 
 	case became == outcomeOpen:
 		return true, nil
 	case errors.Is(err, kerr.TransactionalIDNotFound):
-		return false, unknown(t, cause, e.notKnown())
+		return false, unknownOutcomeError(t, cause, e.unknownIDCause())
 	case err != nil:
-		return false, unknown(t, cause, err.Error())
+		return false, unknownOutcomeError(t, cause, err.Error())
 	case became == outcomeAborted:
 		return false, fmt.Errorf("%w (the commit returned %w)", lostError(t, d, time.Now()), cause)
 	default:
-		return false, unknown(t, cause, fmt.Sprintf("state %s, producer %d epoch %d", d.State, d.ProducerID, d.ProducerEpoch))
+		return false, unknownOutcomeError(t, cause, fmt.Sprintf("state %s, producer %d epoch %d", d.State, d.ProducerID, d.ProducerEpoch))
 	}
 }
 
 // lookUpOutcome returns the outcome of a transaction according to DescribeTransactions or, failing
 // that, its commit proof (see Witness). err is the error of DescribeTransactions.
-func (e *ender) fateOf(ctx context.Context, t Transaction) (became fate, d kadm.DescribedTransaction, err error) {
+func (e *txnClient) lookUpOutcome(ctx context.Context, t Transaction) (became txnOutcome, d kadm.DescribedTransaction, err error) {
 	d, err = e.describe(ctx, t.ID)
 	if ctx.Err() != nil {
 		return outcomeUnknown, d, ctx.Err()
@@ -255,7 +255,7 @@ func (e *ender) fateOf(ctx context.Context, t Transaction) (became fate, d kadm.
 	if err == nil {
 		became = outcome(t, d)
 	}
-	if became != outcomeCommitted && became != outcomeOpen && e.witnessed(ctx, t) {
+	if became != outcomeCommitted && became != outcomeOpen && e.hasCommitProof(ctx, t) {
 		became = outcomeCommitted
 	}
 	return became, d, err
@@ -263,17 +263,17 @@ func (e *ender) fateOf(ctx context.Context, t Transaction) (became fate, d kadm.
 
 // inspect returns an error if a commit is certain to fail. It returns nil if the state of the id is
 // inconclusive, because the response to a commit may still reveal the outcome.
-func (e *ender) inspect(ctx context.Context, t Transaction) error {
-	became, d, err := e.fateOf(ctx, t)
+func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
+	became, d, err := e.lookUpOutcome(ctx, t)
 	switch {
 	case ctx.Err() != nil:
-		return e.config.gaveUp(ctx, err)
+		return e.config.retryError(ctx, err)
 	case became == outcomeCommitted || became == outcomeOpen:
 		return nil
 	case errors.Is(err, kerr.TransactionalIDNotFound):
-		return fmt.Errorf("%w: %s: %s", connector.ErrTransactionUnknown, t, e.notKnown())
+		return fmt.Errorf("%w: %s: %s", connector.ErrTransactionUnknown, t, e.unknownIDCause())
 	case err != nil:
-		return fmt.Errorf("outcome of transaction %s: %w", t, final(err))
+		return fmt.Errorf("outcome of transaction %s: %w", t, markFatal(err))
 	case became == outcomeAborted:
 		return lostError(t, d, time.Now())
 	}
@@ -281,8 +281,8 @@ func (e *ender) inspect(ctx context.Context, t Transaction) error {
 }
 
 // unknownIDCause lists the possible reasons why the brokers do not know a transactional id.
-func (e *ender) notKnown() string {
-	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.names())
+func (e *txnClient) unknownIDCause() string {
+	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.addresses())
 }
 
 // lostError returns the error for an aborted transaction. The brokers do not abort a transaction on
@@ -295,14 +295,14 @@ func lostError(t Transaction, d kadm.DescribedTransaction, now time.Time) error 
 	return fmt.Errorf("%w: %s was aborted, %s (state %s, epoch %d)", connector.ErrTransactionLost, t, why, d.State, d.ProducerEpoch)
 }
 
-func unknown(t Transaction, cause error, found string) error {
+func unknownOutcomeError(t Transaction, cause error, found string) error {
 	return fmt.Errorf("%w: %s: the commit returned %w; %s", connector.ErrTransactionUnknown, t, cause, found)
 }
 
-type fate int
+type txnOutcome int
 
 const (
-	outcomeUnknown fate = iota
+	outcomeUnknown txnOutcome = iota
 	outcomeCommitted
 	outcomeAborted
 	outcomeOpen
@@ -311,7 +311,7 @@ const (
 // outcome derives the outcome of a transaction from the state of its transactional id. With the
 // second protocol, ending a transaction increments the epoch. An abort after the timeout increments
 // it in both protocols.
-func outcome(t Transaction, d kadm.DescribedTransaction) fate {
+func outcome(t Transaction, d kadm.DescribedTransaction) txnOutcome {
 	if d.ProducerID != t.ProducerID {
 		return outcomeUnknown
 	}
@@ -343,13 +343,13 @@ func outcome(t Transaction, d kadm.DescribedTransaction) fate {
 }
 
 // describe returns the state of a transactional id.
-func (e *ender) describe(ctx context.Context, id string) (d kadm.DescribedTransaction, err error) {
+func (e *txnClient) describe(ctx context.Context, id string) (d kadm.DescribedTransaction, err error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return d, err
 	}
 	adm := kadm.NewClient(cl)
-	err = e.insist(ctx, "describing a Kafka transaction", func(ctx context.Context) error {
+	err = e.retryRequest(ctx, "describing a Kafka transaction", func(ctx context.Context) error {
 		if err := e.check(ctx, endTxnV1); err != nil {
 			return err
 		}
@@ -363,7 +363,7 @@ func (e *ender) describe(ctx context.Context, id string) (d kadm.DescribedTransa
 }
 
 // abort aborts exactly this transaction, if it is still open.
-func (e *ender) abort(ctx context.Context, t Transaction) error {
+func (e *txnClient) abort(ctx context.Context, t Transaction) error {
 	r := e.newRetrier(ctx, "aborting a Kafka transaction")
 	defer r.end()
 	var last error
@@ -373,16 +373,16 @@ func (e *ender) abort(ctx context.Context, t Transaction) error {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("abort of transaction %s did not complete: %w", t.ID, e.config.gaveUp(ctx, cmp.Or(last, err)))
-		case isOver(err):
+			return fmt.Errorf("abort of transaction %s did not complete: %w", t.ID, e.config.retryError(ctx, cmp.Or(last, err)))
+		case isTxnEnded(err):
 			d, err := e.describe(ctx, t.ID)
 			if err != nil && !errors.Is(err, kerr.TransactionalIDNotFound) {
-				return fmt.Errorf("abort of transaction %s: %w", t.ID, final(err))
+				return fmt.Errorf("abort of transaction %s: %w", t.ID, markFatal(err))
 			}
 			if err != nil || outcome(t, d) != outcomeOpen {
 				return nil // An id that the broker has forgotten has no open transaction.
 			}
-		case isRefused(err):
+		case isPermanentTxnError(err):
 			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.refused(err))
 		}
 		last = err

@@ -10,7 +10,7 @@ func TestRule10PreCommitComparesIdentities(t *testing.T) {
 	j.start(1, nil)
 	j.write(1)
 	j.flush()
-	j.parts[0].live.produced.identity.epoch-- // the client was initialised anew since
+	j.parts[0].current.produced.identity.epoch-- // the client was reinitialized since
 	if _, err := j.tryCheckpoint(); err == nil {
 		t.Error("a transaction was pre-committed under an identity that wrote none of its records")
 	}

@@ -19,7 +19,7 @@ import (
 // handshakeRemedy returns the remedy for an error that a TLS or SASL misconfiguration of the client
 // or the listener has caused. It returns "" for other errors, including ambiguous errors: a broker
 // that closes a connection without a response may just be shutting down.
-func remedy(err error) string {
+func handshakeRemedy(err error) string {
 	if _, ok := errors.AsType[credentialsError](err); ok {
 		return "" // The cause concerns the provider of the credentials, not a broker.
 	}
@@ -31,10 +31,10 @@ func remedy(err error) string {
 	case errors.Is(err, kerr.IllegalSaslState):
 		return "the listener expects no SASL: remove kafka.sasl.mechanism and kgo.SASL, or use the port of a SASL listener in kafka.Brokers"
 	}
-	if r := remedyTLS(err); r != "" || err == nil {
+	if r := tlsRemedy(err); r != "" || err == nil {
 		return r
 	}
-	for text, r := range untyped {
+	for text, r := range remediesByText {
 		if strings.Contains(err.Error(), text) {
 			return r
 		}
@@ -43,13 +43,13 @@ func remedy(err error) string {
 }
 
 // remediesByText holds the remedies for errors that the client library has no type for.
-var untyped = map[string]string{
+var remediesByText = map[string]string{
 	"user and pass must be non-empty":                   "set both for kgo.SASL in kafka.Client; check for a missing environment variable",
 	"a plaintext connection speaking to a tls endpoint": "the listener requires TLS: set kafka.security.protocol to SSL or SASL_SSL, set kgo.DialTLSConfig in kafka.Client, or use the port of a listener without TLS in kafka.Brokers",
 	"the beginning of an HTTP response":                 "the address belongs to a web server: use the port of a Kafka client listener in kafka.Brokers",
 }
 
-func remedyTLS(err error) string {
+func tlsRemedy(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "trust the authority that signed the broker's certificate: set kafka.ssl.ca.location, or add it to RootCAs of the tls.Config (kgo.DialTLSConfig in kafka.Client)"
 	}
@@ -62,7 +62,7 @@ func remedyTLS(err error) string {
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return "the server does not speak TLS: use the port of a TLS listener in kafka.Brokers, or turn TLS off (kafka.security.protocol, kgo.DialTLSConfig)"
 	}
-	if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Op == "remote error" && isLastingAlert(remote.Err) {
+	if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Op == "remote error" && isPermanentAlert(remote.Err) {
 		return "the broker refused the handshake: check that it trusts the client certificate in kafka.ssl.certificate.location or Certificates of the tls.Config (kgo.DialTLSConfig in kafka.Client), and check the versions of TLS"
 	}
 	return ""
@@ -70,10 +70,10 @@ func remedyTLS(err error) string {
 
 // permanentAlerts are the TLS alerts with which a peer rejects the client's certificate or protocol
 // (RFC 8446, section 6).
-var lastingAlerts = []tls.AlertError{40, 42, 43, 44, 45, 46, 48, 49, 70, 71, 112, 116, 120}
+var permanentAlerts = []tls.AlertError{40, 42, 43, 44, 45, 46, 48, 49, 70, 71, 112, 116, 120}
 
-func isLastingAlert(err error) bool {
-	for _, a := range lastingAlerts {
+func isPermanentAlert(err error) bool {
+	for _, a := range permanentAlerts {
 		if err.Error() == a.Error() {
 			return true
 		}
@@ -125,16 +125,16 @@ func (s *refusalSeries) add(grace time.Duration) bool {
 
 // refusalHook detects brokers that permanently refuse connections. For fetch and produce requests,
 // the client library retries forever without reporting the error.
-type refusals struct {
-	tell  func(error) // may be called more than once
-	grace func() time.Duration
+type refusalHook struct {
+	onPermanent func(error) // may be called more than once
+	grace       func() time.Duration
 
 	mu     sync.Mutex
 	inARow map[string]refusalSeries
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (r *refusals) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (r *refusalHook) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	address := addressOf(broker)
 	r.mu.Lock()
 	if r.inARow == nil {
@@ -142,19 +142,19 @@ func (r *refusals) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _
 	}
 	var series refusalSeries
 	permanent := false
-	if remedy(err) != "" {
+	if handshakeRemedy(err) != "" {
 		series = r.inARow[address]
 		permanent = series.add(r.grace())
 	}
 	r.inARow[address] = series
 	r.mu.Unlock()
 	if permanent {
-		r.tell(fmt.Errorf("kafka broker %s refuses connections: %w", address, final(err)))
+		r.onPermanent(fmt.Errorf("kafka broker %s refuses connections: %w", address, markFatal(err)))
 	}
 }
 
 // withCancelOn returns a child of ctx that is also canceled when refused ends.
-func until(ctx, refused context.Context) (context.Context, context.CancelFunc) {
+func withCancelOn(ctx, refused context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(refused, cancel)
 	return ctx, func() {

@@ -34,7 +34,7 @@ func (t *Transactions) of(j *job, ended bool) []ListedTransaction {
 	return all
 }
 
-// Case 48: a job is gone for good, and its transactions are ended by hand.
+// Case 48: a job is permanently gone, and its transactions are ended manually.
 func TestListAndEndTransactions(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -120,7 +120,7 @@ func TestIncompleteListOfTransactions(t *testing.T) {
 	}
 }
 
-// Who no longer waits learns that, not that the brokers were slow.
+// A caller that cancels gets the cause of the cancellation, not a timeout of the brokers.
 func TestInterruptedListOfTransactions(t *testing.T) {
 	parallel(t)
 	for key, answer := range map[kmsg.Key]func(kmsg.Request) kmsg.Response{
@@ -146,7 +146,7 @@ func TestInterruptedListOfTransactions(t *testing.T) {
 func TestInterruptedOrSlow(t *testing.T) {
 	parallel(t)
 	config := newClientConfig()
-	for want, cause := range map[string]error{"": errTimeUp, "was interrupted: the signal; before that: no route": errors.New("the signal")} {
+	for want, cause := range map[string]error{"": errStartTimeout, "was interrupted: the signal; before that: no route": errors.New("the signal")} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(cause)
 		err := config.interrupted(ctx, errors.New("no route"))
@@ -154,7 +154,7 @@ func TestInterruptedOrSlow(t *testing.T) {
 			t.Errorf("%v: got %v, want %q", cause, err, want)
 		}
 	}
-	ctx, cancel := config.bound(t.Context())
+	ctx, cancel := config.withStartTimeout(t.Context())
 	defer cancel()
 	if err := config.interrupted(ctx, nil); err != nil {
 		t.Errorf("before the end: %v", err)
@@ -217,9 +217,9 @@ func TestDecodeCommittable(t *testing.T) {
 	}
 }
 
-// Rule 11: a transaction that grows old is told of before it is lost, be it
-// that no checkpoint comes or that its commit does.
-func TestOldTransactionsAreToldOf(t *testing.T) {
+// Rule 11: the sink warns of an old transaction before it is lost, whether a checkpoint or its
+// commit is missing.
+func TestOldTransactionsAreLogged(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	j := newJob(c, TransactionTimeout(time.Minute))
@@ -237,7 +237,7 @@ func TestOldTransactionsAreToldOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, age := range []time.Duration{0, 29 * time.Second, 31 * time.Second, 40 * time.Second} {
-		p.live.opened = time.Now().Add(-age)
+		p.current.opened = time.Now().Add(-age)
 		if err := p.Write(txn, []string{"0:1"}, []int64{now()}); err != nil {
 			t.Fatal(err)
 		}
@@ -254,9 +254,9 @@ func TestOldTransactionsAreToldOf(t *testing.T) {
 	}
 }
 
-// A commit that succeeds is told of to nobody; one that goes on failing is,
-// with its age and the last error.
-func TestFailingCommitIsToldOf(t *testing.T) {
+// A successful commit is not logged. A commit that keeps failing is logged with its age and the
+// last error.
+func TestFailingCommitIsLogged(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	j := newJob(c, TransactionTimeout(time.Minute))
@@ -265,7 +265,7 @@ func TestFailingCommitIsToldOf(t *testing.T) {
 	j.checkpoint()
 	held := j.pending[0].Txn
 	held.Opened = time.Now().Add(-31 * time.Second)
-	e := newEnderOf(c, t)
+	e := newTxnClientOf(c, t)
 	e.config.warnAfter = time.Nanosecond
 	asked := 0
 	c.fake.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -294,8 +294,8 @@ func TestFailingCommitIsToldOf(t *testing.T) {
 	}
 }
 
-func newEnderOf(c *cluster, t *testing.T) *ender {
-	e := c.transactions().ender
+func newTxnClientOf(c *cluster, t *testing.T) *txnClient {
+	e := c.transactions().txnClient
 	t.Cleanup(e.close)
 	return e
 }

@@ -56,8 +56,8 @@ func (t ListedTransaction) Outcome(saved Transaction) string {
 // Transactions lists, commits and aborts the transactions of exactly-once sinks, for administrative
 // tools. It never initializes a transactional id. It is not safe for concurrent use.
 type Transactions struct {
-	config client
-	ender  *ender
+	config    client
+	txnClient *txnClient
 }
 
 // NewTransactions returns a Transactions. It does not connect. If an option is invalid, each method
@@ -67,25 +67,25 @@ func NewTransactions(opts ...ClientOption) *Transactions {
 	for _, o := range opts {
 		o.apply(&t.config)
 	}
-	t.ender = newEnder(&t.config)
+	t.txnClient = newTxnClient(&t.config)
 	return t
 }
 
 // Close releases the connections. It neither commits nor aborts a transaction.
-func (t *Transactions) Close() { t.ender.close() }
+func (t *Transactions) Close() { t.txnClient.close() }
 
 // List returns the open transactions of exactly-once sinks for which keep returns true, sorted by
 // id. If ended is true, it also returns the ended transactions that the brokers still remember. It
 // waits up to the StartTimeout for all brokers to respond, and returns an error instead of an
 // incomplete list.
 func (t *Transactions) List(ctx context.Context, ended bool, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
-	ctx, cancel := t.config.bound(ctx)
+	ctx, cancel := t.config.withStartTimeout(ctx)
 	defer cancel()
 	states := []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
 	if ended {
 		states = nil
 	}
-	found, err := t.ender.find(ctx, states, keep)
+	found, err := t.txnClient.find(ctx, states, keep)
 	if err != nil {
 		return nil, err
 	}
@@ -117,17 +117,17 @@ func newListed(d kadm.DescribedTransaction, version int16) ListedTransaction {
 // connector.ErrTransactionLost if the transaction was aborted, and connector.ErrTransactionUnknown
 // if its outcome cannot be determined.
 func (t *Transactions) Commit(ctx context.Context, txn Transaction) error {
-	ctx, cancel := t.config.bound(ctx)
+	ctx, cancel := t.config.withStartTimeout(ctx)
 	defer cancel()
-	return t.ender.commit(ctx, txn, func(time.Duration, error) {})
+	return t.txnClient.commit(ctx, txn, func(time.Duration, error) {})
 }
 
 // Abort aborts a transaction if it is still open, waiting up to the StartTimeout. It never aborts a
 // later transaction with the same transactional id.
 func (t *Transactions) Abort(ctx context.Context, txn Transaction) error {
-	ctx, cancel := t.config.bound(ctx)
+	ctx, cancel := t.config.withStartTimeout(ctx)
 	defer cancel()
-	return t.ender.abort(ctx, txn)
+	return t.txnClient.abort(ctx, txn)
 }
 
 // DecodeCommittable decodes a committable from a snapshot. It returns false if f is not the format
@@ -147,7 +147,7 @@ func DecodeCommittable(f codec.Format, data []byte) (c twophase.Committable[Tran
 // states filters the listing; nil selects all states. The transactions are described after they are
 // listed, so their state may have changed. An id that the brokers have forgotten in between is
 // omitted.
-func (e *ender) find(ctx context.Context, states []string, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
+func (e *txnClient) find(ctx context.Context, states []string, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
 	listed, err := e.list(ctx, states)
 	if err != nil {
 		return nil, fmt.Errorf("list transactions: %w", err)
@@ -181,14 +181,14 @@ func (e *ender) find(ctx context.Context, states []string, keep func(prefix stri
 // list returns the transactions in the given states, or in all states if states is nil. It retries
 // until every broker has responded, because a coordinator that is still loading does not know its
 // transactions.
-func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransactions, error) {
+func (e *txnClient) list(ctx context.Context, states []string) (kadm.ListedTransactions, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return nil, err
 	}
 	adm := kadm.NewClient(cl)
 	var listed kadm.ListedTransactions
-	err = e.askAll(ctx, "listed their transactions", func() (err error) {
+	err = e.retryOnAllBrokers(ctx, "listed their transactions", func() (err error) {
 		if err := e.check(ctx, endTxnV1); err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func (e *ender) list(ctx context.Context, states []string) (kadm.ListedTransacti
 }
 
 // retryOnAllBrokers repeats a request that goes to all brokers until every broker has responded.
-func (e *ender) askAll(ctx context.Context, what string, ask func() error) error {
+func (e *txnClient) retryOnAllBrokers(ctx context.Context, what string, ask func() error) error {
 	r := e.newRetrier(ctx, "listing Kafka transactions")
 	defer r.end()
 	var last error
@@ -208,7 +208,7 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 		if err == nil {
 			return nil
 		}
-		if isAnswer(err) {
+		if isPermanent(err) {
 			return e.config.refused(err)
 		}
 		if ctx.Err() != nil && last != nil {
@@ -225,14 +225,14 @@ func (e *ender) askAll(ctx context.Context, what string, ask func() error) error
 		case !errors.As(err, &answer):
 			return e.config.unreachable(e.config.startTimeout, err)
 		default:
-			return fmt.Errorf("not all brokers at %s %s within %v, and an incomplete list must not be used: %w", e.config.names(), what, e.config.startTimeout, err)
+			return fmt.Errorf("not all brokers at %s %s within %v, and an incomplete list must not be used: %w", e.config.addresses(), what, e.config.startTimeout, err)
 		}
 	}
 }
 
 // describeAll returns the state of several transactional ids. The entry of an id that the brokers
 // have forgotten has the error kerr.TransactionalIDNotFound.
-func (e *ender) describeAll(ctx context.Context, ids []string) (kadm.DescribedTransactions, error) {
+func (e *txnClient) describeAll(ctx context.Context, ids []string) (kadm.DescribedTransactions, error) {
 	cl, err := e.client(ctx, endTxnV2)
 	if err != nil {
 		return nil, err
@@ -240,7 +240,7 @@ func (e *ender) describeAll(ctx context.Context, ids []string) (kadm.DescribedTr
 	adm := kadm.NewClient(cl)
 	slices.Sort(ids)
 	var described kadm.DescribedTransactions
-	err = e.askAll(ctx, "described their transactions", func() (err error) {
+	err = e.retryOnAllBrokers(ctx, "described their transactions", func() (err error) {
 		described, err = adm.DescribeTransactions(ctx, ids...)
 		for _, d := range described {
 			if d.Err != nil && !errors.Is(d.Err, kerr.TransactionalIDNotFound) {

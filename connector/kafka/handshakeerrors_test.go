@@ -25,8 +25,8 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// wantRefused starts sources and sinks of each kind, and operators' tools: each
-// has to end at once, for good, with an error that has all of want.
+// wantRefused starts each kind of source, sink and tool. Each must fail at once with a fatal error
+// that contains all of want.
 func wantRefused(t *testing.T, with []ClientOption, want ...string) {
 	t.Helper()
 	for name, err := range tried(t, with...) {
@@ -39,7 +39,7 @@ func wantRefused(t *testing.T, with []ClientOption, want ...string) {
 	}
 }
 
-// tried returns with what sources, sinks and tools end.
+// tried returns the errors with which the sources, sinks and tools end.
 func tried(t *testing.T, with ...ClientOption) map[string]error {
 	t.Helper()
 	source, sink := make([]SourceOption, len(with)), make([]SinkOption, len(with))
@@ -201,8 +201,8 @@ func TestWrongPort(t *testing.T) {
 	}
 }
 
-// wantMistaken starts what wantRefused does: each has to try as long as it may,
-// and then to say what may be wrong.
+// wantMistaken starts the same clients as wantRefused. Each must retry until its timeout, and then
+// report the possible cause.
 func wantMistaken(t *testing.T, with []ClientOption, want string) {
 	t.Helper()
 	for name, err := range tried(t, append(with, StartTimeout(shortTimeout))...) {
@@ -213,8 +213,8 @@ func wantMistaken(t *testing.T, with []ClientOption, want string) {
 	}
 }
 
-// A listener that closes the connection may be one that is going down: that is
-// not the end, but the error says what else it may be.
+// A listener that closes the connection may be shutting down. The error is not fatal, but it names
+// the other possible causes.
 func TestWrongListener(t *testing.T) {
 	parallel(t)
 	ca := newAuthority(t)
@@ -236,8 +236,8 @@ func TestWrongListener(t *testing.T) {
 	}
 }
 
-// Whom the brokers refuse while it runs must not wait for ever: the client
-// library tries again without a word.
+// A running job that the brokers refuse must not wait forever, although the client library retries
+// silently.
 func TestRefusedWhileRunning(t *testing.T) {
 	parallel(t)
 	start := func(t *testing.T) (*cluster, *line) {
@@ -319,7 +319,7 @@ func TestOneRefusalIsNotTheEnd(t *testing.T) {
 	parallel(t)
 	refuse := kerr.SaslAuthenticationFailed
 	var told []error
-	r := &refusals{tell: func(err error) { told = append(told, err) }, grace: func() time.Duration { return 0 }}
+	r := &refusalHook{onPermanent: func(err error) { told = append(told, err) }, grace: func() time.Duration { return 0 }}
 	one, two := kgo.BrokerMetadata{Host: "one", Port: 9092}, kgo.BrokerMetadata{Host: "two", Port: 9092}
 	for _, c := range []struct {
 		broker kgo.BrokerMetadata

@@ -10,42 +10,42 @@ import (
 
 const (
 	// quietPeriod is how long a bounded split must deliver no records before it is scanned.
-	silence = 500 * time.Millisecond
+	quietPeriod = 500 * time.Millisecond
 	// scanTimeout bounds a round of scans, during which the poller reads nothing else. A scan
 	// queues behind the client's own fetch, so the timeout exceeds the longest wait of that fetch.
-	lookTimeout = 15 * time.Second
+	scanTimeout = 15 * time.Second
 	// scanBytes is the maximum number of bytes per partition in the response to a scan.
-	lookBytes = 1 << 20
+	scanBytes = 1 << 20
 )
 
 // finishQuietSplits ends the bounded splits that have no deliverable record before their stop
 // offset. The client does not report the offsets that it skips: records of aborted transactions,
 // and batches that compaction has emptied. So each split that has not advanced since the last round
 // is scanned with a separate fetch request.
-func (f *poller) endSilent(ctx context.Context) {
-	defer func() { f.looked = time.Now() }()
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+func (f *poller) finishQuietSplits(ctx context.Context) {
+	defer func() { f.lastScan = time.Now() }()
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	for leader, silent := range f.silentByLeader() {
+	for leader, silent := range f.quietByLeader() {
 		for len(silent) > 0 && ctx.Err() == nil {
-			silent = f.look(ctx, leader, silent)
+			silent = f.scanGaps(ctx, leader, silent)
 		}
 	}
 }
 
 // quietByLeader returns the bounded, unpaused splits that have not advanced since the last call,
 // grouped by partition leader.
-func (f *poller) silentByLeader() map[int32][]*reading {
+func (f *poller) quietByLeader() map[int32][]*activeSplit {
 	paused := map[partition]bool{}
 	for topic, numbers := range f.client.PauseFetchPartitions(nil) {
 		for _, n := range numbers {
 			paused[partition{topic, n}] = true
 		}
 	}
-	silent := map[int32][]*reading{}
+	silent := map[int32][]*activeSplit{}
 	for p, r := range f.splits {
-		moved := r.Next != r.seen
-		if r.seen = r.Next; moved || r.Stop == NoStop || paused[p] {
+		moved := r.Next != r.nextAtScan
+		if r.nextAtScan = r.Next; moved || r.Stop == NoStop || paused[p] {
 			continue
 		}
 		if leader, _, err := f.client.PartitionLeader(p.topic, p.number); err == nil && leader >= 0 {
@@ -58,11 +58,11 @@ func (f *poller) silentByLeader() map[int32][]*reading {
 // scanGaps fetches once from the emptyTo offset of each split. It ends the splits that are empty up
 // to their stop offset, and returns the splits that have advanced but need another scan. It ignores
 // errors, because the client fetches the same offsets and reports them.
-func (f *poller) look(ctx context.Context, leader int32, silent []*reading) (further []*reading) {
-	req := f.config.tailRequest(len(silent))
+func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSplit) (further []*activeSplit) {
+	req := f.config.scanRequest(len(silent))
 	for _, r := range silent {
-		r.void = max(r.void, r.Next)
-		req.Topics = append(req.Topics, tailTopic(r.Split, r.void))
+		r.emptyTo = max(r.emptyTo, r.Next)
+		req.Topics = append(req.Topics, scanTopic(r.Split, r.emptyTo))
 	}
 	answer, err := f.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {
@@ -71,22 +71,22 @@ func (f *poller) look(ctx context.Context, leader int32, silent []*reading) (fur
 	for _, t := range answer.(*kmsg.FetchResponse).Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			r := find(silent, t, p.Partition)
-			if r == nil || p.ErrorCode != 0 || !f.pass(r, p) {
+			r := findSplit(silent, t, p.Partition)
+			if r == nil || p.ErrorCode != 0 || !f.skipGap(r, p) {
 				continue
 			}
-			if r.void < r.Stop {
+			if r.emptyTo < r.Stop {
 				further = append(further, r)
 				continue
 			}
 			r.Next = r.Stop
-			f.moved = append(f.moved, r)
+			f.toReport = append(f.toReport, r)
 		}
 	}
 	return further
 }
 
-func find(rs []*reading, t kmsg.FetchResponseTopic, number int32) *reading {
+func findSplit(rs []*activeSplit, t kmsg.FetchResponseTopic, number int32) *activeSplit {
 	for _, r := range rs {
 		if r.Partition == number && (r.Topic == t.Topic || t.Topic == "" && r.TopicID == t.TopicID) {
 			return r
@@ -97,19 +97,19 @@ func find(rs []*reading, t kmsg.FetchResponseTopic, number int32) *reading {
 
 // skipGap advances r.emptyTo past the offsets in a response, and reports whether it has advanced.
 // It does not advance if the response has records for the client to deliver.
-func (f *poller) pass(r *reading, p *kmsg.FetchResponseTopicPartition) bool {
-	found, next := f.config.parseFetch(r.Split, r.void, p)
-	if found.Err != nil || next <= r.void || len(found.Records) > 0 && found.Records[0].Offset < r.Stop {
+func (f *poller) skipGap(r *activeSplit, p *kmsg.FetchResponseTopicPartition) bool {
+	found, next := f.config.parseFetch(r.Split, r.emptyTo, p)
+	if found.Err != nil || next <= r.emptyTo || len(found.Records) > 0 && found.Records[0].Offset < r.Stop {
 		return false
 	}
-	r.void = next
+	r.emptyTo = next
 	return true
 }
 
 // scanRequest returns a fetch request, without topics, for a number of partitions.
-func (c *sourceConfig) tailRequest(partitions int) *kmsg.FetchRequest {
+func (c *sourceConfig) scanRequest(partitions int) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes = int32(min(partitions, 64) * lookBytes)
+	req.MaxBytes = int32(min(partitions, 64) * scanBytes)
 	if !c.readUncommitted {
 		req.IsolationLevel = 1
 	}
@@ -117,9 +117,9 @@ func (c *sourceConfig) tailRequest(partitions int) *kmsg.FetchRequest {
 }
 
 // scanTopic returns the part of a fetch request that reads a split from an offset.
-func tailTopic(s Split, from int64) kmsg.FetchRequestTopic {
+func scanTopic(s Split, from int64) kmsg.FetchRequestTopic {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.Partition, from, lookBytes
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.Partition, from, scanBytes
 	return kmsg.FetchRequestTopic{Topic: s.Topic, TopicID: s.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}
 }
 
