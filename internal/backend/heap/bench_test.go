@@ -43,8 +43,8 @@ func newBenchWith[K comparable](b *testing.B, make1 func(i int) K, keys int, wit
 	if err != nil {
 		b.Fatal(err)
 	}
-	// Every key once, in random order; the bytes of strings lie in that order,
-	// as those of a batch do.
+	// Every key occurs once, in random order. The bytes of the strings are stored in that order, as
+	// in a batch.
 	order := rand.New(rand.NewPCG(1, 2)).Perm(max(keys, benchBatch))
 	all := make([]K, len(order))
 	for i, k := range order {
@@ -170,8 +170,8 @@ func BenchmarkFreeze(b *testing.B) {
 	b.ReportMetric(float64(worst), "max-ns")
 }
 
-// BenchmarkTimers is one timer per record, the former one of the key deleted,
-// with the watermark 10 s behind the records, as a session timeout has it.
+// BenchmarkTimers sets one timer per record and deletes the key's previous timer, with the
+// watermark 10 s behind the records, as for a session timeout.
 func BenchmarkTimers(b *testing.B) {
 	benchmarkTimers(b, 4, func(x *bench[int64], last number, now int64) {
 		if at, ok := last.get(x.cur); ok {
@@ -190,8 +190,8 @@ func BenchmarkTimersFire(b *testing.B) {
 	})
 }
 
-// benchmarkTimers runs fn for each record, after some rounds over all keys;
-// event time goes on by 10 ms per batch.
+// benchmarkTimers runs fn for each record, after some rounds over all keys. Event time advances by
+// 10 ms per batch.
 func benchmarkTimers(b *testing.B, rounds int, fn func(x *bench[int64], n number, now int64)) {
 	const keys = 1_000_000
 	n := newNumber("n")

@@ -8,10 +8,9 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// Bind resolves a batch: after it Seek(i) makes the entry of keys[i] current.
-// hashes are those of keys. Missing keys get an entry that goes again at
-// Release unless something is written to it. Neither slice is kept beyond the
-// call. Bind ends the batch before.
+// Bind ends the previous batch and resolves a new batch: afterwards Seek(i) makes the entry of
+// keys[i] current. hashes[i] must be the hash of keys[i]. A missing key gets an entry, which
+// Release removes unless state was written to it. Bind does not retain either slice.
 func (s *Store[K]) Bind(keys []K, hashes []uint32) {
 	s.Release()
 	if len(keys) == 0 {
@@ -20,35 +19,34 @@ func (s *Store[K]) Bind(keys []K, hashes []uint32) {
 	s.encode(keys)
 	s.core.bind(hashes[:len(keys)])
 	s.core.readTime()
-	s.core.keys = encoded{}
+	s.core.keys = encodedKeys{}
 }
 
-// bind looks the batch up in three tight loops, so that the misses of one
-// loop overlap. When a table grew on the way, positions of that table have
-// moved: then all is done again, which finds every key.
+// bind looks up the batch in three tight loops, so that the cache misses within each loop overlap.
+// If a table grows meanwhile, its entries move. The loops then run again and find every key.
 func (c *core) bind(hashes []uint32) {
 	c.ptrs = resize(c.ptrs, len(hashes))
 	c.open = true
-	c.below.batch += batchStep
+	c.cache.batch += batchStep
 	for grown := true; grown; {
 		c.locate(hashes)
 		c.touch()
-		switch c.form {
-		case formWord:
+		switch c.keyLayout {
+		case keyWord:
 			grown = c.probeWords(hashes)
-		case formText:
+		case keyText:
 			grown = c.probeTexts(hashes)
 		default:
 			grown = c.probeFixed(hashes)
 		}
-		if c.below.tier != nil {
+		if c.cache.tier != nil {
 			grown = c.admit(hashes)
 		}
 	}
 	switch {
-	case c.below.tier != nil: // admit has marked it
-	case c.increment.on:
-		c.noteBatch()
+	case c.cache.tier != nil: // admit has already marked the batch
+	case c.delta.on:
+		c.markBatch()
 	case c.newest != 0:
 		c.preserveBatch()
 	}
@@ -68,7 +66,7 @@ func (c *core) locate(hashes []uint32) {
 	}
 }
 
-// touch loads the first and the last word of every position.
+// touch loads the first and last word of every home position into the CPU cache.
 func (c *core) touch() {
 	var sum uint64
 	last := c.size - 8
@@ -78,16 +76,16 @@ func (c *core) touch() {
 	c.sink = sum
 }
 
-// touchFields does the same for what fields keep in the arena.
+// touchFields prefetches the arena blocks of the batch's fields.
 func (c *core) touchFields() {
 	for _, f := range c.touched {
 		c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
 	}
 }
 
-// touchField loads what a field of entries keeps in the arena.
+// touchField prefetches the arena blocks of one field of the entries.
 func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum byte) {
-	var room [warmed]memory.Handle
+	var room [prefetchEntries]memory.Handle
 	blocks := room[:0]
 	for _, p := range entries {
 		switch {
@@ -104,15 +102,15 @@ func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum by
 	return sum + v.Touch(blocks, f.Block)
 }
 
-// probeWords moves ptrs on from the homes to the entries. It reports whether a
-// table grew; from then on the homes may be stale and are not looked at.
+// probeWords advances ptrs from the home positions to the entries. It reports whether a table grew.
+// After a growth the home positions may be stale and are not read.
 func (c *core) probeWords(hashes []uint32) (grown bool) {
 	words := c.keys.words[:len(c.ptrs)]
 	for i, p := range c.ptrs {
 		if !grown && word(p) == words[i] && *entry.Bits(p)&entry.Used != 0 {
 			continue
 		}
-		grown = c.settle(i, hashes[i]) || grown
+		grown = c.findOrInsert(i, hashes[i]) || grown
 	}
 	return grown
 }
@@ -124,7 +122,7 @@ func (c *core) probeTexts(hashes []uint32) (grown bool) {
 		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isText(p, texts[i]) {
 			continue
 		}
-		grown = c.settle(i, h) || grown
+		grown = c.findOrInsert(i, h) || grown
 	}
 	return grown
 }
@@ -135,20 +133,20 @@ func (c *core) probeFixed(hashes []uint32) (grown bool) {
 		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isFixed(p, i) {
 			continue
 		}
-		grown = c.settle(i, h) || grown
+		grown = c.findOrInsert(i, h) || grown
 	}
 	return grown
 }
 
-// settle finds the entry of key i beyond its home, or makes it. With a tier,
-// one that is not there is left to admit.
-func (c *core) settle(i int, hash uint32) (grown bool) {
+// findOrInsert sets ptrs[i] to the entry of key i, and inserts the entry if it is missing. With a
+// tier, it leaves a missing key to admit.
+func (c *core) findOrInsert(i int, hash uint32) (grown bool) {
 	t := c.table(hash)
 	p := c.find(t, hash, i)
 	switch {
 	case p != nil:
-	case c.below.tier != nil:
-		c.below.missing = append(c.below.missing, i)
+	case c.cache.tier != nil:
+		c.cache.missing = append(c.cache.missing, i)
 	default:
 		p, grown = c.insert(hash, i)
 	}
@@ -159,7 +157,7 @@ func (c *core) settle(i int, hash uint32) (grown bool) {
 // find returns the entry of the batch's key i, or nil.
 func (c *core) find(t *table, hash uint32, i int) unsafe.Pointer {
 	var p unsafe.Pointer
-	if c.form == formWord {
+	if c.keyLayout == keyWord {
 		p = c.findWord(t, t.home(hash), maxProbe, c.keys.words[i])
 	} else {
 		p = c.findKey(t, t.home(hash), maxProbe, hash, i)
@@ -198,8 +196,8 @@ func (c *core) findKey(t *table, pos, n, hash uint32, i int) unsafe.Pointer {
 	return nil
 }
 
-// insert makes an entry without contents for the batch's key i, which is
-// absent. It reports whether the table had to grow for it.
+// insert creates an empty entry for the batch's key i, which must be absent. It reports whether the
+// table had to grow.
 func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 	g := keygroup.Group(hash, c.max) - c.groups.First
 	t := &c.tables[g]
@@ -210,15 +208,15 @@ func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 	if c.newest != 0 {
 		c.preserve(g, t.array, c.position(t, p)>>pageShift)
 	}
-	if c.below.last != nil {
+	if c.cache.lastFlush != nil {
 		t.array.markDirty(c.position(t, p))
 	}
 	clear(unsafe.Slice((*uint64)(p), c.size/8))
 	c.storeKey(p, i)
 	*entry.Hash(p) = hash
 	*entry.Bits(p) = entry.Used | displaced
-	if c.increment.on {
-		c.noteNew(p)
+	if c.delta.on {
+		c.markNew(p)
 	}
 	t.used++
 	if displaced != 0 {
@@ -232,10 +230,10 @@ func (c *core) table(hash uint32) *table {
 	return &c.tables[keygroup.Group(hash, c.max)-c.groups.First]
 }
 
-// bindOne makes p the batch and the current entry.
+// bindOne binds a batch that consists of the entry p and makes p current.
 func (c *core) bindOne(p unsafe.Pointer) {
 	c.ptrs = append(c.ptrs[:0], p)
 	c.open = true
-	c.own(p)
+	c.prepareWrite(p)
 	c.cur.P = p
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// When memory runs out at the first write to a page that a pending snapshot
-// reads, the snapshot can still be encoded: nobody waits for a page for ever.
+// If memory runs out at the first write to a page that a pending snapshot reads, the snapshot can
+// still be encoded: the page is not left locked.
 func TestBudgetWhilePreserving(t *testing.T) {
 	h, _ := keygroup.NewHasher[int64]()
 	run := func(budget int64) (pool *memory.Pool, err error) {

@@ -5,17 +5,16 @@ import "math"
 // maxPace bounds how many records share a reading of the clock.
 const maxPace = 128
 
-// readTime sets the time of the cursor, if a field has a time to live.
+// readTime sets the cursor's time if a field has a TTL.
 func (c *core) readTime() {
 	if c.now != nil {
 		c.cur.Now = c.now()
 	}
 }
 
-// Tick reads the clock of the time to live again and returns after how many
-// records it wants to be called next. The pace follows the records: while many
-// pass within a millisecond the clock is read seldom, and for each record
-// where one takes milliseconds.
+// Tick reads the TTL clock again and returns the number of records until the next call is due. The
+// interval adapts to the record rate: the clock is read rarely while many records pass per
+// millisecond, and for every record if a record takes milliseconds.
 func (c *core) Tick() (records int) {
 	if c.now == nil {
 		return math.MaxInt
@@ -31,7 +30,7 @@ func (c *core) Tick() (records int) {
 	return c.pace
 }
 
-// Pace is after how many records from a Bind on Tick wants to be called.
+// Pace returns the number of records after a Bind until the first Tick is due.
 func (c *core) Pace() (records int) {
 	if c.now == nil {
 		return math.MaxInt

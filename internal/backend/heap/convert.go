@@ -5,16 +5,15 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// converter brings the values of a section into the form that its field has
-// now.
+// converter converts the stored values of a section to the current format of its field.
 type converter struct {
 	of   snapshot.State
 	conv entry.Conversion
 	buf  []byte
 }
 
-// converterOf returns the converter of a field for a stored form. It is made
-// once for the sections of a form, of which there is one as a rule.
+// converterOf returns the converter from a stored state to the field f. The converter is cached,
+// because all sections of a state usually have the same format.
 func (c *core) converterOf(f *entry.Field, st snapshot.State) (*converter, error) {
 	if have := c.converters[f.Name]; have != nil && have.of == st {
 		return have, nil
@@ -31,7 +30,7 @@ func (c *core) converterOf(f *entry.Field, st snapshot.State) (*converter, error
 	return made, nil
 }
 
-// value returns a stored value in the present form, good until the next call.
+// value returns a stored value in the current format. The result is valid until the next call.
 func (v *converter) value(stored []byte) (_ []byte, err error) {
 	if v.conv.Same() {
 		return stored, nil

@@ -6,14 +6,14 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// States describes the fields as snapshots do, in their order.
+// States describes the fields as snapshots do, in field order.
 func (c *core) States() []snapshot.State { return c.states }
 
-// KeyFormat is how keys are encoded in snapshots.
+// KeyFormat returns the format of keys in snapshots.
 func (s *Store[K]) KeyFormat() codec.Format { return s.encoding.Format() }
 
-// NextTimer is the earliest timer of the current key in a domain of the
-// store; ok is false if it has none.
+// NextTimer returns the earliest timer of the current key in a time domain. ok is false if the key
+// has no such timer.
 func (c *core) NextTimer(at entry.Domain) (millis int64, ok bool) {
 	d, p := c.timersOf(at)
 	if !d.field.Has(p) {

@@ -1,34 +1,75 @@
-// Package heap is the keyed state backend that keeps all state in memory.
+// Package heap is the keyed state backend that keeps state in memory. It also serves as the cache
+// in front of the LSM backend.
 //
-// A Store holds the state of one operator in one subtask: one open-addressing
-// table per key group, whose positions hold the entries themselves (see
-// package entry), with variable parts in an arena. A batch of keys is resolved
-// at once by Bind; after that every access to state is a plain memory access
-// to the current entry.
+// A Store holds the state of one operator in one subtask: one open-addressing hash table per key
+// group. The positions of a table hold the entries themselves (see package entry); variable-size
+// parts are in an arena. Bind resolves a whole batch of keys at once. After that, every state
+// access is a plain memory access to the current entry.
 //
-// # Layout of a table
+// # Order of calls
 //
-// The home of a key is given by the high bits of its hash, so that the order
-// of positions is the order of hashes. Collisions go to the next free
-// position, at most maxProbe further on. What finds none there lies at a
-// secondary home, given by a hash that is seeded per process, so that keys
-// chosen to collide do not make probing long. Keys that come in the order of
-// their hashes lie there, too, for a while (crowd.go).
+// The stage's goroutine owns the Store and makes these calls:
+//
+//  1. New.
+//  2. To restore: RestoreSection for each section, then Restored.
+//  3. For each batch: Bind, Seek for each record, then Release.
+//  4. Between batches: AdvanceEventTime and AdvanceProcessingTime to fire timers, and Freeze at a
+//     barrier.
+//  5. Close.
+//
+// Freeze returns a Frozen, which another goroutine can write while the stage continues. That
+// goroutine calls FlushDirty, then EncodeGroup for each key group (or Chain.Store, or StoreNative),
+// and finally Release.
+//
+// # Invariants
+//
+//   - Entries move when a table grows or an entry is removed. A pointer to an entry is valid only
+//     during its batch or timer callback.
+//   - While a snapshot is pending, the stage calls preserve on a page before it writes to the page.
+//   - Between batches every entry holds some state. The exception is a cached entry whose deletion
+//     has not been written to the tier yet.
+//   - An entry with timers has a live reference in the timer wheel, at or before its earliest timer
+//     (timers.go).
+//
+// # Table layout
+//
+// The high bits of a key's hash give its home position, so positions are in hash order. A colliding
+// key takes the next free position, at most maxProbe positions further on. If there is none, the
+// key is displaced to a secondary home. That home comes from a randomly seeded hash, so keys that
+// were chosen to collide cannot cause long probes. Keys that are inserted in hash order are also
+// displaced for a while (cluster.go).
 //
 // # Snapshots
 //
-// Freeze marks all tables as part of a snapshot and copies nothing. A page is
-// 64 positions. Each page has a word that says up to which snapshot its
-// contents have been preserved. The encoder of a snapshot reads a page that
-// is older than the snapshot from the table, under the lock bit of that word;
-// the stage, before its first write to such a page, puts a copy aside for
-// every pending snapshot that has not read it yet. Growing leaves the old
-// array to the snapshots.
+// Snapshots are copy-on-write: Freeze makes all tables part of a snapshot and copies nothing. A
+// page is 64 positions. Each page has a word that holds a lock bit and the number of the newest
+// snapshot for which the page has been preserved. The encoder reads a page that has not been
+// preserved for its snapshot directly from the table, under the lock bit. Before the stage first
+// writes to such a page, it saves a copy for every pending snapshot that has not read the page yet.
+// When a table grows, the snapshots keep the old array.
 //
-// # A tier below
+// With Options.Incremental, a snapshot can be written as a delta against an earlier snapshot
+// (delta*.go, entrymeta.go).
 //
-// With a Tier the tables are a cache: a batch's keys without an entry are
-// looked up there together (fetch.go), and entries not used for long leave for
-// it (evict.go). Nothing else knows of it but timers (summon.go), snapshots
-// (settle.go, dirty.go, mark.go) and restores (restorebelow.go).
+// # The cache of the LSM tier
+//
+// With Options.Tier, the tables are a write-back cache of rows on local disk (package lsm). The
+// files tier*.go hold this code. The other files call it only if the store has a tier, so you can
+// skip them to understand the in-memory backend.
+//
+//	tier.go          the Tier interface, the cache's state, row keys
+//	tier_row.go      the encoding of an entry as a row
+//	tier_fetch.go    loading the keys that a batch misses
+//	tier_evict.go    eviction by the clock algorithm, and write-back
+//	tier_timers.go   loading evicted keys whose timers are due
+//	tier_expire.go   the TTL sweep over rows on disk
+//	tier_dirty.go    per-page bitmaps of dirty entries
+//	tier_flush.go    writing dirty entries to the tier for a snapshot
+//	tier_encode.go   writing a canonical snapshot from the tier
+//	tier_files.go    storing a snapshot as the tier's own files
+//	tier_restore.go  restoring from a canonical snapshot
+//	tier_reopen.go   restoring from a tier that already has rows
+//
+// An entry in a table always takes precedence over the row of the same key. While a snapshot's
+// flush is in progress, the stage does not write to the tier and evicts only clean entries.
 package heap

@@ -13,29 +13,28 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// GroupWriter takes the sections of a key group, one per state that has a
-// value for some key. data holds count entries in the order of (hash, encoded
-// key), each the key and the value as snapshot.AppendItem puts them; it is
-// valid during the call only.
+// GroupWriter receives the sections of a key group: one section for each state that has a value for
+// some key. data holds count entries ordered by (hash, encoded key). Each entry is the key and then
+// the value, as snapshot.AppendItem writes them. data is valid only during the call.
 type GroupWriter interface {
 	Section(st snapshot.State, count int, data []byte) error
 }
 
-// scratch is what an encoder works in; it is recycled.
+// scratch holds an encoder's buffers. It is reused by later snapshots.
 type scratch struct {
-	// entries are the group's, copied, in order.
+	// entries holds sorted copies of the key group's entries.
 	entries []uint64
 	wrapped []uint64
 	data    []byte
 	value   []byte
 	live    []byte
-	// sink keeps what warm has loaded from being optimised away.
+	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
 	removed []removedKey
 }
 
-// EncodeGroup writes the state of key group g, which must be one of Groups.
-// Each group can be encoded once.
+// EncodeGroup writes the state of key group g, which must be in Groups. Each key group can be
+// encoded only once.
 func (f *Frozen) EncodeGroup(g int, w GroupWriter) error {
 	if err := f.encodeGroup(g, w); err != nil {
 		return fmt.Errorf("snapshot of operator %q, key group %d: %w", f.core.operator, g, err)
@@ -48,8 +47,8 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 	switch {
 	case err != nil:
 		return err
-	case f.settling != nil:
-		return f.encodeBelow(g, w)
+	case f.flush != nil:
+		return f.encodeFromTier(g, w)
 	case p.array == nil || p.used == 0:
 		return nil
 	}
@@ -58,19 +57,20 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 	return f.sections(w)
 }
 
-// begin begins the encoding of a group. What has settled has no capture.
+// begin validates g and returns its capture. A snapshot that is flushed to the tier is not read
+// from captures, so begin returns nil for it.
 func (f *Frozen) begin(g int) (*capture, error) {
 	switch {
 	case f.released.Load():
-		return nil, errors.New("the snapshot is released")
+		return nil, errors.New("the snapshot has already been released")
 	case !f.core.groups.Contains(g):
-		return nil, fmt.Errorf("only groups %v are here", f.core.groups)
-	case f.settling != nil:
+		return nil, fmt.Errorf("the subtask owns only key groups %v", f.core.groups)
+	case f.flush != nil:
 		return nil, nil
 	}
 	p := &f.captures[g-f.core.groups.First]
 	if p.read.Load() != 0 {
-		return nil, errors.New("it is encoded already")
+		return nil, errors.New("the key group has already been encoded")
 	}
 	if f.scratch == nil {
 		f.scratch = f.core.borrow()
@@ -100,10 +100,9 @@ func (c *core) borrow() *scratch {
 	return s
 }
 
-// collect copies the entries of a table, page by page, to the scratch. Those
-// that have wrapped around the end of the table come first in it but last in
-// order, so they go last. Of a snapshot's changes since an earlier one only what has changed since is copied; since is 0 for
-// all.
+// collect copies the entries of a table to the scratch buffer, page by page. Entries that wrapped
+// around the end of the table are at its start but have the highest hashes, so they are appended
+// last. If since is not 0, only the entries that have changed since that snapshot are copied.
 func (f *Frozen) collect(p *capture, since uint32) {
 	s, words := f.scratch, int(f.core.size/8)
 	s.entries = resize(s.entries, int(p.used)*words)
@@ -111,7 +110,7 @@ func (f *Frozen) collect(p *capture, since uint32) {
 	n := 0
 	for page := range uint32(len(p.array.pages)) {
 		if p.array.pages[page].Load()>>1 < since {
-			p.read.Store(page + 1) // there is nothing newer in it
+			p.read.Store(page + 1) // the page has not been written since
 			continue
 		}
 		if b := p.claim(page, f.seq).entries; b != nil {
@@ -126,8 +125,8 @@ func (f *Frozen) collect(p *capture, since uint32) {
 	s.entries = s.entries[:n]
 }
 
-// claim returns the copy of a page if there is one. If not, the contents in the
-// table are those of the snapshot, and the page is locked.
+// claim returns the saved copy of a page if there is one. Otherwise the page in the table is still
+// as of the snapshot, and claim locks it.
 func (p *capture) claim(page, seq uint32) savedPage {
 	w := &p.array.pages[page]
 	for {
@@ -142,7 +141,8 @@ func (p *capture) claim(page, seq uint32) savedPage {
 	}
 }
 
-// collectPage copies the entries of a page behind the first n words.
+// collectPage copies the entries of a page to the scratch buffer after its first n words. It
+// returns the new n.
 func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int, since uint32) int {
 	s, size := f.scratch, f.core.size
 	words := int(size / 8)
@@ -152,7 +152,7 @@ func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int
 		if *entry.Bits(e)&entry.Used == 0 {
 			continue
 		}
-		if since != 0 && !f.core.markOf(e).changedSince(since) {
+		if since != 0 && !f.core.metaOf(e).changedSince(since) {
 			continue
 		}
 		from := unsafe.Slice((*uint64)(e), words)
@@ -169,14 +169,14 @@ func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int
 	return n
 }
 
-// hasWrapped tells whether the entry at a position has its home at the end of
-// the table.
+// hasWrapped reports whether probing took the entry at pos from the end of the table around to its
+// start.
 func (p *capture) hasWrapped(e unsafe.Pointer, pos uint32) bool {
 	return *entry.Bits(e)&entry.Displaced == 0 && uint32(uint64(*entry.Hash(e))>>(p.shift&63)) > pos
 }
 
-// order sorts the collected entries by hash and key. They nearly are, unless
-// some are displaced.
+// order sorts the collected entries by hash and key. Unless some are displaced they are nearly
+// sorted, so it uses insertion sort.
 func (f *Frozen) order(p *capture) {
 	if p.displaced > 0 {
 		f.sort(len(f.scratch.entries) / int(f.core.size/8))
@@ -186,7 +186,7 @@ func (f *Frozen) order(p *capture) {
 	for i := words; i < len(s.entries); i += words {
 		e := unsafe.Pointer(&s.entries[i])
 		if *entry.Hash(unsafe.Pointer(&s.entries[i-words])) < *entry.Hash(e) {
-			continue // in order, as nearly all
+			continue // already in order, the common case
 		}
 		j := i
 		for j > 0 && f.compare(e, unsafe.Pointer(&s.entries[j-words])) < 0 {
@@ -200,7 +200,7 @@ func (f *Frozen) order(p *capture) {
 	}
 }
 
-// sort sorts n entries that may be anywhere.
+// sort sorts n entries that may be in any order.
 func (f *Frozen) sort(n int) {
 	s, words := f.scratch, int(f.core.size/8)
 	order := make([]int, n)
@@ -231,8 +231,8 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, w GroupWriter) (
 	data, size := s.data[:0], field.Format.Size
 	touched := []*entry.Field{field}
 	for i := 0; i < len(s.entries); i += words {
-		if field.Touch != nil && i%(warmed*words) == 0 {
-			f.warm(touched, i)
+		if field.Touch != nil && i%(prefetchEntries*words) == 0 {
+			f.prefetch(touched, i)
 		}
 		e := unsafe.Pointer(&s.entries[i])
 		if !field.Has(e) {
@@ -266,15 +266,15 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, w GroupWriter) (
 	return w.Section(st, count, data)
 }
 
-// warmed is how many entries are warmed at a time.
-const warmed = 128
+// prefetchEntries is how many entries are prefetched at a time.
+const prefetchEntries = 128
 
-// warm loads what fields of the collected entries from a word on keep in the
-// arena, so that the cache misses of many overlap.
-func (f *Frozen) warm(fields []*entry.Field, from int) {
+// prefetch loads the arena blocks of fields for the collected entries that start at word from, so
+// that their cache misses overlap.
+func (f *Frozen) prefetch(fields []*entry.Field, from int) {
 	s, words := f.scratch, int(f.core.size/8)
-	entries := make([]unsafe.Pointer, 0, warmed)
-	for i := from; i < min(from+warmed*words, len(s.entries)); i += words {
+	entries := make([]unsafe.Pointer, 0, prefetchEntries)
+	for i := from; i < min(from+prefetchEntries*words, len(s.entries)); i += words {
 		entries = append(entries, unsafe.Pointer(&s.entries[i]))
 	}
 	for _, field := range fields {
@@ -282,8 +282,8 @@ func (f *Frozen) warm(fields []*entry.Field, from int) {
 	}
 }
 
-// value encodes what has not expired of a value; nil is nothing. It is good
-// until the next call.
+// value encodes the unexpired part of a value, or returns nil if all of it has expired. The result
+// is valid until the next call.
 func (f *Frozen) value(field *entry.Field, e unsafe.Pointer) (value []byte, err error) {
 	s := f.scratch
 	if s.value, err = field.Append(s.value[:0], e, f.view); err != nil {
@@ -302,8 +302,8 @@ func checkSize(f *entry.Field, n int) error {
 	return nil
 }
 
-// prune returns what of an encoded value had not expired at the barrier; nil is
-// nothing. It is good until the next call.
+// prune returns the part of an encoded value that had not expired at the barrier, or nil if there
+// is none. The result is valid until the next call.
 func (f *Frozen) prune(field *entry.Field, value []byte) (live []byte, err error) {
 	if field.Prune == nil {
 		return value, nil
@@ -317,7 +317,7 @@ func (f *Frozen) prune(field *entry.Field, value []byte) (live []byte, err error
 
 func (f *Frozen) appendKey(data []byte, e unsafe.Pointer) []byte {
 	c := f.core
-	if c.form == formWord && c.keyBytes == 8 {
+	if c.keyLayout == keyWord && c.keyBytes == 8 {
 		return append(data, (*[8]byte)(keyAt(e))[:]...)
 	}
 	return snapshot.AppendItem(data, c.keyBytes, c.encodedKey(e, f.view))

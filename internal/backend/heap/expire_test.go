@@ -104,7 +104,7 @@ func TestInsertAndExpireStaysFlat(t *testing.T) {
 	}
 }
 
-// What the sweep drops while a snapshot is pending is in the snapshot.
+// State that the sweep drops while a snapshot is pending is still in the snapshot.
 func TestExpireWhileSnapshotPends(t *testing.T) {
 	x := newExpiring(t, 1000)
 	x.batch(2000)
@@ -130,7 +130,7 @@ func TestExpireWhileSnapshotPends(t *testing.T) {
 	f.Release()
 }
 
-// However many records a batch has, it looks at each entry once.
+// The sweep visits each entry once per batch, however many records the batch has.
 func TestSweepLooksAtAnEntryOncePerBatch(t *testing.T) {
 	x := newExpiring(t, 1000)
 	looks, expire := 0, x.s.Expire
@@ -157,8 +157,8 @@ func TestSweepLooksAtAnEntryOncePerBatch(t *testing.T) {
 	}
 }
 
-// What CleanupIncremental asks for is looked at per record, and nothing where
-// the cleanup in the background is switched off.
+// The sweep scans as many positions per record as CleanupIncremental asks for, and none if
+// background cleanup is off.
 func TestSweepLooksAtAsManyPositionsAsAskedFor(t *testing.T) {
 	const keys = 4000
 	for _, sweep := range []int{0, 1, 8, 64} {
@@ -173,7 +173,7 @@ func TestSweepLooksAtAsManyPositionsAsAskedFor(t *testing.T) {
 			x.store.Bind([]int64{-1}, []uint32{x.hash(-1)})
 			x.store.Release()
 		}
-		// An expired entry is removed and another moves up, which is looked at, too.
+		// An expired entry is removed and another entry moves up, which is also scanned.
 		gone, looks := keys-x.store.Len(), records*sweep
 		if want := keys * looks / positions; gone < want*3/4 || gone > want*3/2+sweep {
 			t.Errorf("with %d positions per record %d keys are gone after %d records, want about %d", sweep, gone, records, want)

@@ -13,29 +13,29 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// Frozen is the state of a store as of a barrier. One goroutine at a time
-// uses it, any goroutine; the store goes on meanwhile.
+// Frozen is a snapshot of a store: its state as of a barrier. Any goroutine may use it, but only
+// one at a time. The store keeps running meanwhile.
 type Frozen struct {
 	core *core
 	seq  uint32
-	// now is the TTL clock at the barrier: what has expired is not encoded.
+	// now is the TTL clock at the barrier. State that had expired by then is not encoded.
 	now  int64
 	view memory.View
-	// captures are the tables by group from the range's first; array is nil
-	// where there is no key.
+	// captures holds the tables, indexed by key group relative to the range's first. A capture's
+	// array is nil if the key group never had a key.
 	captures []capture
-	// buffers are those of copies that its saved pages lie in. They belong to the stage.
+	// buffers are the page buffers that hold this snapshot's saved pages. They belong to the stage.
 	buffers []unsafe.Pointer
 	scratch *scratch
-	// floor is the oldest snapshot to which the changes are known, removed what
-	// has been removed since; see increment.
+	// floor is the oldest snapshot against which a delta can be written, and removed lists the keys
+	// removed since then. See deltaTracker.
 	floor   uint32
 	removed []*removals
-	// touched is the number of snapshots taken before state was last in use.
+	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
 	bytes   int64
-	// settling is nil if the tables hold all there is.
-	settling *settling
+	// flush is nil if the tables hold all state.
+	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
 	released, ended atomic.Bool
 }
@@ -46,15 +46,15 @@ type capture struct {
 	// used and displaced count the entries.
 	used, displaced uint32
 	shift           uint8
-	// read is the number of pages the encoder is done with.
+	// read is the number of pages that the encoder has finished.
 	read atomic.Uint32
-	// saved holds the copies of pages that the stage has changed before the
-	// encoder came to them. The stage makes it with the first one; the encoder
-	// looks only once a page's word says so.
+	// saved holds copies of the pages that the stage changed before the encoder reached them. The
+	// stage allocates the slice with the first copy. The encoder reads it only after a page's word
+	// shows that the page was preserved.
 	saved []savedPage
 }
 
-// savedPage is a copy of some positions of a page, side by side.
+// savedPage is a packed copy of some positions of a page.
 type savedPage struct {
 	entries   unsafe.Pointer
 	positions uint64
@@ -63,25 +63,25 @@ type savedPage struct {
 // locked is the bit of a page's word that guards the page's contents.
 const locked = 1
 
-// snapshots is the stage's side of what is pending.
+// snapshots is the stage's bookkeeping of pending snapshots.
 type snapshots struct {
 	// seq numbers the snapshots; newest is the newest pending one, 0 if none.
 	seq, newest uint32
 	pending     []*Frozen
-	copies      copies
-	// perPage turns the distance of an entry from the begin of its table into
-	// its page: the upper half of their product.
+	copies      pageBuffers
+	// perPage converts an entry's byte offset in its table to its page number: the page is the
+	// upper 64 bits of offset*perPage.
 	perPage uint64
 
-	// lives counts the store and the unreleased snapshots: the last one out gives the
-	// memory back.
-	lives atomic.Int32
-	mu    sync.Mutex
-	spare []*scratch
+	// holders counts the store and its unreleased snapshots. The last holder to leave frees the
+	// memory.
+	holders atomic.Int32
+	mu      sync.Mutex
+	spare   []*scratch
 }
 
 func (s *snapshots) init(size uintptr) {
-	s.lives.Store(1)
+	s.holders.Store(1)
 	s.copies.bytes = int(size) * pagePositions
 	s.perPage = reciprocal(uint64(s.copies.bytes))
 }
@@ -91,19 +91,18 @@ func (s *snapshots) init(size uintptr) {
 // Multiplication, 1994).
 func reciprocal(d uint64) uint64 { return math.MaxUint64/d + 1 }
 
-// Freeze captures the state as of now for a snapshot. Its cost depends on the
-// number of key groups only. It ends the current batch. Every Frozen must be
-// released.
+// Freeze ends the current batch and captures the state for a snapshot. Its cost depends only on the
+// number of key groups. The caller must release every Frozen.
 func (c *core) Freeze() *Frozen {
 	c.Release()
 	c.readTime()
 	c.seq++
 	c.newest = c.seq
-	c.lives.Add(1)
+	c.holders.Add(1)
 	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
-	if c.increment.on {
+	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
-		f.touched = c.increment.touched
+		f.touched = c.delta.touched
 		f.bytes = int64(c.Len())*int64(c.size) + int64(c.arena.Live())
 	}
 	for i := range c.tables {
@@ -113,29 +112,28 @@ func (c *core) Freeze() *Frozen {
 			p.array, p.used, p.displaced, p.shift = t.array, t.used, t.displaced, t.shift
 		}
 	}
-	if c.below.tier != nil {
-		f.settling = c.startSettling()
+	if c.cache.tier != nil {
+		f.flush = c.startFlush()
 	}
 	c.pending = append(c.pending, f)
 	return f
 }
 
-// Operator is the id of the operator.
+// Operator returns the operator's id.
 func (f *Frozen) Operator() string { return f.core.operator }
 
 // Groups returns the key groups of the snapshot.
 func (f *Frozen) Groups() keygroup.Range { return f.core.groups }
 
-// Release says that the snapshot is not needed any more, encoded or not. It
-// may be called from any goroutine, but not while EncodeGroup runs; the store
-// takes the memory back at its next Bind, Release or Freeze. Further calls do
-// nothing.
+// Release ends the snapshot, whether or not it was encoded. Any goroutine may call it, but not
+// while EncodeGroup runs. The store reclaims the memory at its next Bind, Release or Freeze.
+// Further calls do nothing.
 func (f *Frozen) Release() {
 	if !f.ended.CompareAndSwap(false, true) {
 		return
 	}
 	c := f.core
-	if s := f.settling; s != nil {
+	if s := f.flush; s != nil {
 		if !s.begun {
 			s.skip()
 		}
@@ -156,9 +154,10 @@ func (f *Frozen) Release() {
 	c.unref()
 }
 
-// unref ends the store's or a snapshot's hold on the memory.
+// unref drops the hold of the store or of a snapshot. The last call frees the memory and closes the
+// tier.
 func (c *core) unref() {
-	if c.lives.Add(-1) > 0 {
+	if c.holders.Add(-1) > 0 {
 		return
 	}
 	for _, f := range c.pending {
@@ -172,23 +171,23 @@ func (c *core) unref() {
 	for d := range c.domains {
 		c.domains[d].wheel.close()
 	}
-	if c.below.tier != nil {
-		c.below.tier.Close()
+	if c.cache.tier != nil {
+		c.cache.tier.Close()
 	}
 	c.copies.close(c.pool)
 	c.arena.Close()
 	c.closeUsage()
 }
 
-// reclaim takes back what released snapshots held.
+// reclaim frees the memory of snapshots that have been released or flushed.
 func (c *core) reclaim() {
 	c.pending = slices.DeleteFunc(c.pending, func(f *Frozen) bool {
-		settled := f.hasSettled()
-		if !settled && !f.released.Load() {
+		flushed := f.isFlushed()
+		if !flushed && !f.released.Load() {
 			return false
 		}
-		if settled {
-			c.noteSettled(f)
+		if flushed {
+			c.recordFlush(f)
 		}
 		c.thaw(f)
 		return true
@@ -201,8 +200,8 @@ func (c *core) findNewest() {
 	if n := len(c.pending); n > 0 {
 		c.newest = c.pending[n-1].seq
 	}
-	if c.increment.on {
-		c.newest = c.seq // pages tell when they were last written
+	if c.delta.on {
+		c.newest = c.seq // deltas need each page to record when it was last written
 	}
 }
 
@@ -219,8 +218,8 @@ func (c *core) thaw(f *Frozen) {
 	f.captures, f.buffers = nil, nil
 }
 
-// preserveBatch preserves the pages of all entries of the batch, whose groups
-// are known. Most pages have been seen to: that is told without a division.
+// preserveBatch preserves the pages of all entries of the batch; c.batch must hold their key
+// groups. Most pages are already preserved, and the check for that avoids a division.
 func (c *core) preserveBatch() {
 	first, batch := c.groups.First, c.batch[:len(c.ptrs)]
 	for i, p := range c.ptrs {
@@ -235,12 +234,12 @@ func (c *core) preserveBatch() {
 
 // preserveEntry preserves the page of an entry.
 func (c *core) preserveEntry(p unsafe.Pointer) {
-	e := c.placeOf(p)
+	e := c.locationOf(p)
 	c.preserve(e.group, c.tables[e.group].array, e.pos>>pageShift)
 }
 
-// preserve must come before a write to a page while a snapshot is pending: it
-// puts a copy aside for every snapshot that has yet to read the page.
+// preserve must precede a write to a page while a snapshot is pending. It saves a copy for every
+// snapshot that has not read the page yet.
 func (c *core) preserve(group int, a *array, page uint32) {
 	w := &a.pages[page]
 	v := w.Load()
@@ -272,10 +271,10 @@ func (c *core) preserve(group int, a *array, page uint32) {
 	w.Store(c.newest << 1)
 }
 
-// save copies what a snapshot, and all later ones, may need of a locked page: after
-// one that settles, all do.
+// save copies the entries of a locked page that f and all later snapshots may need. If f flushes to
+// the tier, so do all later snapshots, and the dirty entries are enough.
 func (c *core) save(f *Frozen, a *array, page uint32) savedPage {
-	if f.settling != nil {
+	if f.flush != nil {
 		return c.saveDirty(a, page)
 	}
 	size := uintptr(min(pagePositions, a.mask+1)) * c.size
@@ -284,14 +283,15 @@ func (c *core) save(f *Frozen, a *array, page uint32) savedPage {
 	return savedPage{to, a.allPositions()}
 }
 
-// copies recycles the buffers of preserved pages. A buffer has room for a whole page
-// and, behind it, the number of those who hold it. It belongs to the stage.
-type copies struct {
+// pageBuffers recycles the buffers of saved pages. A buffer has room for a whole page, followed by
+// a reference count. It belongs to the stage.
+type pageBuffers struct {
 	// bytes is the size of a page.
 	bytes int
 	slabs [][]byte
 	free  []unsafe.Pointer
-	// last is the buffer that is being filled, and held for that; used bytes of it are.
+	// last is the buffer that is being filled, which counts as one reference to it. used is the
+	// number of bytes filled.
 	last unsafe.Pointer
 	used int
 }
@@ -299,16 +299,16 @@ type copies struct {
 // slabPages is the number of buffers that are allocated together, at first.
 const slabPages = 8
 
-// ready makes sure that take has a buffer. It may panic, for want of memory;
-// so it comes before a page is locked, which an encoder would wait for.
-func (s *copies) ready(pool *memory.Pool) {
+// ready makes sure that take has a buffer. It panics if memory is exhausted, so it must be called
+// before a page is locked: an encoder would wait for that lock forever.
+func (s *pageBuffers) ready(pool *memory.Pool) {
 	if len(s.free) == 0 {
 		s.extend(pool)
 	}
 }
 
 // take returns room for n bytes, a page at most.
-func (s *copies) take(n int) unsafe.Pointer {
+func (s *pageBuffers) take(n int) unsafe.Pointer {
 	if s.last == nil || s.used+n > s.bytes {
 		if s.last != nil {
 			s.drop(s.last)
@@ -321,8 +321,8 @@ func (s *copies) take(n int) unsafe.Pointer {
 	return unsafe.Add(s.last, s.used-n)
 }
 
-// hold adds the buffer of what was taken last to those that somebody holds.
-func (s *copies) hold(held []unsafe.Pointer) []unsafe.Pointer {
+// hold adds the buffer of the last take to a snapshot's list of held buffers.
+func (s *pageBuffers) hold(held []unsafe.Pointer) []unsafe.Pointer {
 	if n := len(held); n > 0 && held[n-1] == s.last {
 		return held
 	}
@@ -330,8 +330,8 @@ func (s *copies) hold(held []unsafe.Pointer) []unsafe.Pointer {
 	return append(held, s.last)
 }
 
-// extend allocates as many buffers as there are.
-func (s *copies) extend(pool *memory.Pool) {
+// extend allocates another slab of buffers. The slab size doubles up to a limit.
+func (s *pageBuffers) extend(pool *memory.Pool) {
 	n := slabPages << min(len(s.slabs), 8)
 	each := s.bytes + 8
 	slab, err := pool.Alloc(n * each)
@@ -345,15 +345,15 @@ func (s *copies) extend(pool *memory.Pool) {
 	}
 }
 
-func (s *copies) shares(b unsafe.Pointer) *uint64 { return (*uint64)(unsafe.Add(b, s.bytes)) }
+func (s *pageBuffers) shares(b unsafe.Pointer) *uint64 { return (*uint64)(unsafe.Add(b, s.bytes)) }
 
-func (s *copies) drop(b unsafe.Pointer) {
+func (s *pageBuffers) drop(b unsafe.Pointer) {
 	if *s.shares(b)--; *s.shares(b) == 0 {
 		s.free = append(s.free, b)
 	}
 }
 
-func (s *copies) close(pool *memory.Pool) {
+func (s *pageBuffers) close(pool *memory.Pool) {
 	for _, slab := range s.slabs {
 		pool.Free(slab)
 	}

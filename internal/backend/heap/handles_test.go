@@ -173,7 +173,7 @@ func (e *everything) advance(t *testing.T, d entry.Domain, to int64, r *rand.Ran
 		}
 		last = at
 		e.timers[d][key] = m[1:]
-		// Keys come in no certain order, so each has its own chance.
+		// The order of keys is undefined, so each key gets its own random source.
 		e.act(rand.New(rand.NewPCG(uint64(key), uint64(at))))
 		return nil
 	}
@@ -194,7 +194,7 @@ func (e *everything) advance(t *testing.T, d entry.Domain, to int64, r *rand.Ran
 	}
 }
 
-// dump describes all that a key has.
+// dump describes all state of a key.
 func (e *everything) dump(key int64) string {
 	if !e.store.Lookup(key, e.hash(key)) {
 		return ""
@@ -223,9 +223,9 @@ func (e *everything) dumpAll(keys []int64) map[int64]string {
 	return all
 }
 
-// crowd returns keys of all sorts: some with equal hashes, many with the same
+// collidingKeys returns keys of all sorts: some with equal hashes, many with the same
 // home, the others spread.
-func crowd(hash func(int64) uint32) (keys []int64) {
+func collidingKeys(hash func(int64) uint32) (keys []int64) {
 	seen := map[uint32]int64{}
 	for k := range int64(400_000) {
 		h := hash(k)
@@ -246,7 +246,7 @@ func crowd(hash func(int64) uint32) (keys []int64) {
 
 func TestEverythingUnderSnapshots(t *testing.T) {
 	h, _ := keygroup.NewHasher[int64]()
-	keys := crowd(h.Hash)
+	keys := collidingKeys(h.Hash)
 	for _, ttl := range []bool{false, true} {
 		for seed := range uint64(2) {
 			t.Run(fmt.Sprintf("ttl %v, seed %d", ttl, seed), func(t *testing.T) { runEverything(t, ttl, seed, keys, h.Hash) })
@@ -254,9 +254,8 @@ func TestEverythingUnderSnapshots(t *testing.T) {
 	}
 }
 
-// runEverything does the same to a store of which snapshots are taken and to one
-// left alone. Each snapshot, restored at any parallelism, is what the other
-// store was.
+// runEverything applies the same operations to two stores and takes snapshots of only the first.
+// Each snapshot, restored at any parallelism, must equal the second store at that point.
 func runEverything(t *testing.T, ttl bool, seed uint64, keys []int64, hash func(int64) uint32) {
 	const max = 3
 	pair := []*everything{newEverything(t, ttl, max, whole(max), hash), newEverything(t, ttl, max, whole(max), hash)}

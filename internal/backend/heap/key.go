@@ -10,16 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// form is how the encoding of a key lies in the entry.
-type form uint8
+// keyLayout is how an entry stores the encoding of its key.
+type keyLayout uint8
 
 const (
-	// formWord: at most 8 bytes, padded with zeros to a word.
-	formWord form = iota
-	// formFixed: a fixed number of bytes above 8.
-	formFixed
-	// formText: bytes of any number, in a slot.
-	formText
+	// keyWord is a key of at most 8 bytes, padded with zeros to a word.
+	keyWord keyLayout = iota
+	// keyFixed is a key with a fixed size above 8 bytes.
+	keyFixed
+	// keyText is a variable-size key in a text slot.
+	keyText
 )
 
 // A text slot holds the length and up to shortText bytes, or longText and a
@@ -30,15 +30,15 @@ const (
 	longText  = 0xFF
 )
 
-// reference is a text slot whose bytes lie in the arena.
-type reference struct {
+// longKey is a text slot whose bytes are stored in the arena.
+type longKey struct {
 	tag    byte
 	block  memory.Handle
 	length uint32
 }
 
-// KeyFormat identifies how keys of type K are stored in snapshots. The error
-// says why K cannot be a key.
+// KeyFormat returns the format of keys of type K in snapshots. It returns an error if K cannot be a
+// key.
 func KeyFormat[K comparable]() (codec.Format, error) {
 	e, err := keygroup.NewEncoding[K]()
 	if err != nil {
@@ -47,19 +47,18 @@ func KeyFormat[K comparable]() (codec.Format, error) {
 	return e.Format(), nil
 }
 
-func formOf(f codec.Format) (fo form, slot uintptr) {
+func keyLayoutOf(f codec.Format) (layout keyLayout, slot uintptr) {
 	switch {
 	case f.Size == 0:
-		return formText, textSlot
+		return keyText, textSlot
 	case f.Size <= 8:
-		return formWord, 8
+		return keyWord, 8
 	}
-	return formFixed, uintptr(f.Size)
+	return keyFixed, uintptr(f.Size)
 }
 
-// encoded is a batch of keys in their encoding; which field counts is given by
-// the form.
-type encoded struct {
+// encodedKeys is a batch of encoded keys. The keyLayout selects the field in use.
+type encodedKeys struct {
 	words []uint64
 	texts []string
 	// fixed holds the keys back to back.
@@ -73,10 +72,10 @@ func word(p unsafe.Pointer) uint64 { return *(*uint64)(keyAt(p)) }
 
 // is reports whether the entry holds the batch's key i.
 func (c *core) is(p unsafe.Pointer, i int) bool {
-	switch c.form {
-	case formWord:
+	switch c.keyLayout {
+	case keyWord:
 		return word(p) == c.keys.words[i]
-	case formText:
+	case keyText:
 		return c.isText(p, c.keys.texts[i])
 	}
 	return c.isFixed(p, i)
@@ -92,50 +91,50 @@ func (c *core) isText(p unsafe.Pointer, s string) bool {
 	if n := int(*(*byte)(k)); n <= shortText {
 		return n == len(s) && unsafe.String((*byte)(unsafe.Add(k, 1)), n) == s
 	}
-	r := (*reference)(k)
+	r := (*longKey)(k)
 	return int(r.length) == len(s) && string(c.arena.Bytes(r.block, len(s))) == s
 }
 
 // storeKey puts the batch's key i into an entry whose bytes are zero.
 func (c *core) storeKey(p unsafe.Pointer, i int) {
 	k := keyAt(p)
-	switch c.form {
-	case formWord:
+	switch c.keyLayout {
+	case keyWord:
 		*(*uint64)(k) = c.keys.words[i]
-	case formFixed:
+	case keyFixed:
 		copy(unsafe.Slice((*byte)(k), c.keyBytes), c.keys.fixed[i*c.keyBytes:])
-	case formText:
+	case keyText:
 		s := c.keys.texts[i]
 		if len(s) <= shortText {
 			*(*byte)(k) = byte(len(s))
 			copy(unsafe.Slice((*byte)(unsafe.Add(k, 1)), shortText), s)
 			return
 		}
-		r := (*reference)(k)
-		*r = reference{longText, c.arena.Alloc(len(s)), uint32(len(s))}
+		r := (*longKey)(k)
+		*r = longKey{longText, c.arena.Alloc(len(s)), uint32(len(s))}
 		copy(c.arena.Bytes(r.block, len(s)), s)
 	}
 }
 
-// releaseKey gives back what the key of the entry owns.
+// releaseKey frees the arena block of the entry's key, if it has one.
 func (c *core) releaseKey(p unsafe.Pointer) {
-	if c.form == formText {
-		if r := (*reference)(keyAt(p)); r.tag == longText {
+	if c.keyLayout == keyText {
+		if r := (*longKey)(keyAt(p)); r.tag == longText {
 			c.arena.Free(r.block)
 		}
 	}
 }
 
-// encodedKey returns the encoding of the entry's key, a view.
+// encodedKey returns the encoding of the entry's key without copying it.
 func (c *core) encodedKey(p unsafe.Pointer, v memory.View) []byte {
 	k := keyAt(p)
-	if c.form != formText {
+	if c.keyLayout != keyText {
 		return unsafe.Slice((*byte)(k), c.keyBytes)
 	}
 	if n := *(*byte)(k); n <= shortText {
 		return unsafe.Slice((*byte)(unsafe.Add(k, 1)), int(n))
 	}
-	r := (*reference)(k)
+	r := (*longKey)(k)
 	return v.Bytes(r.block, int(r.length))
 }
 
@@ -146,27 +145,26 @@ func (c *core) secondary(p unsafe.Pointer) uint32 {
 
 // secondaryOf is secondary for the batch's key i.
 func (c *core) secondaryOf(i int) uint32 {
-	switch c.form {
-	case formWord:
+	switch c.keyLayout {
+	case keyWord:
 		return uint32(maphash.Bytes(c.seed, unsafe.Slice((*byte)(unsafe.Pointer(&c.keys.words[i])), c.keyBytes)))
-	case formText:
+	case keyText:
 		return uint32(maphash.String(c.seed, c.keys.texts[i]))
 	}
 	return uint32(maphash.Bytes(c.seed, c.keys.fixed[i*c.keyBytes:(i+1)*c.keyBytes]))
 }
 
-// encode brings a batch of keys into their encoding; a batch whose memory is
-// its encoding is used as it is.
+// encode encodes a batch of keys. Keys whose bytes in memory equal their encoding are not copied.
 func (s *Store[K]) encode(keys []K) {
 	n, p := len(keys), unsafe.Pointer(unsafe.SliceData(keys))
 	switch {
 	case s.text:
 		s.core.keys.texts = unsafe.Slice((*string)(p), n)
-	case s.core.form == formText:
+	case s.core.keyLayout == keyText:
 		s.encodeText(keys)
-	case s.core.form == formFixed && s.inMemory:
+	case s.core.keyLayout == keyFixed && s.inMemory:
 		s.core.keys.fixed = unsafe.Slice((*byte)(p), n*s.core.keyBytes)
-	case s.core.form == formFixed:
+	case s.core.keyLayout == keyFixed:
 		s.scratch = s.scratch[:0]
 		for _, k := range keys {
 			s.scratch = s.encoding.Append(s.scratch, k)

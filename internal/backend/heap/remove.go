@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// Release ends the batch: no key is current any more, and entries without
-// contents go. It also looks for expired state in a few positions. Release
-// without a batch does nothing.
+// Release ends the batch: no key is current afterwards, and empty entries are removed. It also
+// sweeps a few positions for expired state. Without a batch it only reclaims the memory of finished
+// snapshots.
 func (c *core) Release() {
 	if len(c.pending) > 0 {
 		c.reclaim()
@@ -20,39 +20,39 @@ func (c *core) Release() {
 	c.open, c.cur.P = false, nil
 	for _, p := range c.ptrs {
 		if *entry.Bits(p)&entry.Present == 0 {
-			c.empties = append(c.empties, c.placeOf(p))
+			c.empties = append(c.empties, c.locationOf(p))
 		}
 	}
 	c.removeEmpties()
-	if len(c.aging) > 0 {
+	if len(c.expiring) > 0 {
 		c.expire(c.perRecord * len(c.ptrs))
-		if c.below.tier != nil {
-			c.sweepBelow(len(c.ptrs))
+		if c.cache.tier != nil {
+			c.sweepTier(len(c.ptrs))
 		}
 	}
 	if c.timed {
-		c.sift(siftPerRecord * len(c.ptrs))
+		c.purgeStale(purgePerRecord * len(c.ptrs))
 	}
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		c.trim()
 	}
 	c.ptrs = c.ptrs[:0]
-	c.reviseUsage()
+	c.resampleUsage()
 }
 
-func (c *core) placeOf(p unsafe.Pointer) place {
+func (c *core) locationOf(p unsafe.Pointer) location {
 	g := keygroup.Group(*entry.Hash(p), c.max) - c.groups.First
-	return place{g, c.position(&c.tables[g], p)}
+	return location{g, c.position(&c.tables[g], p)}
 }
 
-// removeEmpties removes the entries of empties that have no contents. A place may be
+// removeEmpties removes the entries listed in empties that are still empty. A location may be
 // listed twice, or hold another entry by now.
 func (c *core) removeEmpties() {
 	for len(c.empties) > 0 {
 		last := len(c.empties) - 1
 		e := c.empties[last]
 		t := &c.tables[e.group]
-		if p := c.at(t, e.pos); *entry.Bits(p)&(entry.Used|entry.Present) != entry.Used || c.below.tier != nil && c.waits(e.group, p) {
+		if p := c.at(t, e.pos); *entry.Bits(p)&(entry.Used|entry.Present) != entry.Used || c.cache.tier != nil && c.deferRemoval(e.group, p) {
 			c.empties = c.empties[:last]
 			continue
 		}
@@ -60,16 +60,16 @@ func (c *core) removeEmpties() {
 	}
 }
 
-// remove takes the entry at pos out and closes the gap: later entries of the
-// run move up as far as their homes allow. Their order stays.
+// remove deletes the entry at pos by backward shifting: later entries of the run move up as far as
+// their homes allow and keep their order.
 func (c *core) remove(group int, t *table, pos uint32) {
 	hole := c.at(t, pos)
-	if c.increment.on {
-		c.noteRemoved(group, hole)
+	if c.delta.on {
+		c.recordRemoval(group, hole)
 	}
 	c.releaseKey(hole)
 	if c.timed {
-		c.forget(hole)
+		c.unindex(hole)
 	}
 	if *entry.Bits(hole)&entry.Displaced != 0 {
 		t.displaced--
@@ -89,7 +89,7 @@ func (c *core) remove(group int, t *table, pos uint32) {
 		copyEntry(hole, p, c.size)
 		t.array.markDirty(pos)
 		if bits&entry.Present == 0 {
-			c.empties = append(c.empties, place{group, pos})
+			c.empties = append(c.empties, location{group, pos})
 		}
 		hole, pos = p, next
 	}
@@ -102,18 +102,18 @@ func (c *core) preserveAt(group int, t *table, pos uint32) {
 	}
 }
 
-// expire drops expired state in the next n positions of the tables in turn,
-// in each of them once.
+// expire drops expired state in the next n positions, going round-robin through the tables. It
+// stops after one round.
 func (c *core) expire(n int) {
 	var mask uint32
-	for _, f := range c.aging {
+	for _, f := range c.expiring {
 		mask |= f.Bit
 	}
 	for turns := 0; n > 0 && turns <= len(c.tables); {
 		t := &c.tables[c.sweep.group]
 		if t.used == 0 || c.sweep.pos > t.mask {
 			turns++
-			c.sweep = place{(c.sweep.group + 1) % len(c.tables), 0}
+			c.sweep = location{(c.sweep.group + 1) % len(c.tables), 0}
 			continue
 		}
 		to := min(uint64(c.sweep.pos)+uint64(n), uint64(t.mask)+1)
@@ -122,7 +122,7 @@ func (c *core) expire(n int) {
 	}
 }
 
-// expireRun sweeps the table from the sweep's position up to to.
+// expireRun sweeps the table from the sweep's position up to, but excluding, position to.
 func (c *core) expireRun(t *table, to, mask uint32) {
 	g := c.sweep.group
 	for pos := c.sweep.pos; pos < to; pos++ {
@@ -132,16 +132,16 @@ func (c *core) expireRun(t *table, to, mask uint32) {
 			continue
 		}
 		c.preserveAt(g, t, pos)
-		for _, f := range c.aging {
+		for _, f := range c.expiring {
 			if bits&f.Bit != 0 {
 				f.Expire(p, c.arena, c.cur.Now)
 			}
 		}
-		if (c.below.tier != nil || c.increment.on) && *entry.Bits(p) != bits {
-			c.noteChange(p)
+		if (c.cache.tier != nil || c.delta.on) && *entry.Bits(p) != bits {
+			c.markChanged(p)
 		}
 		if *entry.Bits(p)&entry.Present == 0 {
-			c.empties = append(c.empties, place{g, pos})
+			c.empties = append(c.empties, location{g, pos})
 			c.removeEmpties()
 			pos-- // another entry may have moved here
 		}

@@ -32,44 +32,44 @@ func (s *Store[K]) bindDecodedKey() {
 	s.encode(s.one[:])
 }
 
-// RestoreSection loads one section of a key group of the store's range: count
-// entries in data, as a GroupWriter got them. Sections may come in any order;
-// with a tier, those of a group follow one another. Restored must follow the
-// last one. The state, looked up by name, has the stored kind; values in another
-// form are converted. An error leaves the store unusable.
+// RestoreSection loads one section of a key group that the store owns: count entries in data, as a
+// GroupWriter received them. Sections may come in any order, but with a tier the sections of one
+// key group must be adjacent. Call Restored after the last section. The state is looked up by name
+// and must have the stored kind; values in another format are converted. After an error the store
+// is unusable.
 func (c *core) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
 	c.Release()
 	restore := c.restore
-	if c.below.tier != nil {
-		restore = c.gather
+	if c.cache.tier != nil {
+		restore = c.bufferSection
 	}
 	if err := restore(group, st, count, data); err != nil {
 		return fmt.Errorf("restore state %q of operator %q, key group %d: %w", st.Name, c.operator, group, err)
 	}
-	c.reviseUsage()
+	c.resampleUsage()
 	return nil
 }
 
 // Restored ends a restore.
 func (c *core) Restored() error {
-	if c.below.tier == nil {
+	if c.cache.tier == nil {
 		return nil
 	}
 	return c.restoreGroup()
 }
 
-// checkSection returns the field of a section, and what converts its values.
+// checkSection validates a section and returns its field and the converter of its values.
 func (c *core) checkSection(group int, st snapshot.State, count int, data []byte) (*entry.Field, *converter, error) {
 	if !c.groups.Contains(group) {
-		return nil, nil, fmt.Errorf("the subtask owns groups %v", c.groups)
+		return nil, nil, fmt.Errorf("the subtask owns groups %v only", c.groups)
 	}
 	i := c.fieldNamed(st.Name)
 	if i < 0 {
 		return nil, nil, fmt.Errorf("the operator declares no such state")
 	}
-	// Keys and values take a byte at least; that bounds a count that cannot be trusted.
+	// Every key and value takes at least one byte, which bounds the untrusted count.
 	if count < 0 || count > len(data)/(max(c.keyBytes, 1)+max(st.Format.Size, 1)) {
-		return nil, nil, fmt.Errorf("%d entries in %d bytes", count, len(data))
+		return nil, nil, fmt.Errorf("invalid count: %d entries in %d bytes", count, len(data))
 	}
 	conv, err := c.converterOf(c.fields[i], st)
 	return c.fields[i], conv, err
@@ -92,7 +92,7 @@ func (c *core) restore(group int, st snapshot.State, count int, data []byte) err
 		data = rest
 	}
 	if len(data) > 0 {
-		return fmt.Errorf("%d bytes behind the last of %d entries", len(data), count)
+		return fmt.Errorf("%d trailing bytes after the last of %d entries", len(data), count)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		c.preserveEntry(p)
 	}
 	if f.Has(p) {
-		return nil, fmt.Errorf("key %v comes twice", c.decoder.decodedKey())
+		return nil, fmt.Errorf("key %v occurs twice", c.decoder.decodedKey())
 	}
 	if value, err = conv.value(value); err == nil {
 		err = f.Load(value, conv.of.TTL, p, c.arena, c.cur.Now)
@@ -140,13 +140,13 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		return nil, fmt.Errorf("key %v: %w", c.decoder.decodedKey(), err)
 	}
 	if *entry.Bits(p)&entry.Present == 0 {
-		// At once: a table that grows moves its entries.
-		c.empties = append(c.empties, c.placeOf(p))
+		// Remove it now: a table that grows moves its entries.
+		c.empties = append(c.empties, c.locationOf(p))
 		c.removeEmpties()
 		return data, nil
 	}
-	if c.increment.on {
-		*c.markOf(p) = restoredMark
+	if c.delta.on {
+		*c.metaOf(p) = restoredMeta
 	}
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
 		c.index(&c.domains[d], p)

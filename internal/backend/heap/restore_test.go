@@ -24,8 +24,8 @@ func TestRestoreRefusesBadSections(t *testing.T) {
 		"state":    {0, 1, snapshot.State{Name: "other"}, one, "declares no such state"},
 		"short":    {0, 2, n, one, "2 entries in 16 bytes"},
 		"negative": {0, -1, n, one, "-1 entries"},
-		"long":     {0, 1, n, make([]byte, 17), "1 bytes behind"},
-		"twice":    {0, 2, n, make([]byte, 32), "comes twice"},
+		"long":     {0, 1, n, make([]byte, 17), "1 trailing bytes after"},
+		"twice":    {0, 2, n, make([]byte, 32), "occurs twice"},
 	} {
 		o := newRig[int64](t, 1, whole(1))
 		err := o.store.RestoreSection(c.group, c.st, c.count, c.data)
@@ -95,7 +95,7 @@ func FuzzRestoreSection(f *testing.F) {
 		if err := s.RestoreSection(0, snapshot.State{Name: field.Name, Format: field.Format}, count, data); err != nil {
 			return
 		}
-		// What is accepted is written again, to the same number of entries.
+		// Accepted input must encode again to the same number of entries.
 		frozen := s.Freeze()
 		defer frozen.Release()
 		sections, err := encodeAll(frozen)

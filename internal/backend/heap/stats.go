@@ -4,14 +4,14 @@ import "github.com/weirstream/weir/internal/entry"
 
 // Stats describes the tables of a store.
 type Stats struct {
-	// Keys is the number of entries, Positions that of positions in all tables.
+	// Keys is the number of entries, and Positions the number of positions in all tables.
 	Keys, Positions int
-	// Displaced entries lie at their secondary home.
+	// Displaced is the number of entries at their secondary home.
 	Displaced int
-	// Bytes is the memory of the tables and of the copies for snapshots; what
-	// lies in the arena is not in it.
+	// Bytes is the memory of the tables and of the pages saved for snapshots. It excludes the
+	// arena.
 	Bytes int
-	// MaxProbe and MeanProbe tell how many positions from its home an entry lies.
+	// MaxProbe and MeanProbe give the distance of entries from their home, in positions.
 	MaxProbe  int
 	MeanProbe float64
 }
@@ -25,7 +25,7 @@ func (c *core) Len() int {
 	return n
 }
 
-// Stats looks at every entry: it is for tests and diagnostics.
+// Stats scans every entry. It is meant for tests and diagnostics.
 func (c *core) Stats() Stats {
 	var s Stats
 	sum := 0

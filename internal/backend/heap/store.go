@@ -14,57 +14,57 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Options of a Store. All fields are required but Clock.
+// Options configures a Store. The fields from Operator to Pool are required.
 type Options struct {
-	// Operator is the operator's id, for errors.
+	// Operator is the operator's id, used in error messages.
 	Operator string
-	// Fields are the operator's states; New places them in the entry.
+	// Fields are the operator's states. New assigns their offsets in the entry.
 	Fields []*entry.Field
-	// Cursor is what the handles read. New sets its Arena and, if there are
-	// fields of timers, its Timers.
+	// Cursor is the cursor that the state handles read. New sets its Arena and, if there are timer
+	// fields, its Timers.
 	Cursor *entry.Cursor
-	// MaxParallelism is the number of key groups of the operator, Range those of
-	// the subtask.
+	// MaxParallelism is the operator's number of key groups. Range holds the key groups of this
+	// subtask.
 	MaxParallelism int
 	Range          keygroup.Range
-	// Pool is where the memory comes from. It must outlive the store.
+	// Pool supplies the store's memory. It must outlive the store.
 	Pool *memory.Pool
-	// Clock is the wall clock in milliseconds, for time to live. It is read once
-	// per batch and by Tick, and only if a field has a time to live; then it
-	// must be set.
+	// Clock returns the wall-clock time in milliseconds. It is required if a field has a TTL, and
+	// unused otherwise. The store reads it once per batch and in Tick.
 	Clock func() int64
-	// Tier, if it is not nil, makes the store a cache of what lies there, within
-	// the memory of Share. The store closes it. Filled says that rows of an
-	// earlier store with the same Layout lie there; else it must be empty.
+	// Tier, if not nil, makes the store a cache of the tier's rows, limited to the memory of Share.
+	// The store closes the tier. Filled is true if the tier holds the rows of an earlier store with
+	// the same Layout; otherwise the tier must be empty.
 	Tier   Tier
 	Share  *memory.Share
 	Filled bool
-	// Stored are files of the tier as a snapshot holds them that later ones may
-	// be able to refer to.
+	// Stored lists the tier's files that the restored snapshot already holds. Later snapshots may
+	// refer to them instead of uploading them again.
 	Stored []snapshot.NativeFile
-	// AlwaysFlush makes every snapshot settle into the tier, also where all state fits
-	// into memory: so it can be stored as the files of the tier. With Incremental
-	// that begins when the state outgrows its memory.
+	// AlwaysFlush makes every snapshot flush its dirty entries to the tier, even if all state fits
+	// in memory, so that the snapshot can be stored as the tier's files. With Incremental, this
+	// starts only when the state outgrows its memory.
 	AlwaysFlush bool
-	// Incremental lets snapshots be encoded as what has changed since an earlier
-	// one (Frozen.EncodeChanges), as long as a store with a tier fits into its
-	// memory. It takes 8 bytes per key, which a store with a tier has anyway.
+	// Incremental allows a snapshot to be encoded as a delta against an earlier snapshot
+	// (Frozen.EncodeChanges). With a tier, this holds only while the state fits in memory. It costs
+	// 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
 }
 
-// Store is the keyed state of one operator in one subtask. One goroutine, the
-// stage's, owns it.
+// Store is the keyed state of one operator in one subtask. It is not safe for concurrent use: the
+// stage's goroutine owns it.
 //
-// Methods that need memory panic with an error that wraps memory.ErrBudget
-// when the pool's budget is used up, and with one that wraps ErrTier if the
-// tier fails; the task fails with it.
+// A method that needs memory panics with an error that wraps memory.ErrBudget if the pool's budget
+// is exhausted, and with an error that wraps ErrTier if the tier fails. The task then fails with
+// that error.
 type Store[K comparable] struct {
 	// core is not embedded: every job would compile two wrappers for each of its
 	// methods, for each key type. See forward.go.
 	core     core
 	encoding keygroup.Encoding[K]
 	hasher   keygroup.Hasher[K]
-	// text says that K is a string, inMemory that its memory is its encoding.
+	// text is true if K is a string. inMemory is true if the bytes of a K in memory equal its
+	// encoding.
 	text, inMemory bool
 
 	// one is a batch of one key.
@@ -88,62 +88,63 @@ type core struct {
 	max      int
 	groups   keygroup.Range
 	tables   []table
-	// nowhere is the memory of all empty tables, a free position.
-	nowhere []uint64
+	// emptySlot is a single free position that all empty tables share.
+	emptySlot []uint64
 	// first is the number of positions of a new table.
 	first uint32
-	// size is that of an entry in bytes.
-	size     uintptr
-	form     form
-	keyBytes int
-	seed     maphash.Seed
+	// size is the size of an entry in bytes.
+	size      uintptr
+	keyLayout keyLayout
+	keyBytes  int
+	seed      maphash.Seed
 
 	fields []*entry.Field
 	states []snapshot.State
-	// converters are those of restored states, by name.
+	// converters holds the converters of restored states, by state name.
 	converters map[string]*converter
 	decoder    keyDecoder
-	// touched are the fields with a Touch, aging those that are swept for what has
-	// expired, perRecord positions for each record.
-	touched, aging []*entry.Field
-	perRecord      int
-	now            func() int64
+	// touched are the fields with a Touch function. expiring are the fields that the TTL sweep
+	// covers; it scans perRecord positions for each record.
+	touched, expiring []*entry.Field
+	perRecord         int
+	now               func() int64
 	// pace is how many records pass between two readings of the clock.
 	pace int
 
-	// keys is the batch, ptrs the entries of its keys; open while it is bound.
-	keys encoded
+	// keys holds the keys of the batch and ptrs their entries. open is true while a batch is bound.
+	keys encodedKeys
 	ptrs []unsafe.Pointer
-	// batch are the key groups of its keys.
+	// batch holds the key group of each key of the batch.
 	batch []uint16
 	open  bool
-	// sink keeps the touch loops from being optimised away.
+	// sink keeps the compiler from optimizing the touch loops away.
 	sink uint64
-	// empties are positions whose entry may have to go.
-	empties []place
-	sweep   place
+	// empties are positions whose entry may be empty and then must be removed. sweep is where the
+	// TTL sweep continues.
+	empties []location
+	sweep   location
 
 	timed   bool
 	domains [2]domain
 
-	below     below
-	increment increment
-	chain     *Chain
-	usage     usage
-	oneWord   [1]uint64
-	oneText   [1]string
+	cache   tierCache
+	delta   deltaTracker
+	chain   *Chain
+	usage   usage
+	oneWord [1]uint64
+	oneText [1]string
 
 	snapshots
 }
 
-// place is a position in a table; group counts from the range's first.
-type place struct {
+// location is a position in a table. group is relative to the first key group of the range.
+type location struct {
 	group int
 	pos   uint32
 }
 
-// New makes an empty store. It plans the fields. If it fails, or panics, the tier
-// is still the caller's.
+// New returns a store and assigns the offsets of the fields. The store is empty unless o.Filled is
+// set. If New fails or panics, the caller still owns the tier.
 func New[K comparable](o Options) (_ *Store[K], err error) {
 	s, made := &Store[K]{}, false
 	defer func() {
@@ -175,45 +176,45 @@ func (c *core) abandon() {
 	if c.arena == nil {
 		return
 	}
-	c.below.tier = nil
+	c.cache.tier = nil
 	c.close()
 }
 
 // init initializes the store for keys in the format f.
 func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if o.Cursor == nil || o.Pool == nil || o.Range.Len() == 0 || o.Range.First < 0 || o.Range.Last >= o.MaxParallelism {
-		return fmt.Errorf("cursor, pool and a range of key groups below %d are needed; the range is %v", o.MaxParallelism, o.Range)
+		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
 	}
-	form, slot := formOf(f)
+	layout, slot := keyLayoutOf(f)
 	size, err := entry.Plan(slot, o.Fields)
 	if err != nil {
 		return err
 	}
 	if o.Tier != nil && o.Share == nil {
-		return errors.New("a tier needs a share of memory")
+		return errors.New("invalid options: a tier requires a memory share")
 	}
 	if o.Tier != nil || o.Incremental {
-		size += markSize
+		size += metaSize
 	}
 	*c = core{
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), first: firstPositions(size), size: size,
-		form: form, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields,
-		nowhere: make([]uint64, size/8), decoder: decoder,
+		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields,
+		emptySlot: make([]uint64, size/8), decoder: decoder,
 	}
 	for i := range c.tables {
 		c.tables[i] = c.emptyTable()
 	}
 	if o.Tier != nil {
-		c.below.init(&o)
+		c.cache.init(&o)
 	}
 	c.snapshots.init(size)
 	if o.Incremental && !o.Filled {
-		c.startIncrements()
+		c.startDeltas()
 	}
 	o.Cursor.Arena = c.arena
-	if err := c.adopt(o.Fields); err != nil {
+	if err := c.registerFields(o.Fields); err != nil {
 		return err
 	}
 	if o.Tier == nil {
@@ -222,10 +223,10 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if !o.Filled {
 		return nil
 	}
-	return c.takeOver()
+	return c.restoreFromTier()
 }
 
-// Layout describes the states of fields, in the order they have in rows.
+// Layout describes the states of fields, in the order in which rows store them.
 func Layout(fields []*entry.Field) []snapshot.State {
 	states := make([]snapshot.State, len(fields))
 	for i, f := range fields {
@@ -236,23 +237,23 @@ func Layout(fields []*entry.Field) []snapshot.State {
 	return states
 }
 
-// adopt sorts the fields by what has to be done for them.
-func (c *core) adopt(fields []*entry.Field) error {
+// registerFields records which fields need prefetching, a TTL sweep or a timer domain.
+func (c *core) registerFields(fields []*entry.Field) error {
 	c.states = Layout(fields)
 	for _, f := range fields {
 		if f.Touch != nil {
 			c.touched = append(c.touched, f)
 		}
 		if f.TTL && f.Expire != nil && f.Sweep > 0 {
-			c.aging = append(c.aging, f)
+			c.expiring = append(c.expiring, f)
 			c.perRecord = max(c.perRecord, f.Sweep)
 		}
 		if f.TTL && c.clock == nil {
-			return fmt.Errorf("state %q has a time to live, but there is no clock", f.Name)
+			return fmt.Errorf("state %q has a TTL, but the options have no clock", f.Name)
 		}
 		if d, ok := domainOf(f.Kind); ok {
 			if c.domains[d].field != nil {
-				return fmt.Errorf("two fields of kind %s", f.Kind)
+				return fmt.Errorf("more than one field of kind %s", f.Kind)
 			}
 			c.domains[d].init(f, c.pool)
 			c.timed, c.cur.Timers = true, registrar{c}
@@ -264,11 +265,11 @@ func (c *core) adopt(fields []*entry.Field) error {
 	return nil
 }
 
-// Seek makes the entry of the batch's key i the current one.
+// Seek makes the entry of the batch's key i the current entry.
 func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
 
-// Key returns the key of the current entry, which there must be; the caller may
-// keep it.
+// Key returns the key of the current entry. There must be a current entry. The caller may keep the
+// key.
 func (s *Store[K]) Key() K {
 	k, err := s.encoding.Decode(s.core.encodedKey(s.core.cur.P, s.core.arena.View()))
 	if err != nil {
@@ -277,11 +278,11 @@ func (s *Store[K]) Key() K {
 	return k
 }
 
-// Lookup makes the entry of key the current one, if there is one. hash is the
-// key's. It ends the current batch.
+// Lookup ends the current batch and reports whether key has an entry. If so, that entry becomes the
+// current entry. hash must be the hash of key.
 func (s *Store[K]) Lookup(key K, hash uint32) bool {
-	if s.core.below.tier != nil {
-		return s.lookupOne(key, hash)
+	if s.core.cache.tier != nil {
+		return s.lookupCached(key, hash)
 	}
 	s.Release()
 	s.one[0] = key
@@ -295,14 +296,14 @@ func (s *Store[K]) Lookup(key K, hash uint32) bool {
 	return true
 }
 
-// Close gives all memory back, except what unreleased snapshots still read:
-// that follows with their release. The store must not be used afterwards.
+// Close frees the store's memory and closes its tier. If snapshots are still unreleased, this
+// happens when the last of them is released. The store must not be used afterwards.
 func (s *Store[K]) Close() { s.core.close() }
 
 func (c *core) close() {
 	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
-	if c.below.share != nil {
-		c.below.share.Close()
+	if c.cache.share != nil {
+		c.cache.share.Close()
 	}
 	c.unref()
 }

@@ -127,7 +127,7 @@ func TestBudgetPanics(t *testing.T) {
 	t.Fatal("the budget is not kept")
 }
 
-// A snapshot outlives its store: the memory goes back with the last of them.
+// A snapshot outlives its store: the memory is freed when both have ended.
 func TestCloseWithPendingSnapshot(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()

@@ -8,32 +8,33 @@ import (
 )
 
 const (
-	// pageShift gives the positions of a page, the unit of copy on write.
+	// pageShift is log2 of the positions per page. A page is the unit of copy-on-write.
 	pageShift     = 6
 	pagePositions = 1 << pageShift
-	// maxProbe is how many positions from its home a key may lie.
+	// maxProbe bounds the distance of a key from its home, in positions.
 	maxProbe = 128
 	// firstBytes bounds the size of a new table.
 	firstBytes = 2 << 10
-	// minPositions keeps a table of large entries useful.
+	// minPositions is the smallest table size, so that large entries still get a useful table.
 	minPositions = 8
 )
 
-// table is the current array of a key group, with what a probe needs in place.
+// table is the hash table of a key group. It repeats the fields of its array that a probe needs, to
+// save an indirection.
 type table struct {
 	base unsafe.Pointer
-	// shift takes a hash, widened to 64 bits, to its home.
+	// shift maps a hash, widened to 64 bits, to its home position.
 	shift uint8
-	// mask is the number of positions less one.
+	// mask is the number of positions minus one.
 	mask uint32
-	// used counts the occupied positions, displaced those among them that lie
-	// at a secondary home. limit is when the table grows.
+	// used counts the occupied positions, and displaced the entries at a secondary home. The table
+	// grows when used reaches limit.
 	used, displaced, limit uint32
 	array                  *array
 }
 
-// array is the memory of a table at one size. It outlives the table's use of
-// it while snapshots read it.
+// array is the memory of a table at one size. After the table has grown, the old array lives on
+// while snapshots read it.
 type array struct {
 	base unsafe.Pointer
 	mask uint32
@@ -41,19 +42,19 @@ type array struct {
 	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
 	// have been preserved for all snapshots up to that number.
 	pages []atomic.Uint32
-	// dirty holds a bit per position, nil without a tier: see dirty.go.
+	// dirty holds one bit per position (see tier_dirty.go). It is nil without a tier.
 	dirty []uint64
 	// refs counts the table and the pending snapshots that use the array. It
 	// belongs to the stage.
 	refs int
-	// crowd belongs to the stage, too.
-	crowd crowding
+	// cluster also belongs to the stage.
+	cluster cluster
 }
 
-// emptyTable is the table of a group without keys: one free position, which
-// is never written, and a limit that makes the first insertion grow it.
+// emptyTable returns the table of a key group without keys. It has one free position, which is
+// never written, and a limit of 0, so the first insertion grows it.
 func (c *core) emptyTable() table {
-	return table{base: unsafe.Pointer(unsafe.SliceData(c.nowhere)), shift: 32}
+	return table{base: unsafe.Pointer(unsafe.SliceData(c.emptySlot)), shift: 32}
 }
 
 func (t *table) home(hash uint32) uint32 { return uint32(uint64(hash) >> (t.shift & 63)) }
@@ -71,7 +72,7 @@ func (c *core) newArray(positions uint32) *array {
 	pages := int(max(positions>>pageShift, 1))
 	entries := int(positions) * int(c.size)
 	size := entries + pages*c.bytesPerPage()
-	c.tellUsage(size, 0)
+	c.reportUsage(size, 0)
 	mem, err := c.pool.Alloc(size)
 	if err != nil {
 		panic(err)
@@ -85,7 +86,7 @@ func (c *core) newArray(positions uint32) *array {
 		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, size-4*pages)), pages),
 		refs:  1,
 	}
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		a.dirty = unsafe.Slice((*uint64)(unsafe.Add(base, entries)), pages)
 		for i := range a.dirty {
 			a.dirty[i] = a.allPositions()
@@ -94,18 +95,19 @@ func (c *core) newArray(positions uint32) *array {
 	return a
 }
 
-// bytesPerPage is what an array takes for a page besides its entries.
+// bytesPerPage returns an array's overhead per page: the page word and, with a tier, the dirty
+// bitmap.
 func (c *core) bytesPerPage() int {
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		return 4 + 8
 	}
 	return 4
 }
 
-// unlock ends an encoder's hold on a page.
+// unlock releases an encoder's lock on a page.
 func (a *array) unlock(page uint32) { a.pages[page].Store(a.pages[page].Load() &^ locked) }
 
-// drop ends one use of an array.
+// drop releases one reference to an array and frees the array with the last reference.
 func (c *core) drop(a *array) {
 	if a.refs--; a.refs == 0 {
 		c.usage.arrays -= int64(len(a.mem))
@@ -114,7 +116,7 @@ func (c *core) drop(a *array) {
 	}
 }
 
-// firstPositions is the size of a new table.
+// firstPositions returns the number of positions of a new table.
 func firstPositions(size uintptr) uint32 {
 	n := uint32(minPositions)
 	for uintptr(2*n)*size <= firstBytes {
@@ -123,7 +125,7 @@ func firstPositions(size uintptr) uint32 {
 	return n
 }
 
-// positions is the size of the table, 0 before its first key.
+// positions returns the size of the table, which is 0 before its first key.
 func (t *table) positions() uint32 {
 	if t.array == nil {
 		return 0
@@ -131,7 +133,7 @@ func (t *table) positions() uint32 {
 	return t.mask + 1
 }
 
-// grownTo is the size that grow gives a table.
+// grownTo returns the size that grow(group, n) would give the table.
 func (c *core) grownTo(t *table, n uint32) uint32 {
 	positions := max(2*t.positions(), c.first)
 	for limit(positions) < t.used+n {
@@ -145,16 +147,16 @@ func (c *core) grow(group int, n uint32) {
 	t := &c.tables[group]
 	old := *t
 	*t = c.newTable(c.grownTo(t, n))
-	if c.below.tier != nil {
-		c.below.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
+	if c.cache.tier != nil {
+		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
 	}
 	if old.array == nil {
 		return
 	}
-	crowded := c.wouldCrowd(&old, t)
+	clustered := c.wouldCluster(&old, t)
 	for pos := range old.mask + 1 {
 		if p := c.at(&old, pos); *entry.Bits(p)&entry.Used != 0 {
-			c.transfer(t, p, crowded)
+			c.transfer(t, p, clustered)
 		}
 	}
 	c.drop(old.array)
@@ -166,7 +168,7 @@ func (c *core) newTable(positions uint32) table {
 	for n := positions; n > 1; n /= 2 {
 		shift--
 	}
-	if c.increment.on {
+	if c.delta.on {
 		for i := range a.pages {
 			a.pages[i].Store(c.newest << 1)
 		}
@@ -174,16 +176,16 @@ func (c *core) newTable(positions uint32) table {
 	return table{base: a.base, shift: shift, mask: a.mask, limit: limit(positions), array: a}
 }
 
-// limit is the number of keys up to which a table is not grown: a load of 0.7.
+// limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
 func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
 
-// transfer copies an entry into a table that has room for it. In a crowded one what is
-// displaced stays so.
-func (c *core) transfer(t *table, from unsafe.Pointer, crowded bool) {
+// transfer copies an entry into a table that has room for it. If clustered is true, a displaced
+// entry stays displaced.
+func (c *core) transfer(t *table, from unsafe.Pointer, clustered bool) {
 	bits := *entry.Bits(from)
 	var p unsafe.Pointer
 	displaced := bits & entry.Displaced
-	if crowded && displaced != 0 {
+	if clustered && displaced != 0 {
 		p = c.free(t, t.home(c.secondary(from)), t.mask+1)
 	} else {
 		p, displaced = c.vacancy(t, *entry.Hash(from), func() uint32 { return c.secondary(from) })
@@ -199,10 +201,10 @@ func (c *core) transfer(t *table, from unsafe.Pointer, crowded bool) {
 	}
 }
 
-// vacancy finds the free position for a new key: near its home, else near the
-// secondary home. The second result is entry.Displaced in the latter case.
+// vacancy finds a free position for a new key: near its home, or else near its secondary home. The
+// second result is entry.Displaced in the latter case.
 func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.Pointer, uint32) {
-	if home := t.home(hash); !t.array.crowd.turnsAway(home) {
+	if home := t.home(hash); !t.array.cluster.displaces(home) {
 		if p := c.free(t, home, maxProbe); p != nil {
 			return p, 0
 		}
@@ -211,7 +213,7 @@ func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.P
 	return c.free(t, t.home(secondary()), t.mask+1), entry.Displaced
 }
 
-// free returns the first free position of n from pos on, or nil.
+// free returns the first free position among the n that start at pos, or nil.
 func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
 	for range min(n, t.mask+1) {
 		p := c.at(t, pos)
@@ -223,7 +225,7 @@ func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
 	return nil
 }
 
-// homeOf returns where the probing for the entry begins.
+// homeOf returns the position at which probing for the entry starts.
 func (c *core) homeOf(t *table, p unsafe.Pointer) uint32 {
 	if *entry.Bits(p)&entry.Displaced != 0 {
 		return t.home(c.secondary(p))

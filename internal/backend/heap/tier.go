@@ -12,125 +12,123 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// ErrTier is wrapped by the error with which a store panics, or a snapshot
-// fails, if its tier does.
+// ErrTier is wrapped by the error with which a store panics, or a snapshot fails, when the tier
+// fails.
 var ErrTier = errors.New("state on disk")
 
-// Tier is what lies below a store whose tables are a cache: rows by key, in
-// the order of their keys' bytes. The stage reads and writes, and one other
-// goroutine at a time loads and takes snapshots.
+// Tier is the on-disk storage behind a store whose tables are a cache. It holds rows sorted by the
+// bytes of their keys. The stage reads and writes it. One other goroutine at a time may bulk-load
+// rows and take snapshots.
 type Tier interface {
-	// Fetch calls found for each of the keys, ascending and different, that has a row.
-	// row is valid during the call.
+	// Fetch calls found for each key that has a row. The keys must be ascending and distinct. row
+	// is valid only during the call.
 	Fetch(keys [][]byte, found func(i int, row []byte) error) error
 	// Scan calls found for each key that begins with prefix.
 	Scan(prefix []byte, found func(key, row []byte) error) error
-	// Walk calls fn for each key from the first on, in order, as long as it says
-	// more.
+	// Walk calls fn for each key from first on, in order, until fn returns false or an error.
 	Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error
-	// Change returns an empty set of changes.
+	// Change returns an empty write batch.
 	Change() Changes
-	// Load returns an empty set of changes that may be large and whose keys
-	// come in ascending order, each once.
+	// Load returns an empty bulk load. It may be large, and its keys must be added in strictly
+	// ascending order.
 	Load() (Changes, error)
-	// Snapshot is the tier as of now.
+	// Snapshot returns a point-in-time view of the tier.
 	Snapshot() (TierSnapshot, error)
 	// Files begins a snapshot that is stored as files.
 	Files() TierFiles
-	// Size is about how many bytes the rows take whose keys begin with prefix.
+	// Size estimates the bytes taken by the rows whose keys begin with prefix.
 	Size(prefix []byte) (int64, error)
-	// Close removes everything, once all snapshots are closed. Any goroutine
-	// may call it.
+	// Close deletes all data of the tier. All snapshots must be closed first. Any goroutine may
+	// call it.
 	Close()
 }
 
-// Rows takes rows and their deletions. Keys and rows are not kept beyond the call.
+// Rows receives rows and deletions. It does not retain keys or rows after a call.
 type Rows interface {
 	Put(key, row []byte) error
 	Delete(key []byte) error
 }
 
-// Changes are made to a tier all at once by Commit. Either Commit or Abort
-// ends them.
+// Changes is a set of writes that Commit applies to a tier atomically. The caller must end it with
+// either Commit or Abort.
 type Changes interface {
 	Rows
 	Commit() error
 	Abort()
 }
 
-// TierSnapshot is a tier as of a moment. One goroutine uses it.
+// TierSnapshot is a point-in-time view of a tier. It is not safe for concurrent use.
 type TierSnapshot interface {
 	// Scan calls found for each key that begins with prefix.
 	Scan(prefix []byte, found func(key, row []byte) error) error
 	Close() error
 }
 
-// TierFiles are the files that a tier consists of at a moment. One goroutine uses
-// them.
+// TierFiles is the set of files that make up a tier at one point in time. It is not safe for
+// concurrent use.
 type TierFiles interface {
-	// Overlay takes rows, in ascending order and before Capture, that supersede the
-	// tier's for whoever restores the files. The tier itself does not get them.
+	// Overlay returns a writer of rows that supersede the tier's rows when the files are restored.
+	// The tier itself does not receive them. Write them in ascending order, before Capture.
 	Overlay() Rows
-	// Capture takes the files as of now; nobody changes the tier meanwhile. All
-	// that follows but Close comes after it.
+	// Capture records the current files. The tier must not change during the call. Call it before
+	// Format, List, Open and Path.
 	Capture() error
-	// Format names the form of the files, for whoever restores them.
+	// Format names the format of the files, which a restore checks.
 	Format() string
 	List() []TierFile
 	Open(name string) (io.ReadCloser, error)
-	// Path is where a file lies in the file system of the machine, "" if it
-	// does not.
+	// Path returns the path of a file in the local file system, or "" if it has none.
 	Path(name string) string
-	// Close gives the files up.
+	// Close releases the files.
 	Close() error
 }
 
 // TierFile is a file of a tier.
 type TierFile struct {
 	Name string
-	// Immutable files have the same content whenever they are listed under that
-	// name again; the others are of this moment only.
+	// Immutable is true if the file has the same content whenever this name is listed again. Other
+	// files belong to this capture only.
 	Immutable bool
-	// Sum has size and checksum of the overlay, and is zero for others.
+	// Sum holds the size and checksum of the overlay. It is zero for other files.
 	Sum snapshot.File
 }
 
-// below is the store's side of its tier.
-type below struct {
+// tierCache is the state that a store needs to act as the cache of a tier.
+type tierCache struct {
 	tier  Tier
 	share *memory.Share
-	// settles says that every snapshot settles.
-	settles bool
-	stored  storedFiles
+	// alwaysFlush is Options.AlwaysFlush.
+	alwaysFlush bool
+	stored      storedFiles
 	// batch numbers the batches, in steps of batchStep. It wraps around.
 	batch uint32
-	// settled is the newest snapshot that the tier has in it, and last the
-	// newest that is to be.
-	settled uint32
-	last    *settling
-	// written says that something was, or is being, written to the tier.
+	// flushed is the number of the newest snapshot that the tier fully contains. lastFlush is the
+	// newest flush that was started.
+	flushed   uint32
+	lastFlush *dirtyFlush
+	// written is true once anything has been, or is being, written to the tier.
 	written bool
 	groups  []cachedGroup
-	// changes are the evictions under way, nil if there are none.
+	// changes holds the uncommitted evictions, or nil.
 	changes Changes
-	// arena is what of the share stands for the arena; turn is the group that
-	// gives room in it next.
+	// arena is the number of bytes charged to the share for the arena. turn is the next key group
+	// to evict from when the arena is full.
 	arena int64
 	turn  int
-	// missing are the keys of the batch without an entry, keys their names and
-	// found their entries.
+	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
+	// fetch for them, backed by keyBuf, and found their new entries.
 	missing []int
-	text    []byte
+	keyBuf  []byte
 	keys    [][]byte
 	found   []unsafe.Pointer
 	row     []byte
-	rows    rowLoader
-	// swept is the name of the row that the sweep of expired rows goes on with,
-	// credit the records that it has not looked at rows for.
+	rows    rowParser
+	// swept is the row key at which the TTL sweep continues. credit counts the records since the
+	// sweep last ran.
 	swept  []byte
 	credit int
-	left   []byte
-	// restoring are the sections of group, whose end has not come.
+	pruned []byte
+	// restoring buffers the sections of group until the key group is complete.
 	restoring []storedSection
 	group     int
 	restored  []bool
@@ -138,27 +136,27 @@ type below struct {
 	resident int
 }
 
-// cachedGroup is the cache of a key group.
+// cachedGroup is the cache state of a key group.
 type cachedGroup struct {
-	// partial says that the tier may have rows of keys without an entry.
+	// partial is true if the tier may have rows for keys without an entry.
 	partial bool
-	// hand is the position of the clock's hand; visited holds the batch at
-	// which it last passed each page.
+	// hand is the position of the eviction clock's hand. visited holds, for each page, the batch in
+	// which the hand last passed it.
 	hand    uint32
 	visited []uint32
 	// vacant counts entries that wait for their deletion to be written.
 	vacant uint32
 }
 
-func (b *below) init(o *Options) {
-	b.tier, b.share, b.settles, b.batch = o.Tier, o.Share, o.AlwaysFlush, batchStep
+func (b *tierCache) init(o *Options) {
+	b.tier, b.share, b.alwaysFlush, b.batch = o.Tier, o.Share, o.AlwaysFlush, batchStep
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())
 	b.restored = make([]bool, o.Range.Len())
 }
 
-// failed panics if err is not nil: the task fails with it.
-func (c *core) failed(err error) {
+// panicOnTierError panics if err is not nil, which fails the task.
+func (c *core) panicOnTierError(err error) {
 	if err != nil {
 		panic(c.tierError(err))
 	}
@@ -168,32 +166,32 @@ func (c *core) tierError(err error) error {
 	return fmt.Errorf("operator %q: %w: %w", c.operator, ErrTier, err)
 }
 
-// waits tells whether an entry without contents has to wait for its deletion
-// in the tier, and counts it.
-func (c *core) waits(group int, p unsafe.Pointer) bool {
-	if !c.below.written || c.markOf(p).seq&belowBit == 0 {
+// deferRemoval reports whether an empty entry must stay until its deletion is written to the tier.
+// If so, it counts the entry as vacant.
+func (c *core) deferRemoval(group int, p unsafe.Pointer) bool {
+	if !c.cache.written || c.metaOf(p).seq&inTierBit == 0 {
 		return false
 	}
-	c.below.groups[group].vacant++
+	c.cache.groups[group].vacant++
 	return true
 }
 
-// Names of rows.
+// A row key is the key group (2 bytes), the hash (4 bytes), both big-endian, and the encoded key.
 
 const (
 	groupBytes  = 2
 	prefixBytes = groupBytes + 4
-	// MinRowKey is the length of the shortest name of a row.
+	// MinRowKey is the length in bytes of the shortest row key.
 	MinRowKey = prefixBytes
 )
 
-// appendPrefix appends what the names of all rows of a hash begin with.
+// appendPrefix appends the common prefix of all row keys with this hash.
 func appendPrefix(dst []byte, group int, hash uint32) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(group))
 	return binary.BigEndian.AppendUint32(dst, hash)
 }
 
-// appendName appends the name of an entry's row.
-func (c *core) appendName(dst []byte, group int, p unsafe.Pointer, v memory.View) []byte {
+// appendRowKey appends the row key of an entry.
+func (c *core) appendRowKey(dst []byte, group int, p unsafe.Pointer, v memory.View) []byte {
 	return append(appendPrefix(dst, group, *entry.Hash(p)), c.encodedKey(p, v)...)
 }

@@ -12,28 +12,26 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// timers is what an entry holds of a field of timers. All-zero bytes are a
-// valid form without timers; ref and indexed are valid whether the field is
-// present or not.
+// timers is the content of a timer field in an entry. The zero value is valid and has no timers.
+// ref and indexed are valid even if the field is not present.
 type timers struct {
 	// next is the earliest timer.
 	next int64
-	// ref is the time of the one reference in the wheel that counts, if indexed is set:
-	// at or before next.
+	// ref is the time of the entry's live reference in the wheel, if indexed is set. It is at or
+	// before next.
 	ref int64
-	// list is a block of int64s; first..end of them are the further timers,
-	// ascending.
+	// list is a block of int64s. Its elements first to end-1 are the further timers, ascending.
 	list       memory.Handle
 	first, end uint32
 	indexed    uint32
 }
 
-// timerFormat is that of a field of timers in a snapshot: a uvarint count, then the times as 8
-// bytes each, little-endian, ascending.
+// timerFormat is the format of a timer field in a snapshot: a uvarint count, then the times in
+// ascending order, each as 8 bytes, little-endian.
 var timerFormat = codec.Format{ID: "timers", Version: 1}
 
-// NewTimerField makes the field that holds the timers of a key in a time
-// domain, for Options.Fields.
+// NewTimerField returns the field that holds a key's timers in one time domain, for use in
+// Options.Fields.
 func NewTimerField(d entry.Domain) *entry.Field {
 	f := &entry.Field{Kind: entry.EventTimers, Format: timerFormat, Size: unsafe.Sizeof(timers{})}
 	if d == entry.ProcessingTime {
@@ -99,25 +97,25 @@ func (t *timers) add(at int64, a *memory.Arena) {
 	}
 }
 
-// insert puts at among the further timers, as number i.
+// insert inserts at into the further timers at index i.
 func (t *timers) insert(i int, at int64, a *memory.Arena) {
 	n := int(t.end - t.first)
 	if i == n && t.list != 0 && (int(t.end)+1)*8 <= a.Cap(t.list) {
-		// Behind all that a snapshot may read: see remove.
+		// This appends after all data that a snapshot may read: see remove.
 		t.end++
 		t.more(a)[n] = at
 		return
 	}
-	t.own(n+1, a)
+	t.makeWritable(n+1, a)
 	t.end++
 	l := t.more(a)
 	copy(l[i+1:], l[i:n])
 	l[i] = at
 }
 
-// own makes the list one that may be changed, from its start on, with room for
-// n timers.
-func (t *timers) own(n int, a *memory.Arena) {
+// makeWritable moves the further timers to the start of a block that no snapshot reads and that has
+// room for n timers.
+func (t *timers) makeWritable(n int, a *memory.Arena) {
 	old := t.more(a)
 	if t.list != 0 && a.Writable(t.list) && n*8 <= a.Cap(t.list) {
 		copy(words(a.Bytes(t.list, len(old)*8)), old)
@@ -147,7 +145,7 @@ func (t *timers) pop(a *memory.Arena) bool {
 	return true
 }
 
-// remove deletes a timer, if it is there, and reports whether one is left.
+// remove deletes a timer, if it exists, and reports whether any timer is left.
 func (t *timers) remove(at int64, a *memory.Arena) bool {
 	if at == t.next {
 		return t.pop(a)
@@ -161,9 +159,9 @@ func (t *timers) remove(at int64, a *memory.Arena) bool {
 		t.release(a)
 		return true
 	}
-	// Even the last one goes from a list of our own only, so that what insert
-	// appends is never in a snapshot.
-	t.own(len(l), a)
+	// Even the last timer is removed only from a writable list, so that insert never appends over
+	// data that a snapshot reads.
+	t.makeWritable(len(l), a)
 	l = t.more(a)
 	copy(l[i:], l[i+1:])
 	t.end--
@@ -192,7 +190,7 @@ var errTimers = errors.New("malformed timers")
 func (t *timers) load(src []byte, a *memory.Arena) error {
 	n, k := binary.Uvarint(src)
 	if k <= 0 || n == 0 || n > uint64(len(src)) || uint64(len(src)-k) != 8*n {
-		return fmt.Errorf("%w: %d bytes do not hold the count they begin with", errTimers, len(src))
+		return fmt.Errorf("%w: their length of %d bytes does not match their count", errTimers, len(src))
 	}
 	src = src[k:]
 	at := func(i uint64) int64 { return int64(binary.LittleEndian.Uint64(src[8*i:])) }

@@ -9,14 +9,13 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// Timers lie in the entries; the wheel only says when to look. There is one
-// reference per entry and domain that counts, at or before the entry's
-// earliest timer, and the entry notes its time. When it comes due the entry
-// is looked up: its timer fires, or a new reference is made for a timer that
-// is later. So deleting a timer, or setting one later than the reference,
-// does not touch the wheel. A reference whose time the entry does not note,
-// because an earlier one was made or the entry went, counts no more and is
-// dropped when it comes due, or before (see sieve).
+// Timers are stored in the entries; the wheel only schedules when to check an entry. Each entry has
+// one live reference per domain, at or before its earliest timer, and records the time of that
+// reference. When the reference becomes due, the entry is looked up. Either its timer fires, or a
+// new reference is added for a later timer. So deleting a timer, or setting one later than the
+// reference, does not touch the wheel. A reference is stale if no entry records its time, because
+// an earlier reference replaced it or the entry was removed. A stale reference is dropped when it
+// becomes due, or earlier (timerpurge.go).
 
 // dueBatch is how many references are resolved together.
 const dueBatch = 256
@@ -25,20 +24,20 @@ const dueBatch = 256
 type domain struct {
 	field *entry.Field
 	wheel wheel
-	// live is the number of entries that note a reference.
+	// live is the number of entries that record a reference.
 	live int
-	// sealed tells that timers which are set are ignored.
+	// sealed is true if new timers are ignored.
 	sealed bool
-	// firing tells that the current entry's reference is settled after its
-	// callback.
+	// firing is true during a timer callback. The current entry's reference is then updated after
+	// the callback.
 	firing bool
-	// due are references taken from the wheel, from next on, and the entries
-	// that may be theirs.
+	// due[next:] are the references taken from the wheel and not handled yet. entries holds the
+	// candidate entry of each.
 	due     []ref
 	next    int
 	entries []unsafe.Pointer
-	// summoned tells of those whose rows were loaded.
-	summoned []bool
+	// loaded is true for each due reference whose rows were loaded from the tier.
+	loaded []bool
 }
 
 func (d *domain) init(f *entry.Field, pool *memory.Pool) {
@@ -79,7 +78,7 @@ func (c registrar) Delete(at entry.Domain, millis int64) {
 func (c *core) timersOf(at entry.Domain) (*domain, unsafe.Pointer) {
 	d := &c.domains[at]
 	if d.field == nil {
-		panic(fmt.Errorf("operator %q has no timers of this time domain", c.operator))
+		panic(fmt.Errorf("operator %q has no timers in this time domain", c.operator))
 	}
 	if c.cur.P == nil {
 		panic(fmt.Errorf("operator %q: a timer needs a current key", c.operator))
@@ -87,8 +86,8 @@ func (c *core) timersOf(at entry.Domain) (*domain, unsafe.Pointer) {
 	return d, c.cur.P
 }
 
-// index makes a reference for the entry's earliest timer unless there is one
-// at or before it.
+// index adds a reference for the entry's earliest timer, unless the entry has a reference at or
+// before that time.
 func (c *core) index(d *domain, p unsafe.Pointer) {
 	t := (*timers)(d.field.At(p))
 	if t.indexed != 0 && t.ref <= t.next {
@@ -110,7 +109,7 @@ func (c *core) refTo(at int64, p unsafe.Pointer) ref {
 	return r
 }
 
-// reindex renews the references of an entry that is looked up another way now.
+// reindex adds new references for an entry that has moved between its home and its secondary home.
 func (c *core) reindex(p unsafe.Pointer) {
 	for i := range c.domains {
 		d := &c.domains[i]
@@ -123,8 +122,8 @@ func (c *core) reindex(p unsafe.Pointer) {
 	}
 }
 
-// forget is told that an entry goes.
-func (c *core) forget(p unsafe.Pointer) {
+// unindex updates the counts of live references for an entry that is being removed.
+func (c *core) unindex(p unsafe.Pointer) {
 	for i := range c.domains {
 		d := &c.domains[i]
 		if d.field != nil && (*timers)(d.field.At(p)).indexed != 0 {
@@ -133,12 +132,11 @@ func (c *core) forget(p unsafe.Pointer) {
 	}
 }
 
-// AdvanceEventTime fires the event-time timers up to and including to, in
-// order of time: fn is called with the time of each, its key being the
-// current one. fn may set and delete timers of that key; those it sets up to to
-// fire, too. At most max references are looked at per call, which bounds
-// fired; more says that the call has to be repeated. An error of fn ends the
-// call and is returned as it is.
+// AdvanceEventTime ends the current batch and fires the event-time timers up to and including to,
+// in time order. It calls fn with the time of each timer while the timer's key is current. fn may
+// set and delete timers of that key; new timers at or before to also fire. One call handles at most
+// max references, which bounds fired. If more is true, the caller must call again. An error from fn
+// ends the call and is returned unchanged.
 func (c *core) AdvanceEventTime(to int64, max int, fn func(at int64) error) (fired int, more bool, err error) {
 	return c.advance(&c.domains[entry.EventTime], to, max, fn)
 }
@@ -161,8 +159,8 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 		if !ok {
 			return fired, false, nil
 		}
-		if p != nil && !d.noted(p, r.at) {
-			p = c.seek(d, r) // another key of that hash may be meant
+		if p != nil && !d.hasRef(p, r.at) {
+			p = c.seek(d, r) // the reference may belong to another key with this hash
 		}
 		if p == nil {
 			continue
@@ -181,12 +179,12 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 func (c *core) endAdvance() {
 	c.cur.P = nil
 	c.removeEmpties()
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		c.trim()
 	}
 }
 
-// nextDue returns the earliest reference up to to and the entry that may be its.
+// nextDue returns the earliest reference at or before to, and its candidate entry.
 func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 	if d.next == len(d.due) {
 		d.due = resize(d.due, dueBatch)
@@ -205,7 +203,7 @@ func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 	i := d.next
 	r, p = d.due[i], d.entries[i]
 	d.next++
-	if p == nil && c.below.tier != nil && !d.summoned[i] {
+	if p == nil && c.cache.tier != nil && !d.loaded[i] {
 		p = c.seek(d, r)
 	}
 	return r, p, true
@@ -234,8 +232,8 @@ func (c *core) resolve(d *domain) {
 	}
 	c.sink = sum
 	c.relocate(d)
-	if c.below.tier != nil {
-		c.summon(d)
+	if c.cache.tier != nil {
+		c.loadDue(d)
 	}
 }
 
@@ -247,19 +245,19 @@ func (c *core) relocate(d *domain) {
 	}
 }
 
-// seek is lookup of a reference by itself, in the tier, too.
+// seek looks up the entry of a single reference, and loads it from the tier if necessary.
 func (c *core) seek(d *domain, r ref) unsafe.Pointer {
 	p := c.lookup(d, r, c.start(r))
-	if p == nil && c.below.tier != nil {
-		p = c.summonOne(d, r)
+	if p == nil && c.cache.tier != nil {
+		p = c.loadRef(d, r)
 	}
 	return p
 }
 
-// start is the position where the probing for a reference begins.
+// start returns the position at which probing for a reference starts.
 func (c *core) start(r ref) uint32 { return c.tables[r.where&^displacedRef].home(r.hash) }
 
-// lookup returns an entry with the reference's hash that notes its time, or nil.
+// lookup returns an entry that has the reference's hash and records its time, or nil.
 func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 	t := &c.tables[r.where&^displacedRef]
 	displaced := r.where&displacedRef != 0
@@ -273,10 +271,10 @@ func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 		if bits&entry.Used == 0 {
 			return nil
 		}
-		if !displaced && *entry.Hash(p) == r.hash && bits&entry.Displaced == 0 && d.noted(p, r.at) {
+		if !displaced && *entry.Hash(p) == r.hash && bits&entry.Displaced == 0 && d.hasRef(p, r.at) {
 			return p
 		}
-		if displaced && bits&entry.Displaced != 0 && d.noted(p, r.at) && c.secondary(p) == r.hash {
+		if displaced && bits&entry.Displaced != 0 && d.hasRef(p, r.at) && c.secondary(p) == r.hash {
 			return p
 		}
 		pos = (pos + 1) & t.mask
@@ -284,19 +282,19 @@ func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 	return nil
 }
 
-// noted reports whether the entry's reference is at the time.
-func (d *domain) noted(p unsafe.Pointer, at int64) bool {
+// hasRef reports whether the entry's live reference has the time at.
+func (d *domain) hasRef(p unsafe.Pointer, at int64) bool {
 	t := (*timers)(d.field.At(p))
 	return t.indexed != 0 && t.ref == at
 }
 
-// fire handles the entry whose reference is due: it fires the timer of that
-// time, if it is still there, and makes the next reference.
+// fire handles an entry whose reference is due. It fires the timer with that time, if the timer
+// still exists, and adds the next reference.
 func (c *core) fire(d *domain, p unsafe.Pointer, at int64, fn func(at int64) error) (hit bool, err error) {
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		c.pin(p)
 	} else {
-		c.own(p)
+		c.prepareWrite(p)
 	}
 	t := (*timers)(d.field.At(p))
 	t.indexed = 0
@@ -315,14 +313,13 @@ func (c *core) fire(d *domain, p unsafe.Pointer, at int64, fn func(at int64) err
 	if d.field.Has(p) {
 		c.index(d, p)
 	} else if *entry.Bits(p)&entry.Present == 0 {
-		c.empties = append(c.empties, c.placeOf(p))
+		c.empties = append(c.empties, c.locationOf(p))
 	}
 	return hit, err
 }
 
-// NextProcessingTimer returns the time of the earliest processing-time timer,
-// or an earlier one; ok is false if there is none. Advancing to that time
-// always makes progress.
+// NextProcessingTimer returns a time at or before the earliest processing-time timer. ok is false
+// if there is no timer. Advancing to that time always makes progress.
 func (c *core) NextProcessingTimer() (at int64, ok bool) {
 	d := &c.domains[entry.ProcessingTime]
 	at, ok = d.wheel.earliest()
@@ -332,8 +329,8 @@ func (c *core) NextProcessingTimer() (at int64, ok bool) {
 	return at, ok
 }
 
-// SealProcessingTimers ignores the processing-time timers that are set from now
-// on, so that firing all there are comes to an end.
+// SealProcessingTimers makes the store ignore new processing-time timers, so that firing all
+// remaining timers terminates.
 func (c *core) SealProcessingTimers() { c.domains[entry.ProcessingTime].sealed = true }
 
 // DropProcessingTimers drops all processing-time timers, as at the end of the
@@ -344,7 +341,7 @@ func (c *core) DropProcessingTimers() int {
 	if d.field == nil {
 		return 0
 	}
-	if c.below.tier != nil {
+	if c.cache.tier != nil {
 		return c.dropAll(d)
 	}
 	dropped := 0
@@ -354,12 +351,12 @@ func (c *core) DropProcessingTimers() int {
 			p := c.at(t, pos)
 			s := (*timers)(d.field.At(p))
 			if *entry.Bits(p)&entry.Used == 0 || s.indexed == 0 {
-				continue // without a timer ever, or since the last one fired
+				continue // it never had a timer, or its last timer has fired
 			}
 			c.preserveAt(g, t, pos)
-			if c.increment.on {
-				c.increment.touched = c.seq
-				c.noteChange(p)
+			if c.delta.on {
+				c.delta.touched = c.seq
+				c.markChanged(p)
 			}
 			s.indexed = 0
 			if d.field.Has(p) {
@@ -367,7 +364,7 @@ func (c *core) DropProcessingTimers() int {
 				d.field.Clear(p, c.arena)
 			}
 			if *entry.Bits(p)&entry.Present == 0 {
-				c.empties = append(c.empties, place{g, pos})
+				c.empties = append(c.empties, location{g, pos})
 			}
 		}
 	}

@@ -8,31 +8,31 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// A store tells its pool how its memory divides among its states, for the error
-// that names the largest. What an entry owns in the arena only its encoding
-// tells, so that is measured on a few entries, whenever the memory has doubled.
+// A store reports to its pool how its memory is divided among its states, so that the budget error
+// can name the largest states. The arena usage of an entry is known only by encoding it, so the
+// store samples a few entries each time its memory has doubled.
 
 const (
-	// usageSample is how many entries are measured, usagePlaces how many
-	// positions are looked at for them, and usageBytes how much is encoded.
-	usageSample = 128
-	usagePlaces = 1 << 14
-	usageBytes  = 1 << 20
-	// usageLeast is the memory from which on entries are measured.
-	usageLeast = 64 << 10
+	// A sample measures at most usageSample entries, scans at most usagePositions positions, and
+	// stops after encoding usageBytes bytes.
+	usageSample    = 128
+	usagePositions = 1 << 14
+	usageBytes     = 1 << 20
+	// usageMinBytes is the memory size at which the first sample is taken.
+	usageMinBytes = 64 << 10
 )
 
-// usage is what a store tells. Without accounts it tells nothing.
+// usage is a store's memory accounting. It is off if accounts is nil.
 type usage struct {
-	// arrays are the bytes of all arrays that are not given back.
+	// arrays is the total size in bytes of the arrays that are not freed.
 	arrays int64
-	// accounts are those of the fields, the last one is that of keys and of
-	// positions without one.
+	// accounts has one account per field, and a last account for the keys and the entry overhead.
 	accounts []*memory.Account
-	// shares are what each of them has of the sample, if sampled, or else a guess.
+	// shares holds each account's fraction of the memory: measured if sampled is true, otherwise a
+	// guess.
 	shares  []float64
 	sampled bool
-	// next is the memory at which entries are measured again.
+	// next is the memory size at which the next sample is taken.
 	next    int64
 	scratch []byte
 }
@@ -44,8 +44,8 @@ func (c *core) openUsage() {
 	}
 	u.accounts = append(u.accounts, c.pool.OpenAccount(fmt.Sprintf("operator %q keys", c.operator)))
 	u.shares = make([]float64, len(u.accounts))
-	u.next = usageLeast
-	c.arena.OnGrowth(func(bytes int) { c.tellUsage(0, bytes) })
+	u.next = usageMinBytes
+	c.arena.OnGrowth(func(bytes int) { c.reportUsage(0, bytes) })
 }
 
 func (c *core) closeUsage() {
@@ -55,9 +55,10 @@ func (c *core) closeUsage() {
 	c.usage.accounts = nil
 }
 
-// tellUsage sets the accounts before arrays and arena grow by so many bytes. It
-// cannot wait for a failure: anybody may be the one who finds the pool empty.
-func (c *core) tellUsage(moreArrays, moreArena int) {
+// reportUsage updates the accounts before the arrays and the arena grow by the given bytes. It
+// cannot wait until an allocation fails, because any user of the pool may be the one that exhausts
+// it.
+func (c *core) reportUsage(moreArrays, moreArena int) {
 	u := &c.usage
 	if u.accounts == nil {
 		return
@@ -71,17 +72,17 @@ func (c *core) tellUsage(moreArrays, moreArena int) {
 	}
 }
 
-// reviseUsage measures entries if the memory has doubled. No batch is bound.
-func (c *core) reviseUsage() {
+// resampleUsage takes a new sample if the memory has doubled. No batch may be bound.
+func (c *core) resampleUsage() {
 	u := &c.usage
 	if held := u.arrays + int64(c.arena.Extent()); u.accounts != nil && held >= u.next {
 		c.sampleUsage()
 		u.next = 2 * held
-		c.tellUsage(0, 0)
+		c.reportUsage(0, 0)
 	}
 }
 
-// guessUsage lets the states whose size varies share the arena evenly.
+// guessUsage estimates the shares by dividing the arena evenly among the variable-size states.
 func (c *core) guessUsage(arrays, arena float64) {
 	u := &c.usage
 	var outside []int
@@ -120,7 +121,7 @@ func (u *usage) normalize() {
 func (c *core) sampleUsage() {
 	u := &c.usage
 	clear(u.shares)
-	left, places, encoded := usageSample, usagePlaces, 0
+	left, places, encoded := usageSample, usagePositions, 0
 	each := max(usageSample/len(c.tables), 1)
 	for i := range c.tables {
 		t, taken := &c.tables[i], 0
@@ -137,11 +138,10 @@ func (c *core) sampleUsage() {
 	u.normalize()
 }
 
-// isInline tells whether all of a state lies in the entry.
+// isInline reports whether a state is stored entirely in the entry.
 func isInline(f *entry.Field) bool { return f.Format.Size != 0 && f.Touch == nil }
 
-// measure adds what an entry takes to the shares, and returns how much of it
-// was encoded.
+// measure adds the size of an entry to the shares and returns the number of bytes that it encoded.
 func (c *core) measure(p unsafe.Pointer) (encoded int) {
 	u := &c.usage
 	rest := c.size
@@ -151,7 +151,7 @@ func (c *core) measure(p unsafe.Pointer) (encoded int) {
 		if isInline(f) || !f.Has(p) {
 			continue
 		}
-		// A codec that fails here will fail in the next snapshot, and say so there.
+		// Ignore a codec error: the next snapshot will hit and report it.
 		var err error
 		if u.scratch, err = f.Append(u.scratch[:0], p, c.arena.View()); err == nil {
 			u.shares[i] += float64(len(u.scratch))
@@ -159,7 +159,7 @@ func (c *core) measure(p unsafe.Pointer) (encoded int) {
 		}
 	}
 	u.shares[len(c.fields)] += float64(rest)
-	if key := len(c.encodedKey(p, c.arena.View())); c.form == formText && key > shortText {
+	if key := len(c.encodedKey(p, c.arena.View())); c.keyLayout == keyText && key > shortText {
 		u.shares[len(c.fields)] += float64(key)
 	}
 	if cap(u.scratch) > usageBytes {

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// hoard puts keys with a large and a small value into a store with a budget
-// until that is used up, and returns how many there are and the error.
+// hoard puts keys with a large and a small value into a store until its budget is exhausted. It
+// returns the number of keys and the error.
 func hoard(t *testing.T, pool *memory.Pool, operator string, most int) (n int, err error) {
 	t.Helper()
 	cur := &entry.Cursor{}
@@ -47,8 +47,8 @@ func hoard(t *testing.T, pool *memory.Pool, operator string, most int) (n int, e
 	return n, nil
 }
 
-// When the budget is used up the error names the states, of all operators,
-// with about what they take.
+// When the budget is exhausted, the error names the states of all operators with their approximate
+// sizes.
 func TestBudgetNamesStates(t *testing.T) {
 	pool := memory.NewPool(16 << 20)
 	t.Cleanup(func() { pool.Close() })
@@ -73,14 +73,14 @@ func TestBudgetNamesStates(t *testing.T) {
 	if small := told[`"greedy" state "small"`]; small == 0 || small > n*100 {
 		t.Errorf("small: told %d for %d keys", small, n)
 	}
-	if first := fmt.Sprintf("the largest, in bytes: operator %q state %q", "greedy", "large"); !strings.Contains(err.Error(), first) {
+	if first := fmt.Sprintf("largest states, in bytes: operator %q state %q", "greedy", "large"); !strings.Contains(err.Error(), first) {
 		t.Errorf("the first is another: %v", err)
 	}
 }
 
-// Whoever finds the pool empty is told of the state that has filled it: copies for a
-// snapshot, timers or another subtask, at any moment.
-func TestBudgetNamesStatesToAnybody(t *testing.T) {
+// The budget error names the state that filled the pool, whichever allocation fails: pages saved
+// for a snapshot, timers or another subtask.
+func TestBudgetNamesStatesForAnyAllocation(t *testing.T) {
 	pool, cur := memory.NewPool(4<<20), &entry.Cursor{}
 	defer pool.Close()
 	declared := state.NewRegistry("op")

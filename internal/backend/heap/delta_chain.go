@@ -14,47 +14,47 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Checkpoints of a store with changes form a chain: a file with all state, the
-// base, and files with what has changed since the one before. When the changes
-// have grown to a part of the base, or are many, it is written anew: each of the next
-// checkpoints holds, besides the changes, all state of some key groups, and after
-// the last of these the files before the first are needed no more. So no
-// checkpoint takes much longer than the others.
+// The incremental checkpoints of a store form a chain: a base file with all state, followed by
+// deltas, each with the changes since the previous file. When the deltas become too large relative
+// to the base, or too many, the base is rewritten in parts. Each of the next checkpoints then holds
+// the full state of some key groups in addition to its delta. After the last part, the files before
+// the first part are no longer needed. So no checkpoint takes much longer than the others.
 
 const (
-	// chainShare is which part of the base, as a divisor, the changes may take.
+	// The base is rewritten when the deltas exceed 1/chainShare of its size.
 	chainShare = 2
-	// chainFiles is how many files there may be.
+	// chainFiles is the number of files at which the base is rewritten.
 	chainFiles = 64
-	// chainParts is in how many parts the base is written anew.
+	// chainParts is the number of checkpoints over which a rewrite is spread.
 	chainParts = 8
-	// chainLeast is the size below which it is written at once.
-	chainLeast = 1 << 20
+	// chainSmallBytes is the chain size up to which the base is rewritten in one checkpoint.
+	chainSmallBytes = 1 << 20
 )
 
-// Chain makes files of the snapshots of a store. It may be used from any goroutine.
+// Chain writes the snapshots of a store as base and delta files. It is safe for concurrent use,
+// except for ResumeFrom.
 type Chain struct {
 	mu sync.Mutex
-	// links are snapshots that later ones may go on from, oldest first.
+	// links are the snapshots that a later snapshot may build on, oldest first.
 	links []*link
 }
 
 // link is a snapshot as a chain of files.
 type link struct {
-	// number is that of the snapshot in its store.
+	// number is the snapshot's number in its store.
 	number uint32
 	files  []string
-	// states, if not nil, are those of a restored snapshot that has yet to be
-	// looked at.
+	// states, if not nil, are the states of a restored snapshot that usable has not validated yet.
 	states []snapshot.State
-	// base and changes are the bytes of all state and of what followed it.
+	// base and changes are the sizes of the base and of the deltas, in bytes.
 	base, changes int64
-	// from is the file with which the writing of a new base began, next the key group
-	// that it goes on with, counted from the first; 0 when it is not under way.
+	// from is the index of the file that started the rewrite of the base. next is the key group at
+	// which the rewrite continues, relative to the range's first; it is 0 if no rewrite is in
+	// progress.
 	from, next int
 }
 
-// ChainPart is a Frozen, or one with sections of its own.
+// ChainPart is the snapshot that a Chain writes: a Frozen, or a wrapper that adds its own sections.
 type ChainPart interface {
 	Operator() string
 	States() []snapshot.State
@@ -70,16 +70,17 @@ type ChainPart interface {
 	Release()
 }
 
-// ResumeFrom says that the store was restored from a subtask that had the same
-// key groups and keys, and these states, and has not changed since.
+// ResumeFrom lets the next snapshot build on the files of sub. The store must have been restored
+// from sub, with the same key groups and key format, and must not have changed since. states are
+// the states stored in sub.
 func (c *Chain) ResumeFrom(sub *snapshot.Subtask, states []snapshot.State) {
 	if sub.File != "" {
 		c.links = append(c.links, &link{number: firstSnapshot, files: sub.DataFiles(), states: states})
 	}
 }
 
-// Store writes the state of an operator, or what has changed of it, by up, and
-// says in sub where it lies.
+// Store writes an operator's state through up, as a delta if possible, and records the files of the
+// chain in sub.
 func (c *Chain) Store(ctx context.Context, p ChainPart, up *snapshot.Upload, sub *snapshot.Subtask) error {
 	prev := c.last(p, up)
 	next, err := prev.write(ctx, p, up)
@@ -98,8 +99,7 @@ func (c *Chain) Store(ctx context.Context, p ChainPart, up *snapshot.Upload, sub
 	return nil
 }
 
-// last is the newest snapshot that this one may go on from, nil if there is
-// none. What is older is forgotten.
+// last returns the newest snapshot that p can build on, or nil. It drops all older links.
 func (c *Chain) last(p ChainPart, up *snapshot.Upload) *link {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,8 +114,8 @@ func (c *Chain) last(p ChainPart, up *snapshot.Upload) *link {
 	return nil
 }
 
-// usable tells whether a snapshot may refer to all files of the link. Those of a
-// snapshot that is not known to be completed may not be referred to.
+// usable reports whether p may refer to all files of the link and can write a delta against it. A
+// snapshot must not refer to the files of a snapshot that is not known to be complete.
 func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 	var all int64
 	for _, name := range l.files {
@@ -127,7 +127,7 @@ func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 	}
 	if l.states != nil {
 		if !slices.Equal(l.states, p.States()) {
-			return false // what a state of another form or name has left would be taken for this one's
+			return false // data of a state with another format or name would be read as current state
 		}
 		l.states = nil
 		l.base = min(all, p.Bytes())
@@ -136,11 +136,11 @@ func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 	return l.number < p.Number() && p.KnowsChanges(l.number)
 }
 
-// write writes the file that follows the link, or one with all state.
+// write writes the delta that follows the link, or a new base. l may be nil.
 func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*link, error) {
 	w := &chainWriter{part: p, operator: p.Operator(), all: p.Groups()}
 	next := &link{number: p.Number()}
-	if l != nil && !l.writesAnew() {
+	if l != nil && !l.rewritesAtOnce() {
 		w.since, w.all = l.number, l.part(p.Groups())
 		if w.all.Len() == 0 && p.Unchanged(l.number) {
 			*next = *l
@@ -171,14 +171,14 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 	return next, nil
 }
 
-// writesAnew tells whether all state is written at once.
-func (l *link) writesAnew() bool { return l.isDue() && l.base+l.changes <= chainLeast }
+// rewritesAtOnce reports whether the next file is a complete new base.
+func (l *link) rewritesAtOnce() bool { return l.isDue() && l.base+l.changes <= chainSmallBytes }
 
 func (l *link) isDue() bool {
 	return l.changes > l.base/chainShare || len(l.files) >= chainFiles
 }
 
-// part are the key groups of which the next file is to hold all state.
+// part returns the key groups whose full state the next file holds.
 func (l *link) part(groups keygroup.Range) keygroup.Range {
 	if l.next == 0 && !l.isDue() {
 		return keygroup.Range{First: 0, Last: -1}
@@ -188,8 +188,8 @@ func (l *link) part(groups keygroup.Range) keygroup.Range {
 	return keygroup.Range{First: first, Last: min(first+n-1, groups.Last)}
 }
 
-// cut leaves out the files that are needed no more: all key groups lie in those
-// from the base's begin on.
+// cut ends a rewrite by dropping the files before its first part. The remaining files cover all key
+// groups.
 func (l *link) cut(up *snapshot.Upload, last snapshot.File) {
 	l.files = l.files[l.from:]
 	l.from, l.next = 0, 0
@@ -204,8 +204,8 @@ func (l *link) cut(up *snapshot.Upload, last snapshot.File) {
 type chainWriter struct {
 	part     ChainPart
 	operator string
-	// since is the snapshot to which the changes are written, 0 for none; all are the
-	// key groups of which all state is.
+	// since is the snapshot that the delta is relative to, or 0 for a base. all holds the key
+	// groups whose full state is written.
 	since uint32
 	all   keygroup.Range
 }
@@ -220,17 +220,17 @@ func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
 		if err = context.Cause(ctx); err == nil {
 			err = c.group(w, g)
 		}
-		runtime.Gosched() // the stages come first
+		runtime.Gosched() // give the stages priority
 	}
 	if err == nil {
-		c.part.Release() // before the file is synced: a stage writes more slowly until then
+		c.part.Release() // before the file is synced, because a pending snapshot slows the stage's writes
 	}
 	_, _, closed := w.Close()
 	return errors.Join(err, closed)
 }
 
 func (c *chainWriter) group(w *snapshot.FileWriter, g int) error {
-	to := &lateGroup{file: w, group: g, sections: w.Operator(c.operator, c.part.KeyFormat())}
+	to := &lazyGroup{file: w, group: g, sections: w.Operator(c.operator, c.part.KeyFormat())}
 	var err error
 	switch {
 	case c.since == 0:
@@ -251,15 +251,15 @@ func (c *chainWriter) group(w *snapshot.FileWriter, g int) error {
 	return nil
 }
 
-// lateGroup begins a key group with its first section.
-type lateGroup struct {
+// lazyGroup begins a key group in the file only when its first section arrives.
+type lazyGroup struct {
 	file     *snapshot.FileWriter
 	group    int
 	sections *snapshot.OperatorWriter
 	begun    bool
 }
 
-func (l *lateGroup) Section(st snapshot.State, count int, data []byte) error {
+func (l *lazyGroup) Section(st snapshot.State, count int, data []byte) error {
 	if !l.begun {
 		if err := l.file.BeginGroup(l.group); err != nil {
 			return err

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// storedFiles are the names in storage of the tier's lasting files. Snapshots
-// that are stored at the same time may each have a name for the same file.
+// storedFiles maps the tier's immutable files to their names in checkpoint storage. Concurrent
+// snapshots may each upload the same file under a different name.
 type storedFiles struct {
 	mu    sync.Mutex
 	names map[string][]string
@@ -24,7 +24,7 @@ func (s *storedFiles) init(stored []snapshot.NativeFile) {
 	}
 }
 
-// usable finds a file that a snapshot may refer to.
+// usable returns an uploaded copy of a local file that the snapshot may refer to.
 func (s *storedFiles) usable(up *snapshot.Upload, local string) (snapshot.File, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -36,8 +36,8 @@ func (s *storedFiles) usable(up *snapshot.Upload, local string) (snapshot.File, 
 	return snapshot.File{}, false
 }
 
-// put adds the name of a file, unless it is a savepoint's, to which no other
-// snapshot may refer. Older ones than the last few will not be usable any more.
+// put records the storage name of a file, unless the file belongs to a savepoint, which no other
+// snapshot may refer to. Only the last few names are kept, because older ones are no longer usable.
 func (s *storedFiles) put(local, name string) {
 	const most = 8
 	if !snapshot.IsShared(name) {
@@ -49,7 +49,7 @@ func (s *storedFiles) put(local, name string) {
 	s.names[local] = names[max(len(names)-most, 0):]
 }
 
-// keep forgets all files but those that are there.
+// keep forgets all files except the given ones.
 func (s *storedFiles) keep(files []TierFile) {
 	there := make(map[string]bool, len(files))
 	for _, f := range files {
@@ -64,23 +64,24 @@ func (s *storedFiles) keep(files []TierFile) {
 	}
 }
 
-// IsInMemory tells whether all that the snapshot holds lay in memory: such a
-// snapshot can be stored by a Chain.
-func (f *Frozen) IsInMemory() bool { return f.settling == nil }
+// IsInMemory reports whether the snapshot is written from memory alone. A Chain can store such a
+// snapshot.
+func (f *Frozen) IsInMemory() bool { return f.flush == nil }
 
-// HasFiles tells whether the snapshot can be stored as files of the tier.
-func (f *Frozen) HasFiles() bool { return f.settling != nil && f.core.below.settles }
+// HasFiles reports whether StoreNative can store the snapshot as the tier's files.
+func (f *Frozen) HasFiles() bool { return f.flush != nil && f.core.cache.alwaysFlush }
 
-// StoreNative stores a snapshot that was settled as files.
+// StoreNative stores the snapshot as the tier's files, through up. It reuses files that earlier
+// checkpoints uploaded. HasFiles must be true, and FlushDirty(false) must not have been called.
 func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapshot.Native, error) {
 	if err := f.FlushDirty(true); err != nil {
 		return nil, err
 	}
-	files := f.settling.files
+	files := f.flush.files
 	if files == nil {
-		return nil, errors.New("the snapshot has no files")
+		return nil, errors.New("cannot store the snapshot as files: it was flushed to be encoded")
 	}
-	stored := &f.core.below.stored
+	stored := &f.core.cache.stored
 	n := &snapshot.Native{Format: files.Format(), States: f.core.states}
 	list := files.List()
 	for _, file := range list {
@@ -94,12 +95,12 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 	return n, nil
 }
 
-// storeFile stores a file, unless the snapshot may refer to it, and returns its
+// storeFile uploads a file, unless the snapshot can refer to an earlier upload, and returns its
 // name in storage.
 func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFile) (string, error) {
-	stored := &f.core.below.stored
+	stored := &f.core.cache.stored
 	write := func(w io.Writer) error {
-		r, err := f.settling.files.Open(file.Name)
+		r, err := f.flush.files.Open(file.Name)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrTier, err)
 		}
@@ -118,7 +119,7 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 	var s snapshot.File
 	var adopted bool
 	var err error
-	if local := f.settling.files.Path(file.Name); local != "" {
+	if local := f.flush.files.Path(file.Name); local != "" {
 		if s, adopted, err = up.Adopt(ctx, local, file.Sum); err != nil {
 			return "", fmt.Errorf("%w: %w", ErrTier, err)
 		}
@@ -132,8 +133,8 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 	return s.Name, err
 }
 
-// contextReader fails when the context has ended, and tells a failure of what
-// is read from one of what is written to.
+// contextReader fails once its context is done. It wraps read errors in ErrTier to distinguish them
+// from errors of the destination.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

@@ -7,26 +7,27 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// ref says that the entry with a hash may have a timer due at a time. It does
-// not name the key: the entry is found by hash and its own note of the time
-// (see timers).
+// ref is a timer reference: an entry with this hash may have a timer that is due at this time. It
+// does not contain the key. The entry is found by the hash and by the reference time that the entry
+// records (see timers).
 type ref struct {
 	at int64
-	// hash is the entry's, or the secondary one if it is displaced.
+	// hash is the entry's hash, or its secondary hash if the entry is displaced.
 	hash uint32
-	// where is the group, from the range's first, and displacedRef.
+	// where is the key group, relative to the range's first, plus displacedRef if the entry is
+	// displaced.
 	where uint32
 }
 
 const displacedRef = 1 << 31
 
-// wheel orders references by time: a hierarchical timing wheel over all of
-// int64. A level looks at one digit of digitBits bits; a reference lies at the level of
-// the highest digit in which it differs from last, in the slot of that digit.
-// So lower levels are earlier, and at the lowest level all references of a
-// slot have the same time. A reference moves down at most once per level.
+// wheel orders references by time. It is a hierarchical timing wheel over the whole int64 range.
+// Each level covers one digit of digitBits bits. A reference is stored at the level of the highest
+// digit in which its time differs from last, in the slot of that digit. So lower levels hold
+// earlier times, and at the lowest level all references of a slot have the same time. A reference
+// moves down at most once per level.
 type wheel struct {
-	// last is the time up to which all has been taken, biased to unsigned.
+	// last is the biased time up to which all references have been taken.
 	last     uint64
 	occupied [levels]uint64
 	slots    [levels][slotsPerLevel]slot
@@ -34,7 +35,7 @@ type wheel struct {
 	overdue []ref
 	chunks  chunks
 	size    int
-	sieve   sieve
+	purge   purgeState
 }
 
 const (
@@ -49,7 +50,7 @@ type slot struct {
 	n    uint32
 }
 
-// bias maps int64 to uint64 in order.
+// bias maps int64 to uint64, preserving order.
 func bias(at int64) uint64 { return uint64(at) ^ 1<<63 }
 
 func unbias(b uint64) int64 { return int64(b ^ 1<<63) }
@@ -83,8 +84,8 @@ func (w *wheel) push(s *slot, r ref) {
 	s.n++
 }
 
-// take moves references due at or before to into out, in order of time, until
-// it is full, and returns how many. overdue ones are not among them.
+// take moves references due at or before to into out, in time order, until out is full. It returns
+// their number. It does not take overdue references.
 func (w *wheel) take(to int64, out []ref) (n int) {
 	stop := bias(to)
 	for n < len(out) {
@@ -104,16 +105,16 @@ func (w *wheel) take(to int64, out []ref) (n int) {
 		}
 		w.occupied[level] &^= 1 << digit
 		w.spread(s)
-		if w.isSifted(level, digit) {
-			w.spread(&w.sieve.kept)
-			w.sieve.active = false
+		if w.isPurging(level, digit) {
+			w.spread(&w.purge.kept)
+			w.purge.active = false
 		}
 	}
 	w.size -= n
 	return n
 }
 
-// first returns the earliest slot and the first time it stands for.
+// first returns the earliest occupied slot and the first time that the slot covers.
 func (w *wheel) first() (level int, digit uint, start uint64, ok bool) {
 	for level := range w.occupied {
 		if m := w.occupied[level]; m != 0 {
@@ -133,7 +134,7 @@ func (w *wheel) drain(s *slot, out []ref) (n int) {
 		out[n] = *w.chunks.ref(s.head, s.n)
 		n++
 		if s.n == 0 {
-			if s.head = w.chunks.give(s.head); s.head != 0 {
+			if s.head = w.chunks.release(s.head); s.head != 0 {
 				s.n = chunkRefs
 			}
 		}
@@ -150,11 +151,11 @@ func (w *wheel) spread(s *slot) {
 			r := *w.chunks.ref(all.head, i)
 			w.place(r, bias(r.at))
 		}
-		all.head, all.n = w.chunks.give(all.head), chunkRefs
+		all.head, all.n = w.chunks.release(all.head), chunkRefs
 	}
 }
 
-// earliest returns a time at or before that of the earliest reference.
+// earliest returns a time at or before the earliest reference.
 func (w *wheel) earliest() (int64, bool) {
 	if len(w.overdue) > 0 {
 		return w.overdue[0].at, true
@@ -208,20 +209,20 @@ func (w *wheel) clear() {
 		}
 		w.occupied[level] = 0
 	}
-	w.empty(&w.sieve.kept)
-	w.sieve.active = false
+	w.empty(&w.purge.kept)
+	w.purge.active = false
 	w.overdue, w.size = w.overdue[:0], 0
 }
 
 func (w *wheel) empty(s *slot) {
 	for s.head != 0 {
-		s.head = w.chunks.give(s.head)
+		s.head = w.chunks.release(s.head)
 	}
 	*s = slot{}
 }
 
-// chunks recycles the pieces that slots are made of. A chunk is chunkRefs
-// references; links says which chunk follows. Chunk 0 is none.
+// chunks allocates and recycles the chunks that slots consist of. A chunk holds chunkRefs
+// references, and links gives its successor. Chunk 0 means none.
 type chunks struct {
 	pool  *memory.Pool
 	bases []unsafe.Pointer
@@ -248,8 +249,8 @@ func (c *chunks) take(next uint32) uint32 {
 	return k
 }
 
-// give takes a chunk back and returns the one it linked to.
-func (c *chunks) give(k uint32) uint32 {
+// release frees a chunk and returns its successor.
+func (c *chunks) release(k uint32) uint32 {
 	next := c.links[k]
 	c.links[k], c.free = c.free, k
 	return next

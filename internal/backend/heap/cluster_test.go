@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// forgetfulTier drops what it is given.
+// forgetfulTier discards all writes.
 type forgetfulTier struct {
 	noTier
 	Changes
@@ -20,7 +20,7 @@ func (f forgetfulTier) Change() Changes                             { return f }
 func (forgetfulTier) Put(_, _ []byte) error                         { return nil }
 func (forgetfulTier) Commit() error                                 { return nil }
 
-// longestRun is the most positions in a row that are used: a removal looks at them all.
+// longestRun returns the longest run of occupied positions, which a removal has to scan.
 func (c *core) longestRun(t *table) (longest int) {
 	run := 0
 	for pos := range t.positions() {
@@ -32,8 +32,8 @@ func (c *core) longestRun(t *table) (longest int) {
 	return longest
 }
 
-// longestRunWith writes keys, which are their own hashes, to a store of one table. It
-// tells, too, how many are displaced in the end.
+// longestRunWith writes keys, which are their own hashes, to a store with one table. It also
+// returns how many keys are displaced in the end.
 func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int, displaced uint32) {
 	n := newNumber("count")
 	o.Operator, o.Fields, o.Cursor = "op", []*entry.Field{n.Field}, &entry.Cursor{}
@@ -71,7 +71,7 @@ func randomKeys() []uint32 {
 	return random
 }
 
-func TestCrowdEnds(t *testing.T) {
+func TestClusterEnds(t *testing.T) {
 	keys := randomKeys()
 	slices.Sort(keys[:len(keys)/4])
 	if _, displaced := longestRunWith(t, cacheOf(3<<18), keys); displaced >= manyDisplaced {

@@ -16,7 +16,7 @@ import (
 
 func incremental(o *Options) { o.Incremental = true }
 
-// BenchmarkCountIncremental is BenchmarkCount with changes known.
+// BenchmarkCountIncremental is BenchmarkCount with delta tracking.
 func BenchmarkCountIncremental(b *testing.B) {
 	for _, keys := range []int{1000, 1_000_000, 10_000_000} {
 		b.Run(fmt.Sprintf("int64/keys=%d", keys), func(b *testing.B) { count(b, int64Key, keys, incremental) })
@@ -26,8 +26,8 @@ func BenchmarkCountIncremental(b *testing.B) {
 	}
 }
 
-// BenchmarkCheckpoint encodes and compresses the state of 10 million keys, all
-// of it or what has changed, of keys spread evenly.
+// BenchmarkCheckpoint encodes and compresses the state of 10 million keys, either in full or as a
+// delta of evenly spread keys.
 func BenchmarkCheckpoint(b *testing.B) {
 	const keys = 10_000_000
 	n := newNumber("count")
@@ -73,8 +73,7 @@ func (c *counted) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// BenchmarkRestore restores 10 million keys from a base, and from a base with
-// ten files of changes.
+// BenchmarkRestore restores 10 million keys from a base, and from a base with ten deltas.
 func BenchmarkRestore(b *testing.B) {
 	b.Run("base", func(b *testing.B) { benchRestore(b, 0) })
 	b.Run("changes=10", func(b *testing.B) { benchRestore(b, 10) })

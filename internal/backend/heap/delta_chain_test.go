@@ -57,7 +57,7 @@ func newChainRig(t *testing.T, restored ...snapshot.File) *chainRig {
 	return r
 }
 
-// set gives the keys values, or none.
+// set sets or clears the values of the keys.
 func (r *chainRig) set(rng *rand.Rand, keys ...int64) {
 	hashes := make([]uint32, len(keys))
 	r.hasher.HashAll(keys, hashes)
@@ -139,7 +139,7 @@ func (r *chainRig) restore(from *chainRig, s stored) {
 	r.blobs, r.id, r.model = from.blobs, from.id, maps.Clone(s.model)
 }
 
-// holds compares a checkpoint with what the model held.
+// holds compares a checkpoint with the model at its barrier.
 func (r *chainRig) holds(s stored) {
 	r.t.Helper()
 	o := newChainRig(r.t)
@@ -158,9 +158,9 @@ func (r *chainRig) holds(s stored) {
 	o.store.Release()
 }
 
-// The base is written anew in parts, so that no checkpoint is much larger than
-// others, the files stay within bounds, and each checkpoint is complete.
-func TestChainWritesItsBaseAnew(t *testing.T) {
+// The base is rewritten in parts, so that no checkpoint is much larger than the others, the files
+// stay within bounds, and each checkpoint is complete.
+func TestChainRewritesItsBase(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(1, 2))
 	const keys = 200_000
 	all := make([]int64, keys)
@@ -171,7 +171,7 @@ func TestChainWritesItsBaseAnew(t *testing.T) {
 		r.set(rng, part...)
 	}
 	base := r.checkpoint(true)
-	if len(base.files) != 1 || base.bytes < chainLeast {
+	if len(base.files) != 1 || base.bytes < chainSmallBytes {
 		t.Fatalf("the first checkpoint has files %v", base.files)
 	}
 	bases := 0
@@ -205,7 +205,7 @@ func TestChainWritesItsBaseAnew(t *testing.T) {
 	}
 }
 
-// A small base is replaced at once, when the changes have grown to a part of it.
+// A small base is replaced at once when the deltas reach a fraction of its size.
 func TestChainOfLittleState(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(3, 4))
 	keys := make([]int64, 2000)
@@ -225,8 +225,8 @@ func TestChainOfLittleState(t *testing.T) {
 	}
 }
 
-// Nothing is written where nothing has changed, and what a failed checkpoint
-// held is in the next one.
+// Nothing is written if nothing has changed, and the changes of a failed checkpoint are in the next
+// checkpoint.
 func TestChainWithoutChanges(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(5, 6))
 	keys := make([]int64, 3000)
@@ -249,9 +249,9 @@ func TestChainWithoutChanges(t *testing.T) {
 	r.holds(again)
 }
 
-// A chain goes on from a restored one if that had the same states and its files
-// may be referred to.
-func TestChainGoesOnFromARestoredOne(t *testing.T) {
+// A chain resumes from a restored chain if that has the same states and its files may be referred
+// to.
+func TestChainResumesFromARestoredChain(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	for name, c := range map[string]struct {
 		usable bool
@@ -296,7 +296,7 @@ func TestChainGoesOnFromARestoredOne(t *testing.T) {
 	}
 }
 
-// A change is not lost where the table grows between it and the snapshot.
+// A change is not lost if the table grows between the change and the snapshot.
 func TestChainWhileTablesGrow(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(11, 12))
 	follows := 0
@@ -314,7 +314,7 @@ func TestChainWhileTablesGrow(t *testing.T) {
 	}
 }
 
-// Timers that are dropped together are changes.
+// Dropping all timers counts as a change.
 func TestDroppedTimersAreChanges(t *testing.T) {
 	pool, cur, timers := memory.NewPool(0), &entry.Cursor{}, NewTimerField(entry.ProcessingTime)
 	defer pool.Close()
@@ -356,7 +356,7 @@ func TestDroppedTimersAreChanges(t *testing.T) {
 	}
 }
 
-// More removed keys than memory is spent on make the next checkpoint a whole one.
+// If the lists of removed keys exceed their memory limit, the next checkpoint is a full checkpoint.
 func TestChainAfterTooManyRemovals(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(9, 10))
 	r.set(rng, 1, 2, 3)
@@ -365,7 +365,7 @@ func TestChainAfterTooManyRemovals(t *testing.T) {
 	if s := r.checkpoint(true); len(s.files) != 2 {
 		t.Fatalf("the second checkpoint has files %v", s.files)
 	}
-	r.store.core.increment.limit = 0
+	r.store.core.delta.limit = 0
 	for r.model[4] != 0 {
 		r.set(rng, 4)
 	}
@@ -380,7 +380,7 @@ func TestChainAfterTooManyRemovals(t *testing.T) {
 	}
 }
 
-// Batches and removals of a store with changes do not allocate.
+// Batches and removals do not allocate with delta tracking.
 func TestChangesDoNotAllocate(t *testing.T) {
 	r := newChainRig(t)
 	keys, hashes := make([]int64, 500), make([]uint32, 500)
@@ -409,11 +409,11 @@ func TestChangesDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations per batch", n)
 	}
 	batch(func() { r.n.Clear(r.cur.P, r.cur.Arena) }) // these are listed
-	listed := r.store.core.increment.bytes
+	listed := r.store.core.delta.bytes
 	if n := testing.AllocsPerRun(50, work); n != 0 {
 		t.Errorf("%v allocations per batch of new keys that are removed", n)
 	}
-	if got := r.store.core.increment.bytes; listed != 500*(4+8) || got != listed {
+	if got := r.store.core.delta.bytes; listed != 500*(4+8) || got != listed {
 		t.Errorf("%d bytes of removed keys, then %d: keys that no snapshot has need not be listed", listed, got)
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// encodeBelow writes the state of a key group from the tier.
-func (f *Frozen) encodeBelow(g int, w GroupWriter) error {
+// encodeFromTier writes the state of a key group from the tier's snapshot.
+func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 	if err := f.FlushDirty(false); err != nil {
 		return err
 	}
-	if f.settling.snap == nil {
-		return errors.New("it was taken as files")
+	if f.flush.snap == nil {
+		return errors.New("cannot encode a snapshot that was flushed to be stored as files")
 	}
 	c := f.core
 	if f.scratch == nil {
@@ -23,30 +23,31 @@ func (f *Frozen) encodeBelow(g int, w GroupWriter) error {
 	}
 	rows := &Sections{fields: c.fields, layout: c.states, keyBytes: c.keyBytes, parts: make([]part, len(c.fields)), prune: f.prune}
 	prefix := appendPrefix(nil, g, 0)[:groupBytes]
-	if err := f.settling.snap.Scan(prefix, rows.Add); err != nil {
+	if err := f.flush.snap.Scan(prefix, rows.Add); err != nil {
 		return c.tierError(err)
 	}
 	return rows.Write(w)
 }
 
-// Sections turns the rows of a key group into sections.
+// Sections converts the rows of a key group to the sections of a canonical snapshot.
 type Sections struct {
 	fields   []*entry.Field
 	layout   []snapshot.State
 	keyBytes int
 	parts    []part
-	rows     rowLoader
-	// prune, if it is set, leaves expired parts out of a value; nil is all of it.
+	rows     rowParser
+	// prune, if set, removes the expired parts of a value. It returns nil if the whole value has
+	// expired.
 	prune func(*entry.Field, []byte) ([]byte, error)
 }
 
-// part is a section under way.
+// part is a section that is being built.
 type part struct {
 	count int
 	data  []byte
 }
 
-// NewSections returns sections for rows of a layout.
+// NewSections returns a Sections for rows with the given key format and layout.
 func NewSections(key codec.Format, layout []snapshot.State) *Sections {
 	s := &Sections{layout: layout, keyBytes: key.Size, parts: make([]part, len(layout))}
 	for _, st := range layout {
@@ -55,7 +56,7 @@ func NewSections(key codec.Format, layout []snapshot.State) *Sections {
 	return s
 }
 
-// Add adds a row. Those of a key group come in order.
+// Add adds a row. The rows of a key group must be added in order.
 func (s *Sections) Add(key, row []byte) error {
 	if len(key) < prefixBytes {
 		return errRow
@@ -86,7 +87,7 @@ func (s *Sections) Add(key, row []byte) error {
 	return nil
 }
 
-// Write writes the sections, and forgets them.
+// Write writes the sections built so far and resets s for the next key group.
 func (s *Sections) Write(w GroupWriter) error {
 	for i := range s.parts {
 		p := &s.parts[i]

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// A deleted timer's reference goes with those of the others.
+// Dropping all timers also drops the reference of a deleted timer.
 func TestSetAfterDropWhereOneWasDeleted(t *testing.T) {
 	c := newClockwork(t, 1, whole(1))
 	c.with("a", func(tm entry.Timers) {
@@ -27,8 +27,8 @@ func TestSetAfterDropWhereOneWasDeleted(t *testing.T) {
 	c.expect("a@7")
 }
 
-// Timeouts that never happen cost memory while they are set only, be their
-// keys new ones or the same again; those that are left fire.
+// Timeouts that never fire cost memory only while they are set, for new and recurring keys alike.
+// The remaining timers still fire.
 func TestDeletedTimersAreForgotten(t *testing.T) {
 	for _, distinct := range []bool{true, false} {
 		c := newClockwork(t, 4, whole(4))

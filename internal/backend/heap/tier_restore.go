@@ -12,11 +12,11 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// A store with a tier restores a key group when it has all of its sections:
-// into the table if there is memory for it, else the sections, which are in
-// the order of rows, are merged into rows.
+// A store with a tier buffers the sections of a key group and restores them together. If there is
+// enough memory, they go into the table. Otherwise the sections, which are sorted like rows, are
+// merged into rows and bulk-loaded into the tier.
 
-// storedSection is a section that is restored, cut up as far as its head.
+// storedSection is a buffered section with a cursor on its next entry.
 type storedSection struct {
 	st    snapshot.State
 	field *entry.Field
@@ -24,36 +24,36 @@ type storedSection struct {
 	count int
 	data  []byte
 
-	// head is the key of the next entry, hash its hash, value its value; done
-	// tells that there is none.
+	// head, hash and value are the key, hash and value of the next entry. done is true if no entry
+	// is left.
 	head, value []byte
 	hash        uint32
 	done        bool
 }
 
-// gather keeps a section until its group is complete.
-func (c *core) gather(group int, st snapshot.State, count int, data []byte) error {
+// bufferSection keeps a section until its key group is complete.
+func (c *core) bufferSection(group int, st snapshot.State, count int, data []byte) error {
 	f, conv, err := c.checkSection(group, st, count, data)
 	if err != nil {
 		return err
 	}
-	b := &c.below
+	b := &c.cache
 	if len(b.restoring) > 0 && b.group != group {
 		if err := c.restoreGroup(); err != nil {
 			return err
 		}
 	}
 	if b.restored[group-c.groups.First] {
-		return errors.New("the key group comes twice")
+		return errors.New("the key group occurs twice")
 	}
 	b.group = group
 	b.restoring = append(b.restoring, storedSection{st: st, field: f, conv: conv, count: count, data: bytes.Clone(data)})
 	return nil
 }
 
-// restoreGroup restores the sections gathered.
+// restoreGroup restores the buffered sections.
 func (c *core) restoreGroup() error {
-	b := &c.below
+	b := &c.cache
 	if len(b.restoring) == 0 {
 		return nil
 	}
@@ -63,14 +63,14 @@ func (c *core) restoreGroup() error {
 	}
 	b.restored[b.group-c.groups.First] = true
 	var err error
-	// Tables never shrink, so room is left for those of the groups that have none:
-	// each has about as many keys.
+	// Tables never shrink, so leave room for the key groups that have no table yet. Each has about
+	// as many keys as this group.
 	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
-	if c.below.share.Fits(c.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
+	if c.cache.share.Fits(c.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
 		b.resident++
 		err = c.restoreTable()
 	} else {
-		c.leaveMemory()
+		c.stopDeltas()
 		err = c.restoreRows()
 	}
 	clear(b.restoring)
@@ -80,8 +80,8 @@ func (c *core) restoreGroup() error {
 }
 
 func (c *core) restoreTable() error {
-	for _, p := range c.below.restoring {
-		if err := c.restore(c.below.group, p.st, p.count, p.data); err != nil {
+	for _, p := range c.cache.restoring {
+		if err := c.restore(c.cache.group, p.st, p.count, p.data); err != nil {
 			return fmt.Errorf("state %q: %w", p.st.Name, err)
 		}
 	}
@@ -90,7 +90,7 @@ func (c *core) restoreTable() error {
 
 // restoreRows merges the sections into rows.
 func (c *core) restoreRows() (err error) {
-	b := &c.below
+	b := &c.cache
 	changes, err := b.tier.Load()
 	if err != nil {
 		return c.tierError(err)
@@ -107,7 +107,7 @@ func (c *core) restoreRows() (err error) {
 }
 
 func (c *core) mergeRows(changes Changes) error {
-	b := &c.below
+	b := &c.cache
 	c.readTime()
 	for i := range b.restoring {
 		if err := c.advanceSection(&b.restoring[i]); err != nil {
@@ -133,15 +133,15 @@ func (c *core) mergeRows(changes Changes) error {
 	}
 }
 
-// compare orders sections by their heads.
+// compare orders sections by their next key.
 func (p *storedSection) compare(o *storedSection) int {
 	return cmp.Or(cmp.Compare(p.hash, o.hash), bytes.Compare(p.head, o.head))
 }
 
-// mergeRow takes the heads with a key off the sections and makes its row, in
-// the entry at p, which no table knows.
+// mergeRow consumes the values of key from all sections and writes its row. p is a scratch entry
+// outside the tables.
 func (c *core) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes Changes) error {
-	b := &c.below
+	b := &c.cache
 	*entry.Hash(p), *entry.Bits(p) = hash, entry.Used
 	for i := range b.restoring {
 		q := &b.restoring[i]
@@ -162,9 +162,9 @@ func (c *core) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes Chang
 	return c.putRestored(p, key, changes)
 }
 
-// putRestored writes the row of an entry and gives the entry up.
+// putRestored indexes the timers of a scratch entry, writes its row and frees its values.
 func (c *core) putRestored(p unsafe.Pointer, key []byte, changes Changes) (err error) {
-	b := &c.below
+	b := &c.cache
 	for i := range c.domains {
 		if d := &c.domains[i]; d.field != nil && d.field.Has(p) {
 			c.index(d, p)
@@ -181,19 +181,18 @@ func (c *core) putRestored(p unsafe.Pointer, key []byte, changes Changes) (err e
 			f.Clear(p, c.arena)
 		}
 	}
-	b.text = append(appendPrefix(b.text[:0], b.group, *entry.Hash(p)), key...)
-	if err := changes.Put(b.text, b.row); err != nil {
+	b.keyBuf = append(appendPrefix(b.keyBuf[:0], b.group, *entry.Hash(p)), key...)
+	if err := changes.Put(b.keyBuf, b.row); err != nil {
 		return c.tierError(err)
 	}
 	return nil
 }
 
-// advanceSection moves on to the next entry of a section, which must come
-// after the one before.
+// advanceSection moves to the next entry of a section. Keys must be strictly ascending.
 func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.count == 0 {
 		if q.done = true; len(q.data) > 0 {
-			return fmt.Errorf("%d bytes behind the last entry", len(q.data))
+			return fmt.Errorf("%d trailing bytes after the last entry", len(q.data))
 		}
 		return nil
 	}
@@ -208,11 +207,11 @@ func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.hash, err = c.decoder.decodeKey(q.head); err != nil {
 		return err
 	}
-	if g := keygroup.Group(q.hash, c.max); g != c.below.group {
+	if g := keygroup.Group(q.hash, c.max); g != c.cache.group {
 		return fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
 	}
 	if before.head != nil && before.compare(q) >= 0 {
-		return fmt.Errorf("key %v comes twice or out of order", c.decoder.decodedKey())
+		return fmt.Errorf("key %v occurs twice or is out of order", c.decoder.decodedKey())
 	}
 	return nil
 }

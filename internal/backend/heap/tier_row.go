@@ -11,13 +11,12 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// A row is the state of a key as a tier keeps it: a uvarint with the presence
-// bits, then for each field that is present its form in snapshots, behind four
-// bytes with its length if that varies, and behind timers the time of their
-// reference. Native snapshots hold rows, so their form has a version: see
-// lsm.Reads.
+// A row is the state of one key as the tier stores it. It starts with the presence bits as a
+// uvarint. Each present field follows in its snapshot encoding, preceded by a 4-byte length if its
+// size varies. A timer field is followed by the 8-byte time of its reference. Native snapshots
+// contain rows, so this format is versioned: see lsm.Reads.
 
-// appendRow appends the row of an entry that holds something.
+// appendRow appends the row of a non-empty entry.
 func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	present := *entry.Bits(p) & entry.Present
 	dst = binary.AppendUvarint(dst, uint64(present))
@@ -48,30 +47,30 @@ func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, e
 	return dst, nil
 }
 
-// mostRowValue is the largest value in a row.
-const mostRowValue = 1 << 30
+// maxRowValue is the size in bytes of the largest value in a row.
+const maxRowValue = 1 << 30
 
-// checkRowValue tells whether a value fits into a row: what is too large for one
-// has to be divided by whoever made it so.
+// checkRowValue returns an error if a value is too large for a row. Only the job's author can split
+// such a value.
 func checkRowValue(size int) error {
-	if size <= mostRowValue {
+	if size <= maxRowValue {
 		return nil
 	}
-	return fmt.Errorf("a list, map or value of one key takes %d bytes; the lsm backend keeps at most %d under a key: "+
-		"make a part of what it grows with part of the key, or use the heap backend", size, mostRowValue)
+	return fmt.Errorf("a list, map or value of one key takes %d bytes; the lsm backend stores at most %d per state and key: "+
+		"split the state by making another field part of the key, or use the heap backend", size, maxRowValue)
 }
 
 var errRow = errors.New("malformed row")
 
-// rowLoader cuts rows.
-type rowLoader struct {
+// rowParser splits a row into the values of its fields.
+type rowParser struct {
 	rest []byte
-	// left are the fields whose values are still to be cut.
+	// left holds the presence bits of the fields that are not parsed yet.
 	left uint32
 }
 
-// open begins a row.
-func (r *rowLoader) open(row []byte) error {
+// open starts parsing a row.
+func (r *rowParser) open(row []byte) error {
 	present, n := binary.Uvarint(row)
 	if n <= 0 || present > uint64(entry.Present) {
 		return errRow
@@ -80,9 +79,9 @@ func (r *rowLoader) open(row []byte) error {
 	return nil
 }
 
-// next cuts the next value, which is that of fields[i]; ref is the time of the
-// reference of timers. There is one as long as left is not 0.
-func (r *rowLoader) next(fields []*entry.Field) (i int, value []byte, ref int64, err error) {
+// next returns the next value, which belongs to fields[i]. For a timer field, ref is the time of
+// its reference. Call next only while left is not 0.
+func (r *rowParser) next(fields []*entry.Field) (i int, value []byte, ref int64, err error) {
 	if i = bits.TrailingZeros32(r.left); i >= len(fields) {
 		return 0, nil, 0, errRow
 	}
@@ -93,8 +92,8 @@ func (r *rowLoader) next(fields []*entry.Field) (i int, value []byte, ref int64,
 	return i, value, ref, nil
 }
 
-// cut cuts the value of a field.
-func (r *rowLoader) cut(f *entry.Field) (value []byte, ref int64, err error) {
+// cut consumes the value of the field f.
+func (r *rowParser) cut(f *entry.Field) (value []byte, ref int64, err error) {
 	n := f.Format.Size
 	if n == 0 {
 		if len(r.rest) < 4 {
@@ -115,9 +114,9 @@ func (r *rowLoader) cut(f *entry.Field) (value []byte, ref int64, err error) {
 	return value, ref, nil
 }
 
-// loadRow fills an entry without contents.
+// loadRow fills an empty entry from a row.
 func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
-	r := &c.below.rows
+	r := &c.cache.rows
 	if err := r.open(row); err != nil {
 		return err
 	}
@@ -135,7 +134,7 @@ func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 			t.ref, t.indexed = ref, 1
 		}
 	}
-	c.markOf(p).seq |= belowBit
+	c.metaOf(p).seq |= inTierBit
 	if c.timed && *entry.Bits(p)&entry.Displaced != 0 {
 		c.reindex(p)
 	}

@@ -10,12 +10,13 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// noTier is a tier that is never asked for anything.
+// noTier is a tier that is never called.
 type noTier struct{ Tier }
 
 func (noTier) Close() {}
 
-// Any bytes are a row or an error, and what is a row is one again.
+// Arbitrary bytes either load as a row or fail with an error, and a loaded row encodes to a valid
+// row.
 func FuzzRow(f *testing.F) {
 	f.Add([]byte{0})
 	f.Add([]byte{1, 1, 2, 3, 4, 5, 6, 7, 8})
@@ -62,10 +63,10 @@ func FuzzRow(f *testing.F) {
 }
 
 func TestRowValueTooLarge(t *testing.T) {
-	if err := checkRowValue(mostRowValue); err != nil {
+	if err := checkRowValue(maxRowValue); err != nil {
 		t.Error(err)
 	}
-	err := checkRowValue(mostRowValue + 1)
+	err := checkRowValue(maxRowValue + 1)
 	if err == nil || !strings.Contains(err.Error(), "1073741825 bytes") || !strings.Contains(err.Error(), "part of the key") {
 		t.Errorf("error %v", err)
 	}

@@ -19,16 +19,16 @@ func (k removedKey) compare(o removedKey) int {
 	return cmp.Or(cmp.Compare(k.hash, o.hash), bytes.Compare(k.key, o.key))
 }
 
-// appendRemoved lists a key.
+// appendRemoved appends a hash and its key to a list of removed keys.
 func appendRemoved(dst []byte, hash uint32, keyBytes int, key []byte) []byte {
 	return snapshot.AppendItem(binary.LittleEndian.AppendUint32(dst, hash), keyBytes, key)
 }
 
-// cutRemoved adds the keys of a list to keys.
-func cutRemoved(keys []removedKey, list []byte, keyBytes int) ([]removedKey, error) {
+// parseRemoved appends the keys of a list that appendRemoved built to keys.
+func parseRemoved(keys []removedKey, list []byte, keyBytes int) ([]removedKey, error) {
 	for len(list) > 0 {
 		if len(list) < 4 {
-			return nil, errors.New("the list of removed keys is cut off") // of our own making
+			return nil, errors.New("the list of removed keys is truncated") // a bug: the store built the list itself
 		}
 		key, rest, err := snapshot.Item(list[4:], keyBytes)
 		if err != nil {

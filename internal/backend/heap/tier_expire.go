@@ -7,26 +7,25 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// Rows that nobody asks for any more would stay for ever, expired or not. So a
-// hand goes round them, too: some for every record, sweepTogether records at a
-// time.
+// Expired rows that are never read again would stay in the tier forever. So the TTL sweep also
+// cycles through the rows. It runs once every sweepTogether records.
 const (
 	sweepTogether = 1024
-	// rowShare is how many positions of a table weigh as much as a row.
+	// rowShare is how many table positions cost as much to sweep as one row.
 	rowShare = 4
 )
 
-// sweepBelow looks at rows, as many as the records that have passed are worth,
-// and removes what has expired.
-func (c *core) sweepBelow(records int) {
-	b := &c.below
+// sweepTier counts the processed records and, when a sweep is due, removes expired state from the
+// next rows.
+func (c *core) sweepTier(records int) {
+	b := &c.cache
 	b.credit = min(b.credit+records, sweepTogether)
-	if !b.written || b.credit < sweepTogether || b.last.isSettling() {
+	if !b.written || b.credit < sweepTogether || b.lastFlush.inProgress() {
 		return
 	}
 	b.credit = 0
 	var mask uint32
-	for _, f := range c.aging {
+	for _, f := range c.expiring {
 		mask |= f.Bit
 	}
 	rows, seen := sweepTogether*max(1, c.perRecord/rowShare), 0
@@ -39,21 +38,21 @@ func (c *core) sweepBelow(records int) {
 		return true, c.sweepRow(key, row, mask)
 	})
 	if seen < rows {
-		b.swept = b.swept[:0] // all seen: from the first again
+		b.swept = b.swept[:0] // reached the end: start again from the first row
 	}
-	c.keys = encoded{}
-	c.failed(err)
+	c.keys = encodedKeys{}
+	c.panicOnTierError(err)
 	c.commitEvictions()
 }
 
-// sweepRow removes what has expired from a row, and the row with the last of it.
-// A key with an entry is left to the table.
+// sweepRow removes the expired state from a row, and deletes the row if nothing remains. A key that
+// has an entry is left to the table's sweep.
 func (c *core) sweepRow(key, row []byte, mask uint32) error {
 	changed, err := c.pruneRow(row, mask)
 	if err != nil || !changed {
 		return err
 	}
-	b := &c.below
+	b := &c.cache
 	group := int(binary.BigEndian.Uint16(key)) - c.groups.First
 	hash := binary.BigEndian.Uint32(key[groupBytes:])
 	if err := c.bindKey(key[prefixBytes:]); err != nil {
@@ -71,10 +70,10 @@ func (c *core) sweepRow(key, row []byte, mask uint32) error {
 	return b.changes.Put(key, b.row)
 }
 
-// pruneRow makes below.row what is left of a row at the present time, and tells
-// whether that is less. The fields of the mask are pruned.
+// pruneRow reports whether a field in mask has expired parts. If so, it sets cache.row to the rest
+// of the row, which is empty if nothing remains.
 func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
-	b := &c.below
+	b := &c.cache
 	r := &b.rows
 	if err := r.open(row); err != nil {
 		return false, err
@@ -83,22 +82,22 @@ func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 	if present&mask == 0 {
 		return false, nil
 	}
-	b.left = b.left[:0]
+	b.pruned = b.pruned[:0]
 	for r.left != 0 {
-		before, at := r.rest, len(b.left)
+		before, at := r.rest, len(b.pruned)
 		i, value, _, err := r.next(c.fields)
 		if err != nil {
 			return false, err
 		}
 		f := c.fields[i]
 		if f.Bit&mask == 0 {
-			b.left = append(b.left, before[:len(before)-len(r.rest)]...)
+			b.pruned = append(b.pruned, before[:len(before)-len(r.rest)]...)
 			continue
 		}
-		if b.left, err = appendPruned(b.left, f, value, c.cur.Now); err != nil {
+		if b.pruned, err = appendPruned(b.pruned, f, value, c.cur.Now); err != nil {
 			return false, fmt.Errorf("state %q: %w", f.Name, err)
 		}
-		switch len(b.left) - at {
+		switch len(b.pruned) - at {
 		case 0:
 			present &^= f.Bit
 			changed = true
@@ -109,12 +108,12 @@ func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 	}
 	b.row = b.row[:0]
 	if changed && present != 0 {
-		b.row = append(binary.AppendUvarint(b.row, uint64(present)), b.left...)
+		b.row = append(binary.AppendUvarint(b.row, uint64(present)), b.pruned...)
 	}
 	return changed, nil
 }
 
-// appendPruned appends what has not expired of a value as it lies in a row.
+// appendPruned appends the unexpired part of a value in the row encoding.
 func appendPruned(dst []byte, f *entry.Field, value []byte, now int64) ([]byte, error) {
 	start, head := len(dst), 0
 	if f.Format.Size == 0 {

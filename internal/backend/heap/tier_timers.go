@@ -1,0 +1,63 @@
+package heap
+
+import (
+	"math"
+	"unsafe"
+)
+
+// A timer reference stays in the wheel when its entry is evicted. When it becomes due, the rows
+// with its hash are loaded from the tier, together with those of the other due references.
+
+// mayBeInTier reports whether the row of a reference may be in the tier.
+func (c *core) mayBeInTier(r ref) bool {
+	return r.where&displacedRef == 0 && c.cache.groups[r.where].partial
+}
+
+// loadDue loads the rows of the due references that have no entry, and pins the entries of the
+// others. An entry that was found also stands in for the other rows with its hash, until it has
+// fired or has moved to where the reference does not lead. Those rows are then loaded by loadRef.
+func (c *core) loadDue(d *domain) {
+	c.cache.batch += batchStep
+	d.loaded = resize(d.loaded, len(d.due))
+	clear(d.loaded)
+	var absent []ref
+	for i := d.next; i < len(d.due); i++ {
+		if p := d.entries[i]; p != nil {
+			c.pin(p)
+		} else if c.mayBeInTier(d.due[i]) {
+			absent = append(absent, d.due[i])
+			d.loaded[i] = true
+		}
+	}
+	if len(absent) > 0 {
+		c.fetchHashes(absent)
+		c.relocate(d)
+	}
+}
+
+// loadRef loads the row of one reference and returns its entry, or nil.
+func (c *core) loadRef(d *domain, r ref) unsafe.Pointer {
+	if !c.mayBeInTier(r) {
+		return nil
+	}
+	c.fetchHashes([]ref{r})
+	c.relocate(d)
+	return c.lookup(d, r, c.start(r))
+}
+
+// dropAll drops all timers of a domain and returns their number. It fires them with a callback that
+// only clears them, which also reaches evicted keys.
+func (c *core) dropAll(d *domain) (dropped int) {
+	drop := func(int64) error {
+		dropped++
+		if p := c.cur.P; d.field.Has(p) {
+			dropped += (*timers)(d.field.At(p)).count()
+			d.field.Clear(p, c.arena)
+		}
+		return nil
+	}
+	for more := true; more; {
+		_, more, _ = c.advance(d, math.MaxInt64, dueBatch, drop)
+	}
+	return dropped
+}
