@@ -8,17 +8,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// writeBuffer is how much of a table is written at a time. Pebble writes each
-// block of 4 KiB by itself: a sixth of a compaction were system calls.
+// writeBuffer is how many bytes of a table are written at a time. Pebble writes each 4 KiB block
+// separately; without a buffer, system calls take a sixth of a compaction's time.
 const writeBuffer = 128 << 10
 
-// isWrittenOnce tells of a file's name that nobody reads it before it is closed.
+// isWrittenOnce reports whether the named file is never read before it is closed.
 func isWrittenOnce(name string) bool {
 	return isTable(name) || strings.HasPrefix(filepath.Base(name), loadPrefix)
 }
 
-// bufferedFile gathers writes. Those that fail are told of by a later one, by
-// Sync or by Close.
+// bufferedFile buffers writes. A write error is returned by a later Write, Sync or Close.
 type bufferedFile struct {
 	vfs.File
 	buffer []byte

@@ -11,7 +11,7 @@ import (
 )
 
 func TestBufferedFiles(t *testing.T) {
-	fs := unsynced{vfs.NewMem()}
+	fs := noSyncFS{vfs.NewMem()}
 	for _, name := range []string{"000007.sst", loadPrefix + "1"} {
 		f, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 		if err != nil {
@@ -58,10 +58,10 @@ func contents(t *testing.T, fs vfs.FS, name string) []byte {
 	return b
 }
 
-// A write that fails is told of: before the file counts as written.
+// A failed write is reported before the file counts as written.
 func TestBufferedWritesFail(t *testing.T) {
 	full := errors.New("disk full")
-	fs := unsynced{errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+	fs := noSyncFS{errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite {
 			return full
 		}

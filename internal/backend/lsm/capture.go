@@ -23,8 +23,8 @@ func (t *Tier) Files() heap.TierFiles {
 	return &capture{tier: t, dir: dir, format: plainFormat, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
 }
 
-// capture is a database as of a moment: a directory with links to its files.
-// What has no contents of its own is left out: see makeMarkers.
+// capture is a point-in-time copy of a database: a directory with hard links to its files. Pebble's
+// empty marker files are not listed; makeMarkers recreates them.
 type capture struct {
 	tier    *Tier
 	dir     string
@@ -45,21 +45,21 @@ func (c *capture) Capture() error {
 	}
 	c.files, c.format = append(c.files, f), overlaidFormat
 	fs := c.tier.disk.fs
-	return advise(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
+	return withDiskFullHint(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
 }
 
-// link makes the directory.
+// link flushes the memtable and creates the directory as a Pebble checkpoint.
 func (c *capture) link() error {
 	t := c.tier
 	err := t.flush()
 	if err == nil {
-		err = t.flushed()
+		err = t.awaitFlush()
 	}
 	if err != nil {
 		return err
 	}
 	if err := t.db.Checkpoint(c.dir); err != nil {
-		return advise(err)
+		return withDiskFullHint(err)
 	}
 	names, err := t.disk.fs.List(c.dir)
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *capture) link() error {
 			c.files = append(c.files, heap.TierFile{Name: name})
 		}
 	}
-	return t.health.err() // the manifest may not be whole
+	return t.health.err() // the manifest may be incomplete
 }
 
 func (c *capture) Format() string { return c.format }
@@ -95,7 +95,7 @@ func (c *capture) Path(name string) string {
 
 func (c *capture) Close() error {
 	if c.overlay.w != nil {
-		_, _ = c.overlay.close() // nobody will read it
+		_, _ = c.overlay.close() // the overlay is discarded
 	}
 	fs := c.tier.disk.fs
 	return errors.Join(fs.RemoveAll(c.overlay.path), fs.RemoveAll(c.dir))
@@ -103,7 +103,7 @@ func (c *capture) Close() error {
 
 // Size implements heap.Tier.
 func (t *Tier) Size(prefix []byte) (int64, error) {
-	end := behind(prefix)
+	end := prefixEnd(prefix)
 	if len(prefix) == 0 {
 		end = lastKey
 	}
@@ -111,5 +111,5 @@ func (t *Tier) Size(prefix []byte) (int64, error) {
 	return int64(n), err
 }
 
-// lastKey is behind all rows.
+// lastKey sorts after all row keys.
 var lastKey = []byte{0xff, 0xff}

@@ -2,5 +2,5 @@
 
 package lsm
 
-// pebbleCost is how many bytes of memory each takes that Pebble asks for.
+// pebbleCost is the number of bytes of process memory per byte that Pebble allocates.
 const pebbleCost = 1

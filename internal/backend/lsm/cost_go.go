@@ -2,7 +2,6 @@
 
 package lsm
 
-// pebbleCost is how many bytes of memory each takes that Pebble asks for. Without
-// cgo they lie on Go's heap, which grows to twice what is in use before it is
-// collected.
+// pebbleCost is the number of bytes of process memory per byte that Pebble allocates. Without cgo
+// Pebble allocates on the Go heap, which grows to twice its live size before it is collected.
 const pebbleCost = 2

@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// pebbleShare is the part of the memory, as a divisor, that goes to block
-	// cache and memtables. Rows lie in the order of hashes, so a cached block of
-	// them is of little use: the cache is for indexes and filters.
+	// 1/pebbleShare of the memory goes to the block cache and memtables. Rows are in hash order, so
+	// caching a data block is of little use: the cache is for indexes and filters.
 	pebbleShare = 8
 
 	minMemTable = 256 << 10
@@ -32,19 +31,18 @@ const (
 	openFiles = 1024
 )
 
-// Options of a Disk. All are required but Incremental and FS.
+// Options configures a Disk. All fields except Incremental and FS are required.
 type Options struct {
 	// Dir is the root of the local directories; several processes may share it.
 	Dir string
-	// Memory is what cached entries, block cache and memtables may take
-	// together, in bytes.
+	// Memory is the limit in bytes for cached entries, block cache and memtables together.
 	Memory int64
-	// Stores is how many stores there will be.
+	// Stores is the number of stores that will share the memory.
 	Stores int
-	// Incremental says that checkpoints are taken of the files.
+	// Incremental is true if checkpoints store the database files.
 	Incremental bool
 	Logger      *slog.Logger
-	// FS replaces the file system below Dir, in tests.
+	// FS replaces the file system under Dir in tests.
 	FS vfs.FS
 }
 
@@ -52,7 +50,7 @@ type Options struct {
 type Disk struct {
 	o   Options
 	dir string
-	// unlock and remove end what claim has begun.
+	// unlock and remove undo claim.
 	unlock, remove func() error
 
 	fs     vfs.FS
@@ -61,26 +59,26 @@ type Disk struct {
 	budget *memory.Budget
 	next   atomic.Int64
 	open   sync.WaitGroup
-	// fetches counts those under way that have several readers.
+	// fetches counts the fetches in progress that use several readers.
 	fetches atomic.Int32
-	// slowRead is the constant, or what a test has in its place.
+	// slowRead is the constant slowRead, unless a test overrides it.
 	slowRead time.Duration
 }
 
-// Open removes what killed processes have left below the root and makes a
-// directory there.
+// Open removes the directories that killed processes left in o.Dir and creates a locked directory
+// there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
 	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead}
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
-		d.fs = unsynced{yielding{vfs.Default, &d.fetches}}
+		d.fs = noSyncFS{asyncReadFS{vfs.Default, &d.fetches}}
 		root := file.New(o.Dir)
 		if err := sweep(root, o.Dir, o.Logger); err != nil {
-			return nil, badRoot(err)
+			return nil, rootError(err)
 		}
 		if err := d.claim(root.LockDir); err != nil {
-			return nil, badRoot(err)
+			return nil, rootError(err)
 		}
 	}
 	pebbles := o.Memory / pebbleShare
@@ -90,24 +88,25 @@ func Open(o Options) (*Disk, error) {
 	return d, nil
 }
 
-func badRoot(err error) error {
-	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", advise(err))
+func rootError(err error) error {
+	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", withDiskFullHint(err))
 }
 
 const (
-	// claimed begins the names of directories that are locked, or were left. Nobody
-	// else would choose it: the root may hold the user's files, too.
-	claimed = "weir-lsm-state-"
-	// unclaimed is for those that come or go, and may not be locked for a moment.
-	unclaimed = "weir-lsm-temp-"
-	// grace is after how long such a one was left, too.
-	grace = time.Minute
+	// lockedPrefix starts the names of directories that are locked or abandoned. It is distinctive
+	// because the root may also hold the user's files.
+	lockedPrefix = "weir-lsm-state-"
+	// tempPrefix starts the names of directories that are being created or removed, and may be
+	// unlocked for a moment.
+	tempPrefix = "weir-lsm-temp-"
+	// tempGrace is the age after which such a directory counts as abandoned.
+	tempGrace = time.Minute
 )
 
-// claim makes the directory of this attempt. Others see it only once it is
-// locked: they would take it for one that was left.
+// claim creates the directory of this attempt. The directory gets its final name only once it is
+// locked; otherwise another process would take it for abandoned.
 func (d *Disk) claim(lock func(name string) (unlock func() error, err error)) error {
-	fresh, err := os.MkdirTemp(d.o.Dir, unclaimed)
+	fresh, err := os.MkdirTemp(d.o.Dir, tempPrefix)
 	if err != nil {
 		return err
 	}
@@ -115,10 +114,10 @@ func (d *Disk) claim(lock func(name string) (unlock func() error, err error)) er
 	switch {
 	case err == nil:
 		d.unlock = unlock
-	case !errors.Is(err, errors.ErrUnsupported): // else nobody can sweep it either
+	case !errors.Is(err, errors.ErrUnsupported): // without lock support no process can sweep it either
 		return errors.Join(err, os.RemoveAll(fresh))
 	}
-	d.dir = filepath.Join(d.o.Dir, claimed+strings.TrimPrefix(filepath.Base(fresh), unclaimed))
+	d.dir = filepath.Join(d.o.Dir, lockedPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
 	d.remove = func() error {
 		return errors.Join(os.Rename(d.dir, fresh), os.RemoveAll(fresh))
 	}
@@ -138,7 +137,7 @@ func sweep(root *file.Blobs, dir string, log *slog.Logger) error {
 		return err
 	}
 	for _, e := range entries {
-		if !left(e) {
+		if !maybeAbandoned(e) {
 			continue
 		}
 		unlock, err := root.LockDir(e.Name())
@@ -146,38 +145,38 @@ func sweep(root *file.Blobs, dir string, log *slog.Logger) error {
 			continue // in use
 		}
 		old := filepath.Join(dir, e.Name())
-		log.Info("removing local state that a process left", "dir", old)
+		log.Info("removing local state left by an earlier process", "dir", old)
 		if err := errors.Join(os.RemoveAll(old), unlock()); err != nil {
-			log.Warn("removing local state that a process left", "dir", old, "error", err)
+			log.Warn("cannot remove local state left by an earlier process", "dir", old, "error", err)
 		}
 	}
 	return nil
 }
 
-// left reports whether a process may have left the entry.
-func left(e os.DirEntry) bool {
-	if strings.HasPrefix(e.Name(), claimed) {
+// maybeAbandoned reports whether the entry may be a directory that an ended process left.
+func maybeAbandoned(e os.DirEntry) bool {
+	if strings.HasPrefix(e.Name(), lockedPrefix) {
 		return true
 	}
 	info, err := e.Info()
-	return err == nil && strings.HasPrefix(e.Name(), unclaimed) && time.Since(info.ModTime()) > grace
+	return err == nil && strings.HasPrefix(e.Name(), tempPrefix) && time.Since(info.ModTime()) > tempGrace
 }
 
-// Dir is the directory of this attempt.
+// Dir returns the directory of this attempt.
 func (d *Disk) Dir() string { return d.dir }
 
-// Share is the memory of one more store.
+// Share returns a new share of the memory budget, for one store.
 func (d *Disk) Share() *memory.Share { return d.budget.Share() }
 
-// Tier makes an empty tier. name is for people who look at the directory.
+// Tier creates an empty tier. name labels its directory and its log messages.
 func (d *Disk) Tier(name string) (*Tier, error) { return d.openTier(name, d.newDir(name)) }
 
-// newDir names the directory of a new tier.
+// newDir returns a unique directory path for a new tier.
 func (d *Disk) newDir(name string) string {
-	return d.fs.PathJoin(d.dir, strconv.FormatInt(d.next.Add(1), 10)+"-"+plain(name))
+	return d.fs.PathJoin(d.dir, strconv.FormatInt(d.next.Add(1), 10)+"-"+sanitize(name))
 }
 
-// openTier opens what lies in a directory, if anything.
+// openTier opens the database in dir, and creates it if there is none.
 func (d *Disk) openTier(name, dir string) (*Tier, error) {
 	h := newHealth()
 	t := &Tier{disk: d, dir: dir, health: h, options: d.options(name, dir, h), filters: filters{credit: d.cache.MaxSize()}}
@@ -190,8 +189,8 @@ func (d *Disk) openTier(name, dir string) (*Tier, error) {
 	return t, nil
 }
 
-// plain is a name without what has a meaning in paths.
-func plain(name string) string {
+// sanitize makes name safe as a file name of at most 64 bytes.
+func sanitize(name string) string {
 	b := []byte(name)
 	for i, c := range b {
 		if c != '-' && c != '_' && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
@@ -209,7 +208,7 @@ func (d *Disk) Close() error {
 	return errors.Join(d.remove(), d.unlock())
 }
 
-// logger passes on what Pebble says.
+// logger forwards Pebble's log messages to slog.
 type logger struct {
 	log *slog.Logger
 }
@@ -222,7 +221,7 @@ func (l logger) Infof(format string, args ...any) {
 
 func (l logger) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
 
-// Fatalf must not return: Pebble does not know its own state any more.
+// Fatalf must not return: Pebble's internal state is undefined afterwards.
 func (l logger) Fatalf(format string, args ...any) {
 	panic("local state: " + fmt.Sprintf(format, args...))
 }

@@ -30,11 +30,11 @@ func open(t *testing.T, o Options) *Disk {
 	return d
 }
 
-// What a process left that was killed goes with the next start, what one uses
-// that runs stays, and an orderly end leaves nothing.
+// Open removes the directory of a killed process and keeps that of a running process. An orderly
+// Close leaves nothing.
 func TestLeftDirectoriesAreSwept(t *testing.T) {
 	root := t.TempDir()
-	left := filepath.Join(root, claimed+"dead", "1-op")
+	left := filepath.Join(root, lockedPrefix+"dead", "1-op")
 	if err := os.MkdirAll(left, 0o777); err != nil {
 		t.Fatal(err)
 	}
@@ -61,11 +61,11 @@ func TestLeftDirectoriesAreSwept(t *testing.T) {
 	}
 }
 
-// So does what one left that was killed while it came or went, unless it may
-// still be about to lock it. The user's own directories stay.
+// Open also removes the temporary directory of a killed process, unless it is so new that its owner
+// may still lock it. The user's own directories stay.
 func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
 	root := t.TempDir()
-	for name, age := range map[string]time.Duration{unclaimed + "left": 2 * grace, unclaimed + "new": 0, "state-2024": 2 * grace, "temp-1": 2 * grace} {
+	for name, age := range map[string]time.Duration{tempPrefix + "left": 2 * tempGrace, tempPrefix + "new": 0, "state-2024": 2 * tempGrace, "temp-1": 2 * tempGrace} {
 		if err := os.MkdirAll(filepath.Join(root, name, "1-op"), 0o777); err != nil {
 			t.Fatal(err)
 		}
@@ -78,12 +78,12 @@ func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
 		t.Fatal(err)
 	}
 	names, err := os.ReadDir(root)
-	if err != nil || len(names) != 3 || names[2].Name() != unclaimed+"new" {
+	if err != nil || len(names) != 3 || names[2].Name() != tempPrefix+"new" {
 		t.Errorf("left: %v, %v", names, err)
 	}
 }
 
-// A start that fails leaves nothing, however often it is tried.
+// A failed Open leaves nothing, however often it is tried.
 func TestFailedClaimLeavesNothing(t *testing.T) {
 	root := t.TempDir()
 	d := &Disk{o: Options{Dir: root, Logger: slog.New(slog.DiscardHandler)}}
@@ -96,7 +96,7 @@ func TestFailedClaimLeavesNothing(t *testing.T) {
 	}
 }
 
-// However many start at once, none sweeps what another has just begun to use.
+// Concurrent calls of Open never sweep each other's new directories.
 func TestDirectoriesInUseAreNotSwept(t *testing.T) {
 	root := t.TempDir()
 	var all sync.WaitGroup
@@ -131,8 +131,7 @@ func TestDirectoryThatCannotBe(t *testing.T) {
 	}
 }
 
-// A disk that fails ends the task with an error that says so, and a snapshot
-// with one as well; nothing hangs.
+// A failing disk fails the task and the snapshot with an error that names the cause; nothing hangs.
 func TestFailingDisk(t *testing.T) {
 	var broken errorfs.Toggle
 	broken.Injector = errorfs.ErrInjected
@@ -183,7 +182,7 @@ func TestFailingDisk(t *testing.T) {
 	}
 }
 
-// What Pebble may ask for takes no more memory than its part, on Go's heap too.
+// Pebble stays within its part of the memory, also on the Go heap.
 func TestPebbleKeepsToItsPart(t *testing.T) {
 	const given, stores = 64 << 20, 2
 	d, err := Open(Options{Dir: t.TempDir(), Memory: given, Stores: stores, Logger: slog.New(slog.DiscardHandler)})

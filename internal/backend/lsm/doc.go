@@ -1,11 +1,25 @@
-// Package lsm keeps on local disk what of a job's keyed state does not fit
-// into memory.
+// Package lsm is the LSM tier: it keeps the keyed state that does not fit in memory in Pebble
+// databases on local disk. Package heap provides the cache in front of it and defines the rows.
 //
-// A Disk is what one attempt of a job uses: a directory of its own, a block
-// cache, and the memory that its stores may take. Each store has a Tier there,
-// a Pebble database: see heap.Tier.
+// A Disk holds the resources of one attempt: a private directory, a block cache and the memory
+// budget of its stores. Each store has a Tier in that directory, which is one Pebble database and
+// implements heap.Tier.
 //
-// Nothing here outlives the attempt: durability is the checkpoint. So the
-// write-ahead log is off and no file is synced; a directory that a killed
-// process left is removed by the next that opens the same root.
+// # Order of calls
+//
+//  1. Open, once per attempt.
+//  2. For each store: Disk.Share, and either Disk.Tier for an empty tier or Disk.Reopen to restore
+//     a native snapshot (see NewStored). Pass both to heap.New; the store then closes the tier.
+//  3. Disk.Close, which waits until all tiers are closed.
+//
+// OpenSnapshot reads a native snapshot directly from checkpoint storage and needs no Disk.
+//
+// # Invariants
+//
+//   - Local files do not outlive the attempt; only checkpoints are durable. So the write-ahead log
+//     is off and no file is synced. The next Open of the same root removes the directories of
+//     killed processes.
+//   - A failed flush, a failed manifest write or a corrupt block fails the tier permanently
+//     (health.go). The task fails, but the process does not exit or hang.
+//   - Table files are immutable, so snapshots may hard-link and share them.
 package lsm

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Of a row what has expired goes, too: elements, entries, and values beside
-// state that stays.
+// The expired parts of a row are removed too: elements, map entries, and values next to state that
+// stays.
 func TestExpiredPartsOfRowsGo(t *testing.T) {
 	const keys = 1500
 	x := newExpiring(t)
@@ -59,7 +59,7 @@ func TestExpiredPartsOfRowsGo(t *testing.T) {
 	}
 }
 
-// expiring is a store of next to no memory, most of whose state ages.
+// expiring is a store with almost no memory, most of whose state has a TTL.
 type expiring struct {
 	t     *testing.T
 	s     *heap.Store[int64]
@@ -122,8 +122,8 @@ func (x *expiring) scan(fn func(row []byte)) {
 	}
 }
 
-// Rows of keys that never come again go when they have expired; those with
-// state that does not age, or a timer, stay.
+// Rows of keys that never recur are removed when they expire. Rows with a timer or with state
+// without a TTL stay.
 func TestExpiredRowsGo(t *testing.T) {
 	x := newExpiring(t)
 	x.write(0, 3000, func(k int64) error {
@@ -140,8 +140,8 @@ func TestExpiredRowsGo(t *testing.T) {
 	}
 	x.now += 1000
 	x.write(10_000, 10_000, func(int64) error { return x.kept.Clear() })
-	// A key in 30 has only state that stays, and one a timer beside what ages;
-	// a few of them are in memory.
+	// One key in 30 has only state without a TTL, and another has a timer next to expiring state. A
+	// few of these keys are in memory.
 	if n := x.rows(); n < 150 || n > 200 {
 		t.Fatalf("%d rows are left, want the 200 that do not age as a whole, less those in memory", n)
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Snapshots fail at any operation on the local disk, or of the storage, while
-// the store goes on: each that does not holds exactly what there was.
+// Snapshots fail at any operation on the local disk or the storage while the store keeps running.
+// Each successful snapshot holds exactly the state at its barrier.
 func TestSnapshotsAmongFailures(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestSnapshotsAmongFailures(t *testing.T) {
 				}
 				return nil
 			}
-			d := open(t, Options{Dir: "state", Incremental: true, FS: unsynced{errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(fails))}})
+			d := open(t, Options{Dir: "state", Incremental: true, FS: noSyncFS{errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(fails))}})
 			s, model := newNumbers(t, d, []int64{1000, 40 << 10}[seed%2]), map[int64]int64{}
 			uploads := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
 			blobs, failed, stored := mem.New(), 0, 0
@@ -58,7 +58,8 @@ func TestSnapshotsAmongFailures(t *testing.T) {
 				f := s.Freeze()
 				want := maps.Clone(model)
 				up := uploads.Begin(id, blobs, snapshot.CheckpointDir("job", id), true)
-				// How many operations there are depends on compactions: some go unharmed for sure.
+				// The number of operations depends on compactions, so some snapshots are exempt
+				// from failures.
 				left.Store(rng.Int64N(60) * min(id%6, 1))
 				native, err := f.StoreNative(t.Context(), up)
 				left.Store(0)

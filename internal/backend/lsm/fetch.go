@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// readers is how many read for a batch at once: one alone waits for the disk
-	// most of the time, and that has more to give.
+	// readers is the maximum number of concurrent readers per batch. A single reader mostly waits
+	// for the disk, which can serve more requests in parallel.
 	readers = 16
-	// readerKeys is how many keys are worth a reader.
+	// readerKeys is the minimum number of keys per reader.
 	readerKeys = 6
-	// slowRead is the time per key from which on reading waits for the disk: one that finds
-	// the block in memory takes a few microseconds, and is best left alone.
+	// slowRead is the time per key at which a fetch counts as disk-bound. A read that finds its
+	// block in memory takes a few microseconds and gains nothing from more readers.
 	slowRead = 20 * time.Microsecond
-	// readerBytes bounds the rows that a reader keeps for the stage.
+	// readerBytes bounds the bytes of rows that a reader buffers for the stage.
 	readerBytes = 128 << 10
 )
 
@@ -31,7 +31,7 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	hits, size := 0, 0
 	count := func(i int, row []byte) error { hits, size = hits+1, size+len(row); return found(i, row) }
 	n := 1
-	if t.waits {
+	if t.diskBound {
 		n = max(min(len(keys)/readerKeys, readers), 1)
 	}
 	err := t.fetchTogether(keys, n, count)
@@ -39,8 +39,8 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	return err
 }
 
-// fetch reads the keys from the first on. One iterator serves all: it looks up
-// the tables of a level once, and not for each key.
+// fetch reads keys[first:]. It uses one iterator for all keys, which looks up the tables of a level
+// once instead of once per key.
 func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) error) (err error) {
 	it, err := t.db.NewIter(&pebble.IterOptions{UseL6Filters: t.filters.wanted()})
 	if err != nil {
@@ -71,7 +71,7 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 	return nil
 }
 
-// fetchTogether deals the keys out to n readers, of which the caller is one.
+// fetchTogether splits the keys among n readers. The calling goroutine is one of them.
 func (t *Tier) fetchTogether(keys [][]byte, n int, found func(i int, row []byte) error) error {
 	at := func(r int) int { return r * len(keys) / n }
 	if n > 1 {
@@ -79,13 +79,13 @@ func (t *Tier) fetchTogether(keys [][]byte, n int, found func(i int, row []byte)
 		defer t.disk.fetches.Add(-1)
 	}
 	var running sync.WaitGroup
-	defer running.Wait() // found may panic, and the tier is closed then
+	defer running.Wait() // found may panic, after which the tier is closed
 	for r := 1; r < n; r++ {
 		running.Go(func() { t.readers[r].run(t, keys[:at(r+1)], at(r)) })
 	}
 	begin := time.Now()
 	err := t.fetch(keys[:at(1)], 0, found)
-	t.waits = time.Since(begin) >= time.Duration(at(1))*t.disk.slowRead
+	t.diskBound = time.Since(begin) >= time.Duration(at(1))*t.disk.slowRead
 	running.Wait()
 	for r := 1; r < n && err == nil; r++ {
 		err = t.readers[r].deliver(t, keys[:at(r+1)], found)
@@ -93,11 +93,11 @@ func (t *Tier) fetchTogether(keys [][]byte, n int, found func(i int, row []byte)
 	return err
 }
 
-// reader reads rows for the stage, which alone makes entries of them.
+// reader buffers rows for the stage, because only the stage may create entries.
 type reader struct {
 	rows []byte
 	ends []rowEnd
-	// next is the first key that is left to the stage.
+	// next is the first key that the reader left for the stage to read.
 	next int
 	err  error
 }
@@ -105,13 +105,13 @@ type reader struct {
 // rowEnd is where the row of key i ends.
 type rowEnd struct{ i, end int }
 
-// errFull ends a fetch of which the rest is left to the stage.
-var errFull = errors.New("the rows take too much memory")
+// errFull stops a reader whose buffer is full. The stage reads the remaining keys.
+var errFull = errors.New("the reader's buffer is full")
 
 func (r *reader) run(t *Tier, keys [][]byte, first int) {
 	r.rows, r.ends, r.next = r.rows[:0], r.ends[:0], len(keys)
 	defer func() {
-		if p := recover(); p != nil { // the task fails, and not the process
+		if p := recover(); p != nil { // fail the task, not the process
 			r.err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
@@ -129,7 +129,7 @@ func (r *reader) run(t *Tier, keys [][]byte, first int) {
 	}
 }
 
-// deliver hands the rows over and reads what is left.
+// deliver passes the buffered rows to found and reads the remaining keys.
 func (r *reader) deliver(t *Tier, keys [][]byte, found func(i int, row []byte) error) error {
 	if r.err != nil {
 		return r.err

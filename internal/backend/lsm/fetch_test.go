@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// What several readers bring is what one does: every row once, to its key, also
-// where the rows are more than a reader keeps.
+// Several readers return the same as a single reader: every row once, for its key, even if the rows
+// exceed a reader's buffer.
 func TestFetchTogether(t *testing.T) {
 	d, err := Open(Options{Dir: t.TempDir(), Memory: 1 << 20, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -78,18 +78,18 @@ func TestFetchTogether(t *testing.T) {
 				t.Errorf("%d rows, want %d", len(got), want)
 			}
 		}
-		if tier.waits != slow {
-			t.Errorf("it waits for the disk: %t, want %t", tier.waits, slow)
+		if tier.diskBound != slow {
+			t.Errorf("it waits for the disk: %t, want %t", tier.diskBound, slow)
 		}
 	}
-	// The error of the one who takes the rows ends it.
+	// An error from the callback ends the fetch.
 	errTaken := errors.New("not wanted")
-	tier.waits = true
+	tier.diskBound = true
 	if err := tier.Fetch([][]byte{benchKey(1)}, func(int, []byte) error { return errTaken }); !errors.Is(err, errTaken) {
 		t.Error(err)
 	}
-	// So does a panic, as where state memory is used up. The tier may be closed then:
-	// nobody reads any more.
+	// So does a panic, for example when state memory is exhausted. The tier may then be closed,
+	// because all readers have ended.
 	var keys [][]byte
 	for i := range 3000 {
 		if i%100 != 0 { // those have large rows
@@ -97,7 +97,7 @@ func TestFetchTogether(t *testing.T) {
 		}
 	}
 	slices.SortFunc(keys, bytes.Compare)
-	tier.waits, tier.readers = true, [readers]reader{}
+	tier.diskBound, tier.readers = true, [readers]reader{}
 	func() {
 		defer func() {
 			if recover() == nil {

@@ -1,35 +1,34 @@
 package lsm
 
-// filters decides whether fetches ask the filters of the last level, which hold
-// most keys. They spare a key without a row the read of a block. But a filter is
-// read whole, a megabyte for one key, where the cache is too small to keep them.
+// filters decides whether fetches use the Bloom filters of the last level, which holds most keys. A
+// filter saves a block read for a key that has no row. But if the cache is too small to keep the
+// filters, a whole filter is read, a megabyte for one key.
 type filters struct {
-	// fresh says that many keys of the last fetch had no row.
+	// fresh is true if many keys of the last fetch had no row.
 	fresh bool
-	// debt is how many bytes more than they have spared they have made fetches read;
-	// credit, how many they may: enough to fill the cache.
+	// debt is how many more bytes the filters have made fetches read than they have saved. credit
+	// is the limit of debt: enough to fill the cache.
 	debt, credit int64
 }
 
 const (
-	// freshShare is the part of the keys of a fetch, as a divisor, that have to be
-	// without a row.
+	// Filters are used only if more than 1/freshShare of a fetch's keys had no row.
 	freshShare = 8
-	// spared is what the read of a block is worth, in bytes of a large read.
-	spared = 16 << 10
-	// forgiven is by how many bytes a key that goes without lowers the debt.
-	forgiven = 1 << 10
+	// blockReadCost is the cost of reading a block, in bytes of a large sequential read.
+	blockReadCost = 16 << 10
+	// debtDecay is how many bytes of debt each key fetched without filters removes.
+	debtDecay = 1 << 10
 )
 
 func (f *filters) wanted() bool { return f.fresh && f.debt <= f.credit }
 
-// fetched notes that hits of so many keys had a row, and how many bytes were read
-// besides the rows.
+// fetched records a fetch: the number of keys, how many had a row, and the bytes read in addition
+// to the rows.
 func (f *filters) fetched(keys, hits int, read int64) {
 	if f.wanted() {
-		f.debt += read - int64(keys)*spared
+		f.debt += read - int64(keys)*blockReadCost
 	} else {
-		f.debt -= int64(keys) * forgiven
+		f.debt -= int64(keys) * debtDecay
 	}
 	f.debt, f.fresh = max(f.debt, 0), hits < keys-keys/freshShare
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// New keys are told by the filters where the cache keeps these, and else by a
-// block each: a filter is not read for every fetch.
+// Missing keys are detected by the filters if the cache keeps them, and otherwise by one block read
+// each. A filter is not read again for every fetch.
 func TestFiltersAreAskedWhileTheyAreCached(t *testing.T) {
 	const rows, fetches = 300_000, 1000
 	key := func(i int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(i)) }

@@ -12,17 +12,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// health tells whether a database can go on. What Pebble cannot write it tries
-// again for ever, as on a full disk, and whoever waits for it would, too; and it
-// ends the process where its manifest cannot be written or a block is damaged.
-// Here the database is given up: the task fails, and begins anew with an empty
-// directory.
+// health records the first fatal error of a database. Pebble retries a failed write forever, for
+// example on a full disk, which would block every waiter. It also exits the process if the manifest
+// cannot be written or a block is corrupt. Weir abandons the database instead: the task fails and
+// restarts with an empty directory.
 type health struct {
 	once sync.Once
 	// ended is closed once cause is set.
 	ended chan struct{}
 	cause error
-	// flushes has an element after a flush.
+	// flushes receives a signal after each flush.
 	flushes chan struct{}
 }
 
@@ -31,22 +30,22 @@ func newHealth() *health {
 }
 
 func (h *health) fail(err error) {
-	err = advise(err)
+	err = withDiskFullHint(err)
 	h.once.Do(func() {
 		h.cause = err
 		close(h.ended)
 	})
 }
 
-// advise says what to do about a local disk that is full.
-func advise(err error) error {
+// withDiskFullHint adds the remedy to an error that reports a full disk.
+func withDiskFullHint(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: make room there, or name another disk with state.backend.lsm.dir", err)
+		return fmt.Errorf("%w: free space on that disk, or set state.backend.lsm.dir to another disk", err)
 	}
 	return err
 }
 
-// err is nil as long as the database can go on.
+// err returns the fatal error, or nil while the database is usable.
 func (h *health) err() error {
 	select {
 	case <-h.ended:
@@ -56,7 +55,7 @@ func (h *health) err() error {
 	}
 }
 
-// wait waits for a flush. Its channel is nil if there is none.
+// wait waits for a flush or a fatal error. flushed is nil if no flush was started.
 func (h *health) wait(flushed <-chan struct{}) error {
 	if flushed != nil {
 		select {
@@ -71,12 +70,12 @@ func (h *health) wait(flushed <-chan struct{}) error {
 // table. It does not export the error.
 const flushedNothing = "pebble: empty table"
 
-// listener hears of it from Pebble.
+// listener returns a Pebble event listener that updates h.
 func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err != nil && i.Err.Error() != flushedNothing {
-				h.fail(fmt.Errorf("write what was in memory: %w", i.Err))
+				h.fail(fmt.Errorf("flush the memtable: %w", i.Err))
 				return
 			}
 			select {
@@ -85,42 +84,42 @@ func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 			}
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
-			h.fail(fmt.Errorf("file %s is damaged: %w", i.Path, i.Details))
+			h.fail(fmt.Errorf("file %s is corrupt: %w", i.Path, i.Details))
 		},
 		BackgroundError: func(err error) {
-			if h.err() == nil { // else it is tried again at once, and again
-				log.Error("writing local state in the background", "error", err)
+			if h.err() == nil { // after a fatal error Pebble retries in a tight loop
+				log.Error("background write of local state failed", "error", err)
 			}
 		},
 	}
 }
 
-// watched is a file system that tells where the manifest of the database in dir
-// cannot be written.
-type watched struct {
+// manifestWatchFS is a file system that reports failed writes to the manifest of the database in
+// dir.
+type manifestWatchFS struct {
 	vfs.FS
 	dir    string
 	health *health
 }
 
-func (w watched) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (w manifestWatchFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := w.FS.Create(name, c)
 	if err != nil || w.PathDir(name) != w.dir || !strings.HasPrefix(w.PathBase(name), manifestPrefix) {
 		return f, err
 	}
-	return watchedFile{f, w.health}, nil
+	return manifestFile{f, w.health}, nil
 }
 
-func (w watched) Unwrap() vfs.FS { return w.FS }
+func (w manifestWatchFS) Unwrap() vfs.FS { return w.FS }
 
-// watchedFile is a manifest. Pebble goes on as if it had been written, which
-// nobody sees any more.
-type watchedFile struct {
+// manifestFile hides write errors from Pebble and fails the database instead, so the incomplete
+// manifest is never used.
+type manifestFile struct {
 	vfs.File
 	health *health
 }
 
-func (f watchedFile) Write(p []byte) (int, error) {
+func (f manifestFile) Write(p []byte) (int, error) {
 	if _, err := f.File.Write(p); err != nil {
 		f.health.fail(fmt.Errorf("write the manifest: %w", err))
 	}

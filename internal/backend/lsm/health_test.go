@@ -34,8 +34,8 @@ func put(tier *Tier, n int) error {
 	return c.Commit()
 }
 
-// What was evicted before a snapshot that failed is in the files of the next
-// one, also if it was still being written then.
+// Rows evicted before a failed snapshot are in the files of the next snapshot, even if they were
+// still being flushed.
 func TestFilesHaveWhatAnAbandonedLoadHasFlushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var closed atomic.Bool
@@ -85,8 +85,8 @@ func TestFilesHaveWhatAnAbandonedLoadHasFlushed(t *testing.T) {
 	})
 }
 
-// A disk that is full for what Pebble writes in the background holds nobody up:
-// neither who goes on writing nor a snapshot, and nothing panics.
+// A full disk during Pebble's background writes blocks neither a writer nor a snapshot, and nothing
+// panics.
 func TestFullDiskInTheBackground(t *testing.T) {
 	cases := map[string]func(errorfs.Op) bool{
 		"table":    func(op errorfs.Op) bool { return op.Kind == errorfs.OpCreate && isTable(op.Path) },
@@ -155,7 +155,7 @@ func TestFullDiskInTheBackground(t *testing.T) {
 	})
 }
 
-// Whatever the disk is full for, the error names what to set.
+// Whichever write hits the full disk, the error names the option to set.
 func TestFullDiskNamesWhatToSet(t *testing.T) {
 	for name, hit := range map[string]func(errorfs.Op) bool{
 		"flush":   func(op errorfs.Op) bool { return op.Kind == errorfs.OpFileWrite && isTable(op.Path) },
@@ -193,9 +193,9 @@ func TestFullDiskNamesWhatToSet(t *testing.T) {
 	}
 }
 
-// A block that is damaged on the local disk fails who reads it, and everything
-// after: what there is must not get into a snapshot.
-func TestDamagedLocalFile(t *testing.T) {
+// A corrupt block on the local disk fails its read and all later operations, so that the corruption
+// cannot reach a snapshot.
+func TestCorruptLocalFile(t *testing.T) {
 	mem := vfs.NewMem()
 	d := open(t, Options{Dir: "state", FS: mem})
 	tier, err := d.Tier("op")
@@ -237,7 +237,7 @@ func TestDamagedLocalFile(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "checksum") {
 		t.Errorf("reading: error %v", err)
 	}
-	if _, err := captured(tier); err == nil || !strings.Contains(err.Error(), "damaged") {
+	if _, err := captured(tier); err == nil || !strings.Contains(err.Error(), "is corrupt") {
 		t.Errorf("a snapshot: error %v", err)
 	}
 	tier.Close()

@@ -19,10 +19,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// BenchmarkIncremental takes a checkpoint in files of a store with two million
-// keys of 100 bytes, which are all in memory, after a part of them has changed: the
-// same each time, or others. cpu-ns/row is that of the whole process, with
-// compactions and with making the changes.
+// BenchmarkIncremental takes a native checkpoint of a store with two million keys of 100 bytes, all
+// in memory, after a fraction of them has changed: either the same keys each time or different
+// keys. cpu-ns/row covers the whole process, including compactions and making the changes.
 func BenchmarkIncremental(b *testing.B) {
 	for _, c := range []struct {
 		changed int

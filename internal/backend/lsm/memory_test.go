@@ -13,9 +13,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Tables and arena together stay within the memory given, but for what a
-// table needs while it grows, whatever there is in state and however long a
-// snapshot is written. All of it can be read back.
+// Tables and arena together stay within the memory limit, except while a table grows, whatever the
+// state holds and however long a snapshot takes. All state can be read back.
 func TestMemoryIsKept(t *testing.T) {
 	const given, keys = 8 << 20, 100_000
 	pool := memory.NewPool(0)
@@ -79,8 +78,8 @@ func TestMemoryIsKept(t *testing.T) {
 	}
 }
 
-// Of a snapshot that is larger than memory the first key groups do not take it all:
-// tables never shrink, and the others would be left without a cache.
+// When a snapshot larger than memory is restored, the first key groups do not take all memory:
+// tables never shrink, and the other key groups would have no cache.
 func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
 	const groups, keys, hot = 64, 200_000, 10_000
 	pool := memory.NewPool(0)
@@ -137,7 +136,7 @@ func (c *countedTier) Fetch(keys [][]byte, found func(int, []byte) error) error 
 	return c.Tier.Fetch(keys, found)
 }
 
-// Copies for a snapshot are not taken for state: what fits stays in memory.
+// Copies made for a snapshot do not count as state: state that fits stays in memory.
 func TestCopiesDoNotCountAsState(t *testing.T) {
 	pool, cur := memory.NewPool(0), &entry.Cursor{}
 	defer pool.Close()

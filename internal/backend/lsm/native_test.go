@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// captured are the files of a tier as it is.
+// captured captures the current files of a tier.
 func captured(tier *Tier) (heap.TierFiles, error) {
 	files := tier.Files()
 	if err := files.Capture(); err != nil {
@@ -31,7 +31,7 @@ func captured(tier *Tier) (heap.TierFiles, error) {
 	return files, nil
 }
 
-// shelve stores a tier as it is in the directory of a snapshot.
+// shelve stores the current files of a tier in the directory of a snapshot.
 func shelve(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups keygroup.Range) *Stored {
 	t.Helper()
 	files, err := captured(tier)
@@ -218,8 +218,8 @@ func (unsyncable) Adopt(context.Context, string, string) error {
 	return fmt.Errorf("%w: %w", storage.ErrUnsynced, syscall.EIO)
 }
 
-// A table that the disk does not take is not copied either: what it reads as may
-// be gone, and later checkpoints would refer to it. The local state is given up.
+// A table that cannot be synced is not copied either: its cached contents may be lost, and later
+// checkpoints would refer to it. The local state is abandoned.
 func TestTableThatIsNotSynced(t *testing.T) {
 	s, _ := numbered(t, 1000)
 	f := s.Freeze()
@@ -230,8 +230,8 @@ func TestTableThatIsNotSynced(t *testing.T) {
 	}
 }
 
-// Savepoints have files of their own, which no checkpoint may refer to: however
-// many there are, the next checkpoint still knows what the last one has stored.
+// Savepoints have their own files, which no checkpoint may refer to. After any number of
+// savepoints, the next checkpoint still reuses the files of the previous checkpoint.
 func TestSavepointsDoNotMakeCheckpointsForget(t *testing.T) {
 	s, _ := numbered(t, 1000)
 	blobs, uploads := mem.New(), snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)

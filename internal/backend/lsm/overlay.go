@@ -16,27 +16,27 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// The overlay of a snapshot holds rows that supersede those of its database. It
-// is a data file of package snapshot and no table: nothing is looked up in it, and
-// index and filter are most of what it costs to write one.
+// The overlay of a snapshot holds rows that supersede the rows of its database. It is a data file
+// of package snapshot, not an SSTable: it needs no lookups, and the index and filter are most of
+// the cost of writing an SSTable.
 
 const (
-	// overlayName is its name among the files of a database.
+	// overlayName is the overlay's name among the files of a database.
 	overlayName = "OVERLAY"
-	// rowsKind is the kind of its sections.
+	// rowsKind is the kind of the overlay's sections.
 	rowsKind = "rows"
-	// overlaySection is the size from which on rows go to another section: one
-	// stays in the processor's cache.
+	// overlaySection is the size at which a new section starts, so that a section fits in the CPU
+	// cache.
 	overlaySection = 120 << 10
 )
 
-// overlayWriter writes an overlay. Its file is made with the first row.
+// overlayWriter writes an overlay. It creates the file at the first row.
 type overlayWriter struct {
 	fs   vfs.FS
 	path string
 	file vfs.File
 	w    *snapshot.FileWriter
-	// rows are count rows of group that are not written yet.
+	// rows buffers count rows of group that are not written yet.
 	group, count int
 	rows         []byte
 }
@@ -45,7 +45,7 @@ type overlayWriter struct {
 func (o *overlayWriter) Put(key, row []byte) error {
 	if g := int(binary.BigEndian.Uint16(key)); g != o.group || o.w == nil || len(o.rows) >= overlaySection {
 		if err := o.beginSection(g); err != nil {
-			return advise(err)
+			return withDiskFullHint(err)
 		}
 	}
 	o.rows = snapshot.AppendItem(snapshot.AppendItem(o.rows, 0, key), 0, row)
@@ -53,7 +53,7 @@ func (o *overlayWriter) Put(key, row []byte) error {
 	return nil
 }
 
-// Delete implements heap.Rows. No row that is there is empty.
+// Delete implements heap.Rows. It writes an empty row as a tombstone; real rows are never empty.
 func (o *overlayWriter) Delete(key []byte) error { return o.Put(key, nil) }
 
 func (o *overlayWriter) beginSection(group int) (err error) {
@@ -87,12 +87,12 @@ func (o *overlayWriter) endGroup() error {
 	return o.w.EndGroup()
 }
 
-// close ends the file, which there must be.
+// close finishes the file, which must exist.
 func (o *overlayWriter) close() (heap.TierFile, error) {
-	_ = o.endGroup() // its error sticks
+	_ = o.endGroup() // Close returns the same error
 	size, crc, err := o.w.Close()
 	o.w = nil
-	return heap.TierFile{Name: overlayName, Sum: snapshot.File{Size: size, CRC: crc}}, advise(errors.Join(err, o.file.Close()))
+	return heap.TierFile{Name: overlayName, Sum: snapshot.File{Size: size, CRC: crc}}, withDiskFullHint(errors.Join(err, o.file.Close()))
 }
 
 // overlay reads the overlay of a stored database. Without a file it has no rows.
@@ -103,8 +103,8 @@ type overlay struct {
 	groups []int
 }
 
-// overlaid is a row of an overlay; an empty one stands for none.
-type overlaid struct{ key, row []byte }
+// overlayRow is a row of an overlay. An empty row is a tombstone.
+type overlayRow struct{ key, row []byte }
 
 func (s *Stored) openOverlay(ctx context.Context) (*overlay, error) {
 	if s.Overlay == nil {
@@ -117,8 +117,8 @@ func (s *Stored) openOverlay(ctx context.Context) (*overlay, error) {
 	return &overlay{ctx, s, f, f.Groups()}, nil
 }
 
-// rows reads those of a key group, in order.
-func (o *overlay) rows(group int) (rows []overlaid, err error) {
+// rows reads the rows of a key group, in order.
+func (o *overlay) rows(group int) (rows []overlayRow, err error) {
 	if _, ok := slices.BinarySearch(o.groups, group); !ok {
 		return nil, nil
 	}
@@ -132,7 +132,7 @@ func (o *overlay) rows(group int) (rows []overlaid, err error) {
 			return rows, nil
 		}
 		if err == nil {
-			rows, err = cutOverlaid(rows, group, data)
+			rows, err = parseOverlayRows(rows, group, data)
 		}
 		if err != nil {
 			return nil, o.stored.wrap(o.stored.Overlay, fmt.Errorf("key group %d: %w", group, err))
@@ -140,11 +140,11 @@ func (o *overlay) rows(group int) (rows []overlaid, err error) {
 	}
 }
 
-// cutOverlaid adds the rows of a section to those of its group.
-func cutOverlaid(rows []overlaid, group int, data []byte) (_ []overlaid, err error) {
+// parseOverlayRows validates the rows of a section and appends them to rows.
+func parseOverlayRows(rows []overlayRow, group int, data []byte) (_ []overlayRow, err error) {
 	prefix := groupKey(group)
 	for len(data) > 0 {
-		var r overlaid
+		var r overlayRow
 		if r.key, data, err = snapshot.Item(data, 0); err == nil {
 			r.row, data, err = snapshot.Item(data, 0)
 		}
@@ -152,19 +152,19 @@ func cutOverlaid(rows []overlaid, group int, data []byte) (_ []overlaid, err err
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", snapshot.ErrMalformed, err)
 		case len(r.key) < heap.MinRowKey || !bytes.HasPrefix(r.key, prefix):
-			return nil, fmt.Errorf("%w: row %d has no key of that group", snapshot.ErrMalformed, n)
+			return nil, fmt.Errorf("%w: the key of row %d is not in this key group", snapshot.ErrMalformed, n)
 		case n > 0 && bytes.Compare(rows[n-1].key, r.key) >= 0:
-			return nil, fmt.Errorf("%w: row %d comes twice or out of order", snapshot.ErrMalformed, n)
+			return nil, fmt.Errorf("%w: row %d occurs twice or is out of order", snapshot.ErrMalformed, n)
 		}
 		rows = append(rows, r)
 	}
 	return rows, nil
 }
 
-// merger passes the rows of a database on, in order, with those of its overlay
-// between them and in their place.
+// merger merges the sorted rows of a database with those of its overlay. For equal keys the overlay
+// wins.
 type merger struct {
-	over []overlaid
+	over []overlayRow
 	to   func(key, row []byte) error
 }
 
@@ -182,7 +182,7 @@ func (m *merger) add(key, row []byte) error {
 	return m.to(key, row)
 }
 
-// end says that the database has no more.
+// end emits the overlay's remaining rows after the database's last row.
 func (m *merger) end() (err error) {
 	for len(m.over) > 0 && err == nil {
 		err = m.next()

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// modelled is a store beside what it should hold.
+// modelled is a store together with its expected contents.
 type modelled struct {
 	*numbers
 	disk  *Disk
@@ -76,8 +76,9 @@ func (m *modelled) overlaidRows(s *Stored) (n int) {
 	return n
 }
 
-// Keys that keep changing make no tables. When they stop they are repeated as
-// often as they came back, three times at most, wait once as cold ones, and go to the database.
+// Keys that keep changing create no tables. When they stop changing, they stay in the overlay for
+// as many snapshots as their heat, at most three, then once more as cold keys, and then go to the
+// database.
 func TestHotRowsStayOutOfTheDatabase(t *testing.T) {
 	for again, repeated := range []int{0, 2, 3, 4, 4, 4} {
 		m := newModelled(t, 1<<20)
@@ -113,8 +114,8 @@ func TestFewColdRowsWaitWithTheHotOnes(t *testing.T) {
 	}
 }
 
-// Keys get hot and cold, are cleared and evicted, and tables grow, while snapshots
-// wait to be stored, to be encoded or to be given up.
+// Keys become hot and cold, are cleared and evicted, and tables grow, while snapshots wait to be
+// stored, encoded or aborted.
 func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
 	for seed, memory := range []int64{1 << 20, 1 << 20, 40 << 10, 20 << 10} {
 		m, rng, overlays := newModelled(t, memory), rand.New(rand.NewPCG(uint64(seed), 5)), 0
@@ -143,8 +144,8 @@ func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
 	}
 }
 
-// While a snapshot is pending the stage copies the entries that it needs, and not
-// the pages that they lie in.
+// While a snapshot is pending, the stage copies only the entries that the snapshot needs, not their
+// whole pages.
 func TestOnlyChangedEntriesAreCopied(t *testing.T) {
 	m := newModelled(t, 64<<20)
 	m.set(0, 50_000, 1)
@@ -241,8 +242,8 @@ func TestBitFlipInAnyByteOfAnOverlay(t *testing.T) {
 	}
 }
 
-// Without its overlay a database is state of no moment at all.
-func TestFormatTellsOfTheOverlay(t *testing.T) {
+// Without its overlay, a database is not a consistent snapshot.
+func TestFormatRequiresTheOverlay(t *testing.T) {
 	for i, c := range []struct {
 		format   string
 		overlays int
@@ -268,7 +269,7 @@ func FuzzOverlaid(f *testing.F) {
 	f.Add([]byte("\x07\x00\x02hasha\x00"))
 	f.Add([]byte("\x02\x00\x01\x00"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		rows, err := cutOverlaid(nil, 1, data)
+		rows, err := parseOverlayRows(nil, 1, data)
 		if err != nil && !errors.Is(err, snapshot.ErrMalformed) {
 			t.Fatal(err)
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Reopen makes a tier with the rows of groups that stored databases have, which
-// is not to be empty. The one that has the most of them is opened as it is, and
-// what else it has is cut off; of the others the rows of groups are loaded.
+// Reopen restores a tier with the rows of groups from stored databases; stored must not be empty.
+// The database that covers the most of these key groups is opened directly, and its other key
+// groups are excised. The rows from the remaining databases are bulk-loaded.
 func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, stored []*Stored) (*Tier, error) {
 	base := stored[0]
 	for _, s := range stored[1:] {
@@ -27,17 +27,17 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 		return nil, err
 	}
 	dir := d.newDir(name)
-	if err := base.place(ctx, d.fs, dir); err != nil {
+	if err := base.copyTo(ctx, d.fs, dir); err != nil {
 		return nil, errors.Join(err, d.fs.RemoveAll(dir))
 	}
 	t, err := d.openTier(name, dir)
 	if err != nil {
-		return nil, errors.Join(base.damaged(err), d.fs.RemoveAll(dir))
+		return nil, errors.Join(base.wrapCorruption(err), d.fs.RemoveAll(dir))
 	}
 	t.stored = base.nativeFiles()
 	if err := t.cut(ctx, groups, base.Groups); err != nil {
 		t.Close()
-		return nil, base.damaged(err)
+		return nil, base.wrapCorruption(err)
 	}
 	if err := t.loadOverlay(ctx, groups.Intersect(base.Groups), base); err != nil {
 		t.Close()
@@ -54,8 +54,8 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 	return t, nil
 }
 
-// check compares the manifest with the tables. It reads no more than the manifest,
-// and comes first: once the database is open compactions change the tables.
+// check validates the manifest against the list of tables. It reads only the manifest. It must run
+// first, because compactions change the tables once the database is open.
 func (s *Stored) check(ctx context.Context) error {
 	v, err := OpenSnapshot(ctx, s)
 	if err != nil {
@@ -64,9 +64,9 @@ func (s *Stored) check(ctx context.Context) error {
 	return v.Close()
 }
 
-// cut removes the rows of all but the groups given, of those there may be. It
-// changes the database in any case: until then Pebble has no manifest open, and
-// DB.Checkpoint would write an empty one.
+// cut excises the rows outside groups; there holds the key groups that the database may have. It
+// always changes the database: until the first change Pebble has no manifest open, and
+// DB.Checkpoint would write an empty manifest.
 func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
 	err := t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(groups.Last + 1), End: lastKey})
 	if err == nil && there.First < groups.First {
@@ -75,16 +75,15 @@ func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
 	return err
 }
 
-// loadOverlay loads what the overlay of the database that was opened has of key
-// groups.
+// loadOverlay bulk-loads the rows of groups from the overlay of s.
 func (t *Tier) loadOverlay(ctx context.Context, groups keygroup.Range, s *Stored) error {
 	over, err := s.openOverlay(ctx)
 	if err != nil {
 		return err
 	}
-	l := load{tier: t}
+	l := bulkLoad{tier: t}
 	for g := groups.First; g <= groups.Last; g++ {
-		if err := l.copyOverlaid(over, g); err != nil {
+		if err := l.copyOverlayRows(over, g); err != nil {
 			l.Abort()
 			return err
 		}
@@ -92,7 +91,7 @@ func (t *Tier) loadOverlay(ctx context.Context, groups keygroup.Range, s *Stored
 	return l.Commit()
 }
 
-func (l *load) copyOverlaid(over *overlay, group int) error {
+func (l *bulkLoad) copyOverlayRows(over *overlay, group int) error {
 	rows, err := over.rows(group)
 	for i := 0; i < len(rows) && err == nil; i++ {
 		if r := rows[i]; len(r.row) == 0 {
@@ -104,14 +103,14 @@ func (l *load) copyOverlaid(over *overlay, group int) error {
 	return err
 }
 
-// loadFrom loads the rows of key groups from a stored database: a part of the
-// groups on each processor, for to copy a row takes some microseconds.
+// loadFrom bulk-loads the rows of groups from a stored database. Copying a row takes a few
+// microseconds, so the key groups are split among the processors.
 func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
 	n := min(runtime.GOMAXPROCS(0), groups.Len())
-	parts, errs := make([]load, n), make([]error, n)
+	parts, errs := make([]bulkLoad, n), make([]error, n)
 	var wg sync.WaitGroup
 	for i := range parts {
 		parts[i].tier = t
@@ -119,7 +118,7 @@ func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 		wg.Go(func() { errs[i] = parts[i].copyFrom(ctx, part, s) })
 	}
 	wg.Wait()
-	all := load{tier: t}
+	all := bulkLoad{tier: t}
 	for i := range parts {
 		all.files = append(all.files, parts[i].files...)
 	}
@@ -136,7 +135,7 @@ func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 }
 
 // copyFrom writes the rows of key groups of a stored database to the load's files.
-func (l *load) copyFrom(ctx context.Context, groups keygroup.Range, s *Stored) error {
+func (l *bulkLoad) copyFrom(ctx context.Context, groups keygroup.Range, s *Stored) error {
 	v, err := OpenSnapshot(ctx, s)
 	if err != nil {
 		return err
@@ -148,8 +147,7 @@ func (l *load) copyFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 	return err
 }
 
-// Stored are the files that the tier was opened with, by their names in the
-// snapshot.
+// Stored returns the files that the tier was restored from, with their names in the snapshot.
 func (t *Tier) Stored() []snapshot.NativeFile { return t.stored }
 
 func (s *Stored) nativeFiles() []snapshot.NativeFile {

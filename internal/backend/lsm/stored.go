@@ -18,29 +18,31 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Stored is a database as a snapshot holds it.
+// Stored describes a database in a native snapshot.
 type Stored struct {
 	Blobs storage.Blobs
 	// Dir is the directory of the snapshot.
 	Dir string
-	// Files are its manifest and tables; Overlay is nil if it has none.
+	// Files are the database's manifest and tables. Overlay is nil if it has no overlay.
 	Files   []StoredFile
 	Overlay *StoredFile
-	// Groups are the key groups it may have rows of.
+	// Groups are the key groups for which the database may have rows.
 	Groups keygroup.Range
 }
 
 // StoredFile is a file of a Stored.
 type StoredFile struct {
-	// Local is its name in the directory of the database.
+	// Local is the file's name in the directory of the database.
 	Local string
 	snapshot.File
 }
 
-// NewStored finds the database of an operator's subtask in a snapshot.
+// NewStored locates the database of an operator's subtask in a snapshot. It reads no files. The
+// error wraps snapshot.ErrNewer for an unknown format and snapshot.ErrMalformed for an invalid list
+// of files.
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
 	if !Reads(n.Format) {
-		return nil, fmt.Errorf("%w: its state has the form %q, this version reads up to %q", snapshot.ErrNewer, n.Format, overlaidFormat)
+		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, overlaidFormat)
 	}
 	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups}
 	manifests := 0
@@ -55,23 +57,23 @@ func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[st
 			manifests++
 		}
 		if !ok || !manifest && !isTable(f.Local) || path.Base(f.Local) != f.Local {
-			return nil, fmt.Errorf("%w: file %q of a database, stored as %q", snapshot.ErrMalformed, f.Local, f.File)
+			return nil, fmt.Errorf("%w: database file %q, stored as %q, is not listed in the snapshot or has an invalid name", snapshot.ErrMalformed, f.Local, f.File)
 		}
 		s.Files = append(s.Files, StoredFile{f.Local, file})
 	}
 	if manifests != 1 {
-		return nil, fmt.Errorf("%w: a database with %d manifests", snapshot.ErrMalformed, manifests)
+		return nil, fmt.Errorf("%w: the database has %d manifests instead of 1", snapshot.ErrMalformed, manifests)
 	}
 	if (s.Overlay != nil) != (n.Format == overlaidFormat) {
-		return nil, fmt.Errorf("%w: a database of the form %q; those of %q, and no others, have a file %s", snapshot.ErrMalformed, n.Format, overlaidFormat, overlayName)
+		return nil, fmt.Errorf("%w: the database has the format %q; format %q, and no other, must have a file %s", snapshot.ErrMalformed, n.Format, overlaidFormat, overlayName)
 	}
 	return s, nil
 }
 
 func isTable(local string) bool { return strings.HasSuffix(local, tableSuffix) }
 
-// checkKnown compares the tables with what the manifest of the opened database
-// says. One whose end was lost when it was stored reads as an earlier one.
+// checkKnown verifies that the manifest of the opened database lists every stored table. Pebble
+// reads a truncated manifest as a valid earlier version, so it would not notice the loss.
 func (s *Stored) checkKnown(db *pebble.DB) error {
 	levels, err := db.SSTables()
 	if err != nil {
@@ -85,7 +87,7 @@ func (s *Stored) checkKnown(db *pebble.DB) error {
 	}
 	for i := range s.Files {
 		if f := &s.Files[i]; isTable(f.Local) && !known[f.Local] {
-			return s.wrap(f, fmt.Errorf("%w: the database's manifest does not know of it", snapshot.ErrMalformed))
+			return s.wrap(f, fmt.Errorf("%w: the database's manifest does not list this table", snapshot.ErrMalformed))
 		}
 	}
 	return nil
@@ -100,16 +102,16 @@ func (s *Stored) wrap(f *StoredFile, err error) error {
 	return fmt.Errorf("snapshot file %s in %s: %w", s.name(f), s.Blobs, err)
 }
 
-// piece is how many bytes are read of a blob at a time.
-const piece = 1 << 20
+// readChunk is how many bytes of a blob are read at a time.
+const readChunk = 1 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// read reads a file in pieces and compares its checksum.
+// read copies a file to w in chunks and verifies its checksum.
 func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
 	var sum uint32
-	for off := int64(0); off < f.Size; off += piece {
-		b, err := s.Blobs.GetRange(ctx, s.name(f), off, min(piece, f.Size-off))
+	for off := int64(0); off < f.Size; off += readChunk {
+		b, err := s.Blobs.GetRange(ctx, s.name(f), off, min(readChunk, f.Size-off))
 		if err != nil {
 			return s.wrap(f, err)
 		}
@@ -124,27 +126,27 @@ func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
 	return nil
 }
 
-// linker is a storage that can make its files known under another name.
+// linker is a storage that can hard-link its files into the local file system.
 type linker interface {
 	Link(ctx context.Context, name, path string) error
 }
 
-// place puts all files into a directory.
-func (s *Stored) place(ctx context.Context, fs vfs.FS, dir string) error {
+// copyTo puts all files of the database into a local directory.
+func (s *Stored) copyTo(ctx context.Context, fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
 	for i := range s.Files {
-		if err := s.placeFile(ctx, fs, dir, &s.Files[i]); err != nil {
+		if err := s.copyFile(ctx, fs, dir, &s.Files[i]); err != nil {
 			return err
 		}
 	}
 	return s.makeMarkers(fs, dir)
 }
 
-// placeFile makes a file by a link, if it can: tables never change. Either way
-// all of it is read once, for its checksum.
-func (s *Stored) placeFile(ctx context.Context, fs vfs.FS, dir string, f *StoredFile) error {
+// copyFile copies a file. Tables are immutable, so it links them if possible. Either way it reads
+// the whole file once to verify the checksum.
+func (s *Stored) copyFile(ctx context.Context, fs vfs.FS, dir string, f *StoredFile) error {
 	to := fs.PathJoin(dir, f.Local)
 	if l, ok := s.Blobs.(linker); ok && vfs.Root(fs) == vfs.Default && isTable(f.Local) {
 		if err := l.Link(ctx, s.name(f), to); err == nil {
@@ -158,18 +160,18 @@ func (s *Stored) placeFile(ctx context.Context, fs vfs.FS, dir string, f *Stored
 	return errors.Join(s.read(ctx, f, out), out.Close())
 }
 
-// makeMarkers makes the files that say which manifest counts and what version
-// the files are of: their names say it.
+// makeMarkers creates Pebble's marker files, whose names give the current manifest and the format
+// version.
 func (s *Stored) makeMarkers(fs vfs.FS, dir string) error {
 	for _, f := range s.Files {
 		if strings.HasPrefix(f.Local, manifestPrefix) {
-			return errors.Join(mark(fs, dir, "manifest", f.Local), mark(fs, dir, "format-version", formatVersion.String()))
+			return errors.Join(writeMarker(fs, dir, "manifest", f.Local), writeMarker(fs, dir, "format-version", formatVersion.String()))
 		}
 	}
 	return nil
 }
 
-func mark(fs vfs.FS, dir, name, value string) error {
+func writeMarker(fs vfs.FS, dir, name, value string) error {
 	m, _, err := atomicfs.LocateMarker(fs, dir, name)
 	if err != nil {
 		return err

@@ -89,8 +89,8 @@ func incremental(name string, bytes int64) backendtest.Backend {
 	return b
 }
 
-// both is a backend whose snapshots are stored as changes while all is in
-// memory, and then as files.
+// both is a backend whose snapshots are stored as deltas while all state is in memory, and as
+// native files after that.
 func both(name string, bytes int64) backendtest.Backend {
 	b := incremental(name, bytes)
 	prepare := b.Prepare
@@ -112,8 +112,8 @@ func eachKey(s *heap.Store[int64], first, n int64, fn func(k int64)) {
 	}
 }
 
-// The suite runs with next to no memory, so that nearly everything is read
-// from disk and evicted again; with some; and with enough for all.
+// The suite runs with three memory sizes: almost none, so that nearly everything is read from disk
+// and evicted again; some; and enough for all state.
 func TestS18SameProgramOnEveryBackend(t *testing.T) {
 	for _, b := range []backendtest.Backend{backend("tiny", 1000), backend("small", 400<<10), backend("ample", 64<<20),
 		incremental("tiny and incremental", 1000), incremental("small and incremental", 400<<10), incremental("ample and incremental", 64<<20),

@@ -20,22 +20,22 @@ type Tier struct {
 	options *pebble.Options
 	db      *pebble.DB
 	stored  []snapshot.NativeFile
-	// loads numbers the files that are loaded, captures those that are captured.
+	// loads numbers the files of bulk loads, and captures the capture directories.
 	loads    atomic.Int64
 	captures int
 	health   *health
-	// dirty says that something is in the memtable, flushing ends the last flush
-	// that was asked for.
+	// dirty is true if the memtable has unflushed writes. flushing is closed when the last
+	// requested flush ends.
 	dirty    atomic.Bool
 	flushing <-chan struct{}
-	// added are the bytes written since somebody has looked at the memtables.
+	// added counts the bytes written since awaitRoom last checked the memtables.
 	added   int
 	filters filters
-	// read are the bytes that the present fetch has not found in the cache.
+	// read counts the bytes that the current fetch did not find in the block cache.
 	read atomic.Int64
-	// waits says that the last fetch waited for the disk.
-	waits   bool
-	readers [readers]reader
+	// diskBound is true if the last fetch waited for the disk.
+	diskBound bool
+	readers   [readers]reader
 }
 
 var _ heap.Tier = (*Tier)(nil)
@@ -46,7 +46,7 @@ func (t *Tier) Scan(prefix []byte, found func(key, row []byte) error) error {
 }
 
 func scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
-	return walk(r, prefix, behind(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
+	return walk(r, prefix, prefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
 }
 
 // Walk implements heap.Tier.
@@ -54,11 +54,10 @@ func (t *Tier) Walk(first []byte, fn func(key, row []byte) (more bool, err error
 	return walk(t.db, first, nil, fn)
 }
 
-// walk walks from the first key on to the one before end. An empty key is no
-// bound.
+// walk iterates over the keys in [first, end). An empty first or a nil end means no bound.
 func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more bool, err error)) (err error) {
 	if len(first) == 0 {
-		first = nil // as a bound it would have to have a first byte
+		first = nil // Pebble needs a non-nil bound to have a first byte
 	}
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
 	if err != nil {
@@ -81,8 +80,9 @@ func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more boo
 	return it.Error()
 }
 
-// behind is the least key that is behind all that begin with prefix, nil if there is none.
-func behind(prefix []byte) []byte {
+// prefixEnd returns the smallest key after all keys that begin with prefix, or nil if there is
+// none.
+func prefixEnd(prefix []byte) []byte {
 	b := bytes.Clone(prefix)
 	for i := len(b) - 1; i >= 0; i-- {
 		if b[i]++; b[i] != 0 {
@@ -93,19 +93,19 @@ func behind(prefix []byte) []byte {
 }
 
 // Change implements heap.Tier.
-func (t *Tier) Change() heap.Changes { return change{t, t.db.NewBatch()} }
+func (t *Tier) Change() heap.Changes { return writeBatch{t, t.db.NewBatch()} }
 
-// change is a few changes: they go by way of the memtable.
-type change struct {
+// writeBatch is a small set of changes that goes through the memtable.
+type writeBatch struct {
 	tier *Tier
 	b    *pebble.Batch
 }
 
-func (c change) Put(key, row []byte) error { return c.b.Set(key, row, nil) }
-func (c change) Delete(key []byte) error   { return c.b.Delete(key, nil) }
-func (c change) Abort()                    { c.b.Close() }
+func (c writeBatch) Put(key, row []byte) error { return c.b.Set(key, row, nil) }
+func (c writeBatch) Delete(key []byte) error   { return c.b.Delete(key, nil) }
+func (c writeBatch) Abort()                    { c.b.Close() }
 
-func (c change) Commit() error {
+func (c writeBatch) Commit() error {
 	if err := c.tier.awaitRoom(c.b.Len()); err != nil {
 		return errors.Join(err, c.b.Close())
 	}
@@ -113,8 +113,8 @@ func (c change) Commit() error {
 	return errors.Join(c.b.Commit(pebble.NoSync), c.b.Close())
 }
 
-// mostMemTables is how many memtables may wait to be written.
-const mostMemTables = 4
+// maxMemTables is how many memtables may wait to be flushed.
+const maxMemTables = 4
 
 // awaitRoom waits until n more bytes may go to the memtable.
 func (t *Tier) awaitRoom(n int) error {
@@ -123,7 +123,7 @@ func (t *Tier) awaitRoom(n int) error {
 		return t.health.err()
 	}
 	t.added = 0
-	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(mostMemTables*size) {
+	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(maxMemTables*size) {
 		select {
 		case <-t.health.flushes:
 		case <-t.health.ended:
@@ -133,25 +133,25 @@ func (t *Tier) awaitRoom(n int) error {
 }
 
 // Snapshot implements heap.Tier.
-func (t *Tier) Snapshot() (heap.TierSnapshot, error) { return moment{t.db.NewSnapshot()}, nil }
+func (t *Tier) Snapshot() (heap.TierSnapshot, error) { return tierSnapshot{t.db.NewSnapshot()}, nil }
 
-type moment struct{ s *pebble.Snapshot }
+type tierSnapshot struct{ s *pebble.Snapshot }
 
-func (m moment) Scan(prefix []byte, found func(key, row []byte) error) error {
+func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) error {
 	return scan(m.s, prefix, found)
 }
 
-func (m moment) Close() error { return m.s.Close() }
+func (m tierSnapshot) Close() error { return m.s.Close() }
 
 // Close implements heap.Tier.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
 	if err := errors.Join(t.db.Close(), t.disk.fs.RemoveAll(t.dir)); err != nil {
-		t.disk.o.Logger.Warn("closing local state", "dir", t.dir, "error", err)
+		t.disk.o.Logger.Warn("cannot close local state", "dir", t.dir, "error", err)
 	}
 }
 
-// ingest makes loaded files part of the database.
+// ingest adds the files of a bulk load to the database.
 func (t *Tier) ingest(files []string) error {
 	if err := t.db.Ingest(context.Background(), files); err != nil {
 		return fmt.Errorf("load %d files: %w", len(files), err)

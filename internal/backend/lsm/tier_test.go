@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/backend/heap"
 )
 
-// A walk begins at a key, there or not, and the empty one comes before all.
+// A walk starts at a key, whether or not it exists. The empty key sorts first.
 func TestWalkBeginsAtAKey(t *testing.T) {
 	d := open(t, Options{Dir: t.TempDir()})
 	tier, err := d.Tier("op")

@@ -9,8 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// While references that count no more are thrown out of the wheel, those of
-// entries that lie on disk stay.
+// Purging stale references from the wheel keeps the references of evicted entries.
 func TestReferencesOfEvictedEntriesStay(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()

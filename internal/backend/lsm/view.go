@@ -18,19 +18,19 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// View reads a database where it is stored: what is asked for is read, and
-// nothing is put on the local disk. One goroutine uses it.
+// View reads a database directly from checkpoint storage. It reads on demand and writes nothing to
+// the local disk. It is not safe for concurrent use.
 type View struct {
 	stored  *Stored
 	db      *pebble.DB
 	overlay *overlay
 }
 
-// viewDir is where a database lies in a viewFS.
+// viewDir is the directory of the database in a viewFS.
 const viewDir = "db"
 
-// OpenSnapshot opens a stored database for reading. Every block that is read is
-// checked; a damaged one gives an error that wraps snapshot.ErrChecksum.
+// OpenSnapshot opens a stored database for reading. Every block is verified when it is read; a
+// corrupt block causes an error that wraps snapshot.ErrChecksum. The caller must close the View.
 func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	over, err := s.openOverlay(ctx)
 	if err != nil {
@@ -42,11 +42,11 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	}
 	o := &pebble.Options{FS: fs, ReadOnly: true, DisableWAL: true, FormatMajorVersion: formatVersion, Logger: logger{slog.New(slog.DiscardHandler)}}
 	o.DisableTableStats = true
-	// The default ends the process; here the error of the read is enough.
+	// The default listener exits the process; here the read's error is enough.
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
 	db, err := pebble.Open(viewDir, o)
 	if err != nil {
-		return nil, s.damaged(err)
+		return nil, s.wrapCorruption(err)
 	}
 	if err := s.checkKnown(db); err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -54,16 +54,17 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	return &View{s, db, over}, nil
 }
 
-// damaged tells what of an error of Pebble is the snapshot's fault.
-func (s *Stored) damaged(err error) error {
+// wrapCorruption wraps a Pebble corruption error in snapshot.ErrChecksum. It returns other errors
+// unchanged.
+func (s *Stored) wrapCorruption(err error) error {
 	if err == nil || !pebble.IsCorruptionError(err) {
 		return err
 	}
 	return fmt.Errorf("database of key groups %v of snapshot %s in %s: %w: %w", s.Groups, s.Dir, s.Blobs, snapshot.ErrChecksum, err)
 }
 
-// Sections calls fn with the sections of the key groups in a range, in the
-// canonical form. layout is that of the rows.
+// Sections calls fn with the sections of a range of key groups, in the canonical format. layout
+// describes the states in the rows.
 func (v *View) Sections(groups keygroup.Range, key codec.Format, layout []snapshot.State, fn func(group int, st snapshot.State, count int, data []byte) error) error {
 	rows := heap.NewSections(key, layout)
 	for g := groups.First; g <= groups.Last; g++ {
@@ -108,19 +109,18 @@ func (v *View) group(g int, fn func(key, row []byte) error) error {
 	case failed != nil:
 		return failed
 	case err != nil:
-		return v.stored.damaged(err)
+		return v.stored.wrapCorruption(err)
 	}
 	return merged.end()
 }
 
-// Close ends the view.
+// Close closes the view.
 func (v *View) Close() error { return v.db.Close() }
 
-// groupKey is before all rows of a key group.
+// groupKey returns the key that sorts just before all rows of a key group.
 func groupKey(g int) []byte { return []byte{byte(g >> 8), byte(g)} }
 
-// viewFS is a file system in memory, but for the tables, which lie in the
-// storage.
+// viewFS is an in-memory file system whose tables are read from checkpoint storage.
 type viewFS struct {
 	vfs.FS
 	ctx    context.Context
@@ -128,7 +128,7 @@ type viewFS struct {
 	tables map[string]*StoredFile
 }
 
-// fill makes the small files, and names the others.
+// fill copies the small files into memory and creates an empty placeholder for each table.
 func (v *viewFS) fill() error {
 	if err := v.MkdirAll(viewDir, 0o777); err != nil {
 		return err
@@ -168,7 +168,7 @@ func (v *viewFS) Stat(name string) (vfs.FileInfo, error) {
 	return info, err
 }
 
-// viewInfo is that of a table.
+// viewInfo reports the real size of a table.
 type viewInfo struct {
 	vfs.FileInfo
 	size int64
@@ -176,7 +176,7 @@ type viewInfo struct {
 
 func (i viewInfo) Size() int64 { return i.size }
 
-// viewFile is a table. It keeps the piece that was read last.
+// viewFile reads a table from checkpoint storage. It caches the last chunk.
 type viewFile struct {
 	vfs.File
 	fs    *viewFS
@@ -204,8 +204,8 @@ func (f *viewFile) ReadAt(p []byte, off int64) (n int, err error) {
 			return n, io.EOF
 		}
 		if at < f.start || at >= f.start+int64(len(f.held)) {
-			start := at / piece * piece
-			b, err := f.fs.stored.Blobs.GetRange(f.fs.ctx, f.fs.stored.name(f.table), start, min(piece, f.table.Size-start))
+			start := at / readChunk * readChunk
+			b, err := f.fs.stored.Blobs.GetRange(f.fs.ctx, f.fs.stored.name(f.table), start, min(readChunk, f.table.Size-start))
 			if err != nil {
 				return n, f.fs.stored.wrap(f.table, err)
 			}

@@ -11,25 +11,24 @@ import (
 	"github.com/weirstream/weir/internal/backend/heap"
 )
 
-// loadPrefix begins the names of files that are loaded.
+// loadPrefix starts the names of the files of a bulk load.
 const loadPrefix = "load-"
 
-// loadFileSize is the size from which on a load goes on with another file.
+// loadFileSize is the file size at which a bulk load starts another file.
 const loadFileSize = 64 << 20
 
-// load writes sorted rows to files that the database then takes over as they
-// are.
-type load struct {
+// bulkLoad writes sorted rows to table files, which the database then ingests unchanged.
+type bulkLoad struct {
 	tier  *Tier
 	files []string
 	w     *sstable.Writer
 }
 
-// Load implements heap.Tier. The memtable is flushed meanwhile: else it would be
-// when the files are taken over.
-func (t *Tier) Load() (heap.Changes, error) { return &load{tier: t}, t.flush() }
+// Load implements heap.Tier. It starts a flush of the memtable, which the ingestion would otherwise
+// have to run first.
+func (t *Tier) Load() (heap.Changes, error) { return &bulkLoad{tier: t}, t.flush() }
 
-// flush begins to write what is in the memtable to files.
+// flush starts an asynchronous flush of the memtable.
 func (t *Tier) flush() error {
 	if err := t.health.err(); err != nil || !t.dirty.Swap(false) {
 		return err
@@ -43,26 +42,25 @@ func (t *Tier) flush() error {
 	return nil
 }
 
-// flushed waits until what was in the memtable is in files, also if a load that
-// was given up has begun it.
-func (t *Tier) flushed() error { return t.health.wait(t.flushing) }
+// awaitFlush waits for the last flush of the memtable, even if an aborted load started it.
+func (t *Tier) awaitFlush() error { return t.health.wait(t.flushing) }
 
-func (l *load) Put(key, row []byte) error {
-	if err := l.room(); err != nil {
+func (l *bulkLoad) Put(key, row []byte) error {
+	if err := l.ensureWriter(); err != nil {
 		return err
 	}
-	return advise(l.w.Set(key, row))
+	return withDiskFullHint(l.w.Set(key, row))
 }
 
-func (l *load) Delete(key []byte) error {
-	if err := l.room(); err != nil {
+func (l *bulkLoad) Delete(key []byte) error {
+	if err := l.ensureWriter(); err != nil {
 		return err
 	}
-	return advise(l.w.Delete(key))
+	return withDiskFullHint(l.w.Delete(key))
 }
 
-// room sees to it that there is a file to write to.
-func (l *load) room() error {
+// ensureWriter opens a new file if there is none or the current file is full.
+func (l *bulkLoad) ensureWriter() error {
 	if l.w != nil {
 		if l.w.Raw().EstimatedSize() < loadFileSize {
 			return nil
@@ -75,28 +73,28 @@ func (l *load) room() error {
 	name := t.disk.fs.PathJoin(t.dir, fmt.Sprintf("%s%d", loadPrefix, t.loads.Add(1)))
 	f, err := t.disk.fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return advise(err)
+		return withDiskFullHint(err)
 	}
 	l.files = append(l.files, name)
 	l.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.options.MakeWriterOptions(0, t.db.TableFormat()))
 	return nil
 }
 
-func (l *load) end() error {
+func (l *bulkLoad) end() error {
 	w := l.w
 	l.w = nil
-	return advise(w.Close())
+	return withDiskFullHint(w.Close())
 }
 
 // Commit implements heap.Changes.
-func (l *load) Commit() error {
+func (l *bulkLoad) Commit() error {
 	if l.w != nil {
 		if err := l.end(); err != nil {
 			l.Abort()
 			return err
 		}
 	}
-	err := l.tier.flushed()
+	err := l.tier.awaitFlush()
 	if err == nil && len(l.files) > 0 {
 		err = l.tier.ingest(l.files)
 	}
@@ -108,7 +106,7 @@ func (l *load) Commit() error {
 }
 
 // Abort implements heap.Changes.
-func (l *load) Abort() {
+func (l *bulkLoad) Abort() {
 	var err error
 	if l.w != nil {
 		err = l.end()
@@ -118,6 +116,6 @@ func (l *load) Abort() {
 	}
 	l.files = nil
 	if err != nil {
-		l.tier.disk.o.Logger.Debug("giving up a load", "error", err)
+		l.tier.disk.o.Logger.Debug("cannot clean up an aborted bulk load", "error", err)
 	}
 }

@@ -13,17 +13,17 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// bad is a state that cannot be encoded while fail is set: it panics, or
+// failingState is a state that cannot be encoded while fail is set: it panics, or
 // returns an error.
-type bad struct {
+type failingState struct {
 	*entry.Field
 	fail, panics bool
 }
 
 var errBad = errors.New("no encoding")
 
-func newBad() *bad {
-	b := &bad{Field: &entry.Field{Name: "bad", Kind: entry.Value, Format: codec.Format{ID: "bad", Version: 1}, Size: 8}}
+func newFailingState() *failingState {
+	b := &failingState{Field: &entry.Field{Name: "bad", Kind: entry.Value, Format: codec.Format{ID: "bad", Version: 1}, Size: 8}}
 	b.Append = func(dst []byte, _ unsafe.Pointer, _ memory.View) ([]byte, error) {
 		switch {
 		case b.fail && b.panics:
@@ -41,11 +41,11 @@ func newBad() *bad {
 	return b
 }
 
-// A snapshot that fails while it settles holds nobody up: the stage may evict
-// again, and the next snapshot has everything.
-func TestFailedSettlingHoldsNobodyUp(t *testing.T) {
+// A snapshot whose flush fails blocks nothing: the stage may evict again, and the next snapshot is
+// complete.
+func TestFailedFlushBlocksNothing(t *testing.T) {
 	for _, panics := range []bool{false, true} {
-		pool, cur, state := memory.NewPool(0), &entry.Cursor{}, newBad()
+		pool, cur, state := memory.NewPool(0), &entry.Cursor{}, newFailingState()
 		o := heap.Options{Operator: "op", Fields: []*entry.Field{state.Field}, Cursor: cur, MaxParallelism: 1,
 			Range: keygroup.Range{}, Pool: pool}
 		backend("tiny", 1000).Prepare(t, &o)

@@ -2,5 +2,5 @@
 
 package lsm
 
-// readOrRequest leaves all to an ordinary read.
+// readOrRequest always returns false here, so the caller does an ordinary read.
 func readOrRequest(uintptr, []byte, int64) bool { return false }

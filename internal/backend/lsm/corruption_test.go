@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// A table that is damaged anywhere, and read where it is stored, gives an error
-// or what there was: no panic, and no other rows.
-func TestDamagedStoredTable(t *testing.T) {
+// Reading a table from storage with corruption at any offset gives an error or the original rows,
+// never a panic or other rows.
+func TestCorruptStoredTable(t *testing.T) {
 	d, groups := open(t, Options{Dir: t.TempDir()}), keygroup.Range{First: 0, Last: 3}
 	tier, err := d.Tier("op")
 	if err != nil {
@@ -65,7 +65,7 @@ func TestDamagedStoredTable(t *testing.T) {
 	}
 }
 
-// readStored reads what put has put, once.
+// readStored reads the rows that put wrote, once.
 func readStored(t *testing.T, s *Stored) (rows int, err error) {
 	v, err := OpenSnapshot(t.Context(), s)
 	if err != nil {
@@ -81,9 +81,8 @@ func readStored(t *testing.T, s *Stored) (rows int, err error) {
 	return rows, errors.Join(err, v.Close())
 }
 
-// A manifest that was cut off before it was stored, or damaged at its end, is one
-// of an earlier moment to Pebble. It is refused, for there are tables that it does
-// not know of.
+// Pebble reads a manifest that is truncated, or corrupt at its end, as an earlier version. It is
+// rejected because it does not list all stored tables.
 func TestManifestThatLacksItsEnd(t *testing.T) {
 	d, blobs, groups := open(t, Options{Dir: t.TempDir()}), mem.New(), keygroup.Range{First: 0, Last: 3}
 	tier, err := d.Tier("op")

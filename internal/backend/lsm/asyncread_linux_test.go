@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Blocks are read alike whether the system has all, a part or nothing of them.
-func TestYieldingReads(t *testing.T) {
+// Reads return the same data whether a block is fully, partly or not at all in the page cache.
+func TestAsyncReads(t *testing.T) {
 	name, data := filepath.Join(t.TempDir(), "1"+tableSuffix), make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	if err := os.WriteFile(name, data, 0o666); err != nil {
@@ -23,7 +23,7 @@ func TestYieldingReads(t *testing.T) {
 	}
 	var fetches atomic.Int32
 	fetches.Store(1)
-	f, err := yielding{vfs.Default, &fetches}.Open(name, vfs.RandomReadsOption)
+	f, err := asyncReadFS{vfs.Default, &fetches}.Open(name, vfs.RandomReadsOption)
 	if err != nil {
 		t.Fatal(err)
 	}
