@@ -11,20 +11,20 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Backend makes stores of one kind.
+// Backend describes how the suite creates the stores of one backend.
 type Backend struct {
 	Name string
-	// Prepare completes the options of a store; what it opens ends with the
-	// store, or with the test.
+	// Prepare completes the options of an empty store. Resources that it opens must be closed with
+	// the store or at the end of the test.
 	Prepare func(t testing.TB, o *heap.Options)
-	// Reopen is Prepare for a store that takes over what others have stored as
-	// files, and Read reads that in the canonical form; nil if there is no such
-	// form. If there is, Prepare and Reopen make every snapshot settle.
+	// Reopen is like Prepare for a store that is restored from native snapshots. Read reads a
+	// native snapshot in the canonical format. Both are nil if the backend has no native format. If
+	// it has one, Prepare and Reopen must set heap.Options.AlwaysFlush.
 	Reopen func(t testing.TB, o *heap.Options, stored []*Stored)
 	Read   func(t testing.TB, s *Stored, key codec.Format, fn func(group int, st snapshot.State, count int, data []byte) error)
 }
 
-// Stored is a snapshot in the form of its backend.
+// Stored is a snapshot in the native format of its backend.
 type Stored struct {
 	Blobs  storage.Blobs
 	Dir    string
@@ -33,15 +33,15 @@ type Stored struct {
 	Groups keygroup.Range
 }
 
-// Heap keeps everything in memory.
+// Heap is the backend that keeps all state in memory.
 var Heap = Backend{Name: "heap", Prepare: func(testing.TB, *heap.Options) {}}
 
-// pool returns a pool that must be empty in the end.
+// pool returns a pool that must be empty at the end of the test.
 func pool(t testing.TB) *memory.Pool {
 	p := memory.NewPool(0)
 	t.Cleanup(func() {
 		if n := p.InUse(); n != 0 {
-			t.Errorf("%d bytes of state memory in use in the end", n)
+			t.Errorf("%d bytes of state memory are still in use at the end of the test", n)
 		}
 		if err := p.Close(); err != nil {
 			t.Error(err)

@@ -18,21 +18,21 @@ type run[K comparable] struct {
 	key   func(*rand.Rand) K
 	model map[K]*content
 	wm    int64
-	// finishes says that snapshots can be compared, rehashed that nobody can restore
-	// them, as hashes are not those of the keys.
-	finishes, rehashed bool
-	backend            Backend
-	shelf              *shelf
-	// moments are the snapshots under way.
-	moments []*moment[K]
+	// verifiable is true if snapshots can be compared with the model. rehashed is true if they
+	// cannot be restored, because the run uses fake hashes.
+	verifiable, rehashed bool
+	backend              Backend
+	storage              *snapshotStorage
+	// moments are the snapshots in progress.
+	moments []*modelSnapshot[K]
 }
 
-// moment is a snapshot with what the model held when it was taken.
-type moment[K comparable] struct {
+// modelSnapshot is a snapshot together with a copy of the model at its barrier.
+type modelSnapshot[K comparable] struct {
 	model    map[K]*content
 	wm, now  int64
 	sections []section
-	// stored is the snapshot in place of sections, as files.
+	// stored is set instead of sections if the snapshot is stored as native files.
 	stored *Stored
 	id     int64
 	err    error
@@ -47,7 +47,7 @@ func clone[K comparable](model map[K]*content) map[K]*content {
 	return m
 }
 
-// step does something at random.
+// step performs one random operation.
 func (r *run[K]) step() {
 	r.t.Helper()
 	*r.now += r.rng.Int64N(3)
@@ -62,12 +62,12 @@ func (r *run[K]) step() {
 		if len(r.moments) > 2 {
 			i := r.rng.IntN(len(r.moments))
 			m := r.moments[i]
-			if <-m.done; r.finishes {
+			if <-m.done; r.verifiable {
 				r.finish(m)
 			}
 			r.check(m.err)
 			if m.id != 0 && r.rng.IntN(2) == 0 {
-				r.shelf.uploads.Complete(m.id)
+				r.storage.uploads.Complete(m.id)
 			}
 			r.moments = slices.Delete(r.moments, i, i+1)
 		}
@@ -127,7 +127,7 @@ func (r *run[K]) compare(k K, model map[K]*content) {
 	}
 }
 
-// used counts a read of all that a key holds.
+// used applies a read of all of a key's state, which refreshes the TTL of Recent.
 func (c *content) used(now int64) {
 	for k, at := range c.usedAt {
 		if at+lifetime <= now {
@@ -143,7 +143,7 @@ func (r *run[K]) lookup() {
 	k := r.key(r.rng)
 	if !r.store.Lookup(k, r.hash(k)) {
 		if want := r.model[k].expected(*r.now).String(); want != (&content{}).String() {
-			r.t.Fatalf("key %v is not found, it holds %s", k, want)
+			r.t.Fatalf("key %v was not found, but should hold %s", k, want)
 		}
 		return
 	}
@@ -151,8 +151,8 @@ func (r *run[K]) lookup() {
 	r.store.Release()
 }
 
-// keys compares what keys there are: all that hold something, each once, in
-// its group. Those whose state has expired may be there still.
+// keys checks that Store.Keys lists every key with state exactly once, in its key group. Keys whose
+// state has expired may still be listed.
 func (r *run[K]) keys() {
 	r.t.Helper()
 	found := map[K]bool{}
@@ -161,7 +161,7 @@ func (r *run[K]) keys() {
 		keys, hashes := r.store.Keys(g)
 		for i, k := range keys {
 			if found[k] || r.model[k] == nil || hashes[i] != r.hash(k) || keygroup.Group(hashes[i], groups) != g {
-				r.t.Fatalf("key %v of hash %d is listed in group %d: twice %v, known %v", k, hashes[i], g, found[k], r.model[k] != nil)
+				r.t.Fatalf("key %v with hash %d is wrongly listed in key group %d: duplicate %v, in the model %v", k, hashes[i], g, found[k], r.model[k] != nil)
 			}
 			found[k] = true
 		}
@@ -169,7 +169,7 @@ func (r *run[K]) keys() {
 	for k, c := range r.model {
 		timers := len(c.timers[0]) + len(c.timers[1])
 		if !found[k] && (timers > 0 || c.expected(*r.now).String() != (&content{}).String()) {
-			r.t.Fatalf("key %v is not listed, it holds %s and %d timers", k, c.expected(*r.now), timers)
+			r.t.Fatalf("key %v is not listed, but should hold %s and %d timers", k, c.expected(*r.now), timers)
 		}
 	}
 }
@@ -178,7 +178,7 @@ func letters(rng *rand.Rand, most int) string {
 	return strings.Repeat(string(rune('a'+rng.IntN(26))), rng.IntN(most))
 }
 
-// mutate changes one thing of the current key.
+// mutate makes one random change to the current key.
 func (r *run[K]) mutate(_ K, c *content) {
 	rng, v := r.rng, r.rng.Int64N(1000)
 	switch rng.IntN(21) {
@@ -282,7 +282,7 @@ func (r *run[K]) window(c *content, v int64) {
 	c.Panes[start] += v
 }
 
-// clear clears all but timers, windows and what ages.
+// clear clears all state of the current key except its timers.
 func (r *run[K]) clear(c *content) {
 	r.check(r.number.Clear())
 	r.check(r.text.Clear())

@@ -103,7 +103,7 @@ func (s *subject[K]) check(err error) {
 	}
 }
 
-// content is all that a key holds.
+// content is all state of one key.
 type content struct {
 	Number  *int64
 	Text    *string
@@ -156,7 +156,7 @@ func (c *content) String() string {
 		p(c.Number), q(c.Text), q(c.Aging), list, c.Members, c.Stamps, c.Recent, p(c.Reduced), p(c.Sum), c.Panes)
 }
 
-// read returns what the current key holds.
+// read returns the state of the current key.
 func (s *subject[K]) read() *content {
 	c := &content{}
 	if v, ok, err := s.number.Lookup(); ok {
@@ -222,7 +222,7 @@ func (s *subject[K]) read() *content {
 	return c
 }
 
-// expected is what the model has of a key at a time.
+// expected returns the model's unexpired state of a key at time now.
 func (c *content) expected(now int64) *content {
 	if c == nil {
 		return &content{}
@@ -248,7 +248,7 @@ func (c *content) expected(now int64) *content {
 	return d
 }
 
-// section is what a snapshot's writer got.
+// section is a section as a heap.GroupWriter received it.
 type section struct {
 	group int
 	st    snapshot.State

@@ -10,14 +10,13 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// Options of the suite.
+// Options configures the suite.
 type Options struct {
-	// Seeds and Steps are how many runs there are and how long one is.
+	// Seeds is the number of runs, and Steps the number of operations per run.
 	Seeds, Steps int
-	// Brief leaves out most types of keys.
+	// Brief skips most key types.
 	Brief bool
-	// Others are the backends that snapshots are restored into besides the
-	// one tested.
+	// Others are further backends into which snapshots are restored.
 	Others []Backend
 }
 
@@ -30,8 +29,8 @@ type pair struct {
 func Run(t *testing.T, b Backend, o Options) {
 	t.Run("int64", func(t *testing.T) { model(t, b, o, func(r *rand.Rand) int64 { return r.Int64N(2000) - 1000 }) })
 	t.Run("colliding", func(t *testing.T) { colliding(t, b, o) })
-	t.Run("aging", func(t *testing.T) { aging(t, b) })
-	t.Run("flat", func(t *testing.T) { flat(t, b) })
+	t.Run("aging", func(t *testing.T) { expiry(t, b) })
+	t.Run("flat", func(t *testing.T) { boundedMemory(t, b) })
 	if o.Brief {
 		return
 	}
@@ -63,22 +62,22 @@ func model[K comparable](t *testing.T, b Backend, o Options, key func(*rand.Rand
 			m := r.takeAs(seed%2 == 0)
 			r.finish(m)
 			if b.Reopen != nil && m.stored != nil {
-				r.resize(b, m, 2, 3, 1)
+				r.rescale(b, m, 2, 3, 1)
 			}
 			for i, other := range append([]Backend{b}, o.Others...) {
-				r.elsewhere(other, m, 1+(int(seed)+i)%4)
+				r.restoreInto(other, m, 1+(int(seed)+i)%4)
 			}
 			r.end()
 		})
 	}
 }
 
-// colliding has keys of few hashes, so that most entries lie at their
-// secondary position. It cannot be restored, where the hashes are others.
+// colliding uses only four distinct hashes, so that most entries are displaced. Its snapshots
+// cannot be restored, because a restore computes the real hashes.
 func colliding(t *testing.T, b Backend, o Options) {
 	for seed := range uint64(o.Seeds) {
 		r := newRun[int64](t, b, whole(), seed, func(r *rand.Rand) int64 { return r.Int64N(3000) })
-		r.finishes, r.rehashed = false, true
+		r.verifiable, r.rehashed = false, true
 		r.hash = func(k int64) uint32 { return 0xFFFFFF00 | uint32(k)&3 }
 		for range o.Steps {
 			r.step()
@@ -93,28 +92,28 @@ func newRun[K comparable](t *testing.T, b Backend, groups keygroup.Range, seed u
 	return newRunOf(t, b, groups, seed, key, now, nil)
 }
 
-// newRunOf makes a run that takes over what is stored, if anything is.
+// newRunOf creates a run whose store is restored from stored, unless that is nil.
 func newRunOf[K comparable](t *testing.T, b Backend, groups keygroup.Range, seed uint64, key func(*rand.Rand) K, now *int64, stored []*Stored) *run[K] {
 	return &run[K]{
-		subject: newSubject[K](t, b, groups, now, stored), rng: rand.New(rand.NewPCG(seed, 7)), key: key, model: map[K]*content{}, finishes: groups == whole(),
-		backend: b, shelf: newShelf(groups),
+		subject: newSubject[K](t, b, groups, now, stored), rng: rand.New(rand.NewPCG(seed, 7)), key: key, model: map[K]*content{}, verifiable: groups == whole(),
+		backend: b, storage: newSnapshotStorage(groups),
 	}
 }
 
 // take begins a snapshot.
-func (r *run[K]) take() *moment[K] { return r.takeAs(r.rng.IntN(3) > 0) }
+func (r *run[K]) take() *modelSnapshot[K] { return r.takeAs(r.rng.IntN(3) > 0) }
 
 // takeAs begins a snapshot that is stored as files, or encoded.
-func (r *run[K]) takeAs(files bool) *moment[K] {
-	m := &moment[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}
+func (r *run[K]) takeAs(files bool) *modelSnapshot[K] {
+	m := &modelSnapshot[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}
 	f := r.store.Freeze()
 	store := func() { m.sections, m.err = encode(f) }
 	switch chain := r.store.Chain(); {
 	case !files || r.backend.Reopen == nil:
 	case f.HasFiles():
-		store = r.shelf.store(f, m.keep)
+		store = r.storage.store(f, m.keep)
 	case chain != nil && f.IsInMemory() && !r.rehashed:
-		store = r.shelf.chain(f, chain, r.store, m.keepSections)
+		store = r.storage.chain(f, chain, r.store, m.keepSections)
 	}
 	go func() {
 		defer close(m.done)
@@ -126,8 +125,8 @@ func (r *run[K]) takeAs(files bool) *moment[K] {
 	return m
 }
 
-// finish compares a snapshot with the model of its moment.
-func (r *run[K]) finish(m *moment[K]) {
+// finish restores a snapshot and compares it with the model at its barrier.
+func (r *run[K]) finish(m *modelSnapshot[K]) {
 	r.t.Helper()
 	<-m.done
 	r.check(m.err)
@@ -143,7 +142,7 @@ func (r *run[K]) finish(m *moment[K]) {
 	o.fireAll(entry.ProcessingTime)
 }
 
-// end waits for the snapshots under way, and compares all that is left.
+// end waits for the snapshots in progress and compares the remaining state with the model.
 func (r *run[K]) end() {
 	r.t.Helper()
 	for _, m := range r.moments {
@@ -170,12 +169,12 @@ func (r *run[K]) all() {
 	}
 }
 
-// elsewhere restores a snapshot into another backend at another parallelism,
-// and lets the job go on there.
-func (r *run[K]) elsewhere(b Backend, m *moment[K], parallelism int) {
+// restoreInto restores a snapshot into backend b at the given parallelism and continues the run
+// there.
+func (r *run[K]) restoreInto(b Backend, m *modelSnapshot[K], parallelism int) {
 	r.t.Helper()
 	for sub := range parallelism {
-		o := r.part(b, []*moment[K]{m}, sub, parallelism)
+		o := r.part(b, []*modelSnapshot[K]{m}, sub, parallelism)
 		for range 30 {
 			o.step()
 		}
@@ -184,8 +183,8 @@ func (r *run[K]) elsewhere(b Backend, m *moment[K], parallelism int) {
 	}
 }
 
-// part restores a subtask's part of snapshots that lie side by side.
-func (r *run[K]) part(b Backend, all []*moment[K], sub, parallelism int) *run[K] {
+// part restores one subtask's key groups from the snapshots of all earlier subtasks.
+func (r *run[K]) part(b Backend, all []*modelSnapshot[K], sub, parallelism int) *run[K] {
 	r.t.Helper()
 	mine := keygroup.RangeOf(sub, parallelism, groups)
 	now := new(int64)
@@ -227,13 +226,13 @@ func (r *run[K]) part(b Backend, all []*moment[K], sub, parallelism int) *run[K]
 	return o
 }
 
-// resize restores a snapshot that is stored as files at one parallelism after
-// the other, each time from what the subtasks before have stored.
-func (r *run[K]) resize(b Backend, m *moment[K], parallelisms ...int) {
+// rescale restores a native snapshot at each parallelism in turn, each time from the snapshots of
+// the previous parallelism.
+func (r *run[K]) rescale(b Backend, m *modelSnapshot[K], parallelisms ...int) {
 	r.t.Helper()
-	before := []*moment[K]{m}
+	before := []*modelSnapshot[K]{m}
 	for _, p := range parallelisms {
-		var after []*moment[K]
+		var after []*modelSnapshot[K]
 		for sub := range p {
 			o := r.part(b, before, sub, p)
 			for range 20 {

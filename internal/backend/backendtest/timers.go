@@ -6,9 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// advance moves time on in one domain and compares what fires with the model.
-// The callback reads the key's state, changes it, and now and then sets
-// another timer.
+// advance advances time in one domain and compares the fired timers with the model. The callback
+// reads the key's state, changes it, and sometimes sets another timer.
 func (r *run[K]) advance(d entry.Domain) {
 	r.t.Helper()
 	r.wm += r.rng.Int64N(15)
@@ -26,7 +25,7 @@ func (r *run[K]) advance(d entry.Domain) {
 	fn := func(at int64) error {
 		k := r.store.Key()
 		if at < last {
-			r.t.Fatalf("a timer of %d fires after one of %d", at, last)
+			r.t.Fatalf("the timer at %d fired after the timer at %d", at, last)
 		}
 		last = at
 		fired[fmt.Sprint(k, "@", at)]++
@@ -60,7 +59,7 @@ func (r *run[K]) advance(d entry.Domain) {
 	}
 }
 
-// fireAll fires all timers of a domain that are set: none is farther away.
+// fireAll advances far enough to fire all timers that are set in a domain.
 func (r *run[K]) fireAll(d entry.Domain) {
 	r.t.Helper()
 	r.wm += 100
@@ -79,7 +78,7 @@ func (r *run[K]) fire(d entry.Domain, to int64, fn func(int64) error) {
 	}
 }
 
-// drop drops the timers of processing time and compares their number.
+// drop drops the processing-time timers and compares their number with the model.
 func (r *run[K]) drop() {
 	want := 0
 	for _, c := range r.model {
@@ -87,10 +86,10 @@ func (r *run[K]) drop() {
 		c.timers[entry.ProcessingTime] = nil
 	}
 	if got := r.store.DropProcessingTimers(); got != want {
-		r.t.Fatalf("%d timers of processing time dropped, want %d", got, want)
+		r.t.Fatalf("%d processing-time timers dropped, want %d", got, want)
 	}
 	r.fire(entry.ProcessingTime, 1<<60, func(at int64) error {
-		r.t.Fatalf("a timer that was dropped fires at %d", at)
+		r.t.Fatalf("a dropped timer fired at %d", at)
 		return nil
 	})
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// shelf is where a store's snapshots are stored as files.
-type shelf struct {
+// snapshotStorage is the in-memory checkpoint storage of a store's snapshots.
+type snapshotStorage struct {
 	blobs   storage.Blobs
 	uploads *snapshot.Uploads
 	groups  keygroup.Range
 	last    int64
 }
 
-func newShelf(groups keygroup.Range) *shelf {
-	return &shelf{
+func newSnapshotStorage(groups keygroup.Range) *snapshotStorage {
+	return &snapshotStorage{
 		blobs: mem.New(), groups: groups,
 		uploads: snapshot.NewUploads(snapshot.Writer{Lineage: "lineage", Attempt: 1, Stage: "op", Subtask: groups.First}, nil),
 	}
 }
 
 // store returns the function that stores a snapshot.
-func (s *shelf) store(f *heap.Frozen, keep func(int64, *Stored, error)) func() {
+func (s *snapshotStorage) store(f *heap.Frozen, keep func(int64, *Stored, error)) func() {
 	s.last++
 	id, dir := s.last, snapshot.CheckpointDir("job", s.last)
 	up := s.uploads.Begin(id, s.blobs, dir, true)
@@ -46,7 +46,7 @@ func (s *shelf) store(f *heap.Frozen, keep func(int64, *Stored, error)) func() {
 	}
 }
 
-// byName are the files that a snapshot lists.
+// byName returns the files that a snapshot lists, by name.
 func byName(up *snapshot.Upload) map[string]snapshot.File {
 	files := map[string]snapshot.File{}
 	for _, f := range up.Files() {
@@ -55,24 +55,24 @@ func byName(up *snapshot.Upload) map[string]snapshot.File {
 	return files
 }
 
-// described is a snapshot with what its store says of it.
-type described struct {
+// chainPart adds the store's states and key format to a snapshot, to implement heap.ChainPart.
+type chainPart struct {
 	*heap.Frozen
 	states []snapshot.State
 	key    codec.Format
 }
 
-func (d described) States() []snapshot.State { return d.states }
-func (d described) KeyFormat() codec.Format  { return d.key }
+func (d chainPart) States() []snapshot.State { return d.states }
+func (d chainPart) KeyFormat() codec.Format  { return d.key }
 
-// chain returns the function that stores a snapshot as files of changes.
-func (s *shelf) chain(f *heap.Frozen, c *heap.Chain, of interface {
+// chain returns the function that stores a snapshot in a chain of deltas.
+func (s *snapshotStorage) chain(f *heap.Frozen, c *heap.Chain, of interface {
 	States() []snapshot.State
 	KeyFormat() codec.Format
 }, keep func(int64, []section, error)) func() {
 	s.last++
 	id, dir := s.last, snapshot.CheckpointDir("job", s.last)
-	up, part := s.uploads.Begin(id, s.blobs, dir, true), described{f, slices.Clone(of.States()), of.KeyFormat()}
+	up, part := s.uploads.Begin(id, s.blobs, dir, true), chainPart{f, slices.Clone(of.States()), of.KeyFormat()}
 	return func() {
 		var sub snapshot.Subtask
 		if err := c.Store(context.Background(), part, up, &sub); err != nil {
@@ -90,14 +90,14 @@ func (s *shelf) chain(f *heap.Frozen, c *heap.Chain, of interface {
 	}
 }
 
-func (m *moment[K]) keepSections(id int64, all []section, err error) {
+func (m *modelSnapshot[K]) keepSections(id int64, all []section, err error) {
 	m.id, m.sections, m.err = id, all, err
 }
 
-func (m *moment[K]) keep(id int64, s *Stored, err error) { m.id, m.stored, m.err = id, s, err }
+func (m *modelSnapshot[K]) keep(id int64, s *Stored, err error) { m.id, m.stored, m.err = id, s, err }
 
 // readStored reads the sections of a snapshot that is stored as files.
-func (r *run[K]) readStored(m *moment[K]) {
+func (r *run[K]) readStored(m *modelSnapshot[K]) {
 	r.t.Helper()
 	if m.stored == nil || m.sections != nil {
 		return
@@ -105,7 +105,7 @@ func (r *run[K]) readStored(m *moment[K]) {
 	seen := map[string]bool{}
 	r.backend.Read(r.t, m.stored, r.store.KeyFormat(), func(group int, st snapshot.State, count int, data []byte) error {
 		if name := fmt.Sprint(group, " ", st.Name); seen[name] || !m.stored.Groups.Contains(group) {
-			return fmt.Errorf("section %s comes twice, or is none of %v", name, m.stored.Groups)
+			return fmt.Errorf("section %s occurs twice or is outside key groups %v", name, m.stored.Groups)
 		}
 		m.sections = append(m.sections, section{group, st, count, bytes.Clone(data)})
 		return nil

@@ -18,61 +18,61 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// HeapIncremental is Heap with snapshots of changes.
+// HeapIncremental is Heap with delta snapshots.
 var HeapIncremental = Backend{Name: "heap, incremental", Prepare: func(_ testing.TB, o *heap.Options) { o.Incremental = true }}
 
-// RunIncrements runs the part of the suite about snapshots of changes: any that
-// may follow one another, each restored at other parallelism.
+// RunIncrements runs the part of the suite that covers delta snapshots. It writes random chains of
+// deltas and restores each at a random parallelism.
 func RunIncrements(t *testing.T, b Backend, o Options) {
 	t.Run("int64", func(t *testing.T) {
-		increments(t, b, o, func(r *rand.Rand) int64 { return r.Int64N(600) - 300 })
+		deltas(t, b, o, func(r *rand.Rand) int64 { return r.Int64N(600) - 300 })
 	})
 	t.Run("string", func(t *testing.T) {
-		increments(t, b, o, func(r *rand.Rand) string { return fmt.Sprintf("%0*d", r.IntN(60), r.IntN(10)) })
+		deltas(t, b, o, func(r *rand.Rand) string { return fmt.Sprintf("%0*d", r.IntN(60), r.IntN(10)) })
 	})
 	t.Run("struct", func(t *testing.T) {
-		increments(t, b, o, func(r *rand.Rand) pair { return pair{fmt.Sprintf("%0*d", r.IntN(40), 1), r.Int32N(9)} })
+		deltas(t, b, o, func(r *rand.Rand) pair { return pair{fmt.Sprintf("%0*d", r.IntN(40), 1), r.Int32N(9)} })
 	})
 }
 
-func increments[K comparable](t *testing.T, b Backend, o Options, key func(*rand.Rand) K) {
+func deltas[K comparable](t *testing.T, b Backend, o Options, key func(*rand.Rand) K) {
 	for seed := range uint64(o.Seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			r := &chained[K]{run: newRun[K](t, b, whole(), seed, key), blobs: mem.New()}
+			r := &deltaRun[K]{run: newRun[K](t, b, whole(), seed, key), blobs: mem.New()}
 			r.drive(o.Steps)
-			// A restored store goes on with the chain it came from.
+			// A restored store continues the chain that it was restored from.
 			last := r.chains[len(r.chains)-1]
 			o := newRun[K](t, b, whole(), seed+100, key)
 			r.close()
 			*o.now, o.wm, o.model = last.now, last.wm, clone(last.model)
 			o.restore(last.read(t, r.blobs, whole()), whole())
 			last.number, last.frozen = 1, nil
-			again := &chained[K]{run: o, blobs: r.blobs, chains: []*chain[K]{last}, files: r.files}
+			again := &deltaRun[K]{run: o, blobs: r.blobs, chains: []*chain[K]{last}, files: r.files}
 			again.drive(o.rng.IntN(60) + 30)
 			again.end()
 		})
 	}
 }
 
-// chained is a run that writes snapshots as files and files of changes.
-type chained[K comparable] struct {
+// deltaRun is a run that writes its snapshots as base and delta files.
+type deltaRun[K comparable] struct {
 	*run[K]
 	blobs  *mem.Blobs
 	chains []*chain[K]
-	// writing are those that are not complete.
+	// writing holds the snapshots that are not complete yet.
 	writing []*chain[K]
 	files   int
 }
 
 // chain is a snapshot as files.
 type chain[K comparable] struct {
-	*moment[K]
+	*modelSnapshot[K]
 	number uint32
 	frozen *heap.Frozen
 	files  []snapshot.File
 }
 
-func (r *chained[K]) drive(steps int) {
+func (r *deltaRun[K]) drive(steps int) {
 	r.t.Helper()
 	for range steps {
 		switch r.rng.IntN(10) {
@@ -94,16 +94,15 @@ func (r *chained[K]) drive(steps int) {
 		r.complete(0)
 	}
 	for _, c := range r.chains {
-		r.restored(c)
+		r.verifyRestore(c)
 	}
 }
 
-// write begins a snapshot: of what has changed since one that is complete, or
-// of all state.
-func (r *chained[K]) write() {
+// write starts a snapshot: either a delta against a completed snapshot or a full snapshot.
+func (r *deltaRun[K]) write() {
 	f := r.store.Freeze()
 	c := &chain[K]{number: f.Number(), frozen: f,
-		moment: &moment[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}}
+		modelSnapshot: &modelSnapshot[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}}
 	since := uint32(0)
 	for _, old := range slices.Backward(r.chains) {
 		if f.KnowsChanges(old.number) && r.rng.IntN(8) > 0 {
@@ -128,7 +127,8 @@ func (r *chained[K]) write() {
 	r.writing = append(r.writing, c)
 }
 
-// encodeFile writes the groups of a snapshot; one of them as a whole.
+// encodeFile writes all key groups of a snapshot. In a delta, the key group whole is written in
+// full.
 func encodeFile(w io.Writer, f *heap.Frozen, key codec.Format, since uint32, whole int) (file snapshot.File, err error) {
 	out := snapshot.NewFileWriter(w, snapshot.S2)
 	if since != 0 {
@@ -151,9 +151,9 @@ func encodeFile(w io.Writer, f *heap.Frozen, key codec.Format, since uint32, who
 	return snapshot.File{Size: size, CRC: crc}, errors.Join(err, closed)
 }
 
-// complete ends a snapshot under way: it may have failed, and its files are
-// then nobody's.
-func (r *chained[K]) complete(i int) {
+// complete ends a snapshot in progress. It sometimes simulates a failure, and the snapshot's files
+// are then never used.
+func (r *deltaRun[K]) complete(i int) {
 	r.t.Helper()
 	c := r.writing[i]
 	r.writing = slices.Delete(r.writing, i, i+1)
@@ -164,7 +164,7 @@ func (r *chained[K]) complete(i int) {
 	}
 	for _, old := range r.chains {
 		if old.number > c.number {
-			r.restored(c) // it comes too late to go on from
+			r.verifyRestore(c) // a newer snapshot completed first, so no delta builds on c
 			return
 		}
 	}
@@ -173,7 +173,7 @@ func (r *chained[K]) complete(i int) {
 		c.frozen.Completed(c.number)
 	}
 	for len(r.chains) > 4 {
-		r.restored(r.chains[0])
+		r.verifyRestore(r.chains[0])
 		r.chains = r.chains[1:]
 	}
 }
@@ -214,8 +214,8 @@ func readChain(blobs storage.Blobs, dir string, chain []snapshot.File, mine keyg
 	return sections, nil
 }
 
-// restored restores a snapshot at another parallelism, and compares all there is.
-func (r *chained[K]) restored(c *chain[K]) {
+// verifyRestore restores a snapshot at a random parallelism and compares all state with the model.
+func (r *deltaRun[K]) verifyRestore(c *chain[K]) {
 	r.t.Helper()
 	parallelism := 1 + r.rng.IntN(3)
 	for sub := range parallelism {

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// aging has lists, maps and values expire: none of it comes into a snapshot,
-// and it all goes in the background.
-func aging(t *testing.T, b Backend) {
+// expiry checks that expired lists, maps and values are left out of a snapshot.
+func expiry(t *testing.T, b Backend) {
 	const keys, old, young = 600, 3, 2
 	now := int64(1000)
 	s := newSubject[int64](t, b, whole(), &now, nil)
@@ -31,9 +30,9 @@ func aging(t *testing.T, b Backend) {
 		count[sec.st.Name] += sec.count
 	}
 	if want := map[string]int{"stamps": keys / 2, "recent": keys / 2}; fmt.Sprint(count) != fmt.Sprint(want) {
-		t.Errorf("the snapshot holds %v, want the half of the keys that is young, %v", count, want)
+		t.Errorf("the snapshot holds %v, want only the unexpired half of the keys, %v", count, want)
 	}
-	// With the clock turned back it shows what is there.
+	// Restore with an earlier clock, so that nothing expires and all stored elements are visible.
 	then := int64(0)
 	o := newSubject[int64](t, Heap, whole(), &then, nil)
 	o.restore(sections, whole())
@@ -66,9 +65,9 @@ func each(s *subject[int64], n int64, fn func(k int64)) {
 	}
 }
 
-// flat inserts and lets expire for long: lists and maps of keys that come
-// again, and of keys that do not, take no more memory than at first.
-func flat(t *testing.T, b Backend) {
+// boundedMemory inserts state and lets it expire for many rounds. Memory must not grow, whether
+// keys recur or not.
+func boundedMemory(t *testing.T, b Backend) {
 	now := int64(1000)
 	s := newSubject[int64](t, b, whole(), &now, nil)
 	next := int64(100)
@@ -99,7 +98,7 @@ func flat(t *testing.T, b Backend) {
 		}
 		for _, k := range []int64{0, 3, 9} {
 			if !s.store.Lookup(k, s.hash(k)) {
-				t.Fatal("a key in use is gone")
+				t.Fatal("a key that is in use was removed")
 			}
 			stamps, err := s.stamps.Len()
 			s.check(err)
@@ -114,13 +113,13 @@ func flat(t *testing.T, b Backend) {
 	memory := s.pool.InUse()
 	for range 10 {
 		if n := most(); n > 5*lifetime {
-			t.Fatalf("a key holds %d elements, of which %d are young", n, 5*lifetime)
+			t.Fatalf("a key holds %d elements, but only %d are unexpired", n, 5*lifetime)
 		}
 	}
 	if got := s.pool.InUse(); got > memory+memory/4+256<<10 {
 		t.Errorf("%d bytes in use after 2200 rounds, %d after 200", got, memory)
 	}
 	if n := s.store.Len(); n > 30*lifetime {
-		t.Errorf("%d keys are in memory, of which %d are young", n, 20*lifetime)
+		t.Errorf("%d keys are in memory, but only %d are unexpired", n, 20*lifetime)
 	}
 }
