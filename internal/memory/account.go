@@ -8,19 +8,18 @@ import (
 	"sync/atomic"
 )
 
-// Account says how much of a pool one state of an operator takes in one
-// subtask. The pool's error names the largest when its budget is used up. It
-// is safe for concurrent use.
+// Account records how much of a pool one state of an operator uses in one subtask. When the budget
+// is exhausted, the pool's error names the largest accounts. An Account is safe for concurrent use.
 type Account struct {
 	name  string
 	bytes atomic.Int64
 }
 
-// Set says how much it is now.
+// Set records the current usage in bytes.
 func (a *Account) Set(bytes int64) { a.bytes.Store(bytes) }
 
-// OpenAccount returns a new account with nothing taken. Accounts with the same
-// name are told of as one.
+// OpenAccount returns a new account with no usage. Accounts with the same name are summed in the
+// error.
 func (p *Pool) OpenAccount(name string) *Account {
 	a := &Account{name: name}
 	p.mu.Lock()
@@ -29,7 +28,7 @@ func (p *Pool) OpenAccount(name string) *Account {
 	return a
 }
 
-// CloseAccount ends an account.
+// CloseAccount removes an account from the pool.
 func (p *Pool) CloseAccount(a *Account) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,8 +37,7 @@ func (p *Pool) CloseAccount(a *Account) {
 	}
 }
 
-// largest tells of the accounts that take most, "" if there are none. p.mu is
-// held.
+// largest lists the largest accounts, or returns "" if there are none. The caller holds p.mu.
 func (p *Pool) largest() string {
 	const few = 5
 	sums := map[string]int64{}
@@ -64,13 +62,12 @@ func (p *Pool) largest() string {
 	return strings.Join(names, ", ")
 }
 
-// exceeded is the error of an allocation that the budget has no room for. p.mu
-// is held.
+// exceeded returns the error for an allocation that exceeds the budget. The caller holds p.mu.
 func (p *Pool) exceeded(more int) error {
 	text := ""
 	if largest := p.largest(); largest != "" {
-		text = "; the largest, in bytes: " + largest
+		text = "; largest states, in bytes: " + largest
 	}
-	return fmt.Errorf("%w: %d of %d bytes are in use and %d more are wanted%s. Raise state.backend.heap.memory if the process may have more, "+
-		"or set state.backend.type to lsm, which keeps on local disk what does not fit", ErrBudget, p.inUse, p.budget, more, text)
+	return fmt.Errorf("%w: %d of %d bytes are in use and %d more are needed%s. Raise state.backend.heap.memory if the process can use more memory, "+
+		"or set state.backend.type to lsm, which spills state to local disk", ErrBudget, p.inUse, p.budget, more, text)
 }

@@ -7,17 +7,17 @@ import (
 	"unsafe"
 )
 
-// Handle names a block of an arena; 0 is no block.
+// Handle identifies a block of an arena. The zero Handle means no block.
 type Handle uint32
 
 const (
-	// unit is what a handle counts in.
+	// unit is the granularity of handles and block sizes, in bytes.
 	unit = 16
 	// chunkUnits is the number of units of a chunk, 64 KiB.
 	chunkUnits = 1 << chunkShift
 	chunkShift = 12
 	chunkBytes = chunkUnits * unit
-	// maxChunks is as many as a handle can tell apart.
+	// maxChunks is the number of chunks that a handle can address.
 	maxChunks = 1 << (32 - chunkShift)
 	// maxSmall is the largest block, in units, that shares a chunk.
 	maxSmall = chunkUnits / 2
@@ -27,31 +27,31 @@ const (
 	classes = 4 * 32
 )
 
-// header of a block. Only the arena's owner reads or writes it.
+// header precedes every block. Only the arena's owner reads or writes it.
 type header struct {
-	// epoch is the arena's when the block was allocated.
+	// epoch is the arena's epoch when the block was allocated.
 	epoch uint32
 	// units is the size of the block, header included.
 	units uint32
 }
 
-// Arena cuts pool memory into blocks behind handles. One goroutine owns it;
-// a View may be read from others.
+// Arena divides pool memory into blocks that are addressed by handles. One goroutine owns it; other
+// goroutines may read a frozen View.
 //
-// Snapshots: Freeze starts one, Thaw ends it; any number may be pending. What
-// a pending snapshot may read is never changed or reused by the arena, and
-// must not be changed by its user: see Writable.
+// Freeze starts a snapshot and Thaw ends it; any number may be pending. The arena never changes or
+// reuses data that a pending snapshot may read, and the caller must not change it either: see
+// Writable.
 type Arena struct {
 	pool *Pool
-	// chunks maps the upper bits of a handle to memory. It only grows, so that a
-	// View keeps a copy of the slice.
+	// chunks maps the upper bits of a handle to memory. It is append-only, so a View can keep a
+	// copy of the slice.
 	chunks []unsafe.Pointer
 	runs   [][]byte
 
 	// free holds the freed blocks of each size class, linked through their
 	// first bytes.
 	free [classes]Handle
-	// next and left are the unused rest of the chunk being cut up.
+	// next and left are the start and length, in units, of the unused rest of the current chunk.
 	next, left uint32
 
 	// epoch counts the barriers; a block is part of the snapshots taken
@@ -60,20 +60,20 @@ type Arena struct {
 	// newest is the newest pending snapshot, 0 if none.
 	newest  uint32
 	pending []uint32
-	// deferred are freed blocks that a pending snapshot may still read. Those
-	// below scan have to be looked at since a snapshot has ended; that is done a
-	// few at a time, for there may be millions.
+	// deferred holds freed blocks that a pending snapshot may still read. deferred[:scan] has not
+	// been checked since a snapshot last ended. The check runs a few blocks at a time, because
+	// there may be millions.
 	deferred []deferral
 	scan     int
-	// withheld is the number of their units, copies the most that it was when the arena grew.
+	// withheld is the size of the deferred blocks in units. copies is the largest value that
+	// withheld had when the arena grew.
 	withheld, copies uint64
 
-	// failed is the error of an allocation, after which the contents may be
-	// incomplete.
+	// failed is the error of a failed allocation, after which the contents may be incomplete.
 	failed error
 	// live is the number of units in blocks that are not freed.
 	live uint64
-	// growing is called before the pool is asked for more.
+	// growing is called before the arena takes more memory from the pool.
 	growing func(bytes int)
 }
 
@@ -86,8 +86,8 @@ type deferral struct {
 // NewArena returns an empty arena that takes its memory from p.
 func NewArena(p *Pool) *Arena { return &Arena{pool: p, epoch: 1} }
 
-// OnGrowth has f called before the pool is asked for so many more bytes. It must not
-// use the arena's blocks: one may be half written.
+// OnGrowth registers f, which is called with the number of bytes before the arena takes more memory
+// from the pool. f must not use the arena's blocks, because a block may be half written.
 func (a *Arena) OnGrowth(f func(bytes int)) { a.growing = f }
 
 // Alloc returns a block of at least n bytes, whose content is undefined and
@@ -131,7 +131,7 @@ func (a *Arena) pop(class int) Handle {
 func (a *Arena) allocLarge(want uint64) Handle {
 	chunks := (want + chunkUnits - 1) / chunkUnits
 	if chunks > maxChunks/2 {
-		panic(fmt.Errorf("memory: a block of %d bytes is larger than the 32 GiB an arena can hold in one", want*unit))
+		panic(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", want*unit))
 	}
 	class, units := sizeClass(uint32(chunks * chunkUnits))
 	a.reclaimFor(class, units)
@@ -174,7 +174,7 @@ func (a *Arena) refill(units uint32) {
 // extend appends n adjacent chunks and returns the handle of their first unit.
 func (a *Arena) extend(n int) Handle {
 	if len(a.chunks)+n > maxChunks {
-		panic(errors.New("memory: an arena is full at 64 GiB; raise the parallelism"))
+		panic(errors.New("memory: the state of one operator in one subtask has reached the arena limit of 64 GiB; raise the parallelism"))
 	}
 	if a.growing != nil {
 		a.growing(n * chunkBytes)
@@ -201,15 +201,14 @@ func (a *Arena) Bytes(h Handle, n int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(p), headerBytes)), int(p.units)*unit-headerBytes)[:n]
 }
 
-// At returns the first byte of the block, as Bytes does, without a look at its
-// header.
+// At returns the address of the block's first byte. Unlike Bytes, it does not read the header.
 func (a *Arena) At(h Handle) unsafe.Pointer { return a.data(h) }
 
 // Cap returns the usable bytes of the block.
 func (a *Arena) Cap(h Handle) int { return int(a.header(h).units)*unit - headerBytes }
 
-// Free gives the block back. It is reused at once unless a pending snapshot
-// may still read it. Freeing 0 does nothing.
+// Free frees the block. It can be reused at once unless a pending snapshot may still read it.
+// Freeing 0 does nothing.
 func (a *Arena) Free(h Handle) {
 	if h == 0 {
 		return
@@ -230,9 +229,9 @@ func (a *Arena) push(h Handle) {
 	a.free[class] = h
 }
 
-// Writable reports whether the bytes of the block may be changed in place. If
-// not, a pending snapshot may read them: allocate a new block, copy, free the
-// old one. Appending behind what was in use at the barrier is always allowed.
+// Writable reports whether the bytes of the block may be changed in place. If not, a pending
+// snapshot may read them: allocate a new block, copy the bytes and free the old block. Appending
+// after the bytes that were in use at the barrier is always allowed.
 func (a *Arena) Writable(h Handle) bool {
 	return a.newest == 0 || a.header(h).epoch > a.newest // without a snapshot the header is not read
 }
@@ -249,15 +248,14 @@ func (a *Arena) data(h Handle) unsafe.Pointer {
 // Extent returns the bytes that the arena has taken from the pool.
 func (a *Arena) Extent() int { return len(a.chunks) * chunkBytes }
 
-// Needed is Extent without what the arena has grown by for the sake of snapshots,
-// and at least Live.
+// Needed returns Extent minus the growth that pending snapshots caused, but at least Live.
 func (a *Arena) Needed() int { return max(a.Extent()-int(a.copies)*unit, a.Live()) }
 
-// Live returns the bytes in blocks that are not freed; what a pending snapshot
-// still reads of freed ones is not counted.
+// Live returns the bytes in allocated blocks. It excludes freed blocks that a pending snapshot
+// still reads.
 func (a *Arena) Live() int { return int(a.live) * unit }
 
-// Close gives all memory back to the pool. No snapshot may be pending.
+// Close returns all memory to the pool. No snapshot may be pending.
 func (a *Arena) Close() {
 	for _, r := range a.runs {
 		a.pool.Free(r)

@@ -65,8 +65,7 @@ func TestArenaLargeBlockFirst(t *testing.T) {
 	}
 }
 
-// What an allocation that failed has left may be incomplete, so no snapshot is
-// taken of it either.
+// A failed allocation may leave incomplete data, so Freeze refuses to take a snapshot.
 func TestArenaBudgetPanics(t *testing.T) {
 	p := NewPool(chunkBytes)
 	defer p.Close()
@@ -117,7 +116,7 @@ func TestArenaDefersReuse(t *testing.T) {
 	}
 }
 
-// A long snapshot does not hold back blocks that were born and freed after it.
+// A long snapshot does not hold back blocks that were allocated and freed after it began.
 func TestArenaYoungBlocksPassALongSnapshot(t *testing.T) {
 	p := NewPool(0)
 	defer p.Close()
@@ -284,7 +283,7 @@ func BenchmarkArenaBytes(b *testing.B) {
 	_ = sum
 }
 
-// A large block is found again behind small ones that nobody is short of.
+// A large deferred block is reclaimed even after many small blocks of a class that is not needed.
 func TestLargeBlockIsReclaimedBehindSmallOnes(t *testing.T) {
 	p := NewPool(0)
 	defer p.Close()

@@ -2,14 +2,13 @@ package memory
 
 import "sync/atomic"
 
-// Budget divides an amount of memory among those who share it. Half of it is
-// guaranteed to the shares in equal parts, the other half goes to whoever
-// takes it first. It counts what it is told and refuses nothing: shares ask
-// before they grow. It is safe for concurrent use.
+// Budget divides an amount of memory among shares. Half is guaranteed to the shares in equal parts;
+// the other half is common and is taken first come, first served. A Budget only counts and never
+// refuses, so the owner of a share must call Fits before it grows. A Budget is safe for concurrent
+// use.
 type Budget struct {
 	each int64
-	// rest is what of the common half is not taken. It is negative if more was
-	// taken than there was.
+	// rest is the unused part of the common half. It is negative if that half is overdrawn.
 	rest atomic.Int64
 }
 
@@ -30,19 +29,19 @@ type Share struct {
 // Share returns a new share, with nothing taken.
 func (b *Budget) Share() *Share { return &Share{budget: b} }
 
-// Fits tells whether n more bytes are there.
+// Fits reports whether the share can take n more bytes.
 func (s *Share) Fits(n int64) bool {
 	return s.common(n)-s.common(0) <= max(s.budget.rest.Load(), 0)
 }
 
-// Add takes n bytes, or gives them back if n is negative.
+// Add takes n bytes, or returns them if n is negative. It does not check the limit.
 func (s *Share) Add(n int64) {
 	s.budget.rest.Add(s.common(0) - s.common(n))
 	s.taken += n
 }
 
-// common is what of the common half the share has with n more bytes.
+// common returns how much of the common half the share would use with n more bytes.
 func (s *Share) common(n int64) int64 { return max(s.taken+n-s.budget.each, 0) }
 
-// Close gives everything back.
+// Close returns all bytes of the share to the budget.
 func (s *Share) Close() { s.Add(-s.taken) }

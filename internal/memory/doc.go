@@ -1,11 +1,23 @@
-// Package memory is the one allocator of state memory.
+// Package memory allocates all state memory.
 //
-// A Pool hands out runs of bytes that the garbage collector neither scans nor
-// moves: anonymous mappings with huge pages advised on Linux, the Go heap
-// elsewhere and under the race detector. An Arena cuts such runs into blocks
-// behind 32-bit handles, which is what state entries keep instead of
-// pointers.
+// A Pool hands out runs of bytes that the garbage collector neither scans nor moves. On Linux they
+// are anonymous mappings with huge pages advised; elsewhere, and under the race detector, they come
+// from the Go heap. An Arena divides such runs into blocks with 32-bit handles, which state entries
+// store instead of pointers. A Budget divides a memory limit among the caches of the LSM backend;
+// it only counts and allocates nothing.
 //
-// Memory once touched is kept and reused until the pool is closed, because a
-// first touch of a page is what costs most.
+// # Order of calls
+//
+// Create a Pool, then an Arena for each store. For each snapshot, call Arena.Freeze, read through
+// the View, and call Arena.Thaw. Close the arenas before the pool.
+//
+// # Invariants
+//
+//   - State memory must not hold Go pointers.
+//   - Memory is kept and reused until the pool is closed, because the first touch of a page is the
+//     largest cost.
+//   - An arena does not reuse a freed block while a pending snapshot may read it. Callers check
+//     Arena.Writable before they change a block in place.
+//   - A Pool is safe for concurrent use. An Arena belongs to one goroutine; only a frozen View may
+//     be read from another.
 package memory

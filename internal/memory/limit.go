@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// Limit is how much memory the process may have: that of the machine, or of
-// one of its control groups if that is less. It is 0 where that is not known.
-func Limit() int64 { return limitBelow("/") }
+// Limit returns the bytes of memory that the process may use: the machine's memory, or the lowest
+// limit of its control groups if that is less. It returns 0 if the limit is unknown.
+func Limit() int64 { return limitUnder("/") }
 
-// limitBelow is Limit by the files below a root.
-func limitBelow(root string) int64 {
+// limitUnder computes Limit from the files under the directory root.
+func limitUnder(root string) int64 {
 	limit := total(filepath.Join(root, "proc/meminfo"))
 	for _, name := range groupLimits(filepath.Join(root, "proc/self/cgroup")) {
 		b, err := os.ReadFile(filepath.Join(root, "sys/fs/cgroup", name))
@@ -29,9 +29,9 @@ func limitBelow(root string) int64 {
 	return limit
 }
 
-// groupLimits are the files, below where control groups are mounted, that may
-// hold the limit of the process's group or of one around it. In a container
-// the path of the group is that of the host, but the group itself is the root.
+// groupLimits returns the files, relative to the cgroup mount, that may hold the limit of the
+// process's control group or of an ancestor. In a container the group has the host's path but is
+// mounted as the root.
 func groupLimits(name string) []string {
 	files := []string{"memory.max", "memory/memory.limit_in_bytes"}
 	b, err := os.ReadFile(name)
@@ -55,7 +55,7 @@ func groupLimits(name string) []string {
 	return files
 }
 
-// total reads the machine's memory from a file in the form of /proc/meminfo.
+// total reads the machine's memory from a file in the format of /proc/meminfo.
 func total(name string) int64 {
 	b, err := os.ReadFile(name)
 	if err != nil {

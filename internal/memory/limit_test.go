@@ -25,8 +25,8 @@ func TestTotalOfTheMachine(t *testing.T) {
 	}
 }
 
-// The limit is the least of those of the machine and of the groups around the
-// process, in either version of control groups.
+// The limit is the minimum of the machine's memory and the limits of the process's control groups,
+// in cgroup v1 and v2.
 func TestLimit(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -62,7 +62,7 @@ func TestLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := limitBelow(root); got != c.want {
+		if got := limitUnder(root); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}

@@ -29,16 +29,16 @@ type Pool struct {
 
 	mu      sync.Mutex
 	regions []*region
-	// carved counts the bytes ever handed out of fresh memory: all of them stay
-	// with the process.
+	// carved counts the bytes ever allocated from fresh memory. The process keeps all of them until
+	// Close.
 	carved   int64
 	inUse    int64
 	closed   bool
 	accounts []*Account
 }
 
-// region is one large piece of memory: fresh beyond bump, before it in use or
-// in free, which is sorted by offset and has no two adjacent runs.
+// region is one large mapping. Memory from bump on is fresh; memory before it is in use or in free.
+// free is sorted by offset and has no adjacent runs.
 type region struct {
 	mem  mapping
 	base unsafe.Pointer
@@ -49,7 +49,7 @@ type region struct {
 
 type run struct{ off, n int }
 
-// NewPool returns an empty pool. budget is the most bytes it takes from the
+// NewPool returns an empty pool. budget is the maximum number of bytes that it takes from the
 // system for runs; 0 means no limit.
 func NewPool(budget int64) *Pool { return &Pool{budget: budget} }
 
@@ -63,7 +63,7 @@ func (p *Pool) Alloc(n int) ([]byte, error) {
 	return b, err
 }
 
-// alloc is Alloc without clearing; fresh tells that the bytes are zero.
+// alloc is like Alloc but does not clear the run. fresh is true if the bytes are known to be zero.
 func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 	if n <= 0 {
 		return nil, true, nil
@@ -131,7 +131,7 @@ func (p *Pool) carve(size int) (*region, int, error) {
 	return r, off, nil
 }
 
-// grow maps a region of at least size bytes, larger the more there is already.
+// grow maps a region of at least size bytes. Regions get larger as the pool grows.
 func (p *Pool) grow(size int) (*region, error) {
 	total := 0
 	for _, r := range p.regions {
@@ -168,10 +168,10 @@ func (p *Pool) Free(b []byte) {
 			return
 		}
 	}
-	panic("memory: Free of bytes that are not the pool's")
+	panic("memory: Free of bytes that the pool did not allocate")
 }
 
-// insert adds a freed run and joins it with its neighbours.
+// insert adds a freed run and merges it with its neighbors.
 func (r *region) insert(f run) {
 	i := sort.Search(len(r.free), func(i int) bool { return r.free[i].off > f.off })
 	joinsPrev := i > 0 && r.free[i-1].off+r.free[i-1].n == f.off
@@ -198,8 +198,8 @@ func (p *Pool) InUse() int64 {
 	return p.inUse
 }
 
-// Reserved returns the bytes the pool has handed out at its peak and keeps for
-// reuse: what the budget limits.
+// Reserved returns the bytes that the pool has ever taken from fresh memory and keeps for reuse.
+// The budget limits this number.
 func (p *Pool) Reserved() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

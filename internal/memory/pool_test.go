@@ -94,7 +94,7 @@ func TestPoolBudget(t *testing.T) {
 	}
 }
 
-// The error of a used-up budget tells who takes most, subtasks together.
+// The budget error names the largest states, summed over subtasks.
 func TestBudgetNamesTheLargest(t *testing.T) {
 	p := NewPool(1 << 20)
 	defer p.Close()
@@ -111,7 +111,7 @@ func TestBudgetNamesTheLargest(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := p.Alloc(1 << 20)
-	want := "524288 of 1048576 bytes are in use and 1048576 more are wanted; the largest, in bytes: state 2 1200, state 6 600, state 5 500, state 4 400, state 3 300, others. Raise"
+	want := "524288 of 1048576 bytes are in use and 1048576 more are needed; largest states, in bytes: state 2 1200, state 6 600, state 5 500, state 4 400, state 3 300, others. Raise"
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v\nlacks %q", err, want)
 	}

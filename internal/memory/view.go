@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// View reads the blocks of an arena as of a moment.
+// View is a read-only, point-in-time view of an arena's blocks.
 type View struct {
 	chunks []unsafe.Pointer
 	seq    uint32
@@ -41,27 +41,26 @@ func (a *Arena) Thaw(v View) {
 	a.scan = len(a.deferred)
 }
 
-// reclaimFor reclaims blocks when a class has none, and no sooner: they are then
-// used while the processor has them. It looks further for a larger one, so the arena
-// grows by a byte at most for each block that was not what it looked for.
+// reclaimFor reclaims deferred blocks only when a size class is empty, so that they are reused
+// while they are in the CPU cache. It searches longer for a larger block, so the arena grows by at
+// most one byte per deferred block of another class that it checked.
 func (a *Arena) reclaimFor(class int, units uint32) {
 	for ; a.scan > 0 && a.free[class] == 0 && units > 0; units-- {
 		a.reclaim()
 	}
 }
 
-// reclaim looks at a few deferred blocks and frees those that no pending
-// snapshot reads.
+// reclaim checks a few deferred blocks and frees those that no pending snapshot reads.
 func (a *Arena) reclaim() {
 	const few = 16
-	// A loop of its own, so that the cache misses overlap.
+	// This is a separate loop so that the cache misses overlap.
 	for _, d := range a.deferred[max(a.scan-few, 0):a.scan] {
 		a.withheld -= uint64(a.header(d.h).units)
 	}
 	for range min(few, a.scan) {
 		a.scan--
 		d := a.deferred[a.scan]
-		if a.read(d.from, d.to) {
+		if a.anyPending(d.from, d.to) {
 			a.withheld += uint64(a.header(d.h).units)
 			continue
 		}
@@ -72,8 +71,8 @@ func (a *Arena) reclaim() {
 	}
 }
 
-// read reports whether one of the snapshots from..to is pending.
-func (a *Arena) read(from, to uint32) bool {
+// anyPending reports whether any of the snapshots from..to is pending.
+func (a *Arena) anyPending(from, to uint32) bool {
 	for _, s := range a.pending {
 		if from <= s && s <= to {
 			return true
@@ -82,20 +81,19 @@ func (a *Arena) read(from, to uint32) bool {
 	return false
 }
 
-// View returns a view of now. It does not protect what it shows: use it on the
-// owner's goroutine, before the next change.
+// View returns a view of the current blocks without freezing them. Use it only on the owner's
+// goroutine, before the next change.
 func (a *Arena) View() View { return View{chunks: a.chunks} }
 
-// Bytes returns the first n bytes of the block, which must not be changed. n
-// is at most what was in use when the view was taken.
+// Bytes returns the first n bytes of the block, which must not be changed. n must not exceed the
+// bytes that were in use when the view was taken.
 func (v View) Bytes(h Handle, n int) []byte {
 	p := unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
 	return unsafe.Slice((*byte)(p), n)
 }
 
-// Touch loads the first, the middle and the last of the first n bytes of each
-// block, and returns their sum. Nothing else is in the loop, so that the processor
-// overlaps the cache misses of many.
+// Touch prefetches blocks: it loads the first, middle and last of the first n bytes of each block
+// and returns their sum. The loop does nothing else, so the processor overlaps the cache misses.
 func (v View) Touch(blocks []Handle, n uintptr) (sum byte) {
 	middle, last := n/2, n-1
 	for _, h := range blocks {

@@ -13,10 +13,10 @@ import (
 
 var errWindows = errors.New("the windows of an operator cannot change")
 
-// conversion is entry.Field.Convert.
+// conversion implements entry.Field.Convert.
 func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error) {
 	if stored.Format.ID != s.field.Format.ID || stored.Format.Version != s.field.Format.Version {
-		return entry.Conversion{}, fmt.Errorf("slices in format %s of version %d are not known", stored.Format.ID, stored.Format.Version)
+		return entry.Conversion{}, fmt.Errorf("unknown format %s, version %d, of window slices", stored.Format.ID, stored.Format.Version)
 	}
 	kind, ok := strings.CutSuffix(stored.Detail, " in "+s.windows.String())
 	if !ok {
@@ -31,7 +31,7 @@ func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error)
 	}}, nil
 }
 
-// accumulatorFormat is the format of accumulators that a schema describes.
+// accumulatorFormat returns the format of the accumulators that a schema describes.
 func accumulatorFormat(schema string) codec.Format {
 	switch {
 	case strings.HasPrefix(schema, "struct{"):

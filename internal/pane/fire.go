@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Len is the number of slices of the current key.
+// Len returns the number of slices of the current key.
 func (s *Store[Acc]) Len() int {
 	if !s.field.Has(s.cur.P) {
 		return 0
@@ -18,8 +18,9 @@ func (s *Store[Acc]) Len() int {
 	return int(s.headOf(s.cur.P).count)
 }
 
-// Window returns the accumulator of a window, merged from its slices in order
-// of time. It may be read only. ok is false if the window holds no record.
+// Window returns the accumulator of a window of the current key, merged from its slices in time
+// order. The caller must not change it. ok is false if the window holds no record; err is the error
+// of Merge.
 func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
@@ -49,7 +50,7 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	return &s.merged, true, nil
 }
 
-// reset makes merged the accumulator of no record.
+// reset makes merged an empty accumulator.
 func (s *Store[Acc]) reset() {
 	if s.flat {
 		b := bytesOf(&s.merged)
@@ -61,10 +62,10 @@ func (s *Store[Acc]) reset() {
 	s.init(&s.merged)
 }
 
-// read returns the accumulator of a slice, to be read.
+// read returns the accumulator of a slice, for reading only.
 func (s *Store[Acc]) read(r unsafe.Pointer, a *memory.Arena) *Acc {
 	if s.flat {
-		b := textOf(r).bytes(a)
+		b := bytesRefOf(r).bytes(a)
 		*bytesOf(&s.other) = b[:len(b):len(b)]
 		return &s.other
 	}
@@ -92,9 +93,9 @@ func (s *Store[Acc]) Each(span window.Span, fn func(start int64, acc *Acc) error
 	return nil
 }
 
-// NextEnd is the earliest end, above after, of a window that holds a record of
-// the current key; ok is false if there is none. Its cost does not depend on
-// how far the end is from after.
+// NextEnd returns the earliest window end greater than after among the windows that hold a record
+// of the current key. ok is false if there is no such window. The cost does not depend on the
+// distance between the end and after.
 func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 	p := s.cur.P
 	if !s.field.Has(p) {
@@ -116,8 +117,8 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 	return 0, false
 }
 
-// NextExpiry is the watermark at which Expire will drop the oldest slice of
-// the current key; ok is false if the key has none.
+// NextExpiry returns the watermark at which Expire will drop the oldest slice of the current key.
+// ok is false if the key has no slice.
 func (s *Store[Acc]) NextExpiry() (watermark int64, ok bool) {
 	p := s.cur.P
 	if !s.field.Has(p) {
@@ -154,6 +155,6 @@ func (s *Store[Acc]) release(base unsafe.Pointer, n int, a *memory.Arena) {
 		return
 	}
 	for i := range n {
-		a.Free(textOf(s.slice(base, i)).block)
+		a.Free(bytesRefOf(s.slice(base, i)).block)
 	}
 }

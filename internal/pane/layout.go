@@ -31,13 +31,13 @@ func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int6
 	return r
 }
 
-// room is how many slices the block holds behind those that were dropped.
+// room returns how many slices fit in the block after the dropped slices.
 func (s *Store[Acc]) room(h *head, a *memory.Arena) int {
 	return int(uintptr(a.Cap(h.block))/s.size) - int(*dropped(h))
 }
 
-// extend makes room behind the n slices of a full block: at its front if enough
-// were dropped there for that to pay, else in a larger one.
+// extend makes room after the n slices of a full block. It moves them to the front of the block if
+// enough slices were dropped there to justify the copy, and otherwise to a larger block.
 func (s *Store[Acc]) extend(h *head, a *memory.Arena, base unsafe.Pointer, n int) unsafe.Pointer {
 	if int(*dropped(h)) < n/4+1 || !a.Writable(h.block) {
 		return s.move(h, a, base, n, n+n/2+1)
@@ -48,7 +48,7 @@ func (s *Store[Acc]) extend(h *head, a *memory.Arena, base unsafe.Pointer, n int
 	return front
 }
 
-// move copies n slices from base to a new block with room for room of them.
+// move copies n slices from base to a new block with a capacity of room slices.
 func (s *Store[Acc]) move(h *head, a *memory.Arena, base unsafe.Pointer, n, room int) unsafe.Pointer {
 	block := a.Alloc(int(uintptr(room) * s.size))
 	to := a.At(block)
@@ -58,16 +58,16 @@ func (s *Store[Acc]) move(h *head, a *memory.Arena, base unsafe.Pointer, n, room
 	return to
 }
 
-// thawed replaces a block that a pending snapshot reads by a copy, and returns
-// the copy of slice r.
-func (s *Store[Acc]) thawed(h *head, a *memory.Arena, base, r unsafe.Pointer) unsafe.Pointer {
+// copyOnWrite replaces a block that a pending snapshot reads with a copy, and returns the copy of
+// slice r.
+func (s *Store[Acc]) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointer) unsafe.Pointer {
 	off := uintptr(r) - uintptr(base)
 	return unsafe.Add(s.move(h, a, base, int(h.count), s.room(h, a)), off)
 }
 
-// dropFirst removes the first k of the entry's slices; k is below their number
-// and their bytes are released already. Those in a block stay where they are:
-// a batch drops the slices of its whole input one after the other.
+// dropFirst removes the entry's first k slices. k must be less than their number, and their bytes
+// must already be freed. Slices that remain in a block are not shifted, because a batch job drops
+// the slices of its whole input one by one.
 func (s *Store[Acc]) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
 	h := s.headOf(p)
 	base, n := s.slices(p, a)
@@ -90,11 +90,11 @@ func copyBytes(to, from unsafe.Pointer, n uintptr) {
 	copy(unsafe.Slice((*byte)(to), n), unsafe.Slice((*byte)(from), n))
 }
 
-// fresh sets the accumulator of a new slice to that of no record.
-func (s *Store[Acc]) fresh(r unsafe.Pointer) *Acc {
+// initAcc sets the accumulator of a new slice to the empty accumulator.
+func (s *Store[Acc]) initAcc(r unsafe.Pointer) *Acc {
 	if s.flat {
-		s.open = textOf(r)
-		*s.open = text{}
+		s.open = bytesRefOf(r)
+		*s.open = bytesRef{}
 		*bytesOf(&s.acc) = s.spare[:0]
 		s.init(&s.acc)
 		return &s.acc
@@ -106,12 +106,12 @@ func (s *Store[Acc]) fresh(r unsafe.Pointer) *Acc {
 	return acc
 }
 
-// bytesOf is a flat accumulator as what it is.
+// bytesOf returns a flat accumulator as the []byte that it is.
 func bytesOf[Acc any](acc *Acc) *[]byte { return (*[]byte)(unsafe.Pointer(acc)) }
 
-// opened hands out the bytes of a flat slice to be changed in place.
-func (s *Store[Acc]) opened(r unsafe.Pointer, a *memory.Arena) *Acc {
-	t := textOf(r)
+// openFlat returns the accumulator of a flat slice, to be changed in place.
+func (s *Store[Acc]) openFlat(r unsafe.Pointer, a *memory.Arena) *Acc {
+	t := bytesRefOf(r)
 	if t.block != 0 && !a.Writable(t.block) {
 		old := *t
 		t.set(a, a.Bytes(old.block, int(old.len)), a.Cap(old.block))
@@ -139,12 +139,12 @@ func (s *Store[Acc]) keep(a *memory.Arena) {
 		a.Free(old)
 	}
 	if cap(b) > cap(s.spare) {
-		s.spare = make([]byte, 0, cap(b)) // b may lie in the block, or be the aggregator's
+		s.spare = make([]byte, 0, cap(b)) // b may point into the block or belong to the aggregator
 	}
 }
 
-// bytes are the bytes of a flat slice.
-func (t *text) bytes(a *memory.Arena) []byte {
+// bytes returns the bytes of a flat slice.
+func (t *bytesRef) bytes(a *memory.Arena) []byte {
 	if t.block == 0 {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (t *text) bytes(a *memory.Arena) []byte {
 }
 
 // set copies b to a new block of at least size bytes.
-func (t *text) set(a *memory.Arena, b []byte, size int) {
-	*t = text{a.Alloc(max(size, 1)), uint32(len(b))}
+func (t *bytesRef) set(a *memory.Arena, b []byte, size int) {
+	*t = bytesRef{a.Alloc(max(size, 1)), uint32(len(b))}
 	copy(a.Bytes(t.block, len(b)), b)
 }

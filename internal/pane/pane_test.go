@@ -19,7 +19,7 @@ import (
 
 const ms = time.Millisecond
 
-// wide is an accumulator with padding that lies in line twice.
+// wide is an accumulator with padding, of which two fit inline.
 type wide struct {
 	Sum  int64
 	Seen bool
@@ -477,8 +477,8 @@ func BenchmarkFireSliding60(b *testing.B) {
 	}
 }
 
-// An aggregator may drop bytes from the front of a flat accumulator. What it
-// leaves is no memory for the accumulators of others.
+// An aggregator may drop bytes from the front of a flat accumulator. The remainder must not be
+// reused as memory for other accumulators.
 func TestFlatAccumulatorCutAtTheFront(t *testing.T) {
 	k := newKey(t, logConfig, window.Tumbling(10*ms), 0)
 	add := func(start int64, cut int, b string) {

@@ -11,13 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// The form in a snapshot is a uvarint count, then the slices in ascending
-// order: the start in 8 bytes, little-endian, and the accumulator in its
-// layout or, if it is a []byte, after its length as a uvarint.
+// In a snapshot the field is a uvarint count followed by the slices in ascending order. Each slice
+// is its start (8 bytes, little-endian) and its accumulator, either in its fixed layout or, for a
+// []byte, preceded by its length as a uvarint.
 
-var errShort = errors.New("the value ends too early")
+var errShort = errors.New("the value is truncated")
 
-// appendField is entry.Field.Append.
+// appendField implements entry.Field.Append.
 func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	base, n := s.slicesIn(s.headOf(p), v)
 	dst = binary.AppendUvarint(dst, uint64(n))
@@ -28,7 +28,7 @@ func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([
 			dst = s.layout.Append(dst, unsafe.Add(r, startSize))
 			continue
 		}
-		t := textOf(r)
+		t := bytesRefOf(r)
 		dst = binary.AppendUvarint(dst, uint64(t.len))
 		if t.block != 0 {
 			dst = append(dst, v.Bytes(t.block, int(t.len))...)
@@ -37,7 +37,7 @@ func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([
 	return dst, nil
 }
 
-// slicesIn is slices as of a view.
+// slicesIn is like slices but reads through a view.
 func (s *Store[Acc]) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n int) {
 	n = int(h.count)
 	if h.block == 0 {
@@ -47,7 +47,7 @@ func (s *Store[Acc]) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n in
 	return s.slice(unsafe.Pointer(unsafe.SliceData(v.Bytes(h.block, (first+n)*int(s.size)))), first), n
 }
 
-// load is entry.Field.Load.
+// load implements entry.Field.Load.
 func (s *Store[Acc]) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)) {
@@ -77,7 +77,7 @@ func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memo
 		}
 		start := int64(binary.LittleEndian.Uint64(src))
 		if at, ok := s.windows.SliceStart(start); !ok || at != start || start <= last {
-			return nil, fmt.Errorf("no slice of %v follows %d at %d", s.windows, last, start)
+			return nil, fmt.Errorf("invalid slice start for %v: after %d comes %d", s.windows, last, start)
 		}
 		last = start
 		acc, rest, err := s.cut(src[startSize:])
@@ -92,16 +92,16 @@ func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memo
 	return src, nil
 }
 
-// fill sets the accumulator of a new slice to its stored form.
+// fill decodes a stored accumulator into a new slice.
 func (s *Store[Acc]) fill(r unsafe.Pointer, acc []byte, a *memory.Arena) error {
 	if !s.flat {
 		var zero Acc
 		*(*Acc)(unsafe.Add(r, startSize)) = zero
 		return s.layout.Load(unsafe.Add(r, startSize), acc)
 	}
-	*textOf(r) = text{}
+	*bytesRefOf(r) = bytesRef{}
 	if len(acc) > 0 {
-		textOf(r).set(a, acc, len(acc))
+		bytesRefOf(r).set(a, acc, len(acc))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (s *Store[Acc]) cut(src []byte) (acc, rest []byte, err error) {
 	return src[k : k+n], src[k+n:], nil
 }
 
-// clear is entry.Field.Clear.
+// clear implements entry.Field.Clear.
 func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
 	base, n := s.slices(p, a)
 	s.release(base, n, a)
@@ -133,8 +133,8 @@ func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
 	*entry.Bits(p) &^= s.field.Bit
 }
 
-// touch is entry.Field.Touch: it loads the newest slice, which is the one a
-// record most likely belongs to.
+// touch implements entry.Field.Touch. It prefetches the newest slice, to which the next record most
+// likely belongs.
 func (s *Store[Acc]) touch(p unsafe.Pointer, v memory.View) byte {
 	h := s.headOf(p)
 	if h.block == 0 && !s.flat {
@@ -145,7 +145,7 @@ func (s *Store[Acc]) touch(p unsafe.Pointer, v memory.View) byte {
 	if !s.flat {
 		return *(*byte)(r)
 	}
-	if t := textOf(r); t.block != 0 {
+	if t := bytesRefOf(r); t.block != 0 {
 		return v.Bytes(t.block, 1)[0]
 	}
 	return 0

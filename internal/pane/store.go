@@ -1,18 +1,3 @@
-// Package pane keeps the contents of windows as slices of time within the
-// entry of a key.
-//
-// A record touches the accumulator of exactly one slice, however many windows
-// cover it; a window that fires merges its slices. The slices of a key lie in
-// its entry, in ascending order of time: in line while they are few, else in an
-// arena block that grows with their number. The field in the entry is
-//
-//	offset 0  uint32  handle of the block, 0 if the slices are in line
-//	offset 4  uint32  number of slices
-//	offset 8  slices in line; else a uint32, how many slices at the front of the
-//	          block are dropped
-//
-// and a slice is its start (int64, milliseconds) followed by the accumulator
-// or, if that is a []byte, by the handle and the length of its bytes.
 package pane
 
 import (
@@ -32,35 +17,32 @@ import (
 const (
 	headSize  = 8
 	startSize = 8
-	// maxInline is how many slices lie in line at most, and inlineBytes how
-	// many bytes they take.
+	// At most maxInline slices, of at most inlineBytes in total, are stored inline.
 	maxInline   = 4
 	inlineBytes = 96
 )
 
-// Config describes the windows of an operator. All fields but Lateness are
-// needed.
+// Config describes the windows of an operator. All fields except Lateness and Convert are required.
 type Config[Acc any] struct {
-	// Name of the state.
+	// Name is the name of the state.
 	Name    string
 	Windows window.Assigner
-	// Lateness is for how long after its end a window is kept.
+	// Lateness is how long a window is kept after its end.
 	Lateness time.Duration
-	// Kind, Init and Merge are those of the agg.Aggregator.
+	// Kind, Init and Merge come from the agg.Aggregator.
 	Kind  string
 	Init  func(acc *Acc)
 	Merge func(acc, other *Acc) error
-	// Convert returns how stored accumulators of another form become those of
-	// Acc, and the size of stored ones, 0 if it varies; same tells that an
-	// aggregate of this kind has stored them. nil if there is no other form.
+	// Convert returns the conversion from stored accumulators of another format to Acc, and the
+	// size of a stored accumulator, or 0 if it varies. same is true if an aggregator of the same
+	// Kind stored them. Convert is nil if Acc has only one format.
 	Convert func(stored codec.Format, same bool) (size int, conv entry.Conversion, err error)
 }
 
-// Store is the windows of one operator in one subtask. Its methods work on the
-// entry of the current key and are called by the owner of the cursor only.
+// Store holds the windows of one operator in one subtask. Its methods work on the entry of the
+// current key, and only the goroutine that owns the cursor may call them.
 //
-// A pointer to an accumulator that a method returns is valid until the next
-// call of a method.
+// A returned pointer to an accumulator is valid until the next method call.
 type Store[Acc any] struct {
 	windows  window.Assigner
 	lateness int64
@@ -68,24 +50,24 @@ type Store[Acc any] struct {
 	merge    func(acc, other *Acc) error
 	convert  func(stored codec.Format, same bool) (int, entry.Conversion, error)
 	kind     string
-	// flat accumulators are a []byte; the others have a layout.
+	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
 	flat   bool
 	layout *fixed.Layout
-	// size is that of a slice, inline how many lie in line.
+	// size is the size of a slice in bytes. inline is how many slices fit in the entry.
 	size   uintptr
 	inline int
 	field  *entry.Field
 	cur    *entry.Cursor
-	// off is the field's place in the entry; bit is its presence bit, 0 if the
-	// accumulators are flat.
+	// off is the field's offset in the entry. bit is its presence bit, or 0 for flat accumulators,
+	// which disables the fast path of At.
 	off uintptr
 	bit uint32
 	// span is the slice that was located last.
 	span window.Span
 
-	// open is the flat slice whose bytes acc holds, spare memory for the first
-	// bytes of one. other and merged are scratch of Window.
-	open               *text
+	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
+	// flat slice. other and merged are scratch values of Window.
+	open               *bytesRef
 	acc, other, merged Acc
 	spare              []byte
 }
@@ -96,14 +78,14 @@ type head struct {
 	count uint32
 }
 
-// text is where the bytes of a flat accumulator are.
-type text struct {
+// bytesRef locates the bytes of a flat accumulator in the arena.
+type bytesRef struct {
 	block memory.Handle
 	len   uint32
 }
 
-// New returns the store; it works once the field is planned and Bind called.
-// Acc must be free of pointers, or []byte.
+// New returns a store, which is usable once its field is planned and Bind has been called. It fails
+// if the windows or the lateness are invalid, or if Acc is neither pointer-free nor []byte.
 func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 	s := &Store[Acc]{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert, kind: c.Kind}
 	if err := errors.Join(c.Windows.Err(), checkLateness(c.Lateness)); err != nil {
@@ -111,7 +93,7 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 	}
 	schema := "bytes"
 	if t := reflect.TypeFor[Acc](); t == reflect.TypeFor[[]byte]() {
-		s.flat, s.size = true, startSize+unsafe.Sizeof(text{})
+		s.flat, s.size = true, startSize+unsafe.Sizeof(bytesRef{})
 	} else {
 		l, err := fixed.Of(t)
 		if err != nil {
@@ -141,8 +123,8 @@ func checkLateness(d time.Duration) error {
 	return nil
 }
 
-// inline is how many slices are worth a place in the entry: what is alive at
-// once while event time advances steadily, as far as it fits.
+// inline returns how many slices to reserve in the entry: the number that are live at once while
+// event time advances steadily, as far as they fit.
 func inline(w window.Assigner, lateness int64, size uintptr) int {
 	perSlide := int64(1)
 	if w.Size() > w.Slide() && w.Size()%w.Slide() != 0 {
@@ -152,10 +134,10 @@ func inline(w window.Assigner, lateness int64, size uintptr) int {
 	return min(int(slides*perSlide)+1, maxInline, inlineBytes/int(size))
 }
 
-// Field is the state to be planned and kept by the backend.
+// Field returns the state field to pass to the backend.
 func (s *Store[Acc]) Field() *entry.Field { return s.field }
 
-// Bind sets the cursor, once the field is planned.
+// Bind sets the cursor. Call it after the field is planned.
 func (s *Store[Acc]) Bind(cur *entry.Cursor) {
 	s.cur, s.off = cur, s.field.Off
 	if !s.flat {
@@ -180,10 +162,10 @@ func (s *Store[Acc]) locate(ts int64) (int64, bool) {
 	return span.Start, ok
 }
 
-// At returns the accumulator of the slice that starts at start, to be changed;
-// it is that of no record if the slice is new. Keep must follow the change.
+// At returns the accumulator of the current key's slice that starts at start, for the caller to
+// change. A new slice has an empty accumulator. Call Keep after the change.
 func (s *Store[Acc]) At(start int64) *Acc {
-	// The common case: the newest slice, in line.
+	// The common case: the newest slice, stored inline.
 	p := s.cur.P
 	h := (*head)(unsafe.Add(p, s.off))
 	if *entry.Bits(p)&s.bit != 0 && h.block == 0 {
@@ -195,38 +177,38 @@ func (s *Store[Acc]) At(start int64) *Acc {
 	return s.find(start)
 }
 
-// find is At in all cases.
+// find is the slow path of At.
 func (s *Store[Acc]) find(start int64) *Acc {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
-		return s.fresh(s.insert(p, a, 0, start))
+		return s.initAcc(s.insert(p, a, 0, start))
 	}
 	base, n := s.slices(p, a)
 	r := s.slice(base, n-1)
 	if *startOf(r) != start {
 		i, found := s.search(base, n, start)
 		if !found {
-			return s.fresh(s.insert(p, a, i, start))
+			return s.initAcc(s.insert(p, a, i, start))
 		}
 		r = s.slice(base, i)
 	}
 	if h := s.headOf(p); h.block != 0 && !a.Writable(h.block) {
-		r = s.thawed(h, a, base, r)
+		r = s.copyOnWrite(h, a, base, r)
 	}
 	if s.flat {
-		return s.opened(r, a)
+		return s.openFlat(r, a)
 	}
 	return (*Acc)(unsafe.Add(r, startSize))
 }
 
-// Keep stores what became of the accumulator that At returned.
+// Keep stores the changes to the accumulator that At returned.
 func (s *Store[Acc]) Keep() {
 	if s.flat {
 		s.keep(s.cur.Arena)
 	}
 }
 
-// headOf is the head of the entry's field.
+// headOf returns the head of the entry's field.
 func (s *Store[Acc]) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
 
 // slices returns the slices of an entry that has the field.
@@ -238,8 +220,8 @@ func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Poin
 	return s.slice(a.At(h.block), int(*dropped(h))), int(h.count)
 }
 
-// dropped is how many slices at the front of the block are no more. There must
-// be a block.
+// dropped returns the count of dropped slices at the front of the block. The field must have a
+// block.
 func dropped(h *head) *uint32 { return (*uint32)(unsafe.Add(unsafe.Pointer(h), headSize)) }
 
 func (s *Store[Acc]) slice(base unsafe.Pointer, i int) unsafe.Pointer {
@@ -248,11 +230,11 @@ func (s *Store[Acc]) slice(base unsafe.Pointer, i int) unsafe.Pointer {
 
 func startOf(r unsafe.Pointer) *int64 { return (*int64)(r) }
 
-func textOf(r unsafe.Pointer) *text { return (*text)(unsafe.Add(r, startSize)) }
+func bytesRefOf(r unsafe.Pointer) *bytesRef { return (*bytesRef)(unsafe.Add(r, startSize)) }
 
-// search returns the index of the first slice that does not start before
-// start, and whether it is the one wanted. Records come roughly in order, so
-// it looks at the newest first.
+// search returns the index of the first slice that does not start before start, and whether that
+// slice starts exactly there. Records arrive roughly in order, so it checks the newest slices
+// first.
 func (s *Store[Acc]) search(base unsafe.Pointer, n int, start int64) (i int, found bool) {
 	const few = 8
 	low, high := 0, n

@@ -1,0 +1,25 @@
+// Package pane stores the contents of windows as time slices in the entry of a key.
+//
+// A record updates the accumulator of exactly one slice, however many windows cover it. A window
+// merges its slices when it fires.
+//
+// # Order of calls
+//
+// Call New, pass Store.Field to the backend, and then call Store.Bind. For each record, with its
+// key current, call Locate and At, change the accumulator, and call Keep. NextEnd and NextExpiry
+// return the times for the key's timer; when the timer fires, call Window and Expire.
+//
+// # Layout
+//
+// The slices of a key are in ascending time order, and a present field has at least one slice.
+// A few slices are stored inline in the entry; more are stored in an arena block, which is copied
+// before a write if a pending snapshot reads it. The field in the entry is
+//
+//	offset 0  uint32  handle of the block, or 0 if the slices are inline
+//	offset 4  uint32  number of slices
+//	offset 8  the inline slices; with a block, a uint32 that counts the dropped
+//	          slices at the front of the block
+//
+// A slice is its start (int64, milliseconds) followed by the accumulator. For a []byte
+// accumulator, called flat, the slice holds the handle and length of the bytes instead.
+package pane
