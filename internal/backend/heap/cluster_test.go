@@ -75,7 +75,7 @@ func TestClusterEnds(t *testing.T) {
 	keys := randomKeys()
 	slices.Sort(keys[:len(keys)/4])
 	if _, displaced := longestRunWith(t, cacheOf(3<<18), keys); displaced >= manyDisplaced {
-		t.Errorf("%d keys are displaced long after the crowd", displaced)
+		t.Errorf("%d keys are displaced long after the cluster", displaced)
 	}
 }
 

@@ -158,8 +158,8 @@ func TestFailingDisk(t *testing.T) {
 	if err := set(0, 3000); err != nil {
 		t.Fatal(err)
 	}
-	settled := s.Freeze()
-	if err := settled.FlushDirty(false); err != nil { // so that there are files
+	flushed := s.Freeze()
+	if err := flushed.FlushDirty(false); err != nil { // so that there are files
 		t.Fatal(err)
 	}
 	if err := set(3000, 10); err != nil {
@@ -175,7 +175,7 @@ func TestFailingDisk(t *testing.T) {
 	}
 	broken.Off()
 	f.Release()
-	settled.Release()
+	flushed.Release()
 	s.Close()
 	if err := d.Close(); err != nil {
 		t.Error(err)
