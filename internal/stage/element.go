@@ -1,6 +1,9 @@
 package stage
 
-import "github.com/weirstream/weir/internal/snapshot"
+import (
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
 
 // Kind is the kind of an element.
 type Kind uint8
@@ -43,6 +46,12 @@ type Barrier struct {
 	AtLeastOnce bool
 	// Triggered is when the coordinator sent it, in ms since the epoch.
 	Triggered int64
+	// Target is the storage and the directory to which subtasks write the files of
+	// the snapshot.
+	Target struct {
+		Blobs storage.Blobs
+		Dir   string
+	}
 }
 
 // Batch is a batch of records with its types erased.
