@@ -1,15 +1,10 @@
 package embedded
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime/debug"
-
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/backend/lsm"
-	"github.com/weirstream/weir/internal/stage"
 )
 
 // Backend is where keyed state lives.
@@ -72,53 +67,3 @@ func (o *Options) settleHeap(limit, goLimit int64) error {
 	}
 	return nil
 }
-
-// openDisk opens the local disk of the attempt, if state may lie there.
-func (a *attempt) openDisk() (err error) {
-	if a.opts.StateBackend != LSM {
-		return nil
-	}
-	stores := 0
-	for _, s := range a.plan.Stages {
-		for _, n := range s.Nodes {
-			if n.Keyed {
-				stores += s.Parallelism
-			}
-		}
-	}
-	if stores == 0 {
-		return nil
-	}
-	a.disk, err = lsm.Open(lsm.Options{Dir: a.opts.LSMDir, Memory: a.opts.LSMMemory, Stores: stores, Incremental: a.opts.incremental(), Logger: a.job.log})
-	return err
-}
-
-func (a *attempt) closeDisk() {
-	if a.disk == nil {
-		return
-	}
-	if err := a.disk.Close(); err != nil {
-		a.job.log.Warn("removing local state", "dir", a.disk.Dir(), "error", err)
-	}
-}
-
-// settle prepares the frozen state of parts for being stored, or encoded. Its
-// error is an encodeError unless the local disk failed.
-func settle(parts []stage.Part, store bool) error {
-	for _, p := range parts {
-		if p.Keyed == nil {
-			continue
-		}
-		err := guarded(func() error { return p.Keyed.FlushDirty(store) })
-		switch {
-		case errors.Is(err, heap.ErrTier):
-			return err
-		case err != nil:
-			return encodeError{err}
-		}
-	}
-	return nil
-}
-
-// incremental tells whether checkpoints are the files of the backend.
-func (o *Options) incremental() bool { return o.StateBackend == LSM }

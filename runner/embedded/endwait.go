@@ -58,7 +58,7 @@ func (w *endWait) observe(elapsed time.Duration) {
 	if steps := a.coordinator.Status().Stop.Steps + a.progress.transfers.Load(); steps != w.steps || a.progress.assumed() {
 		w.steps, w.sinceStep = steps, 0
 	}
-	if w.observeTasks(elapsed) && len(a.awaitedEnumerators.list()) == 0 {
+	if w.observeTasks(elapsed) && len(a.master.AwaitedEnumerators()) == 0 {
 		w.sinceWork = 0
 	}
 }
@@ -126,12 +126,12 @@ func (w *endWait) awaited() string {
 	if a == nil {
 		return "the interrupted start of the job to return"
 	}
-	enumerators := a.awaitedEnumerators.list()
+	enumerators := a.master.AwaitedEnumerators()
 	if a.ctx.Err() != nil {
 		if tasks := a.liveTasks.list(); len(tasks) > 0 {
 			return coord.DescribeTasks(tasks) + " to end"
 		}
-		enumerators = a.liveEnumerators.list()
+		enumerators = a.master.RunningEnumerators()
 	}
 	if len(enumerators) > 0 {
 		slices.Sort(enumerators)
@@ -146,7 +146,7 @@ func (w *endWait) awaited() string {
 // operatorsOf lists the operators that the tasks run.
 func (w *endWait) operatorsOf(tasks []stage.TaskID) string {
 	var ids []string
-	for _, s := range w.attempt.plan.Stages {
+	for _, s := range w.attempt.master.Plan().Stages {
 		if slices.ContainsFunc(tasks, func(t stage.TaskID) bool { return t.Stage == s.ID }) {
 			for _, n := range s.Nodes {
 				ids = append(ids, n.ID)

@@ -224,10 +224,10 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 		case err == nil || ctx.Err() != nil || coord.Fatal(err):
 			return err
 		}
-		if a.start != nil {
+		if a.master.Attempt() != nil {
 			// What was asked for is used up by the ledger's restored record.
 			opts.RestorePath, opts.Rewind, opts.Fresh = "", false, false
-			last = a.start.Number
+			last = a.number()
 		}
 		j.event(Event{Kind: Failed, Attempt: a.number(), Err: err})
 		d, ok := j.restartAfter(begin)
@@ -339,7 +339,7 @@ func (j *Job) stop() {
 // begin makes a the running attempt.
 func (j *Job) begin(a *attempt) {
 	j.mu.Lock()
-	j.current, j.plan, j.state, j.changed, j.endStart = a, a.plan, "running", time.Now(), nil
+	j.current, j.plan, j.state, j.changed, j.endStart = a, a.master.Plan(), "running", time.Now(), nil
 	suspend := j.suspended
 	j.mu.Unlock()
 	if suspend {

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	coord "github.com/weirstream/weir/internal/checkpoint"
-
 	"github.com/weirstream/weir/internal/printable"
 )
 

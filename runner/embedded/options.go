@@ -1,6 +1,3 @@
-// Package embedded runs a job inside one process: every subtask of a stage on
-// its own goroutine, connected by bounded queues, with a coordinator beside
-// them.
 package embedded
 
 import (
@@ -11,8 +8,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/master"
 	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/worker"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -194,6 +193,16 @@ func (o *Options) ensureDefaults() {
 	}
 	if o.OnEvent == nil {
 		o.OnEvent = func(Event) {}
+	}
+}
+
+// planOptions returns the options that decide how the job is planned and restored.
+func (o *Options) planOptions() master.PlanOptions {
+	return master.PlanOptions{
+		Parallelism: o.Parallelism, MaxParallelism: o.MaxParallelism,
+		RestoreOptions: worker.RestoreOptions{
+			AllowNonRestoredState: o.AllowNonRestoredState, AtLeastOnce: o.Checkpoint.Mode == checkpoint.AtLeastOnce,
+		},
 	}
 }
 

@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/backoff"
 	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/exchange"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/worker"
 	"github.com/weirstream/weir/state"
 )
 
@@ -22,14 +23,12 @@ import (
 type region struct {
 	coord.Region
 	attempt *attempt
-	// sources have subtasks here.
-	sources []*graph.Node
 	// alone tells that it may start again alone. It is set before it runs.
 	alone bool
 
 	// life is the present one. It changes while nothing of the region runs.
 	*life
-	running, writers sync.WaitGroup
+	running sync.WaitGroup
 }
 
 // life is a region from a start to its end.
@@ -40,22 +39,32 @@ type life struct {
 	failed sync.Once
 }
 
-// makeRegions divides the tasks of the plan.
+// makeRegions divides the subtasks of the plan into regions.
 func (a *attempt) makeRegions() {
-	a.regions, a.regionOf = nil, map[stage.TaskID]*region{}
-	for i, tasks := range a.plan.Regions() {
+	for i, tasks := range a.master.Plan().Regions() {
 		r := &region{Region: coord.Region{ID: i}, attempt: a}
 		for _, t := range tasks {
-			id := stage.TaskID{Stage: t.Stage.ID, Subtask: t.Subtask}
-			r.Tasks = append(r.Tasks, id)
-			a.regionOf[id] = r
-			if head := t.Stage.Head(); head.Role == graph.Source && (len(r.sources) == 0 || r.sources[len(r.sources)-1] != head) {
-				r.sources = append(r.sources, head)
-			}
+			r.Tasks = append(r.Tasks, stage.TaskID{Stage: t.Stage.ID, Subtask: t.Subtask})
 		}
 		a.regions = append(a.regions, r)
 		r.renew()
 	}
+}
+
+// hasStage reports whether a subtask of the stage belongs to the region.
+func (r *region) hasStage(id string) bool {
+	return slices.ContainsFunc(r.Tasks, func(t stage.TaskID) bool { return t.Stage == id })
+}
+
+// wire builds the subtasks of the region's current run and puts them into out.
+func (r *region) wire(out *wiring, from *worker.Restored) error {
+	ctx := r.ctx
+	return wirer{
+		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.life}, paced: true,
+		newQueue: func(producer, consumer *worker.SubtaskConfig) queue {
+			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, ctx.Done())
+		},
+	}.wire(ctx, r.Tasks, out)
 }
 
 // permitRestarts finds out which regions may start again alone: not one that
@@ -68,7 +77,7 @@ func (a *attempt) permitRestarts() {
 		r.alone = true
 		for _, t := range r.Tasks {
 			for _, n := range a.stages[t.Stage].Nodes {
-				r.alone = r.alone && a.committers[n.ID] == nil
+				r.alone = r.alone && !a.master.HasCommitter(n.ID)
 			}
 		}
 	}
@@ -113,14 +122,16 @@ func (r *region) Run(ctx context.Context) error {
 func (r *region) work() error {
 	w := r.attempt.wiring.Load()
 	for _, t := range r.Tasks {
-		task := w.tasks[w.at[t]]
+		task := w.task(t)
 		r.running.Go(func() {
 			defer r.attempt.liveTasks.add(t)()
 			supervise(r.ctx, task.Run, r.fail)
 		})
 	}
 	r.running.Wait()
-	r.writers.Wait()
+	for _, t := range r.Tasks {
+		w.task(t).WaitForSnapshots()
+	}
 	return context.Cause(r.ctx)
 }
 
@@ -141,7 +152,7 @@ func (r *region) restart(ctx context.Context, began time.Time, failure error) er
 	if !backoff.Sleep(ctx, delay) {
 		return context.Cause(ctx)
 	}
-	from, err := a.restoredAt(ctx, id)
+	from, err := a.master.RestoredAt(ctx, id)
 	if err != nil {
 		return fmt.Errorf("restart of a region that failed with %w: %w", failure, err)
 	}
@@ -154,68 +165,20 @@ func (r *region) restart(ctx context.Context, began time.Time, failure error) er
 	return nil
 }
 
-// restoredAt loads a checkpoint of this attempt; 0 is what it began from.
-func (a *attempt) restoredAt(ctx context.Context, id int64) (*restored, error) {
-	if id == 0 {
-		return a.restored, nil
-	}
-	dir := snapshot.CheckpointDir(a.job.graph.Job, id)
-	m, err := snapshot.Load(ctx, a.blobs, dir)
-	if err != nil {
-		return nil, err
-	}
-	r, err := newRestored(m, a.job.graph, a.opts)
-	if err != nil {
-		return nil, err
-	}
-	r.blobs, r.dir, r.share = a.progress.observe(a.blobs), dir, true
-	return r, nil
-}
-
-// replace makes the tasks anew and puts them in the place of the old ones: not
-// while a barrier is on its way from the enumerators to the readers, for it
-// would meet readers that do not have what lies before it.
-func (r *region) replace(ctx context.Context, from *restored, id int64) error {
+// replace builds new subtasks from checkpoint id, and installs them in the master and in
+// the attempt's wiring.
+func (r *region) replace(ctx context.Context, from *worker.Restored, id int64) error {
 	a := r.attempt
 	a.rewiring.Lock()
 	defer a.rewiring.Unlock()
 	r.renew()
 	next := a.wiring.Load().clone()
-	if err := a.wireRegion(r, from, next); err != nil {
+	if err := r.wire(next, from); err != nil {
 		return err
 	}
-	replaced := make(chan struct{})
-	a.gate.enter(func() {
-		a.wiring.Store(next)
-		for _, n := range r.sources {
-			e := a.enumerators[n.ID]
-			e.restart(r.readers(n, next, from, id), id)
-		}
-		close(replaced)
-		a.gate.leave()
-	})
-	select {
-	case <-replaced:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := a.master.Replace(ctx, next.links(r.Tasks), from, id); err != nil {
+		return err
 	}
-}
-
-// readers are those of a source in this region. What they had in the checkpoint
-// comes back to the enumerator if the source wants that.
-func (r *region) readers(source *graph.Node, w *wiring, from *restored, id int64) []newReader {
-	reassign := id != 0 && source.Body.(stage.SourceFactory).ReassignSplits()
-	var readers []newReader
-	for _, t := range r.Tasks {
-		if t.Stage != source.ID {
-			continue
-		}
-		n := newReader{subtask: t.Subtask, task: w.tasks[w.at[t]]}
-		if reassign && from.ops[source.ID] != nil {
-			n.held = splitsBack(from.ops[source.ID])[t.Subtask]
-		}
-		readers = append(readers, n)
-	}
-	return readers
+	a.wiring.Store(next)
+	return nil
 }

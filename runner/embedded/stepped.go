@@ -6,16 +6,18 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/buildinfo"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/master"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/worker"
 )
 
 // Stepped is a job that is driven by hand, for tests: all subtasks work on the
@@ -26,17 +28,20 @@ import (
 //
 // Once a method has returned an error only Close may be called.
 type Stepped struct {
-	a     *attempt
-	blobs storage.Blobs
-	// rounds is after how many, each of which did something, Settle gives up.
-	rounds int
+	job    string
+	opts   SteppedOptions
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	pool   *memory.Pool
+	// wiring is nil if the subtasks could not be built. The worker needs no Close,
+	// because all state is in memory.
+	wiring *wiring
 	// taken is the snapshot under way.
 	taken taken
 }
 
 // taken is what tasks have delivered of a snapshot.
 type taken struct {
-	dir  string
 	acks []coord.Ack
 	err  error
 }
@@ -69,43 +74,38 @@ type StoredSnapshot struct {
 // NewStepped makes the subtasks and opens their operators. Close must follow
 // unless there is an error.
 func NewStepped(g *graph.Graph, o SteppedOptions) (*Stepped, error) {
-	opts := Options{Parallelism: o.Parallelism, MaxParallelism: o.MaxParallelism, Logger: o.Logger}
-	opts.ensureDefaults()
-	job := &Job{graph: g, opts: opts, log: opts.Logger, pool: memory.NewPool(0)}
-	s := &Stepped{a: newAttempt(job, opts, o.Blobs, 0), blobs: o.Blobs}
-	a := s.a
-	a.ctx, a.cancel = context.WithCancelCause(context.Background())
-	a.host, a.now, a.stepped = steppedHost{s}, o.Now, true
-	a.connect = func(_ *region, _, _ *stage.Waker, _ *stage.Intake) queue { return &fifo{} }
-	a.target = func(int64) (storage.Blobs, string, bool) { return s.blobs, s.taken.dir, true }
-	if s.rounds = o.Rounds; s.rounds == 0 {
-		s.rounds = 100
+	if o.Rounds == 0 {
+		o.Rounds = 100
 	}
-	a.start = &coord.Attempt{Lineage: g.Job, Number: o.Attempt}
-	if err := s.open(o.From); err != nil {
+	s := &Stepped{job: g.Job, opts: o, pool: memory.NewPool(0)}
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	if err := s.open(g); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *Stepped) open(from *StoredSnapshot) (err error) {
-	a := s.a
-	if from != nil {
-		m, err := snapshot.Load(a.ctx, from.Blobs, from.Dir)
-		if err != nil {
-			return err
-		}
-		a.start.Restored, a.start.RestoredDir, a.start.RestoredBlobs = m, from.Dir, from.Blobs
-	}
-	if err := a.layOut(); err != nil {
-		return err
-	}
-	w, err := a.wire()
+func (s *Stepped) open(g *graph.Graph) error {
+	o := Options{Parallelism: s.opts.Parallelism, MaxParallelism: s.opts.MaxParallelism, Logger: s.opts.Logger}
+	o.ensureDefaults()
+	plan, restored, err := s.plan(g, o)
 	if err != nil {
 		return err
 	}
-	a.wiring.Store(w)
-	for _, t := range w.tasks {
+	w, err := worker.New(worker.Config{
+		Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, Plan: plan, Stepped: true, Now: s.opts.Now, Pool: s.pool,
+		BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval, Logger: o.Logger, OperatorLogger: o.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	out := newWiring(plan)
+	newQueue := func(_, _ *worker.SubtaskConfig) queue { return &fifo{} }
+	if err := (wirer{worker: w, from: restored, reporter: steppedReporter{s}, newQueue: newQueue}).wire(s.ctx, out.ids, out); err != nil {
+		return err
+	}
+	s.wiring = out
+	for _, t := range out.tasks {
 		if err := t.Open(); err != nil {
 			return err
 		}
@@ -113,29 +113,47 @@ func (s *Stepped) open(from *StoredSnapshot) (err error) {
 	return nil
 }
 
+// plan loads the snapshot to restore, if there is one, and plans the job for it.
+func (s *Stepped) plan(g *graph.Graph, o Options) (*graph.Plan, *worker.Restored, error) {
+	from := s.opts.From
+	if from == nil {
+		return master.Plan(g, nil, o.planOptions(), o.Logger)
+	}
+	m, err := snapshot.Load(s.ctx, from.Blobs, from.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	plan, restored, err := master.Plan(g, m, o.planOptions(), o.Logger)
+	if err != nil {
+		return nil, nil, err
+	}
+	restored.Blobs, restored.Dir = from.Blobs, from.Dir
+	return plan, restored, nil
+}
+
 // Assign gives a source's subtask splits, and no more after them.
 func (s *Stepped) Assign(source string, subtask int, splits ...[]byte) {
-	t := s.a.wiring.Load().sources[source][subtask]
+	t := s.wiring.task(stage.TaskID{Stage: source, Subtask: subtask})
 	t.PostEvent(stage.SourceEvent{Splits: splits})
 	t.PostEvent(stage.SourceEvent{NoMoreSplits: true})
 }
 
 // Settle lets the subtasks work until none has anything to do.
-func (s *Stepped) Settle() error { return s.SettleWithin(s.rounds) }
+func (s *Stepped) Settle() error { return s.SettleWithin(s.opts.Rounds) }
 
 // SettleWithin is Settle with another bound in place of SteppedOptions.Rounds.
 func (s *Stepped) SettleWithin(rounds int) error {
 	for range rounds {
 		worked := false
-		for _, t := range s.a.wiring.Load().tasks {
+		for _, t := range s.wiring.tasks {
 			did, err := t.Work()
 			if err != nil {
 				return err
 			}
 			worked = worked || did
 		}
-		if s.a.ctx.Err() != nil {
-			return context.Cause(s.a.ctx)
+		if s.ctx.Err() != nil {
+			return context.Cause(s.ctx)
 		}
 		if !worked {
 			return nil
@@ -148,7 +166,7 @@ func (s *Stepped) SettleWithin(rounds int) error {
 func (s *Stepped) restless(rounds int) error {
 	bound := fmt.Sprintf("the job does not come to rest: the bound of a step is %d rounds, each of up to %d batches of records or %d timers in a subtask",
 		rounds, stage.WorkSteps, stage.WorkTimers)
-	for _, t := range s.a.wiring.Load().tasks {
+	for _, t := range s.wiring.tasks {
 		if firing := t.Firing(); firing != "" {
 			return fmt.Errorf("%s, and timers are due still, of %s. One that sets itself again for a time that has come fires for ever; if it has an end, take smaller steps", bound, firing)
 		}
@@ -159,7 +177,7 @@ func (s *Stepped) restless(rounds int) error {
 // Alarm is the earliest time, in milliseconds, at which a processing-time timer
 // may be due.
 func (s *Stepped) Alarm() (millis int64, ok bool) {
-	for _, t := range s.a.wiring.Load().tasks {
+	for _, t := range s.wiring.tasks {
 		if at, has := t.NextTimer(); has && (!ok || at < millis) {
 			millis, ok = at, true
 		}
@@ -170,40 +188,49 @@ func (s *Stepped) Alarm() (millis int64, ok bool) {
 // Snapshot takes a snapshot by a barrier that goes through all subtasks,
 // stores it under the id, which must be new in the storage, and says where.
 func (s *Stepped) Snapshot(id int64) (*StoredSnapshot, error) {
-	a := s.a
-	b := &stage.Barrier{ID: id, Kind: snapshot.Checkpoint, Triggered: a.now()}
-	s.taken = taken{dir: snapshot.CheckpointDir(a.job.graph.Job, id)}
-	a.sendBarrier(b)
+	b := &stage.Barrier{ID: id, Kind: snapshot.Checkpoint, Triggered: s.opts.Now()}
+	b.Target.Blobs, b.Target.Dir = s.opts.Blobs, snapshot.CheckpointDir(s.job, id)
+	s.taken = taken{}
+	s.wiring.links(s.wiring.ids).SendBarrier(s.wiring.plan, b)
 	if err := errors.Join(s.Settle(), s.taken.err); err != nil {
 		return nil, err
 	}
-	if n := len(s.taken.acks); n != len(a.wiring.Load().tasks) {
-		return nil, fmt.Errorf("%d of %d subtasks took part in the snapshot", n, len(a.wiring.Load().tasks))
+	if n := len(s.taken.acks); n != len(s.wiring.tasks) {
+		return nil, fmt.Errorf("%d of %d subtasks took part in the snapshot", n, len(s.wiring.tasks))
 	}
 	m := &snapshot.Metadata{
-		Weir: buildinfo.Read().Weir, Job: a.job.graph.Job, Lineage: a.start.Lineage, Attempt: a.start.Number, ID: id,
-		Kind: b.Kind, Triggered: b.Triggered, Completed: a.now(), KeyHash: keygroup.HashName,
+		Weir: buildinfo.Read().Weir, Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, ID: id,
+		Kind: b.Kind, Triggered: b.Triggered, Completed: s.opts.Now(), KeyHash: keygroup.HashName,
 	}
 	m.Operators, m.Files = coord.Assemble(s.taken.acks)
-	if err := snapshot.Store(a.ctx, s.blobs, s.taken.dir, m); err != nil {
+	if err := snapshot.Store(s.ctx, b.Target.Blobs, b.Target.Dir, m); err != nil {
 		return nil, err
 	}
-	a.CheckpointComplete(id)
-	return &StoredSnapshot{Blobs: s.blobs, Dir: s.taken.dir}, s.Settle()
+	for _, t := range s.wiring.tasks {
+		t.PostComplete(id)
+	}
+	return &StoredSnapshot{Blobs: b.Target.Blobs, Dir: b.Target.Dir}, s.Settle()
 }
 
-// steppedHost is what the subtasks of a Stepped report to.
-type steppedHost struct{ s *Stepped }
+// steppedReporter implements worker.Reporter for a Stepped, which has no committers,
+// enumerators or coordinator to pass reports to.
+type steppedReporter struct{ s *Stepped }
 
-// Snapshot implements stage.Host.
-func (h steppedHost) Snapshot(t stage.TaskID, b *stage.Barrier, parts []stage.Part, _ time.Duration) {
-	ack, err := h.s.a.write(h.s.a.ctx, t, b, parts)
-	taken := &h.s.taken
-	taken.acks, taken.err = append(taken.acks, ack), errors.Join(taken.err, err)
+func (steppedReporter) Prepared(stage.TaskID, int64, string, *codec.Format, [][]byte) {}
+func (steppedReporter) Ended(stage.TaskID)                                            {}
+func (steppedReporter) ToEnumerator(string, stage.ReaderMessage)                      {}
+
+func (r steppedReporter) Ack(a coord.Ack) { r.s.taken.acks = append(r.s.taken.acks, a) }
+
+func (r steppedReporter) Decline(_ stage.TaskID, _ int64, err error) {
+	r.s.taken.err = errors.Join(r.s.taken.err, err)
 }
 
-// Ended implements stage.Host.
-func (steppedHost) Ended(stage.TaskID) {}
+func (r steppedReporter) Fail(err error) {
+	if !worker.FailsAttempt(err) { // Decline follows with the same cause
+		r.s.cancel(err)
+	}
+}
 
 // Subtask is one subtask of an operator.
 type Subtask struct {
@@ -214,7 +241,7 @@ type Subtask struct {
 // Subtasks returns the subtasks of an operator in order, for looking at them.
 func (s *Stepped) Subtasks(operator string) []Subtask {
 	var found []Subtask
-	for _, t := range s.a.wiring.Load().tasks {
+	for _, t := range s.wiring.tasks {
 		for i, c := range t.Contexts {
 			if c.Operator == operator {
 				found = append(found, Subtask{t.Operators[i], c})
@@ -228,16 +255,16 @@ func (s *Stepped) Subtasks(operator string) []Subtask {
 // memory was, and what operators return.
 func (s *Stepped) Close() error {
 	var errs []error
-	if w := s.a.wiring.Load(); w != nil {
-		for _, t := range w.tasks {
+	if s.wiring != nil {
+		for _, t := range s.wiring.tasks {
 			errs = append(errs, t.Close())
 		}
 	}
-	s.a.cancel(errDone)
-	if n := s.a.job.pool.InUse(); n != 0 {
+	s.cancel(errDone)
+	if n := s.pool.InUse(); n != 0 {
 		errs = append(errs, fmt.Errorf("%d bytes of state memory were not given back", n))
 	}
-	return errors.Join(append(errs, s.a.job.pool.Close())...)
+	return errors.Join(append(errs, s.pool.Close())...)
 }
 
 // fifo is a queue without bounds between two subtasks of one goroutine.

@@ -1,148 +1,152 @@
 package embedded
 
 import (
+	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/master"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/worker"
 )
 
-// wiring is one attempt's tasks and the queues between them. It is not changed
-// any more once the attempt has it: a region that starts again brings another.
+// wiring holds the subtasks of a plan and their metrics. It is not changed once an
+// attempt has published it: a region that restarts publishes a modified clone.
 type wiring struct {
-	tasks []*stage.Task
-	// at is where in tasks a task is.
-	at map[stage.TaskID]int
-	// sources are the tasks by the id of their source, by subtask.
-	sources map[string][]*stage.Task
-	loads   map[stage.TaskID]*stage.Load
-	metrics map[string][]*stage.Metrics // by operator, by subtask
-	// configs, and metrics of enumerators, by source.
-	configs           map[string]connector.Config
+	plan *graph.Plan
+	// ids and tasks are in plan order, and index gives the position in both.
+	ids   []stage.TaskID
+	tasks []*worker.Subtask
+	index map[stage.TaskID]int
+	loads map[stage.TaskID]*stage.Load
+	// metrics are indexed by operator ID and then by subtask.
+	metrics map[string][]*stage.Metrics
+	// enumeratorMetrics and frontiers have one entry for each source.
 	enumeratorMetrics map[string]*stage.Metrics
-	// frontiers are the shared event times, by source.
-	frontiers map[string]*frontier.Frontier
+	frontiers         map[string]*frontier.Frontier
 }
 
-// newWiring has room for the tasks of a plan.
+// newWiring returns a wiring with an empty slot for each subtask of a plan.
 func newWiring(plan *graph.Plan) *wiring {
 	w := &wiring{
-		at: map[stage.TaskID]int{}, sources: map[string][]*stage.Task{},
-		loads: map[stage.TaskID]*stage.Load{}, metrics: map[string][]*stage.Metrics{},
-		configs: map[string]connector.Config{}, enumeratorMetrics: map[string]*stage.Metrics{},
-		frontiers: map[string]*frontier.Frontier{},
+		plan: plan, index: map[stage.TaskID]int{}, loads: map[stage.TaskID]*stage.Load{}, metrics: map[string][]*stage.Metrics{},
+		enumeratorMetrics: map[string]*stage.Metrics{}, frontiers: map[string]*frontier.Frontier{},
 	}
 	for _, s := range plan.Stages {
 		for i := range s.Parallelism {
 			id := stage.TaskID{Stage: s.ID, Subtask: i}
-			w.at[id] = len(w.at)
+			w.index[id], w.ids = len(w.ids), append(w.ids, id)
 			w.loads[id] = &stage.Load{}
 		}
 		for _, n := range s.Nodes {
 			w.metrics[n.ID] = make([]*stage.Metrics, s.Parallelism)
 		}
 		if head := s.Head(); head.Role == graph.Source {
-			w.sources[head.ID] = make([]*stage.Task, s.Parallelism)
 			w.enumeratorMetrics[head.ID] = &stage.Metrics{}
 			w.frontiers[head.ID] = frontier.New(s.Parallelism)
 		}
 	}
-	w.tasks = make([]*stage.Task, len(w.at))
+	w.tasks = make([]*worker.Subtask, len(w.ids))
 	return w
 }
 
-// clone is a copy in which tasks can be replaced.
+// clone returns a copy in which subtasks and their metrics can be replaced.
 func (w *wiring) clone() *wiring {
 	c := *w
-	c.tasks, c.sources, c.metrics = slices.Clone(w.tasks), maps.Clone(w.sources), maps.Clone(w.metrics)
-	for op, ts := range c.sources {
-		c.sources[op] = slices.Clone(ts)
-	}
+	c.tasks, c.metrics = slices.Clone(w.tasks), maps.Clone(w.metrics)
 	for op, ms := range c.metrics {
 		c.metrics[op] = slices.Clone(ms)
 	}
 	return &c
 }
 
-// wirer makes the tasks of one region, into a wiring.
+func (w *wiring) task(id stage.TaskID) *worker.Subtask { return w.tasks[w.index[id]] }
+
+// links returns the master's links to the given subtasks.
+func (w *wiring) links(ids []stage.TaskID) master.Links {
+	links := master.Links{}
+	for _, id := range ids {
+		links[id] = w.task(id)
+	}
+	return links
+}
+
+// queue is both ends of a channel between two subtasks.
+type queue interface {
+	stage.Channel
+	stage.Input
+}
+
+// wirer builds a set of subtasks and the queues between them.
 type wirer struct {
-	job     *Job
-	attempt *attempt
-	region  *region
-	from    *restored
-	out     *wiring
-	wakers  map[stage.TaskID]*stage.Waker
-	intakes map[stage.TaskID]*stage.Intake
-	// channels by consumer task, in order of producing edge and subtask, and
-	// whether they lead to the second input.
-	inputs map[stage.TaskID][]stage.Input
-	second map[stage.TaskID][]bool
-	// writers by producing task.
-	writers map[stage.TaskID][]edgeWriter
+	worker   *worker.Worker
+	from     *worker.Restored
+	reporter worker.Reporter
+	// newQueue creates the queue from a producer to a consumer.
+	newQueue func(producer, consumer *worker.SubtaskConfig) queue
+	// paced is true if the sizes of batches may depend on time.
+	paced bool
 }
 
-type edgeWriter struct {
-	edge   graph.CrossEdge
-	writer stage.Writer
-}
-
-// wire makes the tasks of all regions, which start from what the attempt does.
-func (a *attempt) wire() (*wiring, error) {
-	out := newWiring(a.plan)
-	a.makeUploads()
-	if a.restored != nil {
-		a.restored.share = a.start.Share
-	}
-	for _, r := range a.regions {
-		if err := a.wireRegion(r, a.restored, out); err != nil {
-			return nil, err
+// wire builds the subtasks ids and puts them into out. They must exchange no records
+// with any other subtask.
+func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error {
+	configs := map[stage.TaskID]*worker.SubtaskConfig{}
+	for _, id := range ids {
+		c := &worker.SubtaskConfig{
+			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Load: out.loads[id],
+			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage],
 		}
+		if w.paced {
+			c.Intake = &stage.Intake{}
+		}
+		configs[id] = c
 	}
-	return out, nil
-}
-
-func (a *attempt) wireRegion(r *region, from *restored, out *wiring) error {
-	w := &wirer{
-		job: a.job, attempt: a, region: r, from: from, out: out,
-		wakers: map[stage.TaskID]*stage.Waker{}, inputs: map[stage.TaskID][]stage.Input{},
-		intakes: map[stage.TaskID]*stage.Intake{},
-		second:  map[stage.TaskID][]bool{},
-		writers: map[stage.TaskID][]edgeWriter{},
-	}
-	for _, t := range r.Tasks {
-		w.wakers[t], w.intakes[t] = stage.NewWaker(), &stage.Intake{}
-	}
-	for _, s := range a.plan.Stages {
+	for _, s := range out.plan.Stages {
 		for _, e := range s.Inputs {
-			if err := w.connect(e); err != nil {
+			if err := w.connect(e, configs); err != nil {
 				return err
 			}
 		}
 	}
-	for _, t := range r.Tasks {
-		if err := w.task(a.stages[t.Stage], t); err != nil {
+	for _, id := range ids {
+		t, err := w.worker.NewSubtask(ctx, *configs[id])
+		if err != nil {
 			return err
 		}
+		out.tasks[out.index[id]] = t
 	}
 	return nil
 }
 
-// connect makes the region's channels and writers of an edge between two
-// stages. A forward edge has one channel per subtask, every other one per pair.
-func (w *wirer) connect(e graph.CrossEdge) error {
-	body, ok := e.Edge.Body.(stage.EdgeFactory)
+// renewMetrics installs and returns new metrics for the operators of a subtask. They
+// succeed the metrics of the subtask that is being replaced, if there is one.
+func (w *wiring) renewMetrics(id stage.TaskID) map[string]*stage.Metrics {
+	s := w.plan.Stages[slices.IndexFunc(w.plan.Stages, func(s *graph.Stage) bool { return s.ID == id.Stage })]
+	renewed := map[string]*stage.Metrics{}
+	for _, n := range s.Nodes {
+		m := &stage.Metrics{}
+		if old := w.metrics[n.ID][id.Subtask]; old != nil {
+			m = old.Successor()
+		}
+		w.metrics[n.ID][id.Subtask], renewed[n.ID] = m, m
+	}
+	return renewed
+}
+
+// connect adds the queues and writers of an edge between two stages to configs. A
+// forward edge has one queue per subtask, and any other edge one per pair of subtasks.
+func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.SubtaskConfig) error {
+	factory, ok := e.Edge.Body.(stage.EdgeFactory)
 	if !ok {
 		return fmt.Errorf("edge %s -> %s has no writer", e.Producer.ID, e.Consumer.ID)
 	}
 	for p := range e.From.Parallelism {
-		from := stage.TaskID{Stage: e.From.ID, Subtask: p}
-		if w.wakers[from] == nil {
+		producer := configs[stage.TaskID{Stage: e.From.ID, Subtask: p}]
+		if producer == nil {
 			continue
 		}
 		var targets []stage.Channel
@@ -150,94 +154,16 @@ func (w *wirer) connect(e graph.CrossEdge) error {
 			if e.Partition == graph.Forward && c != p {
 				continue
 			}
-			to := stage.TaskID{Stage: e.To.ID, Subtask: c}
-			ch := w.attempt.connect(w.region, w.wakers[from], w.wakers[to], w.intakes[to])
-			targets = append(targets, ch)
-			w.inputs[to] = append(w.inputs[to], ch)
-			w.second[to] = append(w.second[to], e.Edge.Second)
+			consumer := configs[stage.TaskID{Stage: e.To.ID, Subtask: c}]
+			q := w.newQueue(producer, consumer)
+			targets = append(targets, q)
+			consumer.Inputs, consumer.Second = append(consumer.Inputs, q), append(consumer.Second, e.Edge.Second)
 		}
-		writer, err := body.NewWriter(e.Partition, targets, p, e.To.MaxParallelism)
+		writer, err := factory.NewWriter(e.Partition, targets, p, e.To.MaxParallelism)
 		if err != nil {
 			return fmt.Errorf("edge %s -> %s: %w", e.Producer.ID, e.Consumer.ID, err)
 		}
-		w.writers[from] = append(w.writers[from], edgeWriter{e, writer})
+		producer.Outputs = append(producer.Outputs, worker.Output{Edge: e, Writer: writer})
 	}
 	return nil
-}
-
-// task makes the operators of one subtask, connects them and makes the task.
-func (w *wirer) task(s *graph.Stage, id stage.TaskID) error {
-	c := stage.TaskConfig{
-		ID: id, Inputs: w.inputs[id], Second: w.second[id], Waker: w.wakers[id], Host: w.attempt.host, Load: w.out.loads[id],
-		BufferTimeout: w.job.opts.BufferTimeout, WatermarkInterval: w.job.opts.WatermarkInterval, Batch: w.job.batch,
-		Now: w.attempt.now,
-	}
-	if !w.attempt.stepped {
-		c.Intake = w.intakes[id]
-	}
-	ops := map[*graph.Node]stage.Operator{}
-	for _, n := range s.Nodes {
-		op := n.Body.(stage.Factory).NewOperator()
-		ctx := w.context(s, n, id)
-		if src, ok := op.(stage.Source); ok {
-			src.Join(ctx)
-		}
-		ops[n] = op
-		c.Operators, c.Contexts = append(c.Operators, op), append(c.Contexts, ctx)
-	}
-	for _, n := range s.Nodes[1:] {
-		in := n.Inputs[0]
-		if err := ops[in.From].Connect(in.Tag, ops[n].Input()); err != nil {
-			return fmt.Errorf("%s -> %s: %w", in.From.ID, n.ID, err)
-		}
-	}
-	for _, ew := range w.writers[id] {
-		if err := ops[ew.edge.Producer].Connect(ew.edge.Edge.Tag, ew.writer.Receiver()); err != nil {
-			return fmt.Errorf("%s -> %s: %w", ew.edge.Producer.ID, ew.edge.Consumer.ID, err)
-		}
-		c.Outputs = append(c.Outputs, ew.writer)
-	}
-	t := stage.NewTask(c)
-	w.out.tasks[w.out.at[id]] = t
-	if head := s.Head(); head.Role == graph.Source {
-		w.out.sources[head.ID][id.Subtask] = t
-	}
-	return nil
-}
-
-func (w *wirer) context(s *graph.Stage, n *graph.Node, id stage.TaskID) *stage.Context {
-	m := &stage.Metrics{}
-	if old := w.out.metrics[n.ID][id.Subtask]; old != nil {
-		m = old.Successor()
-	}
-	m.Watermark.Store(math.MinInt64)
-	w.out.metrics[n.ID][id.Subtask] = m
-	ctx := w.region.ctx
-	restore := w.from.restoreFor(ctx, n, id.Subtask, s.Parallelism)
-	o := w.job.opts
-	c := &stage.Context{
-		Context: health.WithOperator(ctx, n.ID), Job: w.job.graph.Job, Lineage: w.attempt.start.Lineage, Attempt: w.attempt.start.Number,
-		Operator: n.ID, Subtask: id.Subtask, Parallelism: s.Parallelism, MaxParallelism: s.MaxParallelism,
-		Logger:  w.job.opts.Logger.With("operator", n.ID, "subtask", id.Subtask),
-		Metrics: m, Now: w.attempt.now, Batch: w.job.batch, Restore: restore, Wake: w.wakers[id].Wake, Fail: w.region.fail,
-		Incremental: o.Checkpoint.Incremental && o.Checkpoint.Enabled(),
-		Alignment:   &w.attempt.alignment,
-		Pool:        w.job.pool, Tier: w.attempt.tier(ctx, w.from, n.ID, id.Subtask, restore),
-	}
-	if o.Checkpoint.Interval > 0 {
-		c.CheckpointInterval, c.CheckpointTimeout = o.Checkpoint.Interval.Milliseconds(), o.Checkpoint.Timeout.Milliseconds()
-	}
-	if n.Role == graph.Source {
-		op := n.ID
-		c.Frontier, c.WatermarkInterval = w.out.frontiers[op], o.WatermarkInterval
-		if id.Subtask == 0 {
-			w.out.configs[op] = c.Config()
-		}
-		c.ToEnumerator = func(m stage.ReaderMessage) {
-			if ctx.Err() == nil { // else another reader has its place, or will
-				w.attempt.enumerators[op].message(m)
-			}
-		}
-	}
-	return c
 }

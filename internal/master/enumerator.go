@@ -1,19 +1,18 @@
-package embedded
+package master
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
-	"sort"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/worker"
 )
 
 // enumerators runs one source's enumerator: all its callbacks on one
@@ -25,12 +24,17 @@ type enumerator struct {
 	config      connector.Config
 	metrics     *stage.Metrics
 	frontier    *frontier.Frontier
-	readers     []*stage.Task // by subtask
-	body        stage.SourceFactory
+	readers     []Link // by subtask
+	factory     stage.SourceFactory
 	restored    []byte
 	// back are the restored splits, by former subtask, that the enumerator is
 	// to deal out anew.
 	back [][][]byte
+
+	// running is true while run executes. awaited counts the calls for which a
+	// barrier is waiting.
+	running atomic.Bool
+	awaited atomic.Int64
 
 	ctx  context.Context // of the attempt; set by Run
 	mu   sync.Mutex
@@ -48,12 +52,25 @@ type enumerator struct {
 	calls    sync.WaitGroup
 }
 
-func newEnumerator(id string, body stage.SourceFactory, w *wiring, restored []byte, log *slog.Logger) *enumerator {
-	return &enumerator{
-		id: id, body: body, readers: slices.Clone(w.sources[id]), parallelism: len(w.sources[id]), restored: restored,
-		config: w.configs[id], metrics: w.enumeratorMetrics[id], frontier: w.frontiers[id],
+// newEnumerator prepares the enumerator of source id. stored is the source in the
+// restored snapshot, or nil.
+func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []Link, stored *snapshot.Operator, log *slog.Logger) *enumerator {
+	e := &enumerator{
+		id: id, factory: factory, readers: readers, parallelism: len(readers), config: s.Config, metrics: s.Metrics, frontier: s.Frontier,
 		log: log.With("operator", id), wake: make(chan struct{}, 1), registered: map[int]bool{}, told: map[int]bool{},
 	}
+	if stored != nil {
+		e.restored = stored.Enumerator
+		if factory.ReassignSplits() {
+			for _, sub := range stored.Subtasks {
+				e.back = append(e.back, sub.Splits)
+			}
+		}
+	}
+	if s.Replaceable {
+		e.assigned = &assignments{}
+	}
+	return e
 }
 
 // post queues work for the enumerator's goroutine.
@@ -70,24 +87,26 @@ func (e *enumerator) post(f func() error) {
 // Run makes the enumerator, starts it, gives it back what it is to deal out
 // anew, registers the readers, and works until ctx ends or a callback fails.
 // Snapshots come behind all of that.
-func (e *enumerator) Run(ctx context.Context) (err error) {
+func (e *enumerator) run(ctx context.Context) (err error) {
+	e.running.Store(true)
+	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = ctx
 	defer func() {
 		cancel()
 		e.calls.Wait()
 		if e.inner != nil {
-			if cerr := guarded(e.inner.Close); cerr != nil && err == nil {
+			if cerr := worker.Guard(e.inner.Close); cerr != nil && err == nil {
 				err = e.wrap(cerr)
 			}
 		}
 	}()
-	if err := guarded(e.start); err != nil {
+	if err := worker.Guard(e.start); err != nil {
 		return e.wrap(err)
 	}
 	for {
 		for _, f := range e.take() {
-			if err := guarded(f); err != nil {
+			if err := worker.Guard(f); err != nil {
 				return e.wrap(err)
 			}
 		}
@@ -112,7 +131,7 @@ func (e *enumerator) take() []func() error {
 }
 
 func (e *enumerator) start() error {
-	inner, err := e.body.NewEnumerator(e, e.restored)
+	inner, err := e.factory.NewEnumerator(e, e.restored)
 	if err != nil {
 		return err
 	}
@@ -190,7 +209,7 @@ func (e *enumerator) complete(id int64) {
 // newReader is a reader that has taken the place of a failed one.
 type newReader struct {
 	subtask int
-	task    *stage.Task
+	link    Link
 	// held are its splits in the checkpoint that the enumerator is to deal out
 	// anew.
 	held [][]byte
@@ -204,7 +223,7 @@ func (e *enumerator) restart(readers []newReader, checkpoint int64) {
 		for _, r := range readers {
 			delete(e.registered, r.subtask)
 			delete(e.told, r.subtask)
-			e.readers[r.subtask] = r.task
+			e.readers[r.subtask] = r.link
 		}
 		for _, r := range readers {
 			back := e.assigned.takeBack(r.subtask, checkpoint, r.held)
@@ -223,84 +242,4 @@ func (e *enumerator) restart(readers []newReader, checkpoint int64) {
 		}
 		return nil
 	})
-}
-
-// The stage.EnumeratorContext.
-
-func (e *enumerator) Context() context.Context { return e.ctx }
-func (e *enumerator) Logger() *slog.Logger     { return e.log }
-func (e *enumerator) Parallelism() int         { return e.parallelism }
-
-func (e *enumerator) Readers() []int {
-	rs := make([]int, 0, len(e.registered))
-	for r := range e.registered {
-		rs = append(rs, r)
-	}
-	sort.Ints(rs)
-	return rs
-}
-
-func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
-	if !e.registered[subtask] {
-		return fmt.Errorf("reader %d is not registered: an enumerator can turn to those in Readers() only, which one that failed is not in until its AddReader", subtask)
-	}
-	if len(ev.Splits) > 0 && e.told[subtask] {
-		return fmt.Errorf("%d splits are assigned to reader %d after NoMoreSplits, and may never be read: assign them to a reader that was not told so", len(ev.Splits), subtask)
-	}
-	e.told[subtask] = e.told[subtask] || ev.NoMoreSplits
-	if e.assigned != nil {
-		e.assigned.add(subtask, ev.Splits)
-	}
-	ev.Seq = e.frontier.Send(subtask)
-	send := func() { e.readers[subtask].PostEvent(ev) }
-	if e.held {
-		e.outbox = append(e.outbox, send)
-		return nil
-	}
-	send()
-	return nil
-}
-
-func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle func(any, error) error, delay, period time.Duration) {
-	e.calls.Go(func() {
-		for d := delay; ; d = period {
-			if !backoff.Sleep(e.ctx, d) {
-				return
-			}
-			var v any
-			var err error
-			panicked := guarded(func() error {
-				v, err = call(e.ctx)
-				return nil
-			})
-			if e.ctx.Err() != nil {
-				return
-			}
-			if panicked != nil {
-				e.post(func() error { return panicked })
-				return
-			}
-			handled := make(chan struct{})
-			e.post(func() error {
-				defer close(handled)
-				return handle(v, err)
-			})
-			if period <= 0 {
-				return
-			}
-			select {
-			case <-handled:
-			case <-e.ctx.Done():
-				return
-			}
-		}
-	})
-}
-
-func (e *enumerator) RunInCoordinator(fn func() error) { e.post(fn) }
-
-func (e *enumerator) Config() connector.Config   { return e.config }
-func (e *enumerator) Count(name string, n int64) { e.metrics.Count(e.ctx, name, n) }
-func (e *enumerator) SetGauge(name, split string, value int64) {
-	e.metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
 }

@@ -1,4 +1,4 @@
-package embedded
+package worker
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 // the rest is to be dropped, what has a place; nil for nothing. n is the node
 // with its id, nil if there is none. Committables are left to ResolveSinks,
 // which knows those that are committed.
-func (r *restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snapshot.Operator, error) {
+func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snapshot.Operator, error) {
 	const choices = "or start with --allow-non-restored-state, which drops it for good"
 	if n == nil || n.Role != graph.Source && readsInput(op) {
 		if !holdsState(op) {

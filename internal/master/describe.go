@@ -1,8 +1,9 @@
-package embedded
+package master
 
 import (
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/worker"
 )
 
 // describer puts into words what only the job's connectors can read.
@@ -23,7 +24,7 @@ func (d describer) Split(operator string, data []byte) (id, position string) {
 		return "", ""
 	}
 	// A split that cannot be read fails the start later, with its own message.
-	_ = guarded(func() (err error) {
+	_ = worker.Guard(func() (err error) {
 		id, position, err = b.DescribeSplit(data)
 		return err
 	})
@@ -36,7 +37,7 @@ func (d describer) Committable(operator string, data []byte) (text string) {
 	if !ok {
 		return ""
 	}
-	_ = guarded(func() (err error) {
+	_ = worker.Guard(func() (err error) {
 		text, err = b.DescribeCommittable(data)
 		return err
 	})

@@ -1,4 +1,4 @@
-package embedded
+package worker
 
 import (
 	"testing"
@@ -15,11 +15,11 @@ func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
 	if op.Subtasks[1].Watermark = nil; interrupted(op) {
 		t.Error("the advance is resumed although a subtask had no watermark")
 	}
-	r := &restored{atLeastOnce: true}
+	r := &Restored{atLeastOnce: true}
 	if own := r.watermark(op, 0, 2); own == nil || *own != 100 || r.watermark(op, 1, 2) != nil || r.watermark(op, 0, 3) != nil {
 		t.Error("at least once: want each subtask's own watermark at the same parallelism, and none at another")
 	}
-	if wm := new(restored).watermark(op, 1, 3); wm == nil || *wm != 100 {
+	if wm := new(Restored).watermark(op, 1, 3); wm == nil || *wm != 100 {
 		t.Error("exactly once: the windows that have fired do not stay closed")
 	}
 }

@@ -1,4 +1,4 @@
-package embedded
+package worker
 
 import (
 	"errors"
@@ -9,21 +9,21 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// unsettled is frozen state that settles as its function does.
-type unsettled struct {
+// flushingPart is frozen state whose FlushDirty calls flush.
+type flushingPart struct {
 	stage.KeyedPart
-	settle func() error
+	flush func() error
 }
 
-func (u unsettled) FlushDirty(bool) error { return u.settle() }
+func (u flushingPart) FlushDirty(bool) error { return u.flush() }
 
 // What cannot be encoded fails the attempt, by an error or a panic: no later
 // snapshot would fare better. A disk that fails may be tolerated.
-func TestErrorsOfSettling(t *testing.T) {
+func TestErrorsOfFlushDirty(t *testing.T) {
 	t.Parallel()
 	bad := errors.New("no encoding")
 	for name, c := range map[string]struct {
-		settle func() error
+		flush  func() error
 		failed bool
 		fails  bool // the attempt
 	}{
@@ -32,7 +32,7 @@ func TestErrorsOfSettling(t *testing.T) {
 		"a panic": {func() error { panic(bad) }, true, true},
 		"a disk":  {func() error { return fmt.Errorf("%w: full", heap.ErrTier) }, true, false},
 	} {
-		err := settle([]stage.Part{{}, {Keyed: unsettled{settle: c.settle}}}, false)
+		err := flushDirty([]stage.Part{{}, {Keyed: flushingPart{flush: c.flush}}}, false)
 		var encoding encodeError
 		if (err != nil) != c.failed || errors.As(err, &encoding) != c.fails {
 			t.Errorf("%s: %v", name, err)

@@ -1,0 +1,75 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/stage"
+)
+
+// writeFile writes the keyed state of the operators in rest into one file.
+func writeFile(ctx context.Context, up *snapshot.Upload, name string, groups keygroup.Range, parts []stage.Part, rest map[string]*snapshot.Subtask) error {
+	_, err := up.PutAs(ctx, name, func(w io.Writer) error {
+		out := &watched{w: w}
+		fw := snapshot.NewFileWriter(out, snapshot.S2)
+		for g := groups.First; g <= groups.Last; g++ {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			err := Guard(func() error { return encodeGroup(fw, g, parts, rest) })
+			switch {
+			case err != nil && out.err == nil:
+				return encodeError{err}
+			case err != nil:
+				return err
+			}
+			runtime.Gosched() // the stages come first
+		}
+		release(parts) // before the file is synced: a stage writes more slowly until then
+		_, _, err := fw.Close()
+		return err
+	})
+	for _, sub := range rest {
+		sub.File = name
+	}
+	return err
+}
+
+func encodeGroup(fw *snapshot.FileWriter, g int, parts []stage.Part, rest map[string]*snapshot.Subtask) error {
+	if err := fw.BeginGroup(g); err != nil {
+		return err
+	}
+	for _, p := range parts {
+		if rest[p.Operator] == nil {
+			continue
+		}
+		if err := p.Keyed.EncodeGroup(g, fw.Operator(p.Operator, p.Keyed.KeyFormat())); err != nil {
+			return fmt.Errorf("operator %q, key group %d: %w", p.Operator, g, err)
+		}
+	}
+	return fw.EndGroup()
+}
+
+// watched notes whether the storage failed.
+type watched struct {
+	w   io.Writer
+	err error
+}
+
+func (w *watched) Write(p []byte) (int, error) {
+	n, err := w.w.Write(p)
+	if err != nil {
+		w.err = err
+	}
+	return n, err
+}
+
+// encodeError is an error of a codec. It is none of the storage, which may be
+// tolerable: there will be no snapshot with this state.
+type encodeError struct{ error }
+
+func (e encodeError) Unwrap() error { return e.error }

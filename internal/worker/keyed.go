@@ -1,0 +1,144 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/backend/lsm"
+	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// sectionFunc receives one stored section: count entries of a state in a key group.
+type sectionFunc = func(group int, st snapshot.State, count int, data []byte) error
+
+// keyedRestore restores the keyed state of one operator in one subtask. The operator's
+// Open calls its two steps in order, on the task's goroutine:
+//
+//  1. openTier (stage.Context.Tier), only with the lsm backend. If the snapshot holds
+//     lsm files with the operator's layout, they become the tier.
+//  2. read (stage.Restore.Keyed), which delivers the state that is not in the tier.
+type keyedRestore struct {
+	ctx      context.Context
+	from     *Restored
+	operator string
+	subtask  int
+	// disk is nil with the heap backend.
+	disk *lsm.Disk
+	// inTier is true if openTier has restored all state.
+	inTier bool
+}
+
+// openTier opens the LSM tier and completes the options of the store above it.
+func (k *keyedRestore) openTier(o *heap.Options) error {
+	name := fmt.Sprintf("%s-%d", k.operator, k.subtask)
+	o.Share, o.AlwaysFlush, o.Incremental = k.disk.Share(), true, true
+	stored, err := k.from.storedFor(k.operator, o)
+	if err != nil {
+		return unreadable(err)
+	}
+	if len(stored) == 0 {
+		o.Tier, err = k.disk.Tier(name)
+		return err
+	}
+	t, err := k.disk.Reopen(k.ctx, name, o.Range, stored)
+	if err != nil {
+		return unreadable(err)
+	}
+	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
+	k.inTier = true
+	return nil
+}
+
+// read calls fn with each stored section in groups, unless the state is in the tier.
+func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
+	if k.inTier {
+		return nil
+	}
+	return unreadable(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
+}
+
+// readKeyed reads the sections of an operator that lie in groups.
+func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, fn sectionFunc) error {
+	for i := range op.Subtasks {
+		s := &op.Subtasks[i]
+		if s.Native != nil {
+			if err := r.readNative(ctx, op, s, groups, fn); err != nil {
+				return err
+			}
+		}
+		if s.File == "" {
+			continue
+		}
+		name := path.Join(r.Dir, s.File)
+		f, err := r.openChain(ctx, s, groups)
+		if err != nil {
+			return err
+		}
+		for _, g := range f.Groups() {
+			if !groups.Contains(g) {
+				continue
+			}
+			sections, err := f.ReadOperator(ctx, g, op.ID)
+			if err != nil {
+				return err
+			}
+			for {
+				h, data, err := sections.Next()
+				if errors.Is(err, io.EOF) {
+					break
+				}
+				if err != nil {
+					return fmt.Errorf("%s, key group %d: %w", name, g, err)
+				}
+				if isDropped(op, h.State.Name) {
+					continue
+				}
+				if err := fn(g, h.State, h.Count, data); err != nil {
+					return fmt.Errorf("%s, key group %d: %w", name, g, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// isDropped tells whether the job has no place for a state.
+func isDropped(op *snapshot.Operator, name string) bool {
+	return !slices.ContainsFunc(op.States, func(s snapshot.State) bool { return s.Name == name })
+}
+
+// openChain opens the data files of a subtask.
+func (r *Restored) openChain(ctx context.Context, s *snapshot.Subtask, groups keygroup.Range) (*snapshot.Chain, error) {
+	var files []snapshot.File
+	for _, name := range s.DataFiles() {
+		files = append(files, r.files[name])
+	}
+	return snapshot.OpenChain(ctx, r.Blobs, r.Dir, files, groups)
+}
+
+// damaged tells files that are no longer as they were written, which no
+// restart mends, from a storage that fails.
+func damaged(err error) bool {
+	for _, kind := range []error{snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// unreadable says what to do about a snapshot that is damaged.
+func unreadable(err error) error {
+	if !damaged(err) {
+		return err
+	}
+	return coord.AsFatal(coord.WithAdvice(err, "go back to an earlier snapshot with -s PATH --rewind, or begin anew with --fresh"))
+}

@@ -1,0 +1,111 @@
+package worker
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/state"
+)
+
+// restoreFor is what the snapshot holds for one subtask of an operator, nil on
+// a fresh start or if it does not know the operator.
+func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *keyedRestore) *stage.Restore {
+	op := r.Operator(n.ID)
+	if op == nil {
+		return nil
+	}
+	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: ended(op, subtask, parallelism)}
+	if b, ok := n.Body.(stage.SourceFactory); !ok || !b.ReassignSplits() {
+		out.Splits = splitsFor(op, subtask, parallelism)
+	}
+	if op.KeyFormat != nil {
+		out.KeyFormat = *op.KeyFormat
+	}
+	lists := make([][]snapshot.ListState, len(op.Subtasks))
+	for i, s := range op.Subtasks {
+		lists[i] = s.Lists
+	}
+	out.Lists = state.Redistribute(lists, parallelism)[subtask]
+	if r.sourcesKnown {
+		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
+	}
+	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.stored(n.ID) {
+		out.Chain = &op.Subtasks[subtask]
+	}
+	out.Keyed = keyed.read
+	return out
+}
+
+// stored is the number of keyed states that the snapshot holds of an operator,
+// those included that the job drops.
+func (r *Restored) stored(operator string) int {
+	for i := range r.meta.Operators {
+		if r.meta.Operators[i].ID == operator {
+			return len(r.meta.Operators[i].States)
+		}
+	}
+	return 0
+}
+
+// splitsFor deals the splits out: to the same subtask at equal parallelism,
+// else in turn.
+func splitsFor(op *snapshot.Operator, subtask, parallelism int) [][]byte {
+	if len(op.Subtasks) == parallelism {
+		return op.Subtasks[subtask].Splits
+	}
+	var mine [][]byte
+	i := 0
+	for _, s := range op.Subtasks {
+		for _, d := range s.Splits {
+			if i%parallelism == subtask {
+				mine = append(mine, d)
+			}
+			i++
+		}
+	}
+	return mine
+}
+
+// ended tells whether a subtask has nothing left to say at its end: if all had
+// come there, or it alone and is the same still.
+func ended(op *snapshot.Operator, subtask, parallelism int) bool {
+	if len(op.Subtasks) == parallelism {
+		return op.Subtasks[subtask].Ended
+	}
+	return len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Ended })
+}
+
+// interrupted reports whether a snapshot was taken during an advance of event time that all
+// subtasks can resume. In at-least-once mode a subtask may have been far behind the others,
+// so the lowest watermark is a safe target only if every subtask has one.
+func interrupted(op *snapshot.Operator) bool {
+	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted }) &&
+		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
+}
+
+// watermark returns the watermark with which a subtask starts: as a rule the lowest one. In
+// at-least-once mode the others may have read past the barrier while one subtask had no
+// watermark yet, and its replayed records must not be late. Each subtask then keeps its own
+// watermark, or none after rescaling, which can repeat a window but loses no record.
+func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
+	behind := slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil && !s.Ended })
+	switch {
+	case !behind || !r.atLeastOnce:
+		return lowestWatermark(op)
+	case len(op.Subtasks) == parallelism:
+		return op.Subtasks[subtask].Watermark
+	}
+	return nil
+}
+
+func lowestWatermark(op *snapshot.Operator) *int64 {
+	var low *int64
+	for _, s := range op.Subtasks {
+		if s.Watermark != nil && (low == nil || *s.Watermark < *low) {
+			low = s.Watermark
+		}
+	}
+	return low
+}

@@ -1,0 +1,39 @@
+package embedded
+
+import (
+	"github.com/weirstream/weir/codec"
+	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/worker"
+)
+
+// reporter implements worker.Reporter for the subtasks of one run of a region. It passes
+// their reports to the coordinator and the master by direct calls.
+type reporter struct {
+	attempt *attempt
+	run     *life
+}
+
+func (r reporter) Prepared(t stage.TaskID, id int64, operator string, format *codec.Format, committables [][]byte) {
+	r.attempt.coordinator.Prepared(t, id, operator, format, committables)
+}
+
+func (r reporter) Ack(a coord.Ack) { r.attempt.coordinator.Ack(a) }
+
+func (r reporter) Decline(t stage.TaskID, id int64, err error) {
+	r.attempt.coordinator.Decline(t, id, err)
+}
+
+func (r reporter) Ended(t stage.TaskID) { r.attempt.coordinator.Ended(t) }
+
+func (r reporter) Fail(err error) {
+	if worker.FailsAttempt(err) {
+		r.attempt.fail(err)
+		return
+	}
+	r.run.fail(err)
+}
+
+func (r reporter) ToEnumerator(source string, m stage.ReaderMessage) {
+	r.attempt.master.ToEnumerator(source, m)
+}
