@@ -2,19 +2,21 @@ package master
 
 import "slices"
 
-// assignments are the splits that an enumerator has assigned and that no
-// completed checkpoint holds as a reader's (Flink's SplitAssignmentTracker). The
-// enumerator's goroutine owns them.
+// assignments tracks the splits that an enumerator has assigned and that no completed checkpoint
+// holds as part of a reader yet, like Flink's SplitAssignmentTracker. Only the enumerator's
+// goroutine uses it.
 type assignments struct {
 	list []assignment
-	// returned is the checkpoint whose splits of a reader have come back.
+	// returned maps a subtask to the checkpoint whose splits for that subtask have already been
+	// returned to the enumerator.
 	returned map[int]int64
 }
 
 type assignment struct {
 	subtask int
 	splits  [][]byte
-	// before is the first snapshot that it lies before, 0 if there is none yet.
+	// before is the ID of the first snapshot taken after the assignment, or 0 if none has been
+	// taken yet.
 	before int64
 }
 
@@ -24,19 +26,21 @@ func (a *assignments) add(subtask int, splits [][]byte) {
 	}
 }
 
-// snapshot tells that what was assigned so far lies before a snapshot.
+// snapshot records that all assignments so far precede snapshot id.
 func (a *assignments) snapshot(id int64) {
 	for i := len(a.list) - 1; i >= 0 && a.list[i].before == 0; i-- {
 		a.list[i].before = id
 	}
 }
 
-// complete forgets what a completed checkpoint holds.
+// complete forgets the assignments that the completed checkpoint id holds.
 func (a *assignments) complete(id int64) { a.drop(func(l assignment) bool { return l.heldBy(id) }) }
 
-// takeBack removes what a reader was assigned, and returns what of it the
-// checkpoint does not hold, behind what that does, if it is to come back: once,
-// for from then on it is whose it was assigned to.
+// takeBack forgets the assignments of a failed reader and returns the splits that go back to the
+// enumerator. These are held, the reader's splits in the checkpoint if the source reassigns them,
+// followed by the splits assigned after the checkpoint. held is returned only once per checkpoint,
+// because afterwards those splits belong to the readers to which the enumerator has reassigned
+// them.
 func (a *assignments) takeBack(subtask int, checkpoint int64, held [][]byte) (splits [][]byte) {
 	if len(held) > 0 && a.returned[subtask] != checkpoint {
 		if a.returned == nil {

@@ -35,6 +35,7 @@ func CheckRestore(ctx context.Context, g *graph.Graph, m *snapshot.Metadata, blo
 	return c, nil
 }
 
+// refuse adds err to the refusals, one refusal for each joined error. It ignores nil.
 func (c *Findings) refuse(err error) {
 	if err == nil {
 		return
@@ -48,7 +49,7 @@ func (c *Findings) refuse(err error) {
 	c.Refusals = append(c.Refusals, err.Error())
 }
 
-// state asks what an attempt does when it lays the job out.
+// checkState runs the checks of Plan, and collects their results instead of failing.
 func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOptions) error {
 	r, err := worker.NewRestored(m, g, o.RestoreOptions)
 	c.refuse(err)
@@ -56,7 +57,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 		return nil
 	}
 	for _, d := range r.Dropped() {
-		c.Notes = append(c.Notes, d+" is dropped, as --allow-non-restored-state says")
+		c.Notes = append(c.Notes, d+" is dropped because --allow-non-restored-state is set")
 	}
 	c.refuse(checkOperators(r, g))
 	c.Notes = append(c.Notes, conversionNotes(r, g)...)
@@ -68,7 +69,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 	return nil
 }
 
-// sinks finds output that no sink of the job would commit.
+// checkSinks finds uncommitted output of sinks that the job no longer has.
 func (c *Findings) checkSinks(ctx context.Context, g *graph.Graph, m *snapshot.Metadata, blobs storage.Blobs, dir string) {
 	sinks := map[string]bool{}
 	for _, n := range g.Nodes {
@@ -81,7 +82,7 @@ func (c *Findings) checkSinks(ctx context.Context, g *graph.Graph, m *snapshot.M
 		if committed, err := coord.IsCommitted(ctx, blobs, dir, m); err != nil {
 			c.refuse(err)
 		} else if !committed {
-			c.refuse(fmt.Errorf("operator %q: the snapshot holds %d committables of this sink, which the job no longer has; a start is refused unless they are known to be committed: start the job with the sink once and suspend it, then take the sink out",
+			c.refuse(fmt.Errorf("operator %q: the snapshot holds %d committables of this sink, which the job no longer has; the restore is refused unless they are known to be committed: start the job with the sink once and suspend it, then remove the sink",
 				op.ID, len(op.Committables)))
 		}
 	}
@@ -89,7 +90,7 @@ func (c *Findings) checkSinks(ctx context.Context, g *graph.Graph, m *snapshot.M
 
 func (c *Findings) noteDifferences(g *graph.Graph, m *snapshot.Metadata) {
 	if m.Job != g.Job {
-		c.Notes = append(c.Notes, fmt.Sprintf("the snapshot is of job %q, this is %q", m.Job, g.Job))
+		c.Notes = append(c.Notes, fmt.Sprintf("the snapshot was written by job %q, but this job is %q", m.Job, g.Job))
 	}
 	stored := map[string]bool{}
 	for _, op := range m.Operators {

@@ -6,24 +6,25 @@ import (
 	"github.com/weirstream/weir/internal/worker"
 )
 
-// describer puts into words what only the job's connectors can read.
-type describer struct{ bodies map[string]any }
+// describer implements coord.Describer. It asks the job's connectors for human-readable
+// descriptions of splits and committables, which only they can decode.
+type describer struct{ factories map[string]any }
 
 func newDescriber(g *graph.Graph) describer {
 	d := describer{map[string]any{}}
 	for _, n := range g.Nodes {
-		d.bodies[n.ID] = n.Body
+		d.factories[n.ID] = n.Body
 	}
 	return d
 }
 
 // Split implements coord.Describer.
 func (d describer) Split(operator string, data []byte) (id, position string) {
-	b, ok := d.bodies[operator].(stage.SplitDescriber)
+	b, ok := d.factories[operator].(stage.SplitDescriber)
 	if !ok {
 		return "", ""
 	}
-	// A split that cannot be read fails the start later, with its own message.
+	// A split that cannot be decoded fails the attempt later, with its own message.
 	_ = worker.Guard(func() (err error) {
 		id, position, err = b.DescribeSplit(data)
 		return err
@@ -33,7 +34,7 @@ func (d describer) Split(operator string, data []byte) (id, position string) {
 
 // Committable implements coord.Describer.
 func (d describer) Committable(operator string, data []byte) (text string) {
-	b, ok := d.bodies[operator].(stage.CommittableDescriber)
+	b, ok := d.factories[operator].(stage.CommittableDescriber)
 	if !ok {
 		return ""
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/worker"
 )
 
-// enumerators runs one source's enumerator: all its callbacks on one
-// goroutine, Run. Everything else posts functions to it.
+// enumerator runs the enumerator of one source. All callbacks run on the goroutine of run, and
+// other goroutines post functions to it.
 type enumerator struct {
 	id          string
 	parallelism int
@@ -27,8 +27,8 @@ type enumerator struct {
 	readers     []Link // by subtask
 	factory     stage.SourceFactory
 	restored    []byte
-	// back are the restored splits, by former subtask, that the enumerator is
-	// to deal out anew.
+	// back holds the restored splits that the enumerator must reassign, indexed by the subtask that
+	// had them.
 	back [][][]byte
 
 	// running is true while run executes. awaited counts the calls for which a
@@ -36,18 +36,19 @@ type enumerator struct {
 	running atomic.Bool
 	awaited atomic.Int64
 
-	ctx  context.Context // of the attempt; set by Run
+	ctx  context.Context // derived from the attempt's context; set by run
 	mu   sync.Mutex
 	work []func() error
 	wake chan struct{}
 
-	// Owned by Run.
+	// Only the goroutine of run uses the following fields, except calls. While held is true, events
+	// for readers are queued in outbox.
 	inner      stage.Enumerator
 	registered map[int]bool
-	told       map[int]bool // readers that were told that no more splits come
+	noMoreSplits       map[int]bool // readers that were sent NoMoreSplits
 	held       bool
 	outbox     []func()
-	// assigned is nil if no reader ever starts again alone.
+	// assigned is nil if no reader can be replaced within the attempt.
 	assigned *assignments
 	calls    sync.WaitGroup
 }
@@ -57,7 +58,7 @@ type enumerator struct {
 func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []Link, stored *snapshot.Operator, log *slog.Logger) *enumerator {
 	e := &enumerator{
 		id: id, factory: factory, readers: readers, parallelism: len(readers), config: s.Config, metrics: s.Metrics, frontier: s.Frontier,
-		log: log.With("operator", id), wake: make(chan struct{}, 1), registered: map[int]bool{}, told: map[int]bool{},
+		log: log.With("operator", id), wake: make(chan struct{}, 1), registered: map[int]bool{}, noMoreSplits: map[int]bool{},
 	}
 	if stored != nil {
 		e.restored = stored.Enumerator
@@ -84,9 +85,9 @@ func (e *enumerator) post(f func() error) {
 	}
 }
 
-// Run makes the enumerator, starts it, gives it back what it is to deal out
-// anew, registers the readers, and works until ctx ends or a callback fails.
-// Snapshots come behind all of that.
+// run creates and starts the source's enumerator, returns the splits to reassign, and registers the
+// readers. Only then does it execute posted work, including snapshots, until ctx ends or a callback
+// fails.
 func (e *enumerator) run(ctx context.Context) (err error) {
 	e.running.Store(true)
 	defer e.running.Store(false)
@@ -158,20 +159,20 @@ func (e *enumerator) start() error {
 	return nil
 }
 
-// message hands a reader's message on, but for a request that was under way when
-// the reader was told that no more splits come: that was the answer.
+// message passes a reader's message to the enumerator. It drops a split request that was in flight
+// when the reader was sent NoMoreSplits, because that event answers the request.
 func (e *enumerator) message(m stage.ReaderMessage) {
 	e.post(func() error {
-		if m.Request && e.told[m.Subtask] {
+		if m.Request && e.noMoreSplits[m.Subtask] {
 			return nil
 		}
 		return e.inner.Message(m)
 	})
 }
 
-// snapshot passes the state to fn and holds back what the enumerator sends
-// until release: an assignment is then either in this state or, behind the
-// barrier, in none of the snapshot.
+// snapshot passes the enumerator's state to fn and holds back its events until release. A split is
+// then either in this state or assigned before the barrier, and a later assignment reaches its
+// reader only after the barrier.
 func (e *enumerator) snapshot(id int64, fn func(state []byte, err error)) {
 	e.post(func() error {
 		s, err := e.inner.Snapshot(id)
@@ -184,7 +185,7 @@ func (e *enumerator) snapshot(id int64, fn func(state []byte, err error)) {
 	})
 }
 
-// release sends what snapshot held back, and then calls done.
+// release sends the events that were held back since snapshot, and then calls done.
 func (e *enumerator) release(done func()) {
 	e.post(func() error {
 		e.held = false
@@ -206,23 +207,22 @@ func (e *enumerator) complete(id int64) {
 	})
 }
 
-// newReader is a reader that has taken the place of a failed one.
+// newReader is a reader that replaces a failed reader.
 type newReader struct {
 	subtask int
 	link    Link
-	// held are its splits in the checkpoint that the enumerator is to deal out
-	// anew.
+	// held are the reader's splits in the checkpoint, if the enumerator must reassign them.
 	held [][]byte
 }
 
-// restart puts readers in the place of failed ones. What those were assigned
-// and the checkpoint that the new ones start from does not hold comes back: all
-// of it, before the first of them is there.
+// restart replaces failed readers with readers restored from a checkpoint. It returns the splits
+// that the failed readers were assigned after that checkpoint to the enumerator. All splits are
+// returned before the first new reader is registered.
 func (e *enumerator) restart(readers []newReader, checkpoint int64) {
 	e.post(func() error {
 		for _, r := range readers {
 			delete(e.registered, r.subtask)
-			delete(e.told, r.subtask)
+			delete(e.noMoreSplits, r.subtask)
 			e.readers[r.subtask] = r.link
 		}
 		for _, r := range readers {

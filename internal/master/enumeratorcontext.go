@@ -30,12 +30,12 @@ func (e *enumerator) Readers() []int {
 
 func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 	if !e.registered[subtask] {
-		return fmt.Errorf("reader %d is not registered: an enumerator can turn to those in Readers() only, which one that failed is not in until its AddReader", subtask)
+		return fmt.Errorf("reader %d is not registered: an enumerator can send only to the readers in Readers(), and a failed reader is not among them until AddReader is called for it again", subtask)
 	}
-	if len(ev.Splits) > 0 && e.told[subtask] {
-		return fmt.Errorf("%d splits are assigned to reader %d after NoMoreSplits, and may never be read: assign them to a reader that was not told so", len(ev.Splits), subtask)
+	if len(ev.Splits) > 0 && e.noMoreSplits[subtask] {
+		return fmt.Errorf("%d splits are assigned to reader %d after NoMoreSplits, and may never be read: assign them to a reader that has not been sent NoMoreSplits", len(ev.Splits), subtask)
 	}
-	e.told[subtask] = e.told[subtask] || ev.NoMoreSplits
+	e.noMoreSplits[subtask] = e.noMoreSplits[subtask] || ev.NoMoreSplits
 	if e.assigned != nil {
 		e.assigned.add(subtask, ev.Splits)
 	}

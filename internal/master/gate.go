@@ -4,17 +4,18 @@ import (
 	"sync"
 )
 
-// gate lets one barrier at a time pass from the enumerators to the sources.
-// What an enumerator assigns between its snapshot and the barrier waits until
-// the barrier has passed; a second barrier that came between would find that
-// assignment in neither part of its snapshot, or in both.
+// gate lets one barrier at a time pass from the enumerators to the sources. An assignment that an
+// enumerator makes between its snapshot and the barrier is held back until the barrier has been
+// sent. A second barrier in that interval would find the split in neither part of its snapshot, or
+// in both. The zero value is ready, and the methods are safe for concurrent use.
 type gate struct {
 	mu    sync.Mutex
 	busy  bool
 	queue []func()
 }
 
-// enter runs pass, at once or when those before have left.
+// enter runs pass now if the gate is free, and otherwise after all earlier callers have left. It
+// does not wait. pass must cause exactly one call of leave.
 func (g *gate) enter(pass func()) {
 	g.mu.Lock()
 	g.queue = append(g.queue, pass)
@@ -26,7 +27,7 @@ func (g *gate) enter(pass func()) {
 	}
 }
 
-// leave lets the next one in.
+// leave runs the next queued function, or frees the gate.
 func (g *gate) leave() {
 	g.mu.Lock()
 	if len(g.queue) == 0 {

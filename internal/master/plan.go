@@ -44,7 +44,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	return plan, r, nil
 }
 
-// check tells whether the operators can take over what is stored of them.
+// checkOperators returns the errors of all operators that cannot restore their stored state.
 func checkOperators(r *worker.Restored, g *graph.Graph) error {
 	var errs []error
 	for _, n := range g.Nodes {
@@ -55,7 +55,7 @@ func checkOperators(r *worker.Restored, g *graph.Graph) error {
 	return errors.Join(errs...)
 }
 
-// notes say in words how state is converted.
+// conversionNotes returns human-readable descriptions of how stored state is converted.
 func conversionNotes(r *worker.Restored, g *graph.Graph) (notes []string) {
 	for _, n := range g.Nodes {
 		if c, ok := n.Body.(stage.RestoreNoter); ok && r.Operator(n.ID) != nil {
@@ -65,8 +65,9 @@ func conversionNotes(r *worker.Restored, g *graph.Graph) (notes []string) {
 	return notes
 }
 
-// adoptMaxParallelism gives each stage the number of key groups its state was
-// written with.
+// adoptMaxParallelism gives each stage the number of key groups with which its state was written.
+// It fails if that conflicts with the stage's parallelism or with explicit, the configured max
+// parallelism (0 if unset).
 func adoptMaxParallelism(r *worker.Restored, plan *graph.Plan, explicit int) error {
 	for _, s := range plan.Stages {
 		for _, n := range s.Nodes {
@@ -75,7 +76,7 @@ func adoptMaxParallelism(r *worker.Restored, plan *graph.Plan, explicit int) err
 				continue
 			}
 			if explicit != 0 && explicit != op.MaxParallelism {
-				return fmt.Errorf("operator %q: max parallelism is set to %d, but its state was written with %d and cannot be divided otherwise: remove the setting, or start with --fresh",
+				return fmt.Errorf("operator %q: max parallelism is set to %d, but its state was written with %d and the number of key groups cannot change: remove the setting, or start with --fresh",
 					n.ID, explicit, op.MaxParallelism)
 			}
 			if s.Parallelism > op.MaxParallelism {

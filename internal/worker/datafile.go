@@ -11,10 +11,11 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// writeFile writes the keyed state of the operators in rest into one file.
+// writeFile encodes the keyed state of the operators in rest into one data file, key group by key
+// group, and records the file's name in their subtasks.
 func writeFile(ctx context.Context, up *snapshot.Upload, name string, groups keygroup.Range, parts []stage.Part, rest map[string]*snapshot.Subtask) error {
 	_, err := up.PutAs(ctx, name, func(w io.Writer) error {
-		out := &watched{w: w}
+		out := &errorRecorder{w: w}
 		fw := snapshot.NewFileWriter(out, snapshot.S2)
 		for g := groups.First; g <= groups.Last; g++ {
 			if ctx.Err() != nil {
@@ -27,9 +28,9 @@ func writeFile(ctx context.Context, up *snapshot.Upload, name string, groups key
 			case err != nil:
 				return err
 			}
-			runtime.Gosched() // the stages come first
+			runtime.Gosched() // let the tasks run first
 		}
-		release(parts) // before the file is synced: a stage writes more slowly until then
+		release(parts) // before the file is synced, because a task writes more slowly while its state is frozen
 		_, _, err := fw.Close()
 		return err
 	})
@@ -54,13 +55,14 @@ func encodeGroup(fw *snapshot.FileWriter, g int, parts []stage.Part, rest map[st
 	return fw.EndGroup()
 }
 
-// watched notes whether the storage failed.
-type watched struct {
+// errorRecorder records a write error, so that a failure of the storage can be told apart from a
+// failure of a codec.
+type errorRecorder struct {
 	w   io.Writer
 	err error
 }
 
-func (w *watched) Write(p []byte) (int, error) {
+func (w *errorRecorder) Write(p []byte) (int, error) {
 	n, err := w.w.Write(p)
 	if err != nil {
 		w.err = err
@@ -68,8 +70,8 @@ func (w *watched) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// encodeError is an error of a codec. It is none of the storage, which may be
-// tolerable: there will be no snapshot with this state.
+// encodeError marks an error of a codec. Unlike a storage error it is never tolerated, because
+// every later snapshot of the same state would fail too.
 type encodeError struct{ error }
 
 func (e encodeError) Unwrap() error { return e.error }

@@ -40,9 +40,9 @@ type keyedRestore struct {
 func (k *keyedRestore) openTier(o *heap.Options) error {
 	name := fmt.Sprintf("%s-%d", k.operator, k.subtask)
 	o.Share, o.AlwaysFlush, o.Incremental = k.disk.Share(), true, true
-	stored, err := k.from.storedFor(k.operator, o)
+	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
-		return unreadable(err)
+		return fatalIfCorrupt(err)
 	}
 	if len(stored) == 0 {
 		o.Tier, err = k.disk.Tier(name)
@@ -50,7 +50,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	}
 	t, err := k.disk.Reopen(k.ctx, name, o.Range, stored)
 	if err != nil {
-		return unreadable(err)
+		return fatalIfCorrupt(err)
 	}
 	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
 	k.inTier = true
@@ -62,10 +62,11 @@ func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
 	if k.inTier {
 		return nil
 	}
-	return unreadable(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
+	return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
 }
 
-// readKeyed reads the sections of an operator that lie in groups.
+// readKeyed calls fn with each stored section of an operator whose key group is in groups. It skips
+// dropped states.
 func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, fn sectionFunc) error {
 	for i := range op.Subtasks {
 		s := &op.Subtasks[i]
@@ -110,7 +111,7 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 	return nil
 }
 
-// isDropped tells whether the job has no place for a state.
+// isDropped reports whether a stored state is missing from op, which means that the job drops it.
 func isDropped(op *snapshot.Operator, name string) bool {
 	return !slices.ContainsFunc(op.States, func(s snapshot.State) bool { return s.Name == name })
 }
@@ -124,9 +125,9 @@ func (r *Restored) openChain(ctx context.Context, s *snapshot.Subtask, groups ke
 	return snapshot.OpenChain(ctx, r.Blobs, r.Dir, files, groups)
 }
 
-// damaged tells files that are no longer as they were written, which no
-// restart mends, from a storage that fails.
-func damaged(err error) bool {
+// isCorrupt reports whether err means that snapshot files are missing or altered. Unlike a failure
+// of the storage, that does not go away with a restart.
+func isCorrupt(err error) bool {
 	for _, kind := range []error{snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound} {
 		if errors.Is(err, kind) {
 			return true
@@ -135,10 +136,11 @@ func damaged(err error) bool {
 	return false
 }
 
-// unreadable says what to do about a snapshot that is damaged.
-func unreadable(err error) error {
-	if !damaged(err) {
+// fatalIfCorrupt makes an error about a corrupt snapshot fatal and adds the remedy. It returns
+// other errors, and nil, unchanged.
+func fatalIfCorrupt(err error) error {
+	if !isCorrupt(err) {
 		return err
 	}
-	return coord.AsFatal(coord.WithAdvice(err, "go back to an earlier snapshot with -s PATH --rewind, or begin anew with --fresh"))
+	return coord.AsFatal(coord.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
 }

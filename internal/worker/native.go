@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// Keyed state that lies in a snapshot as files of the lsm backend. If the states
-// are declared as they were, a restore opens the files as they are. Else, and
-// for the heap backend, they are read in the canonical form.
+// This file restores keyed state that a snapshot holds as files of the lsm backend. If the job
+// declares its states as before, the files are opened as they are. Otherwise, and for the heap
+// backend, they are converted to the canonical format.
 
-// storedFor are the databases that a store can open as they are: all that have
-// key groups of it, or none.
-func (r *Restored) storedFor(operator string, o *heap.Options) ([]*lsm.Stored, error) {
+// reusableDatabases returns the stored databases that overlap the store's key groups. It returns
+// none unless all of them are in the native format with the store's layout.
+func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.Stored, error) {
 	if r == nil || r.ops[operator] == nil {
 		return nil, nil
 	}
@@ -33,7 +33,7 @@ func (r *Restored) storedFor(operator string, o *heap.Options) ([]*lsm.Stored, e
 		if s.Native == nil || !slices.Equal(s.Native.States, layout) {
 			return nil, nil
 		}
-		n, err := r.storedOf(s, groups)
+		n, err := r.database(s, groups)
 		if err != nil {
 			return nil, fmt.Errorf("operator %q: %w", operator, err)
 		}
@@ -42,23 +42,24 @@ func (r *Restored) storedFor(operator string, o *heap.Options) ([]*lsm.Stored, e
 	return stored, nil
 }
 
-// groupsOf are the key groups that a subtask had.
+// groupsOf returns the key groups that a stored subtask owned.
 func groupsOf(op *snapshot.Operator, s *snapshot.Subtask) keygroup.Range {
 	return keygroup.RangeOf(s.Index, op.Parallelism, op.MaxParallelism)
 }
 
-func (r *Restored) storedOf(s *snapshot.Subtask, groups keygroup.Range) (*lsm.Stored, error) {
+func (r *Restored) database(s *snapshot.Subtask, groups keygroup.Range) (*lsm.Stored, error) {
 	return lsm.NewStored(r.Blobs, r.Dir, s.Native, r.files, groups)
 }
 
-// readNative reads the sections of a subtask's database that lie in groups.
+// readNative calls fn with each section of a subtask's database whose key group is in groups. It
+// skips dropped states.
 func (r *Restored) readNative(ctx context.Context, op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range, fn sectionFunc) error {
 	there := groupsOf(op, s)
 	mine := groups.Intersect(there)
 	if mine.Len() == 0 {
 		return nil
 	}
-	stored, err := r.storedOf(s, there)
+	stored, err := r.database(s, there)
 	if err != nil {
 		return err
 	}

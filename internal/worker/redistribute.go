@@ -9,14 +9,14 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// restoreFor is what the snapshot holds for one subtask of an operator, nil on
-// a fresh start or if it does not know the operator.
+// restoreFor returns one subtask's share of a stored operator. It returns nil if the job starts
+// from scratch or the operator is not in the snapshot.
 func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *keyedRestore) *stage.Restore {
 	op := r.Operator(n.ID)
 	if op == nil {
 		return nil
 	}
-	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: ended(op, subtask, parallelism)}
+	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: inputEnded(op, subtask, parallelism)}
 	if b, ok := n.Body.(stage.SourceFactory); !ok || !b.ReassignSplits() {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}
@@ -31,16 +31,16 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if r.sourcesKnown {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
-	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.stored(n.ID) {
+	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.storedStateCount(n.ID) {
 		out.Chain = &op.Subtasks[subtask]
 	}
 	out.Keyed = keyed.read
 	return out
 }
 
-// stored is the number of keyed states that the snapshot holds of an operator,
-// those included that the job drops.
-func (r *Restored) stored(operator string) int {
+// storedStateCount returns the number of keyed states that the snapshot holds for an operator,
+// including states that the job drops.
+func (r *Restored) storedStateCount(operator string) int {
 	for i := range r.meta.Operators {
 		if r.meta.Operators[i].ID == operator {
 			return len(r.meta.Operators[i].States)
@@ -49,8 +49,8 @@ func (r *Restored) stored(operator string) int {
 	return 0
 }
 
-// splitsFor deals the splits out: to the same subtask at equal parallelism,
-// else in turn.
+// splitsFor returns the stored splits of a subtask. If the parallelism is unchanged, each subtask
+// keeps its splits. Otherwise they are distributed round-robin.
 func splitsFor(op *snapshot.Operator, subtask, parallelism int) [][]byte {
 	if len(op.Subtasks) == parallelism {
 		return op.Subtasks[subtask].Splits
@@ -68,9 +68,10 @@ func splitsFor(op *snapshot.Operator, subtask, parallelism int) [][]byte {
 	return mine
 }
 
-// ended tells whether a subtask has nothing left to say at its end: if all had
-// come there, or it alone and is the same still.
-func ended(op *snapshot.Operator, subtask, parallelism int) bool {
+// inputEnded reports whether a subtask has already emitted the output of its end of input. If the
+// parallelism is unchanged, that depends on the same stored subtask. Otherwise the input of all
+// stored subtasks must have ended.
+func inputEnded(op *snapshot.Operator, subtask, parallelism int) bool {
 	if len(op.Subtasks) == parallelism {
 		return op.Subtasks[subtask].Ended
 	}

@@ -60,7 +60,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		r.files[f.Name] = f
 	}
 	if m.KeyHash != keygroup.HashName {
-		return nil, fmt.Errorf("snapshot %d hashes keys by %q, this version by %q: it cannot be restored", m.ID, m.KeyHash, keygroup.HashName)
+		return nil, fmt.Errorf("cannot restore snapshot %d: it hashes keys with %q, but this version of Weir uses %q", m.ID, m.KeyHash, keygroup.HashName)
 	}
 	inJob := map[string]*graph.Node{}
 	for _, n := range g.Nodes {

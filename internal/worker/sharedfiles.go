@@ -10,32 +10,33 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// sharedFiles looks before each checkpoint whether the files of earlier ones
-// that it would refer to are still there. If somebody has deleted one, all that
-// refer to it are useless, and what the job holds is the only state left: it is
-// written whole then.
+// sharedFiles checks before each checkpoint that the files of earlier checkpoints to which it would
+// refer still exist. If such a file was deleted, every checkpoint that refers to it is useless, and
+// the running job has the only copy of that state. The next checkpoint then writes that state in
+// full.
 type sharedFiles struct {
 	mu sync.Mutex
-	// names were listed for the checkpoint listed, or are nil if that failed.
+	// names is the directory listing made for the checkpoint whose ID is listed. It is nil if the
+	// listing failed.
 	listed int64
 	names  map[string]bool
 }
 
-// forget makes uploads forget the files that are gone, and returns their names.
-func (s *sharedFiles) forget(ctx context.Context, uploads *snapshot.Uploads, checkpoint int64, blobs storage.Blobs, dir string) []string {
+// forgetMissing removes the files that no longer exist from uploads, and returns their names.
+func (s *sharedFiles) forgetMissing(ctx context.Context, uploads *snapshot.Uploads, checkpoint int64, blobs storage.Blobs, dir string) []string {
 	return uploads.Forget(func(name string) bool {
 		name = path.Join(dir, name)
 		names := s.list(ctx, checkpoint, blobs, path.Dir(name))
 		if names == nil || names[name] {
 			return false
 		}
-		// It may have been written since.
+		// The file may have been written after the listing.
 		_, err := blobs.GetRange(ctx, name, 0, 1)
 		return errors.Is(err, storage.ErrNotFound)
 	})
 }
 
-// list lists the directory once for all tasks of a checkpoint.
+// list returns the names in dir. It lists the directory once per checkpoint for all subtasks.
 func (s *sharedFiles) list(ctx context.Context, checkpoint int64, blobs storage.Blobs, dir string) map[string]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +49,7 @@ func (s *sharedFiles) list(ctx context.Context, checkpoint int64, blobs storage.
 		return nil
 	})
 	if err != nil {
-		s.names = nil // what is to be written will tell what is wrong
+		s.names = nil // the write that follows will report the storage's error
 	}
 	return s.names
 }

@@ -58,7 +58,7 @@ func (s *Subtask) writeAndReport(b *stage.Barrier, parts []stage.Part, took time
 	s.reporter.Ack(ack)
 }
 
-// write writes the keyed state of a task and returns the acknowledgement.
+// write stores the keyed state of the parts, releases the parts, and returns the acknowledgment.
 func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, parts []stage.Part) (coord.Ack, error) {
 	ack := coord.Ack{Task: t, ID: b.ID}
 	defer release(parts)
@@ -73,17 +73,17 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 		return ack, fmt.Errorf("snapshot %d is no longer in progress", b.ID)
 	}
 	blobs, dir := b.Target.Blobs, b.Target.Dir
-	// The flush to the local disk cannot report how far it has come.
+	// The flush to the local disk cannot report its progress.
 	flushed := s.worker.cfg.OnFlush()
-	err := flushDirty(parts, stores(b))
+	err := flushDirty(parts, allowsOwnFiles(b))
 	flushed()
 	if err != nil {
 		return ack, err
 	}
 	share := b.Kind != snapshot.Savepoint
 	if share {
-		if gone := s.worker.shared.forget(ctx, s.files.uploads, b.ID, blobs, dir); len(gone) > 0 {
-			s.worker.cfg.Logger.Warn("files of earlier checkpoints were deleted while the job was running: this one holds what was in them, those before it cannot be restored. Delete nothing in the job's directory by hand",
+		if gone := s.worker.shared.forgetMissing(ctx, s.files.uploads, b.ID, blobs, dir); len(gone) > 0 {
+			s.worker.cfg.Logger.Warn("files of earlier checkpoints were deleted while the job was running: this checkpoint writes their content again, but the earlier checkpoints cannot be restored. Do not delete files in the job's directory by hand",
 				"snapshot", b.ID, "stage", t.Stage, "subtask", t.Subtask, "files", len(gone), "first", gone[0])
 		}
 	}
@@ -101,24 +101,26 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	return ack, nil
 }
 
-// stores tells whether parts may store themselves.
-func stores(b *stage.Barrier) bool { return b.Kind != snapshot.Savepoint || b.Native }
+// allowsOwnFiles reports whether parts may write files in their own format (see stage.StoringPart).
+// A canonical savepoint does not allow that.
+func allowsOwnFiles(b *stage.Barrier) bool { return b.Kind != snapshot.Savepoint || b.Native }
 
-// abandonTimeout bounds the deletion of files that nobody will hear of.
+// abandonTimeout bounds the deletion of files that the coordinator will never learn of.
 const abandonTimeout = 10 * time.Second
 
-// abandon deletes what was written for a snapshot that failed, or that the end
-// of the attempt interrupted.
+// abandon deletes the files written for a snapshot that failed or was interrupted by the end of the
+// attempt.
 func (s *Subtask) abandon(b *stage.Barrier, up *snapshot.Upload) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), abandonTimeout)
 	defer cancel()
 	if err := up.Abandon(ctx); err != nil {
-		s.worker.cfg.Logger.Warn("deleting files of a failed snapshot", "snapshot", b.ID, "error", err)
+		s.worker.cfg.Logger.Warn("could not delete the files of a failed snapshot", "snapshot", b.ID, "error", err)
 	}
 }
 
-// storeParts lets parts store themselves, into the operators of the same index,
-// and returns the subtasks of those that are to be encoded, by operator.
+// storeParts lets each part that can do so write its own files, and records them in the element of
+// ops with the same index. It returns the subtask entries of the remaining keyed parts, by operator
+// ID. The caller must encode those parts.
 func storeParts(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, parts []stage.Part, ops []snapshot.Operator) (map[string]*snapshot.Subtask, error) {
 	rest := map[string]*snapshot.Subtask{}
 	for i, p := range parts {
@@ -126,7 +128,7 @@ func storeParts(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, part
 			continue
 		}
 		sub, stored := &ops[i].Subtasks[0], false
-		if storing, ok := p.Keyed.(stage.StoringPart); ok && stores(b) {
+		if storing, ok := p.Keyed.(stage.StoringPart); ok && allowsOwnFiles(b) {
 			err := Guard(func() (err error) {
 				stored, err = storing.Store(ctx, b, up, sub)
 				return err
@@ -146,8 +148,8 @@ func storeParts(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, part
 	return rest, nil
 }
 
-// settle prepares the frozen state of parts for being stored, or encoded. Its
-// error is an encodeError unless the local disk failed.
+// flushDirty calls FlushDirty on the frozen state of the parts. Its error is an encodeError unless
+// the local disk failed.
 func flushDirty(parts []stage.Part, store bool) error {
 	for _, p := range parts {
 		if p.Keyed == nil {
@@ -164,7 +166,7 @@ func flushDirty(parts []stage.Part, store bool) error {
 	return nil
 }
 
-// release gives up the frozen state of parts, if that is not done yet.
+// release releases the frozen state of the parts. It may be called more than once.
 func release(parts []stage.Part) {
 	for _, p := range parts {
 		if p.Keyed != nil {
@@ -173,8 +175,8 @@ func release(parts []stage.Part) {
 	}
 }
 
-// keyedGroups is the range of key groups of a task; all keyed operators of a
-// chain have the same.
+// keyedGroups returns the key groups of a task, which are the same for all keyed operators of its
+// chain. It returns false if the task has no keyed state.
 func keyedGroups(parts []stage.Part) (keygroup.Range, bool) {
 	for _, p := range parts {
 		if p.Keyed != nil {
@@ -184,7 +186,7 @@ func keyedGroups(parts []stage.Part) (keygroup.Range, bool) {
 	return keygroup.Range{}, false
 }
 
-// operator is a part in the form of the metadata.
+// operator converts a part to its entry in the snapshot's metadata.
 func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snapshot.Operator {
 	kind := s.stage.Nodes[slices.IndexFunc(s.stage.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })].Kind
 	op := snapshot.Operator{

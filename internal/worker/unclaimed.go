@@ -9,12 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// claim returns what the job takes over of a stored operator: all of it or, if
-// the rest is to be dropped, what has a place; nil for nothing. n is the node
-// with its id, nil if there is none. Committables are left to ResolveSinks,
-// which knows those that are committed.
+// claim returns the part of a stored operator that the job restores, or nil if it restores nothing.
+// n is the job's node with the same ID, or nil. State that the job does not declare is removed if
+// drop is true, and is an error otherwise. Committables are left to coord.Attempt.ResolveSinks,
+// which knows whether they are committed.
 func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snapshot.Operator, error) {
-	const choices = "or start with --allow-non-restored-state, which drops it for good"
+	const choices = "or start with --allow-non-restored-state, which drops the state permanently"
 	if n == nil || n.Role != graph.Source && readsInput(op) {
 		if !holdsState(op) {
 			return op, nil
@@ -32,10 +32,10 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 	}
 	lost := unclaimed(op, declares)
 	switch {
-	case len(lost) == 0, !drop && ok: // it says itself what it lacks
+	case len(lost) == 0, !drop && ok: // the operator's own restore check reports the undeclared states
 		return op, nil
 	case !drop:
-		return nil, fmt.Errorf("%s holds state %q of operator %q (%s), which is a %s now and has no such state: give it another id, %s", r.name, lost[0], op.ID, op.Kind, n.Kind, choices)
+		return nil, fmt.Errorf("%s holds state %q of operator %q (%s), which is now a %s and has no such state: give the operator another id, %s", r.name, lost[0], op.ID, op.Kind, n.Kind, choices)
 	}
 	for _, name := range lost {
 		r.dropped = append(r.dropped, fmt.Sprintf("state %q of operator %q", name, op.ID))
@@ -43,7 +43,8 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 	return without(op, lost), nil
 }
 
-// holdsState reports whether a start would need the operator.
+// holdsState reports whether a stored operator has any state that would be lost without the
+// operator.
 func holdsState(op *snapshot.Operator) bool {
 	return len(op.States) > 0 || readsInput(op) || slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return len(s.Lists) > 0 })
 }
@@ -53,7 +54,7 @@ func readsInput(op *snapshot.Operator) bool {
 	return op.Enumerator != nil || slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return len(s.Splits) > 0 })
 }
 
-// unclaimed are the names of stored states that are not declared, each once.
+// unclaimed returns the names of the stored states that are not declared, without duplicates.
 func unclaimed(op *snapshot.Operator, declares func(name string) bool) (names []string) {
 	add := func(name string) {
 		if !declares(name) && !slices.Contains(names, name) {
@@ -71,7 +72,7 @@ func unclaimed(op *snapshot.Operator, declares func(name string) bool) (names []
 	return names
 }
 
-// without is op without the named states. The snapshot itself stays as it is.
+// without returns a copy of op without the named states. op is not changed.
 func without(op *snapshot.Operator, names []string) *snapshot.Operator {
 	kept := *op
 	kept.States = slices.DeleteFunc(slices.Clone(op.States), func(s snapshot.State) bool { return slices.Contains(names, s.Name) })
@@ -81,7 +82,7 @@ func without(op *snapshot.Operator, names []string) *snapshot.Operator {
 		kept.Subtasks[i].Lists = slices.DeleteFunc(lists, func(l snapshot.ListState) bool { return slices.Contains(names, l.Name) })
 	}
 	if len(kept.States) == 0 {
-		kept.KeyFormat, kept.MaxParallelism = nil, 0 // nothing is left that they bind
+		kept.KeyFormat, kept.MaxParallelism = nil, 0 // they constrain only keyed state
 	}
 	return &kept
 }

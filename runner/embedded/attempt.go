@@ -85,9 +85,8 @@ func (a *attempt) openPath(path string) (storage.Blobs, string, error) {
 	return coord.OpenPath(a.ctx, a.job.opener)(path)
 }
 
-// run returns nil when the job has finished or was suspended. The end of
-// starting, which is no later than that of parent, ends the attempt at once as
-// long as no task runs.
+// run runs the attempt, and returns nil if the job has finished or was suspended. starting is
+// derived from parent. If it ends before the tasks run, the attempt ends at once.
 func (a *attempt) run(parent, starting context.Context) (err error) {
 	a.parent = parent
 	a.ctx, a.cancel = context.WithCancelCause(context.WithoutCancel(parent))
@@ -111,7 +110,7 @@ func (a *attempt) run(parent, starting context.Context) (err error) {
 	return a.master.Explain(parent, a.work())
 }
 
-// openDir opens the directory that a savepoint is written below.
+// openDir opens the directory below which a savepoint is written.
 func (a *attempt) openDir(path string) (storage.Blobs, error) {
 	blobs, err := a.job.opener.Open(a.ctx, path)
 	if err != nil {
@@ -144,7 +143,7 @@ func (a *attempt) prepare() (err error) {
 	for id, f := range w.frontiers {
 		sources[id] = master.Source{
 			Config: w.task(stage.TaskID{Stage: id}).Contexts[0].Config(), Metrics: w.enumeratorMetrics[id], Frontier: f,
-			Replaceable: slices.ContainsFunc(a.regions, func(r *region) bool { return r.alone && r.hasStage(id) }),
+			Replaceable: slices.ContainsFunc(a.regions, func(r *region) bool { return r.restartsAlone && r.hasStage(id) }),
 		}
 	}
 	err = a.master.Connect(w.links(w.ids), sources)
@@ -177,10 +176,10 @@ func (a *attempt) close() {
 	}
 }
 
-// work runs the tasks, the enumerators and the coordinator until the first of
-// them ends.
+// work runs the tasks, the enumerators and the coordinator until the job ends or the attempt fails.
+// It returns after all of them have ended.
 func (a *attempt) work() error {
-	a.job.begin(a) // before any task, which may already be waited for by who wants a snapshot
+	a.job.begin(a) // first, because a caller that sees a task's output may request a snapshot
 	killpoint.Reach("tasks.start")
 	for _, r := range a.regions {
 		a.spawn(r.Run)
@@ -188,7 +187,7 @@ func (a *attempt) work() error {
 	killpoint.Reach("tasks.started")
 	a.master.StartEnumerators(a.spawn)
 	recorded := a.master.Attempt()
-	a.job.m.began(recorded)
+	a.job.m.recordRestore(recorded)
 	var from int64
 	if recorded.Restored != nil {
 		from = recorded.Restored.ID
@@ -198,7 +197,7 @@ func (a *attempt) work() error {
 	canceled := make(chan struct{})
 	stop := context.AfterFunc(a.parent, func() {
 		defer close(canceled)
-		a.cancelled()
+		a.cancelGracefully()
 	})
 	err := a.coordinator.Run(a.ctx)
 	if err != nil {
@@ -208,7 +207,7 @@ func (a *attempt) work() error {
 	if !stop() {
 		<-canceled
 	}
-	a.discardUnfinished() // a blocked task must not keep the files of the others
+	a.discardUnfinished() // a blocked task must not delay deleting the files of the others
 	a.running.Wait()
 	a.discardUnfinished()
 	cause := context.Cause(a.ctx)
@@ -216,9 +215,9 @@ func (a *attempt) work() error {
 		return cause // the first error, which may be a task's
 	}
 	if !errors.Is(cause, errDone) {
-		a.job.log.Warn("failed when the job had already ended", "attempt", a.number(), "error", cause)
+		a.job.log.Warn("a component failed after the job had already ended", "attempt", a.number(), "error", cause)
 	}
-	return a.ended(a.coordinator.Status().Outcome)
+	return a.reportOutcome(a.coordinator.Status().Outcome)
 }
 
 // discardTimeout bounds one call of discardUnfinished, which delays a restart.
@@ -232,26 +231,28 @@ func (a *attempt) discardUnfinished() {
 	a.coordinator.DiscardUnfinished(ctx)
 }
 
-// ended tells how the job ended.
-func (a *attempt) ended(o coord.Outcome) error {
+// reportOutcome emits the event for the way in which the job ended. For a canceled job it returns
+// the cause instead.
+func (a *attempt) reportOutcome(o coord.Outcome) error {
 	kind := Finished
 	switch o {
 	case coord.Canceled:
 		return context.Cause(a.parent)
 	case coord.Stopped:
 		kind = Suspended
-		a.job.stop()
+		a.job.markStopped()
 	}
 	a.job.event(Event{Kind: kind, Attempt: a.number()})
 	return nil
 }
 
-// cancelGrace is how long a cancelled job may take to publish what completed
-// checkpoints hold. What is left then is published by the next start.
+// cancelGrace is how long a canceled job may take to commit the output of completed checkpoints.
+// The next attempt commits whatever remains.
 const cancelGrace = 10 * time.Second
 
-// cancelled ends the attempt in order, at the end of the caller's context.
-func (a *attempt) cancelled() {
+// cancelGracefully cancels the coordinator when the caller's context has ended, and ends the
+// attempt if it is still running after cancelGrace.
+func (a *attempt) cancelGracefully() {
 	a.coordinator.Cancel()
 	if !backoff.Sleep(a.ctx, cancelGrace) {
 		return
@@ -259,12 +260,12 @@ func (a *attempt) cancelled() {
 	a.cancel(context.Cause(a.parent))
 }
 
-// spawn runs a component; its error ends the attempt.
+// spawn runs a component on a new goroutine. An error of the component ends the attempt.
 func (a *attempt) spawn(run func(context.Context) error) {
 	a.running.Go(func() { supervise(a.ctx, run, a.fail) })
 }
 
-// supervise runs a component and reports its error.
+// supervise calls run and passes its error to fail. It passes errGoexit if run exits the goroutine.
 func supervise(ctx context.Context, run func(context.Context) error, fail func(error)) {
 	err := errGoexit
 	defer func() {
@@ -275,8 +276,8 @@ func supervise(ctx context.Context, run func(context.Context) error, fail func(e
 	err = run(ctx)
 }
 
-// fail ends the attempt; the first error counts. State that the job cannot
-// take over is no other at the next start.
+// fail ends the attempt. Only the first error is kept. Incompatible state is fatal, because the
+// next attempt would restore the same state.
 func (a *attempt) fail(err error) {
 	if errors.Is(err, state.ErrIncompatible) {
 		err = coord.AsFatal(err)
@@ -284,6 +285,6 @@ func (a *attempt) fail(err error) {
 	a.cancel(err)
 }
 
-// errGoexit is why a component ended whose code called runtime.Goexit, as
-// testing.T.FailNow does.
+// errGoexit is the error of a component whose code called runtime.Goexit, as testing.T.FailNow
+// does.
 var errGoexit = errors.New("code of the job ended its goroutine (runtime.Goexit)")

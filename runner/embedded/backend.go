@@ -7,34 +7,35 @@ import (
 	"runtime/debug"
 )
 
-// Backend is where keyed state lives.
+// Backend selects where keyed state is stored while the job runs.
 type Backend string
 
 const (
-	// Heap keeps all of it in memory. It is the default.
+	// Heap keeps all keyed state in memory. It is the default.
 	Heap Backend = "heap"
-	// LSM keeps what does not fit into memory on local disk.
+	// LSM keeps the keyed state that does not fit into memory on the local disk.
 	LSM Backend = "lsm"
 )
 
-// Of the memory there is, LSM takes a part by default, and an amount where the
-// limit is not known.
+// By default LSM uses lsmPercent of the process's memory limit, or lsmUnknownLimit bytes if the
+// limit is unknown.
 const (
 	lsmPercent      = 40
 	lsmUnknownLimit = 1 << 30
 )
 
-// settleBackend completes and checks the options of the state backend.
-func (o *Options) settleBackend(limit int64) error {
+// resolveBackend sets the defaults of the state backend's options and validates them. limit is the
+// process's memory limit in bytes, or 0 if it is unknown.
+func (o *Options) resolveBackend(limit int64) error {
 	switch o.StateBackend {
 	case "":
 		o.StateBackend = Heap
 	case Heap, LSM:
 	default:
-		return fmt.Errorf("state backend %q: it is %s or %s", o.StateBackend, Heap, LSM)
+		return fmt.Errorf("state backend %q is invalid: use %s or %s", o.StateBackend, Heap, LSM)
 	}
 	if o.StateBackend == Heap {
-		return o.settleHeap(limit, debug.SetMemoryLimit(-1))
+		return o.resolveHeapMemory(limit, debug.SetMemoryLimit(-1))
 	}
 	o.HeapMemory = 0
 	if o.LSMDir == "" {
@@ -47,19 +48,19 @@ func (o *Options) settleBackend(limit int64) error {
 		}
 	}
 	if limit > 0 && o.LSMMemory > limit {
-		return fmt.Errorf("state.backend.lsm.memory is %d bytes, but this process may have %d only: give it at most half of that", o.LSMMemory, limit)
+		return fmt.Errorf("state.backend.lsm.memory is %d bytes, but the memory limit of this process is %d bytes: set it to at most half of the limit", o.LSMMemory, limit)
 	}
 	return nil
 }
 
-// settleHeap completes and checks the memory of Heap. State lies beside Go's
-// heap, which needs some, too: goLimit is what that may take, if it is less than
-// the process's limit.
-func (o *Options) settleHeap(limit, goLimit int64) error {
+// resolveHeapMemory sets the default of HeapMemory and validates it. State is stored outside the Go
+// heap, which needs memory too. goLimit (GOMEMLIMIT) is the share of the Go heap if it is below the
+// process's limit.
+func (o *Options) resolveHeapMemory(limit, goLimit int64) error {
 	switch {
 	case limit <= 0:
 	case o.HeapMemory > limit:
-		return fmt.Errorf("state.backend.heap.memory is %d bytes, but this process may have %d only: give it at most three quarters of that, or use the lsm backend", o.HeapMemory, limit)
+		return fmt.Errorf("state.backend.heap.memory is %d bytes, but the memory limit of this process is %d bytes: set it to at most three quarters of the limit, or use the lsm backend", o.HeapMemory, limit)
 	case o.HeapMemory == 0 && goLimit < limit:
 		o.HeapMemory = max(limit-goLimit, limit/2)
 	case o.HeapMemory == 0:

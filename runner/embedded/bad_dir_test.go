@@ -17,7 +17,7 @@ func TestBadCheckpointDirScheme(t *testing.T) {
 		"s3:///weir":               "s3://bucket/weir",
 		"s3://key:secret@bucket/x": "password",
 	} {
-		_, err := settlePlaces(&Options{Checkpoint: checkpoint.Options{Dir: dir}})
+		_, err := normalizeLocations(&Options{Checkpoint: checkpoint.Options{Dir: dir}})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ReplaceAll(err.Error(), dir, ""), "secret") {
 			t.Errorf("%s: %v; want a refusal that tells of %s", dir, err, want)
 		}
@@ -34,7 +34,7 @@ func TestCheckpointDirIsMadeAbsolute(t *testing.T) {
 		"a/b": abs, "file://" + abs: abs, "": "", checkpoint.Memory: checkpoint.Memory,
 	} {
 		o := Options{Checkpoint: checkpoint.Options{Dir: in}}
-		if _, err := settlePlaces(&o); err != nil || o.Checkpoint.Dir != want {
+		if _, err := normalizeLocations(&o); err != nil || o.Checkpoint.Dir != want {
 			t.Errorf("%q became %q, %v; want %q", in, o.Checkpoint.Dir, err, want)
 		}
 	}

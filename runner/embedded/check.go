@@ -10,22 +10,27 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// RestoreCheck says whether a job restores a snapshot.
+// RestoreCheck is the result of CheckRestore.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type RestoreCheck struct {
-	// Path is the snapshot's, Job, Kind and ID what it says of itself.
+	// Path is the location of the snapshot. Job, Kind and ID are from its metadata.
 	Path, Job string
 	Kind      snapshot.Kind
 	ID        int64
-	// Refusals are all reasons for which a start would be refused; none if it
-	// would not.
+	// Refusals are all reasons for which the restore would be refused. It is empty if the job can
+	// restore the snapshot.
 	Refusals []string
-	// Notes are what such a start does that one may not expect.
+	// Notes are effects of the restore that the user may not expect.
 	Notes []string
 }
 
-// CheckRestore tells whether the job restores the snapshot at o.RestorePath. It
-// reads the snapshot and changes nothing: it claims nothing, and opens no
-// source and no sink.
+// CheckRestore finds out whether the job can restore the snapshot at o.RestorePath. It only reads
+// the snapshot: it does not claim the ledger and opens no source or sink. Incompatibilities are
+// reported in the result. It returns an error if the snapshot's metadata cannot be loaded or the
+// job cannot be planned.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func CheckRestore(ctx context.Context, g *graph.Graph, o Options) (*RestoreCheck, error) {
 	o.ensureDefaults()
 	opener := location.NewOpener(o.Schemes...)

@@ -10,15 +10,15 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-var errNotRunning = errors.New("the job has no attempt under way")
+var errNotRunning = errors.New("the job has no running attempt")
 
 // trigger asks the running attempt for a snapshot and waits for it. Of an
 // attempt that is starting it waits until it runs.
 func (j *Job) trigger(ctx context.Context, r coord.Request) (coord.Result, error) {
-	a, starting := j.underWay()
+	a, starting := j.currentAttempt()
 	for starting && ctx.Err() == nil {
 		runtime.Gosched()
-		a, starting = j.underWay()
+		a, starting = j.currentAttempt()
 	}
 	if a == nil {
 		return coord.Result{}, errNotRunning
@@ -26,7 +26,7 @@ func (j *Job) trigger(ctx context.Context, r coord.Request) (coord.Result, error
 	return a.coordinator.Trigger(ctx, r)
 }
 
-func (j *Job) underWay() (a *attempt, starting bool) {
+func (j *Job) currentAttempt() (a *attempt, starting bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.state != "running" {

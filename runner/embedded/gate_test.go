@@ -51,7 +51,7 @@ func TestAssignmentBetweenTwoSnapshots(t *testing.T) {
 			}
 			saved <- path
 		}()
-		for r.job.SnapshotsUnderWay() < 2 {
+		for r.job.SnapshotsInProgress() < 2 {
 			runtime.Gosched()
 		}
 		close(proceed)

@@ -20,10 +20,10 @@ func TestMemoryOfHeap(t *testing.T) {
 		{name: "no limit is known", goLimit: 1 * gb, want: 0},
 		{name: "set", set: 3, limit: 8 * gb, goLimit: 1 * gb, want: 3},
 		{name: "set, no limit is known", set: 9 * gb, want: 9 * gb},
-		{name: "more than there is", set: 9 * gb, limit: 8 * gb, refused: "state.backend.heap.memory is 9663676416 bytes, but this process may have 8589934592 only"},
+		{name: "more than there is", set: 9 * gb, limit: 8 * gb, refused: "state.backend.heap.memory is 9663676416 bytes, but the memory limit of this process is 8589934592 bytes"},
 	} {
 		o := Options{HeapMemory: c.set}
-		err := o.settleHeap(c.limit, c.goLimit)
+		err := o.resolveHeapMemory(c.limit, c.goLimit)
 		if (err == nil) != (c.refused == "") || err != nil && !strings.Contains(err.Error(), c.refused) {
 			t.Errorf("%s: error %v", c.name, err)
 		}
@@ -32,11 +32,11 @@ func TestMemoryOfHeap(t *testing.T) {
 		}
 	}
 	o := Options{StateBackend: LSM, HeapMemory: 5}
-	if err := o.settleBackend(8 * gb); err != nil || o.HeapMemory != 0 {
+	if err := o.resolveBackend(8 * gb); err != nil || o.HeapMemory != 0 {
 		t.Errorf("lsm: error %v, bound %d", err, o.HeapMemory)
 	}
 	o = Options{StateBackend: LSM, LSMMemory: 9 * gb}
-	if err := o.settleBackend(8 * gb); err == nil || !strings.Contains(err.Error(), "state.backend.lsm.memory is 9663676416 bytes, but this process may have 8589934592 only") {
+	if err := o.resolveBackend(8 * gb); err == nil || !strings.Contains(err.Error(), "state.backend.lsm.memory is 9663676416 bytes, but the memory limit of this process is 8589934592 bytes") {
 		t.Errorf("lsm with more than there is: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // historySize is how many ended snapshots a job remembers.
 const historySize = 100
 
-// SnapshotState is how far a snapshot is.
+// SnapshotState is the state of a checkpoint or savepoint.
 type SnapshotState string
 
 // The states of a snapshot.
@@ -26,23 +26,25 @@ const (
 type SnapshotStatus struct {
 	ID    int64
 	State SnapshotState
-	// Savepoint tells it from a checkpoint, Native that it was asked for in that format.
+	// Savepoint is false for a checkpoint. Native is true if the native format was requested.
 	Savepoint, Native bool
-	// Path is its directory.
+	// Path is the snapshot's directory.
 	Path string
-	// Triggered is when it began, Ended when it completed or failed; zero
-	// while it is under way.
+	// Triggered is when the snapshot began. Ended is when it completed or failed, and is zero while
+	// it is in progress.
 	Triggered, Ended time.Time
-	// Bytes written by the subtasks. FullBytes includes the files of earlier
-	// checkpoints that an incremental one needs.
+	// Bytes is the size of the files that the subtasks wrote. FullBytes also includes the files of
+	// earlier checkpoints that an incremental checkpoint needs.
 	Bytes, FullBytes int64
-	// Subtasks take part; Acknowledged have stored their part.
+	// Subtasks is the number of subtasks that take part, and Acknowledged the number that have
+	// stored their part.
 	Subtasks, Acknowledged int
-	// Failure is why it failed.
+	// Failure is the error message of a failed snapshot.
 	Failure string
 }
 
-// RestoredStatus is the snapshot that the last start began from.
+// RestoredStatus describes a snapshot that an attempt restored. Time is when the attempt began to
+// run.
 type RestoredStatus struct {
 	ID        int64
 	Savepoint bool
@@ -50,20 +52,19 @@ type RestoredStatus struct {
 	Time      time.Time
 }
 
-// History is a job's account of its snapshots, those of this process.
+// History lists the snapshots that a job has taken and restored in this process.
 type History struct {
-	// Restored is how often a start began from a snapshot; LastRestored is nil
-	// if none did.
+	// Restored is the number of attempts that restored a snapshot. LastRestored is the most
+	// recently restored snapshot, or nil.
 	Restored     int
 	LastRestored *RestoredStatus
-	// Completed and Failed ones.
+	// Completed and Failed count the snapshots that have ended.
 	Completed, Failed int64
-	// Snapshots are the newest first: those under way, and the last 100 that
-	// have ended.
+	// Snapshots are the snapshots in progress and the last 100 that have ended, newest first.
 	Snapshots []SnapshotStatus
 }
 
-// History may be called from any goroutine at any time.
+// History returns the job's snapshot history. It may be called from any goroutine at any time.
 func (j *Job) History() History {
 	j.mu.Lock()
 	a := j.current
@@ -76,7 +77,7 @@ func (j *Job) History() History {
 	for _, n := range pending {
 		s := snapshotStatus(n)
 		s.State, s.Ended = SnapshotInProgress, time.Time{}
-		// It may have ended since.
+		// The snapshot may have ended since the coordinator's status was read.
 		if !slices.ContainsFunc(h.Snapshots, func(o SnapshotStatus) bool { return o.ID == s.ID && o.Triggered.Equal(s.Triggered) }) {
 			h.Snapshots = append(h.Snapshots, s)
 		}
@@ -106,7 +107,7 @@ func (m *metrics) history() History {
 	}
 }
 
-// remember keeps what has become of a snapshot. m is locked.
+// remember adds a snapshot that has ended to the history. The caller holds m.mu.
 func (m *metrics) remember(n coord.Notice) {
 	if len(m.ended) == historySize {
 		m.ended = slices.Delete(m.ended, 0, 1)
@@ -114,8 +115,8 @@ func (m *metrics) remember(n coord.Notice) {
 	m.ended = append(m.ended, snapshotStatus(n))
 }
 
-// began notes what a start began from.
-func (m *metrics) began(a *coord.Attempt) {
+// recordRestore records the snapshot that an attempt restored, if there is one.
+func (m *metrics) recordRestore(a *coord.Attempt) {
 	if a.Restored == nil {
 		return
 	}

@@ -25,13 +25,13 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// Job runs a graph, again and again as the restart strategy allows. Run may
-// be called once.
+// Job runs a graph, and restarts it after failures as the restart strategy allows. Run may be
+// called only once. The other methods are safe for concurrent use.
 type Job struct {
 	graph *graph.Graph
 	opts  Options
 	batch bool
-	// opener opens the storages that the options, and requests, name.
+	// opener opens the storages that options and requests name.
 	opener *location.Opener
 	log    *slog.Logger
 	pool   *memory.Pool
@@ -39,40 +39,41 @@ type Job struct {
 	health *health.Monitor
 	// stalls is the watchdog's last result.
 	stalls atomic.Pointer[[]Problem]
-	// process tells claims of this process from those of its namesakes in other
-	// containers.
+	// process distinguishes this process's ledger claims from those of processes with the same host
+	// name and PID in other containers.
 	process string
 	// now is the wall clock of the tasks in ms.
 	now func() int64
-	// probed tells that the storage at a URL is known to be fit. It belongs to
-	// the goroutine of Run.
+	// probed is true once the storage at a URL has passed storage.Probe. Only the goroutine of run
+	// uses it.
 	probed bool
-	// endCleanup ends the removal of stale files, if that was started. It belongs
-	// to the goroutine of Run.
+	// endCleanup ends the removal of stale files. It is nil if no removal was started. Only the
+	// goroutine of run uses it.
 	endCleanup func()
 
 	mu      sync.Mutex
 	current *attempt
-	// plan is that of the current attempt, or of the last one.
+	// plan is the plan of the current or the last attempt.
 	plan *graph.Plan
-	// endStart ends an attempt that has not begun to run, or the pause before.
-	endStart  func()
-	state     string
-	suspended bool // asked for
-	stopped   bool // ended by it, or by a savepoint
-	ended     bool // Run has returned, or is about to
-	restarts  int
-	restarter *coord.Restarter
-	again     time.Time // the last restart, of the job or of a region
-	failure   error
-	stalled   error // why a stop was aborted
-	started   time.Time
-	changed   time.Time
-	done      recordCounts // of attempts that are over
-	gaps      stage.Histogram
+	// endStart interrupts an attempt that is not running yet, or the pause before it.
+	endStart    func()
+	state       string
+	suspended   bool // Suspend was called
+	stopped     bool // the job ended by Suspend or by a stop with a savepoint
+	ended       bool // Run has returned, or is about to
+	restarts    int
+	restarter   *coord.Restarter
+	lastRestart time.Time // time of the last restart of the job or of a region
+	failure     error
+	stalled     error // why a stop was aborted
+	started     time.Time
+	changed     time.Time
+	done        recordCounts // totals of the attempts that have ended
+	gaps        stage.Histogram
 }
 
-// New validates the options against the graph. It opens nothing.
+// New returns a job for the graph. It applies the defaults of the options, validates the options
+// against the graph, and opens no storage, source or sink.
 func New(g *graph.Graph, o Options) (*Job, error) {
 	o.ensureDefaults()
 	batch, err := IsBatch(g, o.RuntimeMode)
@@ -85,13 +86,13 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 		errs = append(errs, o.Checkpoint.Validate())
 	}
 	o.Restart = checkpoint.DefaultRestart(o.Restart, o.Checkpoint.Interval > 0)
-	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover), o.settleBackend(memory.Limit()))
+	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover), o.resolveBackend(memory.Limit()))
 	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
 	errs = append(errs, err)
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	opener, err := settlePlaces(&o)
+	opener, err := normalizeLocations(&o)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +103,8 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	return j, nil
 }
 
-// checkSinks refuses exactly-once sinks that cannot keep their promise.
+// checkSinks returns an error for each exactly-once sink whose guarantee the checkpoint options
+// cannot provide.
 func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 	var errs []error
 	for _, n := range g.Nodes {
@@ -120,11 +122,13 @@ func checkSinks(g *graph.Graph, c checkpoint.Options) error {
 	return errors.Join(errs...)
 }
 
-// Run runs the job until it has finished or was suspended (nil), ctx ended
-// (its cause), or it failed for good. When it returns nothing of the job runs
-// any more, unless the error wraps ErrStopStalled: code of the job that never
-// returns is left running then, and the job keeps its memory and the lock of its
-// directory until that code returns.
+// Run runs the job and blocks until it ends. It returns nil if the job has finished or was
+// suspended, the cause of ctx if ctx ended, and otherwise the error with which the job failed
+// permanently.
+//
+// When Run returns, no goroutine of the job is left, unless the error wraps ErrStopStalled. In that
+// case user code that does not return is left running, and the job keeps its memory and the lock of
+// its directory until that code returns.
 func (j *Job) Run(ctx context.Context) error { return redact.Error(j.supervise(ctx)) }
 
 // supervise runs the job on a goroutine of its own, and waits for the result.
@@ -143,7 +147,7 @@ func (j *Job) supervise(ctx context.Context) error {
 	return j.await(ctx, result)
 }
 
-// run is Run without the limit on a stop.
+// run is Run without the stop timeout.
 func (j *Job) run(ctx context.Context) error {
 	j.pool = memory.NewPool(j.opts.HeapMemory)
 	defer func() {
@@ -151,7 +155,7 @@ func (j *Job) run(ctx context.Context) error {
 			j.log.Warn("state memory was not given back", "bytes", n)
 		}
 		if err := j.pool.Close(); err != nil {
-			j.log.Warn("giving state memory back", "error", err)
+			j.log.Warn("could not release state memory", "error", err)
 		}
 	}()
 	defer j.end()
@@ -161,14 +165,14 @@ func (j *Job) run(ctx context.Context) error {
 	if err == nil {
 		defer unlock()
 		if err := j.m.register(j.opts.Registerer); err != nil {
-			j.log.Warn("registering metrics", "error", err)
+			j.log.Warn("could not register metrics", "error", err)
 		}
-		err = j.attempts(ctx, blobs)
+		err = j.runAttempts(ctx, blobs)
 	}
 	switch {
 	case errors.Is(err, errSuspended):
-		j.log.Info("the standby ends; it has not started the job")
-		j.stop()
+		j.log.Info("the standby is ending without having started the job")
+		j.markStopped()
 		j.event(Event{Kind: Suspended})
 		j.setState("finished", nil)
 		return nil
@@ -194,15 +198,15 @@ func (j *Job) end() {
 	j.ended = true
 }
 
-// isOver reports whether Run is over.
-func (j *Job) isOver() bool {
+// hasEnded reports whether Run has returned or is about to.
+func (j *Job) hasEnded() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.ended
 }
 
-// attempts starts the job until it ends, or fails for good.
-func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
+// runAttempts runs one attempt after another until the job ends or fails permanently.
+func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 	opts, last := j.opts, int64(0)
 	for {
 		j.setState("starting", nil)
@@ -213,19 +217,20 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 		case err != nil && stalled != nil:
 			return stalled
 		case errors.Is(err, errSuspended):
-			j.log.Warn("suspended while not all of the job was running: the same command goes on from the last checkpoint")
-			j.stop()
+			j.log.Warn("suspended while part of the job was not running: the same command resumes from the last checkpoint")
+			j.markStopped()
 			j.event(Event{Kind: Suspended, Attempt: a.number()})
 			return nil
 		case errors.Is(err, coord.ErrFinished) && j.Status().Restarts > 0:
-			// It is this process that finished it: only the answer was lost.
+			// An earlier attempt of this process finished the job, and only the storage's reply was
+			// lost.
 			j.event(Event{Kind: Finished, Attempt: a.number()})
 			return nil
 		case err == nil || ctx.Err() != nil || coord.Fatal(err):
 			return err
 		}
 		if a.master.Attempt() != nil {
-			// What was asked for is used up by the ledger's restored record.
+			// The ledger has recorded the restore request, so it must not be applied again.
 			opts.RestorePath, opts.Rewind, opts.Fresh = "", false, false
 			last = a.number()
 		}
@@ -236,7 +241,7 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 		}
 		if j.isSuspended() {
 			j.log.Warn("the job failed while it was stopping; the same command resumes from the last completed checkpoint", "attempt", a.number(), "error", err)
-			j.stop()
+			j.markStopped()
 			j.event(Event{Kind: Suspended, Attempt: a.number(), Err: err})
 			return nil
 		}
@@ -254,13 +259,14 @@ func (j *Job) attempts(ctx context.Context, blobs storage.Blobs) error {
 	}
 }
 
-// restartAfter asks the restart strategy how long what began at begin, and has
-// failed now, is to wait before it starts again; false if it must not.
+// restartAfter reports a failure to the restart strategy and returns the delay before the restart.
+// begin is when the failed attempt or region began to run. The result is false if no restart is
+// allowed.
 func (j *Job) restartAfter(begin time.Time) (time.Duration, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if begin.Before(j.again) {
-		begin = j.again // a region has failed since
+	if begin.Before(j.lastRestart) {
+		begin = j.lastRestart // a region has failed since
 	}
 	return j.restarter.Failure(begin, time.Now())
 }
@@ -270,15 +276,14 @@ func (j *Job) restarted() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.restarts++
-	j.again = time.Now()
+	j.lastRestart = time.Now()
 }
 
-// errSuspended ends an attempt of which not all runs: that has not begun, or has
-// a region that waits to start again.
+// errSuspended ends a suspended attempt that cannot take a final snapshot, because it has not begun
+// to run or has a region that is waiting to restart.
 var errSuspended = coord.ErrSuspended
 
-// attempt runs an attempt unless the job is suspended; while it starts,
-// Suspend ends it.
+// attempt runs a unless the job is suspended. Suspend interrupts a until its tasks run.
 func (j *Job) attempt(parent context.Context, a *attempt) error {
 	starting, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
@@ -290,12 +295,12 @@ func (j *Job) attempt(parent context.Context, a *attempt) error {
 		return errSuspended
 	}
 	err := a.run(parent, starting)
-	j.over(a)
+	j.endAttempt(a)
 	return err
 }
 
-// pauseOrSuspend waits for d, or until ctx ends or the job is suspended, and
-// reports that.
+// pauseOrSuspend waits until d has passed, ctx ends or the job is suspended. It reports whether the
+// job is suspended.
 func (j *Job) pauseOrSuspend(ctx context.Context, d time.Duration) (suspended bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -329,8 +334,8 @@ func (j *Job) setState(s string, err error) {
 	j.state, j.failure, j.changed = s, redact.Error(err), time.Now()
 }
 
-// stop notes that the job ends before its input.
-func (j *Job) stop() {
+// markStopped records that the job ends before the end of its input.
+func (j *Job) markStopped() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.stopped = true
@@ -347,8 +352,9 @@ func (j *Job) begin(a *attempt) {
 	}
 }
 
-// over keeps the counts of an attempt that has ended.
-func (j *Job) over(a *attempt) {
+// endAttempt adds the counts of an attempt that has ended to the job's totals, and clears the
+// current attempt.
+func (j *Job) endAttempt(a *attempt) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if w := a.wiring.Load(); w != nil {
@@ -360,11 +366,10 @@ func (j *Job) over(a *attempt) {
 	j.current = nil
 }
 
-// Suspend stops the job with a final snapshot from which the same command
-// goes on: sources stop, the snapshot is taken, sinks commit, and Run returns
-// nil. It returns at once, may be called from any goroutine and more than
-// once. Without checkpoints the job just stops. Options.StopTimeout limits how long
-// the stop may go without progress.
+// Suspend stops the job with a final snapshot from which the same command resumes: the sources
+// stop, the snapshot is taken, the sinks commit, and Run returns nil. Without checkpoints the job
+// just stops. Suspend does not block, and may be called from any goroutine and more than once.
+// Options.StopTimeout limits how long the stop may go without progress.
 func (j *Job) Suspend() {
 	j.mu.Lock()
 	j.suspended = true

@@ -25,22 +25,23 @@ type locker interface {
 	LockDir(name string) (unlock func() error, err error)
 }
 
-// checkStandby refuses a standby that has no lock to wait for, or that would
-// drop what the other process leaves.
+// checkStandby refuses a standby that has no lock to wait for, or that would discard the state of
+// the other process.
 func checkStandby(o Options) error {
 	switch {
 	case !o.Standby:
 		return nil
 	case o.Fresh:
-		return errors.New("a standby goes on from what the other process leaves: leave out --fresh or --standby")
+		return errors.New("a standby resumes from the checkpoints of the other process, which --fresh would discard: leave out --fresh or --standby")
 	case o.Storage != nil || o.Checkpoint.Dir == "" || o.Checkpoint.Dir == checkpoint.Memory || location.IsURL(o.Checkpoint.Dir):
 		return errors.New("a standby is not possible here: it waits for the lock of the checkpoint directory, so both processes need the same --checkpoint-dir, on a file system with locks")
 	}
 	return nil
 }
 
-// openStorage opens the checkpoint storage and locks the job's directory. Its
-// error is errSuspended if the job was suspended while it stood by.
+// openStorage opens the checkpoint storage and, if it is a local directory, locks the job's
+// directory in it. It returns the function that unlocks it. The error is errSuspended if the job
+// was suspended while it was standing by.
 func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 	dir := j.opts.Checkpoint.Dir
 	switch {
@@ -66,7 +67,7 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 	return fs, func() {
 		endRemoval()
 		if err := unlock(); err != nil {
-			j.log.Warn("unlocking the checkpoint directory", "error", err)
+			j.log.Warn("could not unlock the checkpoint directory", "error", err)
 		}
 	}, nil
 }
@@ -84,7 +85,7 @@ func removeStale(ctx context.Context, dir staleRemover, job string, log *slog.Lo
 	locked := time.Now()
 	remove := func(prefix, skip string) {
 		if _, err := dir.RemoveStaleExcept(ctx, prefix, skip, locked); err != nil && ctx.Err() == nil {
-			log.Warn("removing what a killed process left unfinished", "error", err)
+			log.Warn("could not remove the temporary files of a killed process", "error", err)
 		}
 	}
 	remove(job, coord.LedgerName)
@@ -101,8 +102,8 @@ func removeStale(ctx context.Context, dir staleRemover, job string, log *slog.Lo
 	}
 }
 
-// lock locks the job's directory, a standby as soon as it is free. Where there
-// are no locks unlock is nil: the ledger alone keeps two processes apart.
+// lock locks the job's directory. A standby waits until the lock is free. On a file system without
+// locks, unlock is nil, and only the ledger's fencing keeps two processes apart.
 func (j *Job) lock(ctx context.Context, dir locker) (unlock func() error, err error) {
 	unlock, err = dir.LockDir(j.graph.Job)
 	held := (*file.LockedError)(nil)
@@ -110,11 +111,11 @@ func (j *Job) lock(ctx context.Context, dir locker) (unlock func() error, err er
 	case errors.As(err, &held) && j.opts.Standby:
 		unlock, err = j.standBy(ctx, dir, held)
 	case errors.As(err, &held):
-		err = fmt.Errorf("%w; --standby waits until it has ended", err)
+		err = fmt.Errorf("%w; use --standby to wait until that process has ended", err)
 	case errors.Is(err, errors.ErrUnsupported) && j.opts.Standby:
-		err = fmt.Errorf("a standby is not possible here, for there are no locks to wait for: %w", err)
+		err = fmt.Errorf("a standby is not possible here, because the file system has no locks to wait for: %w", err)
 	case errors.Is(err, errors.ErrUnsupported):
-		j.log.Warn("the checkpoint directory cannot be locked: of two processes that run this job the one that starts last goes on", "error", err)
+		j.log.Warn("the checkpoint directory cannot be locked: if two processes run this job, the one that starts last fences the other", "error", err)
 		return nil, nil
 	}
 	if err != nil && !errors.Is(err, errSuspended) && ctx.Err() == nil {
@@ -123,7 +124,7 @@ func (j *Job) lock(ctx context.Context, dir locker) (unlock func() error, err er
 	return unlock, err
 }
 
-// standBy waits for the lock that is held.
+// standBy waits until the lock that another process holds is free, and takes it.
 func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (unlock func() error, err error) {
 	j.log.Info("standing by: the job starts here when the process that runs it has ended", "holder", held.Holder, "dir", held.Dir)
 	j.setState("standing by", nil)

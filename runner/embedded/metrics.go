@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/printable"
 )
 
-// metrics are what a job exports: collected from the running attempt when
-// asked for, so that the hot path knows nothing of them.
+// metrics is the Prometheus collector of a job. It reads the running attempt at scrape time, so
+// that the hot path does not depend on Prometheus.
 type metrics struct {
 	job *Job
 
@@ -46,9 +46,9 @@ func newMetrics(j *Job) *metrics {
 		records:      d("records_total", "Records by operator and direction (in, out) since the attempt began.", "operator", "direction"),
 		late:         d("late_records_total", "Records that came too late for all their windows.", "operator"),
 		load:         d("task_seconds_total", "Time of subtasks by state (busy, idle, backpressured).", "stage", "state"),
-		watermark:    d("watermark_seconds", "Event time an operator has come to.", "operator"),
+		watermark:    d("watermark_seconds", "Current watermark of an operator, in seconds since the epoch.", "operator"),
 		custom:       d("operator_events_total", "Counters of connectors and functions.", "operator", "name"),
-		gauges:       d("source_value", "Values of sources, by split where they have one.", "operator", "name", "split"),
+		gauges:       d("source_value", "Gauges of sources, by split for gauges that belong to a split.", "operator", "name", "split"),
 		restarts:     d("restarts_total", "Restarts of the job within this process."),
 		checkpointed: d("checkpoints_total", "Checkpoints by outcome (completed, failed).", "outcome"),
 		duration:     d("checkpoint_last_duration_seconds", "Duration of the last completed checkpoint."),
@@ -60,22 +60,22 @@ func newMetrics(j *Job) *metrics {
 	}
 }
 
-// register takes the place of an earlier run of the job, whose last values
-// stay readable until then. A run that is under way keeps its place.
+// register registers the collector. It replaces the collector of an earlier run of the same job,
+// whose last values stay readable until then. It fails if that run is still in progress.
 func (m *metrics) register(r prometheus.Registerer) error {
 	err := r.Register(m)
 	var taken prometheus.AlreadyRegisteredError
 	if !errors.As(err, &taken) {
 		return err
 	}
-	if earlier, ok := taken.ExistingCollector.(*metrics); ok && earlier.job.isOver() {
+	if earlier, ok := taken.ExistingCollector.(*metrics); ok && earlier.job.hasEnded() {
 		r.Unregister(earlier)
 		return r.Register(m)
 	}
 	return err
 }
 
-// count adds to a counter of a component that outlives attempts' metrics.
+// count adds to a committer's counter. These counters are kept across attempts.
 func (m *metrics) count(operator, name string, n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -88,7 +88,7 @@ func (m *metrics) checkpoints() (completed, failed int64, last CheckpointStatus)
 	return m.completed, m.failed, m.last
 }
 
-// coordinatorEvent passes the coordinator's events on.
+// coordinatorEvent records a snapshot that has completed or failed, and emits its Event.
 func (a *attempt) coordinatorEvent(e coord.Notice) {
 	m := a.job.m
 	out := Event{Attempt: a.number(), Checkpoint: e.ID, Duration: e.Duration, Bytes: e.Bytes, Err: e.Err,

@@ -11,8 +11,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// IsBatch says whether a job runs in batch mode; the error names the sources
-// that never end of one which cannot.
+// IsBatch reports whether a job runs in batch mode. It returns an error if m is invalid, or if m is
+// stream.Batch and the job has unbounded sources, which the error names.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func IsBatch(g *graph.Graph, m stream.RuntimeMode) (bool, error) {
 	var endless []error
 	for _, n := range g.Nodes {
@@ -28,17 +30,19 @@ func IsBatch(g *graph.Graph, m stream.RuntimeMode) (bool, error) {
 	case stream.Batch:
 		return true, errors.Join(endless...)
 	}
-	return false, fmt.Errorf("execution.runtime-mode is %q; it is one of STREAMING, BATCH, AUTOMATIC", m)
+	return false, fmt.Errorf("execution.runtime-mode is %q, which is invalid: use one of STREAMING, BATCH, AUTOMATIC", m)
 }
 
-// chunk is how often a batch job takes checkpoints if no interval is set.
-const chunk = time.Minute
+// batchCheckpointInterval is the checkpoint interval of a batch job that sets none.
+const batchCheckpointInterval = time.Minute
 
-// Chunk lets a batch job that has a directory for checkpoints take them, so
-// that it need not begin anew after a failure, and no transaction of a sink lasts
-// as long as the job.
+// Chunk sets a checkpoint interval of one minute if checkpoints are enabled and have no interval.
+// It is meant for batch jobs, which then need not start from scratch after a failure, and whose
+// sinks then keep no transaction open for the whole job.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func Chunk(o *checkpoint.Options) {
 	if o.Enabled() && o.Interval == 0 {
-		o.Interval = chunk
+		o.Interval = batchCheckpointInterval
 	}
 }

@@ -21,48 +21,47 @@ import (
 // of the Weir module from the build information; see [runtime/debug.ReadBuildInfo].
 const Version = "0.1.0"
 
-// Options of a run. The zero value runs with parallelism 1 and without
-// checkpoints.
+// Options configure a Job. The zero value runs with parallelism 1 and without checkpoints.
 type Options struct {
-	// Parallelism is the number of subtasks of operators that set none.
-	// Default 1.
+	// Parallelism is the number of subtasks of each operator that does not set its own. The default
+	// is 1.
 	Parallelism int
-	// MaxParallelism is the number of key groups; 0 derives it from the
-	// parallelism, or takes that of the restored snapshot.
+	// MaxParallelism is the number of key groups. If it is 0, the number is taken from the restored
+	// snapshot, or else derived from the parallelism.
 	MaxParallelism int
-	Checkpoint     checkpoint.Options
-	// Restart is the restart strategy; nil is exponential delay with
-	// checkpoints and none without.
+	// Checkpoint configures checkpoints and the default savepoint directory.
+	Checkpoint checkpoint.Options
+	// Restart is the restart strategy. The default is exponential delay with periodic checkpoints,
+	// and no restart without them.
 	Restart checkpoint.Restart
-	// Failover tells what starts again after a failure; FailoverRegion by default.
+	// Failover selects the tasks that restart after a failure. The default is FailoverRegion.
 	Failover Failover
-	// RestorePath is a snapshot to start from, used up by the first start
-	// that succeeds.
+	// RestorePath is the path of a snapshot to restore. It applies until the ledger has recorded
+	// the restore. Later attempts resume from the job's own restore point.
 	RestorePath string
-	// Claim gives the snapshot of RestorePath to the engine, which deletes it as
-	// the retention of checkpoints says once it has gone on; no other job may
-	// start from it then. Without, it stays the user's, and the first checkpoint
+	// Claim makes the engine the owner of the snapshot at RestorePath. Once the job has newer
+	// checkpoints, the engine deletes the snapshot according to the checkpoint retention, so no
+	// other job may restore it. Without Claim the user keeps the snapshot, and the first checkpoint
 	// depends on none of its files.
 	Claim bool
-	// AllowNonRestoredState drops state of a snapshot for which the job has no
-	// operator, or the operator no state of that name; without it the start is
-	// refused. What a sink that is gone has not committed yet is refused all the
-	// same.
+	// AllowNonRestoredState drops stored state for which the job has no operator, or the operator
+	// has no state of that name. Without it the restore is refused. Uncommitted output of a removed
+	// sink is refused in either case.
 	AllowNonRestoredState bool
-	// Rewind allows RestorePath to lie behind output that was committed.
+	// Rewind allows RestorePath to name a snapshot that is older than output which has already been
+	// committed.
 	Rewind bool
-	// Fresh begins a new lineage, from nothing.
+	// Fresh starts a new lineage from scratch.
 	Fresh bool
-	// Nth tells for which time Rewind or Fresh is meant, 0 and 1 for the first:
-	// the same is done once, however often it is asked for.
+	// Nth numbers a repeated Rewind or Fresh. 0 and 1 both mean the first. A request with the same
+	// number is applied only once, however often it is made.
 	Nth int
-	// Standby waits while another process runs the job, and starts when that
-	// one has ended, however it did; without it the start is refused. It needs
-	// a checkpoint directory on a file system with locks, and goes not with
-	// Fresh.
+	// Standby makes Run wait while another process runs the job, and start when that process has
+	// ended for any reason. Without it Run fails in that situation. It needs a checkpoint directory
+	// on a file system with locks, and cannot be combined with Fresh.
 	Standby bool
-	// AcceptLoss is the id of the snapshot whose output may be given up where
-	// its transactions are lost, 0 for none.
+	// AcceptLoss is the ID of a snapshot whose output may be abandoned if its transactions are
+	// lost. 0 accepts no loss.
 	AcceptLoss int64
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	// Default 10 ms.
@@ -76,95 +75,97 @@ type Options struct {
 	// flow, timers that fire and snapshot data that is written are progress.
 	// Default DefaultStopTimeout; a negative value waits without a limit.
 	StopTimeout time.Duration
-	// RuntimeMode is Streaming by default.
+	// RuntimeMode selects streaming or batch execution. The default is stream.Streaming.
 	RuntimeMode stream.RuntimeMode
-	// StateBackend is where keyed state lives; Heap by default.
+	// StateBackend selects where keyed state is stored. The default is Heap.
 	StateBackend Backend
-	// HeapMemory bounds the memory in bytes that state takes with Heap, over all
-	// subtasks; beyond it the attempt fails with an error that names the largest
-	// states. By default it is three quarters of what the process may have; if
-	// GOMEMLIMIT is set, what that leaves, but half at least. Where it is not
-	// known what the process may have, there is no bound.
+	// HeapMemory limits the memory for state with the Heap backend, in bytes over all subtasks.
+	// Beyond the limit the attempt fails with an error that names the largest states. The default
+	// is three quarters of the process's memory limit. If GOMEMLIMIT is set, the default is the
+	// remainder of the process's limit, but at least half of it. If the process's limit is unknown,
+	// the default is no limit.
 	HeapMemory int64
-	// LSMMemory is the memory in bytes that LSM takes, over all subtasks.
-	// Default 40 % of what the process may have. LSMDir is the local directory
-	// that it uses; several jobs may share it. Default weir-state in the directory for temporary
-	// files.
+	// LSMMemory is the memory of the LSM backend, in bytes over all subtasks. The default is 40% of
+	// the process's memory limit, or 1 GiB if that is unknown. LSMDir is the backend's local
+	// directory, which several jobs may share. The default is weir-state in the directory for
+	// temporary files.
 	LSMMemory int64
 	LSMDir    string
-	// Schemes serve URLs in place of directories.
+	// Schemes are the storages for URLs that are given in place of directories.
 	Schemes []storage.Scheme
 	// Storage overrides the storage that Checkpoint.Dir names.
 	Storage storage.Blobs
-	// OnEvent is told what happens to the job; it must not block.
+	// OnEvent is called with each Event of the job, from several goroutines. It must not block.
 	OnEvent func(Event)
-	// Logger and Registerer; nil discards.
+	// Logger receives the job's log, and Registerer its metrics. If either is nil, that output is
+	// discarded.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
 
-// Failover tells how much of a job starts again after a failure.
+// Failover selects how much of a job restarts after a failure.
 type Failover string
 
 const (
-	// FailoverRegion starts the tasks again that exchange records with the one
-	// that failed, and leaves the others running. If they have an exactly-once
-	// sink among them all start again: its transactions belong to the attempt.
+	// FailoverRegion restarts the tasks that exchange records with the failed task, directly or
+	// indirectly, and leaves the others running. If those tasks include an exactly-once sink, the
+	// whole job restarts, because the sink's transactions belong to the attempt.
 	FailoverRegion Failover = "region"
-	// FailoverFull starts all tasks again.
+	// FailoverFull restarts all tasks.
 	FailoverFull Failover = "full"
 )
 
 // Event is something that happened to the job.
 type Event struct {
-	// Kind is one of the constants below.
+	// Kind is the kind of event, and Time is when it happened.
 	Kind EventKind
 	Time time.Time
-	// Attempt is the number of the start.
+	// Attempt is the number of the attempt, or 0 if there is none.
 	Attempt int64
 	// Checkpoint is the id of the checkpoint that the event is about, 0 if
 	// none.
 	Checkpoint int64
-	// Duration and Bytes of a completed checkpoint; Encoding is the time, waits included,
-	// spent in encoding and writing it, summed over subtasks, BarrierMax the longest
-	// time a subtask spent on its barrier.
+	// Duration, Encoding, BarrierMax and Bytes describe a completed checkpoint. Encoding is the
+	// elapsed time of encoding and writing, summed over the subtasks. BarrierMax is the longest
+	// time that a subtask spent on the barrier.
 	Duration, Encoding, BarrierMax time.Duration
 	Bytes                          int64
-	// Err is why, for failures.
+	// Err is the cause of a failure.
 	Err error
 }
 
-// EventKind names an event.
+// EventKind is the kind of an Event.
 type EventKind string
 
 const (
-	// Started: the attempt runs, from Checkpoint if that is not 0.
+	// Started means that the attempt is running. Checkpoint is the ID of the restored snapshot, or
+	// 0.
 	Started EventKind = "started"
-	// CheckpointCompleted: with Duration, Encoding, BarrierMax and Bytes.
+	// CheckpointCompleted means that a snapshot has completed. Duration, Encoding, BarrierMax and
+	// Bytes are set.
 	CheckpointCompleted EventKind = "checkpoint completed"
-	// CheckpointFailed: with Err.
+	// CheckpointFailed means that a snapshot has failed with Err.
 	CheckpointFailed EventKind = "checkpoint failed"
-	// Failed: the attempt failed with Err; Restarting follows if the strategy
+	// Failed means that the attempt has failed with Err. Restarting follows if the restart strategy
 	// allows it.
 	Failed EventKind = "failed"
-	// Restarting: the next attempt begins.
+	// Restarting means that the next attempt begins.
 	Restarting EventKind = "restarting"
-	// RegionFailed: a region of the job failed with Err, and starts again alone
-	// if the strategy allows it.
+	// RegionFailed means that a region of the job has failed with Err. The region restarts on its
+	// own if the restart strategy allows it.
 	RegionFailed EventKind = "region failed"
-	// RegionRestarted: it runs again, from Checkpoint, or, if that is 0, from
-	// what the attempt began from.
+	// RegionRestarted means that the region is running again. It resumes from Checkpoint, or, if
+	// that is 0, from the point at which the attempt began.
 	RegionRestarted EventKind = "region restarted"
-	// StandingBy: the start waits, Err names the process that runs the job.
-	// TakingOver follows when that one has ended.
+	// StandingBy means that Run is waiting for the process that Err names. TakingOver follows when
+	// that process has ended.
 	StandingBy EventKind = "standing by"
-	// TakingOver: see StandingBy.
+	// TakingOver means that a standby has acquired the lock and is starting the job.
 	TakingOver EventKind = "taking over"
-	// Finished: the input has ended and all is committed. Suspended: the job
-	// was stopped with a final snapshot.
+	// Finished means that the input has ended and all output is committed.
 	Finished EventKind = "finished"
-	// Suspended: see Finished. Err is the failure that prevented the final
-	// snapshot, if one did.
+	// Suspended means that the job was stopped before the end of its input, normally with a final
+	// snapshot. If a failure prevented that snapshot, Err is the failure.
 	Suspended EventKind = "suspended"
 )
 
@@ -208,7 +209,7 @@ func (o *Options) planOptions() master.PlanOptions {
 
 func checkFailover(f Failover) error {
 	if f != FailoverRegion && f != FailoverFull {
-		return fmt.Errorf("failover strategy %q: it is %s or %s", f, FailoverRegion, FailoverFull)
+		return fmt.Errorf("failover strategy %q is invalid: use %s or %s", f, FailoverRegion, FailoverFull)
 	}
 	return nil
 }

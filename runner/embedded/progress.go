@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// slowDiskRate is the speed, in bytes per second, at which a storage is expected to
-// make a file durable at least. Nothing shows how far that step has come.
+// slowDiskRate is the lowest speed, in bytes per second, at which a storage is expected to make a
+// file durable. That step cannot report its progress.
 const slowDiskRate = 10 << 20
 
 // storageProgress shows whether an attempt is reading or writing snapshots. The

@@ -17,22 +17,24 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// region is a part of the job that exchanges no records with the rest (Flink's
-// pipelined region). If one fails it starts again alone, from the newest
-// checkpoint, while the others and the enumerators go on.
+// region is a part of the job that exchanges no records with the rest, like Flink's pipelined
+// region. A failed region can restart from the newest checkpoint while the other regions and the
+// enumerators keep running.
 type region struct {
 	coord.Region
 	attempt *attempt
-	// alone tells that it may start again alone. It is set before it runs.
-	alone bool
+	// restartsAlone is true if the region may restart within the attempt. It is set before the
+	// region runs.
+	restartsAlone bool
 
-	// life is the present one. It changes while nothing of the region runs.
-	*life
+	// regionRun is the current run. It is replaced only while no goroutine of the region's subtasks
+	// is running.
+	*regionRun
 	running sync.WaitGroup
 }
 
-// life is a region from a start to its end.
-type life struct {
+// regionRun is one run of a region, from its start or restart to its end.
+type regionRun struct {
 	region *region
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -60,41 +62,41 @@ func (r *region) hasStage(id string) bool {
 func (r *region) wire(out *wiring, from *worker.Restored) error {
 	ctx := r.ctx
 	return wirer{
-		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.life}, paced: true,
+		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.regionRun}, paced: true,
 		newQueue: func(producer, consumer *worker.SubtaskConfig) queue {
 			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, ctx.Done())
 		},
 	}.wire(ctx, r.Tasks, out)
 }
 
-// permitRestarts finds out which regions may start again alone: not one that
-// commits, whose transactions belong to the attempt.
+// permitRestarts marks the regions that may restart within the attempt. A region with a committer
+// may not, because its transactions belong to the attempt.
 func (a *attempt) permitRestarts() {
 	if _, never := a.opts.Restart.(checkpoint.None); never || a.opts.Failover != FailoverRegion || len(a.regions) == 1 {
 		return
 	}
 	for _, r := range a.regions {
-		r.alone = true
+		r.restartsAlone = true
 		for _, t := range r.Tasks {
 			for _, n := range a.stages[t.Stage].Nodes {
-				r.alone = r.alone && !a.master.HasCommitter(n.ID)
+				r.restartsAlone = r.restartsAlone && !a.master.HasCommitter(n.ID)
 			}
 		}
 	}
 }
 
-// renew begins another life.
+// renew begins a new run of the region.
 func (r *region) renew() {
-	r.life = &life{region: r}
+	r.regionRun = &regionRun{region: r}
 	r.ctx, r.cancel = context.WithCancelCause(r.attempt.ctx)
 }
 
-// fail ends the life, or, if the region cannot start again alone, the attempt.
-// The first error counts.
-func (l *life) fail(err error) {
+// fail ends the run, or the whole attempt if the region cannot restart on its own. Only the first
+// error is kept.
+func (l *regionRun) fail(err error) {
 	l.failed.Do(func() {
 		a := l.region.attempt
-		if !l.region.alone || a.ctx.Err() != nil || coord.Fatal(err) || errors.Is(err, state.ErrIncompatible) {
+		if !l.region.restartsAlone || a.ctx.Err() != nil || coord.Fatal(err) || errors.Is(err, state.ErrIncompatible) {
 			a.fail(err)
 			return
 		}
@@ -103,8 +105,8 @@ func (l *life) fail(err error) {
 	})
 }
 
-// Run runs the tasks of the region, again and again as the restart strategy
-// allows, until the attempt ends.
+// Run runs the tasks of the region until the attempt ends, and restarts them after failures as the
+// restart strategy allows.
 func (r *region) Run(ctx context.Context) error {
 	for {
 		began := time.Now()
@@ -118,7 +120,8 @@ func (r *region) Run(ctx context.Context) error {
 	}
 }
 
-// work is one life; it returns what ended that.
+// work runs the region's subtasks once, waits for them and for their snapshot writers, and returns
+// the cause of their end.
 func (r *region) work() error {
 	w := r.attempt.wiring.Load()
 	for _, t := range r.Tasks {
@@ -135,14 +138,14 @@ func (r *region) work() error {
 	return context.Cause(r.ctx)
 }
 
-// restart makes the tasks anew, of the newest checkpoint, in place of those
-// that a failure has ended. An error ends the attempt.
+// restart replaces the failed subtasks with subtasks restored from the newest checkpoint. An error
+// ends the attempt.
 func (r *region) restart(ctx context.Context, began time.Time, failure error) error {
 	a := r.attempt
 	a.job.event(Event{Kind: RegionFailed, Attempt: a.number(), Err: failure})
 	id, err := a.coordinator.RegionStopped(ctx, r.Region)
 	if err != nil {
-		return err // the attempt ends of it, which counts once
+		return err // the attempt fails instead, so the restart strategy counts the failure once
 	}
 	delay, ok := a.job.restartAfter(began)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 // their reports to the coordinator and the master by direct calls.
 type reporter struct {
 	attempt *attempt
-	run     *life
+	run     *regionRun
 }
 
 func (r reporter) Prepared(t stage.TaskID, id int64, operator string, format *codec.Format, committables [][]byte) {

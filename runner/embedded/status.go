@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// Status is what a job is doing.
+// Status describes the state and the progress of a job at one moment.
 type Status struct {
 	// State is created, standing by, starting, running, restarting, finished,
 	// suspended, canceled or failed.
@@ -20,14 +20,14 @@ type Status struct {
 	Job      string `json:"job"`
 	Attempt  int64  `json:"attempt"`
 	Restarts int    `json:"restarts"`
-	// Failure is the last error, "" if none.
+	// Failure is the error that led to State, or "" if there is none.
 	Failure string        `json:"failure,omitempty"`
 	Uptime  time.Duration `json:"uptime"`
-	// Started is when Run was called, zero before; Changed when State came to be.
+	// Started is when Run was called, and is zero before that. Changed is when State last changed.
 	Started time.Time `json:"started,omitzero"`
 	Changed time.Time `json:"changed,omitzero"`
-	// RecordsIn counts what sources emitted, RecordsOut what sinks took, over
-	// all attempts of this process.
+	// RecordsIn counts the records that sources emitted, and RecordsOut the records that sinks
+	// accepted, over all attempts of this process.
 	RecordsIn  int64 `json:"records_in"`
 	RecordsOut int64 `json:"records_out"`
 	// RecordsLate counts the records that windows dropped as late, RecordsSkipped those
@@ -36,7 +36,8 @@ type Status struct {
 	RecordsSkipped int64 `json:"records_skipped"`
 	// Problems keep the job from making progress although it has not failed.
 	Problems []Problem `json:"problems,omitempty"`
-	// Checkpoints completed and failed by this process.
+	// Checkpoints and FailedCheckpoints count the snapshots of this process that completed and
+	// failed.
 	Checkpoints       int64            `json:"checkpoints"`
 	FailedCheckpoints int64            `json:"failed_checkpoints"`
 	LastCheckpoint    CheckpointStatus `json:"last_checkpoint"`
@@ -75,7 +76,8 @@ type CheckpointStatus struct {
 	BarrierMax time.Duration `json:"barrier_max"`
 }
 
-// OperatorStatus sums an operator's subtasks.
+// OperatorStatus sums the metrics of an operator's subtasks. Watermark is their lowest watermark,
+// in milliseconds since the epoch.
 type OperatorStatus struct {
 	ID         string           `json:"id"`
 	Kind       string           `json:"kind"`
@@ -87,15 +89,15 @@ type OperatorStatus struct {
 	Gauges     []Gauge          `json:"gauges,omitempty"`
 }
 
-// Gauge is a value of a source: of one of its splits, or, summed over the
-// subtasks, of all of it if Split is "".
+// Gauge is a value that a source reports for one of its splits. If Split is "", it is a value of
+// the whole source, summed over the subtasks.
 type Gauge struct {
 	Name  string `json:"name"`
 	Split string `json:"split,omitempty"`
 	Value int64  `json:"value"`
 }
 
-// TaskStatus tells how a subtask spends its time since its start.
+// TaskStatus shows how a subtask has spent its time since the attempt began.
 type TaskStatus struct {
 	Task                      stage.TaskID  `json:"task"`
 	Busy, Idle, BackPressured time.Duration `json:",omitzero"`
@@ -123,7 +125,7 @@ func (a *attempt) counts() recordCounts {
 	return c
 }
 
-// Status may be called from any goroutine at any time.
+// Status returns the job's current status. It may be called from any goroutine at any time.
 func (j *Job) Status() Status {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -149,9 +151,10 @@ func (j *Job) Status() Status {
 	return s
 }
 
-// Plan is how the running attempt, or the last one, divides the job into
-// stages. Before the first one it is that of a start from nothing. It must not
-// be changed.
+// Plan returns the stages of the running or the last attempt. Before the first attempt it returns
+// the plan for a start from scratch. The caller must not change the plan.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (j *Job) Plan() *graph.Plan {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -176,13 +179,13 @@ func (a *attempt) operatorStatus() []OperatorStatus {
 		if m := w.enumeratorMetrics[n.ID]; m != nil {
 			o.addCustom(m, gauges)
 		}
-		o.Gauges = listed(gauges)
+		o.Gauges = sortedGauges(gauges)
 		ops = append(ops, o)
 	}
 	return ops
 }
 
-// addCustom adds what functions and connectors measure.
+// addCustom adds the counters and gauges of functions and connectors.
 func (o *OperatorStatus) addCustom(m *stage.Metrics, gauges map[stage.GaugeID]int64) {
 	m.Each(func(name string, v int64) {
 		if o.Counters == nil {
@@ -195,7 +198,7 @@ func (o *OperatorStatus) addCustom(m *stage.Metrics, gauges map[stage.GaugeID]in
 	}
 }
 
-func listed(gauges map[stage.GaugeID]int64) []Gauge {
+func sortedGauges(gauges map[stage.GaugeID]int64) []Gauge {
 	var l []Gauge
 	for id, v := range gauges {
 		l = append(l, Gauge{id.Name, id.Split, v})
@@ -223,9 +226,11 @@ func (a *attempt) taskStatus() []TaskStatus {
 	return ts
 }
 
-// BatchGap returns the quantile q of the times between the beginnings of two
-// pieces of work of a stage with no wait between them, over all stages of the
-// last attempt.
+// BatchGap returns the quantile q of the time from the start of one step of a subtask to the start
+// of the next, for steps with no wait between them. It covers all subtasks of the attempts that
+// have ended.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (j *Job) BatchGap(q float64) time.Duration {
 	j.mu.Lock()
 	defer j.mu.Unlock()

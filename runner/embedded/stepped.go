@@ -20,13 +20,15 @@ import (
 	"github.com/weirstream/weir/internal/worker"
 )
 
-// Stepped is a job that is driven by hand, for tests: all subtasks work on the
-// goroutine of the caller, one after the other, while a method runs and at no
-// other time, by a clock of the caller's. Plan, operators, state, routing and
-// snapshots are those of a Job. There is no coordinator, no enumerator and no
-// committer: the caller assigns splits, and sinks publish as they write.
+// Stepped is a job that a test drives step by step. All subtasks run on the caller's goroutine, one
+// after the other, only while a method is running, and with the caller's clock. The plan,
+// operators, state, routing and snapshots are the same as in a Job. There is no coordinator,
+// enumerator or committer: the caller assigns splits, and sinks publish as they write.
 //
-// Once a method has returned an error only Close may be called.
+// A Stepped is not safe for concurrent use. After a method has returned an error, only Close may be
+// called.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Stepped struct {
 	job    string
 	opts   SteppedOptions
@@ -36,43 +38,49 @@ type Stepped struct {
 	// wiring is nil if the subtasks could not be built. The worker needs no Close,
 	// because all state is in memory.
 	wiring *wiring
-	// taken is the snapshot under way.
-	taken taken
+	// pending is the snapshot in progress.
+	pending pendingSnapshot
 }
 
-// taken is what tasks have delivered of a snapshot.
-type taken struct {
+// pendingSnapshot collects the subtasks' answers to a barrier.
+type pendingSnapshot struct {
 	acks []coord.Ack
 	err  error
 }
 
 // SteppedOptions are the options of a Stepped.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type SteppedOptions struct {
 	// Parallelism and MaxParallelism are as in Options.
 	Parallelism, MaxParallelism int
-	// Attempt is the number of the start, at least 1.
+	// Attempt is the number of the attempt, at least 1.
 	Attempt int64
-	// From is the snapshot to begin from, nil for nothing.
+	// From is the snapshot to restore, or nil to start from scratch.
 	From *StoredSnapshot
-	// Blobs is where snapshots go.
+	// Blobs is the storage to which snapshots are written.
 	Blobs storage.Blobs
 	// Now is the wall clock in milliseconds since the epoch.
 	Now func() int64
-	// Logger may be nil, which discards.
+	// Logger receives the log. If it is nil, the log is discarded.
 	Logger *slog.Logger
-	// Rounds bounds the work of one Settle, about a hundred thousand records
-	// or timers of a subtask each. Default 100.
+	// Rounds bounds the work of one call of Settle. In a round, each subtask handles up to about
+	// 100,000 records or timers. The default is 100.
 	Rounds int
 }
 
-// StoredSnapshot is a snapshot in a storage.
+// StoredSnapshot is the location of a snapshot.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type StoredSnapshot struct {
 	Blobs storage.Blobs
 	Dir   string
 }
 
-// NewStepped makes the subtasks and opens their operators. Close must follow
-// unless there is an error.
+// NewStepped builds the subtasks and opens their operators. Close must follow unless there is an
+// error.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func NewStepped(g *graph.Graph, o SteppedOptions) (*Stepped, error) {
 	if o.Rounds == 0 {
 		o.Rounds = 100
@@ -131,14 +139,15 @@ func (s *Stepped) plan(g *graph.Graph, o Options) (*graph.Plan, *worker.Restored
 	return plan, restored, nil
 }
 
-// Assign gives a source's subtask splits, and no more after them.
+// Assign sends splits to a subtask of a source, followed by NoMoreSplits.
 func (s *Stepped) Assign(source string, subtask int, splits ...[]byte) {
 	t := s.wiring.task(stage.TaskID{Stage: source, Subtask: subtask})
 	t.PostEvent(stage.SourceEvent{Splits: splits})
 	t.PostEvent(stage.SourceEvent{NoMoreSplits: true})
 }
 
-// Settle lets the subtasks work until none has anything to do.
+// Settle runs the subtasks until all are idle. It fails if they are still busy after
+// SteppedOptions.Rounds rounds.
 func (s *Stepped) Settle() error { return s.SettleWithin(s.opts.Rounds) }
 
 // SettleWithin is Settle with another bound in place of SteppedOptions.Rounds.
@@ -159,23 +168,23 @@ func (s *Stepped) SettleWithin(rounds int) error {
 			return nil
 		}
 	}
-	return s.restless(rounds)
+	return s.notIdleError(rounds)
 }
 
-// restless says what the job is busy with.
-func (s *Stepped) restless(rounds int) error {
-	bound := fmt.Sprintf("the job does not come to rest: the bound of a step is %d rounds, each of up to %d batches of records or %d timers in a subtask",
+// notIdleError returns the error for a job that is still busy after the given number of rounds.
+func (s *Stepped) notIdleError(rounds int) error {
+	bound := fmt.Sprintf("the job does not become idle: a step is limited to %d rounds, each of up to %d batches of records or %d timers in a subtask",
 		rounds, stage.WorkSteps, stage.WorkTimers)
 	for _, t := range s.wiring.tasks {
 		if firing := t.Firing(); firing != "" {
-			return fmt.Errorf("%s, and timers are due still, of %s. One that sets itself again for a time that has come fires for ever; if it has an end, take smaller steps", bound, firing)
+			return fmt.Errorf("%s, and timers are still due in %s. A timer that sets itself again for a time that has already come fires forever; if the timers do end, take smaller steps", bound, firing)
 		}
 	}
 	return fmt.Errorf("%s; take smaller steps", bound)
 }
 
-// Alarm is the earliest time, in milliseconds, at which a processing-time timer
-// may be due.
+// Alarm returns the earliest time, in milliseconds since the epoch, at which a processing-time
+// timer may be due. ok is false if there is no such timer.
 func (s *Stepped) Alarm() (millis int64, ok bool) {
 	for _, t := range s.wiring.tasks {
 		if at, has := t.NextTimer(); has && (!ok || at < millis) {
@@ -185,24 +194,24 @@ func (s *Stepped) Alarm() (millis int64, ok bool) {
 	return millis, ok
 }
 
-// Snapshot takes a snapshot by a barrier that goes through all subtasks,
-// stores it under the id, which must be new in the storage, and says where.
+// Snapshot sends a barrier through all subtasks, stores the snapshot as checkpoint id, and returns
+// its location. The storage must not have a checkpoint with that ID yet.
 func (s *Stepped) Snapshot(id int64) (*StoredSnapshot, error) {
 	b := &stage.Barrier{ID: id, Kind: snapshot.Checkpoint, Triggered: s.opts.Now()}
 	b.Target.Blobs, b.Target.Dir = s.opts.Blobs, snapshot.CheckpointDir(s.job, id)
-	s.taken = taken{}
+	s.pending = pendingSnapshot{}
 	s.wiring.links(s.wiring.ids).SendBarrier(s.wiring.plan, b)
-	if err := errors.Join(s.Settle(), s.taken.err); err != nil {
+	if err := errors.Join(s.Settle(), s.pending.err); err != nil {
 		return nil, err
 	}
-	if n := len(s.taken.acks); n != len(s.wiring.tasks) {
+	if n := len(s.pending.acks); n != len(s.wiring.tasks) {
 		return nil, fmt.Errorf("%d of %d subtasks took part in the snapshot", n, len(s.wiring.tasks))
 	}
 	m := &snapshot.Metadata{
 		Weir: buildinfo.Read().Weir, Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, ID: id,
 		Kind: b.Kind, Triggered: b.Triggered, Completed: s.opts.Now(), KeyHash: keygroup.HashName,
 	}
-	m.Operators, m.Files = coord.Assemble(s.taken.acks)
+	m.Operators, m.Files = coord.Assemble(s.pending.acks)
 	if err := snapshot.Store(s.ctx, b.Target.Blobs, b.Target.Dir, m); err != nil {
 		return nil, err
 	}
@@ -220,10 +229,10 @@ func (steppedReporter) Prepared(stage.TaskID, int64, string, *codec.Format, [][]
 func (steppedReporter) Ended(stage.TaskID)                                            {}
 func (steppedReporter) ToEnumerator(string, stage.ReaderMessage)                      {}
 
-func (r steppedReporter) Ack(a coord.Ack) { r.s.taken.acks = append(r.s.taken.acks, a) }
+func (r steppedReporter) Ack(a coord.Ack) { r.s.pending.acks = append(r.s.pending.acks, a) }
 
 func (r steppedReporter) Decline(_ stage.TaskID, _ int64, err error) {
-	r.s.taken.err = errors.Join(r.s.taken.err, err)
+	r.s.pending.err = errors.Join(r.s.pending.err, err)
 }
 
 func (r steppedReporter) Fail(err error) {
@@ -233,12 +242,14 @@ func (r steppedReporter) Fail(err error) {
 }
 
 // Subtask is one subtask of an operator.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Subtask struct {
 	Operator stage.Operator
 	Context  *stage.Context
 }
 
-// Subtasks returns the subtasks of an operator in order, for looking at them.
+// Subtasks returns the subtasks of an operator in order, for inspection.
 func (s *Stepped) Subtasks(operator string) []Subtask {
 	var found []Subtask
 	for _, t := range s.wiring.tasks {
@@ -251,8 +262,8 @@ func (s *Stepped) Subtasks(operator string) []Subtask {
 	return found
 }
 
-// Close closes the operators. Nothing is left behind; the error says if state
-// memory was, and what operators return.
+// Close closes the operators and releases all resources. It returns the operators' errors, and an
+// error if state memory was leaked.
 func (s *Stepped) Close() error {
 	var errs []error
 	if s.wiring != nil {
@@ -267,7 +278,7 @@ func (s *Stepped) Close() error {
 	return errors.Join(append(errs, s.pool.Close())...)
 }
 
-// fifo is a queue without bounds between two subtasks of one goroutine.
+// fifo is an unbounded queue between two subtasks that run on the same goroutine.
 type fifo struct{ elements []stage.Element }
 
 // HasRoom implements stage.Channel.

@@ -59,7 +59,7 @@ func (s *steps) do(name string, effect func() error) error {
 	if !stood {
 		s.begun++
 	}
-	s.settle()
+	s.runUntilIdle()
 	s.mu.Unlock()
 	if stood {
 		return s.stand(effect)
@@ -92,12 +92,12 @@ func (s *steps) finish(effect func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.begun--
-	s.settle()
+	s.runUntilIdle()
 	return err
 }
 
-// settle tells that the process stands, once nothing of it moves any more.
-func (s *steps) settle() {
+// runUntilIdle tells that the process stands, once nothing of it moves any more.
+func (s *steps) runUntilIdle() {
 	if s.at != "" && s.begun == 0 && !s.settled {
 		s.settled = true
 		close(s.stands)

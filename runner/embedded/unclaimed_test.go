@@ -98,7 +98,7 @@ func TestC10StateDropped(t *testing.T) {
 			elsewhere, out := t.TempDir(), collect.New[string]()
 			o.Parallelism = 3
 			err := launch(t, elsewhere, o, build(false, out)).result()
-			wantError(t, err, `state "n" of operator "gone" (process), which is a map now`, "--allow-non-restored-state")
+			wantError(t, err, `state "n" of operator "gone" (process), which is now a map`, "--allow-non-restored-state")
 			var log bytes.Buffer
 			o.AllowNonRestoredState, o.Logger = true, slog.New(slog.NewTextHandler(&log, nil))
 			r := launch(t, elsewhere, o, build(false, out))

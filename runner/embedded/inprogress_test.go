@@ -1,7 +1,7 @@
 package embedded
 
-// SnapshotsUnderWay is how many snapshots have been triggered and have not ended.
-func (j *Job) SnapshotsUnderWay() int {
+// SnapshotsInProgress is how many snapshots have been triggered and have not ended.
+func (j *Job) SnapshotsInProgress() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.current == nil {

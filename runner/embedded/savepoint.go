@@ -10,58 +10,58 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// ErrNotRunning refuses a snapshot of a job that is not running, or no more.
-var ErrNotRunning = errors.New("the job is not running: a snapshot is taken of a running job")
+// ErrNotRunning is returned when a snapshot is requested while no attempt is running.
+var ErrNotRunning = errors.New("the job is not running: a snapshot can be taken only while it runs")
 
-// Checkpoint takes a checkpoint besides the periodic ones and waits until it
-// is completed. It returns its id. Restarts of the job do not repeat the
-// request: the error then wraps the failure that ended the attempt.
+// Checkpoint takes a checkpoint in addition to the periodic checkpoints, waits until it has
+// completed, and returns its ID. A restart of the job does not repeat the request: the error then
+// wraps the failure that ended the attempt.
 func (j *Job) Checkpoint(ctx context.Context) (id int64, err error) {
 	r, err := j.take(ctx, coord.Request{Kind: snapshot.Checkpoint})
 	return r.ID, err
 }
 
-// Savepoint takes a savepoint below dir, a directory or URL, and waits
-// until it is stored and what it holds for sinks is committed: from then on
-// any job may start from it, also in another checkpoint directory and with
-// another parallelism. It returns the absolute path of the savepoint, also with
-// an error that says that it is complete but not known to be committed. An empty dir
-// means the default savepoint directory of the options.
+// Savepoint takes a savepoint below dir, which is a directory or a URL, and waits until the
+// savepoint is stored and its committables are committed. Any job may then restore it, also with
+// another checkpoint directory or parallelism. An empty dir means the savepoint directory of the
+// options.
+//
+// Savepoint returns the absolute path of the savepoint. It also returns the path with the error
+// that the savepoint is complete but not known to be committed.
 func (j *Job) Savepoint(ctx context.Context, dir string) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: dir})
 }
 
-// StopWithSavepoint ends the job with a savepoint below dir: sources stop, the
-// savepoint is taken, what it holds for sinks is committed, and Run returns
-// nil. The same command resumes from it. If the stop makes no progress for
-// Options.StopTimeout, it and Run return an error that wraps ErrStopStalled.
-// Otherwise it is like Savepoint.
+// StopWithSavepoint ends the job with a savepoint below dir: the sources stop, the savepoint is
+// taken, its committables are committed, and Run returns nil. The same command resumes from the
+// savepoint. If the stop makes no progress for Options.StopTimeout, both StopWithSavepoint and Run
+// return an error that wraps ErrStopStalled. In other respects it is like Savepoint.
 func (j *Job) StopWithSavepoint(ctx context.Context, dir string) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: dir, Stop: true})
 }
 
-// DrainWithSavepoint is StopWithSavepoint for a job that is not to go on: its
-// input ends where it is, event time goes to its end, so that windows and
-// event-time timers fire, and then the savepoint is taken. The job has finished:
-// the same command has nothing left to do. If the drain fails the attempt does,
-// and a restart goes on from the checkpoint before it.
+// DrainWithSavepoint is like StopWithSavepoint, but ends the job permanently. The input ends at its
+// current position, event time advances to its maximum so that all windows and event-time timers
+// fire, and then the savepoint is taken. The job has then finished, and the same command has
+// nothing left to do. If the drain fails, the attempt fails, and a restart resumes from the
+// checkpoint before the drain.
 func (j *Job) DrainWithSavepoint(ctx context.Context, dir string) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: dir, Stop: true, Drain: true})
 }
 
-// SavepointOptions say how SavepointWith takes a savepoint.
+// SavepointOptions are the options of SavepointWith.
 type SavepointOptions struct {
 	// Dir is as in Savepoint.
 	Dir string
-	// Native writes the files of the state backend, if it has any: this is
-	// faster, and so is a start from it with the same backend. It restores into
-	// either all the same.
+	// Native writes the savepoint in the state backend's own file format, if it has one. That is
+	// faster to write, and faster to restore with the same backend. Either backend can restore it.
 	Native bool
-	// Stop and Drain are StopWithSavepoint and DrainWithSavepoint.
+	// Stop and Drain select the behavior of StopWithSavepoint and DrainWithSavepoint. Drain implies
+	// Stop.
 	Stop, Drain bool
 }
 
-// SavepointWith is Savepoint, StopWithSavepoint or DrainWithSavepoint, as o says.
+// SavepointWith acts like Savepoint, StopWithSavepoint or DrainWithSavepoint, depending on o.
 func (j *Job) SavepointWith(ctx context.Context, o SavepointOptions) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: o.Dir, Stop: o.Stop || o.Drain, Drain: o.Drain, Native: o.Native})
 }
@@ -85,8 +85,8 @@ func (j *Job) savepoint(ctx context.Context, r coord.Request) (path string, err 
 // for which it cannot find that out. It checks the jobs in this job's checkpoint
 // directory and in that of the job that wrote the savepoint.
 func (j *Job) Dispose(ctx context.Context, path string) error {
-	if j.isOver() {
-		defer j.closeStorages() // Run does no more
+	if j.hasEnded() {
+		defer j.closeStorages() // Run has already closed the storages for the last time
 	}
 	blobs := j.opts.Storage
 	if dir := j.opts.Checkpoint.Dir; blobs == nil && dir != "" && dir != checkpoint.Memory {

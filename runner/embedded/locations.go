@@ -11,40 +11,40 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// staleAge is how long ago what was left unfinished on a storage without locks
-// must have begun to be removed: another process may be at work there.
+// staleAge is the age at which unfinished files on a storage without locks are removed. Younger
+// files may belong to another process that is still writing them.
 const staleAge = 24 * time.Hour
 
-// cleanupWait is how long a start waits for the removal of such files.
+// cleanupWait is how long the job waits for the removal of stale files.
 const cleanupWait = time.Second
 
-// settlePlaces checks the directories and URLs of the options and brings them
-// into the form in which they stand in the ledger. It opens nothing.
-func settlePlaces(o *Options) (*location.Opener, error) {
+// normalizeLocations validates the directories and URLs in the options, and converts them to the
+// form in which the ledger records them. It opens nothing.
+func normalizeLocations(o *Options) (*location.Opener, error) {
 	opener := location.NewOpener(o.Schemes...)
 	opener.WorldReadable = o.Checkpoint.WorldReadable
-	for _, place := range []struct {
-		what  string
-		where *string
+	for _, option := range []struct {
+		name  string
+		value *string
 	}{
 		{"checkpoint directory", &o.Checkpoint.Dir},
 		{"savepoint directory", &o.Checkpoint.SavepointDir},
 		{"restore path", &o.RestorePath},
 	} {
-		if *place.where == "" || *place.where == checkpoint.Memory {
+		if *option.value == "" || *option.value == checkpoint.Memory {
 			continue
 		}
-		settled, err := opener.Check(*place.where)
+		normalized, err := opener.Check(*option.value)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", place.what, err)
+			return nil, fmt.Errorf("%s: %w", option.name, err)
 		}
-		*place.where = settled
+		*option.value = normalized
 	}
 	return opener, nil
 }
 
-// probe finds out, once, whether the storage at a URL can bear the ledger, and
-// removes what processes that were killed long ago left unfinished there.
+// probe checks once that the storage at a URL supports the operations that the ledger needs. It
+// then starts to remove the unfinished files of processes that were killed long ago.
 func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 	if j.probed || j.opts.Storage != nil || !location.IsURL(j.opts.Checkpoint.Dir) {
 		return nil
@@ -70,9 +70,9 @@ func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 		defer close(done)
 		defer cancel()
 		if n, err := stale.RemoveStale(cleaning, j.graph.Job, time.Now().Add(-staleAge)); err != nil && cleaning.Err() == nil {
-			j.log.Warn("removing what killed processes left unfinished", "storage", blobs, "error", err)
+			j.log.Warn("could not remove the unfinished files of killed processes", "storage", blobs, "error", err)
 		} else if n > 0 {
-			j.log.Info("removed what killed processes left unfinished", "storage", blobs, "count", n)
+			j.log.Info("removed the unfinished files of killed processes", "storage", blobs, "count", n)
 		}
 	}()
 	backoff.Sleep(cleaning, cleanupWait)
@@ -88,6 +88,6 @@ func (j *Job) stopCleanup() {
 
 func (j *Job) closeStorages() {
 	if err := j.opener.Close(); err != nil {
-		j.log.Warn("closing storages", "error", err)
+		j.log.Warn("could not close the storages", "error", err)
 	}
 }
