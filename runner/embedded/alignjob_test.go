@@ -13,7 +13,7 @@ import (
 )
 
 // Sources whose times run at different speeds wait for one another, at any
-// parallelism and with checkpoints under way, and come to their end.
+// parallelism and with checkpoints in progress, and come to their end.
 func TestAlignedSourcesComeToTheirEnd(t *testing.T) {
 	t.Parallel()
 	const n = 30_000

@@ -277,7 +277,7 @@ func (r *watchfulReader) AddSplits(splits []datagen.Split) error {
 }
 
 // A reader may not be able to pause a split beside one that comes later. So it is
-// asked anew.
+// asked again.
 func TestAlignmentWithANewSplit(t *testing.T) {
 	t.Parallel()
 	const n = 5000

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A split assigned while two snapshots are under way is, in each of them,
+// A split assigned while two snapshots are in progress is, in each of them,
 // either the enumerator's or the reader's.
 func TestAssignmentBetweenTwoSnapshots(t *testing.T) {
 	t.Parallel()

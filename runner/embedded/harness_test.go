@@ -39,7 +39,7 @@ const ms = time.Millisecond
 // never is a checkpoint interval that does not come: the test triggers.
 const never = 10_000 * time.Hour
 
-// run is a job under way.
+// run is a job in progress.
 type run struct {
 	t      *testing.T
 	job    *embedded.Job

@@ -137,8 +137,8 @@ func suffixed(keys []string, s string) []string {
 }
 
 // Checkpoints go on from the one before, and the next attempt from the one it
-// was restored from, whatever was changed, removed and made anew between; one
-// of another parallelism begins anew.
+// was restored from, whatever was changed, removed and made again between; one
+// of another parallelism begins from scratch.
 func TestIncrementalCheckpoints(t *testing.T) {
 	t.Parallel()
 	keys := numbered("k", 400)

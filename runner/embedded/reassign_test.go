@@ -17,7 +17,7 @@ import (
 )
 
 // ramps is a source of splits of rampLength records each, whose enumerator
-// deals all of them out anew after a restore: the same number to each reader.
+// deals all of them out again after a restore: the same number to each reader.
 type ramps struct {
 	splits int
 	// stop is where readers stop in each split.
@@ -169,7 +169,7 @@ func (r *rampReader) PauseSplits(_, _ []string) error { return nil }
 func (r *rampReader) Close() error                    { return nil }
 func (r *rampReader) Snapshot(int64) ([]ramp, error)  { return slices.Clone(r.splits), nil }
 
-// Splits that are half read when the job stops are dealt out anew, evenly, and
+// Splits that are half read when the job stops are reassigned, evenly, and
 // read on from where they were.
 func TestReassignOnRecovery(t *testing.T) {
 	t.Parallel()
@@ -213,7 +213,7 @@ func TestReassignOnRecovery(t *testing.T) {
 	}
 }
 
-// F01 for a source that deals its splits out anew: with and without a
+// F01 for a source that deals its splits out again: with and without a
 // checkpoint before the failure, and failing again after the restore.
 func TestF01ReassignedSplits(t *testing.T) {
 	t.Parallel()

@@ -166,7 +166,7 @@ func (e impatientEnumerator) HandleSplitRequest(subtask int, host string) error 
 	return e.Enumerator.HandleSplitRequest(subtask, host)
 }
 
-// NoMoreSplits answers all requests that are under way: an enumerator that has
+// NoMoreSplits answers all requests that are in progress: an enumerator that has
 // got splits back since would assign them to a reader that may have ended.
 func TestRequestAfterNoMoreSplits(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 )
 
 // An attempt that has run for long, while regions of it failed again and again,
-// has not gone well: the back-off does not begin anew.
+// has not gone well: the back-off does not begin from scratch.
 func TestRegionsCountForTheBackOff(t *testing.T) {
 	t.Parallel()
 	j := &Job{restarter: coord.NewRestarter(checkpoint.ExponentialDelay{

@@ -66,7 +66,7 @@ func TestSteppedGivesUpOnATimerThatFiresForEver(t *testing.T) {
 	})
 	s.Assign("source", 0, split(t, 1))
 	err := s.Settle()
-	for _, part := range []string{"does not become idle: a step is limited to 2 rounds", "102400 timers", `of operator "treadmill", key 1. One`} {
+	for _, part := range []string{"does not become idle: a step is limited to 2 rounds", "102400 timers", `still due in operator "treadmill", key 1. A timer`} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("Settle returned %v; want %q", err, part)
 		}

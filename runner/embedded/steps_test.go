@@ -15,7 +15,7 @@ import (
 
 // steps are what a process does to the world: the operations of its storage
 // and of its sink. At the last of them it stands still, before or after the
-// effect: for good, as a process that is killed, or until it is let go on, as
+// effect: permanently, as a process that is killed, or until it is let go on, as
 // one that is paused.
 type steps struct {
 	mu    sync.Mutex
@@ -23,9 +23,9 @@ type steps struct {
 	after bool
 	names []string
 	at    string
-	// begun counts the effects that are under way.
-	begun   int
-	settled bool
+	// begun counts the effects that are in progress.
+	begun     int
+	announced bool
 	// stands is closed when it has come to stand; goOn lets it go on, and is
 	// nil for one that is killed.
 	stands, goOn chan struct{}
@@ -59,7 +59,7 @@ func (s *steps) do(name string, effect func() error) error {
 	if !stood {
 		s.begun++
 	}
-	s.runUntilIdle()
+	s.announceHalt()
 	s.mu.Unlock()
 	if stood {
 		return s.stand(effect)
@@ -92,14 +92,14 @@ func (s *steps) finish(effect func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.begun--
-	s.runUntilIdle()
+	s.announceHalt()
 	return err
 }
 
-// runUntilIdle tells that the process stands, once nothing of it moves any more.
-func (s *steps) runUntilIdle() {
-	if s.at != "" && s.begun == 0 && !s.settled {
-		s.settled = true
+// announceHalt closes stands once the process has halted and no effect is in progress.
+func (s *steps) announceHalt() {
+	if s.at != "" && s.begun == 0 && !s.announced {
+		s.announced = true
 		close(s.stands)
 	}
 }
