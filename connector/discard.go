@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Discard is a sink that drops every record. It promises nothing and holds
-// nothing.
+// Discard returns a sink that drops every record. Its delivery guarantee is [None], and it has no
+// state.
 func Discard[T any]() Sink[T, NoCommit] { return discard[T]{} }
 
 type discard[T any] struct{}
@@ -24,17 +24,16 @@ func (discard[T]) PreCommit(int64) ([]NoCommit, error) { return nil, nil }
 func (discard[T]) Committed(int64) error               { return nil }
 func (discard[T]) Close() error                        { return nil }
 
-// NoCommitCodec is the codec of NoCommit, for sinks without committables:
-// zero bytes.
+// NoCommitCodec is the codec of [NoCommit], for sinks without committables. The encoding is empty.
 type NoCommitCodec struct{}
 
-// Append appends nothing.
+// Append returns dst unchanged.
 func (NoCommitCodec) Append(dst []byte, _ NoCommit) ([]byte, error) { return dst, nil }
 
-// Decode accepts only zero bytes.
+// Decode returns an error unless src is empty.
 func (NoCommitCodec) Decode(src []byte) (NoCommit, error) {
 	if len(src) != 0 {
-		return NoCommit{}, errors.New("a committable of a sink that has none")
+		return NoCommit{}, errors.New("cannot decode a committable: the data is not empty, but the sink has no committables")
 	}
 	return NoCommit{}, nil
 }

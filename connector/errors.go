@@ -2,14 +2,15 @@ package connector
 
 import "errors"
 
-// ErrFatal marks an error that starting the job again does not mend, such as
-// a topic that does not exist: the job ends with it, whatever its restart
-// strategy. Fatal marks an error; an error type takes part with a method
+// ErrFatal marks an error that a restart cannot fix, such as a topic that does not exist. The job
+// fails with such an error regardless of its restart strategy. Use [Fatal] to mark an error value.
+// To mark an error type, give it this method:
 //
 //	func (*MyError) Is(target error) bool { return target == connector.ErrFatal }
-var ErrFatal = errors.New("starting again does not help")
+var ErrFatal = errors.New("fatal error: a restart will not help")
 
-// Fatal marks err, which is not nil, as ErrFatal. Its message stays.
+// Fatal wraps err so that it matches [ErrFatal] in errors.Is. The message is unchanged. err must
+// not be nil.
 func Fatal(err error) error { return fatalError{err} }
 
 type fatalError struct{ error }

@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/health"
 )
 
-// SkippedCounter is the name of the counter of the records that a connector
-// leaves out. The job logs a warning when the counter grows, and includes the
-// counter in its totals. Prefer [ReportSkipped], which adds the cause.
+// SkippedCounter is the name of the counter of the records that a connector skips. The job logs a
+// warning when the counter grows, and includes the counter in its totals. Prefer [ReportSkipped],
+// which adds the cause.
 const SkippedCounter = "recordsSkipped"
 
 // Counter is the part of a [ReaderContext], an [EnumeratorContext] or a
@@ -19,10 +19,9 @@ type Counter interface {
 	Count(name string, n int64)
 }
 
-// ReportSkipped counts n records that the connector leaves out. The job logs a
-// rate-limited warning with the identity of the first record and the cause. A
-// source identifies a record by its position, a sink by its key and event time.
-// ReportSkipped may be called from any goroutine.
+// ReportSkipped counts n records that the connector skips. The job logs a rate-limited warning with
+// the identity of the first record and the cause. A source identifies a record by its position, a
+// sink by its key and event time. ReportSkipped may be called from any goroutine.
 func ReportSkipped(c Counter, n int64, record string, cause error) {
 	if drops := health.DropsOf(c.Context(), health.Skipped); drops.NeedsExample() {
 		drops.SetExample(record, fmt.Sprint(cause))

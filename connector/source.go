@@ -1,12 +1,27 @@
-// Package connector is the interface between Weir and the systems it reads
-// from and writes to.
+// Package connector defines the interfaces between Weir and the systems that it reads from and
+// writes to. docs/connectors.md explains how to write a connector.
 //
-// A source follows the model of Flink's FLIP-27: one enumerator per source
-// discovers splits and assigns them; one reader per subtask reads the splits
-// it was given. Splits are the unit of work and of state.
+// # Sources
 //
-// A sink is a writer per subtask, whose committables a single committer
-// publishes once a checkpoint is complete.
+// A [Source] follows the model of Flink's FLIP-27. One [Enumerator] per source discovers splits and
+// assigns them, and one [Reader] per subtask reads the splits assigned to it. A [Split] is the unit
+// of both work and state: a checkpoint stores the enumerator's state and each reader's splits with
+// their positions.
+//
+// Enumerators and readers must not block. Package splitreader builds a Reader on top of a blocking
+// client, and package connectortest checks a source against the contracts in this package.
+//
+// # Sinks
+//
+// A [Sink] has one [Writer] per subtask. An exactly-once sink uses a two-phase commit: at a barrier
+// each writer flushes and pre-commits its transaction and returns committables, which the
+// checkpoint stores. When the checkpoint is complete, the sink's single [Committer] publishes them.
+//
+// # Errors
+//
+// An attempt is one run of a job between restarts. Unless a method says otherwise, an error from a
+// connector is a failure, after which the job's restart strategy applies. Wrap an error with
+// [Fatal] if a restart cannot fix it.
 package connector
 
 import (
@@ -17,236 +32,248 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// NoTimestamp is the event time of a record whose source has none.
+// NoTimestamp is the event time of a record for which the source has no timestamp.
 const NoTimestamp int64 = -1 << 63
 
 // UnknownGauge is the value for SetGauge that removes a gauge, so that a value
 // which is not known, such as the lag behind an unreachable server, is not shown.
 const UnknownGauge int64 = -1 << 63
 
-// Split is a part of the input. S is a plain value type.
+// Split is a part of the input, such as a partition or a range of a file, together with the read
+// position in it. Implement it with a plain value type.
 type Split interface {
-	// SplitID is unique within the source and stable over restarts.
+	// SplitID returns an id that is unique within the source and stable across restarts.
 	SplitID() string
 }
 
-// Source describes an input. T is the type of its records, S of its splits,
-// E of the enumerator's state in a checkpoint. A Source is a description
-// only: it opens nothing and may be used for any number of attempts.
+// Source describes an input. T is the type of its records, S the type of its splits, and E the type
+// of the enumerator's checkpointed state. A Source is only a description: it must not hold open
+// resources, and the engine may use it for any number of attempts.
 type Source[T any, S Split, E any] interface {
-	// Bounded says whether the source ends by itself.
+	// Bounded reports whether the input is finite.
 	Bounded() bool
-	// SplitCodec and EnumeratorCodec encode splits and the enumerator's state.
+	// SplitCodec returns the codec that stores splits in checkpoints.
 	SplitCodec() codec.Codec[S]
+	// EnumeratorCodec returns the codec that stores the enumerator's state in checkpoints.
 	EnumeratorCodec() codec.Codec[E]
-	// NewEnumerator makes the enumerator; restored is nil on a fresh start.
+	// NewEnumerator creates the enumerator. restored is the state from the restored snapshot, or
+	// nil if there is no state to restore.
 	NewEnumerator(ctx EnumeratorContext[S], restored *E) (Enumerator[S, E], error)
-	// NewReader makes the reader of one subtask.
+	// NewReader creates the reader of one subtask.
 	NewReader(ctx ReaderContext) (Reader[T, S], error)
 }
 
-// Rewinder is a Source that says whether it can read again from the positions
-// of a checkpoint. One that does not implement it can. With one that cannot,
-// as a socket, what it brought after the last checkpoint is lost at a restart:
-// a job whose exactly-once sinks it feeds warns of that when it starts.
+// Rewinder is an optional interface of a [Source]. CanRewind reports whether the source can replay
+// its input from the positions in a checkpoint; the default is true. If a source cannot, as with a
+// socket, a restart loses the records read since the last checkpoint. A job logs a warning at
+// startup if such a source feeds an exactly-once sink.
 type Rewinder interface{ CanRewind() bool }
 
-// SplitReassigner is a Source that says whether the splits of a snapshot go
-// back to the enumerator when a job is restored, by AddSplitsBack, to be dealt
-// out anew over the readers there are now. Of one that does not implement it
-// each reader goes on with the splits it had; if their number has changed, the
-// splits are dealt out in turn.
+// SplitReassigner is an optional interface of a [Source]. If ReassignSplits returns true, a restore
+// passes the splits of the snapshot to Enumerator.AddSplitsBack, and the enumerator assigns them to
+// the current readers. By default each reader resumes the splits that it had, or, if the
+// parallelism has changed, the engine distributes the splits round-robin.
 //
-// An enumerator that holds such splits back lets event time pass them: it
-// should assign them all as soon as the readers are there.
+// An unassigned split does not hold back the watermark, so the enumerator should assign all
+// returned splits as soon as the readers have registered.
 type SplitReassigner interface{ ReassignSplits() bool }
 
-// Enumerator discovers splits and assigns them to readers. All its methods,
-// and the handlers of CallAsync, run on one goroutine. None may block:
-// blocking work belongs into CallAsync.
+// Enumerator discovers splits and assigns them to readers. All its methods, and the handlers passed
+// to EnumeratorContext.CallAsync, run on one goroutine and must not block. Use CallAsync for
+// blocking work.
 type Enumerator[S Split, E any] interface {
-	// Start is called once, before everything else.
+	// Start is called once, before any other method.
 	Start() error
-	// AddReader says that the reader of a subtask is there. It is called again
-	// when the reader has failed and another has taken its place alone: that
-	// one has been told nothing yet, NoMoreSplits included.
+	// AddReader is called when the reader of a subtask has registered. It is called again when a
+	// failed reader is replaced while the enumerator keeps running (region failover). The new
+	// reader has not received any earlier message, not even NoMoreSplits.
 	AddReader(subtask int) error
-	// HandleSplitRequest answers a reader that asked for work, and that was not
-	// told NoMoreSplits since.
+	// HandleSplitRequest handles a call of ReaderContext.RequestSplit. host is the reader's
+	// ReaderContext.Host. The engine drops requests from a reader for which NoMoreSplits has been
+	// called.
 	HandleSplitRequest(subtask int, host string) error
-	// AddSplitsBack returns splits that were assigned to a reader since the
-	// checkpoint from which, having failed alone, it starts again, and that it
-	// lost. The reader is not registered then, nor is any that failed with it:
-	// assigning to them is an error until their AddReader, which follows. If the
-	// source is a SplitReassigner the splits that the checkpoint holds come as
-	// well, with their positions; and it is also called after a restore of the
-	// whole job, between Start and the first AddReader, for each reader of the
-	// snapshot that had splits: subtask may then be one that there is no more.
+	// AddSplitsBack returns splits to the enumerator, which must assign them again. It is called in
+	// two cases:
+	//
+	//   - A reader has failed and restarts from a checkpoint while the enumerator keeps running.
+	//     splits holds the splits assigned to the reader since that checkpoint. If the source is a
+	//     [SplitReassigner], it also holds the reader's splits in the checkpoint, with their
+	//     positions. The reader, and any reader that failed with it, is not registered during the
+	//     call: assigning to it is an error until its AddReader call, which follows.
+	//   - The whole job is restored and the source is a SplitReassigner. AddSplitsBack is then
+	//     called between Start and the first AddReader, once for each reader that has splits in the
+	//     snapshot. If the parallelism was lowered, subtask may no longer exist.
 	AddSplitsBack(splits []S, subtask int) error
-	// HandleSourceEvent receives an event that a reader sent.
+	// HandleSourceEvent receives an event that a reader sent with ReaderContext.SendEvent.
 	HandleSourceEvent(subtask int, event any) error
-	// Snapshot returns the state: what is known and not assigned, and the
-	// identity of every split discovered, but never the position of an
-	// assigned one (that is the reader's).
+	// Snapshot returns the enumerator's state for a checkpoint. The state must hold the unassigned
+	// splits and identify every split discovered so far, so that no split is assigned twice after a
+	// restore. It must not hold the positions of assigned splits, which the readers store.
 	Snapshot(checkpoint int64) (E, error)
-	// CheckpointComplete is called after the checkpoint is durable. It may
-	// never come; a later one stands for all before it.
+	// CheckpointComplete is called after the checkpoint is durable. The call is not guaranteed for
+	// every checkpoint; a call also covers all earlier checkpoints.
 	CheckpointComplete(checkpoint int64) error
-	// Close releases what Start opened.
+	// Close releases the resources that Start opened.
 	Close() error
 }
 
-// EnumeratorContext is what an enumerator may use of the engine. Its methods
-// are called on the enumerator's goroutine only, RunInCoordinator aside.
+// EnumeratorContext gives an [Enumerator] access to the engine. Its methods must be called on the
+// enumerator's goroutine unless their documentation says otherwise.
 type EnumeratorContext[S Split] interface {
-	// Context ends when the attempt ends.
+	// Context returns a context that is canceled when the attempt ends.
 	Context() context.Context
-	// Logger logs with the source's id.
+	// Logger returns a logger that carries the source's id.
 	Logger() *slog.Logger
-	// Parallelism is the number of readers.
+	// Parallelism returns the number of readers.
 	Parallelism() int
-	// Readers lists the subtasks whose reader is registered, ascending.
+	// Readers returns the subtasks whose readers are registered, in ascending order.
 	Readers() []int
-	// Assign hands splits to the reader of a subtask. Assigning to a reader
-	// that is not registered is an error. Assigning none says that there is
-	// none for this reader for the time being: while it has no split, it does
-	// not hold back event time.
+	// Assign assigns splits to the reader of a subtask. It returns an error if the reader is not
+	// registered. Calling Assign without splits declares that there is currently no work for the
+	// reader: as long as the reader has no split, it does not hold back event time.
 	Assign(subtask int, splits ...S) error
-	// NoMoreSplits tells a reader that it gets no further split: to assign one is
-	// an error from then on, for the reader may have ended.
+	// NoMoreSplits notifies a reader that it will receive no more splits. Assigning a split to it
+	// afterwards is an error, because the reader may have ended.
 	NoMoreSplits(subtask int) error
-	// SendEvent delivers an event to a reader.
+	// SendEvent delivers an event to the HandleEvent method of a reader.
 	SendEvent(subtask int, event any) error
-	// CallAsync runs call on a goroutine of its own, then handle with the
-	// result on the enumerator's. With period > 0 call is run again each
-	// period after the previous handle, first after delay. An error returned
-	// by handle fails the job.
+	// CallAsync waits for delay, runs call on a separate goroutine, and then runs handle with the
+	// result on the enumerator's goroutine. If period is positive, call runs again one period after
+	// each return of handle. An error from handle fails the job.
 	CallAsync(call func(ctx context.Context) (any, error), handle func(any, error) error, delay, period time.Duration)
 	// RunInCoordinator runs fn on the enumerator's goroutine. It may be
 	// called from any goroutine.
 	RunInCoordinator(fn func() error)
-	// Config is that of the job. It, Count and SetGauge may be called from any
-	// goroutine.
+	// Config returns the job's configuration. It may be called from any goroutine.
 	Config() Config
-	// Count adds to a named counter of the source, and SetGauge sets a value,
-	// as with a ReaderContext.
+	// Count adds n to a named counter of the source. It may be called from any goroutine.
 	Count(name string, n int64)
+	// SetGauge sets a gauge, like ReaderContext.SetGauge. It may be called from any goroutine.
 	SetGauge(name, split string, value int64)
 }
 
-// Config is what a source may know of the job it runs in.
+// Config describes the job in which a source runs.
 type Config struct {
+	// Job is the name of the job.
 	Job string
 	// Operator is the source's id.
 	Operator string
-	// Attempt counts the attempts of the job, over restarts of the process.
+	// Attempt is the number of the current attempt. It keeps counting across restarts of the
+	// process.
 	Attempt int64
 	// MaxParallelism is the highest number of readers the source may ever have
 	// in this job.
 	MaxParallelism int
-	// CheckpointInterval and CheckpointTimeout are 0 without checkpoints.
+	// CheckpointInterval and CheckpointTimeout are zero if checkpoints are disabled.
 	CheckpointInterval, CheckpointTimeout time.Duration
-	// Batch says that results are wanted at the end of the input only.
+	// Batch is true if the job runs in batch mode, where results are needed only at the end of the
+	// input.
 	Batch bool
 }
 
-// ReaderContext is what a reader may use of the engine.
+// ReaderContext gives a [Reader] access to the engine.
 type ReaderContext interface {
-	// Context ends when the attempt ends.
+	// Context returns a context that is canceled when the attempt ends.
 	Context() context.Context
-	// Logger logs with the source's id and the subtask.
+	// Logger returns a logger that carries the source's id and the subtask.
 	Logger() *slog.Logger
-	// Subtask is the reader's number, from 0, of Parallelism.
+	// Subtask returns the reader's index, from 0 to Parallelism()-1.
 	Subtask() int
+	// Parallelism returns the number of readers.
 	Parallelism() int
-	// Host is the name of the machine, which RequestSplit passes on to the
-	// enumerator, "" if it has none.
+	// Host returns the name of the reader's machine, or "" if it has no name. RequestSplit passes
+	// the name to the enumerator.
 	Host() string
-	// Config is that of the job.
+	// Config returns the job's configuration.
 	Config() Config
-	// Wake tells the engine to poll again. It may be called from any
-	// goroutine, at any time, and never blocks. A reader that returned
-	// Nothing is polled again only after Wake (or AddSplits and the like).
+	// Wake asks the engine to poll the reader again. After Poll has returned [Nothing], the engine
+	// polls again only after Wake or after it has passed something to the reader, as with
+	// AddSplits. Wake may be called from any goroutine at any time, and never blocks.
 	Wake()
-	// RequestSplit asks the enumerator for work; SendEvent sends it an event.
-	// Both may be called from any goroutine.
+	// RequestSplit asks the enumerator for a split. It may be called from any goroutine.
 	RequestSplit()
+	// SendEvent delivers an event to Enumerator.HandleSourceEvent. It may be called from any
+	// goroutine.
 	SendEvent(event any)
-	// Count adds to a named counter of the source, for example
-	// "recordsSkipped". It may be called from any goroutine.
+	// Count adds n to a named counter of the source, for example "recordsSkipped". It may be called
+	// from any goroutine.
 	Count(name string, n int64)
-	// SetGauge sets a named value that goes up and down, for example
-	// "pendingRecords", of a split; split is "" for one of the reader as a
-	// whole. Values of a split go when the split has finished, all with the
-	// attempt. It may be called from any goroutine.
+	// SetGauge sets a named gauge of a split, for example "pendingRecords". If split is "", the
+	// gauge belongs to the reader as a whole. The engine removes the gauges of a split when the
+	// split finishes, and all gauges when the attempt ends; the value [UnknownGauge] removes a
+	// single gauge. SetGauge may be called from any goroutine.
 	SetGauge(name, split string, value int64)
 }
 
-// Status is what a poll found.
+// Status is the result of Reader.Poll. It determines when the engine polls again.
 type Status int
 
 const (
-	// More: poll again, there may be more.
+	// More means that more records may be available, so the engine should poll again.
 	More Status = iota
-	// Nothing: nothing there now; Wake will tell.
+	// Nothing means that no record is available now. The reader must call ReaderContext.Wake when
+	// that changes.
 	Nothing
-	// End: the input has ended, no poll will ever find more. Only after
+	// End means that the reader will never emit another record. A reader may return End only after
 	// NoMoreSplits.
 	End
-	// Held is Nothing because the reader holds back what there may be, as a
-	// rate limit does: it must call Wake when it goes on, and time in which
-	// it holds back everything makes no split idle.
+	// Held is like Nothing, but means that the reader is withholding records that may be available,
+	// as a rate limit does. The reader must call ReaderContext.Wake when it can continue. Time
+	// during which it withholds all records does not count toward the idle timeout of its splits.
 	Held
 )
 
-// Reader reads the splits of one subtask. All methods run on the stage's
-// goroutine and must not block; blocking work belongs to the reader's own
-// goroutines (package connector's SplitReader kit has them). Barriers go
-// between polls.
+// Reader reads the splits of one subtask. All methods run on the subtask's goroutine and must not
+// block. Do blocking work on separate goroutines, for example with package splitreader. The engine
+// inserts barriers only between polls.
 type Reader[T any, S Split] interface {
-	// Start is called once, before everything else. Restored splits follow
-	// through AddSplits.
+	// Start is called once, before the reader receives splits or is polled. Restored splits arrive
+	// afterwards through AddSplits.
 	Start() error
-	// Poll emits at most one batch, of one split, into out.
+	// Poll emits at most one batch into out. All records of the batch must belong to one split,
+	// which Poll names with [Output.SetSplit].
 	Poll(out *Output[T]) (Status, error)
-	// AddSplits adds splits to be read from their positions: restored ones, and
-	// those that the enumerator assigns.
+	// AddSplits adds splits, which the reader reads from their positions. It receives both restored
+	// splits and splits that the enumerator assigns.
 	AddSplits(splits []S) error
-	// NoMoreSplits says that no further split follows: when those there are
-	// have been read, Poll returns End.
+	// NoMoreSplits notifies the reader that it will receive no more splits. Poll must return [End]
+	// once the reader has finished its current splits.
 	NoMoreSplits() error
-	// HandleEvent receives an event that the enumerator sent.
+	// HandleEvent receives an event that the enumerator sent with EnumeratorContext.SendEvent.
 	HandleEvent(event any) error
-	// Snapshot returns all splits with their position: everything emitted so
-	// far lies before it, everything else behind.
+	// Snapshot returns the reader's splits with their positions for a checkpoint. Each position
+	// must come after all records emitted so far, and before all other records, including those
+	// that are fetched but not yet emitted.
 	Snapshot(checkpoint int64) ([]S, error)
-	// CheckpointComplete is as for the enumerator.
+	// CheckpointComplete is called after the checkpoint is durable. The call is not guaranteed for
+	// every checkpoint; a call also covers all earlier checkpoints.
 	CheckpointComplete(checkpoint int64) error
-	// PauseSplits stops and resumes the emission of splits by id. A reader that
-	// cannot do that to single splits, or not to these, returns
-	// errors.ErrUnsupported: then none is paused.
+	// PauseSplits pauses and resumes splits by id. The reader must not emit records of a paused
+	// split. If it cannot pause individual splits, or cannot pause these splits, it returns
+	// [errors.ErrUnsupported] and leaves no split paused.
 	PauseSplits(pause, resume []string) error
-	// Close releases everything; nothing of the reader runs afterwards.
+	// Close releases the reader's resources. No goroutine of the reader may run after it returns.
+	// Close must also work on a reader that was never started.
 	Close() error
 }
 
 // Output receives the records of one poll.
 type Output[T any] struct {
-	// Vals and Times are the batch: the record and its source timestamp, in
-	// milliseconds, NoTimestamp if the source has none. A reader may append to
-	// both directly (equal lengths at return) or use Emit and EmitAt.
+	// Vals holds the records of the batch, and Times their source timestamps in milliseconds since
+	// the epoch, or NoTimestamp. A reader may use Emit and EmitAt, or append to both slices
+	// directly. They must have equal lengths when Poll returns.
 	Vals  []T
 	Times []int64
 
 	split    string
 	opened   []string
 	finished []string
-	// limit is for this poll, full for the next ones.
+	// limit is the batch size of this poll. Reset restores it to full.
 	limit, full int
 }
 
-// NewOutput makes an output for batches of limit records. The engine makes
-// outputs; readers' tests may.
+// NewOutput creates an output for batches of up to limit records. In a job the engine creates the
+// outputs; call NewOutput in tests of readers.
 func NewOutput[T any](limit int) *Output[T] {
 	return &Output[T]{Vals: make([]T, 0, limit), Times: make([]int64, 0, limit), limit: limit, full: limit}
 }
@@ -257,26 +284,26 @@ func (o *Output[T]) Reset() {
 	o.opened, o.finished, o.limit = o.opened[:0], o.finished[:0], o.full
 }
 
-// SetSplit names the split whose records this poll emits: its watermark is
-// tracked apart from that of other splits.
+// SetSplit names the split whose records this poll emits. The engine tracks a separate watermark
+// for each split.
 func (o *Output[T]) SetSplit(id string) { o.split = id }
 
-// SplitID returns what SetSplit set, "" if nothing.
+// SplitID returns the id passed to SetSplit since the last Reset, or "".
 func (o *Output[T]) SplitID() string { return o.split }
 
-// OpenSplit tells of a split that was not assigned, as a reader that divides its
-// splits further has: from now on it holds back event time like one that was,
-// until FinishSplit. SetSplit alone opens a split at its first records.
+// OpenSplit announces a split that the enumerator did not assign, for example because the reader
+// subdivides its splits. Until FinishSplit, the split holds back event time like an assigned split.
+// Without OpenSplit, such a split is opened by its first records.
 func (o *Output[T]) OpenSplit(id string) { o.opened = append(o.opened, id) }
 
-// OpenedSplits returns what OpenSplit was told since Reset.
+// OpenedSplits returns the ids passed to OpenSplit since the last Reset.
 func (o *Output[T]) OpenedSplits() []string { return o.opened }
 
-// FinishSplit says that a split brings nothing after what this poll emits: it
-// no longer holds back event time.
+// FinishSplit declares that a split has no records after those of this poll. The split then no
+// longer holds back event time.
 func (o *Output[T]) FinishSplit(id string) { o.finished = append(o.finished, id) }
 
-// FinishedSplits returns what FinishSplit was told since Reset.
+// FinishedSplits returns the ids passed to FinishSplit since the last Reset.
 func (o *Output[T]) FinishedSplits() []string { return o.finished }
 
 // Emit appends a record without a timestamp.
@@ -288,10 +315,10 @@ func (o *Output[T]) EmitAt(v T, millis int64) {
 	o.Times = append(o.Times, millis)
 }
 
-// Limit lowers the room of this poll to n records, at least one: for readers
-// that pass the output on to another one.
+// Limit lowers the batch size of this poll to n records, but not below 1. It is for readers that
+// wrap another reader and pass the output on.
 func (o *Output[T]) Limit(n int) { o.limit = max(1, min(o.limit, n)) }
 
-// Room is how many records still fit. A poll may go beyond it only to keep
-// together what must not be cut.
+// Room returns how many more records fit into the batch. A poll may exceed it only to keep records
+// together that a checkpoint must not separate.
 func (o *Output[T]) Room() int { return o.limit - len(o.Vals) }

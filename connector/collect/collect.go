@@ -1,4 +1,4 @@
-// Package collect is a sink that keeps records in memory, for tests.
+// Package collect provides a sink that keeps records in memory, for tests.
 package collect
 
 import (
@@ -12,10 +12,9 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Sink collects records. It lives as long as the process and outlasts the
-// attempts of the jobs that write to it, as an external system would. Its
-// methods may be called from any goroutine while jobs run. It implements
-// connector.Sink.
+// Sink collects records in memory. Like an external system, it outlives the attempts of the jobs
+// that write to it. Its methods may be called from any goroutine while jobs run. It implements
+// [connector.Sink].
 type Sink[T any] struct {
 	delivery connector.Delivery
 
@@ -26,23 +25,23 @@ type Sink[T any] struct {
 	grown     chan struct{}
 }
 
-// Record is a collected record: its value, event time in milliseconds
-// (connector.NoTimestamp for none) and the subtask that wrote it.
+// Record is a collected record with its event time in milliseconds, or [connector.NoTimestamp], and
+// the subtask that wrote it.
 type Record[T any] struct {
 	Value   T
 	Time    int64
 	Subtask int
 }
 
-// Committable names a transaction of an exactly-once sink.
+// Committable identifies a transaction of an exactly-once sink.
 type Committable struct{ ID string }
 
-// New makes a sink whose records are visible at once: at-least-once, records
-// written since the last checkpoint come again after a failure.
+// New creates an at-least-once sink whose records are visible immediately. After a failure, the
+// records written since the last checkpoint appear again.
 func New[T any]() *Sink[T] { return newSink[T](connector.AtLeastOnce) }
 
-// NewExactlyOnce makes a sink whose records are visible once the checkpoint
-// that covers them is complete and committed. It needs checkpoints.
+// NewExactlyOnce creates a sink whose records become visible when the checkpoint that covers them
+// is complete and committed. It requires checkpoints.
 func NewExactlyOnce[T any]() *Sink[T] { return newSink[T](connector.ExactlyOnce) }
 
 func newSink[T any](d connector.Delivery) *Sink[T] {
@@ -54,7 +53,7 @@ func newSink[T any](d connector.Delivery) *Sink[T] {
 	}
 }
 
-// Records returns the visible records, in the order of becoming visible.
+// Records returns a copy of the visible records, in the order in which they became visible.
 func (s *Sink[T]) Records() []Record[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,23 +71,23 @@ func (s *Sink[T]) Values() []T {
 	return vals
 }
 
-// Len is the number of visible records.
+// Len returns the number of visible records.
 func (s *Sink[T]) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.records)
 }
 
-// Prepared is the number of transactions that are prepared and neither
-// committed nor aborted.
+// Prepared returns the number of transactions that are pre-committed but neither committed nor
+// aborted.
 func (s *Sink[T]) Prepared() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.prepared)
 }
 
-// Wait blocks until at least n records are visible; otherwise it ends with the
-// error of ctx.
+// Wait blocks until at least n records are visible. If ctx ends first, it returns an error that
+// wraps the context's error.
 func (s *Sink[T]) Wait(ctx context.Context, n int) error {
 	for {
 		s.mu.Lock()
@@ -112,13 +111,14 @@ func (s *Sink[T]) publish(records []Record[T]) {
 	s.grown = make(chan struct{})
 }
 
-// Delivery is AtLeastOnce or ExactlyOnce, as made.
+// Delivery returns AtLeastOnce for a sink from [New], and ExactlyOnce for a sink from
+// [NewExactlyOnce].
 func (s *Sink[T]) Delivery() connector.Delivery { return s.delivery }
 
-// CommittableCodec encodes committables.
+// CommittableCodec returns the codec of committables.
 func (s *Sink[T]) CommittableCodec() codec.Codec[Committable] { return committableCodec{} }
 
-// NewWriter makes the writer of one subtask.
+// NewWriter creates the writer of one subtask.
 func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Committable], error) {
 	if s.delivery != connector.ExactlyOnce {
 		return &directWriter[T]{sink: s, subtask: ctx.Subtask()}, nil
@@ -130,7 +130,8 @@ func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Comm
 	}, nil
 }
 
-// NewCommitter makes the committer of an exactly-once sink.
+// NewCommitter creates the committer of an exactly-once sink. It returns nil for an at-least-once
+// sink.
 func (s *Sink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable], error) {
 	if s.delivery != connector.ExactlyOnce {
 		return nil, nil
@@ -153,7 +154,7 @@ func (committableCodec) Append(dst []byte, c Committable) ([]byte, error) {
 
 func (committableCodec) Decode(src []byte) (Committable, error) {
 	if len(src) == 0 {
-		return Committable{}, fmt.Errorf("collect: a committable without an id")
+		return Committable{}, fmt.Errorf("collect: cannot decode a committable: its id is empty")
 	}
 	return Committable{ID: string(src)}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// directWriter makes records visible as they come.
+// directWriter makes records visible as soon as they are written.
 type directWriter[T any] struct {
 	sink    *Sink[T]
 	subtask int
@@ -27,8 +27,7 @@ func (w *directWriter[T]) PreCommit(int64) ([]Committable, error) { return nil, 
 func (w *directWriter[T]) Committed(int64) error                  { return nil }
 func (w *directWriter[T]) Close() error                           { return nil }
 
-// writer gathers the records of a transaction and hands them to the sink at
-// pre-commit.
+// writer buffers the records of a transaction and passes them to the sink in PreCommit.
 type writer[T any] struct {
 	sink    *Sink[T]
 	subtask int
@@ -70,7 +69,7 @@ func gather[T any](records []Record[T], vals []T, times []int64, subtask int) []
 // committer moves prepared transactions to the visible records.
 type committer[T any] struct {
 	sink *Sink[T]
-	// earlier is the last of the earlier attempts, by lineage.
+	// earlier maps each lineage to the last attempt whose transactions Sweep may abort.
 	earlier  map[string]int64
 	operator string
 }
@@ -93,7 +92,7 @@ func (c *committer[T]) Commit(_ context.Context, committables []Committable) err
 	return nil
 }
 
-// Sweep aborts what earlier attempts prepared.
+// Sweep aborts the transactions that earlier attempts pre-committed.
 func (c *committer[T]) Sweep(_ context.Context, stillNewest func() error) error {
 	if err := stillNewest(); err != nil {
 		return err
@@ -108,7 +107,7 @@ func (c *committer[T]) Sweep(_ context.Context, stillNewest func() error) error 
 	return nil
 }
 
-// owns says whether a transaction is of an earlier attempt of this operator.
+// owns reports whether a transaction belongs to an earlier attempt of this operator.
 func (c *committer[T]) owns(id string) bool {
 	lineage, rest, _ := strings.Cut(id, "/")
 	number, rest, _ := strings.Cut(rest, "/")

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// checked is a run of which every step is checked. Its methods end the test
-// where the run fails.
+// checkedRun is a SourceRun that checks every step against the connector contracts. Its methods
+// fail the test if the run fails.
 type checked[T any, S connector.Split, E any] struct {
 	*SourceRun[T, S, E]
 	t       *testing.T
@@ -25,19 +25,19 @@ type checked[T any, S connector.Split, E any] struct {
 	cancel  context.CancelFunc
 	watched []*watched[T] // by subtask
 	closed  bool
-	// driver is the goroutine of the run.
+	// driver identifies the goroutine that drives the run.
 	driver string
-	// blocked ends the program if the run does not.
+	// blocked panics if the run is not closed in time, which means that a call blocks.
 	blocked *time.Timer
 }
 
-// watched is what a reader has been told and what it has told.
+// readerState records the calls that a reader has received and its results.
 type watched[T any] struct {
-	splits []string // it has and has not finished
+	splits []string // assigned and not finished
 	paused map[string]bool
 	noMore bool
 	ended  bool
-	times  *tracker[T] // nil without times
+	times  *tracker[T] // nil if the suite has no Time function
 }
 
 func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceSnapshot, batch int) *checked[T, S, E] {
@@ -46,7 +46,7 @@ func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceS
 	r := &checked[T, S, E]{t: t, suite: s, ctx: ctx, cancel: cancel, driver: goroutine()}
 	r.blocked = time.AfterFunc(s.Timeout+s.Linger+time.Second, func() {
 		debug.SetTraceback("all")
-		panic(fmt.Sprintf("%s: a method of an enumerator or reader has not returned, and none may block: see the stack of %s", t.Name(), r.driver))
+		panic(fmt.Sprintf("%s: a method of an enumerator or reader has not returned, but these methods must not block: see the stack of %s", t.Name(), r.driver))
 	})
 	for range parallelism {
 		r.watched = append(r.watched, r.watch())
@@ -74,13 +74,13 @@ func (r *checked[T, S, E]) close() {
 	}
 	r.closed = true
 	if err := r.SourceRun.Close(); err != nil {
-		r.t.Errorf("closing: %v", err)
+		r.t.Errorf("closing the source: %v", err)
 	}
 	r.cancel()
 	r.blocked.Stop()
 }
 
-// goroutine names the calling one as a trace of its stack does.
+// goroutine returns the name of the calling goroutine as it appears in a stack trace.
 func goroutine() string {
 	var trace [64]byte
 	name, _, _ := strings.Cut(string(trace[:runtime.Stack(trace[:], false)]), " [")
@@ -95,7 +95,7 @@ func (r *checked[T, S, E]) must(err error) {
 	}
 }
 
-// until runs until n records have been emitted, or all there are.
+// until runs until n records have been emitted or the input has ended.
 func (r *checked[T, S, E]) until(n int) {
 	r.t.Helper()
 	r.must(r.Until(r.ctx, func() bool { return len(r.records) >= n || r.Ended() }))
@@ -116,22 +116,22 @@ func (r *checked[T, S, E]) spin() {
 	}
 }
 
-// wantQuiet checks that a reader whose splits are all paused lets its goroutine
-// rest.
+// wantQuiet checks that a reader whose splits are all paused does not make the engine poll in a
+// busy loop.
 func (r *checked[T, S, E]) wantQuiet(subtask int) {
 	r.t.Helper()
 	w := r.watched[subtask]
 	if rd := r.readers[subtask]; len(w.paused) > 0 && len(w.paused) == len(w.splits) && !rd.idle && !rd.ended {
-		r.t.Fatalf("all splits of reader %d are paused, and Poll does not return Nothing: it would be called for ever, and take a whole core", subtask)
+		r.t.Fatalf("all splits of reader %d are paused, and Poll does not return Nothing: the engine would poll it in a busy loop and use a whole core", subtask)
 	}
 }
 
-// splits are the splits that a reader has not finished.
+// splits returns the splits that a reader has not finished.
 func (r *checked[T, S, E]) splits(subtask int) []string {
 	return slices.Clone(r.watched[subtask].splits)
 }
 
-// Pause pauses and resumes splits; none is paused if the reader cannot do that.
+// Pause pauses and resumes splits. If the reader does not support that, no split is paused.
 func (r *checked[T, S, E]) Pause(subtask int, pause, resume []string) {
 	r.t.Helper()
 	for _, id := range pause {
@@ -161,8 +161,8 @@ func (r *checked[T, S, E]) Complete(id int64) {
 	r.must(r.SourceRun.Complete(id))
 }
 
-// Snapshot takes a snapshot, whose splits must be different ones, and stay what
-// they are when they are stored.
+// Snapshot takes a snapshot and checks that its splits have distinct ids and survive a round trip
+// through the codec.
 func (r *checked[T, S, E]) Snapshot(id int64) *SourceSnapshot {
 	r.t.Helper()
 	snap, err := r.SourceRun.Snapshot(id)
@@ -175,10 +175,10 @@ func (r *checked[T, S, E]) Snapshot(id int64) *SourceSnapshot {
 		again, err := codec.Append(nil, s)
 		r.must(err)
 		if !bytes.Equal(b, again) {
-			r.t.Fatalf("split %s is stored as %x, and, restored and stored again, as %x", s.SplitID(), b, again)
+			r.t.Fatalf("split %s is encoded as %x, but as %x after decoding and encoding it again", s.SplitID(), b, again)
 		}
 		if slices.Contains(ids, s.SplitID()) {
-			r.t.Fatalf("two splits %s in a snapshot", s.SplitID())
+			r.t.Fatalf("split %s appears twice in a snapshot", s.SplitID())
 		}
 		ids = append(ids, s.SplitID())
 	}
@@ -190,7 +190,7 @@ func (r *checked[T, S, E]) added(subtask int, ids []string) {
 	for i, other := range r.watched {
 		for _, id := range ids {
 			if slices.Contains(other.splits, id) {
-				r.t.Fatalf("split %s was assigned to reader %d, and reader %d has it", id, subtask, i)
+				r.t.Fatalf("split %s was assigned to reader %d, but reader %d already has it", id, subtask, i)
 			}
 		}
 	}
@@ -202,12 +202,13 @@ func (r *checked[T, S, E]) added(subtask int, ids []string) {
 
 func (r *checked[T, S, E]) noMore(subtask int) { r.watched[subtask].noMore = true }
 
-// commanded reports the mistake, too: who starts goroutines may not look at errors.
+// checkGoroutine also fails the test directly, because an enumerator that starts its own goroutines
+// may ignore the error.
 func (r *checked[T, S, E]) commanded() error {
 	if goroutine() == r.driver {
 		return nil
 	}
-	err := errors.New("the enumerator uses its context on a goroutine of its own: only its methods, handlers of CallAsync and functions of RunInCoordinator may")
+	err := errors.New("the enumerator uses its context on a goroutine of its own; use it only in the enumerator's methods, in CallAsync handlers and in RunInCoordinator functions")
 	r.t.Error(err)
 	return err
 }
@@ -219,11 +220,11 @@ func (r *checked[T, S, E]) polled(subtask int, out *connector.Output[T], status 
 	switch {
 	case len(out.Vals) == 0:
 	case split == "":
-		return fmt.Errorf("reader %d did not say of which split its records are", subtask)
+		return fmt.Errorf("reader %d emitted records without naming their split; call Output.SetSplit", subtask)
 	case !slices.Contains(w.splits, split):
-		return fmt.Errorf("reader %d emits records of split %s, which it does not have, or has finished", subtask, split)
+		return fmt.Errorf("reader %d emitted records of split %s, which it does not have or has already finished", subtask, split)
 	case w.paused[split]:
-		return fmt.Errorf("reader %d emits records of split %s, which is paused", subtask, split)
+		return fmt.Errorf("reader %d emitted records of split %s, which is paused", subtask, split)
 	}
 	if w.times != nil && len(out.Vals) > 0 {
 		if err := w.times.emitted(split, out); err != nil {
@@ -233,7 +234,7 @@ func (r *checked[T, S, E]) polled(subtask int, out *connector.Output[T], status 
 	for _, id := range out.FinishedSplits() {
 		at := slices.Index(w.splits, id)
 		if at < 0 {
-			return fmt.Errorf("reader %d finishes split %s, which it does not have, or has finished before", subtask, id)
+			return fmt.Errorf("reader %d finished split %s, which it does not have or has already finished", subtask, id)
 		}
 		w.splits = slices.Delete(w.splits, at, at+1)
 		if w.times != nil {
@@ -246,9 +247,9 @@ func (r *checked[T, S, E]) polled(subtask int, out *connector.Output[T], status 
 	w.ended = true
 	switch {
 	case !w.noMore:
-		return fmt.Errorf("reader %d ended without having been told that no more splits come", subtask)
+		return fmt.Errorf("reader %d returned End before NoMoreSplits was called", subtask)
 	case len(w.splits) > 0:
-		return fmt.Errorf("reader %d ended and did not finish the splits %q", subtask, w.splits)
+		return fmt.Errorf("reader %d returned End but did not finish the splits %q; call Output.FinishSplit", subtask, w.splits)
 	}
 	return nil
 }

@@ -1,5 +1,7 @@
-// Package connectortest drives sources and sinks without an engine, for the
-// tests of connectors.
+// Package connectortest runs sources and sinks without the engine, for testing connectors.
+//
+// [TestSource] is the acceptance suite for sources. [StartSource] returns a run that a test drives
+// step by step. [Context] stands in for the engine in tests of writers and committers.
 package connectortest
 
 import (
@@ -11,9 +13,9 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Context is the part of a connector's world that is the same for sources and
-// sinks. The zero value of each field is usable. It implements
-// connector.SinkContext and connector.CommitterContext.
+// Context is a fake of the engine's side of a connector. It implements [connector.SinkContext] and
+// [connector.CommitterContext], and configures a [SourceRun]. The zero value of each field is
+// usable.
 type Context struct {
 	Ctx           context.Context
 	Log           *slog.Logger
@@ -26,8 +28,8 @@ type Context struct {
 	SubtaskCount  int
 	Interval      time.Duration
 	Timeout       time.Duration
-	// Hosts names the machine of each reader's subtask; those beyond it have
-	// none.
+	// Hosts holds the host name of each reader, by subtask. Readers beyond its length have no host
+	// name.
 	Hosts    []string
 	mu       sync.Mutex
 	counters map[string]int64
@@ -42,7 +44,7 @@ func (c *Context) Context() context.Context {
 	return c.Ctx
 }
 
-// Logger returns Log, or one that discards.
+// Logger returns Log, or a logger that discards its output if Log is nil.
 func (c *Context) Logger() *slog.Logger {
 	if c.Log == nil {
 		return slog.New(slog.DiscardHandler)
@@ -94,7 +96,7 @@ func (c *Context) Counter(name string) int64 {
 	return c.counters[name]
 }
 
-// Config returns what a source may know of its job.
+// Config returns the job configuration that a source sees. MaxParallelism is always 128.
 func (c *Context) Config() connector.Config {
 	return connector.Config{
 		Job: c.JobName, Operator: c.OperatorID, Attempt: c.AttemptNumber, MaxParallelism: 128,
@@ -109,7 +111,7 @@ func (c *Context) host(subtask int) string {
 	return ""
 }
 
-// SetGauge sets a value, or removes it if it is connector.UnknownGauge.
+// SetGauge sets a gauge, or removes it if value is [connector.UnknownGauge].
 func (c *Context) SetGauge(name, split string, value int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,7 +125,7 @@ func (c *Context) SetGauge(name, split string, value int64) {
 	c.gauges[[2]string{name, split}] = value
 }
 
-// Gauge returns the last value set, of whichever subtask.
+// Gauge returns the last value that any subtask set for a gauge, and whether the gauge is set.
 func (c *Context) Gauge(name, split string) (value int64, set bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

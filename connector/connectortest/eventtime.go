@@ -9,12 +9,12 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// tracker makes a reader's watermarks as the engine does.
+// watermarkTracker computes a reader's watermark as the engine does.
 type tracker[T any] struct {
 	time   func(T) int64
 	splits *watermark.Splits[T]
-	// begun is where the watermark stood when a split came: what it has below
-	// was late before.
+	// begun holds the watermark at the time each split was added. Records at or below it were
+	// already late, which is not the reader's fault.
 	begun map[string]int64
 }
 
@@ -33,14 +33,14 @@ func (t *tracker[T]) added(ids []string) {
 	}
 }
 
-// emitted checks that no record lies behind what the splits together have
-// promised.
+// emitted checks that no record is late with respect to the combined watermark of the reader's
+// splits.
 func (t *tracker[T]) emitted(split string, out *connector.Output[T]) error {
 	times := make([]int64, len(out.Vals))
 	for i, v := range out.Vals {
 		times[i] = t.time(v)
 		if promised := t.splits.Watermark(); times[i] <= promised && promised > t.begun[split] {
-			return fmt.Errorf("a record of split %s has time %d, and the reader's watermark is at %d", split, times[i], promised)
+			return fmt.Errorf("a record of split %s is late: its time is %d, but the reader's watermark is at %d", split, times[i], promised)
 		}
 	}
 	for vals := out.Vals; len(vals) > 0; {
@@ -56,12 +56,12 @@ func (t *tracker[T]) finished(id string) {
 	t.splits.Advance()
 }
 
-// testWatermark runs with batches of one, where splits get ahead of each other
-// as they can, from the beginning and from the middle, when several splits are
-// there at once.
+// testWatermark uses batches of one record, so that splits can drift apart as far as possible. It
+// runs from the beginning, and from a snapshot in the middle, where one reader gets several splits
+// at once.
 func testWatermark[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
 	if s.Time == nil {
-		t.Skip("the suite was given no Time")
+		t.Skip("SourceSuite.Time is not set")
 	}
 	first := s.start(t, 3, nil, 1)
 	first.until(len(s.Want) / 2)

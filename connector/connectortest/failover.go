@@ -7,20 +7,20 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// assignment is a split, as stored, that was assigned to a reader.
+// assignment is an encoded split that was assigned to a reader.
 type assignment struct {
 	subtask int
 	split   []byte
 }
 
-// taken is what a snapshot froze, for a reader that fails alone.
+// checkpointState is the state of the run at a snapshot, to which FailReader rolls back.
 type taken struct {
-	records  int // emitted before it
-	assigned int // assignments before it
+	records  int // number of records emitted before the snapshot
+	assigned int // number of assignments before the snapshot
 	splits   [][][]byte
 }
 
-// complete makes a snapshot the one that a failed reader goes back to.
+// complete makes snapshot id the checkpoint from which failed readers restart.
 func (r *SourceRun[T, S, E]) complete(id int64) {
 	t, ok := r.taken[id]
 	if !ok {
@@ -39,11 +39,13 @@ func (r *SourceRun[T, S, E]) complete(id int64) {
 	r.completed.assigned = 0
 }
 
-// FailReader lets the readers of subtasks fail, several at once as in a region,
-// while the enumerator and the other readers live on: what they emitted since
-// the last complete checkpoint is taken back, the enumerator gets back what was
-// assigned to them since, or all their splits if the source is a
-// connector.SplitReassigner, and new readers go on from the checkpoint.
+// FailReader simulates a region failover: the readers of the given subtasks fail together, while
+// the enumerator and the other readers keep running.
+//
+// The records that the failed readers emitted since the last completed checkpoint are removed from
+// Records. The enumerator gets back the splits assigned to them since that checkpoint, or all their
+// splits if the source is a [connector.SplitReassigner]. New readers then resume from the
+// checkpoint.
 func (r *SourceRun[T, S, E]) FailReader(subtasks ...int) error {
 	failed := func(subtask int) bool { return slices.Contains(subtasks, subtask) }
 	r.registered = slices.DeleteFunc(r.registered, failed)
@@ -62,7 +64,7 @@ func (r *SourceRun[T, S, E]) FailReader(subtasks ...int) error {
 		}
 	}
 	r.records = kept
-	clear(r.taken) // they go with the attempt of the readers
+	clear(r.taken) // the failure aborts the checkpoints in progress
 
 	for _, subtask := range subtasks {
 		if err := r.addSplitsBack(subtask); err != nil {
@@ -84,7 +86,7 @@ func (r *SourceRun[T, S, E]) FailReader(subtasks ...int) error {
 	return nil
 }
 
-// addSplitsBack gives the enumerator what a failed reader has lost.
+// addSplitsBack returns the splits that a failed reader has lost to the enumerator.
 func (r *SourceRun[T, S, E]) addSplitsBack(subtask int) error {
 	var back [][]byte
 	if r.reassigns() {
@@ -111,7 +113,7 @@ func (r *SourceRun[T, S, E]) reassigns() bool {
 	return ok && s.ReassignSplits()
 }
 
-// Pause stops and resumes splits of a reader by id.
+// Pause calls PauseSplits on the reader of a subtask.
 func (r *SourceRun[T, S, E]) Pause(subtask int, pause, resume []string) error {
 	rd := r.readers[subtask]
 	rd.idle = false

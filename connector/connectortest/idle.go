@@ -30,7 +30,7 @@ func testIdle[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S,
 			}
 			return r.Ended()
 		}))
-		r.wantAll(r.records, "asked whether its splits are empty")
+		r.wantAll(r.records, "while calling CaughtUp")
 		r.close()
 	}
 }

@@ -18,18 +18,18 @@ type Emitted[T any] struct {
 	Subtask int
 }
 
-// SourceSnapshot is what a checkpoint holds of a source, encoded by its codecs.
+// SourceSnapshot is the state of a source in a checkpoint, encoded with the source's codecs.
 type SourceSnapshot struct {
 	Enumerator []byte
 	Splits     [][]byte
 }
 
-// SourceRun is one attempt of a source: its enumerator and readers, driven on
-// the caller's goroutine.
+// SourceRun is one attempt of a source. Its methods drive the enumerator and the readers on the
+// caller's goroutine, and must not be called concurrently.
 type SourceRun[T any, S connector.Split, E any] struct {
-	// Context has the counters.
+	// Context holds the counters and gauges of the source.
 	Context *Context
-	// Batch is the largest batch asked for, 1,024 by default.
+	// Batch is the batch size of a poll. The default is 1,024. Set it before the first step.
 	Batch int
 
 	source     connector.Source[T, S, E]
@@ -43,7 +43,7 @@ type SourceRun[T any, S connector.Split, E any] struct {
 	cancel     context.CancelFunc
 	records    []Emitted[T]
 	err        error
-	observer   observer[T] // nil: none
+	observer   observer[T] // may be nil
 
 	assigned  []assignment
 	taken     map[int64]taken // snapshots that are not complete yet
@@ -56,22 +56,24 @@ type sourceReader[T any, S connector.Split] struct {
 	woken  atomic.Bool
 	idle   bool
 	ended  bool
-	noMore bool // it was told that no more splits come
+	noMore bool // NoMoreSplits has been called
 }
 
-// observer sees what happens to readers.
+// observer is notified of the calls to readers and their results.
 type observer[T any] interface {
 	added(subtask int, ids []string)
 	noMore(subtask int)
-	// commanded is called when the enumerator has something for a reader.
+	// checkGoroutine is called whenever the enumerator addresses a reader.
 	commanded() error
 	polled(subtask int, out *connector.Output[T], status connector.Status) error
 }
 
-// StartSource starts a source, from a snapshot unless that is nil. Restored
-// splits are dealt out in turn, or go back to the enumerator of a
-// connector.SplitReassigner, each as if it came from a reader of its own. The log, if any, is taken from c, which may be
-// nil.
+// StartSource creates and starts the enumerator and the readers of src. The caller must close the
+// run. c supplies the logger and the configuration, and may be nil.
+//
+// If from is not nil, the source is restored from it. The restored splits are distributed
+// round-robin. For a [connector.SplitReassigner] they go back to the enumerator instead, each as if
+// it came from a different reader.
 func StartSource[T any, S connector.Split, E any](src connector.Source[T, S, E], parallelism int, from *SourceSnapshot, c *Context) (*SourceRun[T, S, E], error) {
 	if c == nil {
 		c = &Context{}
@@ -140,8 +142,8 @@ func (r *SourceRun[T, S, E]) start(parallelism int, from *SourceSnapshot) (err e
 	return nil
 }
 
-// open makes the reader of a subtask, with the splits that the last complete
-// checkpoint has of it.
+// open creates and starts the reader of a subtask, and adds its splits from the last completed
+// checkpoint.
 func (r *SourceRun[T, S, E]) open(subtask, parallelism int) error {
 	rd := &sourceReader[T, S]{}
 	reader, err := r.source.NewReader(readerContext[T, S, E]{r, rd, subtask, parallelism})
@@ -175,7 +177,7 @@ func (r *SourceRun[T, S, E]) addSplits(subtask int, splits []S) error {
 	}
 	r.readers[subtask].idle = false
 	if len(splits) == 0 {
-		return nil // as the engine does: it concerns event time alone
+		return nil // as in the engine, an empty assignment only affects event time
 	}
 	return r.readers[subtask].reader.AddSplits(splits)
 }
@@ -190,8 +192,9 @@ func (r *SourceRun[T, S, E]) decode(stored [][]byte) (splits []S, err error) {
 	return splits, nil
 }
 
-// Step does what there is to do now, and says whether there was anything: the
-// waiting calls of the enumerator, and one poll of each reader.
+// Step runs the pending calls of the enumerator, and polls each reader once unless it has ended or
+// waits for Wake. It reports whether there was any work. After an error, every later Step returns
+// that error.
 func (r *SourceRun[T, S, E]) Step() (progress bool, err error) {
 	if r.err != nil {
 		return false, r.err
@@ -235,7 +238,7 @@ func (r *SourceRun[T, S, E]) poll(i int, rd *sourceReader[T, S]) (bool, error) {
 		return true, err
 	}
 	if len(rd.out.Vals) != len(rd.out.Times) {
-		return true, fmt.Errorf("%d values with %d timestamps", len(rd.out.Vals), len(rd.out.Times))
+		return true, fmt.Errorf("Poll emitted %d values but %d timestamps", len(rd.out.Vals), len(rd.out.Times))
 	}
 	if r.observer != nil {
 		if err := r.observer.polled(i, rd.out, status); err != nil {
@@ -249,8 +252,9 @@ func (r *SourceRun[T, S, E]) poll(i int, rd *sourceReader[T, S]) (bool, error) {
 	return true, nil
 }
 
-// Until steps until done, waiting where there is nothing to do. It ends with
-// an error of the source or of ctx, which then tells what the readers wait for.
+// Until calls Step until done returns true, and blocks while there is no work. It returns early if
+// the source fails or ctx ends. In the second case the error describes what each reader is waiting
+// for.
 func (r *SourceRun[T, S, E]) Until(ctx context.Context, done func() bool) error {
 	for !done() {
 		if ctx.Err() != nil {
@@ -275,7 +279,7 @@ func (r *SourceRun[T, S, E]) Until(ctx context.Context, done func() bool) error 
 	return nil
 }
 
-// stuck says of each reader why the run has not come further.
+// stuck adds to err the reason why each reader has not ended.
 func (r *SourceRun[T, S, E]) stuck(err error) error {
 	for i, rd := range r.readers {
 		switch {
@@ -283,7 +287,7 @@ func (r *SourceRun[T, S, E]) stuck(err error) error {
 		case !rd.idle:
 			err = fmt.Errorf("%w; reader %d is still busy: its last Poll did not return Nothing", err, i)
 		case rd.noMore:
-			err = fmt.Errorf("%w; reader %d returned Nothing, and never called Wake, though it was told that no more splits come", err, i)
+			err = fmt.Errorf("%w; reader %d returned Nothing and never called Wake, although NoMoreSplits was called", err, i)
 		default:
 			err = fmt.Errorf("%w; reader %d returned Nothing, and neither called Wake nor got a split or NoMoreSplits", err, i)
 		}
@@ -291,15 +295,15 @@ func (r *SourceRun[T, S, E]) stuck(err error) error {
 	return err
 }
 
-// Run steps until all readers have ended.
+// Run calls Step until all readers have ended. See [SourceRun.Until] for errors.
 func (r *SourceRun[T, S, E]) Run(ctx context.Context) error { return r.Until(ctx, r.Ended) }
 
-// Count steps until n records have been emitted.
+// Count calls Step until at least n records have been emitted. See [SourceRun.Until] for errors.
 func (r *SourceRun[T, S, E]) Count(ctx context.Context, n int) error {
 	return r.Until(ctx, func() bool { return len(r.records) >= n })
 }
 
-// Ended says whether all readers have ended.
+// Ended reports whether all readers have ended.
 func (r *SourceRun[T, S, E]) Ended() bool {
 	for _, rd := range r.readers {
 		if !rd.ended {
@@ -309,11 +313,11 @@ func (r *SourceRun[T, S, E]) Ended() bool {
 	return true
 }
 
-// Records returns what was emitted so far.
+// Records returns the records emitted so far.
 func (r *SourceRun[T, S, E]) Records() []Emitted[T] { return r.records }
 
-// Forget drops the records emitted so far, for runs that are long.
-// FailReader takes none of them back.
+// Forget drops the records emitted so far, to save memory in long runs. FailReader cannot roll them
+// back.
 func (r *SourceRun[T, S, E]) Forget() {
 	r.records = r.records[:0]
 	r.completed.records = 0
@@ -336,7 +340,7 @@ func (r *SourceRun[T, S, E]) Reader(subtask int) connector.Reader[T, S] {
 // Enumerator returns the enumerator.
 func (r *SourceRun[T, S, E]) Enumerator() connector.Enumerator[S, E] { return r.enumerator }
 
-// Snapshot takes a checkpoint.
+// Snapshot takes a checkpoint with the given id and returns the encoded state.
 func (r *SourceRun[T, S, E]) Snapshot(id int64) (*SourceSnapshot, error) {
 	state, err := r.enumerator.Snapshot(id)
 	if err != nil {
@@ -365,7 +369,7 @@ func (r *SourceRun[T, S, E]) Snapshot(id int64) (*SourceSnapshot, error) {
 	return snap, nil
 }
 
-// Complete tells everybody that a checkpoint is complete.
+// Complete notifies the enumerator and all readers that checkpoint id is complete.
 func (r *SourceRun[T, S, E]) Complete(id int64) error {
 	r.complete(id)
 	err := r.enumerator.CheckpointComplete(id)
@@ -375,7 +379,8 @@ func (r *SourceRun[T, S, E]) Complete(id int64) error {
 	return err
 }
 
-// Close ends the attempt.
+// Close cancels the attempt's context, waits for asynchronous calls, and closes the readers and the
+// enumerator.
 func (r *SourceRun[T, S, E]) Close() error {
 	r.cancel()
 	r.calls.Wait()
@@ -391,7 +396,7 @@ func (r *SourceRun[T, S, E]) Close() error {
 	return err
 }
 
-// post has f run on the goroutine that drives the run.
+// post queues f to run on the goroutine that drives the run.
 func (r *SourceRun[T, S, E]) post(f func() error) {
 	select {
 	case r.work <- f:

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// enumeratorContext is the run as an enumerator sees it.
+// enumeratorContext implements connector.EnumeratorContext on top of a SourceRun.
 type enumeratorContext[T any, S connector.Split, E any] struct {
 	run *SourceRun[T, S, E]
 }
@@ -29,7 +29,7 @@ func (c enumeratorContext[T, S, E]) Assign(subtask int, splits ...S) error {
 		return fmt.Errorf("split %s is assigned to reader %d after NoMoreSplits, and may never be read", splits[0].SplitID(), subtask)
 	}
 	stored := make([][]byte, len(splits))
-	for i, s := range splits { // as it would travel
+	for i, s := range splits { // round-trip through the codec, as if sent over a network
 		if stored[i], err = c.run.source.SplitCodec().Append(nil, s); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (c enumeratorContext[T, S, E]) SendEvent(subtask int, event any) error {
 	return rd.reader.HandleEvent(event)
 }
 
-// reader returns the reader of a subtask that is registered.
+// reader returns the reader of a subtask, or an error if it is not registered.
 func (c enumeratorContext[T, S, E]) reader(subtask int) (*sourceReader[T, S], error) {
 	if c.run.observer != nil {
 		if err := c.run.observer.commanded(); err != nil {
@@ -77,7 +77,7 @@ func (c enumeratorContext[T, S, E]) reader(subtask int) (*sourceReader[T, S], er
 			return c.run.readers[i], nil
 		}
 	}
-	return nil, fmt.Errorf("reader %d is not registered: an enumerator can turn to those in Readers() only, which one that failed is not in until its AddReader", subtask)
+	return nil, fmt.Errorf("reader %d is not registered: an enumerator may only address the subtasks in Readers(), and a failed reader is absent from that list until its next AddReader", subtask)
 }
 
 func (c enumeratorContext[T, S, E]) Config() connector.Config   { return c.run.Context.Config() }
@@ -112,7 +112,7 @@ func (c enumeratorContext[T, S, E]) CallAsync(call func(context.Context) (any, e
 	})
 }
 
-// wait says whether d passed before the attempt ended.
+// wait waits for d and reports whether the attempt is still running.
 func (c enumeratorContext[T, S, E]) wait(d time.Duration) bool {
 	if d <= 0 {
 		return c.run.ctx.Err() == nil
@@ -127,7 +127,7 @@ func (c enumeratorContext[T, S, E]) wait(d time.Duration) bool {
 	}
 }
 
-// readerContext is the run as the reader of one subtask sees it.
+// readerContext implements connector.ReaderContext for one subtask of a SourceRun.
 type readerContext[T any, S connector.Split, E any] struct {
 	run     *SourceRun[T, S, E]
 	own     *sourceReader[T, S]
@@ -150,7 +150,7 @@ func (c readerContext[T, S, E]) Wake() {
 
 func (c readerContext[T, S, E]) RequestSplit() {
 	c.tell(func() error {
-		if c.own.noMore { // which was the answer
+		if c.own.noMore { // NoMoreSplits has already answered the request
 			return nil
 		}
 		return c.run.enumerator.HandleSplitRequest(c.subtask, c.Host())
@@ -161,7 +161,7 @@ func (c readerContext[T, S, E]) SendEvent(event any) {
 	c.tell(func() error { return c.run.enumerator.HandleSourceEvent(c.subtask, event) })
 }
 
-// tell has f run unless the reader has failed by then.
+// postIfAlive queues f, which runs unless the reader has failed in the meantime.
 func (c readerContext[T, S, E]) tell(f func() error) {
 	c.run.post(func() error {
 		if c.run.readers[c.subtask] != c.own {

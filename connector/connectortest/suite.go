@@ -12,50 +12,46 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// SourceSuite describes a source to TestSource: a bounded one over an input
-// that stays the same.
+// SourceSuite describes a source to [TestSource]. The source must be bounded, and its input must
+// not change.
 type SourceSuite[T any, S connector.Split, E any] struct {
-	// New makes the source. It is called for every attempt, and each must read
-	// the same.
+	// New creates the source. It is called for every attempt, and each source must read the same
+	// input.
 	New func() connector.Source[T, S, E]
-	// Want are all the records, in any order. Some twenty, of three or more
-	// splits, find most faults; the splits should be of different lengths.
+	// Want holds all expected records, in any order. About twenty records in three or more splits
+	// of different lengths find most bugs.
 	Want []T
-	// Key tells records apart. Default fmt.Sprintf("%v").
+	// Key returns a string that identifies a record. The default formats the record with %v.
 	Key func(T) string
-	// Time is a record's event time in milliseconds, which grows along each
-	// split. Without it watermarks are not tested.
+	// Time returns a record's event time in milliseconds, which must increase within each split. If
+	// Time is nil, watermarks are not tested.
 	Time func(T) int64
-	// Points is at how many places, at most, a run is broken off, spread over
-	// its length. Default 25, and at least one.
+	// Points limits the number of positions at which a run is interrupted. They are spread evenly
+	// over the input. The default is 25, and the minimum is 1.
 	Points int
-	// Timeout ends a run that hangs. Default 60 s.
+	// Timeout is the time after which a run that hangs fails. The default is 60 s.
 	Timeout time.Duration
-	// Linger is how long goroutines may still run when a run is over. A server
-	// of the test may see only at the end of a long poll that its client is gone.
-	// Default 5 s.
+	// Linger is how long goroutines may keep running after a run is closed. For example, a test
+	// server may notice only at the end of a long poll that its client is gone. The default is 5 s.
 	Linger time.Duration
 }
 
-// TestSource is the acceptance suite of sources: whoever passes it keeps what
-// package connector asks of enumerators and readers, as far as it can be seen
-// from outside.
+// TestSource is the acceptance suite for sources. It checks the contracts of [connector.Enumerator]
+// and [connector.Reader] as far as they can be observed from outside, in these subtests:
 //
-//   - Complete: each record once, at any parallelism and batch size, each
-//     reader ends, and only when it may.
-//   - Resume, Rescale: a snapshot at any record, restored any number of times,
-//     at any parallelism, goes on behind it, each split in order.
-//   - Reassign: of a reader that fails alone, or of several at once, nothing is
-//     lost or read twice.
-//   - Pause: paused splits emit nothing, and all of it later, at any parallelism,
-//     beside splits that run, and also if a snapshot was taken and restored
-//     meanwhile.
-//   - Watermark: no split is overtaken by the event time of another, and none
-//     holds it when it has finished.
-//   - Idle: a reader that is a connector.CatchUpReporter never confirms that a
-//     split is empty while the split has records to come, also when they are
-//     fetched and wait.
-//   - Leak: no goroutine stays, wherever a run is broken off.
+//   - Complete: every record is emitted exactly once at any parallelism and batch size, and every
+//     reader ends, but not too early.
+//   - Resume, Rescale: a snapshot taken at any record can be restored repeatedly and at any
+//     parallelism. The source resumes after that record and keeps the order within each split.
+//   - Reassign: when one or several readers fail while the enumerator keeps running, no record is
+//     lost or duplicated.
+//   - Pause: a paused split emits nothing, and emits all its records once it is resumed. This holds
+//     at any parallelism, next to running splits, and across a snapshot and restore.
+//   - Watermark: the event time of one split does not make the records of another split late, and a
+//     finished split does not hold back the watermark.
+//   - Idle: a [connector.CatchUpReporter] never confirms that a split is caught up while it has
+//     records left, including records that are fetched but not yet emitted.
+//   - Leak: no goroutine is left behind, wherever a run is interrupted.
 func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
 	if s.Key == nil {
 		s.Key = func(v T) string { return fmt.Sprintf("%v", v) }
@@ -70,7 +66,7 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 		s.Linger = 5 * time.Second
 	}
 	if !s.New().Bounded() {
-		t.Fatal("the source is not bounded, and the suite would wait for its end: give New one that stops at what there is")
+		t.Fatal("the source is unbounded, so the suite would never finish; make SourceSuite.New return a source that stops at the end of the existing input")
 	}
 	for _, part := range []struct {
 		name string
@@ -89,7 +85,7 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 			defer s.wantNoLeak(t, goleak.IgnoreCurrent())
 			tested := s
 			if part.name != "Watermark" {
-				tested.Time = nil // one thing at a time
+				tested.Time = nil // only the Watermark subtest checks watermarks
 			}
 			part.test(t, tested)
 		})
@@ -108,7 +104,7 @@ func testComplete[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T
 			again := s.start(t, parallelism, snap, batch)
 			again.toEnd()
 			if n := len(again.records); n > 0 {
-				t.Fatalf("restored behind its end the source emits %d records", n)
+				t.Fatalf("the source emitted %d records after it was restored from a snapshot taken at the end of its input", n)
 			}
 			again.close()
 		}
@@ -121,9 +117,9 @@ func testResume[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 		first := s.start(t, 1, nil, 1)
 		first.until(n)
 		before, snap := first.records, first.Snapshot(1)
-		first.until(min(n+2, len(s.Want))) // what comes behind the snapshot is void
+		first.until(min(n+2, len(s.Want))) // records after the snapshot are discarded
 		first.close()
-		for range 2 { // restored twice, the same
+		for range 2 { // a second restore must give the same result
 			second := s.start(t, 1, snap, 3)
 			second.toEnd()
 			second.wantOrder(join(before, second.records), order, fmt.Sprintf("resumed at record %d", n))
@@ -138,7 +134,7 @@ func testRescale[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T,
 		for _, n := range s.points() {
 			var before []Emitted[T]
 			var snap *SourceSnapshot
-			for i, at := range []int{n / 2, n} { // a snapshot of what was restored
+			for i, at := range []int{n / 2, n} { // the second snapshot is taken by a restored source
 				r := s.start(t, parallelism[i], snap, 2)
 				r.until(at - len(before))
 				before, snap = join(before, r.records), r.Snapshot(int64(i+1))
@@ -209,8 +205,8 @@ func testPause[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S
 	}
 }
 
-// testPauseOne pauses one split of each reader beside others that run, takes a
-// snapshot then, and goes on both from there and without a restart.
+// testPauseOne pauses one split of each reader while the other splits run, and takes a snapshot. It
+// then finishes both the original run and a run restored from the snapshot.
 func testPauseOne[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E], parallelism int) {
 	order := s.reference(t, parallelism)
 	for _, n := range s.points() {
@@ -258,7 +254,7 @@ func testLeak[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S,
 	}
 }
 
-// wantNoLeak waits until no goroutines are left but the ignored ones.
+// wantNoLeak waits up to Linger for all goroutines to end, except those that ignored names.
 func (s SourceSuite[T, S, E]) wantNoLeak(t *testing.T, ignored goleak.Option) {
 	t.Helper()
 	end := time.Now().Add(s.Linger)
@@ -274,7 +270,7 @@ func (s SourceSuite[T, S, E]) wantNoLeak(t *testing.T, ignored goleak.Option) {
 	}
 }
 
-// points are the numbers of records at which to break off.
+// points returns the record counts at which to interrupt a run.
 func (s SourceSuite[T, S, E]) points() []int {
 	n := len(s.Want)
 	step := max(1, (n+s.Points)/s.Points)
@@ -285,7 +281,7 @@ func (s SourceSuite[T, S, E]) points() []int {
 	return append(points, n)
 }
 
-// reference is what each split holds, in order, when nothing happens.
+// reference returns the keys of each split's records, in order, from an uninterrupted run.
 func (s SourceSuite[T, S, E]) reference(t *testing.T, parallelism int) map[string][]string {
 	t.Helper()
 	r := s.start(t, parallelism, nil, 1024)
@@ -319,7 +315,7 @@ func (r *checked[T, S, E]) wantAll(records []Emitted[T], when string) {
 		case n > 0:
 			r.t.Errorf("%s: record %s is missing %d times", when, k, n)
 		case n < 0:
-			r.t.Errorf("%s: record %s came %d times too often", when, k, -n)
+			r.t.Errorf("%s: record %s was emitted %d times too often", when, k, -n)
 		}
 	}
 	if r.t.Failed() {
@@ -333,7 +329,7 @@ func (r *checked[T, S, E]) wantOrder(records []Emitted[T], order map[string][]st
 	got := r.bySplit(records)
 	for _, split := range slices.Sorted(maps.Keys(order)) {
 		if !slices.Equal(got[split], order[split]) {
-			r.t.Fatalf("%s: split %s brought %q, want %q", when, split, got[split], order[split])
+			r.t.Fatalf("%s: split %s emitted %q, want %q", when, split, got[split], order[split])
 		}
 	}
 }

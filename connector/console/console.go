@@ -1,4 +1,4 @@
-// Package console writes records as lines of text, for a look at a stream.
+// Package console provides a sink that prints records as lines of text, for inspecting a stream.
 package console
 
 import (
@@ -14,12 +14,13 @@ import (
 	"github.com/weirstream/weir/internal/printable"
 )
 
-// Sink writes each record to w as a line "label:subtask> value", the value in
-// the form of fmt's %v, the subtask counted from 0; with an empty label
-// "subtask> value". A batch is one Write; lines of the sink's subtasks do not
-// mix. If w is shared with other writers it must be safe for concurrent use.
-// If w is a terminal, control characters other than newlines and tabs are escaped.
-// Delivery is at-least-once.
+// Sink returns an at-least-once sink that writes each record to w as a line "label:subtask> value",
+// or "subtask> value" if label is empty. The value is formatted with %v, and subtasks are numbered
+// from 0.
+//
+// Each batch is one call of w.Write, so lines from different subtasks do not interleave. If other
+// code also writes to w, w must be safe for concurrent use. If w is a terminal, control characters
+// other than newlines and tabs are escaped.
 func Sink[T any](w io.Writer, label string) connector.Sink[T, connector.NoCommit] {
 	if isTerminal(w) {
 		w = printable.Writer(w)

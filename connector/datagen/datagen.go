@@ -1,5 +1,5 @@
-// Package datagen makes records out of their index: for load, for tests and
-// for examples.
+// Package datagen provides a source that computes each record from its index, for load generation,
+// tests and examples.
 package datagen
 
 import (
@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Sequence is a source whose record i is gen(i). It rewinds exactly: a split
-// stores the next index. It implements connector.Source.
+// Sequence is a source whose record i is gen(i). Each split stores its next index, so a restore
+// resumes at exactly the right record. It implements [connector.Source].
 type Sequence[T any] struct {
 	n       int64
 	gen     func(i int64) T
@@ -27,72 +27,73 @@ type options struct {
 	err        error
 }
 
-// Option changes what a sequence does.
+// Option configures a [Sequence].
 type Option func(*options)
 
-// Timestamps gives record i the source timestamp at(i). Without it, and
-// without Millis, records have none.
+// Timestamps gives record i the source timestamp at(i). Without Timestamps or [Millis], records
+// have no timestamp.
 func Timestamps(at func(i int64) time.Time) Option {
 	return func(o *options) { o.millis = func(i int64) int64 { return at(i).UnixMilli() } }
 }
 
-// Millis is Timestamps in milliseconds since the epoch.
+// Millis is like [Timestamps], but at returns milliseconds since the epoch.
 func Millis(at func(i int64) int64) Option {
 	return func(o *options) { o.millis = at }
 }
 
-// Rate limits the source to perSecond records per second, over all subtasks
-// together. The default is no limit.
+// Rate limits the source to perSecond records per second, divided evenly among its subtasks.
+// perSecond must be finite and positive. The default is no limit.
 func Rate(perSecond float64) Option {
 	return func(o *options) {
 		if !(perSecond > 0) || math.IsInf(perSecond, 1) {
-			o.err = fmt.Errorf("datagen: rate of %v records per second; give a finite number above 0", perSecond)
+			o.err = fmt.Errorf("datagen: invalid rate of %v records per second; use a finite number above 0", perSecond)
 			return
 		}
 		o.perSecond = perSecond
 	}
 }
 
-// Interleaved deals indices out in turn (subtask s of p makes s, s+p, s+2p,
-// …), so that all subtasks are at about the same index. By default each
-// subtask has one contiguous range. An unbounded sequence is always
-// interleaved.
+// Interleaved distributes indices round-robin: subtask s of p generates s, s+p, s+2p and so on, so
+// that all subtasks are at about the same index. By default each subtask has one contiguous range.
+// An unbounded sequence is always interleaved.
 func Interleaved() Option { return func(o *options) { o.interleave = true } }
 
-// Source makes the records gen(0) to gen(n-1), without end if n < 0. The
-// indices are cut into one split per subtask at the first start; later starts
-// may have another parallelism. gen must depend on i alone: it is called again
-// for the same i after a failure, and by several subtasks at once.
+// Source returns a source of the records gen(0) to gen(n-1). It is unbounded if n is negative. When
+// the job first starts, the indices are divided into one split per subtask; the job may later be
+// restored at another parallelism.
+//
+// gen must depend only on i. Several subtasks call it concurrently, and it is called again for the
+// same i after a failure.
 func Source[T any](n int64, gen func(i int64) T, opts ...Option) *Sequence[T] {
 	s := &Sequence[T]{n: n, gen: gen}
 	for _, opt := range opts {
 		opt(&s.options)
 	}
 	if gen == nil {
-		s.options.err = fmt.Errorf("datagen: Source needs a function that makes records")
+		s.options.err = fmt.Errorf("datagen: the generator function passed to Source is nil")
 	}
 	return s
 }
 
-// FromSlice makes the values of a slice, in order, in one split: one subtask
-// reads them, whatever the parallelism. The slice must not change afterwards;
-// a job that is restored with a longer one goes on where it had ended.
+// FromSlice returns a source of the values in vals, in order. It has one split, so one subtask
+// reads all values at any parallelism. The slice must not change afterwards. If a job is restored
+// with a longer slice, it resumes at the index where it had stopped.
 func FromSlice[T any](vals []T, opts ...Option) *Sequence[T] {
 	s := Source(int64(len(vals)), func(i int64) T { return vals[i] }, opts...)
 	s.options.single = true
 	return s
 }
 
-// Bounded says whether the sequence ends.
+// Bounded reports whether the sequence is finite.
 func (s *Sequence[T]) Bounded() bool { return s.n >= 0 }
 
-// SplitCodec encodes splits.
+// SplitCodec returns the codec of splits.
 func (s *Sequence[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
-// EnumeratorCodec encodes the enumerator's state.
+// EnumeratorCodec returns the codec of the enumerator's state.
 func (s *Sequence[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
 
-// NewEnumerator makes the enumerator.
+// NewEnumerator creates the enumerator. It returns an error if an option is invalid.
 func (s *Sequence[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if s.options.err != nil {
 		return nil, s.options.err
@@ -100,7 +101,7 @@ func (s *Sequence[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], rest
 	return newEnumerator(ctx, s.n, s.options, restored), nil
 }
 
-// NewReader makes the reader of one subtask.
+// NewReader creates the reader of one subtask. It returns an error if an option is invalid.
 func (s *Sequence[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
 	if s.options.err != nil {
 		return nil, s.options.err

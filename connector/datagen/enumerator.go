@@ -2,7 +2,7 @@ package datagen
 
 import "github.com/weirstream/weir/connector"
 
-// enumerator cuts the sequence once and gives every subtask its split.
+// enumerator divides the sequence into splits once and assigns them by their number.
 type enumerator struct {
 	ctx     connector.EnumeratorContext[Split]
 	n       int64
@@ -28,7 +28,7 @@ func (e *enumerator) Start() error {
 	return nil
 }
 
-// AddReader gives a reader all it will ever get.
+// AddReader assigns all of a reader's splits at once.
 func (e *enumerator) AddReader(subtask int) error {
 	var own, others []Split
 	for _, s := range e.state.Pending {
@@ -45,7 +45,7 @@ func (e *enumerator) AddReader(subtask int) error {
 		}
 	}
 	if e.n < 0 {
-		return nil // a reader without a split stays, so that checkpoints go on
+		return nil // a reader without a split keeps running, so that checkpoints continue
 	}
 	return e.ctx.NoMoreSplits(subtask)
 }

@@ -2,10 +2,10 @@ package datagen
 
 import "time"
 
-// burst is how much of an idle time a limiter makes up for.
+// burst is the longest pause for which a limiter catches up afterwards.
 const burst = 100 * time.Millisecond
 
-// limiter spreads records over time. It is asked once per batch.
+// limiter is a token bucket. The reader consults it once per batch.
 type limiter struct {
 	perSecond float64
 	wake      func()
@@ -20,14 +20,14 @@ func newLimiter(perSecond float64, wake func()) *limiter {
 
 func (l *limiter) start() { l.last = time.Now() }
 
-// take returns how many of k records may go now. If none, wake is called when
-// the next one may.
+// take returns how many of k records may be emitted now. If it returns 0, it arranges for wake to
+// be called when the next record is due.
 func (l *limiter) take(k int64) int64 {
 	now := time.Now()
 	l.tokens += l.perSecond * now.Sub(l.last).Seconds()
 	l.tokens = min(l.tokens, max(1, l.perSecond*burst.Seconds()))
 	l.last = now
-	// A record is due a hair early rather than a wake-up for nothing.
+	// The epsilon keeps a rounding error from costing an extra wake-up.
 	if got := min(k, int64(l.tokens+1e-6)); got > 0 {
 		l.tokens -= float64(got)
 		return got

@@ -6,8 +6,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// reader makes the records of its splits, one batch of one split per poll, in
-// turn.
+// reader generates the records of its splits round-robin, one batch of one split per poll.
 type reader[T any] struct {
 	ctx    connector.ReaderContext
 	gen    func(int64) T
@@ -16,8 +15,9 @@ type reader[T any] struct {
 	splits []live
 	turn   int
 	noMore bool
-	// slice is the length of the slice that FromSlice reads, -1 for others:
-	// its split ends where the slice does now, and stays when it is read.
+	// slice is the length of the slice passed to FromSlice, or -1 for other sources. The split of a
+	// slice ends at the slice's current length. When it is finished it moves to finished and stays
+	// in snapshots, so that a restore with a longer slice can resume it.
 	slice int64
 	read  []Split
 }
@@ -71,8 +71,8 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	return connector.More, nil
 }
 
-// next returns the split whose turn it is, nil if none may emit. Exhausted
-// splits go.
+// next finishes exhausted splits and returns the split whose turn it is, or nil if no split may
+// emit.
 func (r *reader[T]) next(out *connector.Output[T]) *live {
 	r.splits = slices.DeleteFunc(r.splits, func(s live) bool {
 		if s.left() > 0 {
@@ -93,7 +93,7 @@ func (r *reader[T]) next(out *connector.Output[T]) *live {
 	return nil
 }
 
-// fill appends k records from index i on.
+// fill appends k records, starting at index i.
 func (r *reader[T]) fill(out *connector.Output[T], i, step int64, k int) {
 	out.Vals = slices.Grow(out.Vals, k)
 	vals := out.Vals[len(out.Vals) : len(out.Vals)+k]

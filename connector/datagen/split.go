@@ -10,10 +10,10 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Split is the indices From, From+Step, From+2·Step, … below To. Next is the
-// first that was not emitted.
+// Split holds the indices From, From+Step, From+2·Step and so on, up to but excluding To. Next is
+// the first index that has not been emitted.
 type Split struct {
-	// Number tells the splits of one sequence apart, from 0.
+	// Number identifies the split within its sequence, starting at 0.
 	Number         int64
 	From, To, Step int64
 	Next           int64
@@ -22,10 +22,10 @@ type Split struct {
 // SplitID returns the split's number.
 func (s Split) SplitID() string { return strconv.FormatInt(s.Number, 10) }
 
-// Position says where reading goes on, for messages.
+// Position returns the read position in human-readable form.
 func (s Split) Position() string { return "record " + strconv.FormatInt(s.Next, 10) }
 
-// left is how many records are still to come.
+// left returns the number of records that remain.
 func (s Split) left() int64 {
 	if s.Next >= s.To {
 		return 0
@@ -33,23 +33,23 @@ func (s Split) left() int64 {
 	return (s.To-s.Next-1)/s.Step + 1
 }
 
-// advance moves the split on by k records, k <= left.
+// advance moves the position forward by k records. k must not exceed left().
 func (s *Split) advance(k int64) {
 	if k == s.left() {
-		s.Next = s.To // the next index may lie beyond int64
+		s.Next = s.To // the next index could overflow int64
 		return
 	}
 	s.Next += k * s.Step
 }
 
-// Enumeration is the enumerator's state: how many splits there are, and those
-// that no reader has. It is empty before the splits were made.
+// Enumeration is the enumerator's state: the total number of splits, and the splits that are not
+// assigned. It is empty before the splits are created.
 type Enumeration struct {
 	Splits  int64
 	Pending []Split
 }
 
-// cut makes the splits of a sequence for p subtasks.
+// makeSplits divides a sequence of n records into splits for p subtasks.
 func cut(n int64, p int, interleave, single bool) []Split {
 	count := int64(p)
 	if single {
@@ -85,7 +85,7 @@ func (splitCodec) Append(dst []byte, s Split) ([]byte, error) { return appendSpl
 func (splitCodec) Decode(src []byte) (Split, error) {
 	s, rest, err := readSplit(src)
 	if err == nil && len(rest) != 0 {
-		err = errors.New("bytes left over")
+		err = errors.New("unexpected bytes after the end of the split")
 	}
 	if err != nil {
 		return Split{}, fmt.Errorf("datagen split: %w", err)
@@ -111,7 +111,7 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 	var e Enumeration
 	n, size := binary.Varint(src)
 	if size <= 0 || n < 0 {
-		return e, errors.New("datagen enumerator: number of splits cannot be read")
+		return e, errors.New("datagen enumerator: cannot decode the number of splits")
 	}
 	e.Splits = n
 	for rest := src[size:]; len(rest) > 0; {
@@ -120,7 +120,7 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 			return Enumeration{}, fmt.Errorf("datagen enumerator: %w", err)
 		}
 		if s.Number >= n {
-			return Enumeration{}, fmt.Errorf("datagen enumerator: split %d of %d", s.Number, n)
+			return Enumeration{}, fmt.Errorf("datagen enumerator: invalid split number %d: the state has %d splits", s.Number, n)
 		}
 		e.Pending, rest = append(e.Pending, s), r
 	}
@@ -143,7 +143,7 @@ func readSplit(src []byte) (s Split, rest []byte, err error) {
 		*p, src = v, src[size:]
 	}
 	if s.Number < 0 || s.From < 0 || s.To < s.From || s.Step < 1 || s.Next < s.From || s.Next > s.To {
-		return Split{}, nil, fmt.Errorf("indices %d to %d by %d, at %d, make no sense", s.From, s.To, s.Step, s.Next)
+		return Split{}, nil, fmt.Errorf("invalid split: indices %d to %d, step %d, next index %d", s.From, s.To, s.Step, s.Next)
 	}
 	return s, src, nil
 }

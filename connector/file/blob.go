@@ -8,27 +8,27 @@ import (
 )
 
 const (
-	// firstChunk is what is read of a blob at first: perhaps only a header is
-	// wanted. Each further chunk is twice as large, up to largestChunk.
+	// firstChunk is the size of the first request. It is small because the caller may need only a
+	// header. Each further chunk is twice as large, up to largestChunk.
 	firstChunk   = 256 << 10
 	largestChunk = 4 << 20
-	// jump is what readers that jump about should ask for at once.
+	// randomReadSize is the recommended request size for random access.
 	jump = 1 << 20
 )
 
-// blob reads a file of a remote storage in chunks. The next chunk is on its way
-// while one is read.
+// blob reads a file of a remote storage in chunks, and prefetches the next chunk while the caller
+// reads.
 type blob struct {
 	ctx  context.Context
 	stop context.CancelFunc
 	get  func(ctx context.Context, off, n int64) ([]byte, error)
 	size int64
 
-	next  int64 // where the next chunk to ask for begins
-	step  int64 // its size
+	next  int64 // offset of the next chunk to request
+	step  int64 // size of that chunk
 	chunk []byte
-	ahead chan chunk // nil: none is on its way
-	err   error      // ends the reading
+	ahead chan chunk // nil if no request is in flight
+	err   error      // sticky: returned by all later reads
 }
 
 type chunk struct {
@@ -60,16 +60,16 @@ func (b *blob) fill() error {
 	if b.ahead == nil {
 		b.fetch()
 	}
-	got := <-b.ahead // soon after the end of ctx at the latest
+	got := <-b.ahead // returns soon after ctx ends, at the latest
 	b.ahead, b.chunk, b.err = nil, got.data, got.err
-	// Who comes for a second chunk reads on.
+	// A caller that needs a second chunk is probably reading sequentially, so prefetch.
 	if b.err == nil && b.step > 2*firstChunk {
 		b.fetch()
 	}
 	return b.err
 }
 
-// fetch sends for the next chunk.
+// fetch requests the next chunk in the background.
 func (b *blob) fetch() {
 	off, n := b.next, min(b.step, b.size-b.next)
 	b.next, b.step = off+n, min(2*b.step, largestChunk)
@@ -83,7 +83,7 @@ func (b *blob) fetch() {
 		var got chunk
 		defer func() {
 			if p := recover(); p != nil {
-				got.err = fmt.Errorf("reading it panicked: %v\n%s", p, debug.Stack())
+				got.err = fmt.Errorf("panic while reading the file: %v\n%s", p, debug.Stack())
 			}
 			ahead <- got
 		}()
@@ -104,10 +104,10 @@ func (b *blob) ReadAt(p []byte, off int64) (int, error) {
 	return copy(p, data), err
 }
 
-// BlockSize is how much is worth a request.
+// BlockSize returns the recommended number of bytes per ReadAt call.
 func (b *blob) BlockSize() int { return jump }
 
-// Close waits for the chunk that is on its way.
+// Close cancels the request in flight and waits for it.
 func (b *blob) Close() error {
 	b.stop()
 	if b.ahead != nil {

@@ -7,28 +7,27 @@ import (
 )
 
 const (
-	// blockBytes is how much is read at once.
+	// blockBytes is the size of one read.
 	blockBytes = 128 << 10
-	// defaultMaxLine is the longest line.
+	// defaultMaxLine is the default maximum length of a line, in bytes.
 	defaultMaxLine = 16 << 20
 )
 
-// blocks cuts a part into blocks of whole lines.
+// blocks reads a part as blocks of whole lines.
 type blocks struct {
 	*text
 	file  io.ReadCloser
 	buf   []byte
-	limit int // of a line, in bytes
+	limit int // maximum length of a line, in bytes
 
-	to     int64 // lines that begin here are another part's
-	line   int   // where in buf the lines begin that no block had
-	filled int   // how far buf is filled
+	to     int64 // lines that begin at or after this offset belong to another part
+	line   int   // index in buf of the first unconsumed line
+	filled int   // number of valid bytes in buf
 	at     int64 // the offset of buf[line]
 	atEOF  bool
 }
 
-// openBlocks goes to the first line of the part. A line belongs to the part in
-// which it begins.
+// openBlocks opens a part at its first unread line. A line belongs to the part in which it begins.
 func openBlocks(p *Part, size, limit int) (*blocks, error) {
 	t, err := openText(p, false)
 	if err != nil {
@@ -41,12 +40,13 @@ func openBlocks(p *Part, size, limit int) (*blocks, error) {
 	return b, nil
 }
 
-// enterPart goes to the part's position or first line. first is where the file's records begin.
+// enterPart moves to the part's position, or to its first line. first is the offset of the file's
+// first record.
 func (b *blocks) enterPart(first int64) error {
 	p, unit := b.part, int64(b.unit())
 	b.to = p.To
 	if p.From == 0 && p.To > 0 && first == b.mark {
-		b.to = max(b.to, first+1) // The first line begins with its mark.
+		b.to = max(b.to, first+1) // The first line includes the byte order mark.
 	}
 	from := p.Next
 	switch {
@@ -83,7 +83,7 @@ func (b *blocks) moveTo(offset int64) (err error) {
 	return err
 }
 
-// skipLine goes behind the next end of a line.
+// skipLine moves past the next line end.
 func (b *blocks) skipLine() error {
 	for {
 		if i := b.index(b.buf[b.line:b.filled], b.eol); i >= 0 {
@@ -94,7 +94,7 @@ func (b *blocks) skipLine() error {
 			b.take(b.filled - b.line)
 			return nil
 		}
-		if b.take(b.floor(b.filled - b.line)); b.at >= b.to { // none begins in this part
+		if b.take(b.floor(b.filled - b.line)); b.at >= b.to { // no line begins in this part
 			return nil
 		}
 		if err := b.fill(); err != nil {
@@ -131,9 +131,9 @@ func (b *blocks) fill() error {
 	return io.ErrNoProgress
 }
 
-// next returns a block of whole lines, each with its end but perhaps the
-// file's last, and the offset where it begins; io.EOF behind the part's last.
-// The block is overwritten by the next call.
+// next returns a block of whole lines and its offset, or io.EOF after the part's last line. Each
+// line includes its line end, except possibly the last line of the file. The next call overwrites
+// the block.
 func (b *blocks) next() (block []byte, at int64, err error) {
 	searched := 0
 	for b.at < b.to {
@@ -196,7 +196,7 @@ func (b *blocks) take(n int) []byte {
 }
 
 func (b *blocks) tooLong() error {
-	return fmt.Errorf("the line at offset %d is longer than %d bytes; file.MaxLine raises the limit, if these are lines at all", b.at, b.limit)
+	return fmt.Errorf("the line at offset %d is longer than %d bytes; check that the file consists of lines, or raise the limit with file.MaxLine", b.at, b.limit)
 }
 
 func (b *blocks) close() error {

@@ -15,30 +15,30 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Compression is how a whole file is compressed. Files of several gzip
-// members, zstd frames or bzip2 streams, one after the other, are read to their
-// end.
+// Compression is the compression of a whole file. Concatenated gzip members, zstd frames and bzip2
+// streams are all read.
 type Compression int
 
 const (
-	// BySuffix takes .gz and .gzip for Gzip, .zst and .zstd for Zstd, .bz2 for
-	// Bzip2, and fails at suffixes of other programs that compress, such as .xz.
-	// Lines, LinesOf, JSONLines and CSV also recognize the three by their content,
-	// whatever the name, and refuse archives and other compressions. Everything
-	// else is Uncompressed. It is the default.
+	// BySuffix, the default, selects Gzip for .gz and .gzip, Zstd for .zst and .zstd, and Bzip2 for
+	// .bz2. The suffix of another compression, such as .xz, is an error, and all other files are
+	// Uncompressed. Lines, LinesOf, JSONLines and CSV also recognize the three supported
+	// compressions by a file's content, regardless of its name, and reject archives and other
+	// compressions.
 	BySuffix Compression = iota
-	// Uncompressed files are read as they are.
+	// Uncompressed reads files without decompressing them.
 	Uncompressed
 	// Gzip is RFC 1952.
 	Gzip
 	// Zstd is RFC 8878.
 	Zstd
-	// Bzip2 is what the program of that name writes.
+	// Bzip2 is the format of the bzip2 program.
 	Bzip2
-	// unknown is compressed, too, but not in a way that can be read.
+	// unknown is a compression that is not supported.
 	unknown
 )
 
+// String returns the name of the compression, such as "gzip".
 func (c Compression) String() string {
 	return [...]string{"by suffix", "uncompressed", "gzip", "zstd", "bzip2", "unknown"}[c]
 }
@@ -61,14 +61,14 @@ func (c Compression) of(name string) Compression {
 	return Uncompressed
 }
 
-// open decompresses a file from an offset of its content on. There is no way
-// to the offset but through what lies before it.
+// open returns the decompressed content of a file, starting at offset. Compressed data cannot be
+// seeked, so everything before offset is decompressed and discarded.
 func (c Compression) open(p *Part, offset int64) (io.ReadCloser, error) {
 	if c == unknown {
 		if ext := strings.ToLower(path.Ext(p.Path)); ext == ".zip" || ext == ".7z" {
-			return nil, connector.Fatal(fmt.Errorf("it is a %s archive; unpack it first, or leave it out with file.Ignore; file.Compressed(file.Uncompressed) reads it as it is", ext[1:]))
+			return nil, connector.Fatal(fmt.Errorf("the file is a %s archive; unpack it first, skip it with file.Ignore, or read its raw bytes with file.Compressed(file.Uncompressed)", ext[1:]))
 		}
-		return nil, connector.Fatal(fmt.Errorf("files in %s are not decompressed; file.Ignore leaves them out, file.Compressed(file.Uncompressed) reads them as they are", path.Ext(p.Path)))
+		return nil, connector.Fatal(fmt.Errorf("the compression of %s files is not supported; skip them with file.Ignore, or read their raw bytes with file.Compressed(file.Uncompressed)", path.Ext(p.Path)))
 	}
 	f, err := p.storage.Open(p.ctx, p.Path, 0)
 	if err != nil {
@@ -80,7 +80,7 @@ func (c Compression) open(p *Part, offset int64) (io.ReadCloser, error) {
 	}
 	n, err := io.CopyN(io.Discard, d, offset)
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("it has %d bytes when decompressed, and is to be read from %d on: %w", n, offset, io.ErrUnexpectedEOF)
+		err = fmt.Errorf("the decompressed file has %d bytes, but reading must resume at offset %d: %w", n, offset, io.ErrUnexpectedEOF)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
@@ -96,7 +96,7 @@ type decompressed struct {
 	release     func()
 }
 
-// begin starts decompressing. An empty file is empty, compressed or not.
+// begin starts decompressing. A file of zero bytes counts as empty content under any compression.
 func (d *decompressed) begin(r io.Reader) error {
 	stored := bufio.NewReaderSize(r, 64<<10)
 	if _, err := stored.Peek(1); errors.Is(err, io.EOF) {
@@ -113,7 +113,7 @@ func (d *decompressed) begin(r io.Reader) error {
 	case Bzip2:
 		d.content = bzip2.NewReader(stored)
 	default:
-		// One at a time: without goroutines there are none to leave behind.
+		// With a concurrency of 1 the decoder starts no goroutines that could leak.
 		z, err := zstd.NewReader(stored, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			return d.wrap(err)
@@ -123,8 +123,8 @@ func (d *decompressed) begin(r io.Reader) error {
 	return nil
 }
 
-// maxWindow is how far back zstd may look, and so the memory it may ask for:
-// what the zstd program itself writes with --long at most by default.
+// maxWindow limits the zstd window, and thus the decoder's memory. It is the default window of zstd
+// --long.
 const maxWindow = 128 << 20
 
 func (d *decompressed) Read(b []byte) (int, error) {
@@ -137,7 +137,7 @@ func (d *decompressed) Read(b []byte) (int, error) {
 
 func (d *decompressed) wrap(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return fmt.Errorf("unexpected end of compressed data (%s): the file was cut or is not complete yet: %w", d.compression, io.ErrUnexpectedEOF)
+		return fmt.Errorf("unexpected end of compressed data (%s): the file is truncated or still being written: %w", d.compression, io.ErrUnexpectedEOF)
 	}
 	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, zstd.ErrMagicMismatch) {
 		return fmt.Errorf("compressed data (%s): %w; if the file is not compressed, rename it or set file.Compressed(file.Uncompressed)", d.compression, err)

@@ -138,5 +138,5 @@ func TestResumeCompressedAtAShorterFile(t *testing.T) {
 	packed := gzipped("a\n")
 	s := Split{Info: Info{Path: "f.gz", Size: int64(len(packed))}, To: Whole, Next: 10}
 	_, err := Lines().Open(NewPart(t.Context(), FS(files("f.gz", packed)), s, BySuffix))
-	wantError(t, err, fmt.Sprint("it has ", 2, " bytes"), "from 10 on")
+	wantError(t, err, fmt.Sprint("file has ", 2, " bytes"), "resume at offset 10")
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// defaultMaxColumns is the most columns of a CSV file.
+// defaultMaxColumns is the default maximum number of columns in a CSV file.
 const defaultMaxColumns = 250_000
 
-// CSVOption changes what CSV reads.
+// CSVOption configures the [CSV] format.
 type CSVOption func(*csvConfig)
 
 type csvConfig struct {
@@ -32,38 +32,37 @@ type csvConfig struct {
 	zone       *time.Location // nil: UTC, with a warning
 }
 
-// Comma is what separates fields; '\t' reads tab-separated values. By default it
-// is detected for each file: what a first line such as "sep=;" names, or else the
-// one of comma, semicolon, tab and bar with which the columns fit the struct best.
+// Comma sets the field separator; '\t' reads tab-separated values. By default the separator is
+// detected for each file. A first line such as "sep=;" names it. Otherwise comma, semicolon, tab
+// and vertical bar are tried, and the separator whose columns match the struct best is used.
 func Comma(r rune) CSVOption { return func(c *csvConfig) { c.comma = r } }
 
-// Comment makes lines that begin with r comments. By default there are none.
+// Comment treats lines that begin with r as comments. By default no line is a comment.
 func Comment(r rune) CSVOption { return func(c *csvConfig) { c.comment = r } }
 
-// LazyQuotes lets quotes appear inside of fields as they do in files that were
-// not written by the rules.
+// LazyQuotes allows quotes inside fields where RFC 4180 forbids them.
 func LazyQuotes() CSVOption { return func(c *csvConfig) { c.lazyQuotes = true } }
 
-// NoHeader is for files whose first line is a record: the struct's fields are
-// the columns, all of them, in order.
+// NoHeader declares that the first line of a file is a record. The columns then map to all fields
+// of the struct, in order.
 func NoHeader() CSVOption { return func(c *csvConfig) { c.headerless = true } }
 
-// OneLinePerRecord promises that no field contains an end of line, and so lets
-// large files be read in ranges.
+// OneLinePerRecord declares that no field contains a line end, which allows large files to be split
+// into ranges.
 func OneLinePerRecord() CSVOption { return func(c *csvConfig) { c.splittable = true } }
 
-// MaxRecord is how many bytes a record may have; a longer one fails the job,
-// for it is likely that a quote is not closed. Default 16 MiB.
+// MaxRecord sets the maximum size of a record in bytes. A longer record fails the job, because it
+// usually means that a quote is not closed. The default is 16 MiB.
 func MaxRecord(bytes int) CSVOption {
 	return func(c *csvConfig) { c.limit = max(1, bytes) }
 }
 
-// MaxColumns is how many columns a header may have; more fail the job. Default 250,000.
+// MaxColumns sets the maximum number of columns in a header. A header with more columns fails the
+// job. The default is 250,000.
 func MaxColumns(n int) CSVOption { return func(c *csvConfig) { c.maxColumns = max(1, n) } }
 
-// SkipEmptyRows leaves out rows in which all fields are blank, such as ",,". By default
-// they are records if the struct can hold empty values, and are left out if it cannot;
-// both with a warning.
+// SkipEmptyRows skips rows in which all fields are blank, such as ",,". By default such a row is a
+// record if the struct can hold empty values, and is skipped otherwise; both cases log a warning.
 func SkipEmptyRows() CSVOption { return func(c *csvConfig) { c.skipEmpty = true } }
 
 // DecimalComma reads 1,5 as one and a half. A number with a decimal point is then undecodable.
@@ -85,21 +84,21 @@ func MonthFirst() CSVOption { return func(c *csvConfig) { c.order = monthFirst }
 // one warning.
 func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zone = zone } }
 
-// CSV reads comma-separated values (RFC 4180) into structs. The header names the
-// columns; up to 30 lines above it, such as a title, are skipped with a warning. A
-// field takes the column of its tag csv:"name" or of its name, or else of its json
-// tag, or else one that differs from these only in case, underscores, hyphens and
-// spaces; none with csv:"-". A field with csv:"name,optional" may lack its column;
-// columns without a field are left out.
+// CSV returns a format that reads comma-separated values (RFC 4180) into structs.
 //
-// Fields are strings, numbers, booleans, time.Time (RFC 3339, and as databases and
-// spreadsheets write it), types that unmarshal text, and pointers to these, which
-// are nil where a value is empty. Values must be valid UTF-8; see Encoding.
+// The header names the columns. Up to 30 lines above it, such as a title, are skipped with a
+// warning. A field maps to the column named by its csv:"name" tag or by its own name, or else by
+// its json tag, or else to a column whose name differs from these only in case, underscores,
+// hyphens and spaces. A field with csv:"-" is ignored, and the column of a field with
+// csv:"name,optional" may be absent. Columns without a field are ignored.
 //
-// Quoted fields may contain ends of lines, which is why a file is not cut
-// unless OneLinePerRecord says so; a line end inside of a field becomes LF. Empty
-// lines are left out. If a quote is not closed, the line on which the record begins
-// is undecodable, and the next record begins on the next line.
+// Fields may be strings, numbers, booleans, time.Time (RFC 3339, or as databases and spreadsheets
+// write it), types that unmarshal text, and pointers to these. A pointer is nil if the value is
+// empty. Values must be valid UTF-8; see [Encoding].
+//
+// Quoted fields may contain line ends, so a file is not split into ranges unless [OneLinePerRecord]
+// is set. A line end inside a field becomes LF. Empty lines are skipped. If a quote is not closed,
+// the line on which the record begins is undecodable, and the next record begins on the next line.
 func CSV[T any](opts ...CSVOption) Format[T] {
 	f := csvFormat[T]{config: csvConfig{limit: defaultMaxLine, maxColumns: defaultMaxColumns}}
 	for _, opt := range opts {
@@ -157,7 +156,7 @@ type csvReader[T any] struct {
 	row *row[T]
 }
 
-// open reads the header and goes to the part's first record.
+// open reads the header and moves to the part's first record.
 func (r *csvReader[T]) open(columns []column) error {
 	if err := r.moveTo(r.mark); err != nil {
 		return err
@@ -187,7 +186,7 @@ func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
 	return nil
 }
 
-// readRecord consumes a record, or a line that is none.
+// readRecord consumes a record, or a line that holds no record.
 func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	begin := r.at
 	err := r.scan(0, r.row.columns)
@@ -196,7 +195,7 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	case errors.Is(err, io.EOF):
 		return err
 	case isSyntax(err) && r.fieldLine > 1:
-		// The quotes of the earlier fields were closed, so the lines between them are no records.
+		// The quotes of the earlier fields were closed, so the lines between them are not records.
 		r.lines = r.fieldLine
 		return r.undecodableLines(begin, r.take(r.fieldEnd), err)
 	case isSyntax(err):
@@ -243,7 +242,7 @@ func (r *csvReader[T]) skipsEmptyRow(err error) bool {
 		r.part.Warn("file source skips CSV rows in which all fields are empty; file.SkipEmptyRows does so without this warning")
 		return true
 	}
-	r.part.Warn("file source reads CSV rows in which all fields are empty as records; file.SkipEmptyRows leaves them out")
+	r.part.Warn("file source reads CSV rows in which all fields are empty as records; file.SkipEmptyRows skips them")
 	return false
 }
 

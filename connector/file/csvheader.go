@@ -33,7 +33,7 @@ type header struct {
 	matched int
 	// end is the offset of the first record from the scanner's position.
 	end int
-	// err says why the line is not the header.
+	// err is the reason why the line is not the header.
 	err error
 }
 
@@ -213,14 +213,14 @@ func (s *csvScanner) positional(separators [][]byte, n int) header {
 	if n == 1 && len(separators) > 1 && !s.config.numbers.decimalComma {
 		return h
 	}
-	most, settled, ambiguous := 0, false, false
+	most, decided, ambiguous := 0, false, false
 	for _, s.comma = range separators {
 		fitting, records := s.countFitting(n)
 		all := fitting > 0 && fitting == records
-		better := !settled && (all || fitting > most)
+		better := !decided && (all || fitting > most)
 		ambiguous = ambiguous || most > 0 && (all || better)
 		if better {
-			h.comma, most, settled = s.comma, fitting, all
+			h.comma, most, decided = s.comma, fitting, all
 		}
 	}
 	if ambiguous {

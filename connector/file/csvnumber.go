@@ -102,7 +102,7 @@ func isGrouped(digits, sep string) bool {
 	return len(first) >= 1 && len(first) <= 3 && first[0] != '0'
 }
 
-// explain says why s is not a number of type t.
+// explain reports why s is not a number of type t.
 func (n numberStyle) explain(s string, t reflect.Type, err error) string {
 	s = strings.TrimSpace(s)
 	problem := fmt.Sprintf("%s is not a valid %s", printable.Excerpt(s), t)

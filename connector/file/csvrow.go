@@ -21,7 +21,7 @@ type column struct {
 func columnsOf[T any]() ([]column, error) {
 	t := reflect.TypeFor[T]()
 	if t.Kind() != reflect.Struct || t == reflect.TypeFor[time.Time]() {
-		return nil, fmt.Errorf("file source: records of CSV are structs, and %s is none", t)
+		return nil, fmt.Errorf("file source: CSV records must be structs, but the record type is %s", t)
 	}
 	var all []column
 	for _, f := range reflect.VisibleFields(t) {
@@ -34,7 +34,7 @@ func columnsOf[T any]() ([]column, error) {
 			return nil, fmt.Errorf("file source: field %s.%s has csv:%q; the only option is \"optional\"", t, f.Name, tag)
 		}
 		if throughPointer(t, f.Index) {
-			return nil, fmt.Errorf("file source: field %s.%s lies behind an embedded pointer, which CSV cannot fill", t, f.Name)
+			return nil, fmt.Errorf("file source: field %s.%s is reached through an embedded pointer, which CSV cannot fill; embed the struct by value", t, f.Name)
 		}
 		if _, err := new(cellParser).setterOf(reflect.New(f.Type).Elem()); err != nil {
 			return nil, fmt.Errorf("file source: field %s.%s: %w", t, f.Name, err)

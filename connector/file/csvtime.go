@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/printable"
 )
 
-// dateOrder says whether the day or the month comes first in a date that ends with the year.
+// dateOrder selects whether the day or the month comes first in a date that ends with the year.
 type dateOrder int
 
 const (
@@ -108,7 +108,7 @@ func (p *timeParser) parseDate(s string) (time.Time, error) {
 	case !isDay && !isMonth && !isShortDay && !isShortMonth:
 		return day, errNoTime
 	case p.order != eitherFirst:
-		return day, errors.New("has day and month in the other order than file.DayFirst or file.MonthFirst says")
+		return day, errors.New("has day and month in the other order than file.DayFirst or file.MonthFirst specifies")
 	case isDay && (!isMonth || day.Equal(month)):
 		return day, nil
 	case isMonth && !isDay:

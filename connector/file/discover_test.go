@@ -270,7 +270,7 @@ func TestGrownAfterItWasRead(t *testing.T) {
 		w.reads("a")
 		w.put("a", "a\nb\n", time.Now())
 		w.quiet(5 * time.Second)
-		if n := strings.Count(w.log.String(), "another size"); n != 1 || !strings.Contains(w.log.String(), "file.QuietFor") {
+		if n := strings.Count(w.log.String(), "size of a file changed"); n != 1 || !strings.Contains(w.log.String(), "file.QuietFor") {
 			t.Errorf("told %d times:\n%s", n, w.log.String())
 		}
 	})
@@ -315,7 +315,7 @@ func TestVanished(t *testing.T) {
 
 	r = begun()
 	err := r.Run(deadline(t))
-	wantError(t, err, "in/b", "is gone before", "file.SkipVanished")
+	wantError(t, err, "in/b", "was removed before", "file.SkipVanished")
 	if !errors.Is(err, fs.ErrNotExist) || errors.Is(err, connector.ErrFatal) {
 		t.Errorf("%v: it may come back", err)
 	}

@@ -68,7 +68,7 @@ func charsetOf(head []byte, configured *charset) (*charset, int, error) {
 	}
 	for zero, name := range []string{"utf-16be", "utf-16le"} {
 		if everyOtherIsZero(head[:min(len(head), 32)], zero) {
-			return nil, 0, connector.Fatal(fmt.Errorf(`it looks like UTF-16 without a byte order mark; set file.Encoding(%q), or file.Encoding("utf-8") to read it as it is`, name))
+			return nil, 0, connector.Fatal(fmt.Errorf(`the file looks like UTF-16 without a byte order mark; set file.Encoding(%q), or file.Encoding("utf-8") to read it unconverted`, name))
 		}
 	}
 	return utf8Charset, 0, nil

@@ -13,27 +13,27 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// enumerator finds files and gives each reader that asks the next split.
+// enumerator discovers files and assigns one split per request.
 type enumerator struct {
 	ctx    connector.EnumeratorContext[Split]
 	config *sourceConfig
 	// storage is released by Close.
 	storage Storage
 	release func() error
-	// split is the size of splits, 0 for whole files.
+	// split is the maximum size of a split in bytes, or 0 for whole files.
 	split int64
 
 	started    bool // the first discovery of the job is done
-	ready      bool // ... of this attempt
+	ready      bool // the first discovery of this attempt is done, or is not needed
 	memory     memory
 	unassigned []Split
-	waiting    []int // subtasks that asked in vain
+	waiting    []int // subtasks whose request has not been answered with a split
 
 	discovery *connector.Discovery
 	retry     *connector.Retry
-	// done reports a listing to the engine once all its files are assigned. writing are
-	// those that QuietFor has left out so far, and the others take another backlog
-	// assignments. done is nil if no listing waits.
+	// done reports a listing to the engine once all its files are assigned; it is nil if no listing
+	// is pending. writing holds the listing's files that QuietFor still excludes. backlog is the
+	// number of assignments that its other files still need.
 	done    func()
 	writing map[string]bool
 	backlog int
@@ -66,14 +66,14 @@ func (e *enumerator) Start() error {
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started:
-		e.ready = true // a bounded source looks once
+		e.ready = true // a bounded source lists its files only once
 	default:
 		e.ctx.CallAsync(e.discover, e.discovered, 0, 0)
 	}
 	return nil
 }
 
-// discover lists the files asked for, each once, in the order of their paths.
+// discover lists the files that match the targets, sorted by path and without duplicates.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	done := e.discovery.Begin()
 	var found []Info
@@ -139,8 +139,8 @@ func (e *enumerator) discovered(result any, err error) error {
 	return e.serveWaiting()
 }
 
-// awaitAssignment makes a listing the one that waits for its files to be assigned, or
-// updates the one that waits already.
+// awaitAssignment makes l the pending listing, whose files must be assigned before it is reported.
+// If a listing is already pending, it updates that listing instead.
 func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
 	writing := map[string]bool{}
 	if len(quiet) < len(l.files) {
@@ -160,7 +160,7 @@ func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
 	}
 }
 
-// quiet leaves out the files that may still be written.
+// quiet filters out the files that were modified too recently for QuietFor.
 func (e *enumerator) quiet(found []Info, now time.Time) []Info {
 	latest := now.Add(-e.config.quiet)
 	var quiet []Info
@@ -168,13 +168,13 @@ func (e *enumerator) quiet(found []Info, now time.Time) []Info {
 		if !f.ModTime.After(latest) {
 			quiet = append(quiet, f)
 		} else if e.config.every <= 0 {
-			e.ctx.Logger().Warn("file source leaves out a file that is not quiet yet", "file", f.Path, "modified", f.ModTime)
+			e.ctx.Logger().Warn("file source skips a file that was modified within the file.QuietFor period", "file", f.Path, "modified", f.ModTime)
 		}
 	}
 	return quiet
 }
 
-// cut makes the splits of a file.
+// cut divides a file into splits.
 func (e *enumerator) cut(f Info) []Split {
 	if e.config.compression.of(f.Path) == Uncompressed {
 		return cut(f, e.split)
@@ -182,8 +182,8 @@ func (e *enumerator) cut(f Info) []Split {
 	return []Split{{Info: f, To: Whole, Next: Begin}}
 }
 
-// failed decides about a discovery that failed: once the source runs, the
-// next one may succeed.
+// failed handles a failed discovery. Once the source is running, an error that is not fatal is only
+// logged, because the next discovery may succeed.
 func (e *enumerator) failed(err error) error {
 	switch {
 	case !e.started && errors.Is(err, fs.ErrNotExist):
@@ -193,12 +193,12 @@ func (e *enumerator) failed(err error) error {
 	}
 	e.retry.Failed(e.config.place(e.config.where()), err)
 	if e.ctx.Context().Err() == nil {
-		e.ctx.Logger().Warn("file source could not look for new files; it will try again", "error", err)
+		e.ctx.Logger().Warn("file source cannot list new files; it will try again", "error", err)
 	}
 	return nil
 }
 
-// AddReader forgets what an earlier reader of the subtask asked for.
+// AddReader drops any request from an earlier reader of the subtask.
 func (e *enumerator) AddReader(subtask int) error {
 	e.waiting = slices.DeleteFunc(e.waiting, func(s int) bool { return s == subtask })
 	return nil
@@ -212,8 +212,8 @@ func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
 	return e.serveWaiting()
 }
 
-// serveWaiting answers the readers that asked, as far as there are answers, and
-// forgets those that have failed since.
+// serveWaiting answers as many waiting requests as possible, and drops the requests of readers that
+// have failed.
 func (e *enumerator) serveWaiting() error {
 	var still []int
 	readers := e.ctx.Readers()
@@ -246,7 +246,7 @@ func (e *enumerator) serveWaiting() error {
 	return nil
 }
 
-// AddSplitsBack puts the splits before the others: they are older.
+// AddSplitsBack puts the splits at the front of the queue, because they are the oldest.
 func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)
 	e.backlog += len(splits)

@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/printable"
 )
 
-// invalid is a configuration that cannot work, however often it is started.
+// invalid returns a fatal error for an invalid configuration.
 func invalid(message string) error { return connector.Fatal(errors.New(message)) }
 
-// reworded is an error with another message.
+// reworded wraps an error and replaces its message.
 type reworded struct {
 	message string
 	cause   error
@@ -34,14 +34,15 @@ func shorten(err error) error {
 	return &reworded{strings.ToValidUTF8(message[:keep]+" … "+message[len(message)-keep/2:], ""), err}
 }
 
-// ReadError is the failure of a source at a file.
+// ReadError reports that a source failed to read a file.
 type ReadError struct {
-	// Path is the file's.
+	// Path is the path of the file.
 	Path string
 	// Err is the cause.
 	Err error
 }
 
+// Error returns the path and the cause.
 func (e *ReadError) Error() string {
 	return fmt.Sprintf("file source: %s: %v", printable.Line(e.Path), e.Err)
 }
@@ -49,41 +50,42 @@ func (e *ReadError) Error() string {
 // Unwrap returns the cause.
 func (e *ReadError) Unwrap() error { return e.Err }
 
-// UndecodableError is the failure of a source at a record that cannot be
-// decoded.
+// UndecodableError reports a record that the source cannot decode.
 type UndecodableError struct {
-	// Path is the file's.
+	// Path is the path of the file.
 	Path string
-	// Position is where the record begins: an offset of the file's content
-	// (decompressed, if it is compressed), or as the format counts.
+	// Position is where the record begins: a byte offset in the file's decompressed content, or a
+	// position that the format defines.
 	Position int64
 	// Err is the decoder's error.
 	Err error
 }
 
+// Error returns the path, the position, the cause and the options that skip such records.
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; file.SkipUndecodable and file.OnUndecodable go on without it", printable.Line(e.Path), e.Position, e.Err)
+	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; use file.SkipUndecodable or file.OnUndecodable to skip such records", printable.Line(e.Path), e.Position, e.Err)
 }
 
 // Unwrap returns the decoder's error.
 func (e *UndecodableError) Unwrap() error { return e.Err }
 
-// ChangedError says that a file is not the one any more that was found. It is
-// fatal: positions in the one mean nothing in the other.
+// ChangedError reports that a file changed after it was discovered. The error is fatal, because
+// positions in the old content are meaningless in the new content.
 type ChangedError struct {
-	// Found is the file as it was found, Now as it is.
+	// Found describes the file at its discovery, and Now its current state.
 	Found, Now Info
 }
 
-// Is makes it fatal.
+// Is reports whether target is [connector.ErrFatal].
 func (e *ChangedError) Is(target error) bool { return target == connector.ErrFatal }
 
+// Error returns the old and the new size and modification time, and the remedy.
 func (e *ChangedError) Error() string {
 	const layout = "2006-01-02T15:04:05.999999999Z07:00"
-	return fmt.Sprintf("file source: %s changed while it was to be read: it had %d bytes, written last at %s, when it was found, and has %d bytes, written last at %s, now; "+
-		"files are read once and must be complete when they are found: write them under another name and rename them, or let file.QuietFor wait for them",
+	return fmt.Sprintf("file source: %s changed before it was completely read: it had %d bytes (modified %s) when it was discovered, and now has %d bytes (modified %s); "+
+		"files are read once and must be complete when they are discovered: write them under another name and rename them, or wait for them with file.QuietFor",
 		printable.Line(e.Found.Path), e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
 }
 
-// same says whether two infos are of one content, as far as they can tell.
+// sameVersion reports whether two infos have the same size and modification time.
 func same(a, b Info) bool { return a.Size == b.Size && a.ModTime.Equal(b.ModTime) }

@@ -17,10 +17,10 @@ import (
 	"github.com/weirstream/weir/internal/decodelimit"
 )
 
-// batchRecords is how many records a batch has at most.
+// batchRecords is the maximum number of records in a batch.
 const batchRecords = 1024
 
-// fetcher is the SplitReader: it reads one split after the other.
+// fetcher implements splitreader.SplitReader. It reads its splits one after the other.
 type fetcher[T any] struct {
 	ctx     context.Context // ends with the reader, not with a fetch
 	config  *sourceConfig
@@ -40,7 +40,7 @@ type fetcher[T any] struct {
 	warned map[string]bool
 }
 
-// reading is a split and, once it was opened, what reads it.
+// activeSplit is a split together with its RecordReader, which is nil until the split is opened.
 type reading[T any] struct {
 	Split
 	id      string
@@ -63,7 +63,7 @@ func (f *fetcher[T]) PauseSplits(pause, resume []string) {
 	}
 }
 
-// next returns the split to read, nil if all are paused.
+// next returns the split to read, or nil if all splits are paused.
 func (f *fetcher[T]) next() *reading[T] {
 	for _, r := range f.splits {
 		if !f.paused[r.id] {
@@ -86,7 +86,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 	case f.ctx.Err() != nil:
 		return f.ctx.Err()
 	case errors.Is(err, fs.ErrNotExist) && f.config.skipVanished:
-		f.log.Warn("file source skips what is left of a file that is gone", "file", r.Path, "position", r.Next)
+		f.log.Warn("file source skips the rest of a file that no longer exists", "file", r.Path, "position", r.Next)
 		f.counter.Count("filesVanished", 1)
 		*into = splitreader.Batch[T]{Vals: into.Vals[:0], Times: into.Times[:0], Ends: into.Ends[:0]}
 		return f.finish(r, into)
@@ -98,7 +98,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("reading it panicked: %v\n%s", p, debug.Stack())
+			err = fmt.Errorf("panic while reading the file: %v\n%s", p, debug.Stack())
 		}
 	}()
 	if r.records == nil {
@@ -114,8 +114,8 @@ func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error)
 	err = r.records.Read(into, f.limit.Next(batchRecords))
 	f.limit.Observe(len(into.Vals), time.Since(began))
 	if errors.Is(err, io.EOF) {
-		// A file that changed was perhaps cut short: its last records do not
-		// go out. One that was deleted meanwhile has been read.
+		// A file that changed may have been truncated, so its last records are not emitted. A file
+		// that was deleted in the meantime has been read completely.
 		if err := f.unchanged(r); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -124,7 +124,7 @@ func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error)
 	return err
 }
 
-// unchanged checks that a file is the one that was found.
+// unchanged returns a ChangedError if the file has changed since its discovery.
 func (f *fetcher[T]) unchanged(r *reading[T]) error {
 	now, err := f.storage.Stat(f.ctx, r.Path)
 	if err != nil {
@@ -136,8 +136,8 @@ func (f *fetcher[T]) unchanged(r *reading[T]) error {
 	return nil
 }
 
-// explain makes the error of reading a split. Where a file ends too early the
-// reason may be that it changed.
+// explain wraps an error from reading a split. It first checks whether the file has changed, which
+// may be why it ended early.
 func (f *fetcher[T]) explain(r *reading[T], err error) error {
 	var changed *ChangedError
 	var bad *UndecodableError
@@ -148,12 +148,12 @@ func (f *fetcher[T]) explain(r *reading[T], err error) error {
 		return cerr
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("it was found, and is gone before it was read to its end; bring it back, or let file.SkipVanished go on without it: %w", err)
+		err = fmt.Errorf("the file was removed before it was completely read; restore it, or skip such files with file.SkipVanished: %w", err)
 	}
 	return &ReadError{r.Path, err}
 }
 
-// part is a split as its format sees it.
+// part returns the Part that the format reads for a split.
 func (f *fetcher[T]) part(r *reading[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
 	p.warning, p.charset = &f.warning, f.config.charset
@@ -166,7 +166,7 @@ func (f *fetcher[T]) part(r *reading[T]) *Part {
 		case f.config.undecodable != nil:
 			bad := Undecodable{Path: p.Path, Position: position, Raw: slices.Clone(raw), Err: err}
 			if err := f.config.undecodable(bad); err != nil {
-				return fmt.Errorf("handler of undecodable records, at position %d: %w", position, err)
+				return fmt.Errorf("the file.OnUndecodable handler failed at position %d: %w", position, err)
 			}
 		case !f.config.skip:
 			return failing(position, raw, err)
@@ -189,7 +189,7 @@ func (f *fetcher[T]) warnOnce(message, path string) {
 	f.log.Warn(message, "file", path)
 }
 
-// finish ends a split with the batch.
+// finish marks the batch as the last of its split, and closes the split.
 func (f *fetcher[T]) finish(r *reading[T], into *splitreader.Batch[T]) error {
 	into.Split, into.Finished = r.id, true
 	f.splits = slices.DeleteFunc(f.splits, func(s *reading[T]) bool { return s == r })

@@ -1,10 +1,10 @@
-// Package file reads files: lines, CSV, JSON, or what a Format of your own
-// makes of them, plain or compressed, of the local file system, an object
-// storage, HDFS or another Storage. Packages below it read Avro and Parquet.
+// Package file provides a source that reads files as lines, CSV, JSON lines or a custom [Format].
+// Files may be compressed, and may be stored in the local file system, an object storage, HDFS or a
+// custom [Storage]. Subpackages read Avro and Parquet.
 //
-// A file is read once, as it was when it was found, each record exactly once
-// after failures, too; large files are read in ranges by several subtasks at
-// the same time. Files are handed out in the order of their paths.
+// Each file is read once and must not change after it is discovered. Every record is read exactly
+// once, even after failures. Large files are split into ranges that several subtasks read in
+// parallel. Files are assigned in the order of their paths.
 package file
 
 import (
@@ -20,13 +20,13 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// Files reads files. It implements connector.Source.
+// Files is a source that reads files. It implements [connector.Source].
 type Files[T any] struct {
 	format Format[T]
 	config sourceConfig
 }
 
-// Option changes what a source does.
+// Option configures a file source.
 type Option func(*sourceConfig)
 
 type sourceConfig struct {
@@ -50,15 +50,19 @@ const (
 	defaultRemember  = 24 * time.Hour
 )
 
-// Source reads the files that where names: a file; a directory, with all that
-// is below it; or a pattern, whose elements are those of path.Match, and "**",
-// which stands for any number of directories. Directories and wildcards leave
-// out names that begin with "." or "_". Unless options say otherwise the
-// source is bounded: it reads what is there at the first start. A name with
-// brackets, such as "report[1].log", is a pattern only if nothing has that name.
+// Source returns a source that reads the files named by where, which is one of:
 //
-// Without a timestamp of the format's (the formats here have none) records
-// get theirs by a watermark strategy.
+//   - a file;
+//   - a directory, which is read recursively;
+//   - a pattern whose elements have the syntax of [path.Match], or are "**", which matches any
+//     number of directories.
+//
+// Directories and wildcards skip names that begin with "." or "_". A name with brackets, such as
+// "report[1].log", is a pattern only if no file or directory has that name.
+//
+// Without [Watch] the source is bounded: it reads the files that exist when the job first starts.
+// The formats in this package produce no timestamps; assign them with a watermark strategy. An
+// invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	s := &Files[T]{format: format, config: sourceConfig{storage: Local(), splitSize: defaultSplitSize, remember: defaultRemember}}
 	Paths(where)(&s.config)
@@ -68,18 +72,17 @@ func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	switch c := &s.config; {
 	case c.err != nil:
 	case c.namesURL():
-		c.err = invalid("file source: a URL is no path: pass it to file.Remote, and what is below it to file.Source, as in " +
+		c.err = invalid("file source: the path must not be a URL; pass the URL to file.Remote and a path relative to it to file.Source, as in " +
 			`file.Source("logs/*.gz", file.Lines(), file.In(file.Remote(s3.Storage(), "s3://bucket")))`)
 	case format == nil:
-		c.err = invalid("file source: a format is needed, file.Lines() for example")
+		c.err = invalid("file source: the format is nil; pass file.Lines(), for example")
 	case c.every > 0 && c.quiet >= c.remember:
-		c.err = invalid(fmt.Sprintf("file source: file.QuietFor(%v) must be less than the %v that the source remembers files for; give file.Remember a longer time", c.quiet, c.remember))
+		c.err = invalid(fmt.Sprintf("file source: file.QuietFor(%v) must be less than the %v for which the source remembers files; pass a longer time to file.Remember", c.quiet, c.remember))
 	}
 	return s
 }
 
-// namesURL says whether a URL was given for a path, where no storage has such
-// paths.
+// namesURL reports whether a target is a URL although the storage does not accept URLs as paths.
 func (c *sourceConfig) namesURL() bool {
 	switch c.storage.(type) {
 	case local, *remoteStorage:
@@ -94,8 +97,8 @@ func (c *sourceConfig) fail(message string) {
 	}
 }
 
-// Paths reads these files, directories and patterns as well. A file that
-// several of them name is read once.
+// Paths adds more files, directories and patterns to read. A file that matches several of them is
+// read once.
 func Paths(where ...string) Option {
 	return func(c *sourceConfig) {
 		for _, w := range where {
@@ -108,108 +111,106 @@ func Paths(where ...string) Option {
 	}
 }
 
-// In reads files of another storage, such as Remote. The default is Local.
+// In sets the storage that holds the files, such as [Remote]. The default is [Local].
 func In(s Storage) Option {
 	return func(c *sourceConfig) {
 		if s == nil {
-			c.fail("file.In without a storage")
+			c.fail("the storage passed to file.In is nil")
 		}
 		c.storage = s
 	}
 }
 
-// Ignore leaves out files whose name, without directories, matches one of the
-// patterns (of path.Match): "*.tmp" for files that are being written.
+// Ignore skips files whose base name matches one of the patterns, which have the syntax of
+// [path.Match]. For example, "*.tmp" skips files that are still being written.
 func Ignore(patterns ...string) Option {
 	return func(c *sourceConfig) {
 		for _, p := range patterns {
 			if _, err := path.Match(p, ""); err != nil {
-				c.fail(fmt.Sprintf("pattern %q of file.Ignore: %v", p, err))
+				c.fail(fmt.Sprintf("invalid pattern %q in file.Ignore: %v", p, err))
 			}
 		}
 		c.ignored = append(c.ignored, patterns...)
 	}
 }
 
-// Watch makes the source unbounded: it looks for new files every so often, and
-// reads each once. A file is known by its path: one that is touched, or
-// written on, is not read again. See Remember for how long a path is known.
+// Watch makes the source unbounded: it scans for new files at the given interval, which must be
+// positive, and reads each file once. A file is identified by its path, so a file that is touched
+// or appended to is not read again. [Remember] sets how long a path is remembered.
 func Watch(every time.Duration) Option {
 	return func(c *sourceConfig) {
 		if every <= 0 {
-			c.fail(fmt.Sprintf("file.Watch(%v); give a time above 0", every))
+			c.fail(fmt.Sprintf("file.Watch(%v): the interval must be positive", every))
 		}
 		c.every = every
 	}
 }
 
-// Remember is how long a source that watches remembers the paths it has found:
-// those of files written within that time before the newest file. New files
-// older than that are not read (and logged, if they come while the job runs),
-// and a path may be used again when its old file is older. Default 24 h.
+// Remember sets how long a source with [Watch] remembers the paths that it has discovered. It
+// remembers the files that were modified at most d before the newest file. A new file that is older
+// than that is not read, and is logged if it appears while the job runs. A path can be reused once
+// its old file is forgotten. d must be positive. The default is 24 h.
 func Remember(d time.Duration) Option {
 	return func(c *sourceConfig) {
 		if d <= 0 {
-			c.fail(fmt.Sprintf("file.Remember(%v); give a time above 0", d))
+			c.fail(fmt.Sprintf("file.Remember(%v): the duration must be positive", d))
 		}
 		c.remember = d
 	}
 }
 
-// QuietFor takes files only when nothing was written to them for that long, by
-// the clock of this machine. A bounded source leaves others out. Default 0:
-// files must be complete when they appear, as those are that were renamed.
+// QuietFor reads a file only if it has not been modified for d, by the clock of this machine. A
+// source with [Watch] waits for newer files, and a bounded source skips them. The default is 0:
+// files must be complete when they appear, for example because they are renamed into place.
 func QuietFor(d time.Duration) Option {
 	return func(c *sourceConfig) { c.quiet = max(0, d) }
 }
 
-// SplitSize is how large the ranges are, in bytes, that large files are cut
-// into, if their format allows for it and they are not compressed; 0 or less:
-// files are not cut. Default 64 MiB.
+// SplitSize sets the maximum size in bytes of the ranges into which large files are split. Only
+// uncompressed files in a splittable format are split. Zero or less disables splitting. The default
+// is 64 MiB.
 func SplitSize(bytes int64) Option {
 	return func(c *sourceConfig) { c.splitSize = max(0, bytes) }
 }
 
-// Compressed says how all the files are compressed. Default BySuffix.
+// Compressed sets the compression of all files. The default is [BySuffix].
 func Compressed(how Compression) Option {
 	return func(c *sourceConfig) {
 		if how < BySuffix || how >= unknown {
-			c.fail(fmt.Sprintf("file.Compressed(%d): there is no such compression", how))
+			c.fail(fmt.Sprintf("file.Compressed(%d): unknown compression", how))
 			return
 		}
 		c.compression = how
 	}
 }
 
-// SkipVanished goes on without what is left of files that are gone when they
-// are to be read, counted as "filesVanished". By default they fail the job.
+// SkipVanished skips the rest of a file that no longer exists when it is read, and counts the file
+// in "filesVanished". By default such a file fails the job.
 func SkipVanished() Option { return func(c *sourceConfig) { c.skipVanished = true } }
 
-// SkipUndecodable drops records that cannot be decoded, counted as
-// "recordsUndecodable". By default they fail the job with an
-// UndecodableError.
+// SkipUndecodable skips records that cannot be decoded, and counts them in "recordsUndecodable". By
+// default such a record fails the job with an [UndecodableError].
 func SkipUndecodable() Option { return func(c *sourceConfig) { c.skip = true } }
 
 // Undecodable is a record that could not be decoded.
 type Undecodable struct {
-	// Path and Position are where it is, as in UndecodableError.
+	// Path and Position locate the record, as in UndecodableError.
 	Path     string
 	Position int64
-	// Raw are its bytes, as far as the format has them.
+	// Raw holds the record's bytes, as far as the format can provide them.
 	Raw []byte
 	// Err is the decoder's error.
 	Err error
 }
 
-// OnUndecodable has a function deal with records that cannot be decoded, and
-// goes on without them, counted as "recordsUndecodable"; its error fails the
-// job. The function is called by one goroutine per subtask, and again for the
-// same record after a failure.
+// OnUndecodable calls fn for each record that cannot be decoded, then skips the record and counts
+// it in "recordsUndecodable". An error from fn fails the job. Subtasks call fn concurrently, each
+// from one goroutine. After a failure, fn may be called again for the same record.
 func OnUndecodable(fn func(Undecodable) error) Option {
 	return func(c *sourceConfig) { c.undecodable = fn }
 }
 
-// ignores says whether a file is left out by Ignore.
+// ignores reports whether a file matches a pattern passed to Ignore.
 func (c *sourceConfig) ignores(file string) bool {
 	name := path.Base(filepath.ToSlash(file))
 	for _, p := range c.ignored {
@@ -220,7 +221,7 @@ func (c *sourceConfig) ignores(file string) bool {
 	return false
 }
 
-// where names what is read, for messages.
+// where returns the list of targets, for messages.
 func (c *sourceConfig) where() string {
 	names := make([]string, len(c.targets))
 	for i, t := range c.targets {
@@ -229,7 +230,7 @@ func (c *sourceConfig) where() string {
 	return strings.Join(names, ", ")
 }
 
-// place adds the storage, if it has a name.
+// withStorage appends the name of the storage to where, if the storage has a name.
 func (c *sourceConfig) place(where string) string {
 	if s, ok := c.storage.(fmt.Stringer); ok {
 		return where + " in " + s.String()
@@ -237,16 +238,16 @@ func (c *sourceConfig) place(where string) string {
 	return where
 }
 
-// Bounded says whether the source ends by itself: unless Watch was given.
+// Bounded reports whether the source is finite, which is true unless [Watch] is set.
 func (s *Files[T]) Bounded() bool { return s.config.every <= 0 }
 
-// SplitCodec encodes splits.
+// SplitCodec returns the codec of splits.
 func (s *Files[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
-// EnumeratorCodec encodes the enumerator's state.
+// EnumeratorCodec returns the codec of the enumerator's state.
 func (s *Files[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
 
-// NewEnumerator makes the enumerator.
+// NewEnumerator creates the enumerator. It returns a fatal error if the configuration is invalid.
 func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if s.config.err != nil {
 		return nil, s.config.err
@@ -254,7 +255,8 @@ func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restore
 	return newEnumerator(ctx, &s.config, s.format.Splittable(), restored), nil
 }
 
-// NewReader makes the reader of one subtask.
+// NewReader creates the reader of one subtask. It returns a fatal error if the configuration is
+// invalid.
 func (s *Files[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
 	if s.config.err != nil {
 		return nil, s.config.err

@@ -8,33 +8,30 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// Format says how the bytes of a file become records of T.
+// Format decodes the bytes of a file into records of type T.
 type Format[T any] interface {
-	// Splittable says whether a range of a file can be read without what lies
-	// before it.
+	// Splittable reports whether a range of a file can be read without reading the data before it.
 	Splittable() bool
-	// Open begins to read a part of a file, from the part's position. It may
-	// block.
+	// Open returns a reader that starts at the part's position. It may block.
 	Open(part *Part) (RecordReader[T], error)
 }
 
-// RecordReader reads the records of a part, in order. Its methods are called
-// by one goroutine and may block; reading is interrupted through the part.
+// RecordReader reads the records of a part, in order. Its methods are called by one goroutine and
+// may block, but must return when [Part.Context] is canceled.
 type RecordReader[T any] interface {
-	// Read appends records to the batch, at most n and at most as many as are
-	// at hand without much waiting or memory, and sets the batch's End, and
-	// Epoch if positions are pairs. All that is in the batch has one Epoch.
-	// io.EOF, alone or along with records, is the end of the part.
+	// Read appends up to n records to the batch. It should return fewer records rather than wait
+	// long or use much memory. It must set the batch's End, and also its Epoch if positions have
+	// two components; all records of a batch share one Epoch. At the end of the part, Read returns
+	// io.EOF, with or without records.
 	Read(into *splitreader.Batch[T], n int) error
-	// Close releases everything. It is called once.
+	// Close releases all resources. It is called once.
 	Close() error
 }
 
-// Part is what a Format reads: a file or a range of it, and from where on.
+// Part is the input of a [Format]: a file or a range of a file, and the position at which to start.
 type Part struct {
-	// Split has the file, the range and the position. Of a file that is
-	// compressed, the range goes from 0 to Whole, and positions count what
-	// comes out of the decompression.
+	// Split holds the file, the range and the position. For a compressed file, the range is 0 to
+	// Whole, and positions refer to the decompressed content.
 	Split
 
 	ctx         context.Context
@@ -43,13 +40,12 @@ type Part struct {
 	detect      bool     // text formats may find another compression in the content
 	charset     *charset // nil: not set
 	undecodable func(position int64, raw []byte, err error) error
-	warning     *splitreader.PanicWarning // nil: none
-	warn        func(message string)      // nil: none
+	warning     *splitreader.PanicWarning // may be nil
+	warn        func(message string)      // may be nil
 }
 
-// NewPart is for tests of formats: a part of a file of a storage, from whose
-// position on it is read. The source makes the others. Undecodable records
-// are errors.
+// NewPart returns a part that reads split from storage s, for tests of formats; in a job the source
+// creates the parts. Its Undecodable method always returns an [UndecodableError].
 func NewPart(ctx context.Context, s Storage, split Split, how Compression) *Part {
 	p := &Part{Split: split, ctx: ctx, storage: s, compression: how.of(split.Path), detect: how == BySuffix}
 	p.undecodable = func(position int64, _ []byte, err error) error {
@@ -58,14 +54,14 @@ func NewPart(ctx context.Context, s Storage, split Split, how Compression) *Part
 	return p
 }
 
-// Context ends when the reading of the part is over.
+// Context returns a context that is canceled when the source's reader closes.
 func (p *Part) Context() context.Context { return p.ctx }
 
-// Compressed says whether the file is decompressed on the way: it can then be
-// read in order only.
+// Compressed reports whether the file is decompressed while it is read. Such a file can only be
+// read sequentially.
 func (p *Part) Compressed() bool { return p.compression != Uncompressed }
 
-// Open reads the file's content, decompressed, from an offset of it on.
+// Open returns the file's decompressed content, starting at offset. The caller must close it.
 func (p *Part) Open(offset int64) (io.ReadCloser, error) {
 	if p.Compressed() {
 		return p.compression.open(p, offset)
@@ -77,7 +73,8 @@ func (p *Part) Open(offset int64) (io.ReadCloser, error) {
 	return &expected{f, p.Size - offset}, nil
 }
 
-// ReaderAt opens the file, as it is stored, to be read anywhere.
+// ReaderAt opens the file for random access to its stored bytes, without decompression. The caller
+// must close it.
 func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 	f, err := p.storage.Open(p.ctx, p.Path, 0)
 	if err != nil {
@@ -89,9 +86,9 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 	return reopening{p}, f.Close()
 }
 
-// Undecodable says what to do about a record that cannot be decoded: to leave
-// it out, if nil, or else to fail with the error. position is the record's,
-// raw what is known of its bytes.
+// Undecodable reports a record that cannot be decoded, with its position and as many of its bytes
+// as are known. If the result is nil, the format must skip the record. Otherwise it must fail with
+// the returned error.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
 	return p.undecodable(position, raw, shorten(err))
 }
@@ -104,14 +101,14 @@ func (p *Part) Warn(message string) {
 	}
 }
 
-// ReaderAtCloser reads anywhere until it is closed.
+// ReaderAtCloser combines [io.ReaderAt] and [io.Closer].
 type ReaderAtCloser interface {
 	io.ReaderAt
 	io.Closer
 }
 
-// expected is a file of which some bytes must still come: where there are
-// fewer, it is not the file that was found. It ends where the file ended then.
+// sizedReader reads a file up to the size that it had at its discovery. If the file ends earlier,
+// it has changed, and Read returns io.ErrUnexpectedEOF.
 type expected struct {
 	io.ReadCloser
 	left int64
@@ -129,7 +126,7 @@ func (e *expected) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// reopening is a file that is opened for every read.
+// reopeningReader implements ReaderAt by opening the file for every read.
 type reopening struct{ part *Part }
 
 func (r reopening) ReadAt(b []byte, off int64) (int, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// LineOption changes formats whose records are lines.
+// LineOption configures [Lines], [LinesOf] and [JSONLines].
 type LineOption func(*lineConfig)
 
 type lineConfig struct {
@@ -20,8 +20,8 @@ type lineConfig struct {
 	block int
 }
 
-// MaxLine is how many bytes a line may have; a longer one fails the job, for it
-// is likely that the file does not consist of lines. Default 16 MiB.
+// MaxLine sets the maximum length of a line in bytes. A longer line fails the job, because it
+// usually means that the file does not consist of lines. The default is 16 MiB.
 func MaxLine(bytes int) LineOption {
 	return func(c *lineConfig) { c.limit = max(1, bytes) }
 }
@@ -34,13 +34,13 @@ func newLineConfig(opts []LineOption) lineConfig {
 	return c
 }
 
-// Lines reads lines as strings, without their ends: LF or CR LF, or CR in a file
-// that has no LF. The last line needs no end, an empty line is a record, and so a
-// file of no byte has none. A byte order mark is dropped, and UTF-16 or UTF-32 that
-// has one is converted to UTF-8. Other bytes are kept as they are; see Encoding.
+// Lines returns a format that reads each line as a string, without its line end. A line ends with
+// LF or CR LF, or with CR in a file that has no LF. The last line needs no line end. An empty line
+// is a record, and an empty file has no records. A byte order mark is dropped, and UTF-16 or UTF-32
+// with a byte order mark is converted to UTF-8. All other bytes are unchanged; see [Encoding].
 //
-// The strings of about 128 KiB lie in one block of memory: who keeps a line
-// for long outside of Weir's state keeps its block, unless by strings.Clone.
+// The lines share blocks of about 128 KiB, so retaining one line retains its whole block. Use
+// [strings.Clone] to keep a line for long outside Weir's state.
 func Lines(opts ...LineOption) Format[string] { return lines{newLineConfig(opts)} }
 
 type lines struct{ config lineConfig }
@@ -58,10 +58,10 @@ func (l lines) Open(p *Part) (RecordReader[string], error) {
 	return &lineReader{blocks: b}, nil
 }
 
-// lineReader makes one string of each block, and the lines of that.
+// lineReader converts each block to one string and returns its lines as substrings.
 type lineReader struct {
 	blocks *blocks
-	rest   string // of the block
+	rest   string // unread part of the block
 	at     int64  // where rest begins
 }
 
@@ -100,14 +100,14 @@ func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
 
 func (r *lineReader) Close() error { return r.blocks.close() }
 
-// LinesOf reads a value of each line, by a codec. Empty lines, and those of
-// blanks and tabs alone, are left out. Line ends and encodings are those of Lines.
-// For a JSON codec, a line that is not valid UTF-8 is undecodable.
+// LinesOf returns a format that decodes each line with a codec. It skips lines that are empty or
+// contain only spaces and tabs. Line ends and encodings are handled as in [Lines]. With a JSON
+// codec, a line that is not valid UTF-8 is undecodable.
 func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 	return decodedLines[T]{newLineConfig(opts), c}
 }
 
-// JSONLines reads a JSON value of each line, as codec.JSON does.
+// JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON].
 func JSONLines[T any](opts ...LineOption) Format[T] { return LinesOf(codec.JSON[T](), opts...) }
 
 type decodedLines[T any] struct {
@@ -127,11 +127,11 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 	return r, nil
 }
 
-// decodedReader decodes the lines of each block where they lie.
+// decodedReader decodes the lines of each block in place.
 type decodedReader[T any] struct {
 	blocks *blocks
 	codec  codec.Codec[T]
-	many   codec.BatchDecoder[T] // nil if the codec is none
+	many   codec.BatchDecoder[T] // nil if the codec is not a BatchDecoder
 	// keepBlank makes blank lines records. isJSON refuses invalid UTF-8, which JSON
 	// decoders replace without an error.
 	keepBlank, isJSON bool
@@ -141,11 +141,11 @@ type decodedReader[T any] struct {
 	invalid map[int]error // the lines of a batch that are not valid text
 	rest    []byte
 	at      int64
-	lines   [][]byte // of a batch
-	spans   []span   // ... and where they lie
+	lines   [][]byte // lines of the current batch
+	spans   []span   // offsets of those lines
 }
 
-// span is where a line begins and where the next one does.
+// span holds the offset of a line and the offset of the following line.
 type span struct{ begin, end int64 }
 
 func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
@@ -176,7 +176,7 @@ func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
 	return nil
 }
 
-// collect takes up to n lines that hold something from the block.
+// collect takes up to n lines from the block. It skips blank lines unless keepBlank is set.
 func (r *decodedReader[T]) collect(n int) error {
 	r.lines, r.spans, r.invalid = r.lines[:0], r.spans[:0], nil
 	for len(r.lines) < n && len(r.rest) > 0 && r.at < r.blocks.to {
@@ -202,7 +202,8 @@ func isBlank(line []byte) bool {
 	return (len(line) == 0 || line[0] <= ' ') && len(bytes.Trim(line, " \t\r")) == 0
 }
 
-// convert returns the batch's next line in UTF-8. An invalid line is noted and stays as it is.
+// convert returns the batch's next line in UTF-8. An invalid line is recorded in r.invalid and
+// returned unchanged.
 func (r *decodedReader[T]) convert(raw []byte) []byte {
 	line, err := r.blocks.decode(raw)
 	if err == nil && r.isJSON && !utf8.Valid(line) {
@@ -218,7 +219,7 @@ func (r *decodedReader[T]) convert(raw []byte) []byte {
 	return raw
 }
 
-// decodeAll decodes the lines at once, and says whether that was possible.
+// decodeAll decodes all lines with one call of the codec, and reports whether that succeeded.
 func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
 	if r.many == nil || r.invalid != nil {
 		return false, nil
@@ -261,8 +262,8 @@ func (r *decodedReader[T]) explain(line []byte, err error) error {
 	return err
 }
 
-// decodeGuarded turns a panic of the codec into an error: a record must not
-// end the job where it is to be skipped.
+// decodeGuarded turns a panic of the codec into an error, so that the record can be skipped like
+// any other undecodable record.
 func decodeGuarded[T any](c codec.Codec[T], src []byte) (v T, err error) {
 	defer func() {
 		if p := recover(); p != nil {

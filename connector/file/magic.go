@@ -12,7 +12,7 @@ import (
 // magicBytes is how much of a file is needed to recognize it: the header of a tar archive.
 const magicBytes = 512
 
-// A bzip2 stream begins with printable characters, so the test includes the mark of its
+// A bzip2 stream begins with printable characters, so the test includes the magic number of its
 // first block, or of its end.
 var bzip2Marks = [][]byte{[]byte("1AY&SY"), []byte("\x17\x72\x45\x38\x50\x90")}
 
@@ -49,7 +49,7 @@ const (
 	decompress = "decompress it first, or use gzip, zstd or bzip2"
 )
 
-// notText lists the files that the text formats refuse. Each mark has an unprintable byte.
+// notText lists the files that the text formats reject. Each magic number has an unprintable byte.
 var notText = []struct{ mark, what, remedy string }{
 	{"PK\x03\x04", "a zip archive, or a spreadsheet such as xlsx or ods", "unpack it first, or save the sheet as CSV"},
 	{"PK\x05\x06", "a zip archive", unpack},
@@ -75,7 +75,7 @@ var notText = []struct{ mark, what, remedy string }{
 // of an archive or of another known binary format.
 func requireText(head []byte) error {
 	refuse := func(what, remedy string) error {
-		return connector.Fatal(fmt.Errorf("it is not text but %s; %s, or leave it out with file.Ignore", what, remedy))
+		return connector.Fatal(fmt.Errorf("the file is not text but %s; %s, or skip it with file.Ignore", what, remedy))
 	}
 	for _, kind := range notText {
 		if bytes.HasPrefix(head, []byte(kind.mark)) {

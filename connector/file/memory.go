@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// memory tells new files from those that were found before. It remembers the
-// files that were last written within a time before the newest one; of what is
-// older it knows that it has been dealt with.
+// seenFiles distinguishes new files from files that were discovered before. It remembers the files
+// modified within window before the newest file. Files modified before the horizon are assumed to
+// have been handled.
 type memory struct {
 	window  time.Duration
 	seen    map[string]Info
@@ -17,7 +17,7 @@ type memory struct {
 	listed map[string]struct{}
 }
 
-// oddity is a file that a person should know of.
+// fileWarning is a warning about a file, to be logged.
 type oddity struct {
 	file Info
 	what string
@@ -43,8 +43,8 @@ func (m *memory) store(e *Enumeration) {
 	slices.SortFunc(e.Seen, func(a, b Info) int { return strings.Compare(a.Path, b.Path) })
 }
 
-// take returns the files of a listing that are new, and remembers them. A file
-// is known by its path: one that was touched or written on is not new.
+// take returns the new files of a listing and remembers them. A file is identified by its path, so
+// a file that was touched or appended to is not new.
 func (m *memory) take(found []Info, now time.Time) (fresh []Info, odd []oddity) {
 	listed := make(map[string]struct{}, len(found))
 	for _, f := range found {
@@ -53,12 +53,12 @@ func (m *memory) take(found []Info, now time.Time) (fresh []Info, odd []oddity) 
 		switch {
 		case ok:
 			if known.Size != f.Size {
-				odd = append(odd, oddity{f, "a file has another size than when it was found; what was added is not read, file.QuietFor waits until files are complete"})
+				odd = append(odd, oddity{f, "the size of a file changed after it was discovered, and the added data is not read; use file.QuietFor to wait until files are complete"})
 			}
 			m.seen[f.Path] = f // a file that is touched is remembered for longer
 		case f.ModTime.Before(m.horizon):
 			if _, there := m.listed[f.Path]; m.listed != nil && !there {
-				odd = append(odd, oddity{f, "a new file is too old to be told from those read long ago, and is not read; file.Remember makes the source remember longer"})
+				odd = append(odd, oddity{f, "a new file is too old to be distinguished from files that were already read, and is skipped; pass a longer time to file.Remember"})
 			}
 		default:
 			m.seen[f.Path] = f
@@ -70,8 +70,8 @@ func (m *memory) take(found []Info, now time.Time) (fresh []Info, odd []oddity) 
 	return fresh, odd
 }
 
-// forget moves the horizon. A file from the future does not move it beyond
-// what may still come.
+// forget advances the horizon and drops the files before it. Modification times in the future count
+// as now, so that they cannot move the horizon past files that are yet to appear.
 func (m *memory) forget(now time.Time) {
 	var newest time.Time
 	for _, f := range m.seen {

@@ -8,12 +8,12 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// reader asks for a split when it has none: one that waited unread would hold
+// reader requests a split only when it has no split, because a split that waits unread would hold
 // back event time.
 type reader[T any] struct {
 	*splitreader.Reader[T, Split]
 	ctx    connector.ReaderContext
-	stop   context.CancelFunc // interrupts what is read
+	stop   context.CancelFunc // interrupts the read in progress
 	splits int
 	asked  bool
 	noMore bool

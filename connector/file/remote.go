@@ -16,55 +16,55 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// Remote is what lies below a URL in an object storage or in HDFS, read through
-// a storage that Weir or somebody else has for checkpoints:
+// Remote returns the files under a URL in an object storage or in HDFS. It reads them through a
+// checkpoint storage, either built in or custom:
 //
 //	file.Source("logs/*.gz", file.Lines(), file.In(file.Remote(s3.Storage(), "s3://bucket/shop")))
 //
-// Paths are relative to the URL. Files whose names, or directories', begin with
-// a dot are not seen. Directories are there as long as files are in them: a
-// source that watches waits for the first one, any other fails.
+// Paths are relative to the URL. Files and directories whose names begin with a dot are not listed.
+// A directory exists only while it contains files: a source with [Watch] waits for the first file,
+// and a bounded source fails.
 func Remote(s storage.Scheme, url string) Storage { return newRemote(s, url) }
 
-// remoteStorage opens its storage when it is used. Each enumerator and reader has one
-// of its own, which it closes; the one that Remote returned is for those who
-// wrap it, and stays open.
+// remoteStorage opens its storage on first use. Each enumerator and reader creates and closes its
+// own instance. The instance that Remote returns is used only by storages that wrap it, and is
+// never closed.
 type remoteStorage struct {
 	scheme storage.Scheme
 	url    string
 	name   string // the URL without parameters
-	err    error  // what is wrong with the URL
+	err    error  // set if the URL or the scheme is invalid
 	opener *location.Opener
-	// waits says that a directory without files is empty, not missing.
+	// waits is true if a directory without files counts as empty instead of missing.
 	waits bool
 }
 
 func newRemote(s storage.Scheme, url string) *remoteStorage {
 	r := &remoteStorage{scheme: s, url: url, name: "file.Remote"}
 	if s == nil {
-		r.err = invalid("file.Remote without a storage; pass s3.Storage(), for example")
+		r.err = invalid("file.Remote: the storage is nil; pass s3.Storage(), for example")
 		return r
 	}
 	r.opener = location.NewOpener(s)
 	if !location.IsURL(url) {
-		r.err = invalid(fmt.Sprintf("file.Remote: %q is no URL of a storage, which is written as in s3://bucket/logs", redact.URL(url)))
+		r.err = invalid(fmt.Sprintf("file.Remote: %q is not a storage URL; use the form s3://bucket/logs", redact.URL(url)))
 		return r
 	}
 	if !r.opener.Serves(url) {
 		scheme, _, _ := strings.Cut(url, "://")
-		r.err = invalid(fmt.Sprintf("file.Remote: the storage serves %s://, and not %s://", strings.Join(s.Schemes(), "://, "), scheme))
+		r.err = invalid(fmt.Sprintf("file.Remote: the storage serves %s://, not %s://", strings.Join(s.Schemes(), "://, "), scheme))
 		return r
 	}
-	settled, err := r.opener.Check(url)
+	normalized, err := r.opener.Check(url)
 	if err != nil {
 		r.err = connector.Fatal(fmt.Errorf("file.Remote: %w", err))
 		return r
 	}
-	r.name, _, _ = strings.Cut(settled, "?")
+	r.name, _, _ = strings.Cut(normalized, "?")
 	return r
 }
 
-// connect returns the storage for one enumerator or reader, and what closes it.
+// connect returns the storage for one enumerator or reader, and a function that closes it.
 func (c *sourceConfig) connect() (s Storage, release func() error) {
 	r, ok := c.storage.(*remoteStorage)
 	if !ok || r.err != nil {
@@ -88,12 +88,12 @@ func (r *remoteStorage) open(ctx context.Context) (storage.Dated, error) {
 	}
 	d, ok := b.(storage.Dated)
 	if !ok {
-		return nil, invalid(fmt.Sprintf("%s does not tell when files were written: its storage must implement storage.Dated", r.name))
+		return nil, invalid(fmt.Sprintf("%s does not report modification times; its storage must implement storage.Dated", r.name))
 	}
 	return d, nil
 }
 
-// failed says what an error of the storage means to a source.
+// failed translates an error of the storage into the error that the source expects.
 func (r *remoteStorage) failed(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrNotFound):
@@ -106,14 +106,14 @@ func (r *remoteStorage) failed(err error) error {
 	return err
 }
 
-// missing is the error of a storage that does not have a file.
+// notExistError wraps a storage's error for a missing file so that it matches fs.ErrNotExist.
 type missing struct{ error }
 
 func (m missing) Unwrap() error { return m.error }
 
 func (missing) Is(target error) bool { return target == fs.ErrNotExist }
 
-// List implements Storage. What is no directory may be a file.
+// List implements Storage. If no file has dir as its prefix, dir may itself be a file.
 func (r *remoteStorage) List(ctx context.Context, dir string, deep bool, fn func(Info) error) error {
 	b, err := r.open(ctx)
 	if err != nil {

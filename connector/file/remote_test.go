@@ -225,10 +225,10 @@ func TestRemoteMisuse(t *testing.T) {
 		part string
 	}{
 		{Source("s3://bucket/logs", Lines()), "file.Remote(s3.Storage()"},
-		{Source("test://bucket/logs", Lines(), b.at("")), "a URL is no path"},
-		{Source("logs", Lines(), In(Remote(nil, "s3://bucket"))), "without a storage"},
-		{Source("logs", Lines(), In(Remote(&b.Scheme, "/bucket"))), "no URL of a storage"},
-		{Source("logs", Lines(), In(Remote(&b.Scheme, "s3://bucket"))), "serves test://, and not s3://"},
+		{Source("test://bucket/logs", Lines(), b.at("")), "the path must not be a URL"},
+		{Source("logs", Lines(), In(Remote(nil, "s3://bucket"))), "the storage is nil"},
+		{Source("logs", Lines(), In(Remote(&b.Scheme, "/bucket"))), "is not a storage URL"},
+		{Source("logs", Lines(), In(Remote(&b.Scheme, "s3://bucket"))), "serves test://, not s3://"},
 		{Source("logs", Lines(), In(Remote(&b.Scheme, "test://me:secret@bucket"))), "holds a password"},
 		{Source("logs", Lines(), In(Remote(undated{}, "s3://bucket"))), "storage.Dated"},
 		{Source("/logs", Lines(), b.at("")), "paths are relative to test://bucket"},
@@ -239,7 +239,7 @@ func TestRemoteMisuse(t *testing.T) {
 		err := fails(t, c.src)
 		wantError(t, err, c.part)
 		if !errors.Is(err, connector.ErrFatal) || strings.Contains(fmt.Sprint(err), "secret") {
-			t.Errorf("%v: not fatal, or tells a secret", err)
+			t.Errorf("%v: not fatal, or reveals a secret", err)
 		}
 	}
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Begin is the Next of a split of which nothing was read.
+// Begin is the value of Split.Next before anything has been read.
 const Begin int64 = -1
 
-// Whole is the To of a split that goes to the end of a file of unknown length,
-// a compressed one.
+// Whole is the value of Split.To for a split that extends to the end of a compressed file, whose
+// decompressed length is unknown.
 const Whole int64 = math.MaxInt64
 
 // Split is a file, or a range of one.
 type Split struct {
-	// Info is the file as it was found: it must still be the same when it is
-	// read.
+	// Info describes the file at its discovery. The file must be unchanged when it is read.
 	Info
 	// From and To are the range of bytes, To exclusive.
 	From, To int64
-	// Next is the position of the next record: an offset or a number, as the
-	// format counts, or Begin. Block is a second number, for formats that need it.
+	// Next is the position of the next record, or Begin. The format decides whether it is a byte
+	// offset or a record number. Block is a second component of the position, for formats that need
+	// it.
 	Next, Block int64
 }
 
@@ -41,7 +41,7 @@ func (s Split) SplitID() string {
 	return id
 }
 
-// Position says where reading goes on, for messages.
+// Position returns the read position in human-readable form.
 func (s Split) Position() string {
 	switch {
 	case s.Next == Begin:
@@ -52,18 +52,18 @@ func (s Split) Position() string {
 	return "position " + strconv.FormatInt(s.Next, 10)
 }
 
-// At returns the split with its position.
+// At returns a copy of the split with the given position.
 func (s Split) At(next, block int64) Split {
 	s.Next, s.Block = next, block
 	return s
 }
 
-// cut makes the splits of a file; size is the largest, 0 for any.
+// cut divides a file into splits of at most size bytes. A size of 0 means no limit.
 func cut(f Info, size int64) []Split {
 	if size <= 0 || f.Size <= size {
 		return []Split{{Info: f, To: f.Size, Next: Begin}}
 	}
-	// Ranges of one size: the last one is not a crumb.
+	// Use ranges of equal size, so that the last range is not tiny.
 	n := (f.Size-1)/size + 1
 	splits := make([]Split, 0, n)
 	for i := range n {
@@ -72,20 +72,19 @@ func cut(f Info, size int64) []Split {
 	return splits
 }
 
-// share is where the i-th of n parts of size begins.
+// rangeStart returns the offset of the i-th of n equal ranges of size bytes.
 func share(size, i, n int64) int64 { return size/n*i + min(i, size%n) }
 
 // Enumeration is the state of the enumerator.
 type Enumeration struct {
-	// Started says that the first discovery is done.
+	// Started is true if the first discovery is done.
 	Started bool
-	// Seen are the files found that may be found again, Horizon the age of
-	// those that need not be remembered: a file not listed in Seen and last
-	// written before Horizon has been dealt with. Both are for continuous
-	// sources.
+	// Seen holds the discovered files that a later listing may return again. A file that is not in
+	// Seen and was last modified before Horizon counts as handled. Only sources with Watch use
+	// these fields.
 	Seen    []Info
 	Horizon time.Time
-	// Unassigned are the splits that no reader has.
+	// Unassigned holds the splits that are not assigned to a reader.
 	Unassigned []Split
 }
 
@@ -99,7 +98,7 @@ func (splitCodec) Decode(src []byte) (Split, error) {
 	r := decoder{rest: src}
 	s := r.split()
 	if err := r.end(); err != nil {
-		return Split{}, fmt.Errorf("split of a file source: %w", err)
+		return Split{}, fmt.Errorf("cannot decode the split of a file source: %w", err)
 	}
 	return s, nil
 }
@@ -138,7 +137,7 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 		e.Unassigned = append(e.Unassigned, r.split())
 	}
 	if err := r.end(); err != nil {
-		return Enumeration{}, fmt.Errorf("enumerator of a file source: %w", err)
+		return Enumeration{}, fmt.Errorf("cannot decode the enumerator state of a file source: %w", err)
 	}
 	return e, nil
 }
@@ -158,14 +157,14 @@ func appendInfo(dst []byte, f Info) []byte {
 	return appendTime(dst, f.ModTime)
 }
 
-// appendTime keeps nanoseconds, and years that int64 nanoseconds have no room
-// for: file systems hold such times, too.
+// appendTime encodes seconds and nanoseconds separately, because file systems can hold times
+// outside the range of int64 nanoseconds.
 func appendTime(dst []byte, t time.Time) []byte {
 	dst = binary.AppendVarint(dst, t.Unix())
 	return binary.AppendVarint(dst, int64(t.Nanosecond()))
 }
 
-// decoder reads what the functions above append; its first error stays.
+// decoder reads the encoding that the append functions write. It keeps its first error.
 type decoder struct {
 	rest []byte
 	err  error
@@ -188,11 +187,11 @@ func (d *decoder) int() int64 {
 	return v
 }
 
-// count reads a number of things that have a byte each at least.
+// count reads the number of following items, each of which takes at least one byte.
 func (d *decoder) count() int64 {
 	n := d.int()
 	if n < 0 || n > int64(len(d.rest)) {
-		d.fail("a length that is none")
+		d.fail(fmt.Sprintf("invalid length %d: %d bytes remain", n, len(d.rest)))
 		return 0
 	}
 	return n
@@ -201,7 +200,7 @@ func (d *decoder) count() int64 {
 func (d *decoder) time() time.Time {
 	sec, nano := d.int(), d.int()
 	if nano < 0 || nano >= int64(time.Second) {
-		d.fail("a time that is none")
+		d.fail(fmt.Sprintf("invalid time: %d nanoseconds is not within a second", nano))
 	}
 	return time.Unix(sec, nano)
 }
@@ -212,7 +211,7 @@ func (d *decoder) info() Info {
 	d.rest = d.rest[n:]
 	f.Size, f.ModTime = d.int(), d.time()
 	if f.Size < 0 {
-		d.fail("a negative size")
+		d.fail(fmt.Sprintf("invalid file size %d", f.Size))
 	}
 	return f
 }
@@ -220,14 +219,14 @@ func (d *decoder) info() Info {
 func (d *decoder) split() Split {
 	s := Split{Info: d.info(), From: d.int(), To: d.int(), Next: d.int(), Block: d.int()}
 	if s.From < 0 || s.To < s.From || s.Next < Begin || s.Block < 0 {
-		d.fail(fmt.Sprintf("range %d to %d at %d, %d makes no sense", s.From, s.To, s.Next, s.Block))
+		d.fail(fmt.Sprintf("invalid range %d to %d with position %d, block %d", s.From, s.To, s.Next, s.Block))
 	}
 	return s
 }
 
 func (d *decoder) end() error {
 	if d.err == nil && len(d.rest) > 0 {
-		return errors.New("bytes left over")
+		return fmt.Errorf("%d unexpected bytes after the end", len(d.rest))
 	}
 	return d.err
 }

@@ -12,41 +12,42 @@ import (
 	"time"
 )
 
-// Info is a file as a storage lists it.
+// Info describes a file in a [Storage].
 type Info struct {
-	// Path names the file in the storage, as it is opened.
+	// Path is the name by which the storage opens the file.
 	Path string
 	// Size is in bytes.
 	Size int64
-	// ModTime is when the file was last written. Together with Size it tells
-	// whether a file is still the one that was found.
+	// ModTime is the time of the last modification. The source compares Size and ModTime to detect
+	// that a file has changed since its discovery.
 	ModTime time.Time
 }
 
-// Storage is where files lie. Local is the default, Remote reads object storages
-// and HDFS; others are read by implementing it. Its methods may be called from any goroutine, block, and
-// return early with an error when ctx ends. Errors about what is not there
-// wrap fs.ErrNotExist.
+// Storage lists and opens files. [Local] is the default, and [Remote] reads object storages and
+// HDFS. Implement Storage to read from other systems.
+//
+// Its methods may be called from any goroutine and may block, but must return an error when ctx
+// ends. An error about a missing file or directory must wrap [fs.ErrNotExist].
 type Storage interface {
-	// List calls fn for each file in a directory, deep: also in directories
-	// below it, in ascending order of paths. Of a dir that is a file it lists
-	// this file. fn's error ends the listing and is returned.
+	// List calls fn for each file in dir, in ascending order of paths. If deep is true, it includes
+	// subdirectories. If dir is a file, List calls fn for that file. An error from fn stops the
+	// listing and is returned.
 	List(ctx context.Context, dir string, deep bool, fn func(Info) error) error
-	// Stat returns a file's present info.
+	// Stat returns the current Info of a file.
 	Stat(ctx context.Context, path string) (Info, error)
-	// Open opens a file to be read from offset, until ctx ends. What it returns
-	// may implement io.ReaderAt, which formats that jump about make use of, and
-	// BlockSize() int, how many bytes these had better ask for at once.
+	// Open returns a reader that starts at offset and is valid until ctx ends. For formats that
+	// need random access, the reader may also implement io.ReaderAt, and a method BlockSize() int
+	// that returns the recommended number of bytes per read.
 	Open(ctx context.Context, path string, offset int64) (io.ReadCloser, error)
 }
 
-// Local is the file system of the machine. Relative paths are relative to the
-// process's working directory; links are followed to files, not to
-// directories. Anything that is not a regular file is left out.
+// Local returns the local file system. Relative paths are relative to the process's working
+// directory. Listings follow symbolic links to files but not to directories, and skip anything that
+// is not a regular file.
 func Local() Storage { return local{} }
 
-// FS is a file system of io/fs as a Storage: what is embedded into a program,
-// say. Files that cannot seek are read from their beginning.
+// FS returns a Storage that reads from fsys, for example from files embedded in the program. To
+// reach an offset in a file that cannot seek, it reads and discards the preceding bytes.
 func FS(fsys fs.FS) Storage { return mounted{fsys} }
 
 type local struct{}
@@ -128,7 +129,8 @@ func info(path string, st fs.FileInfo) Info {
 	return Info{Path: path, Size: st.Size(), ModTime: st.ModTime()}
 }
 
-// walk visits the regular files of fsys. What goes while it looks is not there.
+// walk visits the regular files of fsys. It ignores files and directories that are removed during
+// the walk.
 func walk(ctx context.Context, fsys fs.FS, deep bool, fn func(rel string, st fs.FileInfo) error) error {
 	return fs.WalkDir(fsys, ".", func(rel string, d fs.DirEntry, err error) error {
 		switch {
@@ -158,7 +160,7 @@ func walk(ctx context.Context, fsys fs.FS, deep bool, fn func(rel string, st fs.
 	})
 }
 
-// from moves f to an offset; it closes f on failure.
+// seekTo moves f to an offset. It closes f on failure.
 func from(f fs.File, offset int64) (io.ReadCloser, error) {
 	var err error
 	if s, ok := f.(io.Seeker); ok {
@@ -168,7 +170,7 @@ func from(f fs.File, offset int64) (io.ReadCloser, error) {
 	}
 	if err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("go to offset %d: %w", offset, err)
+		return nil, fmt.Errorf("seek to offset %d: %w", offset, err)
 	}
 	return f, nil
 }

@@ -15,20 +15,20 @@ import (
 	blobs "github.com/weirstream/weir/internal/storage"
 )
 
-// target is what a path, directory or pattern asks for.
+// target is a parsed path, directory or pattern.
 type target struct {
 	where string
-	// dir is the part of it without wildcards.
+	// dir is the leading part of where that has no wildcards.
 	dir string
-	// elems are the elements behind dir; none: everything.
+	// elems holds the path elements after dir. If it is empty, everything in dir matches.
 	elems []string
 }
 
-// newTarget understands where: the elements of a pattern are those of
-// path.Match, and "**", which stands for any number of directories.
+// newTarget parses where. The elements of a pattern have the syntax of path.Match, or are "**",
+// which matches any number of directories.
 func newTarget(where string) (target, error) {
 	if where == "" {
-		return target{}, invalid("file source: an empty path; name a file, a directory or a pattern")
+		return target{}, invalid("file source: empty path; name a file, a directory or a pattern")
 	}
 	t := target{where: where, dir: path.Clean(filepath.ToSlash(where))}
 	elems := strings.Split(t.dir, "/")
@@ -85,15 +85,15 @@ func hasFiles(ctx context.Context, s Storage, name string) (bool, error) {
 	return false, err
 }
 
-// deep says whether directories below dir are to be listed.
+// deep reports whether the subdirectories of dir must be listed.
 func (t target) deep() bool {
 	return len(t.elems) != 1 || t.elems[0] == "**"
 }
 
-// matches says whether a listed path is asked for.
+// matches reports whether a listed path matches the target.
 func (t target) matches(listed string) bool {
 	listed = path.Clean(filepath.ToSlash(listed))
-	if listed == t.dir { // a file by its name
+	if listed == t.dir { // the target names this file directly
 		return len(t.elems) == 0
 	}
 	rel := listed
@@ -107,8 +107,7 @@ func (t target) matches(listed string) bool {
 	return match(elems, strings.Split(rel, "/"))
 }
 
-// match matches names against the elements of a pattern. A wildcard does not
-// stand for names that are hidden.
+// match reports whether names match the elements of a pattern. Wildcards do not match hidden names.
 func match(elems, names []string) bool {
 	for len(elems) > 0 {
 		if elems[0] == "**" {
@@ -136,7 +135,7 @@ func match(elems, names []string) bool {
 	return len(names) == 0
 }
 
-// hidden says whether a name is one of those that are, by custom, not data.
+// hidden reports whether a name begins with "." or "_". By convention such files hold no data.
 func hidden(name string) bool { return name[:min(1, len(name))] == "." || strings.HasPrefix(name, "_") }
 
 func anyHidden(names []string) bool {

@@ -8,18 +8,19 @@ import (
 )
 
 const (
-	// headBytes is how much of a text is read first to find out how it is stored.
+	// headBytes is the size of the first read, from which the compression and encoding are
+	// detected.
 	headBytes = 4 << 10
 	// decompressedEpoch marks positions that count decompressed bytes in a split that was
 	// made for an uncompressed file.
 	decompressedEpoch = 1
 )
 
-// text is the content of a file of lines. How it is stored is derived from the beginning of
-// the file alone, so that all its ranges and all restarts agree.
+// text is the content of a file of lines. Its compression, encoding and line end are derived from
+// the beginning of the file alone, so that all its ranges and all restarts agree.
 type text struct {
 	*charset
-	// part has the compression, range and position that fit the content.
+	// part is a copy of the Part, with its compression, range and position adapted to the content.
 	part *Part
 	// mark is the size of the byte order mark.
 	mark int64
@@ -30,7 +31,7 @@ type text struct {
 	epoch int64
 
 	content io.ReadCloser // nil after seek
-	head    []byte        // what has been read of content
+	head    []byte        // the bytes read from content so far
 	ended   bool          // head is all of content
 }
 

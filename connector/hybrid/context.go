@@ -11,25 +11,25 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// innerContext is what the enumerator of a member sees of the engine, while it
-// is the current one.
+// innerContext is the enumerator context of one member, without the typed Assign method. It is
+// valid while that member is the current source.
 type innerContext struct {
 	outer  connector.EnumeratorContext[Split]
-	ctx    context.Context // ends with the member, by stop
+	ctx    context.Context // canceled by stop when the member ends
 	stop   context.CancelFunc
 	member int
-	began  []byte // the position of the member
+	began  []byte // the member's start position
 	last   bool
 	joined map[int]bool
-	told   map[int]bool // readers that were told that no more splits come
+	told   map[int]bool // readers for which NoMoreSplits has been called
 
-	calls   int // that are under way
+	calls   int // number of asynchronous calls in progress
 	over    bool
-	release func() error // closes the enumerator; nil when it was
+	release func() error // closes the enumerator; nil once it is closed
 }
 
-// end ends the member: its enumerator is closed when no call of it is under way,
-// or now.
+// end ends the member. It closes the member's enumerator if no asynchronous call is in progress, or
+// if now is true.
 func (c *innerContext) end(now bool) error {
 	c.over = true
 	c.stop()
@@ -70,8 +70,8 @@ func (c *innerContext) SetGauge(name, split string, value int64) {
 	c.outer.SetGauge(name, split, value)
 }
 
-// CallAsync does nothing any more when the member is over. It repeats calls
-// itself, so that they end.
+// CallAsync does nothing after the member has ended. It schedules each repetition itself, because a
+// periodic call of the outer context could not be stopped.
 func (c *innerContext) CallAsync(call func(context.Context) (any, error), handle func(any, error) error, delay, period time.Duration) {
 	if c.over {
 		return
@@ -121,7 +121,8 @@ func (c typedContext[S]) Assign(subtask int, splits ...S) error {
 	return c.outer.Assign(subtask, all...)
 }
 
-// readerContext is what the reader of a member sees of the engine.
+// readerContext is the reader context of one member. It tags events and gauges with the member's
+// index.
 type readerContext struct {
 	connector.ReaderContext
 	member int

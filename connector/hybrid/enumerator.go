@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// enumerator runs the enumerator of the source that is read, the current one,
-// and switches to the next when all readers have come to its end. A reader that
-// was restored alone may be behind: it is led through the sources in between.
+// enumerator runs the enumerator of the current source, and switches to the next source when all
+// readers have finished. After a region failover a reader may be at an earlier source; the
+// enumerator then leads it through the sources in between.
 type enumerator[T any] struct {
 	source  *Source[T]
 	ctx     connector.EnumeratorContext[Split]
@@ -19,20 +19,20 @@ type enumerator[T any] struct {
 	state   Enumeration // Member and Positions are kept up to date
 
 	inner   enumeration
-	current opened[T] // whose enumerator inner is
+	current opened[T] // the source that inner belongs to
 	member  *innerContext
-	ended   []*innerContext // of sources before, which may not be closed yet
+	ended   []*innerContext // contexts of earlier sources, whose enumerators may still be open
 	taken   taken
-	joined  map[int]bool // readers that read the current source
-	// finished are those of them that have come to its end.
+	joined  map[int]bool // readers that are reading the current source
+	// finished holds the joined readers that have finished the current source.
 	finished map[int]bool
-	// late are splits that came back and that the reader of a subtask is to get
-	// when it is at their source.
+	// late holds, by subtask, the returned splits that the reader gets when it reaches their
+	// source.
 	late map[int][]Split
-	// kept are the ids of splits of the current source that stay with the reader
-	// they were given to after a restore.
+	// kept holds the ids of the current source's splits that stay with the reader that got them
+	// after a restore.
 	kept      map[string]bool
-	turn      int // of the next reader that is given such a split
+	turn      int // round-robin counter for distributing restored splits
 	switching bool
 }
 
@@ -40,7 +40,7 @@ func (e *enumerator[T]) Start() error {
 	return e.begin(e.state.State)
 }
 
-// begin makes and starts the enumerator of the current source.
+// begin creates and starts the enumerator of the current source.
 func (e *enumerator[T]) begin(state *State) error {
 	m := e.state.Member
 	src, err := e.source.members[m].open(e.state.Positions[m])
@@ -67,7 +67,7 @@ func (e *enumerator[T]) fail(err error) error {
 	return fmt.Errorf("hybrid source: source %d of %d: %w", e.state.Member+1, len(e.source.members), err)
 }
 
-// AddReader greets a reader, which answers with ready.
+// AddReader sends helloEvent to the reader, which answers with readyEvent.
 func (e *enumerator[T]) AddReader(subtask int) error {
 	e.started = true
 	delete(e.joined, subtask)
@@ -76,12 +76,11 @@ func (e *enumerator[T]) AddReader(subtask int) error {
 	return e.ctx.SendEvent(subtask, hello{})
 }
 
-// HandleSplitRequest is never called: members ask by request.
+// HandleSplitRequest is never called, because members send requestEvent instead.
 func (e *enumerator[T]) HandleSplitRequest(int, string) error { return nil }
 
-// AddSplitsBack gives splits of the current source back to its enumerator, if
-// that wants them, and keeps others for the reader of the subtask, which has to
-// read them before it goes on.
+// AddSplitsBack passes splits of the current source to that source's enumerator, if it takes them
+// back. It keeps all other splits for a reader, which must read them before it moves on.
 func (e *enumerator[T]) AddSplitsBack(splits []Split, subtask int) error {
 	var own []Split
 	for _, s := range splits {
@@ -101,7 +100,7 @@ func (e *enumerator[T]) AddSplitsBack(splits []Split, subtask int) error {
 	return e.fail(e.inner.addSplitsBack(own, subtask))
 }
 
-// wants says whether the enumerator of the current source takes a split back.
+// wants reports whether the enumerator of the current source takes a split back.
 func (e *enumerator[T]) wants(s Split) bool {
 	if e.started {
 		return !e.kept[s.SplitID()]
@@ -109,8 +108,8 @@ func (e *enumerator[T]) wants(s Split) bool {
 	return e.current.ReassignSplits()
 }
 
-// successor chooses the reader of a restored split as the engine does: the same
-// one, or each in turn if their number has changed.
+// successor chooses the reader of a restored split as the engine does: the same subtask, or
+// round-robin if the parallelism has changed.
 func (e *enumerator[T]) successor(subtask int) int {
 	if n := e.ctx.Parallelism(); n == e.state.Parallelism && subtask < n {
 		return subtask
@@ -133,7 +132,7 @@ func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 			return e.lead(subtask, ev.lowest)
 		}
 		e.finished[subtask] = true
-		if err := e.ctx.Assign(subtask); err != nil { // it holds back no event time
+		if err := e.ctx.Assign(subtask); err != nil { // so that the reader does not hold back event time
 			return err
 		}
 		return e.switchOver()
@@ -146,13 +145,13 @@ func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 			return e.fail(e.inner.HandleSourceEvent(subtask, ev.event))
 		}
 	default:
-		return fmt.Errorf("hybrid source: event %T of reader %d is none of its own", event, subtask)
+		return fmt.Errorf("hybrid source: unexpected event of type %T from reader %d", event, subtask)
 	}
 	return nil
 }
 
-// lead tells a reader which source to read next: the first of which it has
-// splits, or is to get some, and the current one if there is none.
+// lead sends a reader to its next source: the first source for which it has or will get splits, or
+// else the current source.
 func (e *enumerator[T]) lead(subtask, lowest int) error {
 	current := e.state.Member
 	next := min(lowest, current)
@@ -190,8 +189,7 @@ func (e *enumerator[T]) assignLate(subtask, member int) error {
 	return e.ctx.Assign(subtask, own...)
 }
 
-// switchOver begins the next source when all readers have come to the end of
-// the current one.
+// switchOver starts the next source if all readers have finished the current source.
 func (e *enumerator[T]) switchOver() error {
 	if !e.mayEnd() || e.switching {
 		return nil
@@ -207,10 +205,10 @@ func (e *enumerator[T]) switchOver() error {
 	}, func(position any, err error) error {
 		e.switching = false
 		if err != nil {
-			return fmt.Errorf("hybrid source: the position of source %d of %d: %w", e.state.Member+2, len(e.source.members), err)
+			return fmt.Errorf("hybrid source: cannot determine the start position of source %d of %d: %w", e.state.Member+2, len(e.source.members), err)
 		}
 		if !e.mayEnd() {
-			return nil // a reader has failed meanwhile, and has something to read again
+			return nil // a reader has failed in the meantime and must read some records again
 		}
 		return e.next(position.([]byte))
 	}, 0, 0)
@@ -221,7 +219,7 @@ func (e *enumerator[T]) mayEnd() bool {
 	return e.state.Member < e.source.last() && len(e.finished) == e.ctx.Parallelism()
 }
 
-// next switches.
+// next ends the current source and starts the next source at position.
 func (e *enumerator[T]) next(position []byte) error {
 	if err := e.member.end(false); err != nil {
 		return e.fail(err)
@@ -232,7 +230,7 @@ func (e *enumerator[T]) next(position []byte) error {
 	clear(e.finished)
 	clear(e.joined)
 	clear(e.kept)
-	e.ctx.Logger().Info("hybrid source goes on with the next source", "source", e.state.Member+1, "of", len(e.source.members))
+	e.ctx.Logger().Info("hybrid source switches to the next source", "source", e.state.Member+1, "of", len(e.source.members))
 	if err := e.begin(nil); err != nil {
 		return err
 	}
@@ -275,8 +273,8 @@ func (e *enumerator[T]) Close() error {
 	return err
 }
 
-// taken knows the first checkpoint that a source took part in: of earlier ones
-// it is not told that they are complete.
+// firstCheckpoint records the first checkpoint in which a source took part. The source is not
+// notified of the completion of earlier checkpoints.
 type taken struct {
 	first int64
 	any   bool

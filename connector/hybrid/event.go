@@ -1,29 +1,31 @@
 package hybrid
 
-// What enumerator and readers tell each other. A reader that registers is
-// greeted, and says which source it has splits of. The enumerator tells it which
-// source to read, and, when it has come to the end of that, the next one.
+// These events form the protocol between the enumerator and the readers. When a reader registers,
+// the enumerator sends helloEvent, and the reader answers with the first source for which it has
+// splits. The enumerator then sends the source to read, and sends the next source when the reader
+// has finished.
 type (
-	// hello greets a reader that has registered.
+	// helloEvent is sent to a reader that has registered.
 	hello struct{}
-	// ready says that a reader has nothing to read before source lowest, the
-	// number of sources if it has no splits.
+	// readyEvent reports that a reader has nothing to read before source lowest. lowest is the
+	// number of sources if the reader has no splits.
 	ready struct{ lowest int }
-	// begin tells a reader to read a source.
+	// beginEvent instructs a reader to read a source.
 	begin struct {
 		member   int
 		position []byte
 	}
-	// noMore is NoMoreSplits of a source that is not the last.
+	// noMoreEvent replaces NoMoreSplits for every source but the last.
 	noMore struct{ member int }
-	// over says that a reader has come to the end of a source, and has nothing to
-	// read before source lowest.
+	// finishedEvent reports that a reader has finished a source, and has nothing to read before
+	// source lowest.
 	over struct{ member, lowest int }
-	// request is a RequestSplit, and custom an event, of a source's own.
+	// requestEvent wraps a RequestSplit call of a member's reader.
 	request struct {
 		member int
 		host   string
 	}
+	// customEvent wraps an event of a member's reader or enumerator.
 	custom struct {
 		member int
 		event  any

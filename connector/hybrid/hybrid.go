@@ -1,10 +1,10 @@
-// Package hybrid reads several sources one after the other as if they were one:
-// a bounded history, as files, and then what goes on, as a topic. It is the
+// Package hybrid reads a chain of sources one after the other, as a single source. The typical use
+// is to read a bounded history from files and then continue with a Kafka topic. It follows the
 // model of Flink's FLIP-150.
 //
-// When all readers have come to the end of a source, the next one begins. Where
-// it begins is fixed when the job is built (Then), or found at the switch
-// (ThenAt) and kept in checkpoints from then on.
+// The next source starts when all readers have finished the current source. Its start position is
+// either fixed when the job is built ([Then]), or determined at the switch ([ThenAt]) and then
+// stored in checkpoints.
 package hybrid
 
 import (
@@ -19,38 +19,41 @@ import (
 // Source is a chain of sources. It implements connector.Source.
 type Source[T any] struct{ members []member[T] }
 
-// New begins a chain. The source must be bounded unless it stays the only one.
+// New returns a chain that starts with first. first must be bounded unless it remains the only
+// source.
 func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Source[T] {
 	return Then(&Source[T]{}, first)
 }
 
-// Then returns the chain with one more source. All but the last must be bounded.
+// Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
 	return s.with(fixed[T]{of(next)})
 }
 
-// Switch makes a source whose beginning is known only when the source before it
-// has been read.
+// Switch describes a source whose start position is known only after the previous source has been
+// read.
 type Switch[T any, S connector.Split, E any] struct {
-	// Position finds out where the source begins. It is called when all before it
-	// has been read, on a goroutine of its own, and may block; the result is part
-	// of the checkpoints from then on, and after a failure before the first of
-	// those it is called again. handed is what the enumerator of the source
-	// before hands over, nil if it is no HandOverer. Without the function handed
-	// is the position.
+	// Position returns the start position of the source. It is called on a separate goroutine when
+	// all earlier sources have been read, and may block. Later checkpoints store the result; if the
+	// job fails before such a checkpoint completes, Position is called again.
+	//
+	// handed is the result of the previous enumerator's HandOver method, or nil if that enumerator
+	// is not a [HandOverer]. If Position is nil, handed is the position.
 	Position func(ctx context.Context, handed []byte) ([]byte, error)
-	// Source makes the source that begins there, the same for the same position.
-	// It is called for each attempt and reader, and must not block.
+	// Source creates the source that starts at position. It must return an equivalent source for
+	// the same position. It is called for the enumerator and for each reader in every attempt, and
+	// must not block.
 	Source func(position []byte) (connector.Source[T, S, E], error)
-	// Endless says that the source has no end. It must be the last one then.
+	// Endless must be true if and only if the source is unbounded. An unbounded source must be the
+	// last in the chain.
 	Endless bool
 }
 
-// HandOverer is an enumerator that can say, when all it has assigned was read,
-// where the source after it is to begin.
+// HandOverer is an optional interface of an enumerator. HandOver is called when all its splits have
+// been read, and returns the position at which the next source should start.
 type HandOverer interface{ HandOver() ([]byte, error) }
 
-// ThenAt is Then for a source that is made at the switch.
+// ThenAt is like [Then], but appends a source that is created at the switch.
 func ThenAt[T any, S connector.Split, E any](s *Source[T], sw Switch[T, S, E]) *Source[T] {
 	return s.with(switched[T, S, E]{sw})
 }
@@ -59,12 +62,13 @@ func (s *Source[T]) with(m member[T]) *Source[T] {
 	return &Source[T]{append(s.members[:len(s.members):len(s.members)], m)}
 }
 
-// Bounded is that of the last source.
+// Bounded reports whether the last source is bounded.
 func (s *Source[T]) Bounded() bool { return s.members[s.last()].bounded() }
 
 func (s *Source[T]) last() int { return len(s.members) - 1 }
 
-// CanRewind implements connector.Rewinder: all sources must be able to.
+// CanRewind implements [connector.Rewinder]. It reports whether all sources can rewind. A source
+// that is created at the switch is assumed to be able to.
 func (s *Source[T]) CanRewind() bool {
 	for _, m := range s.members {
 		if !m.rewinds() {
@@ -74,9 +78,9 @@ func (s *Source[T]) CanRewind() bool {
 	return true
 }
 
-// ReassignSplits implements connector.SplitReassigner: it does if one source
-// does, or may, as one that is made at the switch. Splits of sources that do not
-// want to deal them out anew go to the readers all the same.
+// ReassignSplits implements [connector.SplitReassigner]. It returns true if any source reassigns
+// its splits, or is created at the switch and therefore might. The splits of the other sources
+// still go to the readers as they would without reassignment.
 func (s *Source[T]) ReassignSplits() bool {
 	for _, m := range s.members {
 		if m.reassigns() {
@@ -86,22 +90,22 @@ func (s *Source[T]) ReassignSplits() bool {
 	return false
 }
 
-// SplitCodec encodes splits of all sources.
+// SplitCodec returns a codec for the splits of all sources.
 func (s *Source[T]) SplitCodec() codec.Codec[Split] {
 	return describing[T]{named[Split]{codec.JSON[Split](), "weir.hybrid.split"}, s}
 }
 
-// EnumeratorCodec encodes the enumerator's state.
+// EnumeratorCodec returns the codec of the enumerator's state.
 func (s *Source[T]) EnumeratorCodec() codec.Codec[Enumeration] {
 	return named[Enumeration]{codec.JSON[Enumeration](), "weir.hybrid.enumeration"}
 }
 
-// check finds sources that would never let the next one begin.
+// check returns a fatal error if any source but the last is unbounded.
 func (s *Source[T]) check() error {
 	var errs []error
 	for i, m := range s.members[:s.last()] {
 		if !m.bounded() {
-			errs = append(errs, fmt.Errorf("source %d of %d never ends, so that the next one would never begin: give it an end, or put it last", i+1, len(s.members)))
+			errs = append(errs, fmt.Errorf("source %d of %d never ends, so the next source would never start; make it bounded, or put it last", i+1, len(s.members)))
 		}
 	}
 	if len(errs) > 0 {
@@ -110,7 +114,8 @@ func (s *Source[T]) check() error {
 	return nil
 }
 
-// NewEnumerator makes the enumerator.
+// NewEnumerator creates the enumerator. It returns a fatal error if a source other than the last is
+// unbounded, or if the restored state needs more sources than the chain has.
 func (s *Source[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -133,11 +138,11 @@ func (s *Source[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restor
 	return e, nil
 }
 
-// NewReader makes the reader of one subtask.
+// NewReader creates the reader of one subtask.
 func (s *Source[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
 	return &reader[T]{source: s, ctx: ctx, member: -1, waiting: map[int][]Split{}, paused: map[string]bool{}}, nil
 }
 
 func errFewer(member, members int) error {
-	return connector.Fatal(fmt.Errorf("hybrid source: the snapshot is at source %d, and there are %d: the sources of a chain may not be fewer, nor in another order", member+1, members))
+	return connector.Fatal(fmt.Errorf("hybrid source: the snapshot is at source %d, but the chain has only %d; do not remove or reorder the sources of a chain", member+1, members))
 }

@@ -8,27 +8,27 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// member is a source of a chain, whose types are erased.
+// member is one source of a chain, with its split and state types erased.
 type member[T any] interface {
 	bounded() bool
 	rewinds() bool
 	reassigns() bool
-	// position finds where the source begins.
+	// position determines the start position of the source.
 	position(ctx context.Context, handed []byte) ([]byte, error)
 	open(position []byte) (opened[T], error)
-	// describe says where a split stands.
+	// describe returns the read position of a split in human-readable form.
 	describe(s Split) string
 }
 
-// opened is a source that begins at a position.
+// openedSource is a member whose start position is known.
 type opened[T any] interface {
-	// enumerator makes the enumerator, of a stored state unless that is nil.
+	// enumerator creates the enumerator, and restores it from state unless state is nil.
 	enumerator(ctx *innerContext, state *State) (enumeration, error)
 	ReassignSplits() bool
 	reader(ctx connector.ReaderContext, b begin) (reading[T], error)
 }
 
-// enumeration is the enumerator of a member.
+// memberEnumerator is the enumerator of a member.
 type enumeration interface {
 	Start() error
 	AddReader(subtask int) error
@@ -42,7 +42,7 @@ type enumeration interface {
 	handOver() ([]byte, error)
 }
 
-// reading is the reader of a member in one subtask.
+// memberReader is the reader of a member in one subtask.
 type reading[T any] interface {
 	Start() error
 	Poll(out *connector.Output[T]) (connector.Status, error)
@@ -57,10 +57,10 @@ type reading[T any] interface {
 	snapshot(checkpoint int64) ([]Split, error)
 }
 
-// typed is a source with its types.
+// typed adapts a connector.Source to the interfaces with erased types.
 type typed[T any, S connector.Split, E any] struct{ connector.Source[T, S, E] }
 
-// fixed is a member that begins where it was told when the job was built.
+// fixed is a member whose start position was set when the job was built.
 type fixed[T any] struct{ source anySource[T] }
 
 type anySource[T any] interface {
@@ -93,17 +93,17 @@ func (s typed[T, S, E]) ReassignSplits() bool {
 	return ok && r.ReassignSplits()
 }
 
-// switched is a member that is made at the switch.
+// switched is a member that is created at the switch.
 type switched[T any, S connector.Split, E any] struct{ Switch[T, S, E] }
 
 func (s switched[T, S, E]) bounded() bool { return !s.Endless }
 
-// rewinds and reassigns: what the source says is not known before the switch.
-// Splits go by the enumerator, which asks it then.
+// rewinds and reassigns cannot ask the source, which does not exist before the switch. Restored
+// splits therefore go to the enumerator, which asks the source then.
 func (s switched[T, S, E]) rewinds() bool   { return true }
 func (s switched[T, S, E]) reassigns() bool { return true }
 
-// describe says no more than the format: the source is not known yet.
+// describe names only the format, because the source does not exist yet.
 func (s switched[T, S, E]) describe(split Split) string { return "as a " + split.Format }
 
 func (s switched[T, S, E]) position(ctx context.Context, handed []byte) ([]byte, error) {
@@ -122,7 +122,7 @@ func (s switched[T, S, E]) open(position []byte) (opened[T], error) {
 		return nil, err
 	}
 	if src.Bounded() == s.Endless {
-		return nil, connector.Fatal(fmt.Errorf("the source made at the switch is bounded: %t, and its Switch says Endless: %t", src.Bounded(), s.Endless))
+		return nil, connector.Fatal(fmt.Errorf("the source created at the switch has Bounded() = %t, which contradicts Switch.Endless = %t", src.Bounded(), s.Endless))
 	}
 	return of(src), nil
 }
@@ -131,7 +131,7 @@ func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (enumeration
 	var from *E
 	if state != nil {
 		if now := s.EnumeratorCodec().Format().ID; now != state.Format {
-			return nil, connector.Fatal(fmt.Errorf("its enumerator's state is stored as %s, and the source has %s: the sources of a chain may not change their places", state.Format, now))
+			return nil, connector.Fatal(fmt.Errorf("its enumerator's state is stored in format %s, but the source uses %s; do not reorder the sources of a chain", state.Format, now))
 		}
 		v, err := s.EnumeratorCodec().Decode(state.Data)
 		if err != nil {

@@ -9,18 +9,18 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// reader runs the reader of the source that its enumerator has told it to read.
+// reader runs the reader of the member that the enumerator has selected for it.
 type reader[T any] struct {
 	source *Source[T]
 	ctx    connector.ReaderContext
 
-	led     bool // an enumerator has greeted it, and tells it what to read
-	member  int  // -1 before it was told
+	led     bool // helloEvent has arrived, so an enumerator selects the member
+	member  int  // -1 before the first member is selected
 	inner   reading[T]
-	ended   bool            // inner has, and the enumerator knows
-	waiting map[int][]Split // splits of sources that were not begun
-	noMore  bool            // told before the last source was begun
-	paused  map[string]bool // splits by their full id, of those that wait
+	ended   bool            // inner has returned End, and the enumerator has been notified
+	waiting map[int][]Split // splits of members that have not started
+	noMore  bool            // NoMoreSplits was called, possibly before the last member started
+	paused  map[string]bool // waiting splits that are paused, by full id
 	names   names
 	taken   taken
 }
@@ -36,7 +36,7 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 		case s.Member > r.source.last():
 			return errFewer(s.Member, len(r.source.members))
 		case s.Member < r.member:
-			return fmt.Errorf("hybrid source: split %s came when source %d was read", s.SplitID(), r.member+1)
+			return fmt.Errorf("hybrid source: split %s of an earlier source arrived while the reader is at source %d", s.SplitID(), r.member+1)
 		default:
 			r.waiting[s.Member] = append(r.waiting[s.Member], s)
 		}
@@ -70,12 +70,13 @@ func (r *reader[T]) HandleEvent(event any) error {
 			return r.fail(r.inner.HandleEvent(ev.event))
 		}
 	default:
-		return fmt.Errorf("hybrid source: event %T of the enumerator is none of its own", event)
+		return fmt.Errorf("hybrid source: unexpected event of type %T from the enumerator", event)
 	}
 	return nil
 }
 
-// lowest is the first source of which splits wait.
+// lowest returns the first member that has waiting splits, or the number of members if no split is
+// waiting.
 func (r *reader[T]) lowest() int {
 	lowest := len(r.source.members)
 	for m := range r.waiting {
@@ -84,7 +85,7 @@ func (r *reader[T]) lowest() int {
 	return lowest
 }
 
-// begin ends the reader of the source before and makes that of the next.
+// begin closes the reader of the previous member and starts the reader of the next member.
 func (r *reader[T]) begin(b begin) error {
 	if err := r.closeInner(); err != nil {
 		return r.fail(err)
@@ -103,7 +104,7 @@ func (r *reader[T]) begin(b begin) error {
 	return r.resume()
 }
 
-// resume gives the new reader what waits for it.
+// resume passes the waiting splits, pauses and NoMoreSplits to the new reader.
 func (r *reader[T]) resume() error {
 	splits := r.waiting[r.member]
 	delete(r.waiting, r.member)
@@ -141,9 +142,9 @@ func (r *reader[T]) NoMoreSplits() error {
 	return nil
 }
 
-// goOn begins the next source of which splits wait, if there is one, without
-// having been told: a chain that is a source of another one has no enumerator any
-// more when that has gone on, and a reader that failed alone may be behind.
+// beginNextWaiting starts the next member that has waiting splits, if any, without an event from
+// the enumerator. This is needed for a nested chain: its enumerator is gone once the outer chain
+// has moved on, but a reader may still be at this chain after a region failover.
 func (r *reader[T]) goOn() error {
 	next := r.lowest()
 	if next > r.source.last() {
@@ -244,7 +245,8 @@ func (r *reader[T]) closeInner() error {
 
 func (r *reader[T]) Close() error { return r.closeInner() }
 
-// names turns a member's own ids of splits into full ones and back.
+// splitIDs converts between a member's own split ids and the full ids, which carry the member's
+// number.
 type names struct {
 	member int
 	known  map[string]string
@@ -282,7 +284,7 @@ func (n *names) rename(out interface {
 	}
 }
 
-// own returns the member's own ids of those among ids that are its.
+// own selects the ids that belong to the member and strips their prefix.
 func (n *names) own(ids []string) []string {
 	prefix := full(n.member, "")
 	var own []string

@@ -9,37 +9,38 @@ import (
 
 // Split is a split of one of the sources.
 type Split struct {
-	// Member is the source's number, from 0, and ID the split's in it.
+	// Member is the zero-based index of the source, and ID is the split's id within that source.
 	Member int
 	ID     string
-	// Format is the id of the format of Data, which is the split.
+	// Data is the encoded split of that source, and Format is the format id of its codec.
 	Format string
 	Data   []byte
-	// Began is the position at which the source began, if it was made at a switch.
+	// Began is the start position of the source, if the source was created at a switch.
 	Began []byte `json:",omitempty"`
 
 	where string
 }
 
-// Position says where reading goes on, for messages.
+// Position returns the read position in human-readable form. It is set only on a decoded split.
 func (s Split) Position() string { return s.where }
 
-// SplitID tells splits of different sources apart.
+// SplitID returns ID prefixed with the source's number, counted from 1, so that it is unique across
+// the chain.
 func (s Split) SplitID() string { return full(s.Member, s.ID) }
 
 func full(member int, id string) string { return fmt.Sprintf("%d/%s", member+1, id) }
 
 // Enumeration is the enumerator's state.
 type Enumeration struct {
-	// Member is the source that is read, and Positions are where it and those
-	// before it began.
+	// Member is the index of the current source. Positions holds the start positions of all sources
+	// up to and including it.
 	Member    int
 	Positions [][]byte
-	// Parallelism is how many readers there were.
+	// Parallelism is the number of readers at the time of the snapshot.
 	Parallelism int
-	// State is that of its enumerator.
+	// State is the state of the current source's enumerator.
 	State *State
-	// Late are splits that wait for their reader to register.
+	// Late holds the splits that are waiting for their reader to register.
 	Late []Split
 }
 
@@ -50,7 +51,7 @@ type State struct {
 	Data   []byte
 }
 
-// named is a codec under another name.
+// renamedCodec is a codec with a different format id.
 type named[T any] struct {
 	codec.Codec[T]
 	id string
@@ -58,7 +59,8 @@ type named[T any] struct {
 
 func (n named[T]) Format() codec.Format { return codec.Format{ID: n.id, Version: 1} }
 
-// describing is the codec of splits, which puts what it decodes into words.
+// describingCodec is the split codec. It adds a human-readable position to each split that it
+// decodes.
 type describing[T any] struct {
 	named[Split]
 	source *Source[T]
@@ -72,7 +74,7 @@ func (d describing[T]) Decode(src []byte) (Split, error) {
 	return s, err
 }
 
-// position puts a split of a source's own into words.
+// position returns the read position of a member's split in human-readable form.
 func position[S connector.Split](c codec.Codec[S], s Split) string {
 	own, err := decode(c, []Split{s})
 	if err != nil {
@@ -84,7 +86,7 @@ func position[S connector.Split](c codec.Codec[S], s Split) string {
 	return fmt.Sprintf("%+v", own[0])
 }
 
-// encode makes splits of the own splits of a source that began at a position.
+// encode wraps the splits of a member that started at position began.
 func encode[S interface{ SplitID() string }](member int, began []byte, c codec.Codec[S], splits []S) ([]Split, error) {
 	all := make([]Split, len(splits))
 	for i, s := range splits {
@@ -101,7 +103,7 @@ func decode[S any](c codec.Codec[S], splits []Split) ([]S, error) {
 	all := make([]S, len(splits))
 	for i, s := range splits {
 		if now := c.Format().ID; now != s.Format {
-			return nil, fmt.Errorf("split %s is stored as %s, and the source has %s: the sources of a chain may not change their places", s.SplitID(), s.Format, now)
+			return nil, fmt.Errorf("split %s is stored in format %s, but the source uses %s; do not reorder the sources of a chain", s.SplitID(), s.Format, now)
 		}
 		var err error
 		if all[i], err = c.Decode(s.Data); err != nil {

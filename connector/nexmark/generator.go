@@ -10,13 +10,12 @@ import (
 const (
 	firstPerson, firstAuction, firstCategory = 1000, 1000, 10
 	categories                               = 5
-	// block is of how many people, or auctions, one is hot.
+	// One in every block people, or auctions, is hot.
 	block = 100
-	// lead is how many ids ahead of the last one may be referred to, as if the
-	// events had changed places.
+	// lead is how many ids beyond the newest id an event may refer to, which simulates reordered
+	// events.
 	lead = 10
-	// minString is the length of the shortest text; texts are cut from textSize
-	// random bytes.
+	// minString is the minimum length of a text. Texts are substrings of textSize random bytes.
 	minString, textSize = 3, 1 << 20
 )
 
@@ -27,18 +26,18 @@ var (
 	lastNames  = []string{"Shultz", "Abrams", "Spencer", "White", "Bartels", "Walton", "Smith", "Jones", "Noris"}
 )
 
-// Generator makes events by their number. It is safe for concurrent use.
+// Generator computes events from their index. It is safe for concurrent use.
 type Generator struct {
 	c       Config
 	total   int64
-	delay   float64 // of one event, in µs
+	delay   float64 // between two events, in µs
 	start   int64
-	letters string // random
-	words   string // with blanks
+	letters string // random letters
+	words   string // random letters and spaces
 	places  places
 }
 
-// New makes a generator.
+// New creates a generator. It returns a fatal error if c is invalid.
 func New(c Config) (*Generator, error) {
 	c.ensureDefaults()
 	if err := c.check(); err != nil {
@@ -63,18 +62,19 @@ func New(c Config) (*Generator, error) {
 	return g, nil
 }
 
-// number is the event that comes as the i-th: its id and its time.
+// number returns the id of the i-th event after shuffling. The id determines the event's content
+// and time.
 func (g *Generator) number(i int64) int64 {
 	n := g.c.OutOfOrder
 	return i/n*n + i%n*shuffle%n
 }
 
-// Millis is the time of the i-th event, from 0, in milliseconds since the epoch.
+// Millis returns the time of the i-th event in milliseconds since the epoch. Indices start at 0.
 func (g *Generator) Millis(i int64) int64 { return g.millis(g.number(i)) }
 
 func (g *Generator) millis(id int64) int64 { return g.start + int64(float64(id)*g.delay)/1000 }
 
-// Event makes the i-th event, from 0.
+// Event returns the i-th event. Indices start at 0.
 func (g *Generator) Event(i int64) Event {
 	id := g.number(i)
 	r := random(g.c.Seed, uint64(id)+1)
@@ -87,19 +87,20 @@ func (g *Generator) Event(i int64) Event {
 	return Event{Kind: BidEvent, Bid: g.bid(id, &r)}
 }
 
-// lastPerson is the number of the newest person at an event, from 0.
+// lastPerson returns the zero-based number of the newest person as of event id.
 func (g *Generator) lastPerson(id int64) int64 {
 	persons := int64(g.c.Persons)
 	return id/g.total*persons + min(id%g.total, persons-1)
 }
 
-// lastAuction is the number of the newest auction at an event, from 0, or -1.
+// lastAuction returns the zero-based number of the newest auction as of event id, or -1 if no
+// auction has opened.
 func (g *Generator) lastAuction(id int64) int64 {
 	persons, auctions := int64(g.c.Persons), int64(g.c.Auctions)
 	return id/g.total*auctions + max(-1, min(id%g.total-persons, auctions-1))
 }
 
-// anyPerson is one of the active people, or one who registers soon.
+// anyPerson picks an active person, or a person who is about to register.
 func (g *Generator) anyPerson(id int64, r *draws) int64 {
 	people := g.lastPerson(id) + 1
 	active := min(people, int64(g.c.ActivePeople))
@@ -129,7 +130,7 @@ func (g *Generator) auction(id int64, r *draws) *Auction {
 		seller = g.anyPerson(id, r)
 	}
 	now, initial := g.millis(id), price(r)
-	// On average an auction lasts until so many others have opened.
+	// On average an auction lasts until InFlight more auctions have opened.
 	horizon := g.millis(id+int64(g.c.InFlight)*g.total/int64(g.c.Auctions)) - now
 	a := &Auction{
 		ID: firstAuction + g.lastAuction(id), ItemName: g.text(20, r), Description: g.text(100, r),
@@ -155,12 +156,13 @@ func (g *Generator) bid(id int64, r *draws) Bid {
 	return b
 }
 
-// price is between 100 and 100,000,000, its logarithm evenly distributed.
+// price returns a log-uniform price between 100 and 100,000,000.
 func price(r *draws) int64 { return int64(math.Round(math.Pow(10, r.float()*6) * 100)) }
 
 func pick(of []string, r *draws) string { return of[r.below(int64(len(of)))] }
 
-// text is some words of 3 to less than most bytes, but for blanks at its ends.
+// text returns random words of at least 3 and fewer than most bytes, before leading and trailing
+// spaces are trimmed.
 func (g *Generator) text(most int64, r *draws) string {
 	n := minString + r.below(most-minString)
 	from := r.below(textSize - most)
@@ -174,8 +176,8 @@ func (g *Generator) text(most int64, r *draws) string {
 	return s
 }
 
-// extra fills an event of size bytes up, to average bytes give or take a fifth
-// of what is missing.
+// extra returns padding that brings an event of size bytes to average bytes, plus or minus a fifth
+// of the difference.
 func (g *Generator) extra(size, average int, r *draws) string {
 	if size > average {
 		return ""
@@ -190,7 +192,7 @@ func (g *Generator) extra(size, average int, r *draws) string {
 	return g.letters[from : from+n]
 }
 
-// places are where bids come from: half from one of four channels.
+// origins holds the channels and URLs of bids. Half of all bids come from the four hot channels.
 type places struct{ hot, other []place }
 
 type place struct{ channel, url string }
@@ -223,7 +225,7 @@ func (p places) pick(r *draws) (channel, url string) {
 	return at.channel, at.url
 }
 
-// path is a part of a URL.
+// path returns a random segment of a URL path.
 func path(r *draws) string {
 	part := make([]byte, minString+r.below(5-minString))
 	for i := range part {

@@ -1,13 +1,15 @@
-// Package nexmark makes the events of Nexmark, the benchmark of an auction
-// house: people register, auctions open, bids come in.
+// Package nexmark generates the events of the Nexmark benchmark, which models an auction house:
+// people register, auctions open and bids arrive.
 //
-// Kinds, ids, references, prices, sizes and times are distributed as in the
-// generator of github.com/nexmark/nexmark (that of Apache Beam before it), with
-// its default configuration. Two things differ on purpose. Every event depends
-// on the seed and its number alone, so that a source goes on from any of them
-// and every run and parallelism sees the same events; there the fields are drawn
-// anew at each run. And bidders have ids of people; there the first id of people
-// is added to them twice.
+// Kinds, ids, references, prices, sizes and times are distributed as in the reference generator at
+// github.com/nexmark/nexmark (derived from Apache Beam's) with its default configuration. There are
+// two deliberate differences:
+//
+//   - Every event depends only on the seed and its number. A source can therefore resume from any
+//     event, and every run sees the same events at any parallelism. The reference generator draws
+//     new values in each run.
+//   - Bidders have valid person ids. The reference generator adds the first person id to them
+//     twice.
 package nexmark
 
 import (
@@ -20,7 +22,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 )
 
-// Kind tells what an event is.
+// Kind is the type of an event.
 type Kind uint8
 
 // The kinds of events.
@@ -30,7 +32,7 @@ const (
 	BidEvent
 )
 
-// Event is one event. Person and Auction are nil unless it is of their kind.
+// Event is a person, an auction or a bid. Person and Auction are nil unless Kind selects them.
 type Event struct {
 	Kind    Kind     `json:"kind"`
 	Person  *Person  `json:"person,omitempty"`
@@ -38,7 +40,7 @@ type Event struct {
 	Bid     Bid      `json:"bid,omitzero"`
 }
 
-// Millis is when the event happened, in milliseconds since the epoch.
+// Millis returns the event's time in milliseconds since the epoch.
 func (e Event) Millis() int64 {
 	switch e.Kind {
 	case PersonEvent:
@@ -49,8 +51,7 @@ func (e Event) Millis() int64 {
 	return e.Bid.DateTime
 }
 
-// Person is somebody who registers. DateTime is in milliseconds since the epoch,
-// here and below.
+// Person is a newly registered person. DateTime is in milliseconds since the epoch.
 type Person struct {
 	ID           int64  `json:"id"`
 	Name         string `json:"name"`
@@ -62,7 +63,8 @@ type Person struct {
 	Extra        string `json:"extra"`
 }
 
-// Auction is an auction that opens, and ends at Expires.
+// Auction is a newly opened auction, which ends at Expires. DateTime and Expires are in
+// milliseconds since the epoch.
 type Auction struct {
 	ID          int64  `json:"id"`
 	ItemName    string `json:"itemName"`
@@ -76,7 +78,7 @@ type Auction struct {
 	Extra       string `json:"extra"`
 }
 
-// Bid is a bid for an auction.
+// Bid is a bid in an auction. DateTime is in milliseconds since the epoch.
 type Bid struct {
 	Auction  int64  `json:"auction"`
 	Bidder   int64  `json:"bidder"`
@@ -87,32 +89,34 @@ type Bid struct {
 	Extra    string `json:"extra"`
 }
 
-// Config says what to make. Zero values are the defaults of the public generator.
+// Config configures the generator. A zero field selects the default of the reference generator.
 type Config struct {
-	// Events is how many there are, 0 for no end.
+	// Events is the number of events. Zero means unbounded.
 	Events int64
-	// Seed makes other events of the same distribution.
+	// Seed selects a different sequence of events with the same distribution.
 	Seed uint64
 	// Start is the time of the first event, 2015-07-15 00:00 UTC by default.
 	Start time.Time
-	// EventRate is how many events happen per second of event time, 10,000 by
-	// default. It does not limit how fast they are made: datagen.Rate does.
+	// EventRate is the number of events per second of event time, 10,000 by default. It does not
+	// limit how fast events are generated; use datagen.Rate for that.
 	EventRate float64
-	// Persons, Auctions and Bids are how many of their kind there are among so
-	// many events in a row: 1, 3 and 46.
+	// Persons, Auctions and Bids are the proportions of the three kinds of events. The defaults are
+	// 1, 3 and 46.
 	Persons, Auctions, Bids int
-	// HotAuctions is 2: all but one in so many bids go to one of the hot
-	// auctions. HotSellers and HotBidders, 4, are the same for sellers of auctions
-	// and bidders.
+	// HotAuctions sets the skew of bids: all but one in HotAuctions bids go to a hot auction. The
+	// default is 2. HotSellers and HotBidders do the same for the sellers of auctions and for
+	// bidders, and default to 4.
 	HotAuctions, HotSellers, HotBidders int
-	// InFlight is among how many of the last auctions other bids choose, 100;
-	// ActivePeople among how many people sellers and bidders are, 1000.
+	// InFlight is the number of recent auctions among which the other bids choose, 100 by default.
+	// ActivePeople is the number of recent people from which sellers and bidders are chosen, 1000
+	// by default.
 	InFlight, ActivePeople int
-	// PersonBytes, AuctionBytes and BidBytes are average sizes: 200, 500, 100.
+	// PersonBytes, AuctionBytes and BidBytes are the average sizes of events in bytes. The defaults
+	// are 200, 500 and 100.
 	PersonBytes, AuctionBytes, BidBytes int
-	// OutOfOrder is in groups of how many events the order is mixed up, 1 for not
-	// at all. With a number of Events that it does not divide, the last ones are
-	// some of a whole group.
+	// OutOfOrder is the size of the groups within which events are shuffled. The default, 1, keeps
+	// events in order. It must not be a multiple of 953. If it does not divide Events, the last
+	// events are a subset of a whole group.
 	OutOfOrder int64
 }
 
@@ -139,7 +143,7 @@ func (c *Config) ensureDefaults() {
 	}
 }
 
-// shuffle is the factor by which the order of a group is mixed up, a prime.
+// shuffle is the prime multiplier that permutes the events of a group.
 const shuffle = 953
 
 func (c *Config) check() error {
@@ -152,17 +156,17 @@ func (c *Config) check() error {
 		{"InFlight", c.InFlight}, {"ActivePeople", c.ActivePeople}, {"PersonBytes", c.PersonBytes}, {"AuctionBytes", c.AuctionBytes}, {"BidBytes", c.BidBytes},
 	} {
 		if v.value < 0 || v.value > math.MaxInt32/4 {
-			errs = append(errs, fmt.Errorf("%s is %d; give a number from 1 on, or 0 for the default", v.name, v.value))
+			errs = append(errs, fmt.Errorf("%s is %d; use a number from 1 to 536870911, or 0 for the default", v.name, v.value))
 		}
 	}
 	if !(c.EventRate >= 1e-3 && c.EventRate <= 1e12) {
-		errs = append(errs, fmt.Errorf("EventRate is %v; give a number from 0.001 to 1e12", c.EventRate))
+		errs = append(errs, fmt.Errorf("EventRate is %v; use a number from 0.001 to 1e12", c.EventRate))
 	}
 	if c.Events < 0 {
-		errs = append(errs, fmt.Errorf("Events is %d; 0 is without end", c.Events))
+		errs = append(errs, fmt.Errorf("Events is %d; use a positive number, or 0 for an unbounded source", c.Events))
 	}
 	if c.OutOfOrder < 0 || c.OutOfOrder > math.MaxInt32 || c.OutOfOrder%shuffle == 0 {
-		errs = append(errs, fmt.Errorf("OutOfOrder is %d; give a group size from 1 on that %d does not divide", c.OutOfOrder, shuffle))
+		errs = append(errs, fmt.Errorf("OutOfOrder is %d; use a group size from 1 to 2147483647 that is not a multiple of %d", c.OutOfOrder, shuffle))
 	}
 	if len(errs) > 0 {
 		return connector.Fatal(fmt.Errorf("nexmark: %w", errors.Join(errs...)))
@@ -170,16 +174,16 @@ func (c *Config) check() error {
 	return nil
 }
 
-// Events is a source of events.
+// Events is a source of Nexmark events. It implements [connector.Source].
 type Events struct {
 	*datagen.Sequence[Event]
 	err error
 }
 
-// Source makes the events of a configuration, with their times as source
-// timestamps, dealt out in turn to the subtasks: all are at about the same time.
-// With OutOfOrder at 1 the times of a split never fall; otherwise they are out of
-// order by less than the time of a group.
+// Source returns a source of the events that c describes, with their times as source timestamps.
+// Events are distributed round-robin, so all subtasks are at about the same event time. If
+// OutOfOrder is 1, the times within a split never decrease; otherwise they are out of order by less
+// than the duration of a group. An invalid configuration fails the job.
 func Source(c Config, opts ...datagen.Option) *Events {
 	g, err := New(c)
 	if err != nil {
@@ -193,7 +197,7 @@ func Source(c Config, opts ...datagen.Option) *Events {
 	return &Events{datagen.Source(n, g.Event, opts...), nil}
 }
 
-// NewEnumerator makes the enumerator.
+// NewEnumerator creates the enumerator. It returns a fatal error if the configuration is invalid.
 func (s *Events) NewEnumerator(ctx connector.EnumeratorContext[datagen.Split], restored *datagen.Enumeration) (connector.Enumerator[datagen.Split, datagen.Enumeration], error) {
 	if s.err != nil {
 		return nil, s.err

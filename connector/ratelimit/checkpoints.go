@@ -6,24 +6,24 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Checkpoints is a limit of records from one completed checkpoint to the next:
-// what comes out of a job per checkpoint then is bounded, too, and a test can
-// go from checkpoint to checkpoint.
+// Checkpoints is a [Limiter] that limits the number of records between two completed checkpoints.
+// This also bounds the job's output per checkpoint, and lets a test advance one checkpoint at a
+// time.
 type Checkpoints struct{ records int }
 
-// PerCheckpoint lets n records of all readers together pass, and n further ones
-// after each checkpoint that completes. Each reader gets the same part of them;
-// n must be one for each at least.
+// PerCheckpoint returns a limiter that allows n records across all readers, and n more after each
+// completed checkpoint. The readers get equal shares. The source fails if n is less than its
+// parallelism or if checkpoints are disabled.
 func PerCheckpoint(n int) *Checkpoints { return &Checkpoints{n} }
 
 // Join implements Limiter.
 func (c *Checkpoints) Join(ctx connector.ReaderContext) (Share, error) {
 	p := ctx.Parallelism()
 	if c.records < p {
-		return nil, fmt.Errorf("rate limit of %d records per checkpoint for %d readers; give at least %d, or lower the parallelism of the source", c.records, p, p)
+		return nil, fmt.Errorf("rate limit of %d records per checkpoint is too low for %d readers; allow at least %d, or lower the parallelism of the source", c.records, p, p)
 	}
 	if ctx.Config().CheckpointInterval <= 0 {
-		return nil, fmt.Errorf("rate limit of %d records per checkpoint in a job without checkpoints; set execution.checkpointing.interval", c.records)
+		return nil, fmt.Errorf("rate limit of %d records per checkpoint requires checkpoints; set execution.checkpointing.interval", c.records)
 	}
 	part := c.records / p
 	if ctx.Subtask() < c.records%p {
@@ -32,7 +32,7 @@ func (c *Checkpoints) Join(ctx connector.ReaderContext) (Share, error) {
 	return &gate{wake: ctx.Wake, part: part, left: part}, nil
 }
 
-// gate is one reader's part, until the next checkpoint.
+// quota is one reader's share of a Checkpoints limit.
 type gate struct {
 	wake       func()
 	part, left int
@@ -41,7 +41,7 @@ type gate struct {
 func (g *gate) Allow(want int) int { return min(want, max(0, g.left)) }
 func (g *gate) Used(n int, _ bool) { g.left -= n }
 
-// CheckpointComplete opens the gate again. What was emitted too much counts.
+// CheckpointComplete refills the quota. Records emitted beyond the previous quota are deducted.
 func (g *gate) CheckpointComplete() {
 	g.left = min(g.part, g.left+g.part)
 	g.wake()

@@ -10,25 +10,25 @@ import (
 )
 
 const (
-	// burst is how much of the time in which a reader emitted nothing it makes
-	// up for.
+	// burst is the longest pause for which a reader may catch up afterwards.
 	burst = 100 * time.Millisecond
-	// soonest bounds how often a reader is woken.
+	// minWakeDelay bounds how often a reader is woken.
 	soonest = time.Millisecond
 )
 
-// Rate is a limit of records per second. It is divided evenly among the readers
-// that have something to emit. Its methods may be called from any goroutine.
+// Rate is a [Limiter] that limits records per second. The rate is divided evenly among the readers
+// that have records to emit. Its methods may be called from any goroutine.
 type Rate struct {
 	mu        sync.Mutex
 	perSecond float64
 	shares    map[*share]struct{}
-	busy      int // shares that have something to emit
+	busy      int // number of shares whose reader has records to emit
 	err       error
 }
 
-// PerSecond makes a limit of n records per second for all readers together. 0
-// lets nothing pass until Set raises it.
+// PerSecond returns a limit of n records per second across all readers. A limit of 0 blocks all
+// records until [Rate.Set] raises it. If n is negative or NaN, the source fails when it creates a
+// reader.
 func PerSecond(n float64) *Rate {
 	return &Rate{perSecond: n, shares: map[*share]struct{}{}, err: check(n)}
 }
@@ -37,17 +37,18 @@ func check(n float64) error {
 	if n >= 0 { // not NaN
 		return nil
 	}
-	return fmt.Errorf("rate limit of %v records per second; give a number that is not below 0", n)
+	return fmt.Errorf("invalid rate limit of %v records per second; use a number that is not below 0", n)
 }
 
-// Set changes the limit, also while a job runs.
+// Set changes the limit and may be called while a job runs. It returns an error if perSecond is
+// negative or NaN.
 func (r *Rate) Set(perSecond float64) error {
 	if err := check(perSecond); err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for s := range r.shares { // what has come in at the old rate
+	for s := range r.shares { // credit the tokens earned at the old rate
 		s.refill(time.Now())
 	}
 	r.perSecond, r.err = perSecond, nil
@@ -76,14 +77,13 @@ func (r *Rate) Join(ctx connector.ReaderContext) (Share, error) {
 	return s, nil
 }
 
-// share is one reader's part of a Rate, a bucket of tokens. The mutex of the
-// Rate guards it.
+// share is the token bucket of one reader. The mutex of the Rate guards it.
 type share struct {
 	rate   *Rate
 	wake   func()
 	busy   bool
-	last   time.Time // when tokens was right
-	tokens float64   // below 0 after more was emitted than allowed
+	last   time.Time // time of the last refill
+	tokens float64   // negative if the reader emitted more than allowed
 	timer  *time.Timer
 }
 
@@ -92,7 +92,7 @@ func (s *share) Allow(want int) int {
 	defer s.rate.mu.Unlock()
 	s.setBusy(true)
 	s.refill(time.Now())
-	// A record is due a hair early rather than a wake-up for nothing.
+	// The epsilon keeps a rounding error from costing an extra wake-up.
 	if n := min(float64(want), math.Floor(s.tokens+1e-6)); n >= 1 {
 		return int(n)
 	}
@@ -110,7 +110,7 @@ func (s *share) Used(n int, more bool) {
 	s.setBusy(more)
 }
 
-// refill adds what has come in since the last time.
+// refill adds the tokens earned since the last refill.
 func (s *share) refill(now time.Time) {
 	if !s.busy {
 		return
@@ -121,16 +121,16 @@ func (s *share) refill(now time.Time) {
 		s.tokens += own * passed
 	}
 	if math.IsInf(own, 1) {
-		s.tokens = math.MaxInt32 // a finite number, to go on counting with
+		s.tokens = math.MaxInt32 // keep the count finite for later arithmetic
 	}
 	s.tokens, s.last = min(s.tokens, most), now
 }
 
-// perSecond is what a busy share has of the rate.
+// perSecond returns the rate of one busy share.
 func (s *share) perSecond() float64 { return s.rate.perSecond / float64(max(1, s.rate.busy)) }
 
-// setBusy says whether there is something to emit. The shares of the others
-// change with it from now on.
+// setBusy records whether the reader has records to emit. This changes the rate of all shares, so
+// they are refilled at the old rate first.
 func (s *share) setBusy(busy bool) {
 	if s.busy == busy {
 		return

@@ -1,4 +1,5 @@
-// Package ratelimit limits how fast a source emits, whatever source it is.
+// Package ratelimit limits the rate of any source. Wrap the source with [Limit] and a limiter from
+// [PerSecond] or [PerCheckpoint].
 package ratelimit
 
 import (
@@ -8,26 +9,25 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Limiter divides what is allowed among the readers of a source: Rate and
-// Checkpoints are. One that is given to several sources limits them together.
+// Limiter divides a limit among the readers of a source. [Rate] and [Checkpoints] implement it. A
+// Rate that is passed to several sources limits their combined rate.
 type Limiter interface {
-	// Join is called for each reader, when it is made.
+	// Join is called when a reader is created, and returns the reader's share.
 	Join(ctx connector.ReaderContext) (Share, error)
 }
 
-// Share is what one reader may emit. Its methods are called on the reader's
-// goroutine and must not block.
+// Share is one reader's part of a limit. Its methods are called on the reader's goroutine and must
+// not block.
 type Share interface {
-	// Allow returns how many of want records may be emitted now. If none may, it
-	// has the reader woken when some may.
+	// Allow returns how many of want records the reader may emit now. If it returns 0, the share
+	// must wake the reader when records are allowed again.
 	Allow(want int) int
-	// Used says how many were, which may be more than allowed where a source
-	// keeps records together; more says whether the reader has further ones at
-	// hand.
+	// Used records that the reader emitted n records. n may exceed the allowance if the source
+	// keeps records together. more is true if the reader may have more records available.
 	Used(n int, more bool)
-	// CheckpointComplete is told of each completed checkpoint.
+	// CheckpointComplete is called when the reader is notified of a completed checkpoint.
 	CheckpointComplete()
-	// Close gives the share back.
+	// Close releases the share.
 	Close()
 }
 
@@ -37,27 +37,27 @@ type Source[T any, S connector.Split, E any] struct {
 	limiter Limiter
 }
 
-// Limit limits a source. Splits, snapshots and metrics stay those of the source,
-// so that a limit may be put on and taken off from one start of a job to the next.
+// Limit wraps src so that l limits its rate. Splits, snapshots and metrics are those of src, so you
+// can add or remove a limit between two runs of a job.
 func Limit[T any, S connector.Split, E any](src connector.Source[T, S, E], l Limiter) *Source[T, S, E] {
 	return &Source[T, S, E]{src, l}
 }
 
-// Bounded is that of the source.
+// Bounded reports whether the wrapped source is bounded.
 func (s *Source[T, S, E]) Bounded() bool { return s.source.Bounded() }
 
-// SplitCodec is that of the source.
+// SplitCodec returns the split codec of the wrapped source.
 func (s *Source[T, S, E]) SplitCodec() codec.Codec[S] { return s.source.SplitCodec() }
 
-// EnumeratorCodec is that of the source.
+// EnumeratorCodec returns the enumerator codec of the wrapped source.
 func (s *Source[T, S, E]) EnumeratorCodec() codec.Codec[E] { return s.source.EnumeratorCodec() }
 
-// NewEnumerator makes the enumerator of the source.
+// NewEnumerator creates the enumerator of the wrapped source.
 func (s *Source[T, S, E]) NewEnumerator(ctx connector.EnumeratorContext[S], restored *E) (connector.Enumerator[S, E], error) {
 	return s.source.NewEnumerator(ctx, restored)
 }
 
-// NewReader makes a reader that emits what it is allowed.
+// NewReader creates a reader of the wrapped source and limits its rate.
 func (s *Source[T, S, E]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, S], error) {
 	share, err := s.limiter.Join(ctx)
 	if err != nil {

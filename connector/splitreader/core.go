@@ -9,28 +9,28 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// core is a connector.Reader over fetchers: E is what they bring, T what it
-// emits, St what it knows of each split.
+// core implements connector.Reader on top of fetchers. E is the type of the fetched elements, T the
+// type of the emitted records, and St the state kept for each split.
 type core[E, T any, S connector.Split, St any] struct {
 	ctx      connector.ReaderContext
 	options  options
 	fetchers fetchers[E, S]
 	hooks    emission[E, T, S, St]
 
-	order  []string // of splits, by the time of adding
+	order  []string // split ids, in the order in which they were added
 	splits map[string]*live[E, S, St]
 	noMore bool
 
-	current handed[E, S]   // its Batch is nil if there is none
-	parked  []handed[E, S] // of paused splits
+	current handed[E, S]   // the batch being emitted; its Batch is nil if there is no such batch
+	parked  []handed[E, S] // batches of paused splits
 }
 
-// emission is what readers differ in.
+// emitter is the part in which Reader and StatefulReader differ.
 type emission[E, T any, S connector.Split, St any] interface {
 	initial(s S) St
 	split(id string, st *St) S
-	// emit emits from b, behind b.emitted, what fits, moves the state on, and
-	// says whether that was all.
+	// emit emits as much of b as fits into out, starting at b.emitted, and advances the state. It
+	// reports whether the batch is exhausted.
 	emit(b *Batch[E], st *St, out *connector.Output[T]) (done bool, err error)
 }
 
@@ -54,7 +54,7 @@ func newCore[E, T any, S connector.Split, St any](ctx connector.ReaderContext, o
 	}
 }
 
-// Start makes the reader ready for splits.
+// Start prepares the reader to receive splits.
 func (r *core[E, T, S, St]) Start() error {
 	r.fetchers.start(r.ctx.Context())
 	return nil
@@ -65,7 +65,7 @@ func (r *core[E, T, S, St]) AddSplits(splits []S) error {
 	for _, s := range splits {
 		id := s.SplitID()
 		if r.splits[id] != nil {
-			return fmt.Errorf("split %s was assigned to a reader that has it: an enumerator has to remember, in its snapshot too, which splits it has assigned", id)
+			return fmt.Errorf("split %s was assigned to a reader that already has it; an enumerator must remember which splits it has assigned, also in its snapshot", id)
 		}
 		r.splits[id] = &live[E, S, St]{state: r.hooks.initial(s)}
 		r.order = append(r.order, id)
@@ -76,13 +76,14 @@ func (r *core[E, T, S, St]) AddSplits(splits []S) error {
 	return nil
 }
 
-// NoMoreSplits says that the input ends with the splits there are.
+// NoMoreSplits records that the input ends with the current splits.
 func (r *core[E, T, S, St]) NoMoreSplits() error {
 	r.noMore = true
 	return nil
 }
 
-// Poll emits the next batch, or what of it fits.
+// Poll emits the next batch, or as much of it as fits into out. It returns the error of any fetcher
+// that has failed.
 func (r *core[E, T, S, St]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	if err := r.fetchers.err(); err != nil {
 		return connector.Nothing, err
@@ -104,7 +105,7 @@ func (r *core[E, T, S, St]) Poll(out *connector.Output[T]) (connector.Status, er
 	}
 }
 
-// emit emits from the current batch, and takes leave of it when that was all.
+// emit emits from the current batch, and recycles the batch when it is exhausted.
 func (r *core[E, T, S, St]) emit(out *connector.Output[T]) error {
 	b := r.current
 	if done, err := r.hooks.emit(b.Batch, &r.splits[b.Split].state, out); err != nil || !done {
@@ -128,8 +129,7 @@ func (r *core[E, T, S, St]) finish(id string, out *connector.Output[T]) {
 	}
 }
 
-// next sees to it that there is a current batch, and returns false if there is
-// none now.
+// next selects a current batch if necessary, and reports whether a batch is available.
 func (r *core[E, T, S, St]) next() bool {
 	if r.current.Batch != nil {
 		return true
@@ -158,8 +158,8 @@ func (r *core[E, T, S, St]) next() bool {
 	}
 }
 
-// park counts parked batches, and stops a fetcher that cannot pause splits while
-// it has too many.
+// park adds n to a fetcher's count of parked batches. A fetcher that cannot pause splits is stopped
+// while the count is at or above the capacity.
 func (r *core[E, T, S, St]) park(f *fetcher[E, S], n int) {
 	held := f.parked >= r.options.capacity
 	f.parked += n
@@ -183,9 +183,9 @@ func (r *core[E, T, S, St]) Snapshot(int64) ([]S, error) {
 	return splits, nil
 }
 
-// PauseSplits stops and resumes the emission of splits; ids of finished ones
-// are ignored. It returns errors.ErrUnsupported, and pauses nothing, if a split
-// that goes on would wait for a paused one: see Pauser.
+// PauseSplits pauses and resumes splits. It ignores the ids of finished splits. If a running split
+// would have to wait for a paused split, it resumes all splits and returns [errors.ErrUnsupported];
+// see [Pauser].
 func (r *core[E, T, S, St]) PauseSplits(pauseIDs, resumeIDs []string) error {
 	r.pause(pauseIDs, resumeIDs)
 	if r.stands() {
@@ -230,8 +230,8 @@ func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
 	}
 }
 
-// stands says whether a fetcher that cannot pause single splits has paused ones
-// beside others.
+// wouldStall reports whether a fetcher that cannot pause individual splits has both paused and
+// running splits.
 func (r *core[E, T, S, St]) stands() bool {
 	first := map[*fetcher[E, S]]bool{}
 	for _, s := range r.splits {
@@ -269,6 +269,6 @@ func (r *core[E, T, S, St]) HandleEvent(any) error { return nil }
 // CheckpointComplete does nothing.
 func (r *core[E, T, S, St]) CheckpointComplete(int64) error { return nil }
 
-// Close ends the fetchers, which close their SplitReaders. A reader that was
-// given its SplitReader closes it also if it was not started.
+// Close stops the fetchers, which close their SplitReaders, and waits for them up to the
+// [CloseTimeout]. A reader created by [New] closes its SplitReader even if it was never started.
 func (r *core[E, T, S, St]) Close() error { return r.fetchers.close(r.options.closeTimeout) }

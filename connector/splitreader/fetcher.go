@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// fetcher runs one SplitReader on a goroutine of its own. The reader talks to it
-// by change and recycle, and gets its batches from the queue of all fetchers.
+// fetcher runs one SplitReader on its own goroutine. The reader controls it through change and
+// recycle, and receives its batches from a queue that all fetchers share.
 type fetcher[E any, S connector.Split] struct {
 	open  func() (SplitReader[E, S], error)
 	queue chan<- handed[E, S]
@@ -25,34 +25,34 @@ type fetcher[E any, S connector.Split] struct {
 
 	mu        sync.Mutex
 	pending   changes[S]
-	interrupt context.CancelFunc // of the fetch under way
+	interrupt context.CancelFunc // cancels the fetch in progress
 
 	changed chan struct{}
-	// rigid says that reader is there, and cannot pause single splits.
+	// cannotPause is set once reader is open, if reader is not a Pauser.
 	rigid atomic.Bool
 	// opened is set once reader may be read by other goroutines.
 	opened atomic.Bool
 
 	// Owned by Run.
 	reader SplitReader[E, S]
-	paused map[string]bool // of each split that has not finished
-	active int             // how many are not paused
+	paused map[string]bool // has an entry for each unfinished split
+	active int             // number of splits that are not paused
 	held   bool
 
 	// Owned by the reader.
 	name   string
-	splits int // that have not been emitted to their end
+	splits int // number of splits that are not completely emitted
 	parked int // batches of paused splits
 	retire context.CancelFunc
 }
 
-// handed is a batch on its way from a fetcher to the reader.
+// fetchedBatch is a batch together with the fetcher that produced it.
 type handed[E any, S connector.Split] struct {
 	*Batch[E]
 	from *fetcher[E, S]
 }
 
-// changes is what the fetcher is to be told between two fetches.
+// changes holds the updates that the fetcher applies between two fetches.
 type changes[S connector.Split] struct {
 	added  []S
 	pauses []pause // in order
@@ -75,7 +75,8 @@ func newFetcher[E any, S connector.Split](open func() (SplitReader[E, S], error)
 	}
 }
 
-// change passes changes on. It may be called from any goroutine.
+// change updates the pending changes and interrupts the fetch in progress. It may be called from
+// any goroutine.
 func (f *fetcher[E, S]) change(apply func(*changes[S])) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -89,8 +90,8 @@ func (f *fetcher[E, S]) change(apply func(*changes[S])) {
 	}
 }
 
-// Run opens the SplitReader, fetches until ctx ends or a fetch fails, then
-// closes it. Its error is that of closing.
+// Run opens the SplitReader, fetches until ctx ends or a fetch fails, and then closes the
+// SplitReader. It returns only the error of Close; other errors go to f.fail.
 func (f *fetcher[E, S]) Run(ctx context.Context) error {
 	err := guard(func() (err error) {
 		f.reader, err = f.open()
@@ -134,12 +135,12 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 	return nil
 }
 
-// rests says that there is nothing to fetch for the time being.
+// isIdle reports whether there is currently nothing to fetch.
 func (f *fetcher[E, S]) rests() bool {
 	return f.active == 0 || f.held && f.rigid.Load()
 }
 
-// apply tells the SplitReader what changed.
+// apply passes the pending changes to the SplitReader.
 func (f *fetcher[E, S]) apply() error {
 	f.mu.Lock()
 	c := f.pending
@@ -186,7 +187,7 @@ func (f *fetcher[E, S]) note(ids []string, paused bool) {
 	}
 }
 
-// fetch fetches once; an interrupted fetch is no error.
+// fetch calls Fetch once. An interrupted fetch is not an error.
 func (f *fetcher[E, S]) fetch(ctx context.Context, b *Batch[E]) error {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -208,12 +209,12 @@ func (f *fetcher[E, S]) fetch(ctx context.Context, b *Batch[E]) error {
 	return cmp.Or(err, b.check(), f.check(b))
 }
 
-// check finds a batch of a split that the SplitReader does not have, or no longer.
+// check returns an error if b belongs to a split that the SplitReader never had or has finished.
 func (f *fetcher[E, S]) check(b *Batch[E]) error {
 	if _, ok := f.paused[b.Split]; ok || b.Split == "" {
 		return nil
 	}
-	return fmt.Errorf("a SplitReader fetched %d records of split %q, which it was not given or has finished: set Batch.Split to the SplitID of one of %q",
+	return fmt.Errorf("a SplitReader fetched %d records of split %q, which it was not given or has finished; set Batch.Split to the SplitID of one of %q",
 		len(b.Vals), b.Split, slices.Sorted(maps.Keys(f.paused)))
 }
 
@@ -238,7 +239,7 @@ func (f *fetcher[E, S]) handOver(ctx context.Context, b *Batch[E]) {
 	}
 }
 
-// recycle takes a batch back. It may be called from any goroutine.
+// recycle makes a batch available for reuse. It may be called from any goroutine.
 func (f *fetcher[E, S]) recycle(b *Batch[E]) {
 	b.reset()
 	select {
@@ -247,7 +248,7 @@ func (f *fetcher[E, S]) recycle(b *Batch[E]) {
 	}
 }
 
-// guard turns a panic of the author's code into an error.
+// guard turns a panic in the connector's code into an error.
 func guard(fn func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// fetchers starts and ends the fetchers of a reader, as its model says. Its
-// methods are called on the reader's goroutine.
+// fetchers starts and stops the fetchers of a reader according to its Model. Except for fail and
+// closed, its methods are called on the reader's goroutine.
 type fetchers[E any, S connector.Split] struct {
 	model Model[S]
 	open  func() (SplitReader[E, S], error)
-	// own is the SplitReader of a reader that has just one, from the start.
+	// own is the SplitReader passed to New, or nil if the reader opens SplitReaders on demand.
 	own     SplitReader[E, S]
 	queue   chan handed[E, S]
 	wake    func()
@@ -27,11 +27,11 @@ type fetchers[E any, S connector.Split] struct {
 	ctx  context.Context
 	stop context.CancelFunc // nil before start
 	live sync.WaitGroup
-	gone chan struct{} // closed when all have ended after close
+	gone chan struct{} // closed when all fetchers have ended after close
 
 	mu      sync.Mutex
 	failure error
-	closing error // of closing SplitReaders at the end
+	closing error // errors from closing SplitReaders at shutdown
 }
 
 func (m *fetchers[E, S]) start(ctx context.Context) {
@@ -63,26 +63,26 @@ func (m *fetchers[E, S]) fail(err error) {
 	m.wake()
 }
 
-// closed notes that closing a SplitReader failed. One whose splits have been
-// read takes nothing with it.
+// closed records that closing a SplitReader failed. Before shutdown this is only logged: the splits
+// of that SplitReader have been read, so no data is lost.
 func (m *fetchers[E, S]) closed(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ctx.Err() == nil {
-		m.log().Warn("closing a split reader", "error", err)
+		m.log().Warn("cannot close a split reader", "error", err)
 		return
 	}
 	m.closing = errors.Join(m.closing, err)
 }
 
-// err returns why a fetcher ended, nil if none did that should not have.
+// err returns the first failure of any fetcher, or nil.
 func (m *fetchers[E, S]) err() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.failure
 }
 
-// add hands splits to their fetchers, which it returns.
+// add passes splits to their fetchers and returns the fetcher of each split.
 func (m *fetchers[E, S]) add(splits []S) []*fetcher[E, S] {
 	added := map[*fetcher[E, S]][]S{}
 	of := make([]*fetcher[E, S], len(splits))
@@ -101,8 +101,8 @@ func (m *fetchers[E, S]) add(splits []S) []*fetcher[E, S] {
 	return of
 }
 
-// finished notes that a split of f is over, and ends f if it was the last one
-// and the model does not keep it.
+// finished records that a split of f has finished. It stops f after its last split, unless the
+// model keeps fetchers.
 func (m *fetchers[E, S]) finished(f *fetcher[E, S]) {
 	if f.splits--; f.splits == 0 && !m.model.keep {
 		delete(m.running, f.name)
@@ -110,8 +110,7 @@ func (m *fetchers[E, S]) finished(f *fetcher[E, S]) {
 	}
 }
 
-// close ends all fetchers and waits for them, not for ever. It may be called
-// again.
+// close stops all fetchers and waits for them up to timeout. It may be called more than once.
 func (m *fetchers[E, S]) close(timeout time.Duration) error {
 	if m.stop == nil {
 		if m.own == nil {
@@ -134,9 +133,9 @@ func (m *fetchers[E, S]) close(timeout time.Duration) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		err := m.closing
-		m.closing = nil // closing again is fine
+		m.closing = nil // a second close succeeds
 		return err
 	case <-timer.C:
-		return fmt.Errorf("a fetch did not return within %v of being cancelled", timeout)
+		return fmt.Errorf("cannot close the reader: a fetch did not return within %v of being canceled; SplitReader.Fetch must return when its context ends", timeout)
 	}
 }

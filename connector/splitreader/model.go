@@ -5,29 +5,29 @@ import (
 	"strconv"
 )
 
-// Model says which splits share a fetcher, that is a goroutine with a
-// SplitReader of its own. A fetcher begins with its first split. What is fetched
-// goes through one queue, whose capacity all fetchers share.
+// Model is a threading model: it decides which splits share a fetcher. A fetcher is a goroutine
+// with its own SplitReader, and starts when it gets its first split. All fetchers share one queue
+// and its [Capacity].
 type Model[S any] struct {
 	name func(S) string
-	// keep says that a fetcher stays when it has no split left.
+	// keep is true if a fetcher keeps running when it has no splits left.
 	keep bool
 }
 
-// OneFetcher is the model of one fetcher for all splits: for clients that read
-// many at once, as Kafka's, or of which one is enough.
+// OneFetcher returns the model with one fetcher for all splits. Use it if the client reads many
+// splits at once, as Kafka's does, or if one client is enough.
 func OneFetcher[S any]() Model[S] {
 	return Model[S]{name: func(S) string { return "" }, keep: true}
 }
 
-// FetcherPerSplit is the model of one fetcher for each split, which ends with
-// it: for clients that block for one split at a time.
+// FetcherPerSplit returns the model with one fetcher per split, which ends with its split. Use it
+// if the client blocks on one split at a time.
 func FetcherPerSplit[S interface{ SplitID() string }]() Model[S] {
 	return Model[S]{name: S.SplitID}
 }
 
-// FetcherPool is the model of up to n fetchers, at least one, over which splits
-// are spread by the hash of their id.
+// FetcherPool returns the model with up to n fetchers, to which splits are assigned by the hash of
+// their id. A value of n below 1 means 1.
 func FetcherPool[S interface{ SplitID() string }](n int) Model[S] {
 	n = max(1, n)
 	return Model[S]{keep: true, name: func(s S) string {
@@ -37,7 +37,7 @@ func FetcherPool[S interface{ SplitID() string }](n int) Model[S] {
 	}}
 }
 
-// FetcherBy is a model of one's own: splits for which name is the same share a
-// fetcher, which ends when it has none left. Splits of a server, for example,
-// share a connection by its name.
+// FetcherBy returns a custom model in which splits with the same name share a fetcher. The fetcher
+// ends when it has no splits left. For example, name can return a split's server, so that the
+// splits of one server share a connection.
 func FetcherBy[S any](name func(S) string) Model[S] { return Model[S]{name: name} }

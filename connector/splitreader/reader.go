@@ -2,12 +2,12 @@ package splitreader
 
 import "github.com/weirstream/weir/connector"
 
-// Reader is a connector.Reader over SplitReaders. Sources embed it and override
-// what they need.
+// Reader implements [connector.Reader] on top of SplitReaders. A source can embed it and override
+// individual methods.
 type Reader[T any, S Split[S]] struct{ *core[T, T, S, S] }
 
-// New makes a reader with one SplitReader for all splits, which it owns from
-// Start on.
+// New creates a reader that uses r for all splits. The reader takes ownership of r and closes it in
+// Close.
 func New[T any, S Split[S]](ctx connector.ReaderContext, r SplitReader[T, S], opts ...Option) *Reader[T, S] {
 	open := func() (SplitReader[T, S], error) { return r, nil }
 	own := NewWith(ctx, open, OneFetcher[S](), opts...)
@@ -15,13 +15,14 @@ func New[T any, S Split[S]](ctx connector.ReaderContext, r SplitReader[T, S], op
 	return own
 }
 
-// NewWith makes a reader with as many SplitReaders as the model asks for. open
-// makes one; it is called on the goroutine that will fetch, and may block.
+// NewWith creates a reader with as many SplitReaders as the model requires. open creates one
+// SplitReader; it is called on the fetcher's goroutine and may block.
 func NewWith[T any, S Split[S]](ctx connector.ReaderContext, open func() (SplitReader[T, S], error), m Model[S], opts ...Option) *Reader[T, S] {
 	return &Reader[T, S]{newCore[T, T, S, S](ctx, open, m, positions[T, S]{}, opts)}
 }
 
-// positions emits records as they were fetched; a split is its own state.
+// positions is the emitter of Reader. It emits records as they were fetched, and uses the split
+// itself as the state.
 type positions[T any, S Split[S]] struct{}
 
 func (positions[T, S]) initial(s S) S          { return s }
@@ -31,7 +32,7 @@ func (positions[T, S]) emit(b *Batch[T], s *S, out *connector.Output[T]) (done b
 	from, to, n := b.emitted, b.cut(out.Room()), len(b.Vals)
 	switch {
 	case to == from:
-	case to-from == n && len(out.Vals) == 0: // all of it: no need to copy
+	case to-from == n && len(out.Vals) == 0: // the whole batch: swap the slices instead of copying
 		out.SetSplit(b.Split)
 		b.Vals, out.Vals = out.Vals, b.Vals
 		b.Times, out.Times = out.Times, b.Times

@@ -1,8 +1,10 @@
-// Package splitreader is the kit for sources whose client blocks. The author
-// writes a SplitReader, which fetches on a goroutine of its own; Reader makes a
-// connector.Reader of one, or of as many as a Model asks for: hand-over of whole
-// batches through a bounded queue, state of the splits, pausing, end of input,
-// clean closing. StatefulReader is for splits that have more than a position.
+// Package splitreader builds a [connector.Reader] on top of a blocking client, like Flink's
+// SourceReaderBase.
+//
+// You implement a [SplitReader], which fetches batches on its own goroutine, called the fetcher.
+// [New] wraps one SplitReader in a [Reader]; [NewWith] opens as many as a [Model] requires. The
+// Reader receives whole batches through a bounded queue, and handles split positions, pausing, the
+// end of the input and shutdown. Use [StatefulReader] if a split needs more state than a position.
 package splitreader
 
 import (
@@ -16,32 +18,32 @@ import (
 // Split is a split that knows its position.
 type Split[S any] interface {
 	connector.Split
-	// At returns the split as it is when it is read up to position, which is
-	// the End (or one of the Ends) of a batch of it; epoch is the batch's.
+	// At returns a copy of the split that has been read up to position. position is the End, or one
+	// of the Ends, of a batch of this split, and epoch is that batch's Epoch.
 	At(position, epoch int64) S
 }
 
-// SplitReader fetches the records of splits. Its methods are called on one
-// goroutine, the fetcher's. A panic in one of them fails the reader.
+// SplitReader fetches the records of splits. All its methods are called on the fetcher's goroutine.
+// A panic in any of them fails the reader.
 type SplitReader[T any, S connector.Split] interface {
-	// Fetch waits for records of one split and puts them into the batch, which
-	// is empty. It returns early, with the batch still empty, if ctx ends:
-	// that is how it is told that splits were added, paused or resumed. It is
-	// called only while there are splits that have not finished.
+	// Fetch waits for records of one split and adds them to into, which is empty. If ctx ends,
+	// Fetch must return early and leave the batch empty: the reader cancels ctx when splits are
+	// added, paused or resumed, and when it closes. Fetch is called only while there are unfinished
+	// splits.
 	Fetch(ctx context.Context, into *Batch[T]) error
 	// HandleSplits adds splits. It must not block.
 	HandleSplits(added []S) error
-	// Close releases everything. It is called once, also after an error.
+	// Close releases all resources. It is called once, even after an error.
 	Close() error
 }
 
-// Pauser is a SplitReader that can stop fetching some of its splits. With one
-// that cannot, a split would wait for a paused one of the same fetcher, so those
-// are paused together or not at all. Nothing is fetched while all splits of a
-// fetcher are paused.
+// Pauser is an optional interface of a [SplitReader] that can stop fetching individual splits.
+// Without it, a running split would have to wait for a paused split of the same fetcher, so the
+// splits of a fetcher can only be paused together. In either case, Fetch is not called while all
+// splits of a fetcher are paused.
 type Pauser interface {
-	// PauseSplits stops and resumes fetching of splits by id, which may have
-	// finished. It must not block.
+	// PauseSplits pauses and resumes the fetching of splits by id. The ids may include finished
+	// splits. It must not block.
 	PauseSplits(pause, resume []string)
 }
 
@@ -58,31 +60,32 @@ type CatchUpReporter[S connector.Split] interface {
 	CaughtUp(split S) time.Time
 }
 
-// Batch is what one fetch brought of one split.
+// Batch holds the result of one fetch from one split.
 type Batch[T any] struct {
-	// Split is the split's id, "" if the fetch brought nothing.
+	// Split is the split's id, or "" if the fetch returned nothing.
 	Split string
 	// Vals and Times are the records and their source timestamps in
 	// milliseconds (connector.NoTimestamp for none), of equal length, possibly
 	// empty.
 	Vals  []T
 	Times []int64
-	// Ends are the split's positions behind each record, in the order of Vals.
-	// Records with equal ends are not cut apart. Without Ends the batch is not
-	// cut at all.
+	// Ends holds the split's position after each record in Vals. The reader may emit a batch over
+	// several polls, but never separates records with equal positions. If Ends is empty, the batch
+	// is emitted as a whole.
 	Ends []int64
-	// End is the split's position behind the batch. Append moves it.
+	// End is the split's position after the batch. Append updates it.
 	End int64
-	// Epoch goes with the positions, for splits that need a second number, as
-	// Kafka's leader epoch.
+	// Epoch is a second component of the positions, for splits that need it, such as Kafka's leader
+	// epoch.
 	Epoch int64
-	// Finished says that the split ends with this batch.
+	// Finished is true if this is the last batch of the split.
 	Finished bool
 
 	emitted int
 }
 
-// Append adds a record that ends at position end.
+// Append adds a record with its source timestamp in milliseconds and the split's position after the
+// record.
 func (b *Batch[T]) Append(v T, millis, end int64) {
 	b.Vals = append(b.Vals, v)
 	b.Times = append(b.Times, millis)
@@ -90,22 +93,22 @@ func (b *Batch[T]) Append(v T, millis, end int64) {
 	b.End = end
 }
 
-// check finds what would lose records, or fail where nobody looks for the cause.
+// check rejects a malformed batch, which would otherwise lose records or fail far from its cause.
 func (b *Batch[T]) check() error {
 	switch n := len(b.Vals); {
 	case b.Split == "" && (n > 0 || b.Finished):
-		return fmt.Errorf("a SplitReader fetched %d records and did not say of which split: set Batch.Split", n)
+		return fmt.Errorf("a SplitReader fetched %d records without naming their split; set Batch.Split", n)
 	case len(b.Times) != n || len(b.Ends) != 0 && len(b.Ends) != n:
-		return fmt.Errorf("a SplitReader fetched %d records of split %s with %d timestamps and %d ends: give as many of each, or use Batch.Append", n, b.Split, len(b.Times), len(b.Ends))
+		return fmt.Errorf("a SplitReader fetched %d records of split %s with %d timestamps and %d ends; give Vals, Times and Ends the same length, or use Batch.Append", n, b.Split, len(b.Times), len(b.Ends))
 	}
 	return nil
 }
 
-// maxKept is how many records of room an empty batch keeps.
+// maxKept is the largest capacity, in records, that a recycled batch retains.
 const maxKept = 16 << 10
 
-// reset empties the batch and lets go of its values, also of those that were
-// there when it was exchanged for an emptied one.
+// reset empties the batch. It clears the whole capacity of Vals, because the slice may have been
+// swapped with an Output's slice that still references old values.
 func (b *Batch[T]) reset() {
 	if cap(b.Vals) > maxKept {
 		*b = Batch[T]{}
@@ -115,7 +118,8 @@ func (b *Batch[T]) reset() {
 	*b = Batch[T]{Vals: b.Vals[:0], Times: b.Times[:0], Ends: b.Ends[:0]}
 }
 
-// cut returns how many records go with the next emission, given room.
+// cut returns the index at which the next emission ends, if the output has room for that many
+// records.
 func (b *Batch[T]) cut(room int) int {
 	n := len(b.Vals)
 	if len(b.Ends) == 0 || n-b.emitted <= room {
@@ -134,23 +138,24 @@ type options struct {
 	onFinished   func(id string)
 }
 
-// Option changes a Reader.
+// Option configures a [Reader] or a [StatefulReader].
 type Option func(*options)
 
-// OnFinished calls f for each split that has been emitted to its end, in the
-// poll that did so and on its goroutine: sources that hand out split by split
-// ask for the next one there.
+// OnFinished sets a function that is called when the last record of a split has been emitted. It
+// runs within that Poll, on the reader's goroutine. A source that assigns one split at a time can
+// request the next split there.
 func OnFinished(f func(id string)) Option {
 	return func(o *options) { o.onFinished = f }
 }
 
-// Capacity is how many fetched batches may wait to be emitted, of all fetchers
-// together. Default 2.
+// Capacity sets how many fetched batches may wait to be emitted, across all fetchers. The default
+// is 2, and the minimum is 1.
 func Capacity(batches int) Option {
 	return func(o *options) { o.capacity = max(1, batches) }
 }
 
-// CloseTimeout is how long Close waits for fetches to return. Default 30 s.
+// CloseTimeout sets how long Close waits for fetches to return before it fails. The default is 30
+// s.
 func CloseTimeout(d time.Duration) Option {
 	return func(o *options) { o.closeTimeout = d }
 }

@@ -374,7 +374,7 @@ func TestSteadyStateReusesBatches(t *testing.T) {
 func TestMalformedBatches(t *testing.T) {
 	for want, b := range map[string]Batch[int]{
 		"set Batch.Split":              {Vals: []int{1}, Times: []int64{0}, Ends: []int64{1}, End: 1},
-		"did not say of which split":   {Finished: true},
+		"without naming their split":   {Finished: true},
 		`one of ["a"]`:                 {Split: "x", Finished: true},
 		"with 0 timestamps and 0 ends": {Split: "a", Vals: []int{1}, End: 1},
 		"with 2 timestamps and 1 ends": {Split: "a", Vals: []int{1, 2}, Times: []int64{0, 0}, Ends: []int64{1}, End: 2},

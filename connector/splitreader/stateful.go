@@ -6,29 +6,30 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Hooks say how a StatefulReader makes records of what was fetched, and what it
-// remembers of a split besides: E is what SplitReaders fetch, T the type of the
-// records, State what is remembered, which changes in place.
+// Hooks define how a [StatefulReader] turns fetched elements into records and tracks the state of a
+// split. E is the type of the elements that SplitReaders fetch, T the type of the records, and
+// State the state of one split, which Emit updates in place. All hooks are required.
 type Hooks[E, T any, S connector.Split, State any] struct {
-	// Initial makes the state of a split that is added.
+	// Initial returns the state of a newly added split.
 	Initial func(split S) State
-	// Emit makes records of elements of one split, in order, and moves the
-	// state behind them: a snapshot may be taken after it. It is given no more
-	// elements than out has room for records, and may emit none, or more, for
-	// each. times are the elements' source timestamps.
+	// Emit converts elements of one split into records, in order. It must advance the state past
+	// all the elements, because a snapshot may follow. It receives at most as many elements as out
+	// has room for, and may emit any number of records for each. times holds the elements' source
+	// timestamps.
 	Emit func(elements []E, times []int64, state *State, out *connector.Output[T]) error
-	// Split makes of the state the split that a snapshot stores.
+	// Split converts the state into the split that a snapshot stores.
 	Split func(id string, state *State) S
 }
 
-// StatefulReader is a connector.Reader over SplitReaders whose splits have more
-// than a position: an open window of a change log, a schema, a count. Of each
-// Batch it ignores End, Ends and Epoch.
+// StatefulReader is like [Reader], but for splits whose state is more than a position, such as an
+// open window of a change log, a schema or a count. It ignores the End, Ends and Epoch of each
+// [Batch].
 type StatefulReader[E, T any, S connector.Split, State any] struct {
 	*core[E, T, S, State]
 }
 
-// NewStateful is NewWith for splits with a state of their own.
+// NewStateful is like [NewWith], but creates a [StatefulReader]. It returns an error if a hook is
+// nil.
 func NewStateful[E, T any, S connector.Split, State any](ctx connector.ReaderContext, open func() (SplitReader[E, S], error), m Model[S], h Hooks[E, T, S, State], opts ...Option) (*StatefulReader[E, T, S, State], error) {
 	if h.Initial == nil || h.Emit == nil || h.Split == nil {
 		return nil, fmt.Errorf("splitreader: NewStateful needs the hooks Initial, Emit and Split")

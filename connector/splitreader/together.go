@@ -8,10 +8,12 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// DecodeTogether appends the values that srcs encode to into.Vals, by one call
-// of the codec; times and ends are left to the caller. It returns false, and
-// appends nothing, if the codec fails or panics: decoding one by one then finds
-// the record at fault. The error is that of a codec which cannot be used.
+// DecodeTogether decodes srcs with one call of the codec and appends the values to into.Vals. The
+// caller must append the times and ends.
+//
+// If the codec fails or panics, DecodeTogether appends nothing and returns false and no error; the
+// caller should then decode the records one by one to find the bad record. It returns an error only
+// if the codec is broken and returns the wrong number of values. w may be nil.
 func DecodeTogether[T any](c codec.BatchDecoder[T], into *Batch[T], srcs [][]byte, w *PanicWarning) (ok bool, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -21,18 +23,18 @@ func DecodeTogether[T any](c codec.BatchDecoder[T], into *Batch[T], srcs [][]byt
 	}()
 	vals, err := c.DecodeBatch(into.Vals, srcs)
 	if err != nil {
-		return false, nil // decoding one by one has it again
+		return false, nil // decoding one by one reports the error
 	}
 	if got := len(vals) - len(into.Vals); got != len(srcs) {
-		return false, fmt.Errorf("codec %T: DecodeBatch appended %d values for %d records: it must append one for each", c, got, len(srcs))
+		return false, fmt.Errorf("codec %T: DecodeBatch appended %d values for %d records; it must append one value per record", c, got, len(srcs))
 	}
 	into.Vals = vals
 	return true, nil
 }
 
-// PanicWarning logs, once, that a codec panics in DecodeBatch: if it then
-// decodes the records one by one, nothing else would tell. It is used by one
-// goroutine; nil warns of nothing.
+// PanicWarning logs the first panic of a codec in DecodeBatch. Without the warning, the panic would
+// go unnoticed if decoding the records one by one succeeds. It is not safe for concurrent use. A
+// nil *PanicWarning logs nothing.
 type PanicWarning struct {
 	Log   *slog.Logger
 	given bool

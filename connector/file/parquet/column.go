@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	errLevels     = damaged("the nulls or lists of the columns do not agree")
-	errFewValues  = damaged("it has fewer values than its row group has rows")
-	errManyValues = damaged("it has more values than its row group has rows")
+	errLevels     = corrupt("the nulls or lists of the columns do not agree")
+	errFewValues  = corrupt("it has fewer values than its row group has rows")
+	errManyValues = corrupt("it has more values than its row group has rows")
 )
 
 // endOfColumn is the definition level after the last entry.
@@ -183,7 +183,7 @@ func (c *column) readPage() error {
 	case h.Type == meta.IndexPage:
 		return nil
 	}
-	return damaged("a page is of an unknown type")
+	return corrupt("a page is of an unknown type")
 }
 
 func (c *column) startPageV1(h *meta.DataPageHeader, data []byte, size int) (err error) {

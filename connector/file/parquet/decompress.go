@@ -54,7 +54,7 @@ func decompress(codec meta.CompressionCodec, dst, src []byte) error {
 		return fmt.Errorf("the compression %s is not supported; write the file with Snappy, Zstandard, gzip, Brotli or LZ4", codec)
 	}
 	if err != nil {
-		return damaged("a page cannot be decompressed: %v", err) // not wrapped: an EOF here is not the end of the file
+		return corrupt("a page cannot be decompressed: %v", err) // not wrapped: an EOF here is not the end of the file
 	}
 	return nil
 }

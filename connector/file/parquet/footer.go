@@ -39,14 +39,14 @@ func readFooter(f io.ReaderAt, size, limit int64) (*meta.FileMetaData, error) {
 	}
 	_, memory, err := measureThrift(data)
 	if err != nil {
-		return nil, damaged("its footer: %w", err)
+		return nil, corrupt("its footer: %w", err)
 	}
 	if memory/footerGrowth > limit {
 		return nil, overLimit("the decoded footer", limit*footerGrowth, "FooterBytes")
 	}
 	footer := new(meta.FileMetaData)
 	if err := decodeThrift(data, footer); err != nil {
-		return nil, damaged("its footer: %w", err)
+		return nil, corrupt("its footer: %w", err)
 	}
 	return footer, nil
 }

@@ -69,9 +69,9 @@ func TestLimits(t *testing.T) {
 	refusedCheaply[any](t, Limits{PageBytes: 1<<20 + 1000}, written(t, []struct{ A, B, C, D, E string }{{v, v, v, v, v}}, 1, goparquet.DataPageStatistics(false)), "total of the columns")
 
 	// Footers with a list of 2^31 schema elements, of two million real ones, and with deep nesting.
-	refusedCheaply[text](t, Limits{}, withFooter(nil, []byte{0x29, 0xfc, 0xff, 0xff, 0xff, 0xff, 0x07, 0}), "damaged")
+	refusedCheaply[text](t, Limits{}, withFooter(nil, []byte{0x29, 0xfc, 0xff, 0xff, 0xff, 0xff, 0x07, 0}), "corrupt")
 	refusedCheaply[text](t, Limits{}, withFooter(nil, append(binary.AppendUvarint([]byte{0x29, 0xfc}, 2e6), make([]byte, 2e6+1)...)), "FooterBytes")
-	refusedCheaply[text](t, Limits{}, withFooter(nil, bytes.Repeat([]byte{0x1c}, 1e6)), "damaged")
+	refusedCheaply[text](t, Limits{}, withFooter(nil, bytes.Repeat([]byte{0x1c}, 1e6)), "corrupt")
 
 	// One row with a list of a billion nulls.
 	levels := func(runs ...byte) []byte { return append([]byte{byte(len(runs)), 0, 0, 0}, runs...) }

@@ -76,7 +76,7 @@ func (p *pages) start(chunk *meta.ColumnChunk) error {
 		p.offset = d
 	}
 	if p.offset < 0 || p.offset > p.size || m.TotalCompressedSize < 0 {
-		return damaged("its pages are outside the file")
+		return corrupt("its pages are outside the file")
 	}
 	p.end = p.offset + min(m.TotalCompressedSize, p.size-p.offset)
 	return nil
@@ -124,7 +124,7 @@ func (p *pages) peekHeader() (*meta.PageHeader, int, error) {
 			err = decodeThrift(p.unread[:length], h)
 		}
 		if err != nil {
-			return nil, 0, damaged("a page header: %w", err)
+			return nil, 0, corrupt("a page header: %w", err)
 		}
 		return h, length, nil
 	}
@@ -138,7 +138,7 @@ func (p *pages) header() (*meta.PageHeader, error) {
 	}
 	p.unread = p.unread[length:]
 	if h.CompressedPageSize < 0 || h.UncompressedPageSize < 0 || int64(h.CompressedPageSize) > p.remaining() {
-		return nil, damaged("a page does not fit its column")
+		return nil, corrupt("a page does not fit its column")
 	}
 	if size := max(h.CompressedPageSize, h.UncompressedPageSize); int64(size) > p.pageLimit {
 		return nil, overLimit(fmt.Sprintf("a page of %d bytes", size), p.pageLimit, "PageBytes")
@@ -162,7 +162,7 @@ func (p *pages) content(h *meta.PageHeader) ([]byte, error) {
 	data := p.unread[:stored:stored]
 	p.unread = p.unread[stored:]
 	if h.CRC != 0 && uint32(h.CRC) != crc32.ChecksumIEEE(data) {
-		return nil, damaged("the checksum of a page is wrong")
+		return nil, corrupt("the checksum of a page is wrong")
 	}
 	return data, nil
 }

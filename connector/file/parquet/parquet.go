@@ -22,7 +22,7 @@ import (
 //
 // Values are converted by the column's logical type; a null is the zero value.
 // A column or value that does not fit its field fails the job, as does a file
-// that is damaged or exceeds the default [Limits]. docs/files.md lists the
+// that is corrupt or exceeds the default [Limits]. docs/files.md lists the
 // conversions.
 //
 // Large files are read in ranges, each with the row groups that begin in it.
@@ -58,8 +58,8 @@ func overLimit(what string, limit int64, option string) error {
 	return fmt.Errorf("%s is larger than the limit of %d bytes; raise %s with parquet.FormatWithLimits", what, limit, option)
 }
 
-func damaged(format string, args ...any) error {
-	return fmt.Errorf("the file is damaged: "+format, args...)
+func corrupt(format string, args ...any) error {
+	return fmt.Errorf("the file is corrupt: "+format, args...)
 }
 
 type format[T any] struct{ limits Limits }
@@ -87,11 +87,11 @@ func (f format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 	return r, nil
 }
 
-// guard turns a panic into an error: libraries panic on some damaged input.
+// guard turns a panic into an error: libraries panic on some corrupt input.
 func guard(fn func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("it cannot be read as Parquet, it is damaged or of an unknown kind: panic: %v", p)
+			err = fmt.Errorf("it cannot be read as Parquet, it is corrupt or of an unknown kind: panic: %v", p)
 		}
 	}()
 	return fn()

@@ -142,17 +142,17 @@ func TestColumnsAreMatchedByName(t *testing.T) {
 	}
 }
 
-func TestDamagedFiles(t *testing.T) {
+func TestCorruptFiles(t *testing.T) {
 	content := written(t, visits(200), 50, goparquet.Compression(&goparquet.Snappy))
-	damaged := bytes.Clone(content)
+	corrupt := bytes.Clone(content)
 	for i := 40; i < 400; i++ {
-		damaged[i] ^= 0x5a
+		corrupt[i] ^= 0x5a
 	}
 	for name, src := range map[string]*file.Files[visit]{
 		"no Parquet": source[visit]([]byte("Obj something else, long enough")),
 		"cut":        source[visit](content[:len(content)-10]),
 		"short":      source[visit](content[:3]),
-		"damaged":    source[visit](damaged),
+		"corrupt":    source[visit](corrupt),
 		"gzip":       source[visit](content, file.Compressed(file.Gzip)),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -172,7 +172,7 @@ func boxed(t reflect.Type, decode decoder) decoder {
 
 func (p *plan) openColumn(n *node) (*column, error) {
 	if !n.valid() {
-		return nil, n.wrap(damaged("its type, %s, cannot be stored as %s", n.kind, n.physical))
+		return nil, n.wrap(corrupt("its type, %s, cannot be stored as %s", n.kind, n.physical))
 	}
 	c := &column{node: n, pages: pages{input: p.input}}
 	p.columns = append(p.columns, c)

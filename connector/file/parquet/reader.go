@@ -50,7 +50,7 @@ func (r *reader[T]) open(p *file.Part, limits Limits) error {
 	for i := range footer.RowGroups {
 		g := &footer.RowGroups[i]
 		if g.NumRows < 0 || g.NumRows > math.MaxInt64-row {
-			return damaged("row group %d has %d rows", i, g.NumRows)
+			return corrupt("row group %d has %d rows", i, g.NumRows)
 		}
 		if at := groupOffset(g, p.Size); g.NumRows > 0 && at >= p.From && at < p.To && row+g.NumRows > p.Next {
 			r.groups = append(r.groups, group{g, row})

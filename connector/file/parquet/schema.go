@@ -94,7 +94,7 @@ func parseSchema(footer *meta.FileMetaData) (*node, error) {
 	}
 	for i := range footer.RowGroups {
 		if g := &footer.RowGroups[i]; g.NumRows > 0 && len(g.Columns) != len(p.leaves) {
-			return nil, damaged("row group %d has %d columns and the schema has %d", i, len(g.Columns), len(p.leaves))
+			return nil, corrupt("row group %d has %d columns and the schema has %d", i, len(g.Columns), len(p.leaves))
 		}
 	}
 	markDurations(footer, p.leaves)
@@ -108,7 +108,7 @@ type schemaParser struct {
 
 func (p *schemaParser) parse(parent *node, depth int) (*node, error) {
 	if len(p.rest) == 0 {
-		return nil, damaged("its schema is incomplete")
+		return nil, corrupt("its schema is incomplete")
 	}
 	if depth > maxSchemaDepth {
 		return nil, fmt.Errorf("its schema is nested deeper than the limit of %d levels", maxSchemaDepth)

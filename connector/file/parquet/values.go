@@ -10,7 +10,7 @@ import (
 // plainDictionary is the dictionary encoding of format version 1, which many writers still use.
 const plainDictionary = meta.PlainDictionary //nolint:staticcheck // Only writing it is deprecated.
 
-var errEncoding = damaged("the content of a page is invalid")
+var errEncoding = corrupt("the content of a page is invalid")
 
 // values decodes the values of a page one at a time. The decoders of parquet-go
 // expand a whole page at once, which lets a few bytes claim gigabytes.
