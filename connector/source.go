@@ -1,5 +1,5 @@
 // Package connector defines the interfaces between Weir and the systems that it reads from and
-// writes to. docs/connectors.md explains how to write a connector.
+// writes to. docs/write-a-source.md and docs/write-a-sink.md explain how to implement them.
 //
 // # Sources
 //
@@ -19,9 +19,8 @@
 //
 // # Errors
 //
-// An attempt is one run of a job between restarts. Unless a method says otherwise, an error from a
-// connector is a failure, after which the job's restart strategy applies. Wrap an error with
-// [Fatal] if a restart cannot fix it.
+// An attempt is one run of a job between restarts. When a connector fails with an error, the job's
+// restart strategy applies. Wrap the error with [Fatal] if a restart cannot fix it.
 package connector
 
 import (

@@ -10,7 +10,7 @@ import (
 )
 
 // watermarkTracker computes a reader's watermark as the engine does.
-type tracker[T any] struct {
+type watermarkTracker[T any] struct {
 	time   func(T) int64
 	splits *watermark.Splits[T]
 	// begun holds the watermark at the time each split was added. Records at or below it were
@@ -18,12 +18,12 @@ type tracker[T any] struct {
 	begun map[string]int64
 }
 
-func newTracker[T any](at func(T) int64) *tracker[T] {
+func newWatermarkTracker[T any](at func(T) int64) *watermarkTracker[T] {
 	strategy := watermark.Monotonous(func(v T) time.Time { return time.UnixMilli(at(v)) })
-	return &tracker[T]{time: at, splits: watermark.NewSplits(strategy), begun: map[string]int64{}}
+	return &watermarkTracker[T]{time: at, splits: watermark.NewSplits(strategy), begun: map[string]int64{}}
 }
 
-func (t *tracker[T]) added(ids []string) {
+func (t *watermarkTracker[T]) added(ids []string) {
 	if len(ids) == 0 {
 		t.splits.Unassigned()
 	}
@@ -35,7 +35,7 @@ func (t *tracker[T]) added(ids []string) {
 
 // emitted checks that no record is late with respect to the combined watermark of the reader's
 // splits.
-func (t *tracker[T]) emitted(split string, out *connector.Output[T]) error {
+func (t *watermarkTracker[T]) emitted(split string, out *connector.Output[T]) error {
 	times := make([]int64, len(out.Vals))
 	for i, v := range out.Vals {
 		times[i] = t.time(v)
@@ -51,7 +51,7 @@ func (t *tracker[T]) emitted(split string, out *connector.Output[T]) error {
 	return nil
 }
 
-func (t *tracker[T]) finished(id string) {
+func (t *watermarkTracker[T]) finished(id string) {
 	t.splits.Release(id)
 	t.splits.Advance()
 }

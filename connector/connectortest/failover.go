@@ -14,7 +14,7 @@ type assignment struct {
 }
 
 // checkpointState is the state of the run at a snapshot, to which FailReader rolls back.
-type taken struct {
+type checkpointState struct {
 	records  int // number of records emitted before the snapshot
 	assigned int // number of assignments before the snapshot
 	splits   [][][]byte

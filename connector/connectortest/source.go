@@ -46,8 +46,8 @@ type SourceRun[T any, S connector.Split, E any] struct {
 	observer   observer[T] // may be nil
 
 	assigned  []assignment
-	taken     map[int64]taken // snapshots that are not complete yet
-	completed taken
+	taken     map[int64]checkpointState // snapshots that are not complete yet
+	completed checkpointState
 }
 
 type sourceReader[T any, S connector.Split] struct {
@@ -64,7 +64,7 @@ type observer[T any] interface {
 	added(subtask int, ids []string)
 	noMore(subtask int)
 	// checkGoroutine is called whenever the enumerator addresses a reader.
-	commanded() error
+	checkGoroutine() error
 	polled(subtask int, out *connector.Output[T], status connector.Status) error
 }
 
@@ -88,7 +88,7 @@ func StartSource[T any, S connector.Split, E any](src connector.Source[T, S, E],
 func newSourceRun[T any, S connector.Split, E any](src connector.Source[T, S, E], c *Context) *SourceRun[T, S, E] {
 	r := &SourceRun[T, S, E]{
 		Context: c, Batch: 1024, source: src,
-		work: make(chan func() error, 1024), wake: make(chan struct{}, 1), taken: map[int64]taken{},
+		work: make(chan func() error, 1024), wake: make(chan struct{}, 1), taken: map[int64]checkpointState{},
 	}
 	r.ctx, r.cancel = context.WithCancel(c.Context())
 	return r
@@ -347,7 +347,7 @@ func (r *SourceRun[T, S, E]) Snapshot(id int64) (*SourceSnapshot, error) {
 		return nil, err
 	}
 	snap := &SourceSnapshot{}
-	t := taken{records: len(r.records), assigned: len(r.assigned), splits: make([][][]byte, len(r.readers))}
+	t := checkpointState{records: len(r.records), assigned: len(r.assigned), splits: make([][][]byte, len(r.readers))}
 	if snap.Enumerator, err = r.source.EnumeratorCodec().Append(nil, state); err != nil {
 		return nil, err
 	}

@@ -293,7 +293,7 @@ func (s SourceSuite[T, S, E]) reference(t *testing.T, parallelism int) map[strin
 func join[T any](a, b []Emitted[T]) []Emitted[T] { return append(slices.Clone(a), b...) }
 
 // bySplit returns the keys of each split's records.
-func (r *checked[T, S, E]) bySplit(records []Emitted[T]) map[string][]string {
+func (r *checkedRun[T, S, E]) bySplit(records []Emitted[T]) map[string][]string {
 	order := map[string][]string{}
 	for _, e := range records {
 		order[e.Split] = append(order[e.Split], r.suite.Key(e.Value))
@@ -301,7 +301,7 @@ func (r *checked[T, S, E]) bySplit(records []Emitted[T]) map[string][]string {
 	return order
 }
 
-func (r *checked[T, S, E]) wantAll(records []Emitted[T], when string) {
+func (r *checkedRun[T, S, E]) wantAll(records []Emitted[T], when string) {
 	r.t.Helper()
 	count := map[string]int{}
 	for _, v := range r.suite.Want {
@@ -323,7 +323,7 @@ func (r *checked[T, S, E]) wantAll(records []Emitted[T], when string) {
 	}
 }
 
-func (r *checked[T, S, E]) wantOrder(records []Emitted[T], order map[string][]string, when string) {
+func (r *checkedRun[T, S, E]) wantOrder(records []Emitted[T], order map[string][]string, when string) {
 	r.t.Helper()
 	r.wantAll(records, when)
 	got := r.bySplit(records)

@@ -186,7 +186,7 @@ func TestUnboundedNeverEnds(t *testing.T) {
 }
 
 func TestUnboundedSplitsEndAtTheLastIndex(t *testing.T) {
-	for _, s := range cut(-1, 3, false, false) {
+	for _, s := range makeSplits(-1, 3, false, false) {
 		s.Next = math.MaxInt64 - 4
 		s.advance(s.left())
 		if s.left() != 0 || s.Next != s.To {
@@ -286,7 +286,7 @@ func TestPollDoesNotAllocate(t *testing.T) {
 
 func benchReader() (*reader[int64], *connector.Output[int64]) {
 	r := &reader[int64]{gen: identity}
-	_ = r.AddSplits(cut(-1, 1, false, false))
+	_ = r.AddSplits(makeSplits(-1, 1, false, false))
 	return r, connector.NewOutput[int64](1024)
 }
 

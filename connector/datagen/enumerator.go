@@ -21,7 +21,7 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], n int64, o options, r
 
 func (e *enumerator) Start() error {
 	if !e.made {
-		e.state.Pending = cut(e.n, e.ctx.Parallelism(), e.options.interleave, e.options.single)
+		e.state.Pending = makeSplits(e.n, e.ctx.Parallelism(), e.options.interleave, e.options.single)
 		e.state.Splits = int64(len(e.state.Pending))
 		e.made = true
 	}

@@ -12,17 +12,17 @@ type reader[T any] struct {
 	gen    func(int64) T
 	millis func(int64) int64
 	limit  *limiter
-	splits []live
+	splits []activeSplit
 	turn   int
 	noMore bool
 	// slice is the length of the slice passed to FromSlice, or -1 for other sources. The split of a
 	// slice ends at the slice's current length. When it is finished it moves to finished and stays
 	// in snapshots, so that a restore with a longer slice can resume it.
-	slice int64
-	read  []Split
+	slice    int64
+	finished []Split
 }
 
-type live struct {
+type activeSplit struct {
 	Split
 	id     string
 	paused bool
@@ -40,7 +40,7 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 		if r.slice >= 0 {
 			s.To = max(r.slice, s.Next)
 		}
-		r.splits = append(r.splits, live{Split: s, id: s.SplitID()})
+		r.splits = append(r.splits, activeSplit{Split: s, id: s.SplitID()})
 	}
 	return nil
 }
@@ -73,14 +73,14 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 
 // next finishes exhausted splits and returns the split whose turn it is, or nil if no split may
 // emit.
-func (r *reader[T]) next(out *connector.Output[T]) *live {
-	r.splits = slices.DeleteFunc(r.splits, func(s live) bool {
+func (r *reader[T]) next(out *connector.Output[T]) *activeSplit {
+	r.splits = slices.DeleteFunc(r.splits, func(s activeSplit) bool {
 		if s.left() > 0 {
 			return false
 		}
 		out.FinishSplit(s.id)
 		if r.slice >= 0 {
-			r.read = append(r.read, s.Split)
+			r.finished = append(r.finished, s.Split)
 		}
 		return true
 	})
@@ -122,7 +122,7 @@ func (r *reader[T]) fill(out *connector.Output[T], i, step int64, k int) {
 }
 
 func (r *reader[T]) Snapshot(int64) ([]Split, error) {
-	splits := append(make([]Split, 0, len(r.splits)), r.read...)
+	splits := append(make([]Split, 0, len(r.splits)), r.finished...)
 	for _, s := range r.splits {
 		if s.left() > 0 || r.slice >= 0 {
 			splits = append(splits, s.Split)

@@ -50,7 +50,7 @@ type Enumeration struct {
 }
 
 // makeSplits divides a sequence of n records into splits for p subtasks.
-func cut(n int64, p int, interleave, single bool) []Split {
+func makeSplits(n int64, p int, interleave, single bool) []Split {
 	count := int64(p)
 	if single {
 		count = 1

@@ -13,7 +13,7 @@ const (
 	firstChunk   = 256 << 10
 	largestChunk = 4 << 20
 	// randomReadSize is the recommended request size for random access.
-	jump = 1 << 20
+	randomReadSize = 1 << 20
 )
 
 // blob reads a file of a remote storage in chunks, and prefetches the next chunk while the caller
@@ -105,7 +105,7 @@ func (b *blob) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // BlockSize returns the recommended number of bytes per ReadAt call.
-func (b *blob) BlockSize() int { return jump }
+func (b *blob) BlockSize() int { return randomReadSize }
 
 // Close cancels the request in flight and waits for it.
 func (b *blob) Close() error {

@@ -75,7 +75,7 @@ func (c Compression) open(p *Part, offset int64) (io.ReadCloser, error) {
 		return nil, err
 	}
 	d := &decompressed{compression: c, file: f}
-	if err := d.begin(&expected{f, p.Size}); err != nil {
+	if err := d.begin(&sizedReader{f, p.Size}); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	n, err := io.CopyN(io.Discard, d, offset)

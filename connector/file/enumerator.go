@@ -25,7 +25,7 @@ type enumerator struct {
 
 	started    bool // the first discovery of the job is done
 	ready      bool // the first discovery of this attempt is done, or is not needed
-	memory     memory
+	seen       seenFiles
 	unassigned []Split
 	waiting    []int // subtasks whose request has not been answered with a split
 
@@ -46,7 +46,7 @@ type listing struct {
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, splittable bool, restored *Enumeration) *enumerator {
-	e := &enumerator{ctx: ctx, config: c, memory: newMemory(c.remember)}
+	e := &enumerator{ctx: ctx, config: c, seen: newSeenFiles(c.remember)}
 	e.storage, e.release = c.connect()
 	if splittable {
 		e.split = c.splitSize
@@ -54,7 +54,7 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, spli
 	if restored != nil {
 		e.started = restored.Started
 		e.unassigned = slices.Clone(restored.Unassigned)
-		e.memory.restore(restored)
+		e.seen.restore(restored)
 	}
 	return e
 }
@@ -80,7 +80,7 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 	for _, t := range e.config.targets {
 		t, err := t.resolve(ctx, e.storage)
 		if err != nil {
-			return nil, &discoveryError{e.config.place(t.where), err}
+			return nil, &discoveryError{e.config.withStorage(t.where), err}
 		}
 		err = e.storage.List(ctx, t.dir, t.deep(), func(f Info) error {
 			if t.matches(f.Path) && !e.config.ignores(f.Path) {
@@ -89,7 +89,7 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 			return nil
 		})
 		if err != nil {
-			return nil, &discoveryError{e.config.place(t.where), err}
+			return nil, &discoveryError{e.config.withStorage(t.where), err}
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Info) int { return strings.Compare(a.Path, b.Path) })
@@ -121,15 +121,15 @@ func (e *enumerator) discovered(result any, err error) error {
 	if e.config.quiet > 0 {
 		quiet = e.quiet(found, time.Now())
 	}
-	fresh, odd := quiet, []oddity(nil)
+	fresh, odd := quiet, []fileWarning(nil)
 	if e.config.every > 0 {
-		fresh, odd = e.memory.take(quiet, time.Now())
+		fresh, odd = e.seen.take(quiet, time.Now())
 	}
 	for _, o := range odd {
 		e.ctx.Logger().Warn("file source: "+o.what, "file", o.file.Path, "size", o.file.Size, "modified", o.file.ModTime)
 	}
 	if len(fresh) == 0 && !e.started {
-		e.ctx.Logger().Warn("file source found no files", "where", e.config.place(e.config.where()))
+		e.ctx.Logger().Warn("file source found no files", "where", e.config.withStorage(e.config.where()))
 	}
 	for _, f := range fresh {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
@@ -191,7 +191,7 @@ func (e *enumerator) failed(err error) error {
 	case !e.ready, errors.Is(err, connector.ErrFatal):
 		return err
 	}
-	e.retry.Failed(e.config.place(e.config.where()), err)
+	e.retry.Failed(e.config.withStorage(e.config.where()), err)
 	if e.ctx.Context().Err() == nil {
 		e.ctx.Logger().Warn("file source cannot list new files; it will try again", "error", err)
 	}
@@ -258,7 +258,7 @@ func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 	s := Enumeration{Started: e.started, Unassigned: slices.Clone(e.unassigned)}
-	e.memory.store(&s)
+	e.seen.store(&s)
 	return s, nil
 }
 

@@ -88,4 +88,4 @@ func (e *ChangedError) Error() string {
 }
 
 // sameVersion reports whether two infos have the same size and modification time.
-func same(a, b Info) bool { return a.Size == b.Size && a.ModTime.Equal(b.ModTime) }
+func sameVersion(a, b Info) bool { return a.Size == b.Size && a.ModTime.Equal(b.ModTime) }

@@ -31,7 +31,7 @@ type fetcher[T any] struct {
 	storage Storage
 	release func() error
 
-	splits []*reading[T]
+	splits []*activeSplit[T]
 	paused map[string]bool
 	limit  decodelimit.Limit
 
@@ -41,7 +41,7 @@ type fetcher[T any] struct {
 }
 
 // activeSplit is a split together with its RecordReader, which is nil until the split is opened.
-type reading[T any] struct {
+type activeSplit[T any] struct {
 	Split
 	id      string
 	records RecordReader[T]
@@ -49,7 +49,7 @@ type reading[T any] struct {
 
 func (f *fetcher[T]) HandleSplits(added []Split) error {
 	for _, s := range added {
-		f.splits = append(f.splits, &reading[T]{Split: s, id: s.SplitID()})
+		f.splits = append(f.splits, &activeSplit[T]{Split: s, id: s.SplitID()})
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (f *fetcher[T]) PauseSplits(pause, resume []string) {
 }
 
 // next returns the split to read, or nil if all splits are paused.
-func (f *fetcher[T]) next() *reading[T] {
+func (f *fetcher[T]) next() *activeSplit[T] {
 	for _, r := range f.splits {
 		if !f.paused[r.id] {
 			return r
@@ -95,7 +95,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 }
 
 // read reads the next records of a split into the batch.
-func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error) {
+func (f *fetcher[T]) read(r *activeSplit[T], into *splitreader.Batch[T]) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic while reading the file: %v\n%s", p, debug.Stack())
@@ -125,12 +125,12 @@ func (f *fetcher[T]) read(r *reading[T], into *splitreader.Batch[T]) (err error)
 }
 
 // unchanged returns a ChangedError if the file has changed since its discovery.
-func (f *fetcher[T]) unchanged(r *reading[T]) error {
+func (f *fetcher[T]) unchanged(r *activeSplit[T]) error {
 	now, err := f.storage.Stat(f.ctx, r.Path)
 	if err != nil {
 		return err
 	}
-	if !same(now, r.Info) {
+	if !sameVersion(now, r.Info) {
 		return &ChangedError{r.Info, now}
 	}
 	return nil
@@ -138,7 +138,7 @@ func (f *fetcher[T]) unchanged(r *reading[T]) error {
 
 // explain wraps an error from reading a split. It first checks whether the file has changed, which
 // may be why it ended early.
-func (f *fetcher[T]) explain(r *reading[T], err error) error {
+func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 	var changed *ChangedError
 	var bad *UndecodableError
 	if errors.As(err, &changed) || errors.As(err, &bad) {
@@ -154,7 +154,7 @@ func (f *fetcher[T]) explain(r *reading[T], err error) error {
 }
 
 // part returns the Part that the format reads for a split.
-func (f *fetcher[T]) part(r *reading[T]) *Part {
+func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
 	p.warning, p.charset = &f.warning, f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }
@@ -190,9 +190,9 @@ func (f *fetcher[T]) warnOnce(message, path string) {
 }
 
 // finish marks the batch as the last of its split, and closes the split.
-func (f *fetcher[T]) finish(r *reading[T], into *splitreader.Batch[T]) error {
+func (f *fetcher[T]) finish(r *activeSplit[T], into *splitreader.Batch[T]) error {
 	into.Split, into.Finished = r.id, true
-	f.splits = slices.DeleteFunc(f.splits, func(s *reading[T]) bool { return s == r })
+	f.splits = slices.DeleteFunc(f.splits, func(s *activeSplit[T]) bool { return s == r })
 	delete(f.paused, r.id)
 	if r.records == nil {
 		return nil

@@ -231,7 +231,7 @@ func (c *sourceConfig) where() string {
 }
 
 // withStorage appends the name of the storage to where, if the storage has a name.
-func (c *sourceConfig) place(where string) string {
+func (c *sourceConfig) withStorage(where string) string {
 	if s, ok := c.storage.(fmt.Stringer); ok {
 		return where + " in " + s.String()
 	}

@@ -70,7 +70,7 @@ func (p *Part) Open(offset int64) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &expected{f, p.Size - offset}, nil
+	return &sizedReader{f, p.Size - offset}, nil
 }
 
 // ReaderAt opens the file for random access to its stored bytes, without decompression. The caller
@@ -83,7 +83,7 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 	if r, ok := f.(ReaderAtCloser); ok {
 		return r, nil
 	}
-	return reopening{p}, f.Close()
+	return reopeningReader{p}, f.Close()
 }
 
 // Undecodable reports a record that cannot be decoded, with its position and as many of its bytes
@@ -109,12 +109,12 @@ type ReaderAtCloser interface {
 
 // sizedReader reads a file up to the size that it had at its discovery. If the file ends earlier,
 // it has changed, and Read returns io.ErrUnexpectedEOF.
-type expected struct {
+type sizedReader struct {
 	io.ReadCloser
 	left int64
 }
 
-func (e *expected) Read(b []byte) (int, error) {
+func (e *sizedReader) Read(b []byte) (int, error) {
 	if e.left <= 0 {
 		return 0, io.EOF
 	}
@@ -127,9 +127,9 @@ func (e *expected) Read(b []byte) (int, error) {
 }
 
 // reopeningReader implements ReaderAt by opening the file for every read.
-type reopening struct{ part *Part }
+type reopeningReader struct{ part *Part }
 
-func (r reopening) ReadAt(b []byte, off int64) (int, error) {
+func (r reopeningReader) ReadAt(b []byte, off int64) (int, error) {
 	f, err := r.part.storage.Open(r.part.ctx, r.part.Path, off)
 	if err != nil {
 		return 0, err
@@ -144,4 +144,4 @@ func (r reopening) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-func (reopening) Close() error { return nil }
+func (reopeningReader) Close() error { return nil }

@@ -16,7 +16,7 @@ func (noReaders) Readers() []int { return nil }
 func TestListingIsNotDoneWhileOneOfItsFilesIsBeingWritten(t *testing.T) {
 	e := &enumerator{
 		ctx: noReaders{}, config: &sourceConfig{every: time.Second, quiet: time.Hour}, started: true,
-		memory: newMemory(defaultRemember), retry: connector.NewRetry(t.Context(), "listing"),
+		seen: newSeenFiles(defaultRemember), retry: connector.NewRetry(t.Context(), "listing"),
 	}
 	done := false
 	list := func(files ...Info) {

@@ -97,7 +97,7 @@ func (r *remoteStorage) open(ctx context.Context) (storage.Dated, error) {
 func (r *remoteStorage) failed(err error) error {
 	switch {
 	case errors.Is(err, storage.ErrNotFound):
-		return missing{err}
+		return notExistError{err}
 	case errors.Is(err, blobs.ErrName):
 		return connector.Fatal(fmt.Errorf("paths are relative to %s: %w", r.name, err))
 	case errors.Is(err, storage.ErrFatal):
@@ -107,11 +107,11 @@ func (r *remoteStorage) failed(err error) error {
 }
 
 // notExistError wraps a storage's error for a missing file so that it matches fs.ErrNotExist.
-type missing struct{ error }
+type notExistError struct{ error }
 
-func (m missing) Unwrap() error { return m.error }
+func (m notExistError) Unwrap() error { return m.error }
 
-func (missing) Is(target error) bool { return target == fs.ErrNotExist }
+func (notExistError) Is(target error) bool { return target == fs.ErrNotExist }
 
 // List implements Storage. If no file has dir as its prefix, dir may itself be a file.
 func (r *remoteStorage) List(ctx context.Context, dir string, deep bool, fn func(Info) error) error {
@@ -152,7 +152,7 @@ func (r *remoteStorage) List(ctx context.Context, dir string, deep bool, fn func
 	if r.waits {
 		return nil
 	}
-	return missing{fmt.Errorf("%s/%s: %w", r.name, prefix, storage.ErrNotFound)}
+	return notExistError{fmt.Errorf("%s/%s: %w", r.name, prefix, storage.ErrNotFound)}
 }
 
 // Stat implements Storage.

@@ -67,13 +67,13 @@ func cut(f Info, size int64) []Split {
 	n := (f.Size-1)/size + 1
 	splits := make([]Split, 0, n)
 	for i := range n {
-		splits = append(splits, Split{Info: f, From: share(f.Size, i, n), To: share(f.Size, i+1, n), Next: Begin})
+		splits = append(splits, Split{Info: f, From: rangeStart(f.Size, i, n), To: rangeStart(f.Size, i+1, n), Next: Begin})
 	}
 	return splits
 }
 
 // rangeStart returns the offset of the i-th of n equal ranges of size bytes.
-func share(size, i, n int64) int64 { return size/n*i + min(i, size%n) }
+func rangeStart(size, i, n int64) int64 { return size/n*i + min(i, size%n) }
 
 // Enumeration is the state of the enumerator.
 type Enumeration struct {

@@ -48,7 +48,7 @@ func Local() Storage { return local{} }
 
 // FS returns a Storage that reads from fsys, for example from files embedded in the program. To
 // reach an offset in a file that cannot seek, it reads and discards the preceding bytes.
-func FS(fsys fs.FS) Storage { return mounted{fsys} }
+func FS(fsys fs.FS) Storage { return fsStorage{fsys} }
 
 type local struct{}
 
@@ -78,7 +78,7 @@ func (local) Open(_ context.Context, path string, offset int64) (io.ReadCloser, 
 	if err != nil {
 		return nil, err
 	}
-	return from(f, offset)
+	return seekTo(f, offset)
 }
 
 // directory is os.DirFS without its refusal of names that are not UTF-8.
@@ -90,9 +90,9 @@ func (d directory) Open(name string) (fs.File, error)          { return os.Open(
 func (d directory) Stat(name string) (fs.FileInfo, error)      { return os.Stat(d.path(name)) }
 func (d directory) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(d.path(name)) }
 
-type mounted struct{ fs.FS }
+type fsStorage struct{ fs.FS }
 
-func (m mounted) List(ctx context.Context, dir string, deep bool, fn func(Info) error) error {
+func (m fsStorage) List(ctx context.Context, dir string, deep bool, fn func(Info) error) error {
 	st, err := fs.Stat(m.FS, dir)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (m mounted) List(ctx context.Context, dir string, deep bool, fn func(Info) 
 	})
 }
 
-func (m mounted) Stat(_ context.Context, path string) (Info, error) {
+func (m fsStorage) Stat(_ context.Context, path string) (Info, error) {
 	st, err := fs.Stat(m.FS, path)
 	if err != nil {
 		return Info{}, err
@@ -117,12 +117,12 @@ func (m mounted) Stat(_ context.Context, path string) (Info, error) {
 	return info(path, st), nil
 }
 
-func (m mounted) Open(_ context.Context, path string, offset int64) (io.ReadCloser, error) {
+func (m fsStorage) Open(_ context.Context, path string, offset int64) (io.ReadCloser, error) {
 	f, err := m.FS.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	return from(f, offset)
+	return seekTo(f, offset)
 }
 
 func info(path string, st fs.FileInfo) Info {
@@ -161,7 +161,7 @@ func walk(ctx context.Context, fsys fs.FS, deep bool, fn func(rel string, st fs.
 }
 
 // seekTo moves f to an offset. It closes f on failure.
-func from(f fs.File, offset int64) (io.ReadCloser, error) {
+func seekTo(f fs.File, offset int64) (io.ReadCloser, error) {
 	var err error
 	if s, ok := f.(io.Seeker); ok {
 		_, err = s.Seek(offset, io.SeekStart)

@@ -14,24 +14,24 @@ import (
 // innerContext is the enumerator context of one member, without the typed Assign method. It is
 // valid while that member is the current source.
 type innerContext struct {
-	outer  connector.EnumeratorContext[Split]
-	ctx    context.Context // canceled by stop when the member ends
-	stop   context.CancelFunc
-	member int
-	began  []byte // the member's start position
-	last   bool
-	joined map[int]bool
-	told   map[int]bool // readers for which NoMoreSplits has been called
+	outer      connector.EnumeratorContext[Split]
+	ctx        context.Context // canceled by stop when the member ends
+	stop       context.CancelFunc
+	member     int
+	began      []byte // the member's start position
+	last       bool
+	joined     map[int]bool
+	noMoreSent map[int]bool // readers for which NoMoreSplits has been called
 
 	calls   int // number of asynchronous calls in progress
-	over    bool
+	ended   bool
 	release func() error // closes the enumerator; nil once it is closed
 }
 
 // end ends the member. It closes the member's enumerator if no asynchronous call is in progress, or
 // if now is true.
 func (c *innerContext) end(now bool) error {
-	c.over = true
+	c.ended = true
 	c.stop()
 	if c.release == nil || c.calls > 0 && !now {
 		return nil
@@ -52,20 +52,20 @@ func (c *innerContext) Readers() []int {
 }
 
 func (c *innerContext) NoMoreSplits(subtask int) error {
-	c.told[subtask] = true
+	c.noMoreSent[subtask] = true
 	if c.last {
 		return c.outer.NoMoreSplits(subtask)
 	}
-	return c.outer.SendEvent(subtask, noMore{c.member})
+	return c.outer.SendEvent(subtask, noMoreEvent{c.member})
 }
 
 func (c *innerContext) SendEvent(subtask int, event any) error {
-	return c.outer.SendEvent(subtask, custom{c.member, event})
+	return c.outer.SendEvent(subtask, customEvent{c.member, event})
 }
 
 func (c *innerContext) SetGauge(name, split string, value int64) {
 	if split != "" {
-		split = full(c.member, split)
+		split = fullID(c.member, split)
 	}
 	c.outer.SetGauge(name, split, value)
 }
@@ -73,7 +73,7 @@ func (c *innerContext) SetGauge(name, split string, value int64) {
 // CallAsync does nothing after the member has ended. It schedules each repetition itself, because a
 // periodic call of the outer context could not be stopped.
 func (c *innerContext) CallAsync(call func(context.Context) (any, error), handle func(any, error) error, delay, period time.Duration) {
-	if c.over {
+	if c.ended {
 		return
 	}
 	c.calls++
@@ -84,7 +84,7 @@ func (c *innerContext) CallAsync(call func(context.Context) (any, error), handle
 		return call(c.ctx)
 	}, func(result any, err error) error {
 		c.calls--
-		if c.over {
+		if c.ended {
 			return c.end(false)
 		}
 		if err := handle(result, err); err != nil || period <= 0 {
@@ -97,7 +97,7 @@ func (c *innerContext) CallAsync(call func(context.Context) (any, error), handle
 
 func (c *innerContext) RunInCoordinator(fn func() error) {
 	c.outer.RunInCoordinator(func() error {
-		if c.over {
+		if c.ended {
 			return nil
 		}
 		return fn()
@@ -111,7 +111,7 @@ type typedContext[S connector.Split] struct {
 }
 
 func (c typedContext[S]) Assign(subtask int, splits ...S) error {
-	if c.told[subtask] && len(splits) > 0 {
+	if c.noMoreSent[subtask] && len(splits) > 0 {
 		return fmt.Errorf("split %s is assigned to reader %d after NoMoreSplits, and may never be read", splits[0].SplitID(), subtask)
 	}
 	all, err := encode(c.member, c.began, c.codec, splits)
@@ -129,16 +129,16 @@ type readerContext struct {
 }
 
 func (c readerContext) RequestSplit() {
-	c.ReaderContext.SendEvent(request{c.member, c.Host()})
+	c.ReaderContext.SendEvent(requestEvent{c.member, c.Host()})
 }
 
 func (c readerContext) SendEvent(event any) {
-	c.ReaderContext.SendEvent(custom{c.member, event})
+	c.ReaderContext.SendEvent(customEvent{c.member, event})
 }
 
 func (c readerContext) SetGauge(name, split string, value int64) {
 	if split != "" {
-		split = full(c.member, split)
+		split = fullID(c.member, split)
 	}
 	c.ReaderContext.SetGauge(name, split, value)
 }

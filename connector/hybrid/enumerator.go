@@ -18,12 +18,12 @@ type enumerator[T any] struct {
 	started bool
 	state   Enumeration // Member and Positions are kept up to date
 
-	inner   enumeration
-	current opened[T] // the source that inner belongs to
-	member  *innerContext
-	ended   []*innerContext // contexts of earlier sources, whose enumerators may still be open
-	taken   taken
-	joined  map[int]bool // readers that are reading the current source
+	inner           memberEnumerator
+	current         openedSource[T] // the source that inner belongs to
+	member          *innerContext
+	ended           []*innerContext // contexts of earlier sources, whose enumerators may still be open
+	firstCheckpoint firstCheckpoint
+	joined          map[int]bool // readers that are reading the current source
 	// finished holds the joined readers that have finished the current source.
 	finished map[int]bool
 	// late holds, by subtask, the returned splits that the reader gets when it reaches their
@@ -50,7 +50,7 @@ func (e *enumerator[T]) begin(state *State) error {
 	ctx, stop := context.WithCancel(e.ctx.Context())
 	e.member = &innerContext{
 		outer: e.ctx, ctx: ctx, stop: stop, member: m, began: e.state.Positions[m], last: m == e.source.last(),
-		joined: e.joined, told: map[int]bool{},
+		joined: e.joined, noMoreSent: map[int]bool{},
 	}
 	inner, err := src.enumerator(e.member, state)
 	if err != nil {
@@ -72,8 +72,8 @@ func (e *enumerator[T]) AddReader(subtask int) error {
 	e.started = true
 	delete(e.joined, subtask)
 	delete(e.finished, subtask)
-	delete(e.member.told, subtask)
-	return e.ctx.SendEvent(subtask, hello{})
+	delete(e.member.noMoreSent, subtask)
+	return e.ctx.SendEvent(subtask, helloEvent{})
 }
 
 // HandleSplitRequest is never called, because members send requestEvent instead.
@@ -114,10 +114,10 @@ func (e *enumerator[T]) successor(subtask int) int {
 	if n := e.ctx.Parallelism(); n == e.state.Parallelism && subtask < n {
 		return subtask
 	}
-	return e.inTurn()
+	return e.nextRoundRobin()
 }
 
-func (e *enumerator[T]) inTurn() int {
+func (e *enumerator[T]) nextRoundRobin() int {
 	e.turn++
 	return (e.turn - 1) % e.ctx.Parallelism()
 }
@@ -125,9 +125,9 @@ func (e *enumerator[T]) inTurn() int {
 func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 	current := e.state.Member
 	switch ev := event.(type) {
-	case ready:
+	case readyEvent:
 		return e.lead(subtask, ev.lowest)
-	case over:
+	case finishedEvent:
 		if ev.member < current {
 			return e.lead(subtask, ev.lowest)
 		}
@@ -136,11 +136,11 @@ func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 			return err
 		}
 		return e.switchOver()
-	case request:
-		if ev.member == current && !e.member.told[subtask] {
+	case requestEvent:
+		if ev.member == current && !e.member.noMoreSent[subtask] {
 			return e.fail(e.inner.HandleSplitRequest(subtask, ev.host))
 		}
-	case custom:
+	case customEvent:
 		if ev.member == current {
 			return e.fail(e.inner.HandleSourceEvent(subtask, ev.event))
 		}
@@ -158,14 +158,14 @@ func (e *enumerator[T]) lead(subtask, lowest int) error {
 	for _, s := range e.late[subtask] {
 		next = min(next, s.Member)
 	}
-	if err := e.ctx.SendEvent(subtask, begin{next, e.state.Positions[next]}); err != nil {
+	if err := e.ctx.SendEvent(subtask, beginEvent{next, e.state.Positions[next]}); err != nil {
 		return err
 	}
 	if err := e.assignLate(subtask, next); err != nil {
 		return err
 	}
 	if next < current {
-		return e.ctx.SendEvent(subtask, noMore{next})
+		return e.ctx.SendEvent(subtask, noMoreEvent{next})
 	}
 	e.joined[subtask] = true
 	return e.fail(e.inner.AddReader(subtask))
@@ -224,7 +224,7 @@ func (e *enumerator[T]) next(position []byte) error {
 	if err := e.member.end(false); err != nil {
 		return e.fail(err)
 	}
-	e.ended, e.taken = append(e.ended, e.member), taken{}
+	e.ended, e.firstCheckpoint = append(e.ended, e.member), firstCheckpoint{}
 	e.state.Member++
 	e.state.Positions = append(slices.Clone(e.state.Positions), position)
 	clear(e.finished)
@@ -247,7 +247,7 @@ func (e *enumerator[T]) Snapshot(checkpoint int64) (Enumeration, error) {
 	if err != nil {
 		return Enumeration{}, e.fail(err)
 	}
-	e.taken.note(checkpoint)
+	e.firstCheckpoint.note(checkpoint)
 	s := Enumeration{Member: e.state.Member, Positions: e.state.Positions, Parallelism: e.ctx.Parallelism(), State: inner}
 	for subtask := range e.ctx.Parallelism() {
 		s.Late = append(s.Late, e.late[subtask]...)
@@ -256,7 +256,7 @@ func (e *enumerator[T]) Snapshot(checkpoint int64) (Enumeration, error) {
 }
 
 func (e *enumerator[T]) CheckpointComplete(checkpoint int64) error {
-	if !e.taken.covers(checkpoint) {
+	if !e.firstCheckpoint.covers(checkpoint) {
 		return nil
 	}
 	return e.fail(e.inner.CheckpointComplete(checkpoint))
@@ -275,15 +275,15 @@ func (e *enumerator[T]) Close() error {
 
 // firstCheckpoint records the first checkpoint in which a source took part. The source is not
 // notified of the completion of earlier checkpoints.
-type taken struct {
+type firstCheckpoint struct {
 	first int64
 	any   bool
 }
 
-func (t *taken) note(checkpoint int64) {
+func (t *firstCheckpoint) note(checkpoint int64) {
 	if !t.any {
 		t.first, t.any = checkpoint, true
 	}
 }
 
-func (t *taken) covers(checkpoint int64) bool { return t.any && checkpoint >= t.first }
+func (t *firstCheckpoint) covers(checkpoint int64) bool { return t.any && checkpoint >= t.first }

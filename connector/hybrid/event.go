@@ -6,27 +6,27 @@ package hybrid
 // has finished.
 type (
 	// helloEvent is sent to a reader that has registered.
-	hello struct{}
+	helloEvent struct{}
 	// readyEvent reports that a reader has nothing to read before source lowest. lowest is the
 	// number of sources if the reader has no splits.
-	ready struct{ lowest int }
+	readyEvent struct{ lowest int }
 	// beginEvent instructs a reader to read a source.
-	begin struct {
+	beginEvent struct {
 		member   int
 		position []byte
 	}
 	// noMoreEvent replaces NoMoreSplits for every source but the last.
-	noMore struct{ member int }
+	noMoreEvent struct{ member int }
 	// finishedEvent reports that a reader has finished a source, and has nothing to read before
 	// source lowest.
-	over struct{ member, lowest int }
+	finishedEvent struct{ member, lowest int }
 	// requestEvent wraps a RequestSplit call of a member's reader.
-	request struct {
+	requestEvent struct {
 		member int
 		host   string
 	}
 	// customEvent wraps an event of a member's reader or enumerator.
-	custom struct {
+	customEvent struct {
 		member int
 		event  any
 	}

@@ -27,7 +27,7 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
-	return s.with(fixed[T]{of(next)})
+	return s.with(fixed[T]{eraseTypes(next)})
 }
 
 // Switch describes a source whose start position is known only after the previous source has been
@@ -92,12 +92,12 @@ func (s *Source[T]) ReassignSplits() bool {
 
 // SplitCodec returns a codec for the splits of all sources.
 func (s *Source[T]) SplitCodec() codec.Codec[Split] {
-	return describing[T]{named[Split]{codec.JSON[Split](), "weir.hybrid.split"}, s}
+	return describingCodec[T]{renamedCodec[Split]{codec.JSON[Split](), "weir.hybrid.split"}, s}
 }
 
 // EnumeratorCodec returns the codec of the enumerator's state.
 func (s *Source[T]) EnumeratorCodec() codec.Codec[Enumeration] {
-	return named[Enumeration]{codec.JSON[Enumeration](), "weir.hybrid.enumeration"}
+	return renamedCodec[Enumeration]{codec.JSON[Enumeration](), "weir.hybrid.enumeration"}
 }
 
 // check returns a fatal error if any source but the last is unbounded.
@@ -128,11 +128,11 @@ func (s *Source[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restor
 		return e, nil
 	}
 	if n := restored.Member; n < 0 || n > s.last() || len(restored.Positions) != n+1 {
-		return nil, errFewer(n, len(s.members))
+		return nil, errTooFewSources(n, len(s.members))
 	}
 	e.state = *restored
 	for _, split := range restored.Late {
-		to := e.inTurn()
+		to := e.nextRoundRobin()
 		e.late[to] = append(e.late[to], split)
 	}
 	return e, nil
@@ -143,6 +143,6 @@ func (s *Source[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, 
 	return &reader[T]{source: s, ctx: ctx, member: -1, waiting: map[int][]Split{}, paused: map[string]bool{}}, nil
 }
 
-func errFewer(member, members int) error {
+func errTooFewSources(member, members int) error {
 	return connector.Fatal(fmt.Errorf("hybrid source: the snapshot is at source %d, but the chain has only %d; do not remove or reorder the sources of a chain", member+1, members))
 }

@@ -272,7 +272,7 @@ func TestBadChains(t *testing.T) {
 		"failing":        {at(false, nil, full), false, []string{"source 2 of 2", full.Error()}},
 		"no position": {hybrid.ThenAt(hybrid.New(numbers(0, 1)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
 			Position: func(context.Context, []byte) ([]byte, error) { return nil, full },
-		}), false, []string{"the position of source 2 of 2", full.Error()}},
+		}), false, []string{"start position of source 2 of 2", full.Error()}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := connectortest.StartSource[int64, hybrid.Split, hybrid.Enumeration](tc.chain, 1, nil, nil)
@@ -316,8 +316,8 @@ func TestSnapshotOfAnotherChain(t *testing.T) {
 		chain connector.Source[int64, hybrid.Split, hybrid.Enumeration]
 		want  string
 	}{
-		{hybrid.New(numbers(0, 2)), "at source 2, and there are 1"},
-		{hybrid.Then(hybrid.New(numbers(0, 2)), hybrid.New(numbers(2, 10))), "the sources of a chain may not change their places"},
+		{hybrid.New(numbers(0, 2)), "at source 2, but the chain has only 1"},
+		{hybrid.Then(hybrid.New(numbers(0, 2)), hybrid.New(numbers(2, 10))), "do not reorder the sources of a chain"},
 	} {
 		r, err := connectortest.StartSource(tc.chain, 1, snap, nil)
 		if err == nil {

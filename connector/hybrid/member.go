@@ -15,21 +15,21 @@ type member[T any] interface {
 	reassigns() bool
 	// position determines the start position of the source.
 	position(ctx context.Context, handed []byte) ([]byte, error)
-	open(position []byte) (opened[T], error)
+	open(position []byte) (openedSource[T], error)
 	// describe returns the read position of a split in human-readable form.
 	describe(s Split) string
 }
 
 // openedSource is a member whose start position is known.
-type opened[T any] interface {
+type openedSource[T any] interface {
 	// enumerator creates the enumerator, and restores it from state unless state is nil.
-	enumerator(ctx *innerContext, state *State) (enumeration, error)
+	enumerator(ctx *innerContext, state *State) (memberEnumerator, error)
 	ReassignSplits() bool
-	reader(ctx connector.ReaderContext, b begin) (reading[T], error)
+	reader(ctx connector.ReaderContext, b beginEvent) (memberReader[T], error)
 }
 
 // memberEnumerator is the enumerator of a member.
-type enumeration interface {
+type memberEnumerator interface {
 	Start() error
 	AddReader(subtask int) error
 	HandleSplitRequest(subtask int, host string) error
@@ -43,7 +43,7 @@ type enumeration interface {
 }
 
 // memberReader is the reader of a member in one subtask.
-type reading[T any] interface {
+type memberReader[T any] interface {
 	Start() error
 	Poll(out *connector.Output[T]) (connector.Status, error)
 	NoMoreSplits() error
@@ -64,13 +64,13 @@ type typed[T any, S connector.Split, E any] struct{ connector.Source[T, S, E] }
 type fixed[T any] struct{ source anySource[T] }
 
 type anySource[T any] interface {
-	opened[T]
+	openedSource[T]
 	Bounded() bool
 	CanRewind() bool
 	describe(s Split) string
 }
 
-func of[T any, S connector.Split, E any](s connector.Source[T, S, E]) anySource[T] {
+func eraseTypes[T any, S connector.Split, E any](s connector.Source[T, S, E]) anySource[T] {
 	return typed[T, S, E]{s}
 }
 
@@ -78,7 +78,7 @@ func (f fixed[T]) bounded() bool                                  { return f.sou
 func (f fixed[T]) rewinds() bool                                  { return f.source.CanRewind() }
 func (f fixed[T]) reassigns() bool                                { return f.source.ReassignSplits() }
 func (fixed[T]) position(context.Context, []byte) ([]byte, error) { return nil, nil }
-func (f fixed[T]) open([]byte) (opened[T], error)                 { return f.source, nil }
+func (f fixed[T]) open([]byte) (openedSource[T], error)           { return f.source, nil }
 func (f fixed[T]) describe(s Split) string                        { return f.source.describe(s) }
 
 func (s typed[T, S, E]) describe(split Split) string { return position(s.SplitCodec(), split) }
@@ -113,7 +113,7 @@ func (s switched[T, S, E]) position(ctx context.Context, handed []byte) ([]byte,
 	return s.Position(ctx, handed)
 }
 
-func (s switched[T, S, E]) open(position []byte) (opened[T], error) {
+func (s switched[T, S, E]) open(position []byte) (openedSource[T], error) {
 	if s.Switch.Source == nil {
 		return nil, connector.Fatal(fmt.Errorf("its Switch has no Source function"))
 	}
@@ -124,10 +124,10 @@ func (s switched[T, S, E]) open(position []byte) (opened[T], error) {
 	if src.Bounded() == s.Endless {
 		return nil, connector.Fatal(fmt.Errorf("the source created at the switch has Bounded() = %t, which contradicts Switch.Endless = %t", src.Bounded(), s.Endless))
 	}
-	return of(src), nil
+	return eraseTypes(src), nil
 }
 
-func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (enumeration, error) {
+func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (memberEnumerator, error) {
 	var from *E
 	if state != nil {
 		if now := s.EnumeratorCodec().Format().ID; now != state.Format {
@@ -143,15 +143,15 @@ func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (enumeration
 	if err != nil {
 		return nil, err
 	}
-	return typedEnumeration[T, S, E]{inner, s}, nil
+	return typedEnumerator[T, S, E]{inner, s}, nil
 }
 
-type typedEnumeration[T any, S connector.Split, E any] struct {
+type typedEnumerator[T any, S connector.Split, E any] struct {
 	connector.Enumerator[S, E]
 	source typed[T, S, E]
 }
 
-func (e typedEnumeration[T, S, E]) addSplitsBack(splits []Split, subtask int) error {
+func (e typedEnumerator[T, S, E]) addSplitsBack(splits []Split, subtask int) error {
 	own, err := decode(e.source.SplitCodec(), splits)
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ func (e typedEnumeration[T, S, E]) addSplitsBack(splits []Split, subtask int) er
 	return e.AddSplitsBack(own, subtask)
 }
 
-func (e typedEnumeration[T, S, E]) snapshot(checkpoint int64) (*State, error) {
+func (e typedEnumerator[T, S, E]) snapshot(checkpoint int64) (*State, error) {
 	v, err := e.Snapshot(checkpoint)
 	if err != nil {
 		return nil, err
@@ -169,32 +169,32 @@ func (e typedEnumeration[T, S, E]) snapshot(checkpoint int64) (*State, error) {
 	return &State{c.Format().ID, data}, err
 }
 
-func (e typedEnumeration[T, S, E]) handOver() ([]byte, error) {
+func (e typedEnumerator[T, S, E]) handOver() ([]byte, error) {
 	if h, ok := e.Enumerator.(HandOverer); ok {
 		return h.HandOver()
 	}
 	return nil, nil
 }
 
-func (s typed[T, S, E]) reader(ctx connector.ReaderContext, b begin) (reading[T], error) {
+func (s typed[T, S, E]) reader(ctx connector.ReaderContext, b beginEvent) (memberReader[T], error) {
 	inner, err := s.NewReader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return typedReading[T, S, E]{inner, s, b}, nil
+	return typedReader[T, S, E]{inner, s, b}, nil
 }
 
-type typedReading[T any, S connector.Split, E any] struct {
+type typedReader[T any, S connector.Split, E any] struct {
 	connector.Reader[T, S]
 	source typed[T, S, E]
-	begin  begin
+	begin  beginEvent
 }
 
-func (r typedReading[T, S, E]) CaughtUp(split string) (time.Time, bool) {
+func (r typedReader[T, S, E]) CaughtUp(split string) (time.Time, bool) {
 	return connector.CaughtUp(r.Reader, split)
 }
 
-func (r typedReading[T, S, E]) addSplits(splits []Split) error {
+func (r typedReader[T, S, E]) addSplits(splits []Split) error {
 	own, err := decode(r.source.SplitCodec(), splits)
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ func (r typedReading[T, S, E]) addSplits(splits []Split) error {
 	return r.AddSplits(own)
 }
 
-func (r typedReading[T, S, E]) snapshot(checkpoint int64) ([]Split, error) {
+func (r typedReader[T, S, E]) snapshot(checkpoint int64) ([]Split, error) {
 	own, err := r.Snapshot(checkpoint)
 	if err != nil {
 		return nil, err

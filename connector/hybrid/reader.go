@@ -14,15 +14,15 @@ type reader[T any] struct {
 	source *Source[T]
 	ctx    connector.ReaderContext
 
-	led     bool // helloEvent has arrived, so an enumerator selects the member
-	member  int  // -1 before the first member is selected
-	inner   reading[T]
-	ended   bool            // inner has returned End, and the enumerator has been notified
-	waiting map[int][]Split // splits of members that have not started
-	noMore  bool            // NoMoreSplits was called, possibly before the last member started
-	paused  map[string]bool // waiting splits that are paused, by full id
-	names   names
-	taken   taken
+	led             bool // helloEvent has arrived, so an enumerator selects the member
+	member          int  // -1 before the first member is selected
+	inner           memberReader[T]
+	ended           bool            // inner has returned End, and the enumerator has been notified
+	waiting         map[int][]Split // splits of members that have not started
+	noMore          bool            // NoMoreSplits was called, possibly before the last member started
+	paused          map[string]bool // waiting splits that are paused, by full id
+	names           splitIDs
+	firstCheckpoint firstCheckpoint
 }
 
 func (r *reader[T]) Start() error { return nil }
@@ -34,7 +34,7 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 		case s.Member == r.member:
 			own = append(own, s)
 		case s.Member > r.source.last():
-			return errFewer(s.Member, len(r.source.members))
+			return errTooFewSources(s.Member, len(r.source.members))
 		case s.Member < r.member:
 			return fmt.Errorf("hybrid source: split %s of an earlier source arrived while the reader is at source %d", s.SplitID(), r.member+1)
 		default:
@@ -56,16 +56,16 @@ func (r *reader[T]) fail(err error) error {
 
 func (r *reader[T]) HandleEvent(event any) error {
 	switch ev := event.(type) {
-	case hello:
+	case helloEvent:
 		r.led = true
-		r.ctx.SendEvent(ready{r.lowest()})
-	case begin:
+		r.ctx.SendEvent(readyEvent{r.lowest()})
+	case beginEvent:
 		return r.begin(ev)
-	case noMore:
+	case noMoreEvent:
 		if ev.member == r.member {
 			return r.fail(r.inner.NoMoreSplits())
 		}
-	case custom:
+	case customEvent:
 		if ev.member == r.member {
 			return r.fail(r.inner.HandleEvent(ev.event))
 		}
@@ -86,11 +86,11 @@ func (r *reader[T]) lowest() int {
 }
 
 // begin closes the reader of the previous member and starts the reader of the next member.
-func (r *reader[T]) begin(b begin) error {
+func (r *reader[T]) begin(b beginEvent) error {
 	if err := r.closeInner(); err != nil {
 		return r.fail(err)
 	}
-	r.member, r.ended, r.taken, r.names = b.member, false, taken{}, names{member: b.member}
+	r.member, r.ended, r.firstCheckpoint, r.names = b.member, false, firstCheckpoint{}, splitIDs{member: b.member}
 	src, err := r.source.members[b.member].open(b.position)
 	if err != nil {
 		return r.fail(err)
@@ -137,7 +137,7 @@ func (r *reader[T]) NoMoreSplits() error {
 	case r.member == r.source.last():
 		return r.fail(r.inner.NoMoreSplits())
 	case !r.led:
-		return r.goOn()
+		return r.beginNextWaiting()
 	}
 	return nil
 }
@@ -145,12 +145,12 @@ func (r *reader[T]) NoMoreSplits() error {
 // beginNextWaiting starts the next member that has waiting splits, if any, without an event from
 // the enumerator. This is needed for a nested chain: its enumerator is gone once the outer chain
 // has moved on, but a reader may still be at this chain after a region failover.
-func (r *reader[T]) goOn() error {
+func (r *reader[T]) beginNextWaiting() error {
 	next := r.lowest()
 	if next > r.source.last() {
 		return nil
 	}
-	return r.begin(begin{next, r.waiting[next][0].Began})
+	return r.begin(beginEvent{next, r.waiting[next][0].Began})
 }
 
 func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
@@ -168,9 +168,9 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	if status == connector.End && r.member < r.source.last() {
 		r.ended = true
 		if !r.led {
-			return connector.More, r.goOn()
+			return connector.More, r.beginNextWaiting()
 		}
-		r.ctx.SendEvent(over{r.member, r.lowest()})
+		r.ctx.SendEvent(finishedEvent{r.member, r.lowest()})
 		return connector.Nothing, nil
 	}
 	return status, nil
@@ -198,7 +198,7 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 		if splits, err = r.inner.snapshot(checkpoint); err != nil {
 			return nil, r.fail(err)
 		}
-		r.taken.note(checkpoint)
+		r.firstCheckpoint.note(checkpoint)
 	}
 	for m := range r.source.members {
 		splits = append(splits, r.waiting[m]...)
@@ -207,7 +207,7 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 }
 
 func (r *reader[T]) CheckpointComplete(checkpoint int64) error {
-	if r.inner == nil || !r.taken.covers(checkpoint) {
+	if r.inner == nil || !r.firstCheckpoint.covers(checkpoint) {
 		return nil
 	}
 	return r.fail(r.inner.CheckpointComplete(checkpoint))
@@ -247,25 +247,25 @@ func (r *reader[T]) Close() error { return r.closeInner() }
 
 // splitIDs converts between a member's own split ids and the full ids, which carry the member's
 // number.
-type names struct {
+type splitIDs struct {
 	member int
 	known  map[string]string
 }
 
-func (n *names) full(id string) string {
+func (n *splitIDs) full(id string) string {
 	if f, ok := n.known[id]; ok {
 		return f
 	}
 	if n.known == nil {
 		n.known = map[string]string{}
 	}
-	f := full(n.member, id)
+	f := fullID(n.member, id)
 	n.known[id] = f
 	return f
 }
 
 // rename gives the splits of a poll their full ids.
-func (n *names) rename(out interface {
+func (n *splitIDs) rename(out interface {
 	SplitID() string
 	SetSplit(id string)
 	OpenedSplits() []string
@@ -285,8 +285,8 @@ func (n *names) rename(out interface {
 }
 
 // own selects the ids that belong to the member and strips their prefix.
-func (n *names) own(ids []string) []string {
-	prefix := full(n.member, "")
+func (n *splitIDs) own(ids []string) []string {
+	prefix := fullID(n.member, "")
 	var own []string
 	for _, id := range ids {
 		if len(id) > len(prefix) && id[:len(prefix)] == prefix {

@@ -26,9 +26,9 @@ func (s Split) Position() string { return s.where }
 
 // SplitID returns ID prefixed with the source's number, counted from 1, so that it is unique across
 // the chain.
-func (s Split) SplitID() string { return full(s.Member, s.ID) }
+func (s Split) SplitID() string { return fullID(s.Member, s.ID) }
 
-func full(member int, id string) string { return fmt.Sprintf("%d/%s", member+1, id) }
+func fullID(member int, id string) string { return fmt.Sprintf("%d/%s", member+1, id) }
 
 // Enumeration is the enumerator's state.
 type Enumeration struct {
@@ -52,22 +52,22 @@ type State struct {
 }
 
 // renamedCodec is a codec with a different format id.
-type named[T any] struct {
+type renamedCodec[T any] struct {
 	codec.Codec[T]
 	id string
 }
 
-func (n named[T]) Format() codec.Format { return codec.Format{ID: n.id, Version: 1} }
+func (n renamedCodec[T]) Format() codec.Format { return codec.Format{ID: n.id, Version: 1} }
 
 // describingCodec is the split codec. It adds a human-readable position to each split that it
 // decodes.
-type describing[T any] struct {
-	named[Split]
+type describingCodec[T any] struct {
+	renamedCodec[Split]
 	source *Source[T]
 }
 
-func (d describing[T]) Decode(src []byte) (Split, error) {
-	s, err := d.named.Decode(src)
+func (d describingCodec[T]) Decode(src []byte) (Split, error) {
+	s, err := d.renamedCodec.Decode(src)
 	if err == nil && s.Member >= 0 && s.Member < len(d.source.members) {
 		s.where = d.source.members[s.Member].describe(s)
 	}

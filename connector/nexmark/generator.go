@@ -34,7 +34,7 @@ type Generator struct {
 	start   int64
 	letters string // random letters
 	words   string // random letters and spaces
-	places  places
+	origins origins
 }
 
 // New creates a generator. It returns a fatal error if c is invalid.
@@ -58,7 +58,7 @@ func New(c Config) (*Generator, error) {
 		}
 	}
 	g.letters, g.words = string(letters), string(words)
-	g.places = newPlaces(&r)
+	g.origins = newOrigins(&r)
 	return g, nil
 }
 
@@ -101,19 +101,19 @@ func (g *Generator) lastAuction(id int64) int64 {
 }
 
 // anyPerson picks an active person, or a person who is about to register.
-func (g *Generator) anyPerson(id int64, r *draws) int64 {
+func (g *Generator) anyPerson(id int64, r *rng) int64 {
 	people := g.lastPerson(id) + 1
 	active := min(people, int64(g.c.ActivePeople))
 	return people - active + r.below(active+lead)
 }
 
-func (g *Generator) anyAuction(id int64, r *draws) int64 {
+func (g *Generator) anyAuction(id int64, r *rng) int64 {
 	last := g.lastAuction(id)
 	first := max(last-int64(g.c.InFlight), 0)
 	return first + r.below(last-first+1+lead)
 }
 
-func (g *Generator) person(id int64, r *draws) *Person {
+func (g *Generator) person(id int64, r *rng) *Person {
 	p := &Person{
 		ID:   firstPerson + g.lastPerson(id),
 		Name: pick(firstNames, r) + " " + pick(lastNames, r), EmailAddress: g.text(7, r) + "@" + g.text(5, r) + ".com",
@@ -124,7 +124,7 @@ func (g *Generator) person(id int64, r *draws) *Person {
 	return p
 }
 
-func (g *Generator) auction(id int64, r *draws) *Auction {
+func (g *Generator) auction(id int64, r *rng) *Auction {
 	seller := g.lastPerson(id) / block * block
 	if r.below(int64(g.c.HotSellers)) == 0 {
 		seller = g.anyPerson(id, r)
@@ -141,7 +141,7 @@ func (g *Generator) auction(id int64, r *draws) *Auction {
 	return a
 }
 
-func (g *Generator) bid(id int64, r *draws) Bid {
+func (g *Generator) bid(id int64, r *rng) Bid {
 	auction := g.lastAuction(id) / block * block
 	if r.below(int64(g.c.HotAuctions)) == 0 {
 		auction = g.anyAuction(id, r)
@@ -151,19 +151,19 @@ func (g *Generator) bid(id int64, r *draws) Bid {
 		bidder = g.anyPerson(id, r)
 	}
 	b := Bid{Auction: firstAuction + auction, Bidder: firstPerson + bidder, Price: price(r), DateTime: g.millis(id)}
-	b.Channel, b.URL = g.places.pick(r)
+	b.Channel, b.URL = g.origins.pick(r)
 	b.Extra = g.extra(4*8, g.c.BidBytes, r)
 	return b
 }
 
 // price returns a log-uniform price between 100 and 100,000,000.
-func price(r *draws) int64 { return int64(math.Round(math.Pow(10, r.float()*6) * 100)) }
+func price(r *rng) int64 { return int64(math.Round(math.Pow(10, r.float()*6) * 100)) }
 
-func pick(of []string, r *draws) string { return of[r.below(int64(len(of)))] }
+func pick(of []string, r *rng) string { return of[r.below(int64(len(of)))] }
 
 // text returns random words of at least 3 and fewer than most bytes, before leading and trailing
 // spaces are trimmed.
-func (g *Generator) text(most int64, r *draws) string {
+func (g *Generator) text(most int64, r *rng) string {
 	n := minString + r.below(most-minString)
 	from := r.below(textSize - most)
 	s := g.words[from : from+n]
@@ -178,7 +178,7 @@ func (g *Generator) text(most int64, r *draws) string {
 
 // extra returns padding that brings an event of size bytes to average bytes, plus or minus a fifth
 // of the difference.
-func (g *Generator) extra(size, average int, r *draws) string {
+func (g *Generator) extra(size, average int, r *rng) string {
 	if size > average {
 		return ""
 	}
@@ -193,17 +193,17 @@ func (g *Generator) extra(size, average int, r *draws) string {
 }
 
 // origins holds the channels and URLs of bids. Half of all bids come from the four hot channels.
-type places struct{ hot, other []place }
+type origins struct{ hot, other []origin }
 
-type place struct{ channel, url string }
+type origin struct{ channel, url string }
 
-func newPlaces(r *draws) places {
+func newOrigins(r *rng) origins {
 	url := func() string {
 		return "https://www.nexmark.com/" + path(r) + "/" + path(r) + "/" + path(r) + "/item.htm?query=1"
 	}
-	var p places
+	var p origins
 	for _, name := range []string{"Google", "Facebook", "Baidu", "Apple"} {
-		p.hot = append(p.hot, place{name, url()})
+		p.hot = append(p.hot, origin{name, url()})
 	}
 	for i := range 10_000 {
 		u := url()
@@ -211,12 +211,12 @@ func newPlaces(r *draws) places {
 			reversed := int32(bits.Reverse32(uint32(i)))
 			u += "&channel_id=" + strconv.Itoa(int(max(reversed, -reversed)))
 		}
-		p.other = append(p.other, place{"channel-" + strconv.Itoa(i), u})
+		p.other = append(p.other, origin{"channel-" + strconv.Itoa(i), u})
 	}
 	return p
 }
 
-func (p places) pick(r *draws) (channel, url string) {
+func (p origins) pick(r *rng) (channel, url string) {
 	from := p.other
 	if r.below(2) > 0 {
 		from = p.hot
@@ -226,7 +226,7 @@ func (p places) pick(r *draws) (channel, url string) {
 }
 
 // path returns a random segment of a URL path.
-func path(r *draws) string {
+func path(r *rng) string {
 	part := make([]byte, minString+r.below(5-minString))
 	for i := range part {
 		if part[i] = byte('a' + r.below(26)); r.below(13) == 0 {

@@ -29,22 +29,22 @@ func (c *Checkpoints) Join(ctx connector.ReaderContext) (Share, error) {
 	if ctx.Subtask() < c.records%p {
 		part++
 	}
-	return &gate{wake: ctx.Wake, part: part, left: part}, nil
+	return &quota{wake: ctx.Wake, part: part, left: part}, nil
 }
 
 // quota is one reader's share of a Checkpoints limit.
-type gate struct {
+type quota struct {
 	wake       func()
 	part, left int
 }
 
-func (g *gate) Allow(want int) int { return min(want, max(0, g.left)) }
-func (g *gate) Used(n int, _ bool) { g.left -= n }
+func (g *quota) Allow(want int) int { return min(want, max(0, g.left)) }
+func (g *quota) Used(n int, _ bool) { g.left -= n }
 
 // CheckpointComplete refills the quota. Records emitted beyond the previous quota are deducted.
-func (g *gate) CheckpointComplete() {
+func (g *quota) CheckpointComplete() {
 	g.left = min(g.part, g.left+g.part)
 	g.wake()
 }
 
-func (g *gate) Close() {}
+func (g *quota) Close() {}

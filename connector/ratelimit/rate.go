@@ -13,7 +13,7 @@ const (
 	// burst is the longest pause for which a reader may catch up afterwards.
 	burst = 100 * time.Millisecond
 	// minWakeDelay bounds how often a reader is woken.
-	soonest = time.Millisecond
+	minWakeDelay = time.Millisecond
 )
 
 // Rate is a [Limiter] that limits records per second. The rate is divided evenly among the readers
@@ -98,7 +98,7 @@ func (s *share) Allow(want int) int {
 	}
 	if own := s.perSecond(); own > 0 {
 		wait := min((1-s.tokens)/own, math.MaxInt32)
-		s.arm(max(time.Duration(wait*float64(time.Second)), soonest))
+		s.arm(max(time.Duration(wait*float64(time.Second)), minWakeDelay))
 	}
 	return 0
 }

@@ -15,18 +15,18 @@ type core[E, T any, S connector.Split, St any] struct {
 	ctx      connector.ReaderContext
 	options  options
 	fetchers fetchers[E, S]
-	hooks    emission[E, T, S, St]
+	hooks    emitter[E, T, S, St]
 
 	order  []string // split ids, in the order in which they were added
-	splits map[string]*live[E, S, St]
+	splits map[string]*activeSplit[E, S, St]
 	noMore bool
 
-	current handed[E, S]   // the batch being emitted; its Batch is nil if there is no such batch
-	parked  []handed[E, S] // batches of paused splits
+	current fetchedBatch[E, S]   // the batch being emitted; its Batch is nil if there is no such batch
+	parked  []fetchedBatch[E, S] // batches of paused splits
 }
 
 // emitter is the part in which Reader and StatefulReader differ.
-type emission[E, T any, S connector.Split, St any] interface {
+type emitter[E, T any, S connector.Split, St any] interface {
 	initial(s S) St
 	split(id string, st *St) S
 	// emit emits as much of b as fits into out, starting at b.emitted, and advances the state. It
@@ -34,13 +34,13 @@ type emission[E, T any, S connector.Split, St any] interface {
 	emit(b *Batch[E], st *St, out *connector.Output[T]) (done bool, err error)
 }
 
-type live[E any, S connector.Split, St any] struct {
+type activeSplit[E any, S connector.Split, St any] struct {
 	state  St
 	paused bool
 	from   *fetcher[E, S]
 }
 
-func newCore[E, T any, S connector.Split, St any](ctx connector.ReaderContext, open func() (SplitReader[E, S], error), m Model[S], hooks emission[E, T, S, St], opts []Option) *core[E, T, S, St] {
+func newCore[E, T any, S connector.Split, St any](ctx connector.ReaderContext, open func() (SplitReader[E, S], error), m Model[S], hooks emitter[E, T, S, St], opts []Option) *core[E, T, S, St] {
 	o := options{capacity: 2, closeTimeout: 30 * time.Second}
 	for _, opt := range opts {
 		opt(&o)
@@ -48,9 +48,9 @@ func newCore[E, T any, S connector.Split, St any](ctx connector.ReaderContext, o
 	return &core[E, T, S, St]{
 		ctx: ctx, options: o, hooks: hooks,
 		fetchers: fetchers[E, S]{
-			model: m, open: open, queue: make(chan handed[E, S], o.capacity), wake: ctx.Wake, log: ctx.Logger, running: map[string]*fetcher[E, S]{},
+			model: m, open: open, queue: make(chan fetchedBatch[E, S], o.capacity), wake: ctx.Wake, log: ctx.Logger, running: map[string]*fetcher[E, S]{},
 		},
-		splits: map[string]*live[E, S, St]{},
+		splits: map[string]*activeSplit[E, S, St]{},
 	}
 }
 
@@ -67,7 +67,7 @@ func (r *core[E, T, S, St]) AddSplits(splits []S) error {
 		if r.splits[id] != nil {
 			return fmt.Errorf("split %s was assigned to a reader that already has it; an enumerator must remember which splits it has assigned, also in its snapshot", id)
 		}
-		r.splits[id] = &live[E, S, St]{state: r.hooks.initial(s)}
+		r.splits[id] = &activeSplit[E, S, St]{state: r.hooks.initial(s)}
 		r.order = append(r.order, id)
 	}
 	for i, f := range r.fetchers.add(splits) {
@@ -114,7 +114,7 @@ func (r *core[E, T, S, St]) emit(out *connector.Output[T]) error {
 	if b.Finished {
 		r.finish(b.Split, out)
 	}
-	r.current = handed[E, S]{}
+	r.current = fetchedBatch[E, S]{}
 	b.from.recycle(b.Batch)
 	return nil
 }
@@ -188,7 +188,7 @@ func (r *core[E, T, S, St]) Snapshot(int64) ([]S, error) {
 // see [Pauser].
 func (r *core[E, T, S, St]) PauseSplits(pauseIDs, resumeIDs []string) error {
 	r.pause(pauseIDs, resumeIDs)
-	if r.stands() {
+	if r.wouldStall() {
 		r.pause(nil, r.order)
 		return errors.ErrUnsupported
 	}
@@ -220,7 +220,7 @@ func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
 	if b := r.current; b.Batch != nil && r.paused(b.Split) {
 		r.parked = slices.Insert(r.parked, 0, b)
 		r.park(b.from, +1)
-		r.current = handed[E, S]{}
+		r.current = fetchedBatch[E, S]{}
 	}
 	for f, p := range told {
 		f.change(func(c *changes[S]) { c.pauses = append(c.pauses, *p) })
@@ -232,10 +232,10 @@ func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
 
 // wouldStall reports whether a fetcher that cannot pause individual splits has both paused and
 // running splits.
-func (r *core[E, T, S, St]) stands() bool {
+func (r *core[E, T, S, St]) wouldStall() bool {
 	first := map[*fetcher[E, S]]bool{}
 	for _, s := range r.splits {
-		if !s.from.rigid.Load() {
+		if !s.from.cannotPause.Load() {
 			continue
 		}
 		if paused, ok := first[s.from]; ok && paused != s.paused {

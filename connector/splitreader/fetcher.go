@@ -18,7 +18,7 @@ import (
 // recycle, and receives its batches from a queue that all fetchers share.
 type fetcher[E any, S connector.Split] struct {
 	open  func() (SplitReader[E, S], error)
-	queue chan<- handed[E, S]
+	queue chan<- fetchedBatch[E, S]
 	wake  func()
 	fail  func(error)
 	free  chan *Batch[E]
@@ -29,7 +29,7 @@ type fetcher[E any, S connector.Split] struct {
 
 	changed chan struct{}
 	// cannotPause is set once reader is open, if reader is not a Pauser.
-	rigid atomic.Bool
+	cannotPause atomic.Bool
 	// opened is set once reader may be read by other goroutines.
 	opened atomic.Bool
 
@@ -47,7 +47,7 @@ type fetcher[E any, S connector.Split] struct {
 }
 
 // fetchedBatch is a batch together with the fetcher that produced it.
-type handed[E any, S connector.Split] struct {
+type fetchedBatch[E any, S connector.Split] struct {
 	*Batch[E]
 	from *fetcher[E, S]
 }
@@ -63,7 +63,7 @@ type pause struct{ pause, resume []string }
 
 func (c *changes[S]) empty() bool { return len(c.added) == 0 && len(c.pauses) == 0 && c.hold == nil }
 
-func newFetcher[E any, S connector.Split](open func() (SplitReader[E, S], error), queue chan<- handed[E, S], wake func(), fail func(error)) *fetcher[E, S] {
+func newFetcher[E any, S connector.Split](open func() (SplitReader[E, S], error), queue chan<- fetchedBatch[E, S], wake func(), fail func(error)) *fetcher[E, S] {
 	return &fetcher[E, S]{
 		open:    open,
 		queue:   queue,
@@ -96,7 +96,7 @@ func (f *fetcher[E, S]) Run(ctx context.Context) error {
 	err := guard(func() (err error) {
 		f.reader, err = f.open()
 		_, pauses := f.reader.(Pauser)
-		f.rigid.Store(err == nil && !pauses)
+		f.cannotPause.Store(err == nil && !pauses)
 		return err
 	})
 	if err != nil {
@@ -115,7 +115,7 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 		if err := f.apply(); err != nil {
 			return err
 		}
-		if f.rests() {
+		if f.isIdle() {
 			select {
 			case <-f.changed:
 			case <-ctx.Done():
@@ -127,7 +127,7 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 			return err
 		}
 		if b.Finished {
-			f.note([]string{b.Split}, true)
+			f.setPaused([]string{b.Split}, true)
 			delete(f.paused, b.Split)
 		}
 		f.handOver(ctx, b)
@@ -136,8 +136,8 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 }
 
 // isIdle reports whether there is currently nothing to fetch.
-func (f *fetcher[E, S]) rests() bool {
-	return f.active == 0 || f.held && f.rigid.Load()
+func (f *fetcher[E, S]) isIdle() bool {
+	return f.active == 0 || f.held && f.cannotPause.Load()
 }
 
 // apply passes the pending changes to the SplitReader.
@@ -151,8 +151,8 @@ func (f *fetcher[E, S]) apply() error {
 		f.active++
 	}
 	for _, p := range c.pauses {
-		f.note(p.pause, true)
-		f.note(p.resume, false)
+		f.setPaused(p.pause, true)
+		f.setPaused(p.resume, false)
 	}
 	if c.hold != nil {
 		f.held = *c.hold
@@ -172,7 +172,7 @@ func (f *fetcher[E, S]) apply() error {
 	})
 }
 
-func (f *fetcher[E, S]) note(ids []string, paused bool) {
+func (f *fetcher[E, S]) setPaused(ids []string, paused bool) {
 	for _, id := range ids {
 		was, ok := f.paused[id]
 		if !ok || was == paused {
@@ -233,7 +233,7 @@ func (f *fetcher[E, S]) handOver(ctx context.Context, b *Batch[E]) {
 		return
 	}
 	select {
-	case f.queue <- handed[E, S]{b, f}:
+	case f.queue <- fetchedBatch[E, S]{b, f}:
 		f.wake()
 	case <-ctx.Done():
 	}

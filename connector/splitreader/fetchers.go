@@ -19,7 +19,7 @@ type fetchers[E any, S connector.Split] struct {
 	open  func() (SplitReader[E, S], error)
 	// own is the SplitReader passed to New, or nil if the reader opens SplitReaders on demand.
 	own     SplitReader[E, S]
-	queue   chan handed[E, S]
+	queue   chan fetchedBatch[E, S]
 	wake    func()
 	log     func() *slog.Logger
 	running map[string]*fetcher[E, S]

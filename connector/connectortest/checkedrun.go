@@ -17,13 +17,13 @@ import (
 
 // checkedRun is a SourceRun that checks every step against the connector contracts. Its methods
 // fail the test if the run fails.
-type checked[T any, S connector.Split, E any] struct {
+type checkedRun[T any, S connector.Split, E any] struct {
 	*SourceRun[T, S, E]
 	t       *testing.T
 	suite   SourceSuite[T, S, E]
 	ctx     context.Context
 	cancel  context.CancelFunc
-	watched []*watched[T] // by subtask
+	watched []*readerState[T] // by subtask
 	closed  bool
 	// driver identifies the goroutine that drives the run.
 	driver string
@@ -32,18 +32,18 @@ type checked[T any, S connector.Split, E any] struct {
 }
 
 // readerState records the calls that a reader has received and its results.
-type watched[T any] struct {
+type readerState[T any] struct {
 	splits []string // assigned and not finished
 	paused map[string]bool
 	noMore bool
 	ended  bool
-	times  *tracker[T] // nil if the suite has no Time function
+	times  *watermarkTracker[T] // nil if the suite has no Time function
 }
 
-func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceSnapshot, batch int) *checked[T, S, E] {
+func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceSnapshot, batch int) *checkedRun[T, S, E] {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
-	r := &checked[T, S, E]{t: t, suite: s, ctx: ctx, cancel: cancel, driver: goroutine()}
+	r := &checkedRun[T, S, E]{t: t, suite: s, ctx: ctx, cancel: cancel, driver: goroutine()}
 	r.blocked = time.AfterFunc(s.Timeout+s.Linger+time.Second, func() {
 		debug.SetTraceback("all")
 		panic(fmt.Sprintf("%s: a method of an enumerator or reader has not returned, but these methods must not block: see the stack of %s", t.Name(), r.driver))
@@ -60,15 +60,15 @@ func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceS
 	return r
 }
 
-func (r *checked[T, S, E]) watch() *watched[T] {
-	w := &watched[T]{paused: map[string]bool{}}
+func (r *checkedRun[T, S, E]) watch() *readerState[T] {
+	w := &readerState[T]{paused: map[string]bool{}}
 	if r.suite.Time != nil {
-		w.times = newTracker(r.suite.Time)
+		w.times = newWatermarkTracker(r.suite.Time)
 	}
 	return w
 }
 
-func (r *checked[T, S, E]) close() {
+func (r *checkedRun[T, S, E]) close() {
 	if r.closed {
 		return
 	}
@@ -87,7 +87,7 @@ func goroutine() string {
 	return name
 }
 
-func (r *checked[T, S, E]) must(err error) {
+func (r *checkedRun[T, S, E]) must(err error) {
 	r.t.Helper()
 	if err != nil {
 		r.blocked.Stop()
@@ -96,18 +96,18 @@ func (r *checked[T, S, E]) must(err error) {
 }
 
 // until runs until n records have been emitted or the input has ended.
-func (r *checked[T, S, E]) until(n int) {
+func (r *checkedRun[T, S, E]) until(n int) {
 	r.t.Helper()
 	r.must(r.Until(r.ctx, func() bool { return len(r.records) >= n || r.Ended() }))
 }
 
-func (r *checked[T, S, E]) toEnd() {
+func (r *checkedRun[T, S, E]) toEnd() {
 	r.t.Helper()
 	r.must(r.Run(r.ctx))
 }
 
 // spin polls for a while without waiting for anything.
-func (r *checked[T, S, E]) spin() {
+func (r *checkedRun[T, S, E]) spin() {
 	r.t.Helper()
 	for range 20 {
 		_, err := r.Step()
@@ -118,7 +118,7 @@ func (r *checked[T, S, E]) spin() {
 
 // wantQuiet checks that a reader whose splits are all paused does not make the engine poll in a
 // busy loop.
-func (r *checked[T, S, E]) wantQuiet(subtask int) {
+func (r *checkedRun[T, S, E]) wantQuiet(subtask int) {
 	r.t.Helper()
 	w := r.watched[subtask]
 	if rd := r.readers[subtask]; len(w.paused) > 0 && len(w.paused) == len(w.splits) && !rd.idle && !rd.ended {
@@ -127,12 +127,12 @@ func (r *checked[T, S, E]) wantQuiet(subtask int) {
 }
 
 // splits returns the splits that a reader has not finished.
-func (r *checked[T, S, E]) splits(subtask int) []string {
+func (r *checkedRun[T, S, E]) splits(subtask int) []string {
 	return slices.Clone(r.watched[subtask].splits)
 }
 
 // Pause pauses and resumes splits. If the reader does not support that, no split is paused.
-func (r *checked[T, S, E]) Pause(subtask int, pause, resume []string) {
+func (r *checkedRun[T, S, E]) Pause(subtask int, pause, resume []string) {
 	r.t.Helper()
 	for _, id := range pause {
 		r.watched[subtask].paused[id] = true
@@ -148,7 +148,7 @@ func (r *checked[T, S, E]) Pause(subtask int, pause, resume []string) {
 	r.must(err)
 }
 
-func (r *checked[T, S, E]) FailReader(subtasks ...int) {
+func (r *checkedRun[T, S, E]) FailReader(subtasks ...int) {
 	r.t.Helper()
 	for _, subtask := range subtasks {
 		r.watched[subtask] = r.watch()
@@ -156,14 +156,14 @@ func (r *checked[T, S, E]) FailReader(subtasks ...int) {
 	r.must(r.SourceRun.FailReader(subtasks...))
 }
 
-func (r *checked[T, S, E]) Complete(id int64) {
+func (r *checkedRun[T, S, E]) Complete(id int64) {
 	r.t.Helper()
 	r.must(r.SourceRun.Complete(id))
 }
 
 // Snapshot takes a snapshot and checks that its splits have distinct ids and survive a round trip
 // through the codec.
-func (r *checked[T, S, E]) Snapshot(id int64) *SourceSnapshot {
+func (r *checkedRun[T, S, E]) Snapshot(id int64) *SourceSnapshot {
 	r.t.Helper()
 	snap, err := r.SourceRun.Snapshot(id)
 	r.must(err)
@@ -185,7 +185,7 @@ func (r *checked[T, S, E]) Snapshot(id int64) *SourceSnapshot {
 	return snap
 }
 
-func (r *checked[T, S, E]) added(subtask int, ids []string) {
+func (r *checkedRun[T, S, E]) added(subtask int, ids []string) {
 	w := r.watched[subtask]
 	for i, other := range r.watched {
 		for _, id := range ids {
@@ -200,11 +200,11 @@ func (r *checked[T, S, E]) added(subtask int, ids []string) {
 	}
 }
 
-func (r *checked[T, S, E]) noMore(subtask int) { r.watched[subtask].noMore = true }
+func (r *checkedRun[T, S, E]) noMore(subtask int) { r.watched[subtask].noMore = true }
 
 // checkGoroutine also fails the test directly, because an enumerator that starts its own goroutines
 // may ignore the error.
-func (r *checked[T, S, E]) commanded() error {
+func (r *checkedRun[T, S, E]) checkGoroutine() error {
 	if goroutine() == r.driver {
 		return nil
 	}
@@ -213,7 +213,7 @@ func (r *checked[T, S, E]) commanded() error {
 	return err
 }
 
-func (r *checked[T, S, E]) polled(subtask int, out *connector.Output[T], status connector.Status) error {
+func (r *checkedRun[T, S, E]) polled(subtask int, out *connector.Output[T], status connector.Status) error {
 	w := r.watched[subtask]
 	r.added(subtask, out.OpenedSplits())
 	split := out.SplitID()
@@ -255,7 +255,7 @@ func (r *checked[T, S, E]) polled(subtask int, out *connector.Output[T], status 
 }
 
 // wantFinished checks that all readers have ended.
-func (r *checked[T, S, E]) wantFinished() {
+func (r *checkedRun[T, S, E]) wantFinished() {
 	r.t.Helper()
 	for i, w := range r.watched {
 		if !w.ended {

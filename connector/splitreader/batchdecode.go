@@ -18,7 +18,7 @@ func DecodeTogether[T any](c codec.BatchDecoder[T], into *Batch[T], srcs [][]byt
 	defer func() {
 		if p := recover(); p != nil {
 			ok, err = false, nil
-			w.give(c, p)
+			w.logOnce(c, p)
 		}
 	}()
 	vals, err := c.DecodeBatch(into.Vals, srcs)
@@ -36,15 +36,15 @@ func DecodeTogether[T any](c codec.BatchDecoder[T], into *Batch[T], srcs [][]byt
 // go unnoticed if decoding the records one by one succeeds. It is not safe for concurrent use. A
 // nil *PanicWarning logs nothing.
 type PanicWarning struct {
-	Log   *slog.Logger
-	given bool
+	Log    *slog.Logger
+	logged bool
 }
 
-func (w *PanicWarning) give(c, p any) {
-	if w == nil || w.given {
+func (w *PanicWarning) logOnce(c, p any) {
+	if w == nil || w.logged {
 		return
 	}
-	w.given = true
+	w.logged = true
 	w.Log.Warn("DecodeBatch panicked; its records are decoded one by one, which is slower",
 		"codec", fmt.Sprintf("%T", c), "panic", p, "stack", string(debug.Stack()))
 }

@@ -68,7 +68,7 @@ func (c enumeratorContext[T, S, E]) SendEvent(subtask int, event any) error {
 // reader returns the reader of a subtask, or an error if it is not registered.
 func (c enumeratorContext[T, S, E]) reader(subtask int) (*sourceReader[T, S], error) {
 	if c.run.observer != nil {
-		if err := c.run.observer.commanded(); err != nil {
+		if err := c.run.observer.checkGoroutine(); err != nil {
 			return nil, err
 		}
 	}
@@ -149,7 +149,7 @@ func (c readerContext[T, S, E]) Wake() {
 }
 
 func (c readerContext[T, S, E]) RequestSplit() {
-	c.tell(func() error {
+	c.postIfAlive(func() error {
 		if c.own.noMore { // NoMoreSplits has already answered the request
 			return nil
 		}
@@ -158,11 +158,11 @@ func (c readerContext[T, S, E]) RequestSplit() {
 }
 
 func (c readerContext[T, S, E]) SendEvent(event any) {
-	c.tell(func() error { return c.run.enumerator.HandleSourceEvent(c.subtask, event) })
+	c.postIfAlive(func() error { return c.run.enumerator.HandleSourceEvent(c.subtask, event) })
 }
 
 // postIfAlive queues f, which runs unless the reader has failed in the meantime.
-func (c readerContext[T, S, E]) tell(f func() error) {
+func (c readerContext[T, S, E]) postIfAlive(f func() error) {
 	c.run.post(func() error {
 		if c.run.readers[c.subtask] != c.own {
 			return nil
