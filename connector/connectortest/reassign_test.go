@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// dealing is a source that deals its splits out anew when it is restored.
+// dealing is a source that reassigns its splits when it is restored.
 type dealing struct{ counting }
 
 func (dealing) ReassignSplits() bool { return true }
@@ -58,8 +58,8 @@ func TestSuiteOnReassignment(t *testing.T) {
 	})
 }
 
-// A restore of a source that reassigns gives the readers nothing but what the
-// enumerator deals out.
+// When a source that reassigns splits is restored, the readers get only the splits that the
+// enumerator assigns.
 func TestRestoredSplitsGoToTheEnumerator(t *testing.T) {
 	src := dealing{}
 	r, err := StartSource(src, 1, nil, nil)
@@ -77,7 +77,7 @@ func TestRestoredSplitsGoToTheEnumerator(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	snap.Enumerator, err = src.EnumeratorCodec().Append(nil, 3) // all were dealt
+	snap.Enumerator, err = src.EnumeratorCodec().Append(nil, 3) // all were assigned
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,8 @@ type part struct{ First, Last, Next int64 }
 
 func (p part) SplitID() string { return fmt.Sprint("part-", p.First) }
 
-// lending is none: a snapshot is stored at once, and may be the reader's own.
+// lending is not a fault: a snapshot is encoded immediately, so it may share memory with the
+// reader.
 const lending = "lend the splits"
 
 // counting is a source that keeps every rule, but for its fault.
@@ -35,7 +36,7 @@ func (counting) Bounded() bool                       { return true }
 func (counting) SplitCodec() codec.Codec[part]       { return parts{} }
 func (counting) EnumeratorCodec() codec.Codec[int64] { return codec.Int64() }
 
-// NewEnumerator deals out three parts; its state is how many are dealt.
+// NewEnumerator assigns three parts. Its state is the number of assigned parts.
 func (c counting) NewEnumerator(ctx connector.EnumeratorContext[part], restored *int64) (connector.Enumerator[part, int64], error) {
 	e := &dealer{ctx: ctx, fault: c.fault}
 	all := []part{{0, 7, 0}, {100, 103, 100}, {200, 212, 200}}

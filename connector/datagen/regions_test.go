@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/jobtest"
 )
 
-// Readers fail alone while the others go on.
+// Readers fail individually while the other readers keep running.
 func TestRegionsFail(t *testing.T) {
 	var want []string
 	for i := range 900 {

@@ -108,7 +108,7 @@ func FuzzCompressedResume(f *testing.F) {
 	})
 }
 
-// FuzzCompressedBytes reads what is no compressed file, or a damaged one.
+// FuzzCompressedBytes reads files that are corrupt or not compressed at all.
 func FuzzCompressedBytes(f *testing.F) {
 	f.Add([]byte(gzipped("a\n", "b\n")), true)
 	f.Add([]byte(zstded("a\n", "b\n")), false)

@@ -225,7 +225,7 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 		w.put("late", "late\n", time.Now().Add(-time.Minute))
 		w.quiet(5 * time.Second)
 		if !strings.Contains(w.log.String(), "too old") || !strings.Contains(w.log.String(), "in/late") {
-			t.Errorf("nobody was told of the file that came late:\n%s", w.log.String())
+			t.Errorf("no warning names the file that came late:\n%s", w.log.String())
 		}
 		w.start(snap)
 		w.quiet(5 * time.Second) // all 40 are still there, and most are forgotten
@@ -271,7 +271,7 @@ func TestGrownAfterItWasRead(t *testing.T) {
 		w.put("a", "a\nb\n", time.Now())
 		w.quiet(5 * time.Second)
 		if n := strings.Count(w.log.String(), "size of a file changed"); n != 1 || !strings.Contains(w.log.String(), "file.QuietFor") {
-			t.Errorf("told %d times:\n%s", n, w.log.String())
+			t.Errorf("warned %d times:\n%s", n, w.log.String())
 		}
 	})
 }
@@ -392,8 +392,8 @@ func TestF01ReaderFails(t *testing.T) {
 	}
 }
 
-// A reader that had asked in vain fails: what it had read goes to who asks next,
-// not to the reader that is no more.
+// A reader with a pending request fails. Its splits go to the next reader that asks, not to the
+// failed reader.
 func TestF01ReaderFailsWhileItWaits(t *testing.T) {
 	src := Source(".", Lines(blockOf(8)), In(FS(files("a", numbered(10, 20)))), Watch(time.Hour))
 	r := start(t, src, 1, nil, nil)

@@ -191,7 +191,7 @@ func TestPanicOfACodecIsTheRecordsFault(t *testing.T) {
 	want(t, read(t, src(SkipUndecodable())), "a", "b")
 }
 
-// batches decodes lines together as a function says.
+// batches is a codec whose DecodeBatch calls a function.
 type batches struct {
 	codec.Codec[string]
 	fn func(dst []string, srcs [][]byte) []string
@@ -255,7 +255,7 @@ func FuzzLines(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, content string, size, block, n uint8) {
 		if len(content) > 300 {
-			return // every range reads what lies before
+			return // every range reads the data before it
 		}
 		if !isPlain(content) {
 			return

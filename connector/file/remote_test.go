@@ -116,13 +116,13 @@ func TestRemoteChunks(t *testing.T) {
 			t.Errorf("at the end: %q, %v", part[:n], err)
 		}
 		if n, err := at.ReadAt(part, int64(len(content))+4); n != 0 || !isEOF(err) {
-			t.Errorf("behind the end: %q, %v", part[:n], err)
+			t.Errorf("after the end: %q, %v", part[:n], err)
 		}
 		if err := f.Close(); err != nil {
 			t.Error(err)
 		}
 	}
-	// Who reads a header only asks for one chunk.
+	// Reading only a header requests one chunk.
 	before := b.Calls(storagetest.GetRange)
 	f, err := s.Open(t.Context(), "a", 0)
 	if err != nil {

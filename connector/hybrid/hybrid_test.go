@@ -267,8 +267,8 @@ func TestBadChains(t *testing.T) {
 		"endless first":  {hybrid.Then(hybrid.New(endless()), numbers(0, 1)), true, []string{"source 1 of 2 never ends", "put it last"}},
 		"endless middle": {hybrid.Then(hybrid.ThenAt(hybrid.New(numbers(0, 1)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{Endless: true}), numbers(0, 1)), true, []string{"source 2 of 3 never ends"}},
 		"no function":    {hybrid.ThenAt(hybrid.New(numbers(0, 1)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{}), true, []string{"source 2 of 2", "no Source function"}},
-		"made endless":   {at(false, endless(), nil), true, []string{"bounded: false", "Endless: false"}},
-		"made bounded":   {at(true, numbers(0, 1), nil), true, []string{"bounded: true", "Endless: true"}},
+		"made endless":   {at(false, endless(), nil), true, []string{"Bounded() = false", "Switch.Endless = false"}},
+		"made bounded":   {at(true, numbers(0, 1), nil), true, []string{"Bounded() = true", "Switch.Endless = true"}},
 		"failing":        {at(false, nil, full), false, []string{"source 2 of 2", full.Error()}},
 		"no position": {hybrid.ThenAt(hybrid.New(numbers(0, 1)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
 			Position: func(context.Context, []byte) ([]byte, error) { return nil, full },

@@ -26,8 +26,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A job reads an archive and goes on with the topic behind what the archive has
-// of it, through failures before, at and after the switch: each record once.
+// A job reads an archive and continues with the topic at the point where the archive ends. Each
+// record is read once, despite failures before, at and after the switch.
 func TestArchiveThenTopic(t *testing.T) {
 	const archived, sent = 3000, 5000
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "events"))

@@ -57,7 +57,7 @@ func TestSourcesAreTalkedToInTheirTime(t *testing.T) {
 	}
 }
 
-// One source calls again and again, of the next a call is under way when its
+// One source calls again and again, of the next a call is in progress when its
 // time is over: neither gets a result afterwards, and each is closed when no
 // call is left.
 func TestCallsEndWithTheirSource(t *testing.T) {
@@ -90,7 +90,7 @@ func TestCallsEndWithTheirSource(t *testing.T) {
 	must(t, r.Count(t.Context(), 7))
 	<-gone
 	if j.has("slow closed: context canceled") {
-		t.Error("an enumerator was closed while its call was under way")
+		t.Error("an enumerator was closed while its call was in progress")
 	}
 	close(let)
 	must(t, r.Until(t.Context(), func() bool {
@@ -166,8 +166,8 @@ func TestAReaderFailsDuringTheSwitch(t *testing.T) {
 	}
 }
 
-// Splits of a source that was made at the switch go back to its enumerator, if
-// that deals them out anew.
+// Splits of a source that was created at the switch go back to its enumerator if that source
+// reassigns splits.
 func TestAMadeSourceReassigns(t *testing.T) {
 	back := 0
 	chain := hybrid.ThenAt(hybrid.New(slice(0, 2)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
@@ -261,8 +261,8 @@ func TestReadersThatAreFarBehind(t *testing.T) {
 	all(r.Values(), "gone on")
 }
 
-// A restored split that its source does not deal out anew is the reader's it was
-// given to, also when that one fails.
+// If a source does not reassign splits, a restored split stays with the reader that got it, even
+// when that reader fails.
 func TestRestoredSplitsStayWithTheirReader(t *testing.T) {
 	chain := hybrid.Then(hybrid.New(numbers(0, 7)), reassigned{slice(7, 10)})
 	r := start(t, chain, 3, nil) // splits 0 to 2, 3 and 4, 5 and 6

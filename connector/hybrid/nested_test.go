@@ -46,8 +46,8 @@ func (s impatient) NewReader(ctx connector.ReaderContext) (connector.Reader[stri
 	return s.files.NewReader(ctx)
 }
 
-// A request is under way when its reader is told that no more splits come, and
-// another reader's splits come back.
+// A request is in flight while its reader receives NoMoreSplits and another reader's splits come
+// back.
 func TestRequestAfterNoMoreSplits(t *testing.T) {
 	want := strings.Split("abcdefghijklmnopqrst", "")
 	fsys := fstest.MapFS{}

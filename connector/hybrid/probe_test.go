@@ -18,7 +18,7 @@ func (j *journal) add(format string, args ...any) {
 	j.lines = append(j.lines, fmt.Sprintf(format, args...))
 }
 
-// has says whether something has happened.
+// has reports whether an event is in the journal.
 func (j *journal) has(line string) bool { return slices.Contains(j.lines, line) }
 
 // index fails the test if the line is not there.
@@ -31,8 +31,8 @@ func (j *journal) index(t *testing.T, line string) int {
 	return i
 }
 
-// probe is a sequence that tells what is done to it, and whose reader and
-// enumerator talk to each other.
+// probe is a sequence that records the calls it receives, and whose reader and enumerator exchange
+// events.
 type probe struct {
 	*datagen.Sequence[int64]
 	name    string

@@ -14,8 +14,8 @@ type readers struct {
 
 func (r readers) Parallelism() int { return r.n }
 
-// Restored splits stay with their readers, and are dealt out in turn if the
-// number of those has changed.
+// Restored splits stay with their readers, and are distributed round-robin if the parallelism has
+// changed.
 func TestSuccessor(t *testing.T) {
 	for _, c := range []struct {
 		former, now    int

@@ -201,8 +201,7 @@ func TestOutOfOrder(t *testing.T) {
 	}
 }
 
-// What an event is must not change from one release to the next: a restored job
-// goes on with it.
+// Events must not change between releases, because a restored job resumes the same sequence.
 func TestEventsStay(t *testing.T) {
 	g := generator(t, Config{Seed: 1})
 	for i, want := range map[int64]string{

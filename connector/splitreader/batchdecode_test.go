@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// lengths decodes batches as a function says.
+// lengths is a codec whose DecodeBatch calls a function.
 type lengths struct {
 	codec.Codec[int64]
 	fn func(dst []int64, srcs [][]byte) ([]int64, error)

@@ -115,7 +115,7 @@ func TestFetcherPerSplit(t *testing.T) {
 		if !slices.Equal(finished, []string{"b"}) {
 			t.Errorf("finished %q", finished)
 		}
-		c.add("b") // anew
+		c.add("b") // again
 		c.scripts[3].feed <- batch("b", 0, 1)
 		c.emits("b")
 	})
@@ -314,8 +314,8 @@ type logging struct {
 
 func (l logging) Logger() *slog.Logger { return l.log }
 
-// What fails because the reader ends is no failure of the source. Closing the
-// fetcher of a finished split may fail; so may closing the reader, which says so.
+// An error caused by closing the reader is not a failure of the source. Closing the fetcher of a
+// finished split may fail. Closing the reader may fail too, and Close then returns the error.
 func TestEndOfABrittleClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines strings.Builder

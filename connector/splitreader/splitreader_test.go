@@ -174,7 +174,7 @@ func TestEmissionMovesTheSplits(t *testing.T) {
 	h.feed <- batch("a", 0, 3)
 	h.feed <- batch("b", 10, 2)
 	h.want(connector.More, "a", 0, 1, 2)
-	h.wantSplits(split{"a", 3}, split{"b", 10}) // what is fetched and not emitted lies behind
+	h.wantSplits(split{"a", 3}, split{"b", 10}) // records that are fetched but not emitted come after the position
 	h.want(connector.More, "b", 10, 11)
 	h.wantSplits(split{"a", 3}, split{"b", 12})
 }
@@ -391,7 +391,7 @@ func TestMalformedBatches(t *testing.T) {
 	}
 }
 
-// Who appends need not set End.
+// Append sets End, so its caller does not have to.
 func TestAppendMovesTheEnd(t *testing.T) {
 	b := Batch[int]{}
 	b.Append(1, connector.NoTimestamp, 10)
