@@ -20,10 +20,11 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 			return nil, err
 		}
 	}
-	s, err := newStore[K](c, heap.Options{
+	options := heap.Options{
 		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
 		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental,
-	})
+	}
+	s, err := newStore[K](c, &options)
 	if err != nil || !restores {
 		return s, err
 	}
@@ -33,18 +34,23 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 			s.Close()
 		}
 	}()
-	err = restoreStore(s, c, states)
+	if !options.Filled { // Otherwise the tier consists of the snapshot's files.
+		err = loadSections(s, c, states)
+	}
+	if err == nil {
+		err = finishRestore(s, c.Restore)
+	}
 	returned = true
 	return s, err
 }
 
 // newStore creates a store and its LSM tier, if it has one. If no store results, even because
 // a codec panics, newStore closes the tier: the end of the attempt waits for that.
-func newStore[K comparable](c *stage.Context, o heap.Options) (s *heap.Store[K], err error) {
+func newStore[K comparable](c *stage.Context, o *heap.Options) (s *heap.Store[K], err error) {
 	if c.Tier == nil {
-		return heap.New[K](o)
+		return heap.New[K](*o)
 	}
-	if err := c.Tier(&o); err != nil {
+	if err := c.Tier(o); err != nil {
 		return nil, fmt.Errorf("operator %q: %w", c.Operator, err)
 	}
 	defer func() {
@@ -52,22 +58,23 @@ func newStore[K comparable](c *stage.Context, o heap.Options) (s *heap.Store[K],
 			o.Tier.Close()
 		}
 	}()
-	return heap.New[K](o)
+	return heap.New[K](*o)
 }
 
-// restoreStore loads the subtask's key groups from the snapshot. Raw state goes to the registry.
-func restoreStore[K comparable](s *heap.Store[K], c *stage.Context, states States) error {
-	err := c.Restore.Keyed(groupsOf(c), func(group int, st snapshot.State, count int, data []byte) error {
+// loadSections loads the subtask's key groups from the snapshot. Raw state goes to the registry.
+func loadSections[K comparable](s *heap.Store[K], c *stage.Context, states States) error {
+	return c.Restore.Keyed(groupsOf(c), func(group int, st snapshot.State, count int, data []byte) error {
 		if st.Kind == snapshot.RawKind && states.registry != nil {
 			return states.registry.RestoreRaw(group, st, data)
 		}
 		return s.RestoreSection(group, st, count, data)
 	})
-	if err != nil {
-		return err
-	}
-	if chain := s.Chain(); chain != nil && c.Restore.Chain != nil && c.Restore.KeyFormat == s.KeyFormat() {
-		chain.ResumeFrom(c.Restore.Chain, c.Restore.States)
+}
+
+// finishRestore ends a restore. If it can, the next checkpoint adds a delta to the restored files.
+func finishRestore[K comparable](s *heap.Store[K], r *stage.Restore) error {
+	if chain := s.Chain(); chain != nil && r.Chain != nil && r.KeyFormat == s.KeyFormat() {
+		chain.ResumeFrom(r.Chain, r.States)
 	}
 	return s.Restored()
 }

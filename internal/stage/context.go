@@ -29,9 +29,8 @@ type Context struct {
 	Logger         *slog.Logger
 	Metrics        *Metrics
 	Pool           *memory.Pool
-	// Tier opens the operator's LSM tier and adds it to the options of the store. It is nil for the
-	// heap backend. If Tier restores files of the snapshot directly, Restore.Keyed skips their
-	// content.
+	// Tier opens the operator's LSM tier and adds it to the options of the store. It is nil for
+	// the heap backend. It sets o.Filled if the tier already holds all restored keyed state.
 	Tier func(o *heap.Options) error
 	// Incremental is true if checkpoints of state in memory store only the changes.
 	Incremental bool
@@ -109,6 +108,7 @@ type Restore struct {
 	// Chain is the stored subtask that had the same key groups, if later checkpoints may refer to
 	// its files. Otherwise it is nil.
 	Chain *snapshot.Subtask
-	// Keyed calls fn with each stored section of the given key groups. Call it after Context.Tier.
+	// Keyed calls fn with each stored section of the given key groups. It is not needed if
+	// Context.Tier has restored the state.
 	Keyed func(groups keygroup.Range, fn func(group int, st snapshot.State, count int, data []byte) error) error
 }

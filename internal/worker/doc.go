@@ -18,8 +18,8 @@
 // Restore flows from the snapshot to the operator. NewRestored refuses or drops state
 // that the job does not declare (unclaimed.go). NewSubtask selects the subtask's splits,
 // list state and watermark (redistribute.go). When the operator opens, it first opens its
-// LSM tier, which reuses the snapshot's lsm files if it can, and then reads the keyed
-// state that is not in the tier (keyed.go, native.go).
+// LSM tier, which reuses the snapshot's lsm files if it can, and otherwise reads the
+// keyed state section by section (keyed.go, native.go).
 //
 // # Invariants
 //

@@ -23,8 +23,8 @@ type sectionFunc = func(group int, st snapshot.State, count int, data []byte) er
 // Open calls its two steps in order, on the task's goroutine:
 //
 //  1. openTier (stage.Context.Tier), only with the lsm backend. If the snapshot holds
-//     lsm files with the operator's layout, they become the tier.
-//  2. read (stage.Restore.Keyed), which delivers the state that is not in the tier.
+//     lsm files with the operator's layout, they become the tier, and the restore is done.
+//  2. read (stage.Restore.Keyed), which delivers the state in all other cases.
 type keyedRestore struct {
 	ctx      context.Context
 	from     *Restored
@@ -32,8 +32,6 @@ type keyedRestore struct {
 	subtask  int
 	// disk is nil with the heap backend.
 	disk *lsm.Disk
-	// inTier is true if openTier has restored all state.
-	inTier bool
 }
 
 // openTier opens the LSM tier and completes the options of the store above it.
@@ -53,15 +51,11 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 		return fatalIfCorrupt(err)
 	}
 	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
-	k.inTier = true
 	return nil
 }
 
-// read calls fn with each stored section in groups, unless the state is in the tier.
+// read calls fn with each stored section in groups.
 func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
-	if k.inTier {
-		return nil
-	}
 	return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
 }
 
