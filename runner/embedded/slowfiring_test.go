@@ -47,6 +47,12 @@ func (f tallyOnTimer) OnTimer(c *stream.Ctx[int, string], at time.Time) error {
 	return err
 }
 
+// tallySecond is tallyOnTimer for the second of two inputs.
+type tallySecond struct{ tallyOnTimer }
+
+func (tallySecond) ProcessFirst(*stream.Ctx[int, string], int) error        { return nil }
+func (f tallySecond) ProcessSecond(c *stream.Ctx[int, string], v int) error { return f.Process(c, v) }
+
 // firingOperators are the operators that emit results when event time advances.
 func firingOperators() map[string]func(stream.Keyed[int, int]) stream.Stream[string] {
 	return map[string]func(stream.Keyed[int, int]) stream.Stream[string]{
@@ -89,7 +95,11 @@ func byKey(results []string) map[string][]string {
 
 func TestBarriersPassWhileFiringFeedsASlowFunction(t *testing.T) {
 	t.Parallel()
-	for name, operator := range firingOperators() {
+	operators := firingOperators()
+	operators["second input"] = func(s stream.Keyed[int, int]) stream.Stream[string] {
+		return stream.CoProcess(stream.Connect(s, s), "op", func(r *state.Registry) tallySecond { return tallySecond{newTallyOnTimer(r)} })
+	}
+	for name, operator := range operators {
 		for _, shuffled := range []bool{false, true} {
 			virtualTest(t, fmt.Sprintf("%s shuffled=%t", name, shuffled), func(t *testing.T) {
 				job := startVirtual(t, 2, func(j *stream.Job) {
