@@ -43,11 +43,11 @@ type enumerator struct {
 
 	// Only the goroutine of run uses the following fields, except calls. While held is true, events
 	// for readers are queued in outbox.
-	inner      stage.Enumerator
-	registered map[int]bool
-	noMoreSplits       map[int]bool // readers that were sent NoMoreSplits
-	held       bool
-	outbox     []func()
+	inner        stage.Enumerator
+	registered   map[int]bool
+	noMoreSplits map[int]bool // readers that were sent NoMoreSplits
+	held         bool
+	outbox       []func()
 	// assigned is nil if no reader can be replaced within the attempt.
 	assigned *assignments
 	calls    sync.WaitGroup

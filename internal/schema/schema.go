@@ -98,7 +98,7 @@ func (s *Schema) String() string {
 	if text := b.String(); len(text) <= maxText {
 		return text
 	}
-	return b.String()[:maxText] + "…"
+	return strings.ToValidUTF8(b.String()[:maxText], "") + "…"
 }
 
 func (n *Node) String() string { return (&Schema{Root: n}).String() }

@@ -104,9 +104,11 @@ func (r *run[K]) readStored(m *modelSnapshot[K]) {
 	}
 	seen := map[string]bool{}
 	r.backend.Read(r.t, m.stored, r.store.KeyFormat(), func(group int, st snapshot.State, count int, data []byte) error {
-		if name := fmt.Sprint(group, " ", st.Name); seen[name] || !m.stored.Groups.Contains(group) {
+		name := fmt.Sprint(group, " ", st.Name)
+		if seen[name] || !m.stored.Groups.Contains(group) {
 			return fmt.Errorf("section %s occurs twice or is outside key groups %v", name, m.stored.Groups)
 		}
+		seen[name] = true
 		m.sections = append(m.sections, section{group, st, count, bytes.Clone(data)})
 		return nil
 	})
