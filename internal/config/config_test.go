@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Flink's name of the backend on disk stands for ours, with a warning.
+// Flink's name for the on-disk backend maps to lsm, with a warning.
 func TestRocksDBMeansLSM(t *testing.T) {
 	for _, name := range []string{"rocksdb", "RocksDB", "forst"} {
 		s := New()
@@ -16,15 +16,14 @@ func TestRocksDBMeansLSM(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Resolve()
-		want := "file f:1: state backend rocksdb means lsm, which keeps on local disk what does not fit into memory"
+		want := "file f:1: state backend rocksdb means lsm, which spills state that does not fit in memory to local disk"
 		if b := Get[string](s, StateBackend); b != LSM || !slices.Contains(s.Warnings(), want) {
 			t.Errorf("%s: backend %q, warnings %q", name, b, s.Warnings())
 		}
 	}
 }
 
-// Every name that Flink has had for a backend stands for one of ours, with a
-// warning.
+// Every backend name that Flink has used maps to a Weir backend, with a warning.
 func TestNamesOfBackends(t *testing.T) {
 	const heap, memory, lsm = "means heap; snapshots go to execution.checkpointing.dir", "memory means heap with snapshots in memory", "rocksdb means lsm"
 	for name, want := range map[string][2]string{
@@ -190,17 +189,17 @@ func TestFileErrors(t *testing.T) {
 		{"swapped", "pipeline.max-paralellism: 2", `did you mean "pipeline.max-parallelism"?`},
 		{"shortened", "checkpointing:\n  interval: 1 s\n", `file f:2: unknown key "checkpointing.interval": did you mean "execution.checkpointing.interval"?`},
 		{"foreign", "spark.executor.cores: 2", `unknown key "spark.executor.cores"; "help options" lists all keys`},
-		{"duration", "\nexecution.checkpointing.timeout: soon", `file f:2: execution.checkpointing.timeout = "soon": allowed is a duration such as 500 ms`},
-		{"negative", "execution.checkpointing.min-pause: -1 s", `= "-1 s": allowed is`},
+		{"duration", "\nexecution.checkpointing.timeout: soon", `file f:2: execution.checkpointing.timeout = "soon": must be a duration such as 500 ms`},
+		{"negative", "execution.checkpointing.min-pause: -1 s", `= "-1 s": must be`},
 		{"zero timeout", "execution.checkpointing.timeout: 0", `at least 1 ms`},
-		{"integer", "parallelism.default: 2.5", `parallelism.default = "2.5": allowed is a whole number from 1 to 32768`},
+		{"integer", "parallelism.default: 2.5", `parallelism.default = "2.5": must be an integer from 1 to 32768`},
 		{"range", "parallelism.default: 0", `parallelism.default = "0"`},
 		{"jitter", "restart-strategy.exponential-delay.jitter-factor: 1.5", `a number from 0 to 1`},
 		{"nan", "restart-strategy.exponential-delay.backoff-multiplier: nan", `a number, at least 1`},
 		{"mode", "execution.checkpointing.mode: ALMOST_ONCE", `one of EXACTLY_ONCE, AT_LEAST_ONCE`},
-		{"boolean", "execution.checkpointing.prefer-checkpoint-for-recovery: 1", `allowed is true or false`},
+		{"boolean", "execution.checkpointing.prefer-checkpoint-for-recovery: 1", `must be true or false`},
 		{"size", "state.memory.budget: plenty", `a size such as 512 mb`},
-		{"backend", "state.backend.type: tape", `state.backend.type = "tape": allowed is one of heap, lsm`},
+		{"backend", "state.backend.type: tape", `state.backend.type = "tape": must be one of heap, lsm`},
 		{"no value", "parallelism.default:", `file f:1: "parallelism.default" has no value`},
 		{"list", "parallelism.default: [1, 2]", `file f:1: "parallelism.default": a list is not allowed`},
 		{"twice", "parallelism.default: 1\nparallelism:\n  default: 2", `file f:3: "parallelism.default" is set twice, first in line 1`},
@@ -208,7 +207,7 @@ func TestFileErrors(t *testing.T) {
 		{"not a mapping", "hello", `is not of the form key: value`},
 		{"alias", "parallelism.default: &a 2\npipeline.max-parallelism: *a", "anchors, aliases and tags"},
 		{"two documents", "parallelism.default: 1\n---\nparallelism.default: 2", "second YAML document"},
-		{"syntax", "parallelism.default: 1\n  : [", "f: is no valid YAML: line "},
+		{"syntax", "parallelism.default: 1\n  : [", "f: invalid YAML: line "},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
@@ -243,11 +242,11 @@ execution.checkpointing.prefer-checkpoint-for-recovery: true
 		}
 	}
 	want := []string{
-		"file f:1: state.backend is the old name of state.backend.type; use that",
-		"file f:2: state.checkpoints.dir is the old name of execution.checkpointing.dir; use that",
-		"file f:3: state.checkpoints.num-retained is the old name of execution.checkpointing.num-retained; use that",
-		"file f:4: state.savepoints.dir is the old name of execution.checkpointing.savepoint-dir; use that",
-		"file f:5: execution.savepoint.path is the old name of execution.state-recovery.path; use that",
+		"file f:1: state.backend is the old name of state.backend.type; use the new name",
+		"file f:2: state.checkpoints.dir is the old name of execution.checkpointing.dir; use the new name",
+		"file f:3: state.checkpoints.num-retained is the old name of execution.checkpointing.num-retained; use the new name",
+		"file f:4: state.savepoints.dir is the old name of execution.checkpointing.savepoint-dir; use the new name",
+		"file f:5: execution.savepoint.path is the old name of execution.state-recovery.path; use the new name",
 		"file f:6: execution.checkpointing.prefer-checkpoint-for-recovery: it has no effect: recovery always uses the newest snapshot of either kind",
 		"file f:1: state backend filesystem means heap; snapshots go to execution.checkpointing.dir",
 	}
@@ -256,8 +255,8 @@ execution.checkpointing.prefer-checkpoint-for-recovery: true
 	}
 }
 
-// Within one layer the current name wins, wherever it stands; over layers the
-// later layer wins, whatever the name.
+// Within one layer the current name wins, in any order. Across layers the later layer wins, with
+// either name.
 func TestOldAgainstCurrentName(t *testing.T) {
 	for _, text := range []string{"state.checkpoints.dir: /old\nexecution.checkpointing.dir: /new", "execution.checkpointing.dir: /new\nstate.checkpoints.dir: /old"} {
 		s := New()
@@ -303,7 +302,7 @@ func TestEnvironment(t *testing.T) {
 	if err != nil || Get[int](s, Parallelism) != 4 || Get[string](s, LogLevel) != "info" {
 		t.Errorf("%v, parallelism %d", err, Get[int](s, Parallelism))
 	}
-	if w := s.Warnings(); len(w) != 1 || w[0] != "environment: variable WEIR_SERVICE_HOST is no option and is ignored" {
+	if w := s.Warnings(); len(w) != 1 || w[0] != "environment: variable WEIR_SERVICE_HOST is not an option and is ignored" {
 		t.Errorf("warnings %q", w)
 	}
 	err = New().Environ([]string{"WEIR_EXECUTION_CHECKPOINTING_INTERVALL=1s", "WEIR_PARALLELISM_DEFAULT=many"})

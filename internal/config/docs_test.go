@@ -21,7 +21,7 @@ func TestDocumentation(t *testing.T) {
 	head, rest, ok1 := strings.Cut(string(data), begin)
 	got, tail, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
-		t.Fatalf("%s lacks the marks around the table of options", page)
+		t.Fatalf("%s lacks the markers around the table of options", page)
 	}
 	want := table()
 	if *rewrite {
@@ -31,7 +31,7 @@ func TestDocumentation(t *testing.T) {
 		return
 	}
 	if got != want {
-		t.Errorf("%s is not what the table of options says; accept it with: go test ./internal/config -run TestDocumentation -rewrite", page)
+		t.Errorf("%s differs from the option table in table.go; accept it with: go test ./internal/config -run TestDocumentation -rewrite", page)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/goccy/go-yaml/parser"
 )
 
-// ReadFile applies a YAML file: keys with dots, nested, or both mixed.
+// ReadFile applies a YAML file as the File layer. Keys may be dotted, nested or a mix of both.
 func (s *Set) ReadFile(name string) error {
 	f, err := os.Open(name)
 	if err != nil {
@@ -35,8 +35,8 @@ func (s *Set) ParseFile(name string, data []byte) error {
 	return s.Apply(File, s.withoutClusterKeys(name, entries))
 }
 
-// parseYAML returns the settings in a YAML text, each with file and line. The value of
-// an ignored key may have any form.
+// parseYAML returns the settings in a YAML text, each with its file and line. A key for which
+// ignored returns true may also have a list or no value.
 func parseYAML(name string, data []byte, ignored func(key string) bool) (entries []Entry, err error) {
 	if len(data) > maxFile {
 		return nil, fmt.Errorf("%s: too large for a configuration file, which has at most %d bytes; check that it is the right file", name, maxFile)
@@ -47,12 +47,12 @@ func parseYAML(name string, data []byte, ignored func(key string) bool) (entries
 	}
 	text, second := onlyDocument(text)
 	if second > 0 {
-		return nil, fmt.Errorf("file %s:%d: a second YAML document; keep one in a file", name, second)
+		return nil, fmt.Errorf("file %s:%d: found a second YAML document; a file may contain only one", name, second)
 	}
 	// The parser is known to panic on odd input.
 	defer func() {
 		if r := recover(); r != nil {
-			entries, err = nil, fmt.Errorf("%s: is no valid YAML (%v)", name, r)
+			entries, err = nil, fmt.Errorf("%s: invalid YAML (%v)", name, r)
 		}
 	}()
 	tokens := lexer.Tokenize(text)
@@ -61,7 +61,7 @@ func parseYAML(name string, data []byte, ignored func(key string) bool) (entries
 	}
 	tree, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		return nil, fmt.Errorf("%s: is no valid YAML: %.300s", name, syntaxError(err))
+		return nil, fmt.Errorf("%s: invalid YAML: %.300s", name, syntaxError(err))
 	}
 	w := &walker{name: name, lines: map[string]int{}, ignored: ignored}
 	for _, d := range tree.Docs {
@@ -72,7 +72,7 @@ func parseYAML(name string, data []byte, ignored func(key string) bool) (entries
 	return w.entries, joinFirst(w.errs)
 }
 
-// syntaxError is the parser's message with its position, without an excerpt.
+// syntaxError returns the parser's message and line number, without an excerpt of the file.
 func syntaxError(err error) string {
 	var y yaml.Error
 	if !errors.As(err, &y) {
@@ -84,7 +84,7 @@ func syntaxError(err error) string {
 	return y.GetMessage()
 }
 
-// walker flattens a YAML tree into keys with dots.
+// walker flattens a YAML tree into dotted keys.
 type walker struct {
 	name    string
 	ignored func(key string) bool

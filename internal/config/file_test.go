@@ -28,7 +28,7 @@ func TestFileAsEditorsAndTemplatesSaveIt(t *testing.T) {
 func TestFileErrorsKeepTheirLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"---\n---\nparallelism.default: x\n":            "f:3: parallelism.default",
-		"log.level: info\n---\n---\nlog.format: json\n": "f:4: a second YAML document",
+		"log.level: info\n---\n---\nlog.format: json\n": "f:4: found a second YAML document",
 		"\nexecution.checkpointing.dir: /caf\xe9\n":     "line 2 is not UTF-8",
 	} {
 		if err := New().ParseFile("f", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {

@@ -58,7 +58,7 @@ func (s *Set) withoutClusterKeys(file string, entries []Entry) []Entry {
 	return entries
 }
 
-// Special is a value to which Flink gives a meaning outside the option's kind.
+// Special is a value outside the option's Kind to which Flink gives a special meaning.
 type Special struct {
 	// Text is the value, "0" or "-1". Any unit of a duration may follow it.
 	Text string
@@ -85,10 +85,11 @@ func (o *Option) special(text string) *Special {
 	return nil
 }
 
-// resolveStorage applies Flink's choice of a checkpoint storage. The directory decides if there is one.
+// resolveStorage applies Flink's checkpoint storage option. A configured checkpoint directory takes
+// precedence over it.
 func (s *Set) resolveStorage() {
 	if v := s.values[CheckpointStorage]; v.Text == storageJobManager && !s.IsSet(CheckpointDir) {
-		s.warnf("%s: checkpoint storage jobmanager keeps snapshots in memory, where they end with the process; set %s to keep them", v.Origin, CheckpointDir)
+		s.warnf("%s: checkpoint storage jobmanager keeps snapshots in memory, so they are lost when the process exits; set %s to keep them", v.Origin, CheckpointDir)
 		s.replace(CheckpointDir, MemoryDir, v.Origin)
 	}
 }

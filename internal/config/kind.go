@@ -28,9 +28,9 @@ func duration(least time.Duration) Kind {
 }
 
 func integer(least, most int) Kind {
-	allowed := fmt.Sprintf("a whole number from %d to %d", least, most)
+	allowed := fmt.Sprintf("an integer from %d to %d", least, most)
 	if most == math.MaxInt32 {
-		allowed = fmt.Sprintf("a whole number, at least %d", least)
+		allowed = fmt.Sprintf("an integer, at least %d", least)
 	}
 	return Kind{Name: "integer", Allowed: allowed, parse: func(text string) (any, error) {
 		n, err := strconv.Atoi(text)
@@ -41,7 +41,7 @@ func integer(least, most int) Kind {
 	}}
 }
 
-// attempts is a count where "infinite" is -1.
+// attempts is the kind of a retry count. It parses "infinite" as -1.
 func attempts(least int) Kind {
 	k := integer(least, math.MaxInt32)
 	return Kind{Name: k.Name, Allowed: k.Allowed + ", or infinite", parse: func(text string) (any, error) {
@@ -79,7 +79,7 @@ func boolean() Kind {
 }
 
 func text() Kind {
-	return Kind{Name: "string", Allowed: "text that is not empty", parse: func(text string) (any, error) {
+	return Kind{Name: "string", Allowed: "a non-empty string", parse: func(text string) (any, error) {
 		if text == "" {
 			return nil, errValue
 		}
@@ -87,7 +87,7 @@ func text() Kind {
 	}}
 }
 
-// secret is text that only Get returns.
+// secret is the kind of a string that is never shown. Only Get returns its value.
 func secret() Kind {
 	k := text()
 	k.isSecret = func(text string) bool { return text != "" }
@@ -100,8 +100,8 @@ func size() Kind {
 	}}
 }
 
-// choice takes one of values; case and the choice of '-' or '_' do not
-// matter. "alias=value" is another spelling of value.
+// choice is the kind that accepts one of values. It ignores case and treats '-' and '_' as equal.
+// An element "alias=value" adds another spelling of value.
 func choice(values ...string) Kind {
 	fold := func(s string) string { return strings.ReplaceAll(strings.ToLower(s), "_", "-") }
 	byName := map[string]string{}
@@ -147,16 +147,20 @@ var (
 	}
 )
 
-// ParseDuration reads a duration in Flink's form, a whole number and a unit
-// with or without a space between ("10 s", "500ms", "1 min", "2 d"; no unit
-// means milliseconds), in Go's ("1m30s") or in that of ISO 8601 ("PT10S"). It is never negative.
+// ParseDuration parses a duration in one of three formats:
+//   - Flink's: an integer and a unit, with or without a space ("10 s", "500ms", "2 d"). A number
+//     without a unit is milliseconds.
+//   - Go's: "1m30s".
+//   - ISO 8601: "PT10S".
+//
+// A negative duration is an error.
 func ParseDuration(text string) (time.Duration, error) {
 	if n, err := parseQuantity(text, durationUnits); err == nil {
 		return time.Duration(n), nil
 	}
 	d, err := time.ParseDuration(fromISO(text))
 	if err != nil || d < 0 {
-		return 0, fmt.Errorf("%q is no duration: write a number and a unit, such as 10 s", text)
+		return 0, fmt.Errorf("invalid duration %q: write a number and a unit, such as 10 s", text)
 	}
 	return d, nil
 }
@@ -164,7 +168,7 @@ func ParseDuration(text string) (time.Duration, error) {
 // isoDuration matches the durations of ISO 8601 that have a fixed length.
 var isoDuration = regexp.MustCompile(`^p(?:(\d{1,6})d)?(?:t((?:\d+h)?(?:\d+m)?(?:\d+(?:\.\d+)?s)?))?$`)
 
-// fromISO rewrites a duration of ISO 8601 in Go's form, and returns any other text as it is.
+// fromISO converts an ISO 8601 duration to Go's format. It returns any other text unchanged.
 func fromISO(text string) string {
 	lower := strings.ToLower(text)
 	m := isoDuration.FindStringSubmatch(lower)
@@ -177,12 +181,12 @@ func fromISO(text string) string {
 	return m[2]
 }
 
-// ParseSize reads a number of bytes in Flink's form: a whole number and a
-// unit, powers of 1024 ("64 mb", "4g"; no unit means bytes).
+// ParseSize parses a number of bytes in Flink's format: an integer and a unit ("64 mb", "4g").
+// Units are powers of 1024, and a number without a unit is bytes.
 func ParseSize(text string) (int64, error) {
 	n, err := parseQuantity(text, sizeUnits)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no size: write a number and a unit, such as 64 mb", text)
+		return 0, fmt.Errorf("invalid size %q: write a number and a unit, such as 64 mb", text)
 	}
 	return n, nil
 }
@@ -206,7 +210,7 @@ func parseQuantity(text string, units []unit) (int64, error) {
 	return 0, errValue
 }
 
-// format is the canonical text of a value, which its kind parses again.
+// format returns the canonical text of a value. The value's Kind can parse that text.
 func format(v any) string {
 	switch v := v.(type) {
 	case time.Duration:

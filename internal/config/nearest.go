@@ -2,9 +2,9 @@ package config
 
 import "strings"
 
-// nearest returns the name that key is most likely a misspelling of, or "":
-// one within an edit distance of a sixth of its length, or the shortest one
-// that ends in key.
+// nearest returns the name that key most likely misspells, or "". It prefers the closest name
+// within an edit distance of a sixth of the key's length (at least 2), and falls back to the
+// shortest name that ends in key.
 func nearest(key string, names []string) string {
 	best, distance := "", max(2, len(key)/6)+1
 	for _, n := range names {
@@ -26,8 +26,8 @@ func nearest(key string, names []string) string {
 	return best
 }
 
-// editDistance counts the insertions, deletions, replacements and swaps of
-// neighbours that turn a into b. Case does not count.
+// editDistance returns the number of insertions, deletions, replacements and swaps of adjacent
+// bytes that turn a into b. It ignores case.
 func editDistance(a, b string) int {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)

@@ -1,6 +1,3 @@
-// Package config is the table of a job's options under Flink's key names, and
-// their effective values: defaults < file < environment < code < flags, each
-// with the place it came from.
 package config
 
 import (
@@ -13,35 +10,35 @@ import (
 // Option describes one key.
 type Option struct {
 	Key string
-	// Kind says what values are allowed.
+	// Kind defines the valid values.
 	Kind Kind
-	// Default is the value where none is set; "" means not set.
+	// Default is the value that applies if none is set. If it is "", the option stays unset.
 	Default string
-	// DefaultText describes a default that is worked out at the start, or the
-	// meaning of having none.
+	// DefaultText describes a default that is computed at startup, or what it means to leave the
+	// option unset.
 	DefaultText string
 	Help        string
-	// Flag is the long name of its flag, Short the one-letter one, Arg the
-	// placeholder in help. Options without a flag are set by -D KEY=VALUE.
+	// Flag and Short are the long and one-letter names of the option's flag, and Arg is the
+	// placeholder for its value in the help. Options without a flag are set with -D KEY=VALUE.
 	Flag, Short, Arg string
-	// Old names are accepted with a warning.
+	// Old lists deprecated keys, which are accepted with a warning.
 	Old []string
-	// Note, if not "", is warned about whenever the option is set.
+	// Note, if not empty, is a warning that is issued whenever the option is set.
 	Note string
 	// Specials are values that Flink accepts and Kind does not.
 	Specials []Special
 }
 
-// Env is the name of the environment variable of a key.
+// Env returns the name of the environment variable for a key.
 func Env(key string) string {
 	return "WEIR_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
 }
 
-// Kind is a type of values.
+// Kind is the type of an option: it parses and validates the option's values.
 type Kind struct {
-	// Name is shown in documentation: "duration".
+	// Name is the name of the type in help and documentation, such as "duration".
 	Name string
-	// Allowed completes "allowed is …".
+	// Allowed describes the valid values. It completes the phrase "must be …".
 	Allowed string
 	// parse returns a time.Duration, int, int64, float64, bool or string.
 	parse func(text string) (any, error)
@@ -57,7 +54,7 @@ func (k Kind) shown(text string) string {
 	return text
 }
 
-// BadValue is a value that an option does not take.
+// BadValue is the error for an invalid value of an option.
 type BadValue struct {
 	Key, Value, Allowed string
 	// Origin is where the value was set.
@@ -65,20 +62,20 @@ type BadValue struct {
 }
 
 func (e *BadValue) Error() string {
-	return fmt.Sprintf("%s: %s = %s: allowed is %s", e.Origin, e.Key, printable.Excerpt(e.Value), e.Allowed)
+	return fmt.Sprintf("%s: %s = %s: must be %s", e.Origin, e.Key, printable.Excerpt(e.Value), e.Allowed)
 }
 
-// Origin is the place where a value was set.
+// Origin identifies where a value was set.
 type Origin struct {
 	Layer Layer
 	// Where is the file and line, the variable, or the flag.
 	Where string
 }
 
-// Layer is one of the places that values come from.
+// Layer is a source of option values.
 type Layer string
 
-// The layers, a later one wins.
+// The layers, in increasing order of precedence.
 const (
 	Default     Layer = "default"
 	File        Layer = "file"
@@ -87,7 +84,7 @@ const (
 	Flag        Layer = "flag"
 )
 
-// String is "flag --parallelism", "file weir.yaml:3", "code", "default".
+// String returns a description such as "flag --parallelism", "file weir.yaml:3" or "default".
 func (o Origin) String() string {
 	if o.Where == "" {
 		return string(o.Layer)

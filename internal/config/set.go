@@ -19,7 +19,7 @@ type Value struct {
 	parsed any
 }
 
-// Shown is the text for people: the value, or what not setting it means.
+// Shown returns the value for display. For an unset option it returns DefaultText in parentheses.
 func (v Value) Shown() string {
 	if v.Text == "" && v.DefaultText != "" {
 		return "(" + v.DefaultText + ")"
@@ -27,18 +27,19 @@ func (v Value) Shown() string {
 	return v.Text
 }
 
-// Set holds the effective values of all options. It is filled layer by layer,
-// each overriding the ones before.
+// Set holds the effective values of all options. It is filled layer by layer, and each layer
+// overrides the earlier ones. A Set must not be modified concurrently with any other use.
 type Set struct {
 	values map[string]Value
-	// current and old map names to options, as do the variables.
+	// current, old and variables map current keys, deprecated keys and environment variables to
+	// options.
 	current, old, variables map[string]*Option
 	// names are the current names in order, followed by the old ones.
 	names    []string
 	warnings []string
 }
 
-// New returns a set of defaults.
+// New returns a Set in which every option has its default.
 func New() *Set {
 	s := &Set{values: map[string]Value{}, current: map[string]*Option{}, old: map[string]*Option{}, variables: map[string]*Option{}}
 	for _, o := range options {
@@ -63,12 +64,12 @@ func defaultValue(o *Option, origin Origin) Value {
 // Entry is one setting of a layer.
 type Entry struct {
 	Key, Text string
-	// Where is the place within the layer, see Origin.
+	// Where is the location within the layer; see Origin.
 	Where string
 }
 
-// Apply sets the options of one layer and reports all bad keys and values.
-// Within the layer a current name wins over an old one.
+// Apply sets the options of one layer. Its error lists the unknown keys and invalid values, up to
+// 20 of them. Within a layer, a current key takes precedence over a deprecated key.
 func (s *Set) Apply(l Layer, entries []Entry) error {
 	var errs []error
 	renamed := map[string]Entry{}
@@ -80,7 +81,7 @@ func (s *Set) Apply(l Layer, entries []Entry) error {
 				errs = append(errs, s.unknown(origin, e.Key))
 				continue
 			}
-			s.warnf("%s: %s is the old name of %s; use that", origin, e.Key, o.Key)
+			s.warnf("%s: %s is the old name of %s; use the new name", origin, e.Key, o.Key)
 			renamed[o.Key] = e
 			continue
 		}
@@ -94,7 +95,7 @@ func (s *Set) Apply(l Layer, entries []Entry) error {
 	return joinFirst(errs)
 }
 
-// joinFirst joins as many errors as a person would read.
+// joinFirst joins the first 20 non-nil errors and counts the rest.
 func joinFirst(errs []error) error {
 	const most = 20
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > most {
@@ -129,10 +130,10 @@ func (s *Set) warnf(format string, args ...any) {
 	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
 }
 
-// UnknownKey is a key that is no option.
+// UnknownKey is the error for a key that is not an option.
 type UnknownKey struct {
 	Key string
-	// Nearest is a key that may be meant, "" if there is none.
+	// Nearest is the key that was probably intended, or "".
 	Nearest string
 	Origin  Origin
 }
@@ -149,9 +150,9 @@ func (s *Set) unknown(origin Origin, key string) error {
 	return &UnknownKey{Key: key, Nearest: nearest(key, s.names), Origin: origin}
 }
 
-// Environ applies the variables of environ ("NAME=value") that begin with
-// WEIR_. One that is no option but nearly is an error; others are taken for
-// somebody else's and reported by Warnings. Empty values count as not set.
+// Environ applies the variables in environ ("NAME=value") that begin with WEIR_. An unknown
+// variable that resembles an option is an error. Other unknown variables may belong to another
+// program, so they only cause a warning. Variables with empty values are ignored.
 func (s *Set) Environ(environ []string) error {
 	var entries []Entry
 	var errs []error
@@ -170,12 +171,12 @@ func (s *Set) Environ(environ []string) error {
 			errs = append(errs, fmt.Errorf("environment: unknown variable %s: did you mean %s?", name, near))
 			continue
 		}
-		s.warnf("environment: variable %s is no option and is ignored", name)
+		s.warnf("environment: variable %s is not an option and is ignored", name)
 	}
 	return errors.Join(append(errs, s.Apply(Environment, entries))...)
 }
 
-// spelling is the name of o, current or old, that a variable stands for.
+// spelling returns the current or deprecated key of o that corresponds to the variable.
 func spelling(o *Option, variable string) string {
 	for _, old := range o.Old {
 		if Env(old) == variable {
@@ -185,8 +186,7 @@ func spelling(o *Option, variable string) string {
 	return o.Key
 }
 
-// Resolve settles what depends on several options. Call it once, after the
-// last layer.
+// Resolve computes the values that depend on several options. Call it once, after the last layer.
 func (s *Set) Resolve() {
 	s.resolveBackend()
 	s.resolveStorage()
@@ -199,13 +199,13 @@ func (s *Set) Resolve() {
 	}
 }
 
-// resolveBackend takes Flink's names of backends for ours.
+// resolveBackend translates Flink's backend names to Weir's.
 func (s *Set) resolveBackend() {
 	b := s.values[StateBackend]
 	name := LSM
 	switch b.Text {
 	case backendMemory:
-		s.warnf("%s: state backend memory means heap with snapshots in memory, which end with the process", b.Origin)
+		s.warnf("%s: state backend memory means heap with snapshots in memory, which are lost when the process exits", b.Origin)
 		if name = Heap; !s.IsSet(CheckpointDir) {
 			s.replace(CheckpointDir, MemoryDir, b.Origin)
 		}
@@ -213,15 +213,15 @@ func (s *Set) resolveBackend() {
 		s.warnf("%s: state backend %s means heap; snapshots go to %s", b.Origin, b.Text, CheckpointDir)
 		name = Heap
 	case backendRocksDB:
-		s.warnf("%s: state backend rocksdb means lsm, which keeps on local disk what does not fit into memory", b.Origin)
+		s.warnf("%s: state backend rocksdb means lsm, which spills state that does not fit in memory to local disk", b.Origin)
 	default:
 		return
 	}
 	s.replace(StateBackend, name, b.Origin)
 }
 
-// SetDefault gives an option that is not set a default worked out at the
-// start.
+// SetDefault sets a default that is computed at startup. It does nothing if the option already has
+// a value.
 func (s *Set) SetDefault(key, text string) error {
 	if s.IsSet(key) {
 		return nil
@@ -233,7 +233,7 @@ func (s *Set) replace(key, text string, origin Origin) {
 	s.values[key] = Value{Option: s.current[key], Text: text, Origin: origin, parsed: text}
 }
 
-// IsSet reports whether the option has a value, its default included.
+// IsSet reports whether the option has a value, which may be its default.
 func (s *Set) IsSet(key string) bool { return s.values[key].parsed != nil }
 
 // Value returns the effective value of a key of the table.
@@ -248,12 +248,11 @@ func (s *Set) Values() []Value {
 	return out
 }
 
-// Warnings tells what was accepted but should be changed.
+// Warnings returns messages about settings that were accepted but should be changed.
 func (s *Set) Warnings() []string { return s.warnings }
 
-// Get returns the value of a key of the table, the zero T if it is not set.
-// T is time.Duration, int, int64 (sizes), float64, bool or string, as the
-// option's kind says.
+// Get returns the value of an option, or the zero T if it is not set. T must match the option's
+// Kind: time.Duration, int, int64 (for sizes), float64, bool or string.
 func Get[T any](s *Set, key string) T {
 	v, _ := s.values[key].parsed.(T)
 	return v

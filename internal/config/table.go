@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The keys, for use in code.
+// The keys of the options.
 const (
 	Parallelism       = "parallelism.default"
 	MaxParallelism    = "pipeline.max-parallelism"
@@ -56,7 +56,7 @@ const (
 	LogFormat   = "log.format"
 )
 
-// Values of options with a choice.
+// The values of options that offer a choice.
 const (
 	ExactlyOnce = "EXACTLY_ONCE"
 	AtLeastOnce = "AT_LEAST_ONCE"
@@ -67,8 +67,8 @@ const (
 
 	Heap = "heap"
 	LSM  = "lsm"
-	// Flink's names of backends: for heap with snapshots in memory, for heap, and
-	// for the one on disk.
+	// Flink's backend names. memory maps to heap with snapshots in memory, filesystem and hashmap
+	// map to heap, and rocksdb maps to lsm.
 	backendMemory     = "memory"
 	backendFilesystem = "filesystem"
 	backendHashMap    = "hashmap"
@@ -92,108 +92,108 @@ const (
 	RestartFailureRate = "failure-rate"
 	RestartExponential = "exponential-delay"
 
-	// MemoryDir keeps snapshots in memory.
+	// MemoryDir is the checkpoint directory that keeps snapshots in memory.
 	MemoryDir = "memory:"
 
-	// HTTPOff is the address of no server.
+	// HTTPOff is the value of http.address that disables the server.
 	HTTPOff = "off"
 )
 
-// options is in the order of documentation.
+// options lists all options in the order of the documentation.
 var options = append([]*Option{
 	{Key: Parallelism, Kind: integer(1, 1<<15), DefaultText: "number of CPUs", Flag: "parallelism", Short: "p", Arg: "N",
-		Help: "Subtasks of each operator that does not set its own number."},
+		Help: "Number of subtasks for each operator that does not set its own parallelism."},
 	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks", Specials: []Special{{Text: "-1"}},
-		Help: "Number of key groups, the upper limit of the parallelism. Fixed by a job's first snapshot. -1 is the default."},
+		Help: "Number of key groups, which is the upper limit of the parallelism. It cannot change after the job's first snapshot. -1 selects the default."},
 	{Key: WatermarkInterval, Kind: duration(1e6), Default: "200 ms",
 		Specials: []Special{{Text: "0", Note: "periodic watermarks cannot be turned off, so the default interval applies"}},
 		Help:     "How often sources emit watermarks."},
 	{Key: RuntimeMode, Kind: choice(Streaming, Batch, Automatic), Default: Streaming, Flag: "runtime-mode", Arg: "MODE",
-		Help: "BATCH, for sources that end: event time stands still until they have, and results come once, at the end. AUTOMATIC is BATCH if all sources end."},
+		Help: "STREAMING, BATCH or AUTOMATIC. BATCH needs bounded sources: event time does not advance until they end, and results are emitted once, at the end. AUTOMATIC selects BATCH if all sources are bounded."},
 	{Key: BufferTimeout, Kind: duration(1e6), Default: "10 ms", Old: []string{"execution.buffer-timeout"},
 		Specials: []Special{{Text: "0", Means: "1 ms"}, {Text: "-1", Note: "a batch never waits without a limit, so the default timeout applies"}},
-		Help:     "The longest time a record waits for its batch to fill. 0 is 1 ms."},
+		Help:     "Maximum time that a record waits for its batch to fill. 0 means 1 ms."},
 
 	{Key: CheckpointInterval, Kind: duration(1e6), DefaultText: "no checkpoints", Flag: "checkpoint-interval", Arg: "DURATION",
 		Specials: []Special{{Text: "0"}, {Text: "-1"}},
 		Help:     "Time from the start of one checkpoint to the start of the next. 0 and -1 turn checkpoints off."},
 	{Key: CheckpointDir, Kind: text(), DefaultText: "none", Flag: "checkpoint-dir", Arg: "DIR", Old: []string{"state.checkpoints.dir"},
-		Help: "Directory of the snapshots, needed with an interval, or a URL such as s3://bucket/weir if the job has a storage for it. \"memory:\" keeps them in memory, for tests."},
+		Help: "Directory for checkpoints, required if an interval is set. It may be a URL such as s3://bucket/weir if the job includes that storage. \"memory:\" keeps checkpoints in memory, for tests."},
 	{Key: CheckpointStorage, Kind: choice(storageFilesystem, storageJobManager), Default: storageFilesystem, Old: []string{"state.checkpoint-storage"},
-		Help: "Flink's name of the storage. jobmanager keeps snapshots in memory if no directory is set."},
+		Help: "Checkpoint storage, by its Flink name. jobmanager keeps snapshots in memory if no directory is set."},
 	{Key: SavepointDir, Kind: text(), DefaultText: "none", Old: []string{"state.savepoints.dir"},
-		Help: "Directory, or URL, of savepoints for which none is named."},
+		Help: "Default directory or URL for savepoints."},
 	{Key: CheckpointMode, Kind: choice(ExactlyOnce, AtLeastOnce), Default: ExactlyOnce,
-		Help: "Whether barriers are aligned (EXACTLY_ONCE), or records of a later checkpoint may be counted twice after a failure (AT_LEAST_ONCE)."},
+		Help: "EXACTLY_ONCE aligns barriers. AT_LEAST_ONCE does not, so records after a barrier may be counted twice after a failure."},
 	{Key: CheckpointTimeout, Kind: duration(1e6), Default: "10 min",
-		Help: "A checkpoint that takes longer is abandoned and counts as failed."},
+		Help: "A checkpoint that takes longer than this is aborted and counts as failed."},
 	{Key: CheckpointMinPause, Kind: duration(0), Default: "0 ms",
-		Help: "The least time from the completion of one checkpoint to the start of the next. Above 0 it needs one checkpoint at a time."},
+		Help: "Minimum time from the completion of one checkpoint to the start of the next. A value above 0 requires max-concurrent-checkpoints to be 1."},
 	{Key: CheckpointConcurrent, Kind: integer(1, math.MaxInt32), Default: "1",
-		Help: "How many checkpoints may be under way at once; savepoints may exceed it."},
+		Help: "Maximum number of checkpoints in progress at the same time. Savepoints may exceed it."},
 	{Key: CheckpointTolerable, Kind: tolerable(), Default: "0",
-		Help: "How many checkpoints in a row may fail for storage errors or timeouts before the job fails."},
+		Help: "Number of consecutive checkpoints that may fail with storage errors or timeouts before the job fails."},
 	{Key: CheckpointIncremental, Kind: boolean(), Default: "false", Old: []string{"state.backend.incremental"},
-		Help: "Write only what has changed since the checkpoint before where state lies in memory, for 8 bytes of memory per key. Checkpoints of the lsm backend always do so."},
+		Help: "With the heap backend, write only the changes since the previous checkpoint. This costs 8 bytes of memory per key. Checkpoints of the lsm backend are always incremental."},
 	{Key: WorldReadable, Kind: boolean(), Default: "false",
 		Help: "Give all users access to new files of checkpoints and savepoints, as far as the umask allows. By default only owner and group have access."},
 	{Key: StopTimeout, Kind: duration(0), Default: "25 s",
 		Help: "A stop that makes no progress for this long is aborted, and the job fails with its last checkpoint kept. 0 waits without a limit."},
 	{Key: CheckpointRetained, Kind: integer(1, math.MaxInt32), Default: "3", Old: []string{"state.checkpoints.num-retained"},
-		Help: "Completed checkpoints that are kept."},
+		Help: "Number of completed checkpoints to retain."},
 	{Key: CheckpointRetention, Kind: choice(RetainAlways, DeleteOnCancel, DeleteAlways, "retain="+RetainAlways, "delete-on-cancel="+DeleteOnCancel, "delete="+DeleteAlways), Default: RetainAlways,
-		Help: "What becomes of checkpoints when the job ends: always kept, deleted when it is cancelled, or deleted."},
+		Help: "What happens to checkpoints when the job ends: they are always retained, deleted if the job is cancelled, or deleted."},
 	{Key: PreferCheckpoint, Kind: boolean(), Default: "false",
 		Note: "it has no effect: recovery always uses the newest snapshot of either kind",
 		Help: "Has no effect; accepted for old configurations."},
 	{Key: RestorePath, Kind: text(), DefaultText: "the job's newest snapshot, if there is one", Flag: "restore", Short: "s", Arg: "PATH", Old: []string{"execution.savepoint.path"},
-		Help: "Start from this checkpoint or savepoint (its directory or its _metadata). Used up by the start: the same command again goes on from the newest snapshot."},
+		Help: "Restore from this checkpoint or savepoint (its directory or its _metadata file). It applies once: rerunning the same command resumes from the job's newest snapshot."},
 	{Key: ClaimMode, Kind: choice(NoClaim, Claim), Default: NoClaim, Flag: "claim-mode", Arg: "MODE", Old: []string{"execution.savepoint-restore-mode"},
-		Help: "Whose the snapshot of --restore is from then on: no-claim leaves it to you, and the job's checkpoints soon need none of its files; claim gives it to the job, which deletes it as it does its own checkpoints. Nobody else may start from it then."},
+		Help: "Who owns the restored snapshot. With no-claim you keep it, and the job's checkpoints soon stop depending on its files. With claim the job owns it and deletes it like its own checkpoints, so no other job may restore from it."},
 	{Key: AllowNonRestored, Kind: boolean(), Default: "false", Flag: "allow-non-restored-state", Short: "n", Old: []string{"execution.savepoint.ignore-unclaimed-state"},
-		Help: "Drop state of the restored snapshot for which the job has no operator, or the operator no state of that name, instead of refusing the start."},
+		Help: "Drop restored state that matches no operator of the job, or no state name of its operator, instead of refusing to start."},
 
 	{Key: StateBackend, Kind: backend(), Default: Heap,
 		Flag: "state-backend", Arg: "NAME", Old: []string{"state.backend"},
-		Help: "Where keyed state lives: heap (Flink's hashmap) holds it in memory, lsm (for Flink's rocksdb) keeps on local disk what does not fit there."},
-	{Key: HeapMemory, Kind: size(), DefaultText: "three quarters of what the process may have", Old: []string{"state.memory.budget"},
-		Help: "The most memory that keyed state takes with the heap backend, over all subtasks. Beyond it the job fails with an error that names the largest states, before the system kills the process."},
-	{Key: LSMMemory, Kind: size(), DefaultText: "40 % of what the process may have",
-		Help: "The memory that the lsm backend takes, over all subtasks. The process should have twice that."},
-	{Key: LSMDir, Kind: text(), DefaultText: "weir-state among the temporary files", Old: []string{"state.backend.rocksdb.localdir"},
-		Help: "Local directory of the lsm backend; jobs may share it. What a killed process left there goes with the next start."},
+		Help: "Where keyed state is stored. heap (Flink's hashmap) keeps it in memory. lsm (in place of Flink's rocksdb) spills state that does not fit in memory to local disk."},
+	{Key: HeapMemory, Kind: size(), DefaultText: "75% of the memory available to the process", Old: []string{"state.memory.budget"},
+		Help: "Memory limit for keyed state with the heap backend, across all subtasks. Above it, the job fails with an error that names the largest states, before the operating system kills the process."},
+	{Key: LSMMemory, Kind: size(), DefaultText: "40% of the memory available to the process",
+		Help: "Memory budget of the lsm backend, across all subtasks. The process should have twice this amount."},
+	{Key: LSMDir, Kind: text(), DefaultText: "weir-state in the temporary directory", Old: []string{"state.backend.rocksdb.localdir"},
+		Help: "Local directory of the lsm backend. Jobs may share it. Files left by a killed process are removed at the next start."},
 
 	{Key: RestartType, Kind: choice(RestartNone, "off=none", "disable=none", RestartFixed, "fixeddelay="+RestartFixed, RestartFailureRate, "failurerate="+RestartFailureRate,
 		RestartExponential, "exponentialdelay="+RestartExponential),
 		DefaultText: "exponential-delay with checkpoints, none without", Old: []string{"restart-strategy"},
-		Help: "What to do when the job fails."},
+		Help: "Restart strategy to apply when the job fails."},
 	{Key: Failover, Kind: choice(FailoverRegion, FailoverFull), Default: FailoverRegion,
-		Help: "What starts again then: the subtasks that exchange records with the one that failed, or, with full and if there is an exactly-once sink among those, all."},
-	{Key: FixedAttempts, Kind: attempts(0), Default: "1", Help: "Restarts before the job fails for good."},
-	{Key: FixedDelay, Kind: duration(0), Default: "1 s", Help: "Time before each restart."},
-	{Key: RateMax, Kind: integer(1, math.MaxInt32), Default: "1", Help: "Failures within the interval that are followed by a restart."},
+		Help: "Which subtasks restart after a failure. region restarts the subtasks that exchange records with the failed subtask, or the whole job if they include an exactly-once sink. full always restarts the whole job."},
+	{Key: FixedAttempts, Kind: attempts(0), Default: "1", Help: "Number of restarts before the job fails permanently."},
+	{Key: FixedDelay, Kind: duration(0), Default: "1 s", Help: "Delay before each restart."},
+	{Key: RateMax, Kind: integer(1, math.MaxInt32), Default: "1", Help: "Maximum number of failures per interval after which the job still restarts."},
 	{Key: RateInterval, Kind: duration(1e6), Default: "1 min", Help: "The interval in which failures are counted."},
-	{Key: RateDelay, Kind: duration(0), Default: "1 s", Help: "Time before each restart."},
-	{Key: BackoffInitial, Kind: duration(0), Default: "1 s", Help: "Time before the first restart."},
-	{Key: BackoffMax, Kind: duration(1e6), Default: "1 min", Help: "The longest time before a restart."},
-	{Key: BackoffMultiplier, Kind: decimal(1, math.Inf(1)), Default: "1.5", Help: "Growth of the time from one restart to the next."},
-	{Key: BackoffJitter, Kind: decimal(0, 1), Default: "0.1", Help: "Random share added to or taken from the time, so that jobs do not restart in step."},
-	{Key: BackoffReset, Kind: duration(1e6), Default: "10 min", Help: "After running this long without a failure the time is the initial one again."},
-	{Key: BackoffAttempts, Kind: attempts(1), Default: "infinite", Help: "Restarts before the job fails for good; the count starts anew with the time."},
+	{Key: RateDelay, Kind: duration(0), Default: "1 s", Help: "Delay before each restart."},
+	{Key: BackoffInitial, Kind: duration(0), Default: "1 s", Help: "Delay before the first restart."},
+	{Key: BackoffMax, Kind: duration(1e6), Default: "1 min", Help: "Maximum delay before a restart."},
+	{Key: BackoffMultiplier, Kind: decimal(1, math.Inf(1)), Default: "1.5", Help: "Factor by which the delay grows from one restart to the next."},
+	{Key: BackoffJitter, Kind: decimal(0, 1), Default: "0.1", Help: "Maximum random fraction added to or subtracted from the delay, so that jobs do not restart at the same time."},
+	{Key: BackoffReset, Kind: duration(1e6), Default: "10 min", Help: "The delay returns to its initial value after the job runs this long without a failure."},
+	{Key: BackoffAttempts, Kind: attempts(1), Default: "infinite", Help: "Number of restarts before the job fails permanently. The count is reset together with the delay."},
 
 	{Key: HTTPAddress, Kind: text(), DefaultText: "8081, or a free port if that is taken", Flag: "http", Arg: "ADDR",
-		Help: "Serve the REST interface, /healthz, /readyz and /metrics at HOST:PORT. A port alone (\":8081\" or \"8081\") listens on the loopback interface only, 0 is any free port. " +
-			"There is no login: who reaches the port may stop the job. \"off\" serves nothing, and the weir command cannot reach the job; runner.Run does not unless it is told to."},
+		Help: "Serve the REST API, /healthz, /readyz and /metrics at HOST:PORT. A port alone (\":8081\" or \"8081\") listens only on the loopback interface, and port 0 selects a free port. " +
+			"There is no authentication: anyone who can reach the port can stop the job. \"off\" disables the server, so the weir command cannot reach the job. runner.Run starts no server unless this option is set."},
 	{Key: LogLevel, Kind: choice("debug", "info", "warn", "warning=warn", "error"), Default: "info", Flag: "log-level", Arg: "LEVEL",
-		Help: "The least level that is logged: debug, info, warn or error."},
+		Help: "Minimum log level: debug, info, warn or error."},
 	{Key: LogFormat, Kind: choice("text", "json"), Default: "text", Flag: "log-format", Arg: "FORMAT",
-		Help: "Form of the log on standard error: text or json."},
+		Help: "Format of the log on standard error: text or json."},
 }, kafkaOptions...)
 
-// tolerable is a count where "infinite" or -1 stands for no limit.
+// tolerable is the kind of a failure count. "infinite" and -1 mean no limit.
 func tolerable() Kind {
 	k := integer(-1, math.MaxInt32)
-	return Kind{Name: k.Name, Allowed: "a whole number, at least 0, or infinite", parse: func(text string) (any, error) {
+	return Kind{Name: k.Name, Allowed: "an integer, at least 0, or infinite", parse: func(text string) (any, error) {
 		if text == "infinite" {
 			return -1, nil
 		}
@@ -201,8 +201,8 @@ func tolerable() Kind {
 	}}
 }
 
-// backend is the choice of a state backend, by Flink's names, too: the short
-// ones, and those of classes and their factories, with a package or without.
+// backend is the kind of a state backend name. It also accepts Flink's short names, and the names
+// of Flink's backend classes and their factories, with or without a package.
 func backend() Kind {
 	k := choice(Heap, LSM,
 		"hashmap="+backendHashMap, "HashMapStateBackend="+backendHashMap,
@@ -218,5 +218,5 @@ func backend() Kind {
 	return k
 }
 
-// Options returns the table in the order of documentation.
+// Options returns all options in the order of the documentation. The caller must not modify them.
 func Options() []*Option { return options }

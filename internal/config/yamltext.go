@@ -53,8 +53,9 @@ func decodeUTF16(data []byte, order binary.ByteOrder) string {
 	return string(utf16.Decode(units))
 }
 
-// onlyDocument returns the one document of a YAML text that is not empty, with the line
-// numbers that it has in the text. The parser would lose what follows an empty document.
+// onlyDocument returns the first non-empty document of a YAML text, padded so that its line numbers
+// stay the same. secondAt is the line of a second non-empty document, or 0. This step is needed
+// because the parser drops everything after an empty document.
 func onlyDocument(text string) (document string, secondAt int) {
 	var out strings.Builder
 	begun, ended, number := false, false, 0
@@ -124,7 +125,7 @@ func (n *nesting) closeBracket() {
 	}
 }
 
-// checkSize refuses a text that would take the parser too much memory.
+// checkSize rejects input for which the parser would need too much memory.
 func checkSize(tokens token.Tokens) error {
 	if len(tokens) > maxTokens {
 		return errors.New("it has too many entries for a configuration file")
