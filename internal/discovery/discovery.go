@@ -1,6 +1,3 @@
-// Package discovery lets the processes of one user on one machine find each
-// other's jobs: each running job has an entry in a directory of that user,
-// locked as long as its process lives.
 package discovery
 
 import (
@@ -18,49 +15,48 @@ import (
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
-// Entry is a running job.
+// Entry describes a running job.
 type Entry struct {
 	Job string `json:"job"`
-	// ID is the job's, 32 hexadecimal digits.
+	// ID is the job id, 32 hexadecimal digits.
 	ID string `json:"id"`
-	// URL is where it listens.
+	// URL is the address of the job's REST API.
 	URL     string    `json:"url"`
 	PID     int       `json:"pid"`
 	Started time.Time `json:"started"`
 }
 
-// entryName is the file of an entry, in a directory of its own.
+// entryName is the name of an entry's file. Each entry has its own directory.
 const entryName = "job.json"
 
-// Dirs are the directories in which entries are looked for; they are written
-// to the first of them that can be used. runtimeDir is $XDG_RUNTIME_DIR, ""
-// if that is not set.
+// Dirs returns the directories that hold entries. List searches all of them, and Announce writes to
+// the first usable directory. runtimeDir is $XDG_RUNTIME_DIR, or "" if that is not set.
 func Dirs(runtimeDir string) []string {
 	var dirs []string
 	if filepath.IsAbs(runtimeDir) {
 		dirs = append(dirs, filepath.Join(runtimeDir, "weir"))
 	}
-	// Services, cron and the like do not have the former.
+	// Services and cron jobs often have no runtime directory.
 	return append(dirs, filepath.Join(os.TempDir(), fmt.Sprintf("weir-%d", os.Getuid())))
 }
 
-// tries bounds how often an entry is made under a new name, as one that is only
-// half made may be taken for that of a dead process.
+// tries limits how often Announce retries under a new name. Retries are needed because another
+// process may remove a half-created entry as if its process had died.
 const tries = 3
 
-// Announce makes an entry. withdraw removes it; when the process ends in another
-// way the entry is removed by who comes next.
+// Announce registers a running job in the first usable directory of dirs. Call withdraw to remove
+// the entry. If the process exits without that call, the next Announce or List removes the entry.
 func Announce(dirs []string, e Entry) (withdraw func() error, err error) {
 	if err := e.check(); err != nil {
 		return nil, err
 	}
 	var errs []error
 	for _, dir := range dirs {
-		if err := own(dir); err != nil {
+		if err := makePrivateDir(dir); err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		_ = removeDead(dir) // what cannot be removed is passed over by List, too
+		_ = removeDead(dir) // a stale entry that cannot be removed must not stop this job
 		for try := range tries {
 			name := fmt.Sprintf("%s-%d", e.ID, try)
 			if withdraw, err = announce(dir, name, e); err == nil {
@@ -95,9 +91,9 @@ func announce(dir, name string, e Entry) (withdraw func() error, err error) {
 	return withdraw, nil
 }
 
-// own makes a directory that is for this user only, and refuses one that is
-// not: an entry of somebody else would say where commands are sent to.
-func own(dir string) error {
+// makePrivateDir creates a directory that only this user can access. It rejects an existing
+// directory that other users can write to, because their entries could redirect commands.
+func makePrivateDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -110,15 +106,16 @@ func checkOwner(dir string) error {
 	case err != nil:
 		return err
 	case !info.IsDir():
-		return fmt.Errorf("%s is no directory", dir)
-	case !mine(info):
+		return fmt.Errorf("%s is not a directory", dir)
+	case !isPrivate(info):
 		return fmt.Errorf("%s belongs to another user, or others may write to it: remove it, or set XDG_RUNTIME_DIR", dir)
 	}
 	return nil
 }
 
-// List returns the jobs whose processes live, by name and then by time, and
-// removes the entries of others. A directory that is not there has none.
+// List returns the entries of live processes, sorted by job name and then by start time, and
+// removes stale entries. It skips directories that do not exist. If a directory cannot be read,
+// List returns the entries of the other directories together with the error.
 func List(dirs []string) ([]Entry, error) {
 	var all []Entry
 	var errs []error
@@ -146,7 +143,7 @@ func List(dirs []string) ([]Entry, error) {
 	return all, errors.Join(errs...)
 }
 
-// removeDead removes the entries whose locks can be had.
+// removeDead removes the entries that no process has locked.
 func removeDead(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -171,7 +168,7 @@ func removeDead(dir string) error {
 	return errors.Join(errs...)
 }
 
-// read passes over entries that are half made, or of a form that is not known.
+// read returns the entries in dir. It skips incomplete and invalid entries.
 func read(dir string) ([]Entry, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*", entryName))
 	if err != nil {
@@ -201,9 +198,9 @@ func (e Entry) check() error {
 	u, err := url.Parse(e.URL)
 	switch {
 	case err != nil || u.Scheme != "http" || u.Host == "":
-		return fmt.Errorf("the entry of job %q: %q is no address of a server", e.Job, e.URL)
+		return fmt.Errorf("entry of job %q: invalid server URL %q: must be http://HOST:PORT", e.Job, e.URL)
 	case e.Job == "" || len(e.ID) != 32 || strings.Trim(e.ID, "0123456789abcdef") != "":
-		return fmt.Errorf("the entry of job %q: %q is no id of a job", e.Job, e.ID)
+		return fmt.Errorf("entry of job %q: invalid job name or id %q: the name must not be empty, and the id must be 32 hexadecimal digits", e.Job, e.ID)
 	}
 	return nil
 }

@@ -63,8 +63,7 @@ func TestAnnounce(t *testing.T) {
 	}
 }
 
-// An entry whose process was killed, which is one that nobody locks, goes with
-// the next look, or the next job.
+// The entry of a killed process is unlocked, so the next List or Announce removes it.
 func TestDeadProcess(t *testing.T) {
 	dir := private(t)
 	dead := filepath.Join(dir, "dead")
@@ -96,8 +95,8 @@ func TestDeadProcess(t *testing.T) {
 	}
 }
 
-// An entry that is only half made is passed over; one that somebody holds for
-// that of a dead process, at that moment, is made under another name.
+// A half-created entry is skipped. If another process has locked an entry to remove it as stale,
+// Announce uses another name.
 func TestHalfMade(t *testing.T) {
 	dir := private(t)
 	e := entry("j", "1")
@@ -112,7 +111,7 @@ func TestHalfMade(t *testing.T) {
 	}
 }
 
-// A directory that others may write to says nothing.
+// A directory that other users can write to is not trusted.
 func TestDirectoryOfOthers(t *testing.T) {
 	dir, good := private(t), filepath.Join(t.TempDir(), "good")
 	withdraw := announced(t, []string{dir}, entry("j", "1"))

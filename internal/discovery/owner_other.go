@@ -4,6 +4,6 @@ package discovery
 
 import "io/fs"
 
-// mine trusts the directory for temporary files, which is the user's own where
-// owners are not told.
-func mine(fs.FileInfo) bool { return true }
+// isPrivate always returns true. These platforms do not report file owners, and their temporary
+// directory is specific to the user.
+func isPrivate(fs.FileInfo) bool { return true }

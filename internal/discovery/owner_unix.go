@@ -8,9 +8,8 @@ import (
 	"syscall"
 )
 
-// mine reports whether a directory is this user's, and nobody else may write
-// to it.
-func mine(info fs.FileInfo) bool {
+// isPrivate reports whether the current user owns the directory and no other user can write to it.
+func isPrivate(info fs.FileInfo) bool {
 	st, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(st.Uid) == os.Getuid() && info.Mode().Perm()&0o022 == 0
 }

@@ -1,6 +1,6 @@
 package rest
 
-// Checkpoints is GET /jobs/:jobid/checkpoints.
+// Checkpoints is the response of GET /jobs/:jobid/checkpoints.
 type Checkpoints struct {
 	Counts  Counts       `json:"counts"`
 	Summary Summary      `json:"summary"`
@@ -8,8 +8,8 @@ type Checkpoints struct {
 	History []Checkpoint `json:"history"`
 }
 
-// Counts are those of the process; Restored is how often the job began from a
-// snapshot.
+// Counts holds the checkpoint counts since the process started. Restored is the number of restores
+// from a snapshot.
 type Counts struct {
 	Restored   int64 `json:"restored"`
 	Total      int64 `json:"total"`
@@ -18,7 +18,7 @@ type Counts struct {
 	Failed     int64 `json:"failed"`
 }
 
-// Latest are the newest of their kind, null if there is none.
+// Latest holds the newest snapshot of each kind. A field is null if there is none.
 type Latest struct {
 	Completed *Checkpoint `json:"completed"`
 	Savepoint *Checkpoint `json:"savepoint"`
@@ -59,10 +59,10 @@ type Checkpoint struct {
 	FailureDescription string `json:"failure_message,omitempty"`
 }
 
-// Empty is an object without members.
+// Empty is an empty JSON object.
 type Empty struct{}
 
-// Restored is the snapshot that the job began from.
+// Restored describes the snapshot that the job last restored.
 type Restored struct {
 	ID        int64  `json:"id"`
 	Time      int64  `json:"restore_timestamp"`
@@ -70,7 +70,7 @@ type Restored struct {
 	Path      string `json:"external_path"`
 }
 
-// Summary is over the completed checkpoints that are remembered.
+// Summary holds statistics of the completed snapshots in the history.
 type Summary struct {
 	Bytes             Range `json:"checkpointed_size"`
 	StateSize         Range `json:"state_size"`
@@ -80,7 +80,7 @@ type Summary struct {
 	PersistedData     Range `json:"persisted_data"`
 }
 
-// Range is how values are distributed.
+// Range describes the distribution of a value.
 type Range struct {
 	Min  int64 `json:"min"`
 	Avg  int64 `json:"avg"`
@@ -92,7 +92,7 @@ type Range struct {
 	P999 int64 `json:"p999"`
 }
 
-// CheckpointConfig is GET /jobs/:jobid/checkpoints/config.
+// CheckpointConfig is the response of GET /jobs/:jobid/checkpoints/config.
 type CheckpointConfig struct {
 	Mode                string          `json:"mode"`
 	Interval            int64           `json:"interval"`
@@ -113,7 +113,7 @@ type CheckpointConfig struct {
 	SavepointDirectory  string          `json:"savepoint_directory"`
 }
 
-// Externalization says what becomes of checkpoints.
+// Externalization describes whether checkpoints are retained when the job ends.
 type Externalization struct {
 	Enabled              bool `json:"enabled"`
 	DeleteOnCancellation bool `json:"delete_on_cancellation"`

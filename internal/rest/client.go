@@ -15,44 +15,44 @@ import (
 	"github.com/weirstream/weir/internal/backoff"
 )
 
-// Client asks the REST interface of a job.
+// Client calls the REST API of a job. It is safe for concurrent use. Each request times out after
+// 30 seconds.
 type Client struct {
 	base string
 	http *http.Client
 }
 
-// NewClient returns a client of the server at base, "http://127.0.0.1:8081";
-// HOST:PORT alone is enough.
+// NewClient returns a client for the server at base, which is a URL such as "http://127.0.0.1:8081"
+// or just HOST:PORT. It does not connect.
 func NewClient(base string) (*Client, error) {
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%q is no address of a job: allowed is HOST:PORT or http://HOST:PORT", base)
+		return nil, fmt.Errorf("invalid job address %q: must be HOST:PORT or http://HOST:PORT", base)
 	}
 	return &Client{base: strings.TrimSuffix(base, "/"), http: &http.Client{
-		// A call or two are made of each job.
+		// A client usually makes only a few requests, so connections are not reused.
 		Transport: &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment},
 		Timeout:   30 * time.Second,
 	}}, nil
 }
 
-// RefusedError is an answer that is not a success.
+// RefusedError is the error for a response whose status is not 2xx.
 type RefusedError struct {
-	// Code is that of HTTP.
+	// Code is the HTTP status code.
 	Code int
-	// Text is what the server said.
+	// Text is the server's error message, or the URL and status if it sent none.
 	Text string
 }
 
 func (e *RefusedError) Error() string { return e.Text }
 
-// maxAnswer bounds an answer: a job has a few hundred vertices at most.
-const maxAnswer = 64 << 20
+// maxResponseBytes limits the size of a response. A job has at most a few hundred vertices.
+const maxResponseBytes = 64 << 20
 
-// call sends a request, with body as JSON unless it is nil, and decodes the
-// answer into out.
+// call sends a request, with body as JSON unless it is nil, and decodes the response into out.
 func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
 	var sent io.Reader
 	if body != nil {
@@ -72,7 +72,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 		return err
 	}
 	defer resp.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	data, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
 		return fmt.Errorf("%s %s%s: %w", method, c.base, path, err)
 	}
@@ -80,7 +80,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 		return refused(resp, data)
 	}
 	if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("%s%s does not answer as a job does: %w", c.base, path, err)
+		return fmt.Errorf("%s%s did not return the response of a Weir job: %w", c.base, path, err)
 	}
 	return nil
 }
@@ -94,41 +94,41 @@ func refused(resp *http.Response, data []byte) error {
 	return e
 }
 
-// Jobs are the jobs of the server.
+// Jobs returns a summary of the server's jobs.
 func (c *Client) Jobs(ctx context.Context) (doc JobsOverview, err error) {
 	return doc, c.call(ctx, http.MethodGet, "/jobs/overview", nil, &doc)
 }
 
-// Job tells of a job.
+// Job returns the details of a job.
 func (c *Client) Job(ctx context.Context, id string) (doc Job, err error) {
 	return doc, c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &doc)
 }
 
-// Checkpoints tells of a job's checkpoints.
+// Checkpoints returns the checkpoint statistics and history of a job.
 func (c *Client) Checkpoints(ctx context.Context, id string) (doc Checkpoints, err error) {
 	return doc, c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id)+"/checkpoints", nil, &doc)
 }
 
-// Kind of an operation, as it stands in its path.
+// Kind is the kind of an asynchronous operation, as it appears in the URL path.
 type Kind string
 
-// The kinds. What came of a stop stands among the savepoints.
+// The kinds of operations. The result of a stop is available under KindSavepoint.
 const (
 	KindSavepoint  Kind = "savepoints"
 	KindCheckpoint Kind = "checkpoints"
 )
 
-// Savepoint asks for a savepoint and returns the id of the operation.
+// Savepoint triggers a savepoint and returns the id of the operation.
 func (c *Client) Savepoint(ctx context.Context, id string, r SavepointRequest) (trigger string, err error) {
 	return c.trigger(ctx, id, string(KindSavepoint), r)
 }
 
-// Stop asks for the job's end with a savepoint.
+// Stop triggers a stop with a savepoint and returns the id of the operation.
 func (c *Client) Stop(ctx context.Context, id string, r StopRequest) (trigger string, err error) {
 	return c.trigger(ctx, id, "stop", r)
 }
 
-// Checkpoint asks for a checkpoint.
+// Checkpoint triggers a checkpoint and returns the id of the operation.
 func (c *Client) Checkpoint(ctx context.Context, id string, r CheckpointRequest) (trigger string, err error) {
 	return c.trigger(ctx, id, string(KindCheckpoint), r)
 }
@@ -139,23 +139,24 @@ func (c *Client) trigger(ctx context.Context, id, what string, body any) (string
 	return doc.RequestID, err
 }
 
-// Status tells how an operation is getting on.
+// Status returns the current status of an operation.
 func (c *Client) Status(ctx context.Context, id string, kind Kind, trigger string) (doc TriggerStatus, err error) {
 	return doc, c.call(ctx, http.MethodGet, fmt.Sprintf("/jobs/%s/%s/%s", url.PathEscape(id), kind, url.PathEscape(trigger)), nil, &doc)
 }
 
-// Cancel asks for the job's end without a snapshot.
+// Cancel requests that the job end without a snapshot. It does not wait; see WaitForEnd.
 func (c *Client) Cancel(ctx context.Context, id string) error {
 	return c.call(ctx, http.MethodPatch, "/jobs/"+url.PathEscape(id)+"?mode=cancel", nil, &Empty{})
 }
 
-// How often Wait asks: first soon, then less and less often.
+// The polling interval of Wait and WaitForEnd grows from firstPoll to lastPoll.
 const (
 	firstPoll = 20 * time.Millisecond
 	lastPoll  = time.Second
 )
 
-// Wait asks again and again until the operation has ended, or ctx.
+// Wait polls until the operation completes, a request fails or ctx ends. If the operation itself
+// failed, the error is nil and Operation.FailureCause is set.
 func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string) (Operation, error) {
 	for delay := backoff.New(firstPoll, lastPoll); ; {
 		st, err := c.Status(ctx, id, kind, trigger)
@@ -171,8 +172,8 @@ func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string)
 	}
 }
 
-// WaitForEnd asks until the job has ended, or its process does not answer any
-// more, and returns its last state, "" if it was not seen.
+// WaitForEnd polls until the job has ended or its process no longer responds. It returns the last
+// state that it saw, or "" if it saw none.
 func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err error) {
 	for delay := backoff.New(firstPoll, lastPoll); ; {
 		job, failure := c.Job(ctx, id)
@@ -193,8 +194,8 @@ func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err
 	}
 }
 
-// gone reports whether an error says that the job's process has ended: nobody
-// answers, or one that has another job.
+// gone reports whether err indicates that the job's process has exited: there is no valid response,
+// or the server at the address does not know the job.
 func gone(err error) bool {
 	var says *RefusedError
 	return err != nil && (!errors.As(err, &says) || says.Code == http.StatusNotFound)

@@ -1,15 +1,9 @@
-// Package rest holds the documents of the REST interface of a running job, in
-// the shapes of Flink's, and a client for it.
-//
-// Ids of jobs, vertices and triggers are 32 hexadecimal digits. Times are
-// milliseconds since the epoch, -1 for none yet; durations are milliseconds,
-// sizes bytes.
 package rest
 
-// None stands for a time that has not come.
+// None is the timestamp of an event that has not happened yet.
 const None int64 = -1
 
-// JobState is a state of a job, by Flink's names.
+// JobState is the state of a job. The values are Flink's.
 type JobState string
 
 // The states of a job.
@@ -29,7 +23,7 @@ func (s JobState) Over() bool {
 	return s == Finished || s == Suspended || s == Canceled || s == Failed
 }
 
-// Overview is GET /overview.
+// Overview is the response of GET /overview.
 type Overview struct {
 	TaskManagers   int    `json:"taskmanagers"`
 	SlotsTotal     int    `json:"slots-total"`
@@ -42,7 +36,7 @@ type Overview struct {
 	FlinkCommit    string `json:"flink-commit"`
 }
 
-// Config is GET /config.
+// Config is the response of GET /config.
 type Config struct {
 	RefreshInterval int64    `json:"refresh-interval"`
 	TimezoneName    string   `json:"timezone-name"`
@@ -52,7 +46,7 @@ type Config struct {
 	Features        Features `json:"features"`
 }
 
-// Features are what a server offers.
+// Features lists the optional features that the server supports.
 type Features struct {
 	WebSubmit  bool `json:"web-submit"`
 	WebCancel  bool `json:"web-cancel"`
@@ -60,7 +54,7 @@ type Features struct {
 	WebHistory bool `json:"web-history"`
 }
 
-// Jobs is GET /jobs.
+// Jobs is the response of GET /jobs.
 type Jobs struct {
 	Jobs []JobStatus `json:"jobs"`
 }
@@ -71,12 +65,12 @@ type JobStatus struct {
 	Status JobState `json:"status"`
 }
 
-// Status is GET /jobs/:jobid/status.
+// Status is the response of GET /jobs/:jobid/status.
 type Status struct {
 	Status JobState `json:"status"`
 }
 
-// JobsOverview is GET /jobs/overview.
+// JobsOverview is the response of GET /jobs/overview.
 type JobsOverview struct {
 	Jobs []JobSummary `json:"jobs"`
 }
@@ -93,7 +87,7 @@ type JobSummary struct {
 	Tasks            map[string]int `json:"tasks"`
 }
 
-// Job is GET /jobs/:jobid.
+// Job is the response of GET /jobs/:jobid.
 type Job struct {
 	ID             string             `json:"jid"`
 	Name           string             `json:"name"`
@@ -115,7 +109,7 @@ type Job struct {
 	Problems       []JobProblem `json:"problems"`
 }
 
-// JobProblem is a condition that holds a job up although the job has not failed.
+// JobProblem is a condition that blocks a job's progress without failing the job.
 type JobProblem struct {
 	// Kind is "retrying" or "event time stalled".
 	Kind     string `json:"kind"`
@@ -125,7 +119,7 @@ type JobProblem struct {
 	Message string `json:"message"`
 }
 
-// Vertex is a stage of a job: operators that hand records on by direct call.
+// Vertex is a stage of a job: a chain of operators that pass records by direct call.
 type Vertex struct {
 	ID             string         `json:"id"`
 	Name           string         `json:"name"`
@@ -139,8 +133,8 @@ type Vertex struct {
 	Metrics        VertexMetrics  `json:"metrics"`
 }
 
-// VertexMetrics are those of the running attempt. Bytes are not counted inside
-// one process.
+// VertexMetrics holds the metrics of a stage in the current attempt. The byte counts are zero,
+// because bytes are not counted within one process.
 type VertexMetrics struct {
 	ReadBytes            int64 `json:"read-bytes"`
 	ReadBytesComplete    bool  `json:"read-bytes-complete"`
@@ -156,7 +150,7 @@ type VertexMetrics struct {
 	Busy          int64 `json:"accumulated-busy-time"`
 }
 
-// PlanDocument is GET /jobs/:jobid/plan.
+// PlanDocument is the response of GET /jobs/:jobid/plan.
 type PlanDocument struct {
 	Plan Plan `json:"plan"`
 }
@@ -187,7 +181,7 @@ type PlanInput struct {
 	Exchange     string `json:"exchange"`
 }
 
-// Exceptions is GET /jobs/:jobid/exceptions.
+// Exceptions is the response of GET /jobs/:jobid/exceptions.
 type Exceptions struct {
 	RootException string           `json:"root-exception"`
 	Timestamp     int64            `json:"timestamp"`
@@ -211,7 +205,7 @@ type ExceptionEntry struct {
 	ConcurrentExceptions []struct{}        `json:"concurrentExceptions"`
 }
 
-// Errors is the body of an answer that is not a success.
+// Errors is the body of an error response.
 type Errors struct {
 	Errors []string `json:"errors"`
 }

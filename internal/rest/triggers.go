@@ -2,20 +2,21 @@ package rest
 
 // Formats of savepoints.
 const (
-	// Canonical, the default, is the same whatever the state backend.
+	// Canonical is the default format. It is independent of the state backend.
 	Canonical = "CANONICAL"
-	// Native is the files of the state backend, if it has any.
+	// Native uses the state backend's own files, if it has any.
 	Native = "NATIVE"
 )
 
 // SavepointRequest is the body of POST /jobs/:jobid/savepoints.
 type SavepointRequest struct {
-	// TargetDirectory "" is the job's default directory.
+	// TargetDirectory is the parent directory of the savepoint. If it is empty, the job's default
+	// applies.
 	TargetDirectory string `json:"target-directory,omitempty"`
 	CancelJob       bool   `json:"cancel-job,omitempty"`
 	FormatType      string `json:"formatType,omitempty"`
-	// TriggerID, if not "", makes a repetition of the request harmless. The server
-	// refuses an id whose operation has failed or was of another kind.
+	// TriggerID, if not empty, makes the request idempotent. The server rejects an id whose
+	// operation has failed or was of another kind.
 	TriggerID string `json:"triggerId,omitempty"`
 }
 
@@ -38,7 +39,7 @@ type DisposalRequest struct {
 	SavepointPath string `json:"savepoint-path"`
 }
 
-// Accepted is the answer to a request that goes on by itself.
+// Accepted is the response to a request that starts an asynchronous operation.
 type Accepted struct {
 	RequestID string `json:"request-id"`
 }
@@ -49,39 +50,41 @@ const (
 	TriggerCompleted  = "COMPLETED"
 )
 
-// TriggerStatus is how a triggered operation is getting on.
+// TriggerStatus is the status of an asynchronous operation.
 type TriggerStatus struct {
 	Status struct {
 		ID string `json:"id"`
 	} `json:"status"`
-	// Operation is nil while it is under way.
+	// Operation is nil while the operation is in progress.
 	Operation *Operation `json:"operation,omitempty"`
 }
 
 // Done reports whether the operation has ended.
 func (s TriggerStatus) Done() bool { return s.Status.ID == TriggerCompleted && s.Operation != nil }
 
-// Operation is what came of it: a failure, or one of the others. A Location
-// beside a failure is that of a savepoint which is complete, but whose output
-// is not known to be committed.
+// Operation is the result of an asynchronous operation: a savepoint location, a checkpoint id or a
+// failure. If both Location and FailureCause are set, the savepoint is complete but its output is
+// not known to be committed.
 type Operation struct {
 	Location     string   `json:"location,omitempty"`
 	CheckpointID int64    `json:"checkpointId,omitempty"`
 	FailureCause *Failure `json:"failure-cause,omitempty"`
 }
 
-// Failure is why an operation failed.
+// Failure describes why an operation failed.
 type Failure struct {
 	Class      string `json:"class"`
 	StackTrace string `json:"stack-trace"`
 }
 
-// Classes of failures that a program may want to tell apart.
+// The values of Failure.Class that a client may want to handle.
 const (
-	// ClassUncommitted: the savepoint is complete, see Operation.Location.
+	// ClassUncommitted means that the savepoint at Operation.Location is complete, but its output
+	// is not known to be committed.
 	ClassUncommitted = "uncommitted"
-	// ClassEnding: the job is stopping, or has ended.
+	// ClassEnding means that the job is stopping or has ended.
 	ClassEnding = "ending"
-	// ClassTimeout: execution.checkpointing.timeout was not enough, or a stop made no progress.
+	// ClassTimeout means that execution.checkpointing.timeout expired, or that a stop made no
+	// progress.
 	ClassTimeout = "timeout"
 )

@@ -41,7 +41,7 @@ func (s *Server) checkpoints(*http.Request) (any, error) {
 	return doc, nil
 }
 
-// first keeps the first value, which is the newest.
+// first sets *p unless it is already set. The history is ordered newest first, so *p is the newest.
 func first(p **rest.Checkpoint, c rest.Checkpoint) {
 	if *p == nil {
 		*p = &c
@@ -87,7 +87,7 @@ func summary(done []rest.Checkpoint) rest.Summary {
 	}
 }
 
-// distribution sorts the values.
+// distribution returns the statistics of vs. It sorts vs in place.
 func distribution(vs []int64) (r rest.Range) {
 	if len(vs) == 0 {
 		return r
@@ -97,7 +97,7 @@ func distribution(vs []int64) (r rest.Range) {
 	for _, v := range vs {
 		sum += v
 	}
-	// rank is the smallest value that so many thousandths do not exceed.
+	// rank returns a nearest-rank percentile, given in thousandths.
 	rank := func(thousandths int) int64 { return vs[(len(vs)*thousandths+999)/1000-1] }
 	return rest.Range{
 		Min: vs[0], Max: vs[len(vs)-1], Avg: sum / int64(len(vs)),

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// TestGuard: what a page in somebody's browser could send is refused.
+// TestGuard checks that requests which a web page could make a browser send are rejected.
 func TestGuard(t *testing.T) {
 	h := newHarness(t)
 	send := func(method, host string, header map[string]string) int {

@@ -22,14 +22,14 @@ func millis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// states maps those of the engine to those of the interface.
+// states maps the engine's job states to the states of the REST API.
 var states = map[string]rest.JobState{
 	"created": rest.Initializing, "standing by": rest.Initializing, "starting": rest.Initializing,
 	"running": rest.Running, "restarting": rest.Restarting,
 	"finished": rest.Finished, "suspended": rest.Suspended, "canceled": rest.Canceled, "failed": rest.Failed,
 }
 
-// state is the job's; a job that is asked to cancel is on its way to its end.
+// state returns the job's state, which is Canceling from a cancel request until the job ends.
 func (s *Server) state(st embedded.Status) rest.JobState {
 	state := states[st.State]
 	s.mu.Lock()
@@ -55,7 +55,7 @@ func (s *Server) overview(*http.Request) (any, error) {
 	return o, nil
 }
 
-// slots is the largest parallelism.
+// slots returns the largest parallelism of any stage.
 func slots(p *graph.Plan) (n int) {
 	for _, st := range p.Stages {
 		n = max(n, st.Parallelism)
@@ -96,7 +96,7 @@ func (s *Server) jobsOverview(*http.Request) (any, error) {
 	return rest.JobsOverview{Jobs: []rest.JobSummary{sum}}, nil
 }
 
-// times are the end of the job and how long it has run.
+// times returns the job's end time and its running time, in milliseconds.
 func (s *Server) times(st embedded.Status, state rest.JobState) (end, duration int64) {
 	until := s.Now()
 	end = rest.None
@@ -109,7 +109,7 @@ func (s *Server) times(st embedded.Status, state rest.JobState) (end, duration i
 	return end, until.Sub(st.Started).Milliseconds()
 }
 
-// taskStates are Flink's, of subtasks.
+// taskStates are Flink's subtask states.
 var taskStates = []string{"CREATED", "SCHEDULED", "DEPLOYING", "INITIALIZING", "RECONCILING", "RUNNING", "FINISHED", "CANCELING", "CANCELED", "FAILED"}
 
 func taskCounts(name func(string) string) map[string]int {
@@ -120,7 +120,8 @@ func taskCounts(name func(string) string) map[string]int {
 	return counts
 }
 
-// taskState is that of all subtasks: they live and end together.
+// taskState derives the state of all subtasks from the job's state. Subtasks live until the job
+// ends.
 func taskState(job rest.JobState) string {
 	switch job {
 	case rest.Running, rest.Canceling:
@@ -163,8 +164,8 @@ func (s *Server) job(*http.Request) (any, error) {
 	return doc, nil
 }
 
-// timestamps are when the job came into its states; 0 for those it was not in,
-// or is no more.
+// timestamps returns when the job started and when it entered its current state. All other states
+// have the value 0.
 func timestamps(st embedded.Status, state rest.JobState) map[rest.JobState]int64 {
 	at := map[rest.JobState]int64{}
 	for _, s := range states {
@@ -198,13 +199,14 @@ func vertexMetrics(stage *graph.Stage, operators map[string]embedded.OperatorSta
 	return m
 }
 
-// vertexID is made of the id of the stage's first operator, so that it stays.
+// vertexID hashes the id of the stage's first operator, so that the vertex id is stable across
+// runs.
 func vertexID(stage *graph.Stage) string {
 	sum := sha256.Sum256([]byte(stage.ID))
 	return hex.EncodeToString(sum[:16])
 }
 
-// stageName names the operators; that of a source begins as in Flink.
+// stageName joins the names of the stage's operators, with Flink's prefixes for sources and sinks.
 func stageName(stage *graph.Stage) string {
 	names := make([]string, len(stage.Nodes))
 	for i, n := range stage.Nodes {
@@ -228,7 +230,7 @@ func (s *Server) planOf(p *graph.Plan) rest.Plan {
 	for _, stage := range p.Stages {
 		n := rest.PlanNode{
 			ID: vertexID(stage), Parallelism: stage.Parallelism, Operator: stage.Head().Kind,
-			// Clients take it for HTML.
+			// Clients render the description as HTML.
 			Description: html.EscapeString(stageName(stage)),
 		}
 		for i, in := range stage.Inputs {
@@ -256,12 +258,12 @@ func (s *Server) exceptions(*http.Request) (any, error) {
 	return doc, nil
 }
 
-// cancel ends the job without a snapshot. Asked twice it is done once.
+// cancel ends the job without a snapshot. It is idempotent until the job has ended.
 func (s *Server) cancel(r *http.Request) (any, error) {
 	if mode := r.URL.Query().Get("mode"); mode != "" && mode != "cancel" {
-		return nil, problemf(http.StatusBadRequest, "mode=%s: allowed is cancel; to stop with a savepoint use POST /jobs/%s/stop", mode, s.id)
+		return nil, httpErrorf(http.StatusBadRequest, "mode=%s: must be cancel; to stop with a savepoint use POST /jobs/%s/stop", mode, s.id)
 	}
-	if err := s.refuseOver(); err != nil {
+	if err := s.requireNotEnded(); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
@@ -269,26 +271,26 @@ func (s *Server) cancel(r *http.Request) (any, error) {
 	s.canceled = true
 	s.mu.Unlock()
 	if !again {
-		s.Logger.Info("the job is cancelled on request", "from", r.RemoteAddr)
+		s.Logger.Info("cancelling the job on request", "from", r.RemoteAddr)
 		s.Cancel()
 	}
 	return rest.Empty{}, nil
 }
 
-func (s *Server) refuseOver() error {
+func (s *Server) requireNotEnded() error {
 	if state := s.state(s.Job.Status()); state.Over() {
-		return problemf(http.StatusConflict, "the job has already ended: it is %s", state)
+		return httpErrorf(http.StatusConflict, "the job has already ended: it is %s", state)
 	}
 	return nil
 }
 
-// refuseIdle refuses a snapshot of a job that does not run at the moment.
-func (s *Server) refuseIdle() error {
-	if err := s.refuseOver(); err != nil {
+// requireRunning returns a conflict error unless the job is running and so can take a snapshot.
+func (s *Server) requireRunning() error {
+	if err := s.requireNotEnded(); err != nil {
 		return err
 	}
 	if st := s.Job.Status(); s.state(st) != rest.Running {
-		return problemf(http.StatusConflict, "%s", fmt.Sprintf("the job is %s: a snapshot is taken of a running job; try again when it runs", cmp.Or(st.State, "not running")))
+		return httpErrorf(http.StatusConflict, "%s", fmt.Sprintf("the job is %s: only a running job can take a snapshot; try again when it is running", cmp.Or(st.State, "not running")))
 	}
 	return nil
 }

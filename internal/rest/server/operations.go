@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/rest"
 )
 
-// keep is how long what came of an operation can be asked for.
-const keep = 5 * time.Minute
+// resultRetention is how long the result of an operation remains available.
+const resultRetention = 5 * time.Minute
 
-// operations are what was asked for and goes on by itself.
+// operations tracks asynchronous operations by trigger id.
 type operations struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -21,7 +21,7 @@ type operations struct {
 
 	mu  sync.Mutex
 	ops map[string]*operation
-	// changed is closed and made anew when an operation ends or is seen.
+	// changed is closed and replaced when an operation ends or a client fetches its result.
 	changed chan struct{}
 }
 
@@ -38,10 +38,10 @@ const (
 
 type operation struct {
 	kind operationKind
-	// result is nil while it is under way.
+	// result is nil while the operation is in progress.
 	result *rest.Operation
 	ended  time.Time
-	// seen tells that the result was told.
+	// seen is true once a client has received the result.
 	seen bool
 }
 
@@ -51,13 +51,13 @@ func newOperations(now func() time.Time) *operations {
 	return o
 }
 
-// start runs an operation if admit returns nil, and reports whether it did. A known
-// id starts nothing: the request is a repetition, or it conflicts with the first.
+// start runs an operation in a goroutine if admit returns nil, and reports whether it did. A known
+// id starts nothing: the request either repeats the first request or conflicts with it.
 func (o *operations) start(id string, kind operationKind, admit func() error, do func(context.Context) rest.Operation) (started bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for known, op := range o.ops {
-		if op.result != nil && o.now().Sub(op.ended) > keep {
+		if op.result != nil && o.now().Sub(op.ended) > resultRetention {
 			delete(o.ops, known)
 		}
 	}
@@ -81,14 +81,14 @@ func (o *operations) start(id string, kind operationKind, admit func() error, do
 func (op *operation) conflict(id string, kind operationKind) error {
 	switch {
 	case op.kind != kind:
-		return problemf(http.StatusConflict, "triggerId %s belongs to a %s, not to a %s: use a new triggerId", id, op.kind, kind)
+		return httpErrorf(http.StatusConflict, "triggerId %s belongs to a %s, not to a %s: use a new triggerId", id, op.kind, kind)
 	case op.result != nil && op.result.FailureCause != nil:
-		return problemf(http.StatusConflict, "triggerId %s belongs to a %s that failed: %s. Use a new triggerId to try again", id, kind, op.result.FailureCause.StackTrace)
+		return httpErrorf(http.StatusConflict, "triggerId %s belongs to a %s that failed: %s. Use a new triggerId to try again", id, kind, op.result.FailureCause.StackTrace)
 	}
 	return nil
 }
 
-// change changes operations and tells who waits.
+// change calls f with the lock held and wakes the goroutines that wait on changed.
 func (o *operations) change(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -119,13 +119,13 @@ func (o *operations) seen(id string) {
 	})
 }
 
-// unseen reports whether there is a result that nobody has been told, and what
-// is closed when that changes.
+// unseen reports whether an operation is in progress or has a retained result that no client has
+// fetched. The channel is closed at the next change.
 func (o *operations) unseen() (bool, <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, op := range o.ops {
-		if !op.seen && (op.result == nil || o.now().Sub(op.ended) <= keep) {
+		if !op.seen && (op.result == nil || o.now().Sub(op.ended) <= resultRetention) {
 			return true, o.changed
 		}
 	}

@@ -1,6 +1,3 @@
-// Package server is the REST interface of a running job: what it is doing, its
-// checkpoints, and snapshots, stop and cancel on demand, in the shapes of
-// Flink's.
 package server
 
 import (
@@ -23,15 +20,15 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// Job is a job as the server sees it. All methods may be called from any
-// goroutine, also when the job has ended.
+// Job is the server's view of a job. All methods may be called from any goroutine, even after the
+// job has ended.
 type Job interface {
 	Status() embedded.Status
 	Plan() *graph.Plan
 	History() embedded.History
-	// The methods that take a snapshot block until that is done, or the job has
-	// ended. An empty dir is the default one. A path beside an error is that of
-	// a savepoint that is complete all the same.
+	// The methods that take a snapshot block until the snapshot is done or the job has ended. An
+	// empty dir selects the default directory. If a method returns both a path and an error, the
+	// savepoint at that path is complete despite the error.
 	Checkpoint(ctx context.Context) (id int64, err error)
 	Savepoint(ctx context.Context, dir string) (path string, err error)
 	StopWithSavepoint(ctx context.Context, dir string) (path string, err error)
@@ -41,7 +38,7 @@ type Job interface {
 	Dispose(ctx context.Context, path string) error
 }
 
-// Config is what a Server is made of.
+// Config configures a Server.
 type Config struct {
 	Job Job
 	// Cancel ends the job without a snapshot. It does not block.
@@ -50,29 +47,29 @@ type Config struct {
 	Checkpoints checkpoint.Options
 	// StateBackend is heap or lsm.
 	StateBackend string
-	// RuntimeDirs are where the jobs of this machine are announced. They are asked
-	// before a savepoint is deleted.
+	// RuntimeDirs are the directories in which the jobs on this machine register. Before the server
+	// deletes a savepoint, it asks those jobs whether they need it.
 	RuntimeDirs []string
-	// Version of Weir.
+	// Version is the version of Weir.
 	Version string
-	// Logger tells what was asked for. Default none.
+	// Logger logs the operations that clients request. The default discards the log.
 	Logger *slog.Logger
 	// Now is the wall clock. Default: the system's.
 	Now func() time.Time
 }
 
-// Server answers requests about one job.
+// Server serves the REST API of one job. It is safe for concurrent use.
 type Server struct {
 	Config
 	id  string
 	ops *operations
 
 	mu sync.Mutex
-	// canceled tells that Cancel was called.
+	// canceled is true once Cancel has been called.
 	canceled bool
 }
 
-// New makes a server with an id of its own for the job. Close must follow.
+// New returns a server and assigns the job a random id. The caller must call Close.
 func New(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -83,24 +80,24 @@ func New(cfg Config) *Server {
 	return &Server{Config: cfg, id: newID(), ops: newOperations(cfg.Now)}
 }
 
-// newID is 32 random hexadecimal digits.
+// newID returns 32 random hexadecimal digits.
 func newID() string {
 	var id [16]byte
 	rand.Read(id[:]) // never fails
 	return hex.EncodeToString(id[:])
 }
 
-// ID is the job's id, 32 hexadecimal digits. Each process has its own.
+// ID returns the job id, 32 hexadecimal digits. The id differs for each process that runs the job.
 func (s *Server) ID() string { return s.id }
 
-// Linger waits until every operation that was asked for has ended, and who asked
-// has seen what came of it, or ctx ends. It is called when the job has ended.
+// Linger blocks until every operation has ended and a client has fetched its result, or until ctx
+// ends. Call it after the job has ended and before the HTTP server shuts down.
 func (s *Server) Linger(ctx context.Context) { s.ops.linger(ctx) }
 
-// Close ends the operations under way and waits for them.
+// Close cancels the operations in progress and waits for them to return.
 func (s *Server) Close() { s.ops.close() }
 
-// Register adds the paths to mux, each also below /v1.
+// Register adds the routes to mux, each with and without the prefix /v1.
 func (s *Server) Register(mux *http.ServeMux) {
 	for _, r := range []struct {
 		method, path string
@@ -126,40 +123,41 @@ func (s *Server) Register(mux *http.ServeMux) {
 		{"GET", "/savepoint-disposal/{trigger}", s.operation},
 	} {
 		for _, prefix := range []string{"", "/v1"} {
-			mux.Handle(r.method+" "+prefix+r.path, s.answer(r.handle))
+			mux.Handle(r.method+" "+prefix+r.path, s.jsonHandler(r.handle))
 		}
 	}
 }
 
-// ofJob refuses ids of other jobs.
+// ofJob wraps a handler and responds with 404 if the path has the id of another job.
 func (s *Server) ofJob(handle func(*http.Request) (any, error)) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		if id := r.PathValue("job"); id != s.id {
-			return nil, problemf(http.StatusNotFound, "no job %s runs here; the one that does is %s (%s)", id, s.id, s.Job.Status().Job)
+			return nil, httpErrorf(http.StatusNotFound, "job %s is not running here; this server runs job %s (%s)", id, s.id, s.Job.Status().Job)
 		}
 		return handle(r)
 	}
 }
 
-// problem is an answer that is not a success.
-type problem struct {
+// httpError is an error with the HTTP status code of its response.
+type httpError struct {
 	code int
 	text string
 }
 
-func (p *problem) Error() string { return p.text }
+func (p *httpError) Error() string { return p.text }
 
-func problemf(code int, format string, args ...any) error {
-	return &problem{code, fmt.Sprintf(format, args...)}
+func httpErrorf(code int, format string, args ...any) error {
+	return &httpError{code, fmt.Sprintf(format, args...)}
 }
 
-// answer writes what a handler returns as JSON.
-func (s *Server) answer(handle func(*http.Request) (any, error)) http.Handler {
+// jsonHandler adapts a handler so that its result or error is written as JSON, with secrets
+// redacted.
+func (s *Server) jsonHandler(handle func(*http.Request) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, 1<<20)
 		doc, err := handle(r)
 		code := http.StatusOK
-		var p *problem
+		var p *httpError
 		switch {
 		case errors.As(err, &p):
 			code, doc = p.code, rest.Errors{Errors: []string{p.text}}
@@ -170,8 +168,8 @@ func (s *Server) answer(handle func(*http.Request) (any, error)) http.Handler {
 		}
 		data, err := json.Marshal(doc)
 		if err != nil {
-			s.Logger.Error("answering a request", "path", r.URL.Path, "error", err)
-			code, data = http.StatusInternalServerError, []byte(`{"errors":["the answer cannot be written as JSON"]}`)
+			s.Logger.Error("encoding a response", "path", r.URL.Path, "error", err)
+			code, data = http.StatusInternalServerError, []byte(`{"errors":["the response cannot be encoded as JSON"]}`)
 		}
 		w.Header().Set("Content-Type", "application/json; charset=UTF-8")
 		w.WriteHeader(code)
@@ -182,21 +180,21 @@ func (s *Server) answer(handle func(*http.Request) (any, error)) http.Handler {
 	})
 }
 
-// readBody decodes the body of a request; without one doc stays as it is.
-// Members that are not known are ignored, as Flink's clients may send more.
+// readBody decodes the JSON body of a request into doc, and leaves doc unchanged if there is no
+// body. Unknown fields are ignored, because Flink's clients may send more fields.
 func readBody(r *http.Request, doc any) error {
 	if r.ContentLength == 0 {
 		return nil
 	}
 	if err := json.NewDecoder(r.Body).Decode(doc); err != nil {
-		return problemf(http.StatusBadRequest, "the body of the request is no JSON of the form expected: %v", err)
+		return httpErrorf(http.StatusBadRequest, "the request body is not valid JSON of the expected form: %v", err)
 	}
 	return nil
 }
 
-// Guard refuses what a web page makes a browser send: requests from pages of
-// other origins that change anything and, if the server listens on the loopback
-// interface, requests that name it otherwise, as after DNS rebinding.
+// Guard protects h against requests that a web page makes a browser send. It rejects cross-origin
+// requests that change state. If loopback is true, it also rejects requests whose Host header is
+// not localhost or a loopback address, which prevents DNS rebinding.
 func Guard(h http.Handler, loopback bool) http.Handler {
 	h = http.NewCrossOriginProtection().Handler(h)
 	if !loopback {
@@ -208,7 +206,7 @@ func Guard(h http.Handler, loopback bool) http.Handler {
 			host = r.Host
 		}
 		if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-			http.Error(w, "the server listens on the loopback interface only and is not "+r.Host, http.StatusForbidden)
+			http.Error(w, "the server listens only on the loopback interface and rejects requests for host "+r.Host, http.StatusForbidden)
 			return
 		}
 		h.ServeHTTP(w, r)

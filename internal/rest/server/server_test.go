@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeJob answers as a test says.
+// fakeJob returns the values that the test sets.
 type fakeJob struct {
 	mu      sync.Mutex
 	status  embedded.Status
@@ -238,7 +238,7 @@ func TestJobs(t *testing.T) {
 	h.want("GET", "/jobs/JOB/exceptions", "", 200, map[string]any{"root-exception": "", "exceptionHistory.entries": []any{}})
 	h.job.status.Failure = "sink out: disk full\nmore"
 	h.want("GET", "/jobs/JOB/exceptions", "", 200, map[string]any{"exceptionHistory.entries.0.exceptionName": "sink out: disk full", "exceptionHistory.entries.0.timestamp": float64(start.UnixMilli() + 2000)})
-	h.refused("GET", "/jobs/0123", "", 404, "no job 0123 runs here; the one that does is "+id)
+	h.refused("GET", "/jobs/0123", "", 404, "job 0123 is not running here; this server runs job "+id)
 }
 
 func TestStates(t *testing.T) {
@@ -283,8 +283,8 @@ func TestCheckpoints(t *testing.T) {
 	})
 }
 
-// TestR03SavepointPath: what came of it carries the path, and can be read when
-// the job has ended.
+// TestR03SavepointPath checks that the result contains the path and can be read after the job has
+// ended.
 func TestR03SavepointPath(t *testing.T) {
 	h := newHarness(t)
 	asked, proceed := make(chan string, 1), make(chan struct{})
@@ -298,7 +298,7 @@ func TestR03SavepointPath(t *testing.T) {
 		t.Errorf("asked for %q, trigger %s", got, trigger)
 	}
 	h.want("GET", "/jobs/JOB/savepoints/"+trigger, "", 200, map[string]any{"status.id": "IN_PROGRESS", "operation": "(missing)"})
-	// The job ends. The server stays until the result has been told.
+	// The job ends. The server lingers until a client has fetched the result.
 	h.job.become("suspended")
 	close(proceed)
 	lingers := make(chan struct{})
@@ -313,7 +313,7 @@ func TestR03SavepointPath(t *testing.T) {
 		}
 	}
 	<-lingers
-	h.refused("GET", "/jobs/JOB/savepoints/0123", "", 404, "no operation 0123 is known")
+	h.refused("GET", "/jobs/JOB/savepoints/0123", "", 404, "unknown operation 0123")
 }
 
 func TestLingerEnds(t *testing.T) {
@@ -408,17 +408,17 @@ func TestRefusals(t *testing.T) {
 	for _, c := range []struct {
 		path, body, says string
 	}{
-		{"savepoints", `{`, "no JSON of the form expected"},
-		{"savepoints", `{"target-directory":7}`, "no JSON of the form expected"},
-		{"savepoints", `{"formatType":"COMPACT"}`, "allowed is CANONICAL or NATIVE"},
-		{"savepoints", `{"cancel-job":true}`, "/stop stops the job with a savepoint"},
+		{"savepoints", `{`, "not valid JSON of the expected form"},
+		{"savepoints", `{"target-directory":7}`, "not valid JSON of the expected form"},
+		{"savepoints", `{"formatType":"COMPACT"}`, "must be CANONICAL or NATIVE"},
+		{"savepoints", `{"cancel-job":true}`, "/stop to stop the job with a savepoint"},
 		{"savepoints", `{"triggerId":"x"}`, "32 hexadecimal digits"},
-		{"checkpoints", `{"checkpointType":"INCREMENTAL"}`, "allowed is CONFIGURED or FULL"},
-		{"checkpoints", `{"checkpointType":"x"}`, "allowed is CONFIGURED or FULL"},
+		{"checkpoints", `{"checkpointType":"INCREMENTAL"}`, "must be CONFIGURED or FULL"},
+		{"checkpoints", `{"checkpointType":"x"}`, "must be CONFIGURED or FULL"},
 	} {
 		h.refused("POST", "/jobs/JOB/"+c.path, c.body, 400, c.says)
 	}
-	h.refused("PATCH", "/jobs/JOB?mode=stop", "", 400, "mode=stop: allowed is cancel")
+	h.refused("PATCH", "/jobs/JOB?mode=stop", "", 400, "mode=stop: must be cancel")
 	h.refused("POST", "/savepoint-disposal", "", 400, "savepoint-path is missing")
 	// TestR05: a stop while the job restarts, or when it has ended.
 	h.job.become("restarting")
@@ -435,7 +435,7 @@ func TestRefusals(t *testing.T) {
 	off.refused("POST", "/jobs/JOB/savepoints", `{"target-directory":"/sp"}`, 400, "set a checkpoint directory")
 }
 
-// TestR05Cancel: twice is once.
+// TestR05Cancel checks that cancelling is idempotent.
 func TestR05Cancel(t *testing.T) {
 	h := newHarness(t)
 	for range 2 {
@@ -445,17 +445,17 @@ func TestR05Cancel(t *testing.T) {
 	if h.canceled != 1 {
 		t.Errorf("cancelled %d times", h.canceled)
 	}
-	h.refused("POST", "/jobs/JOB/savepoints", "", 409, "a snapshot is taken of a running job")
+	h.refused("POST", "/jobs/JOB/savepoints", "", 409, "only a running job can take a snapshot")
 	h.job.become("canceled")
 	h.want("GET", "/jobs/JOB/status", "", 200, map[string]any{"status": "CANCELED"})
 	h.refused("PATCH", "/jobs/JOB", "", 409, "CANCELED")
 }
 
-func TestDisposalOfWhatIsNeeded(t *testing.T) {
+func TestDisposalOfNeededSavepoint(t *testing.T) {
 	h := newHarness(t)
 	h.job.history.LastRestored = &embedded.RestoredStatus{Path: "/sp/savepoint-pages-1", Time: start}
 	body := `{"savepoint-path":"file:///sp/./savepoint-pages-1/_metadata"}`
-	h.refused("POST", "/savepoint-disposal", body, 409, "has completed no checkpoint since")
+	h.refused("POST", "/savepoint-disposal", body, 409, "has not completed a checkpoint since")
 	h.job.history.Snapshots = []embedded.SnapshotStatus{{ID: 2, State: embedded.SnapshotCompleted, Ended: start.Add(time.Second)}}
 	trigger := h.want("POST", "/savepoint-disposal", body, 202, nil)["request-id"].(string)
 	if doc := h.end("/savepoint-disposal/" + trigger); !strings.Contains(fmt.Sprint(member(doc, "operation.failure-cause.stack-trace")), "does not exist") {

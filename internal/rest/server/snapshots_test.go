@@ -16,7 +16,7 @@ func TestDisposalByAnotherName(t *testing.T) {
 	}
 	h.job.history.LastRestored = &embedded.RestoredStatus{Path: dir, Time: start}
 	for _, path := range []string{".", "_metadata", "link/", dir + "/link/_metadata"} {
-		h.refused("POST", "/savepoint-disposal", fmt.Sprintf(`{"savepoint-path":%q}`, path), 409, "is needed")
+		h.refused("POST", "/savepoint-disposal", fmt.Sprintf(`{"savepoint-path":%q}`, path), 409, "is still needed")
 	}
 }
 

@@ -24,9 +24,9 @@ func (s *Server) triggerCheckpoint(r *http.Request) (any, error) {
 		configured = "INCREMENTAL"
 	}
 	if t := strings.ToUpper(req.CheckpointType); t != "" && t != "CONFIGURED" && t != configured {
-		return nil, problemf(http.StatusBadRequest, "checkpointType %q: allowed is CONFIGURED or %s, as the checkpoints of this job are; a savepoint is always full", req.CheckpointType, configured)
+		return nil, httpErrorf(http.StatusBadRequest, "checkpointType %q: must be CONFIGURED or %s, the checkpoint type of this job; a savepoint is always full", req.CheckpointType, configured)
 	}
-	return s.begin(r, req.TriggerID, checkpointKind, s.refuseIdle, func(ctx context.Context) rest.Operation {
+	return s.begin(r, req.TriggerID, checkpointKind, s.requireRunning, func(ctx context.Context) rest.Operation {
 		id, err := s.Job.Checkpoint(ctx)
 		return rest.Operation{CheckpointID: id, FailureCause: failure(err)}
 	})
@@ -38,7 +38,7 @@ func (s *Server) triggerSavepoint(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if req.CancelJob {
-		return nil, problemf(http.StatusBadRequest, "cancel-job is not offered: POST /jobs/%s/stop stops the job with a savepoint, exactly once", s.id)
+		return nil, httpErrorf(http.StatusBadRequest, "cancel-job is not supported: use POST /jobs/%s/stop to stop the job with a savepoint and exactly-once output", s.id)
 	}
 	return s.savepoint(r, req.TargetDirectory, req.FormatType, req.TriggerID, embedded.SavepointOptions{})
 }
@@ -57,17 +57,17 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 	case rest.Native:
 		o.Native = true
 	default:
-		return nil, problemf(http.StatusBadRequest, "formatType %q: allowed is %s or %s", format, rest.Canonical, rest.Native)
+		return nil, httpErrorf(http.StatusBadRequest, "formatType %q: must be %s or %s", format, rest.Canonical, rest.Native)
 	}
 	o.Dir = dir
-	fit := func() error {
+	admit := func() error {
 		if dir == "" && s.Checkpoints.SavepointDir == "" {
-			return problemf(http.StatusBadRequest, "%v", checkpoint.ErrNoSavepointDir)
+			return httpErrorf(http.StatusBadRequest, "%v", checkpoint.ErrNoSavepointDir)
 		}
 		if s.Checkpoints.Dir == "" && s.Checkpoints.Interval == 0 {
-			return problemf(http.StatusBadRequest, "%v", checkpoint.ErrOff)
+			return httpErrorf(http.StatusBadRequest, "%v", checkpoint.ErrOff)
 		}
-		return s.refuseIdle()
+		return s.requireRunning()
 	}
 	kind := savepointKind
 	switch {
@@ -76,7 +76,7 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 	case o.Stop:
 		kind = stopKind
 	}
-	return s.begin(r, trigger, kind, fit, func(ctx context.Context) rest.Operation {
+	return s.begin(r, trigger, kind, admit, func(ctx context.Context) rest.Operation {
 		path, err := s.take(ctx, o)
 		return rest.Operation{Location: path, FailureCause: failure(err)}
 	})
@@ -94,20 +94,20 @@ func (s *Server) take(ctx context.Context, o embedded.SavepointOptions) (path st
 	return s.Job.Savepoint(ctx, o.Dir)
 }
 
-// begin starts an operation unless the request is one that was made before, or
-// does not fit.
-func (s *Server) begin(r *http.Request, trigger string, kind operationKind, fit func() error, do func(context.Context) rest.Operation) (any, error) {
+// begin starts an operation unless the request repeats an earlier request or admit returns an
+// error.
+func (s *Server) begin(r *http.Request, trigger string, kind operationKind, admit func() error, do func(context.Context) rest.Operation) (any, error) {
 	if trigger == "" {
 		trigger = newID()
 	} else if !isID(trigger) {
-		return nil, problemf(http.StatusBadRequest, "triggerId %q: allowed are 32 hexadecimal digits", trigger)
+		return nil, httpErrorf(http.StatusBadRequest, "triggerId %q: must be 32 hexadecimal digits", trigger)
 	}
-	started, err := s.ops.start(trigger, kind, fit, do)
+	started, err := s.ops.start(trigger, kind, admit, do)
 	if err != nil {
 		return nil, err
 	}
 	if started {
-		s.Logger.Info("asked for over HTTP", "path", r.URL.Path, "trigger", trigger, "from", r.RemoteAddr)
+		s.Logger.Info("operation requested over HTTP", "path", r.URL.Path, "trigger", trigger, "from", r.RemoteAddr)
 	}
 	return rest.Accepted{RequestID: trigger}, nil
 }
@@ -118,13 +118,13 @@ func (s *Server) operation(r *http.Request) (any, error) {
 	id := r.PathValue("trigger")
 	st, ok := s.ops.status(id)
 	if !ok {
-		return nil, problemf(http.StatusNotFound, "no operation %s is known: what came of one is kept for %v", id, keep)
+		return nil, httpErrorf(http.StatusNotFound, "unknown operation %s: results are kept for %v", id, resultRetention)
 	}
 	return st, nil
 }
 
-// failure puts an error into the form of an answer, nil for none. The class
-// names the kind where a program can do something about it.
+// failure converts an error for a response, and returns nil for nil. Errors that a client can act
+// on get a specific class.
 func failure(err error) *rest.Failure {
 	if err == nil {
 		return nil
@@ -148,16 +148,16 @@ func (s *Server) triggerDisposal(r *http.Request) (any, error) {
 		return nil, err
 	}
 	path := req.SavepointPath
-	fit := func() error {
+	admit := func() error {
 		if path == "" {
-			return problemf(http.StatusBadRequest, "savepoint-path is missing")
+			return httpErrorf(http.StatusBadRequest, "savepoint-path is missing")
 		}
 		if s.needs(path) {
-			return problemf(http.StatusConflict, "%s is needed: the job began from it and has completed no checkpoint since", path)
+			return httpErrorf(http.StatusConflict, "%s is still needed: the job was restored from it and has not completed a checkpoint since", path)
 		}
 		return nil
 	}
-	return s.begin(r, "", disposalKind, fit, func(ctx context.Context) rest.Operation {
+	return s.begin(r, "", disposalKind, admit, func(ctx context.Context) rest.Operation {
 		return rest.Operation{FailureCause: failure(s.dispose(ctx, path))}
 	})
 }
@@ -166,10 +166,10 @@ func (s *Server) triggerDisposal(r *http.Request) (any, error) {
 func (s *Server) dispose(ctx context.Context, path string) error {
 	processes, err := discovery.List(s.RuntimeDirs)
 	if err != nil && len(processes) == 0 {
-		return fmt.Errorf("%s is not deleted: look for running jobs that need it: %w", path, err)
+		return fmt.Errorf("%s was not deleted: look for running jobs that need it: %w", path, err)
 	}
 	err = disposal.CheckRunning(ctx, processes, path, func(e discovery.Entry, err error) error {
-		s.Logger.Warn("a job does not answer whether it needs the savepoint", "savepoint", path, "job", e.Job, "pid", e.PID, "error", err)
+		s.Logger.Warn("cannot check whether a job needs the savepoint: the job does not respond", "savepoint", path, "job", e.Job, "pid", e.PID, "error", err)
 		return nil
 	})
 	if err != nil {
@@ -178,7 +178,7 @@ func (s *Server) dispose(ctx context.Context, path string) error {
 	return s.Job.Dispose(ctx, path)
 }
 
-// needs reports whether a restart would go on from the savepoint.
+// needs reports whether a restart would resume from the savepoint.
 func (s *Server) needs(path string) bool {
 	h := s.Job.History()
 	if h.LastRestored == nil {
