@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Operates a running job with the weir command: list, checkpoint, savepoint,
-# stop, go on, start elsewhere, drain, cancel, dispose.
+# stop, resume, start elsewhere, drain, cancel, dispose.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -12,14 +12,14 @@ go build -o "$work/logfiles" ./examples/logfiles
 weir() { "$work/weir" "$@"; }
 fail() { echo "operate: $*" >&2; exit 1; }
 
-# job [FLAG...] starts the job, which goes on looking for files, and waits until it runs.
+# job [FLAG...] starts the job, which keeps watching for files, and waits until it is running.
 job() {
   "$work/logfiles" run --watch 1s --checkpoint-interval 1h --log-level warn "$@" >>"$work/out" &
   for _ in $(seq 600); do
     if [[ "$(weir list 2>/dev/null)" == *" RUNNING "* ]]; then return; fi
     sleep 0.1
   done
-  fail "the job does not run"
+  fail "the job did not start"
 }
 
 job --checkpoint-dir "$work/here"
@@ -27,24 +27,25 @@ weir list
 weir checkpoint logfiles >/dev/null
 saved=$(weir savepoint logfiles "$work/saved")
 [ -e "$saved/_metadata" ] && [ -e "$saved/_committed" ] || fail "no savepoint at $saved"
-if weir stop logfiles 2>"$work/said"; then fail "stopped without a directory"; fi
-grep -q 'no savepoint directory' "$work/said" || fail "$(cat "$work/said")"
+if weir stop logfiles 2>"$work/messages"; then fail "stopped without a directory"; fi
+grep -q 'no savepoint directory' "$work/messages" || fail "$(cat "$work/messages")"
 stopped=$(weir stop logfiles --savepoint "$work/saved")
 wait "$!" || fail "the stopped job ended with $?"
 
-# The same command goes on from there; a start elsewhere, with other subtasks, too.
+# The same command resumes from the savepoint. So does a job in another directory,
+# with another parallelism and backend.
 job --checkpoint-dir "$work/here"
 url=$(weir list --output json | grep -o 'http://[^"]*')
-[[ "$(curl -fsS "$url/jobs/overview")" == *'"name":"logfiles"'* ]] || fail "no answer over HTTP"
+[[ "$(curl -fsS "$url/jobs/overview")" == *'"name":"logfiles"'* ]] || fail "no response over HTTP"
 weir cancel logfiles
 wait "$!" || fail "the cancelled job ended with $?"
 mv "$stopped" "$work/moved"
 job --checkpoint-dir "$work/elsewhere" -s "$work/moved" -p 8 --state-backend lsm
 weir stop logfiles --drain --savepoint "$work/saved" >/dev/null
 wait "$!" || fail "the drained job ended with $?"
-"$work/logfiles" run --watch 1s --checkpoint-interval 1h --checkpoint-dir "$work/elsewhere" >"$work/said" 2>&1
-grep -q 'already finished' "$work/said" || fail "the drained job runs on: $(cat "$work/said")"
+"$work/logfiles" run --watch 1s --checkpoint-interval 1h --checkpoint-dir "$work/elsewhere" >"$work/messages" 2>&1
+grep -q 'already finished' "$work/messages" || fail "the drained job ran again: $(cat "$work/messages")"
 weir savepoint --dispose "$saved"
 [ ! -e "$saved" ] || fail "$saved is still there"
-[ -z "$(weir list 2>/dev/null)" ] || fail "a job is left"
+[ -z "$(weir list 2>/dev/null)" ] || fail "a job is still running"
 echo "operate: done"

@@ -1,8 +1,8 @@
-// Command weir is the operator's tool: it controls running jobs, looks at the
-// snapshots and the ledger of jobs, and at their transactions in Kafka.
+// Command weir is the command-line tool for operating Weir jobs. It controls running jobs, and
+// inspects their snapshots, ledgers and Kafka transactions.
 //
-// It reads directories. The one in cmd/weir/storages/weir reads object storages
-// and HDFS, too.
+// This build reads only local directories. The build in cmd/weir/storages/weir also reads object
+// storages and HDFS.
 package main
 
 import "github.com/weirstream/weir/cmd/weir/internal/command"

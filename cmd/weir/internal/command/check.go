@@ -15,13 +15,17 @@ import (
 
 const checkUsage = `Usage: weir check PROGRAM -s PATH [flags] [-- ARGUMENTS]
 
-Tell whether a job's program restores a snapshot, before anybody stops anything:
-all reasons if it does not, with operator, state, stored and wanted form. PROGRAM
-is a binary made with runner.Main, or a directory with a Go package to build. The
-program is called with its command check; it builds the job, and opens, claims and
-writes nothing. PATH may be a URL of a storage that the program has. ARGUMENTS are
-flags of the job, as for run: its own, -p, -n, -D.
-Exit code 0: it restores the snapshot, 1: it does not, 2: wrong usage.
+Check whether a job's program can restore a snapshot, before you stop the running
+job. If it cannot, list every reason with the operator, the state, and the stored
+and expected formats.
+
+PROGRAM is a binary that uses runner.Main, or the directory of a Go package to
+build. weir runs the program's own check command, which builds the job graph but
+opens no connector, claims nothing and writes nothing. PATH may be a URL of any
+storage that the program includes. ARGUMENTS are the job's flags, as for run: its
+own flags, -p, -n and -D.
+
+Exit codes: 0 the snapshot can be restored, 1 it cannot, 2 usage error.
 `
 
 func (p *Program) check(ctx context.Context, args []string) error {
@@ -32,7 +36,7 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	f := newFlags(checkUsage)
 	var path string
 	f.StringVar(&path, "s", "", "")
-	f.text(&path, "restore", "PATH", "The snapshot: the directory of a savepoint or checkpoint, or its _metadata. Also -s.")
+	f.text(&path, "restore", "PATH", "The snapshot to check: the directory of a savepoint or checkpoint, or its _metadata file. Short form: -s.")
 	operands, proceed, err := f.parse(p.Stdout, own)
 	switch {
 	case err != nil || !proceed:
@@ -43,8 +47,8 @@ func (p *Program) check(ctx context.Context, args []string) error {
 		return misuse("check needs a snapshot: weir check PROGRAM -s PATH")
 	}
 	if !location.IsURL(path) {
-		// What is no snapshot is no matter of the program. Of URLs that knows more:
-		// it has the storage as the job has it.
+		// Reject a local path that is not a snapshot before building or running the program. URLs
+		// are left to the program, which has the job's storage configuration.
 		if _, err := p.open(ctx, path); err != nil {
 			return err
 		}
@@ -63,15 +67,15 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	case errors.As(err, &exit) && exit.ExitCode() == exitFailed:
 		return exitError{exitFailed, errQuiet}
 	case errors.As(err, &exit) && exit.ExitCode() == exitUsage:
-		return exitError{exitUsage, fmt.Errorf("%s refuses to be called with %q: is it a program of runner.Main, of this version of Weir?", operands[0], strings.Join(call, " "))}
+		return exitError{exitUsage, fmt.Errorf("%s rejected the arguments %q: check that it uses runner.Main and this version of Weir", operands[0], strings.Join(call, " "))}
 	case err != nil:
 		return fmt.Errorf("run %s: %w", operands[0], err)
 	}
 	return nil
 }
 
-// binary is the program at path, built if it is a Go package. remove is called
-// when it is not needed any more.
+// binary returns the path of the executable, and builds it first if path is a Go package directory.
+// The caller must call remove when it no longer needs the executable.
 func (p *Program) binary(ctx context.Context, path string) (program string, remove func(), err error) {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -13,8 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// pagesJob is a job with one operator; kind says how it differs from what is
-// stored.
+// pagesJob is a job with one operator. kind selects how it differs from the snapshot.
 func pagesJob(j *stream.Job, kind string) {
 	in := stream.KeyBy(stream.From(j, "in", datagen.Source(1, func(int64) string { return "x" })), func(s string) string { return s })
 	var out stream.Stream[string]
@@ -88,9 +87,9 @@ func TestCheck(t *testing.T) {
 		t.Setenv(jobVariable, kind)
 		return weir(t, "", append([]string{"check", program, "-s", dir}, args...)...)
 	}
-	check("same", dir).want(t, exitDone, "pages restores "+dir, `source "in" is not in the snapshot`)
+	check("same", dir).want(t, exitDone, "pages can restore "+dir, `source "in" is not in the snapshot`)
 	r := check("same", more)
-	r.want(t, exitFailed, "pages does not restore", `refused: operator "pages"`, `state "best" is stored as value of int64 and no longer declared`)
+	r.want(t, exitFailed, "pages cannot restore", `refused: operator "pages"`, `state "best" is stored as value of int64 and no longer declared`)
 	check("changed", more).want(t, exitFailed, `state "best" is stored as value of int64 and declared as value of string`)
 	check("renamed", dir).want(t, exitFailed, `holds state of operator "pages"`, `operator "site" is not in the snapshot`)
 	check("renamed", dir, "--", "-n").want(t, exitDone, "is dropped, as --allow-non-restored-state says")
@@ -104,7 +103,7 @@ func TestCheck(t *testing.T) {
 		t.Errorf("%s, %v", r.out, err)
 	}
 	check("same", t.TempDir()).want(t, exitFailed, "not a snapshot")
-	check("same", dir, "--", "--none").want(t, exitUsage, "unknown flag", "is it a program of runner.Main")
+	check("same", dir, "--", "--none").want(t, exitUsage, "unknown flag", "check that it uses runner.Main")
 	weir(t, "", "check", program).want(t, exitUsage, "needs a snapshot")
 	weir(t, "", "check", "-s", dir).want(t, exitUsage, "needs one program")
 	weir(t, "", "check", "/none/such", "-s", dir).want(t, exitFailed, "no such file")

@@ -13,18 +13,20 @@ import (
 
 const checkpointsUsage = `Usage: weir checkpoints DIR [flags]
 
-Show who started a job, from what, and how that ended; which snapshots there
-are, which of them are void and why; and how to begin from each, with what it
-costs. DIR is a job's directory, or the checkpoint directory with all of its
-jobs; it may be a URL. Nothing is written, and the job may run meanwhile.
+Show a job's attempts: who started each, what it restored and how it ended. Also
+show the job's snapshots: which are superseded and why, which flags restore each,
+and with what consequences.
+
+DIR is the directory of one job, or a checkpoint directory with several jobs. It
+may be a URL. The command is read-only and safe to use while the job is running.
 `
 
 func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	f := newFlags(checkpointsUsage)
 	var job string
 	var verify bool
-	f.text(&job, "job", "NAME", "Show this job only.")
-	f.boolean(&verify, "verify", "Read all data files and compare their checksums, not only their sizes.")
+	f.text(&job, "job", "NAME", "Show only this job.")
+	f.boolean(&verify, "verify", "Read all data files and verify their checksums. By default only their sizes are checked.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	if err != nil || !proceed {
 		return err
@@ -36,7 +38,7 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	lines, err := dir.look(ctx, verify)
+	lines, err := dir.inspect(ctx, verify)
 	if err != nil {
 		return err
 	}
@@ -53,13 +55,13 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 			writeTimeline(p.Stdout, t)
 		}
 	}
-	if damaged := damagedOf(lines); err == nil && verify && len(damaged) > 0 {
-		err = fmt.Errorf("damaged: %s", strings.Join(damaged, ", "))
+	if damaged := corruptPaths(lines); err == nil && verify && len(damaged) > 0 {
+		err = fmt.Errorf("corrupt: %s", strings.Join(damaged, ", "))
 	}
 	return err
 }
 
-func damagedOf(lines []*checkpoint.Timeline) (paths []string) {
+func corruptPaths(lines []*checkpoint.Timeline) (paths []string) {
 	for _, t := range lines {
 		for _, s := range t.Snapshots {
 			if s.Corruption != "" {
@@ -70,44 +72,57 @@ func damagedOf(lines []*checkpoint.Timeline) (paths []string) {
 	return paths
 }
 
+// attemptEndWording rewords checkpoint.TimelineAttempt.End for the text output. The JSON
+// output keeps the original values, because programs may compare them.
+var attemptEndWording = strings.NewReplacer(
+	"runs, or ended without a word", "running or crashed",
+	"ended without a word before", "crashed before",
+	"has chosen nothing yet, was refused, or died before", "recovering, refused, or crashed during recovery",
+	"chose nothing, was refused, or died before", "refused or crashed during recovery, before",
+	" came", "",
+	"failed, and was restarted in the process as", "failed, restarted in the same process as",
+	"was ending: its final snapshot", "was stopping: its final snapshot",
+	" stands, not all of its commits are known to have returned", " is durable, but not all of its commits are confirmed",
+)
+
 func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
-	sinks := "none in a snapshot"
+	sinks := "none in any snapshot"
 	if len(t.ExactlyOnceSinks) > 0 {
 		sinks = strings.Join(t.ExactlyOnceSinks, ", ")
 	}
-	fmt.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\nThe same command %s\n", t.Job, t.Directory, orDash(t.Lineage), sinks, nextStart(t.Next))
+	fmt.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\nA restart %s\n", t.Job, t.Directory, orDash(t.Lineage), sinks, nextStart(t.Next))
 
 	if t.LedgerCorruption != "" {
-		fmt.Fprintf(w, "Older attempts are not listed: %s. Starts read the ledger's summary instead; restore the record from a backup.\n", t.LedgerCorruption)
+		fmt.Fprintf(w, "Older attempts are not listed: %s. Recovery reads the ledger's summary instead; restore the record from a backup.\n", t.LedgerCorruption)
 	}
 
 	fmt.Fprintln(w, "\nAttempts")
-	attempts := table{head: []string{"attempt", "claimed", "by", "asked for", "began from", "ended"}}
+	attempts := table{head: []string{"attempt", "started", "process", "flags", "restored from", "status"}}
 	lineage := ""
 	for _, a := range t.Attempts {
 		var notes []string
 		if a.Chose && a.Lineage != lineage {
-			notes, lineage = []string{"begins lineage " + a.Lineage}, a.Lineage
+			notes, lineage = []string{"starts lineage " + a.Lineage}, a.Lineage
 		}
 		if a.Refused != "" {
 			notes = append(notes, "refused: "+a.Refused)
 		}
-		end := a.End
+		end := attemptEndWording.Replace(a.End)
 		if a.Ended != nil {
 			end += ", " + stamp(*a.Ended)
 		}
-		attempts.add(notes, fmt.Sprint(a.Attempt), stamp(a.Claimed), fmt.Sprintf("%s, pid %d", a.Host, a.PID), orDash(a.Flags), beganFrom(a), end)
+		attempts.add(notes, fmt.Sprint(a.Attempt), stamp(a.Claimed), fmt.Sprintf("%s, pid %d", a.Host, a.PID), orDash(a.Flags), restoredFrom(a), end)
 	}
 	attempts.write(w)
 
 	fmt.Fprintln(w, "\nSnapshots")
-	snapshots := table{head: []string{"id", "kind", "completed", "attempt", "size", "committables", "state", "begin from it by"}}
+	snapshots := table{head: []string{"id", "kind", "completed", "attempt", "size", "committables", "status", "restore with"}}
 	for _, s := range t.Snapshots {
-		snapshots.add(snapshotNotes(s), fmt.Sprint(s.ID), orDash(string(s.Kind)), stamp(s.Completed), fmt.Sprint(s.Attempt), humanize.BinarySize(s.Bytes), committables(s), state(s), how(s))
+		snapshots.add(snapshotNotes(s), fmt.Sprint(s.ID), orDash(string(s.Kind)), stamp(s.Completed), fmt.Sprint(s.Attempt), humanize.BinarySize(s.Bytes), committables(s), snapshotStatus(s), restoreFlags(s))
 	}
 	snapshots.write(w)
 	for _, u := range t.Unfinished {
-		fmt.Fprintf(w, "  %s: no snapshot, for it has no _metadata (yet): %d files, %s\n", u.Path, u.Files, humanize.BinarySize(u.Bytes))
+		fmt.Fprintf(w, "  %s: incomplete, it has no _metadata (yet): %d files, %s\n", u.Path, u.Files, humanize.BinarySize(u.Bytes))
 	}
 	writeLosses(w, t.Losses)
 }
@@ -125,24 +140,29 @@ func writeLosses(w io.Writer, losses []checkpoint.AcceptedLoss) {
 	}
 }
 
+// nextStart describes what a restart without flags would do. It completes the sentence "A restart
+// …". The values of checkpoint.NextStep are part of the JSON output, so the text output has its own
+// wording for them.
 func nextStart(n checkpoint.NextStart) string {
 	switch n.Step {
 	case checkpoint.Resumes:
 		if n.Last != 0 {
-			return fmt.Sprintf("goes on from %s, at which attempt %d was refused (below): it takes a decision.", n.From, n.Last)
+			return fmt.Sprintf("resumes from %s, where attempt %d was refused (see below): an operator must decide how to continue.", n.From, n.Last)
 		}
-		return fmt.Sprintf("goes on from %s.", n.From)
+		return fmt.Sprintf("resumes from %s.", n.From)
 	case checkpoint.IsRefused, checkpoint.WasCanceled:
 		return "is refused: " + n.Reason
 	case checkpoint.Undetermined:
-		return fmt.Sprintf("goes on from %s, if it can: that cannot be looked at: %s", n.From, n.Reason)
+		return fmt.Sprintf("resumes from %s if it can read it; the snapshot cannot be inspected from here: %s", n.From, n.Reason)
 	case checkpoint.HasFinished:
 		return "has nothing left to do: " + n.Reason
+	case checkpoint.StartsEmpty:
+		return "starts with empty state."
 	}
 	return string(n.Step) + "."
 }
 
-func beganFrom(a checkpoint.TimelineAttempt) string {
+func restoredFrom(a checkpoint.TimelineAttempt) string {
 	switch {
 	case !a.Chose:
 		return "-"
@@ -159,27 +179,28 @@ func committables(s checkpoint.TimelineSnapshot) string {
 	case s.Committables == 0:
 		return "none"
 	case len(s.Open) == 0:
-		return fmt.Sprintf("%d, settled", s.Committables)
+		return fmt.Sprintf("%d, all committed", s.Committables)
 	}
-	return fmt.Sprintf("%d, %d open", s.Committables, len(s.Open))
+	return fmt.Sprintf("%d, %d pending", s.Committables, len(s.Open))
 }
 
-func state(s checkpoint.TimelineSnapshot) string {
+func snapshotStatus(s checkpoint.TimelineSnapshot) string {
 	switch {
 	case s.Corruption != "":
-		return "damaged"
+		return "corrupt"
 	case !s.Restorable:
-		return "void"
+		return "superseded"
 	case s.Committed:
-		return "alive, _committed"
+		return "restorable, _committed"
 	}
-	return "alive"
+	return "restorable"
 }
 
-func how(s checkpoint.TimelineSnapshot) string {
+// restoreFlags returns the flags that restore the snapshot, or "-" if it cannot be restored.
+func restoreFlags(s checkpoint.TimelineSnapshot) string {
 	switch {
 	case s.Next:
-		return "the same command"
+		return "no flags needed"
 	case s.Restore != "":
 		return s.Restore
 	}
@@ -193,14 +214,14 @@ func snapshotNotes(s checkpoint.TimelineSnapshot) (notes []string) {
 		}
 	}
 	if s.External {
-		note("elsewhere", s.Path)
+		note("external", s.Path)
 	}
-	note("void", s.WhyNotRestorable)
-	note("damaged", s.Corruption)
+	note("superseded", s.WhyNotRestorable)
+	note("corrupt", s.Corruption)
 	if s.Corruption == "" {
-		note("cannot be begun from", s.Refused)
+		note("cannot be restored", s.Refused)
 	}
-	note("costs", s.Cost)
+	note("consequence", s.Cost)
 	if len(s.Deletes) > 0 {
 		note("its completion deletes", strings.Join(s.Deletes, ", "))
 	}

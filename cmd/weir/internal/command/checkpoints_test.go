@@ -21,7 +21,7 @@ func committable(checkpoint int64, data string) snapshot.Committable {
 	return snapshot.Committable{Checkpoint: checkpoint, Data: []byte(data)}
 }
 
-// history is a job that was started, went back, and has a void snapshot.
+// history creates a job that was rewound and so has a superseded snapshot.
 func history(t *testing.T) *dir {
 	d := newDir(t)
 	d.start(checkpoint.StartOptions{})
@@ -58,7 +58,7 @@ func TestCheckpointsText(t *testing.T) {
 	if d.tree() != before {
 		t.Error("looking changed the directory")
 	}
-	// The job's own directory says the same.
+	// The job's own directory gives the same output.
 	if own := weir(t, "", "checkpoints", filepath.Join(d.root, "pages")); own.out != r.out {
 		t.Errorf("of the job's directory:\n%s", own.out)
 	}
@@ -98,18 +98,18 @@ func TestCheckpointsJSON(t *testing.T) {
 	}
 }
 
-func TestCheckpointsFindsDamage(t *testing.T) {
+func TestCheckpointsFindsCorruption(t *testing.T) {
 	d := history(t)
 	d.damage("pages/chk-5/count-0-a2")
-	weir(t, "", "checkpoints", d.root).wantNot(t, "damaged")
+	weir(t, "", "checkpoints", d.root).wantNot(t, "corrupt")
 	weir(t, "", "checkpoints", d.root, "--verify").want(t, exitFailed,
-		"The same command is refused:", "chk-5/count-0-a2", "go back to pages/chk-4", "weir: damaged: pages/chk-5")
+		"A restart is refused:", "chk-5/count-0-a2", "go back to pages/chk-4", "weir: corrupt: pages/chk-5")
 	d.damage("pages/ledger/0000000003")
-	weir(t, "", "checkpoints", d.root).want(t, exitDone, "The same command is refused: ledger record pages/ledger/0000000003", "checksum mismatch")
+	weir(t, "", "checkpoints", d.root).want(t, exitDone, "A restart is refused: ledger record pages/ledger/0000000003", "checksum mismatch")
 	if err := os.RemoveAll(filepath.Join(d.root, "pages", "ledger")); err != nil {
 		t.Fatal(err)
 	}
-	weir(t, "", "checkpoints", d.root).want(t, exitDone, "The same command is refused:", "the ledger pages/ledger", "no start is on record that can have written it")
+	weir(t, "", "checkpoints", d.root).want(t, exitDone, "A restart is refused:", "the ledger pages/ledger", "no start is on record that can have written it")
 }
 
 func TestCheckpointsOfSeveralJobs(t *testing.T) {
@@ -118,12 +118,12 @@ func TestCheckpointsOfSeveralJobs(t *testing.T) {
 	if _, err := checkpoint.Start(t.Context(), checkpoint.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
 		t.Fatal(err)
 	}
-	weir(t, "", "checkpoints", d.root).want(t, exitDone, "Job other", "Job pages", "begins from nothing")
+	weir(t, "", "checkpoints", d.root).want(t, exitDone, "Job other", "Job pages", "A restart starts with empty state.")
 	weir(t, "", "checkpoints", d.root, "--job", "other").wantNot(t, "Job pages")
 	weir(t, "", "checkpoints", d.root, "--job", "none").want(t, exitFailed, `has no job "none"; it has other, pages`)
 }
 
-// A job may be called like what lies in a job's directory.
+// A job may have the same name as an entry of a job's directory.
 func TestCheckpointsOfJobsWithMisleadingNames(t *testing.T) {
 	for _, name := range []string{"chk-loader", "chk-5", "ledger"} {
 		t.Run(name, func(t *testing.T) {
@@ -148,7 +148,7 @@ func TestCheckpointsOfAJobWithoutLedger(t *testing.T) {
 		t.Fatal(err)
 	}
 	weir(t, "", "checkpoints", filepath.Join(d.root, "pages")).want(t, exitDone, "Job pages in ")
-	weir(t, "", "checkpoints", filepath.Join(d.root, "pages", "chk-1")).want(t, exitFailed, "neither a job's directory nor one of checkpoints")
+	weir(t, "", "checkpoints", filepath.Join(d.root, "pages", "chk-1")).want(t, exitFailed, "neither a job directory nor a checkpoint directory")
 }
 
 func TestWrongUsage(t *testing.T) {
@@ -158,20 +158,20 @@ func TestWrongUsage(t *testing.T) {
 		"unknown command \"x\"":             {"x"},
 		"needs one directory":               {"checkpoints"},
 		"unknown flag -x":                   {"checkpoints", empty, "-x"},
-		"allowed is one of text, json":      {"checkpoints", empty, "--output", "yaml"},
+		"must be one of text, json":         {"checkpoints", empty, "--output", "yaml"},
 		"list, commit or abort":             {"kafka-transactions"},
 		"unknown command kafka-transaction": {"kafka-transactions", "end"},
 		"--job needs --checkpoint-dir":      {"kafka-transactions", "list", "--job", "x"},
-		"say which transactions":            {"kafka-transactions", "abort", "--yes"},
-		"there is nobody to ask":            {"kafka-transactions", "abort", "--id", "x"},
+		"select transactions with --id":     {"kafka-transactions", "abort", "--yes"},
+		"cannot prompt for confirmation":    {"kafka-transactions", "abort", "--id", "x"},
 		"unexpected argument \"x\"":         {"kafka-transactions", "list", "x"},
 	} {
 		weir(t, "", args...).want(t, exitUsage, want, "weir help")
 	}
-	weir(t, "", "checkpoints", empty).want(t, exitFailed, "neither a job's directory nor one of checkpoints")
+	weir(t, "", "checkpoints", empty).want(t, exitFailed, "neither a job directory nor a checkpoint directory")
 	weir(t, "", "checkpoints", filepath.Join(empty, "gone")).want(t, exitFailed, "no such file")
 	weir(t, "", "help").want(t, exitDone, "weir checkpoints DIR", "Exit codes")
-	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "Nothing is written")
+	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "The command is read-only")
 	weir(t, "", "help", "kafka-transactions").want(t, exitDone, "--lineage L", "--accept-duplicates", "weir kafka-transactions list|commit|abort")
 	weir(t, "", "kafka-transactions", "abort", "--help").want(t, exitDone, "--accept-loss", "--yes")
 }

@@ -15,68 +15,71 @@ import (
 const savepointUsage = `Usage: weir savepoint JOB [DIR] [flags]
        weir savepoint --dispose PATH [flags]
 
-Take a savepoint of a running job, below DIR or the job's default directory
-(execution.checkpointing.savepoint-dir), and print where it lies. It is complete
-when what it holds for sinks is committed. The job goes on, and so do its
-checkpoints. JOB is a name or an id, as weir list shows them, or the beginning
-of an id.
+Take a savepoint of a running job and print its path. The savepoint is written
+under DIR, or by default under execution.checkpointing.savepoint-dir. It is
+complete once its sink output is committed. The job and its checkpoints continue.
+JOB is a job name, id or id prefix, as shown by weir list.
 
-A savepoint restores into any state backend and at any parallelism up to the
-max parallelism, and its directory can be moved: -s PATH starts a job from it.
+A savepoint can be restored with any state backend and at any parallelism up to
+the max parallelism. Its directory can be moved. Start a job from it with -s PATH.
 
---dispose deletes a savepoint. Not one that a job is to go on from, whether it
-runs or is started again.
+--dispose deletes a savepoint. It refuses if a running or stopped job would
+resume from that savepoint.
 `
 
 const stopUsage = `Usage: weir stop JOB [flags]
 
-Stop a running job with a savepoint, and print where that lies: sources stop,
-the savepoint is taken, what it holds for sinks is committed, and the process
-ends. The same command goes on from there; -s PATH starts the job elsewhere.
-JOB is a name or an id, as weir list shows them, or the beginning of an id.
-If the savepoint fails the job restarts from its last checkpoint.
+Stop a running job with a savepoint and print the savepoint's path. The sources
+stop, the savepoint is taken, its sink output is committed, and the process exits.
+If the savepoint fails, the job restarts from its last checkpoint.
+
+To resume from the savepoint, run the job's command again. To start the job
+elsewhere, pass -s PATH.
+JOB is a job name, id or id prefix, as shown by weir list.
 `
 
 const checkpointUsage = `Usage: weir checkpoint JOB [flags]
 
-Take a checkpoint of a running job besides the periodic ones, and print its id.
-JOB is a name or an id, as weir list shows them, or the beginning of an id.
+Trigger an additional checkpoint of a running job and print its id.
+JOB is a job name, id or id prefix, as shown by weir list.
 `
 
 const cancelUsage = `Usage: weir cancel JOB [flags]
 
-End a running job at once, without a snapshot. The same command goes on from the
-last checkpoint, unless the job's checkpoints are deleted at its cancellation.
-JOB is a name or an id, as weir list shows them, or the beginning of an id.
+Cancel a running job immediately, without a snapshot. A restart resumes from the
+last checkpoint, unless the job is configured to delete its checkpoints on
+cancellation.
+JOB is a job name, id or id prefix, as shown by weir list.
 `
 
-// request is a command about one job.
+// request holds the flags and the target of a command that controls one job.
 type request struct {
 	*flags
-	where
-	// detached does not wait; trigger is an operation to wait for.
+	addressFlag
+	// detached is true if the command must not wait for the result. trigger is the id of an
+	// existing operation to wait for.
 	detached bool
 	trigger  string
-	// ends tells that the command ends whatever process it is about, one that
-	// stands by, too.
+	// ends is true if the command terminates a process. Such a command also applies to a standby,
+	// so it does not prefer the running job among jobs of the same name.
 	ends bool
-	job  running
+	job  runningJob
 }
 
-// newRequest declares the flags of commands that start an operation.
+// newRequest declares the flags that all commands for one job share.
 func newRequest(usage string) *request {
 	r := &request{flags: newFlags(usage)}
-	r.where.declare(r.flags)
+	r.addressFlag.declare(r.flags)
 	return r
 }
 
-// savepointFormat declares the flag for the form of a savepoint.
+// savepointFormat declares the --type flag.
 func (r *request) savepointFormat(format *string) {
 	*format = "canonical"
-	r.text(format, "type", "FORMAT", "canonical, the same whatever the state backend, or native: the files of the lsm backend, without encoding them. Default canonical.")
+	r.text(format, "type", "FORMAT", "Savepoint format: canonical, which is independent of the state backend, or native, which uses the files of the lsm backend without re-encoding them. Default canonical.")
 }
 
-// formatType is a form of savepoints as in a request.
+// formatType converts the value of --type to the formatType of a REST request.
 func formatType(format string) (string, error) {
 	switch strings.ToUpper(format) {
 	case rest.Canonical:
@@ -84,15 +87,16 @@ func formatType(format string) (string, error) {
 	case rest.Native:
 		return rest.Native, nil
 	}
-	return "", misuse("--type %q: it is canonical or native", format)
+	return "", misuse("--type %q: must be canonical or native", format)
 }
 
 func (r *request) declareWaiting() {
-	r.boolean(&r.detached, "detached", "Do not wait: print the id of the operation, for --trigger.")
-	r.text(&r.trigger, "trigger", "ID", "Begin nothing: wait for the operation with this id. What came of it is kept for 5 minutes.")
+	r.boolean(&r.detached, "detached", "Do not wait for the result. Print the operation id, which --trigger accepts.")
+	r.text(&r.trigger, "trigger", "ID", "Wait for the existing operation with this id instead of starting a new one. Results are kept for 5 minutes.")
 }
 
-// find parses the arguments and finds the job, the first of at most n operands.
+// find parses the arguments, which may have at most n operands, and finds the job that the first
+// operand names.
 func (p *Program) find(ctx context.Context, r *request, args []string, n int) (operands []string, proceed bool, err error) {
 	operands, proceed, err = r.parse(p.Stdout, args)
 	if err != nil || !proceed {
@@ -104,35 +108,35 @@ func (p *Program) find(ctx context.Context, r *request, args []string, n int) (o
 func (p *Program) findAmong(ctx context.Context, r *request, operands []string, n int) (err error) {
 	switch {
 	case len(operands) == 0:
-		return misuse("name a job; weir list shows those that run")
+		return misuse("missing job name or id; weir list shows the running jobs")
 	case len(operands) > n:
 		return misuse("unexpected argument %q", operands[n])
 	}
-	r.job, err = p.one(ctx, r.where, operands[0], !r.ends)
+	r.job, err = p.findJob(ctx, r.addressFlag, operands[0], !r.ends)
 	return err
 }
 
-// directory is a directory as the job's process finds it. A relative one is
-// one of here, which means nothing on another machine.
+// directory makes dir absolute for the job's process. A relative path refers to this process's
+// working directory, so it is rejected if the job may run on another machine.
 func (r *request) directory(dir string) (string, error) {
 	if dir == "" || strings.Contains(dir, "://") || filepath.IsAbs(dir) {
 		return dir, nil
 	}
 	if r.address != "" {
-		return "", misuse("with --address the directory %q must be an absolute path: it is one of the job's machine", dir)
+		return "", misuse("with --address, the directory %q must be an absolute path, because it is on the job's machine", dir)
 	}
 	return filepath.Abs(dir)
 }
 
-// newTrigger is an id for an operation, so that it is known before it is asked
-// for.
+// newTrigger returns a random operation id. The client chooses the id so that it knows the id
+// before it sends the request.
 func newTrigger() string {
 	var id [16]byte
 	rand.Read(id[:]) // never fails
 	return hex.EncodeToString(id[:])
 }
 
-// outcome is what came of an operation, in its JSON form.
+// outcome is the result of an operation in the JSON output.
 type outcome struct {
 	Job     string `json:"job"`
 	ID      string `json:"id"`
@@ -142,13 +146,13 @@ type outcome struct {
 	Path         string `json:"path,omitempty"`
 	CheckpointID int64  `json:"checkpoint_id,omitempty"`
 	Error        string `json:"error,omitempty"`
-	// Class tells some errors apart: uncommitted, ending, timeout.
+	// Class is the kind of error, such as uncommitted, ending or timeout.
 	Class string `json:"class,omitempty"`
 }
 
-// carryOut begins an operation, unless one is to be waited for, waits for its end and
-// tells what came of it.
-func (p *Program) carryOut(ctx context.Context, r *request, what string, kind rest.Kind, begin func(trigger string) (string, error)) error {
+// runOperation starts an operation unless --trigger names an existing one, waits for it unless
+// --detached is set, and prints the result.
+func (p *Program) runOperation(ctx context.Context, r *request, what string, kind rest.Kind, begin func(trigger string) (string, error)) error {
 	trigger := r.trigger
 	if trigger == "" {
 		var err error
@@ -158,14 +162,14 @@ func (p *Program) carryOut(ctx context.Context, r *request, what string, kind re
 	}
 	o := outcome{Job: r.job.Name, ID: r.job.ID, Trigger: trigger, Status: rest.TriggerInProgress}
 	if r.detached {
-		return p.tell(r, o, trigger)
+		return p.printOutcome(r, o, trigger)
 	}
 	op, err := r.job.client.Wait(ctx, r.job.ID, kind, trigger)
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("%s of job %s: it goes on without anybody waiting; to wait for it again: weir %s %s --trigger %s", what, r.job.Name, what, r.job.ID, trigger)
+		return fmt.Errorf("%s of job %s: stopped waiting, but the operation continues; to wait for it again, run: weir %s %s --trigger %s", what, r.job.Name, what, r.job.ID, trigger)
 	case err != nil:
-		return fmt.Errorf("%s of job %s: what came of it is not known (weir checkpoints DIR shows what the job's directory has): %w", what, r.job.Name, err)
+		return fmt.Errorf("%s of job %s: the result is unknown (weir checkpoints DIR lists the job's snapshots): %w", what, r.job.Name, err)
 	}
 	o.Status, o.Path, o.CheckpointID = rest.TriggerCompleted, op.Location, op.CheckpointID
 	if op.FailureCause != nil {
@@ -179,12 +183,11 @@ func (p *Program) carryOut(ctx context.Context, r *request, what string, kind re
 	if kind == rest.KindCheckpoint {
 		result = fmt.Sprint(o.CheckpointID)
 	}
-	return p.tell(r, o, result)
+	return p.printOutcome(r, o, result)
 }
 
-// tell writes what came of an operation: the result alone, for scripts, or all
-// as JSON.
-func (p *Program) tell(r *request, o outcome, result string) error {
+// printOutcome prints only result, which suits scripts, or the whole outcome as JSON.
+func (p *Program) printOutcome(r *request, o outcome, result string) error {
 	if r.output == "json" {
 		return p.writeJSON(o)
 	}
@@ -205,7 +208,7 @@ func (p *Program) savepoint(ctx context.Context, args []string) error {
 	}
 	if d.path != "" {
 		if len(operands) > 0 {
-			return misuse("--dispose takes no job: it deletes the savepoint at its path")
+			return misuse("--dispose does not take a job: it deletes the savepoint at the given path")
 		}
 		return p.dispose(ctx, r, d)
 	}
@@ -219,7 +222,7 @@ func (p *Program) savepoint(ctx context.Context, args []string) error {
 	if format, err = formatType(format); err != nil {
 		return err
 	}
-	return p.carryOut(ctx, r, "savepoint", rest.KindSavepoint, func(trigger string) (string, error) {
+	return p.runOperation(ctx, r, "savepoint", rest.KindSavepoint, func(trigger string) (string, error) {
 		return r.job.client.Savepoint(ctx, r.job.ID, rest.SavepointRequest{TargetDirectory: dir, FormatType: format, TriggerID: trigger})
 	})
 }
@@ -229,8 +232,8 @@ func (p *Program) stop(ctx context.Context, args []string) error {
 	r.declareWaiting()
 	var drain bool
 	var dir string
-	r.boolean(&drain, "drain", "End the input first: event time goes to its end, so that windows and event-time timers fire. For a job that is not to go on: the same command has nothing left to do.")
-	r.text(&dir, "savepoint", "DIR", "Write the savepoint below DIR. Default: the job's execution.checkpointing.savepoint-dir.")
+	r.boolean(&drain, "drain", "End the input first: advance event time to its maximum, so that all windows and event-time timers fire. Use it to end a job permanently; a restart has nothing left to do.")
+	r.text(&dir, "savepoint", "DIR", "Write the savepoint under DIR. Default: the job's execution.checkpointing.savepoint-dir.")
 	var format string
 	r.savepointFormat(&format)
 	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
@@ -243,11 +246,11 @@ func (p *Program) stop(ctx context.Context, args []string) error {
 	if format, err = formatType(format); err != nil {
 		return err
 	}
-	err = p.carryOut(ctx, r, "stop", rest.KindSavepoint, func(trigger string) (string, error) {
+	err = p.runOperation(ctx, r, "stop", rest.KindSavepoint, func(trigger string) (string, error) {
 		return r.job.client.Stop(ctx, r.job.ID, rest.StopRequest{TargetDirectory: dir, Drain: drain, FormatType: format, TriggerID: trigger})
 	})
 	if err != nil && noDirectory(err) {
-		err = fmt.Errorf("%w. Name it with --savepoint DIR; a signal (SIGTERM) stops the job with a snapshot in its checkpoint directory", err)
+		err = fmt.Errorf("%w. Pass --savepoint DIR, or send SIGTERM, which stops the job with a snapshot in its checkpoint directory", err)
 	}
 	return err
 }
@@ -263,7 +266,7 @@ func (p *Program) checkpoint(ctx context.Context, args []string) error {
 	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
 		return err
 	}
-	return p.carryOut(ctx, r, "checkpoint", rest.KindCheckpoint, func(trigger string) (string, error) {
+	return p.runOperation(ctx, r, "checkpoint", rest.KindCheckpoint, func(trigger string) (string, error) {
 		return r.job.client.Checkpoint(ctx, r.job.ID, rest.CheckpointRequest{TriggerID: trigger})
 	})
 }
@@ -283,7 +286,7 @@ func (p *Program) cancel(ctx context.Context, args []string) error {
 		last, err := r.job.client.WaitForEnd(ctx, r.job.ID)
 		switch {
 		case err != nil:
-			return fmt.Errorf("cancel job %s: it was asked to end and has not yet: %w", r.job.Name, err)
+			return fmt.Errorf("cancel job %s: cancellation was requested, but the job has not ended yet: %w", r.job.Name, err)
 		case last == "", last == rest.Canceling: // the process has ended
 			last = rest.Canceled
 		}

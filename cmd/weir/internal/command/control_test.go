@@ -41,7 +41,7 @@ func TestHelpOfCommands(t *testing.T) {
 
 func TestList(t *testing.T) {
 	m := newMachine(t)
-	m.weir("list").want(t, exitDone, "No job runs.")
+	m.weir("list").want(t, exitDone, "No running jobs.")
 	l := m.start(embedded.Options{})
 	m.weir("list").want(t, exitDone, "test", l.id, "RUNNING", "none", "4711", l.url)
 	m.weir("checkpoint", "test").want(t, exitDone, "1\n")
@@ -62,18 +62,18 @@ func TestList(t *testing.T) {
 	if j := doc.Jobs[0]; j.ID != l.id || j.Name != "test" || j.State != "RUNNING" || j.URL != l.url || j.PID != 4711 || j.Checkpoints.Completed != 1 || j.Last.ID != 1 {
 		t.Errorf("got %+v", j)
 	}
-	// By its address it is reached although it is not announced here.
+	// --address reaches a job that is not registered for discovery.
 	weirIn(t, nil, "", "list", "--address", strings.TrimPrefix(l.url, "http://")).want(t, exitDone, l.id)
-	weirIn(t, nil, "", "list", "--address", "127.0.0.1:1").want(t, exitFailed, "ask 127.0.0.1:1")
-	weirIn(t, nil, "", "list", "--address", "ftp://x").want(t, exitUsage, "no address of a job")
+	weirIn(t, nil, "", "list", "--address", "127.0.0.1:1").want(t, exitFailed, "query 127.0.0.1:1")
+	weirIn(t, nil, "", "list", "--address", "ftp://x").want(t, exitUsage, "invalid job address")
 }
 
 func TestWhichJob(t *testing.T) {
 	m := newMachine(t)
-	m.weir("checkpoint", "test").want(t, exitFailed, "no job runs on this machine, of this user", "--address HOST:PORT")
+	m.weir("checkpoint", "test").want(t, exitFailed, "no job is running on this machine for the current user", "--address HOST:PORT")
 	a, b := m.start(embedded.Options{}), m.start(embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
-	m.weir("checkpoint", "test").want(t, exitFailed, "2 running jobs are called test: name one by its id", a.id, b.id)
-	m.weir("checkpoint", "nobody").want(t, exitFailed, "no job nobody runs on this machine", a.id+"  test  RUNNING  "+a.url+"  pid 4711")
+	m.weir("checkpoint", "test").want(t, exitFailed, "2 running jobs match test; select one by its id", a.id, b.id)
+	m.weir("checkpoint", "nobody").want(t, exitFailed, "job nobody is not running on this machine", a.id+"  test  RUNNING  "+a.url+"  pid 4711")
 	m.weir("checkpoint", b.id[:12]).want(t, exitDone)
 	m.weir("checkpoint", b.id).want(t, exitDone)
 	if ha, hb := a.job.History(), b.job.History(); ha.Completed != 0 || hb.Completed != 2 {
@@ -81,15 +81,15 @@ func TestWhichJob(t *testing.T) {
 	}
 }
 
-// A job that stands by for another has its name, and is meant only where it can
-// be.
+// A standby has the same name as the running job. The name matches the standby only for commands
+// that apply to a standby.
 func TestStandbyOfTheSameName(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
 	standby := m.standby()
 	m.weir("checkpoint", "test").want(t, exitDone, "1\n")
-	m.weir("cancel", "test").want(t, exitFailed, "2 running jobs are called test", l.id+"  test  RUNNING", standby.id+"  test  INITIALIZING")
-	m.weir("savepoint", standby.id, m.dir).want(t, exitFailed, "the job is standing by: a snapshot is taken of a running job")
+	m.weir("cancel", "test").want(t, exitFailed, "2 running jobs match test", l.id+"  test  RUNNING", standby.id+"  test  INITIALIZING")
+	m.weir("savepoint", standby.id, m.dir).want(t, exitFailed, "the job is standing by: only a running job can take a snapshot")
 	m.weir("cancel", standby.id).want(t, exitDone, "Job test is CANCELED.")
 	standby.wantEnd(context.Canceled)
 	if s := l.job.Status().State; s != "running" {
@@ -138,7 +138,7 @@ func TestSavepointAsJSON(t *testing.T) {
 		t.Errorf("got %+v", doc)
 	}
 	wantDir(t, doc.Path)
-	// Nobody waits, and somebody asks later.
+	// Start the operation detached and fetch its result later.
 	read(m.weir("savepoint", "test", "--detached", "--output", "json"))
 	if doc.Status != "IN_PROGRESS" || doc.Path != "" {
 		t.Errorf("got %+v", doc)
@@ -149,15 +149,15 @@ func TestSavepointAsJSON(t *testing.T) {
 		t.Errorf("got %+v", doc)
 	}
 	wantDir(t, doc.Path)
-	m.weir("savepoint", "test", "--trigger", "0123").want(t, exitFailed, "no operation 0123 is known")
+	m.weir("savepoint", "test", "--trigger", "0123").want(t, exitFailed, "unknown operation 0123")
 }
 
-// TestR01NoDirectory: refused, the job goes on, and a second call succeeds.
+// Without a directory the request is refused, the job keeps running, and a second call succeeds.
 func TestR01NoDirectory(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
 	m.weir("savepoint", "test").want(t, exitFailed, "savepoint of job test: no savepoint directory")
-	m.weir("stop", "test").want(t, exitFailed, "no savepoint directory", "Name it with --savepoint DIR")
+	m.weir("stop", "test").want(t, exitFailed, "no savepoint directory", "Pass --savepoint DIR")
 	if s := l.job.Status().State; s != "running" {
 		t.Fatalf("the job is %s", s)
 	}
@@ -174,7 +174,7 @@ func TestR01NoDirectory(t *testing.T) {
 	weirIn(t, nil, "", "savepoint", "test", "relative", "--address", l.url).want(t, exitUsage, `"relative" must be an absolute path`)
 }
 
-// Stopped with a savepoint, the same command goes on from there.
+// After a stop with a savepoint, a restart resumes from that savepoint.
 func TestStop(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
@@ -185,7 +185,7 @@ func TestStop(t *testing.T) {
 	if s := l.job.Status().State; s != "suspended" || !slices.Equal(m.out.Values(), []string{"a1"}) {
 		t.Errorf("the job is %s, its output %v", s, m.out.Values())
 	}
-	m.weir("stop", "test").want(t, exitFailed, "no job runs on this machine")
+	m.weir("stop", "test").want(t, exitFailed, "no job is running on this machine")
 	// TestR05: no later checkpoint exists.
 	if left, err := filepath.Glob(filepath.Join(m.dir, "test", "chk-*")); err != nil || len(left) > 0 {
 		t.Errorf("checkpoints %v, %v", left, err)
@@ -218,7 +218,7 @@ func TestCancel(t *testing.T) {
 	l := m.start(embedded.Options{})
 	m.weir("cancel", "test").want(t, exitDone, "Job test is CANCELED.")
 	l.wantEnd(context.Canceled)
-	m.weir("cancel", "test").want(t, exitFailed, "no job runs on this machine")
+	m.weir("cancel", "test").want(t, exitFailed, "no job is running on this machine")
 	l = m.start(embedded.Options{})
 	m.weir("cancel", "test", "--output", "json", "--detached").want(t, exitDone, `"state": "CANCELLING"`)
 	l.wantEnd(context.Canceled)
@@ -237,12 +237,12 @@ func TestDispose(t *testing.T) {
 	take("checkpoint", "test")
 	m.weir("savepoint", "--dispose", filepath.Join(m.dir, "test", "chk-2")).want(t, exitFailed, "it is the checkpoint 2 of job test and not a savepoint")
 	wantDir(t, filepath.Join(m.dir, "test", "chk-2"))
-	m.weir("savepoint", "--dispose", filepath.Join(first, "_metadata")).want(t, exitDone, "Savepoint "+first+" is deleted.")
+	m.weir("savepoint", "--dispose", filepath.Join(first, "_metadata")).want(t, exitDone, "Deleted savepoint "+first+".")
 	if _, err := os.Stat(first); !os.IsNotExist(err) {
 		t.Errorf("it is still there: %v", err)
 	}
 	m.weir("savepoint", "--dispose", first).want(t, exitFailed, "does not exist")
-	m.weir("savepoint", "--dispose", first, "test").want(t, exitUsage, "--dispose takes no job")
+	m.weir("savepoint", "--dispose", first, "test").want(t, exitUsage, "--dispose does not take a job")
 
 	last := take("stop", "test")
 	l.wantEnd(nil)
@@ -264,8 +264,8 @@ func TestDispose(t *testing.T) {
 	m.weir("savepoint", "--dispose", last, "--checkpoint-dir", m.dir, "--output", "json").want(t, exitDone, `"disposed": "`+last+`"`)
 }
 
-// Nothing goes on from the savepoint of a job whose checkpoints are gone; with
-// those that cannot be read nobody knows.
+// A job whose checkpoint directory is gone does not need its savepoint. If the directory is
+// unreadable, that is unknown.
 func TestDisposeWithoutTheJob(t *testing.T) {
 	m := newMachine(t)
 	saved := filepath.Join(t.TempDir(), "saved")
@@ -289,35 +289,35 @@ func TestDisposeWithoutTheJob(t *testing.T) {
 
 func TestWrongUseOfJobCommands(t *testing.T) {
 	for want, args := range map[string][]string{
-		"name a job; weir list shows":          {"stop"},
-		"name a job; weir list":                {"savepoint"},
-		"unexpected argument \"y\"":            {"checkpoint", "x", "y"},
-		"unexpected argument \"z\"":            {"savepoint", "x", "y", "z"},
-		"unexpected argument \"x\"":            {"list", "x"},
-		"unknown flag -drain":                  {"cancel", "x", "--drain"},
-		"--output \"yaml\": allowed is one of": {"list", "--output", "yaml"},
+		"missing job name or id; weir list shows": {"stop"},
+		"missing job name or id; weir list":       {"savepoint"},
+		"unexpected argument \"y\"":               {"checkpoint", "x", "y"},
+		"unexpected argument \"z\"":               {"savepoint", "x", "y", "z"},
+		"unexpected argument \"x\"":               {"list", "x"},
+		"unknown flag -drain":                     {"cancel", "x", "--drain"},
+		"--output \"yaml\": must be one of":       {"list", "--output", "yaml"},
 	} {
 		weir(t, "", args...).want(t, exitUsage, want)
 	}
 }
 
-// Somebody who no longer waits is told how to wait again: the operation goes on.
+// If the wait is interrupted, the operation continues and the error shows how to wait again.
 func TestWaitingEnds(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
-	all, err := (&Program{RuntimeDirs: []string{m.run}}).jobs(t.Context(), where{})
+	all, err := (&Program{RuntimeDirs: []string{m.run}}).jobs(t.Context(), addressFlag{})
 	if err != nil || len(all) != 1 {
 		t.Fatalf("found %v, %v", all, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &request{flags: newFlags(""), job: all[0]}
 	var trigger string
-	err = (&Program{}).carryOut(ctx, r, "savepoint", rest.KindSavepoint, func(id string) (string, error) {
+	err = (&Program{}).runOperation(ctx, r, "savepoint", rest.KindSavepoint, func(id string) (string, error) {
 		trigger, err = all[0].client.Savepoint(ctx, l.id, rest.SavepointRequest{TriggerID: id})
 		cancel()
 		return trigger, err
 	})
-	if err == nil || !strings.Contains(err.Error(), "it goes on without anybody waiting") || !strings.Contains(err.Error(), "weir savepoint "+l.id+" --trigger "+trigger) {
+	if err == nil || !strings.Contains(err.Error(), "stopped waiting, but the operation continues") || !strings.Contains(err.Error(), "weir savepoint "+l.id+" --trigger "+trigger) {
 		t.Errorf("got %v", err)
 	}
 	m.weir("savepoint", "test", "--trigger", trigger).want(t, exitDone, filepath.Join(m.dir, "saved"))

@@ -12,8 +12,9 @@ import (
 // csvWriter writes entries as CSV with a header.
 type csvWriter struct {
 	w *csv.Writer
-	// raw leaves every cell as it is. Otherwise no cell is a formula, and on a terminal
-	// control characters are escaped.
+	// If raw is true, cells are written unchanged. Otherwise cells that look like spreadsheet
+	// formulas are prefixed with an apostrophe, and control characters are escaped if terminal is
+	// true.
 	raw, terminal bool
 }
 

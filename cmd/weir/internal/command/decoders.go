@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/savepoint"
 )
 
-// decoders decode what the connectors of Weir put into snapshots.
+// decoders returns decoders for the splits, enumerator states and committables of Weir's own
+// connectors.
 func decoders() []savepoint.Option {
 	return []savepoint.Option{
 		decoder(new(kafka.TopicSource[[]byte]).SplitCodec(), kafkaSplit),

@@ -16,11 +16,11 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// directory is a checkpoint directory with the jobs to look at.
+// directory is a checkpoint directory and the jobs in it that were selected.
 type directory struct {
 	blobs storage.Blobs
 	jobs  []string
-	// openPath opens snapshots elsewhere that a ledger names.
+	// openPath opens external snapshots that a ledger refers to.
 	openPath func(path string) (blobs storage.Blobs, dir string, err error)
 }
 
@@ -30,19 +30,19 @@ type locker interface {
 	Holder(name string) (holder string, held bool, err error)
 }
 
-// openDirectory finds the jobs in a checkpoint directory, or the one of a
-// job's directory; job, if not empty, chooses one.
+// openDirectory opens a checkpoint directory, or the directory of a single job, and finds the jobs
+// in it. If job is not empty, only that job is selected.
 func (p *Program) openDirectory(ctx context.Context, dir, job string) (*directory, error) {
-	if err := p.places.served(dir); err != nil {
+	if err := p.opener.checkScheme(dir); err != nil {
 		return nil, err
 	}
-	abs, err := p.places.Check(dir)
+	abs, err := p.opener.Check(dir)
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{openPath: checkpoint.OpenPath(ctx, p.places)}
+	d := &directory{openPath: checkpoint.OpenPath(ctx, p.opener)}
 	if location.IsURL(abs) {
-		err = d.findRemote(ctx, p.places, abs)
+		err = d.findRemote(ctx, p.opener, abs)
 	} else {
 		err = d.findLocal(ctx, abs)
 	}
@@ -51,7 +51,7 @@ func (p *Program) openDirectory(ctx context.Context, dir, job string) (*director
 	case err != nil:
 		return nil, err
 	case len(d.jobs) == 0:
-		return nil, fmt.Errorf("%s is neither a job's directory nor one of checkpoints: there is no ledger and no chk-N in it, or in a directory in it", abs)
+		return nil, fmt.Errorf("%s is neither a job directory nor a checkpoint directory: found no ledger and no chk-N in it or in its subdirectories", abs)
 	case job != "" && !slices.Contains(d.jobs, job):
 		return nil, fmt.Errorf("%s has no job %q; it has %s", abs, job, strings.Join(d.jobs, ", "))
 	case job != "":
@@ -66,7 +66,7 @@ func (d *directory) findLocal(ctx context.Context, abs string) error {
 	case err != nil:
 		return err
 	case !info.IsDir():
-		return fmt.Errorf("%s is no directory", abs)
+		return fmt.Errorf("%s is not a directory", abs)
 	case isJob(abs):
 		d.blobs, d.jobs = file.New(filepath.Dir(abs)), []string{filepath.Base(abs)}
 		return nil
@@ -79,7 +79,7 @@ func (d *directory) findLocal(ctx context.Context, abs string) error {
 	return nil
 }
 
-func (d *directory) findRemote(ctx context.Context, p places, where string) (err error) {
+func (d *directory) findRemote(ctx context.Context, p storageOpener, where string) (err error) {
 	if d.blobs, err = p.Open(ctx, where); err != nil {
 		return err
 	}
@@ -99,8 +99,8 @@ func (d *directory) findRemote(ctx context.Context, p places, where string) (err
 	return err
 }
 
-// isJob reports whether a directory holds a ledger or checkpoints itself. A job
-// may be called like one of them: then its directory has such things in turn.
+// isJob reports whether dir directly contains a ledger or checkpoints. A job may itself be named
+// like a ledger or a checkpoint, so the contents of such a subdirectory are checked as well.
 func isJob(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
@@ -116,8 +116,8 @@ func isJob(dir string) bool {
 	})
 }
 
-// look reads the timelines of the jobs.
-func (d *directory) look(ctx context.Context, verify bool) ([]*checkpoint.Timeline, error) {
+// inspect returns the timelines of the selected jobs.
+func (d *directory) inspect(ctx context.Context, verify bool) ([]*checkpoint.Timeline, error) {
 	all := make([]*checkpoint.Timeline, 0, len(d.jobs))
 	for _, job := range d.jobs {
 		t, err := checkpoint.Inspect(ctx, checkpoint.InspectOptions{Job: job, Blobs: d.blobs, OpenPath: d.openPath, Verify: verify})
@@ -129,11 +129,11 @@ func (d *directory) look(ctx context.Context, verify bool) ([]*checkpoint.Timeli
 	return all, nil
 }
 
-// claimants are, by lineage, the jobs in the checkpoint directory whose ledgers
-// claim it, those that were not asked for included: where it is more than one,
-// some are copies.
+// claimants maps each lineage to the jobs whose ledgers claim it. It covers all jobs in the
+// checkpoint directory, not only the selected jobs. If several jobs claim a lineage, some of them
+// are copies.
 func (d *directory) claimants(ctx context.Context) (map[string][]string, error) {
-	jobs, err := d.neighbours(ctx)
+	jobs, err := d.allJobs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -150,15 +150,15 @@ func (d *directory) claimants(ctx context.Context) (map[string][]string, error) 
 	return all, nil
 }
 
-// neighbours are all jobs in the checkpoint directory.
-func (d *directory) neighbours(ctx context.Context) (jobs []string, err error) {
+// allJobs returns every job in the checkpoint directory, selected or not.
+func (d *directory) allJobs(ctx context.Context) (jobs []string, err error) {
 	if _, local := d.blobs.(*file.Blobs); !local {
 		jobs, _, err = checkpoint.Jobs(ctx, d.blobs)
 		return jobs, err
 	}
 	entries, err := os.ReadDir(d.blobs.String())
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, nil // a job's directory may be all that one is let into
+		return nil, nil // the user may have access only to the job's own directory
 	}
 	for _, e := range entries {
 		if isJob(filepath.Join(d.blobs.String(), e.Name())) {
@@ -168,7 +168,8 @@ func (d *directory) neighbours(ctx context.Context) (jobs []string, err error) {
 	return jobs, err
 }
 
-// running are those of the jobs that run now, as far as locks tell.
+// running reports for each job whether its directory is locked. The result is empty if the storage
+// has no locks.
 func (d *directory) running(jobs []string) (map[string]bool, error) {
 	runs := map[string]bool{}
 	locks, ok := d.blobs.(locker)
@@ -185,18 +186,19 @@ func (d *directory) running(jobs []string) (map[string]bool, error) {
 	return runs, nil
 }
 
-// lock keeps the jobs from being started. It fails if one runs.
+// lock locks the directories of the jobs, so that they cannot start. It fails if any of the jobs is
+// running.
 func (d *directory) lock(jobs []string) (unlock func(), err error) {
 	var held []func() error
 	unlock = func() {
 		for _, u := range held {
-			// The process ends soon, and the lock with it.
+			// An error is harmless: the process exits soon, which releases the lock.
 			_ = u()
 		}
 	}
 	locks, ok := d.blobs.(locker)
 	if !ok {
-		return unlock, nil // nor are there locks here
+		return unlock, nil // this storage has no locks
 	}
 	for _, job := range jobs {
 		u, err := locks.LockDir(job)
@@ -204,9 +206,9 @@ func (d *directory) lock(jobs []string) (unlock func(), err error) {
 		switch {
 		case errors.As(err, &locked):
 			unlock()
-			return nil, fmt.Errorf("the job runs, or somebody else is at it: %w", err)
+			return nil, fmt.Errorf("the job is running, or another process has locked it: %w", err)
 		case errors.Is(err, errors.ErrUnsupported):
-			continue // the ledger fences, if need be
+			continue // without locks, the ledger provides the fencing
 		case err != nil:
 			unlock()
 			return nil, err

@@ -10,25 +10,25 @@ import (
 	"github.com/weirstream/weir/internal/rest"
 )
 
-// disposeFlags name a savepoint to delete.
+// disposeFlags are the flags of savepoint --dispose.
 type disposeFlags struct {
 	path string
-	// checkpoints is a directory whose jobs may need it.
+	// checkpoints is a checkpoint directory whose jobs may need the savepoint.
 	checkpoints string
 }
 
 func (d *disposeFlags) declare(f *flags) {
-	f.text(&d.path, "dispose", "PATH", "Delete the savepoint at PATH, its directory or its _metadata; it may be a URL.")
-	f.text(&d.checkpoints, "checkpoint-dir", "DIR", "With --dispose: refuse it if a job with its checkpoints in DIR would go on from the savepoint. Default: where the job that wrote it had them.")
+	f.text(&d.path, "dispose", "PATH", "Delete the savepoint at PATH: its directory or its _metadata file. PATH may be a URL.")
+	f.text(&d.checkpoints, "checkpoint-dir", "DIR", "With --dispose: refuse to delete the savepoint if a job with checkpoints in DIR would resume from it. Default: the checkpoint directory of the job that wrote the savepoint.")
 }
 
-// dispose deletes a savepoint that no job known here would go on from.
+// dispose deletes a savepoint unless a known job would resume from it.
 func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error {
-	path, err := p.places.snapshotDir(d.path)
+	path, err := p.opener.snapshotDir(d.path)
 	if err != nil {
 		return err
 	}
-	if err := p.checkRunning(ctx, r.where, path); err != nil {
+	if err := p.checkRunning(ctx, r.addressFlag, path); err != nil {
 		return err
 	}
 	var dirs []checkpoint.Directory
@@ -39,7 +39,7 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 		}
 		dirs = append(dirs, checkpoint.Directory{Blobs: dir.blobs, Jobs: dir.jobs, ReplacesHome: true})
 	}
-	if err := checkpoint.Dispose(ctx, p.places, path, dirs...); err != nil {
+	if err := checkpoint.Dispose(ctx, p.opener, path, dirs...); err != nil {
 		return err
 	}
 	if r.output == "json" {
@@ -47,18 +47,18 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 			Disposed string `json:"disposed"`
 		}{path})
 	}
-	fmt.Fprintf(p.Stderr, "Savepoint %s is deleted.\n", path)
+	fmt.Fprintf(p.Stderr, "Deleted savepoint %s.\n", path)
 	return nil
 }
 
-// checkRunning refuses a savepoint that a running job needs.
-func (p *Program) checkRunning(ctx context.Context, w where, path string) error {
+// checkRunning returns an error if a running job needs the savepoint.
+func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) error {
 	if w.address != "" {
 		if _, err := rest.NewClient(w.address); err != nil {
 			return usageError{err}
 		}
 		return disposal.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, path, func(e discovery.Entry, err error) error {
-			return fmt.Errorf("ask %s: %w", e.URL, err)
+			return fmt.Errorf("query %s: %w", e.URL, err)
 		})
 	}
 	processes, err := discovery.List(p.RuntimeDirs)
@@ -66,7 +66,7 @@ func (p *Program) checkRunning(ctx context.Context, w where, path string) error 
 		return fmt.Errorf("look for running jobs: %w", err)
 	}
 	return disposal.CheckRunning(ctx, processes, path, func(e discovery.Entry, err error) error {
-		fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not answer: %v\n", e.Job, e.PID, err)
+		fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
 		return nil
 	})
 }

@@ -22,22 +22,21 @@ import (
 	"github.com/weirstream/weir/savepoint"
 )
 
-// column is a column of the entries of a state.
+// column is one output column for the entries of a state.
 type column struct {
 	name   string
 	format codec.Format
 	value  func(savepoint.Entry) any
 }
 
-// rowWriter writes entries in a form. close follows the last one; whole is false
-// if there may be more that could not be read: then nothing may say that these
-// are all.
+// rowWriter writes state entries in one output format. Call close after the last row. If whole is
+// false, reading failed and entries may be missing, so the output must not look complete.
 type rowWriter interface {
 	write(row []any) error
 	close(whole bool) error
 }
 
-// entries writes those of a state as they are read.
+// entries streams the entries of one state to standard output.
 func (p *Program) entries(ctx context.Context, s *savepoint.Snapshot, in inspection, form string) error {
 	op, st, err := findState(ctx, s, in.state)
 	if err != nil {
@@ -48,13 +47,13 @@ func (p *Program) entries(ctx context.Context, s *savepoint.Snapshot, in inspect
 	var out rowWriter
 	switch form {
 	case "json":
-		out = newLines(w, columns)
+		out = newJSONLinesWriter(w, columns)
 	case "csv":
 		out, err = newCSV(w, columns, in.raw, p.Terminal)
 	case "parquet":
 		out = newParquet(w, columns)
 	default:
-		out = newSheet(w, columns)
+		out = newStreamingTable(w, columns)
 	}
 	if err != nil {
 		return err
@@ -86,7 +85,7 @@ func writeEntries(all iter.Seq2[savepoint.Entry, error], columns []column, limit
 	return nil
 }
 
-// findState finds the state that is called OPERATOR/STATE.
+// findState finds a state by its name in the form OPERATOR/STATE.
 func findState(ctx context.Context, s *savepoint.Snapshot, name string) (*savepoint.Operator, *savepoint.State, error) {
 	var names []string
 	for _, op := range s.Operators() {
@@ -101,7 +100,7 @@ func findState(ctx context.Context, s *savepoint.Snapshot, name string) (*savepo
 	if len(names) == 0 {
 		return nil, nil, fmt.Errorf("%s has no state", s.Path())
 	}
-	return nil, nil, fmt.Errorf("%s has no state %s; there are %s", s.Path(), name, strings.Join(names, ", "))
+	return nil, nil, fmt.Errorf("%s has no state %s; its states are %s", s.Path(), name, strings.Join(names, ", "))
 }
 
 var (
@@ -109,7 +108,7 @@ var (
 	instant = codec.Format{ID: "time", Version: 1}
 )
 
-// columnsOf are the columns that the entries of a state have.
+// columnsOf returns the output columns for the entries of a state.
 func columnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 	var columns []column
 	add := func(name string, f codec.Format, value func(savepoint.Entry) any) {
@@ -154,15 +153,15 @@ func columnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 	return columns
 }
 
-// lines are JSON objects, one a line.
-type lines struct {
+// jsonLinesWriter writes one JSON object per line.
+type jsonLinesWriter struct {
 	w       io.Writer
 	columns []column
 }
 
-func newLines(w io.Writer, columns []column) rowWriter { return &lines{w, columns} }
+func newJSONLinesWriter(w io.Writer, columns []column) rowWriter { return &jsonLinesWriter{w, columns} }
 
-func (l *lines) write(row []any) error {
+func (l *jsonLinesWriter) write(row []any) error {
 	r := make(codec.Record, len(row))
 	for i, v := range row {
 		r[i] = codec.Field{Name: l.columns[i].name, Value: v}
@@ -170,9 +169,9 @@ func (l *lines) write(row []any) error {
 	return newJSONLines(l.w)(r)
 }
 
-func (l *lines) close(bool) error { return nil }
+func (l *jsonLinesWriter) close(bool) error { return nil }
 
-// newJSONLines returns a writer of values as JSON, one a line.
+// newJSONLines returns a function that writes each value as one line of JSON.
 func newJSONLines(w io.Writer) func(v any) error {
 	return func(v any) error {
 		b, err := readableJSON(v)
@@ -186,8 +185,8 @@ func newJSONLines(w io.Writer) func(v any) error {
 
 var escape = regexp.MustCompile(`\\(u0026|u003[ce]|.)`)
 
-// readableJSON leaves &, < and > as they are, in what was stored as JSON, too:
-// escapes are for pages of HTML, and a URL should be found as it is.
+// readableJSON marshals v without escaping &, < and >, even inside values that were stored as JSON.
+// The escapes only matter in HTML, and they would break searching the output for a URL.
 func readableJSON(v any) ([]byte, error) {
 	b, err := json.Marshal(v)
 	if err != nil || !bytes.Contains(b, []byte(`\u00`)) {
@@ -206,33 +205,34 @@ func readableJSON(v any) ([]byte, error) {
 	}), nil
 }
 
-// sheet is a table of which the first rows settle how wide it is.
-type sheet struct {
+// streamingTable is a text table that buffers its first rows to choose the column widths, and then
+// streams the remaining rows.
+type streamingTable struct {
 	w       io.Writer
 	columns []column
 	first   table
 	widths  []int
 }
 
-// settling is how many rows settle the widths of columns.
-const settling = 100
+// widthSampleRows is the number of rows that determine the column widths.
+const widthSampleRows = 100
 
-func newSheet(w io.Writer, columns []column) rowWriter {
-	s := &sheet{w: w, columns: columns}
+func newStreamingTable(w io.Writer, columns []column) rowWriter {
+	s := &streamingTable{w: w, columns: columns}
 	for _, c := range columns {
 		s.first.head = append(s.first.head, c.name)
 	}
 	return s
 }
 
-func (s *sheet) write(row []any) error {
+func (s *streamingTable) write(row []any) error {
 	cells := make([]string, len(row))
 	for i, v := range row {
 		cells[i] = cell(v)
 	}
 	if s.widths == nil {
 		s.first.add(nil, cells...)
-		if len(s.first.rows) == settling {
+		if len(s.first.rows) == widthSampleRows {
 			s.flush()
 		}
 		return nil
@@ -241,19 +241,19 @@ func (s *sheet) write(row []any) error {
 	return err
 }
 
-func (s *sheet) flush() {
+func (s *streamingTable) flush() {
 	s.widths = s.first.widths()
 	s.first.write(s.w)
 }
 
-func (s *sheet) close(whole bool) error {
+func (s *streamingTable) close(whole bool) error {
 	if s.widths == nil && (whole || len(s.first.rows) > 0) {
 		s.flush()
 	}
 	return nil
 }
 
-// cell is a value in a table.
+// cell formats a value for a text table.
 func cell(v any) string {
 	if s, ok := v.(string); ok && !isPrintable(s) {
 		return strconv.Quote(s)
@@ -261,8 +261,8 @@ func cell(v any) string {
 	return printable.Line(plain(v))
 }
 
-// plain is a value as text: numbers and strings as they are, bytes in
-// hexadecimal digits, times by RFC 3339, everything else as JSON.
+// plain formats a value as text: numbers and strings unchanged, bytes in hexadecimal, times in RFC
+// 3339, and everything else as JSON.
 func plain(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -291,7 +291,7 @@ func plain(v any) string {
 	}
 	var text string
 	if json.Unmarshal(b, &text) == nil {
-		return text // a NaN, a duration
+		return text // for example NaN or a duration
 	}
 	return string(b)
 }

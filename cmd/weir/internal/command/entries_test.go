@@ -13,7 +13,7 @@ import (
 	keyed "github.com/weirstream/weir/state"
 )
 
-// visit has what escapes and encodings get at.
+// visit has values that exercise escaping and encoding.
 type visit struct {
 	URL  string
 	Tags []string
@@ -45,7 +45,7 @@ func savedOdd(t *testing.T) string {
 	return written(t, w, err)
 }
 
-// A URL is found as it is, whatever the form.
+// A URL appears unescaped in every output format.
 func TestEntriesAreReadable(t *testing.T) {
 	dir := savedOdd(t)
 	for _, form := range []string{"text", "json", "csv", "parquet"} {
@@ -73,7 +73,7 @@ func TestBytesInParquet(t *testing.T) {
 	}
 }
 
-// What cannot be read is not taken for what is not there.
+// Unreadable entries must not look like absent entries.
 func TestEntriesThatAreGone(t *testing.T) {
 	dir := savedPages(t, 3, nil)
 	files, err := filepath.Glob(filepath.Join(dir, "pages-*"))
@@ -90,7 +90,7 @@ func TestEntriesThatAreGone(t *testing.T) {
 			t.Errorf("%s looks whole: %q", form, r.out)
 		}
 	}
-	// Each damage is told once, and the other snapshots are read.
+	// Each corruption is reported once, and the other snapshots are still read.
 	r := weir(t, "", "verify", "/none/such", dir, savedPages(t, 1, nil))
-	r.want(t, exitFailed, "damaged, in 1 places", ": intact.", "/none/such does not exist", "damaged: "+dir)
+	r.want(t, exitFailed, "corrupt, in 1 places", ": intact.", "/none/such does not exist", "corrupt: "+dir)
 }

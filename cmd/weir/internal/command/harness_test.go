@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// jobVariable has the test's binary be a job's program, for weir check.
+// jobVariable makes the test binary act as a job's program, for weir check.
 const jobVariable = "WEIR_TEST_JOB"
 
 func TestMain(m *testing.M) {
@@ -94,7 +94,7 @@ func (d *dir) publish(id int64, format codec.Format, held ...snapshot.Committabl
 	}
 }
 
-// tree is what lies below the root.
+// tree returns the contents of the root directory.
 func (d *dir) tree() string {
 	d.Helper()
 	var b strings.Builder
@@ -127,13 +127,13 @@ func (d *dir) damage(name string) {
 	}
 }
 
-// result is what a command did.
+// result is the exit code and output of a command.
 type result struct {
 	code     int
 	out, err string
 }
 
-// weir runs a command; input is what somebody types, "" for nobody.
+// weir runs a command. input is the user's input; "" means that the run is not interactive.
 func weir(t *testing.T, input string, args ...string) result {
 	t.Helper()
 	return weirIn(t, nil, input, args...)

@@ -17,21 +17,23 @@ import (
 const inspectUsage = `Usage: weir inspect PATH [flags]
        weir inspect PATH --state OPERATOR/STATE [--key KEY] [--limit N] [flags]
 
-Show what a snapshot holds: its operators, the states of each with their types,
-sizes and key groups, where sources read, and what sinks have not committed. PATH
-is the directory of a savepoint or checkpoint, or its _metadata; on an object
-storage or HDFS a URL. Nothing is written, and the job may run meanwhile.
+Show the contents of a snapshot: its operators, their states with types, sizes and
+key groups, the source positions, and the pending committables of sinks. PATH is
+the directory of a savepoint or checkpoint, or its _metadata file; use a URL for
+object storages and HDFS. The command is read-only and safe to use while the job
+is running.
 
-With --state its entries are shown, one a line: the value of each key, each
-element of a list, entry of a map, timer, and slice of windows. They come by key
-group and hash of the key, and are read as they are shown. The types are those
-that the snapshot names: the job's program is not needed.
+--state prints the entries of one state, one per line: each value, list element,
+map entry, timer or window slice. Entries are streamed in the order of key group
+and key hash. They are decoded with the types recorded in the snapshot, so the
+job's program is not needed.
 
---key chooses one key: a string as it is, a number, bytes in hexadecimal digits,
-and a struct or array as JSON, [1,"a"], with its parts in order, or as shown.
+--key selects one key. Write a string or a number as it is, and bytes in
+hexadecimal. Write a struct or array as JSON: either as a list of its parts in
+order, such as [1,"a"], or as this command prints it.
 `
 
-// inspection is what is asked for.
+// inspection holds the flags of the inspect command.
 type inspection struct {
 	state, key string
 	keyed, raw bool
@@ -41,15 +43,15 @@ type inspection struct {
 func (p *Program) inspect(ctx context.Context, args []string) error {
 	f := newFlags(inspectUsage)
 	f.forms = []string{"text", "table", "json", "csv", "parquet"}
-	f.rows[0] = "  --output FORM\n        text (or table), or json for programs; with --state json has an entry a line, and csv and parquet are possible. Default text.\n"
+	f.rows[0] = "  --output FORMAT\n        Output format: text (or table) or json. With --state, json prints one entry per line, and csv and parquet are also available. Default text.\n"
 	var in inspection
-	f.text(&in.state, "state", "OPERATOR/STATE", "Show the entries of a state. Timers are called event-timers and processing-timers, windows as the table of states says.")
+	f.text(&in.state, "state", "OPERATOR/STATE", "Show the entries of one state, named as in the States table. Timers are named event-timers and processing-timers.")
 	f.Func("key", "", func(text string) error { in.key, in.keyed = text, true; return nil })
-	f.rows = append(f.rows, "  --key KEY\n        Show the entries of one key; only its key group is read.\n")
+	f.rows = append(f.rows, "  --key KEY\n        Show only the entries of this key. Only its key group is read.\n")
 	f.IntVar(&in.limit, "limit", 0, "")
-	f.rows = append(f.rows, "  --limit N\n        Show the first N entries. Default 0, all.\n")
+	f.rows = append(f.rows, "  --limit N\n        Show only the first N entries. Default 0, which shows all.\n")
 	f.BoolVar(&in.raw, "raw", false, "")
-	f.rows = append(f.rows, "  --raw\n        With --output csv, leave text as it is. By default an apostrophe precedes text that a spreadsheet would run as a formula.\n")
+	f.rows = append(f.rows, "  --raw\n        With --output csv, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe.\n")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:
@@ -63,7 +65,7 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 	case in.raw && f.output != "csv":
 		return misuse("--raw needs --output csv")
 	case in.limit < 0:
-		return misuse("--limit %d: it must not be negative", in.limit)
+		return misuse("--limit %d: must not be negative", in.limit)
 	}
 	s, err := p.open(ctx, operands[0])
 	if err != nil {
@@ -135,7 +137,7 @@ func writeInfo(w io.Writer, info *savepoint.Info) {
 	}
 }
 
-// eventTime is the lowest of the subtasks.
+// eventTime returns the lowest watermark of the operator's subtasks.
 func eventTime(op savepoint.Operator) string {
 	if len(op.Watermarks) == 0 {
 		return "-"
@@ -160,7 +162,7 @@ func ended(op savepoint.Operator) string {
 	}
 }
 
-// typeText says of what type a state is.
+// typeText describes the type of a state.
 func typeText(s savepoint.State) string {
 	text := formatText(s.Format)
 	switch s.Kind {
@@ -175,12 +177,13 @@ func typeText(s savepoint.State) string {
 		text = formatText(*s.MapKeyFormat) + " to " + text
 	}
 	if s.TTL {
-		text += ", with a time to live"
+		text += ", with TTL"
 	}
 	return text
 }
 
-// formatText names a format; of Avro its record, as the whole schema is long.
+// formatText describes a codec format. For Avro it shows only the record and field names, because
+// the full schema is long.
 func formatText(f codec.Format) string {
 	text := f.ID
 	switch {

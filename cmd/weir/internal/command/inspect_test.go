@@ -86,7 +86,7 @@ func savedPages(t *testing.T, n int, change func(w *savepoint.Writer)) string {
 	return dir
 }
 
-// steady replaces what differs from run to run.
+// steady replaces the parts of the output that vary between runs.
 func steady(text, dir string) string {
 	text = strings.ReplaceAll(text, dir, "/var/lib/saved")
 	text = regexp.MustCompile(`lineage [a-z0-9]+`).ReplaceAllString(text, "lineage LINEAGE")
@@ -141,7 +141,7 @@ func TestInspectEntries(t *testing.T) {
 	if r := weir(t, "", "inspect", dir, "--state", "pages/users", "--limit", "4"); strings.Count(r.out, "\n") != 5 {
 		t.Errorf("limited:\n%s", r.out)
 	}
-	weir(t, "", "inspect", dir, "--state", "pages/none").want(t, exitFailed, "no state pages/none; there are pages/count, pages/last, ")
+	weir(t, "", "inspect", dir, "--state", "pages/none").want(t, exitFailed, "no state pages/none; its states are pages/count, pages/last, ")
 	weir(t, "", "inspect", dir, "--state", "pages/owned", "--key", "x").want(t, exitFailed, "belongs to no key")
 	weir(t, "", "inspect", dir, "--key", "x").want(t, exitUsage, "--key and --limit need --state")
 	weir(t, "", "inspect", dir, "--output", "csv").want(t, exitUsage, "needs --state")
@@ -253,7 +253,7 @@ func TestVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := weir(t, "y", "verify", dir, savedPages(t, 1, nil))
-	r.want(t, exitFailed, "damaged, in 3 places", "CRC32C", "key group 0", "intact", "weir: damaged: "+dir+"\n", "100 %")
+	r.want(t, exitFailed, "corrupt, in 3 places", "CRC32C", "key group 0", "intact", "weir: corrupt: "+dir+"\n", "100 %")
 	r = weir(t, "", "verify", dir, "--output", "json")
 	var doc struct{ Snapshots []savepoint.Report }
 	if err := json.Unmarshal([]byte(r.out), &doc); err != nil || r.code != exitFailed || len(doc.Snapshots) != 1 || len(doc.Snapshots[0].Damage) != 3 {
@@ -263,16 +263,16 @@ func TestVerify(t *testing.T) {
 	weir(t, "", "verify").want(t, exitUsage)
 }
 
-// As text the damage stays readable.
+// The text output limits the number of problems that it lists.
 func TestVerifyShowsTheFirstOfManyPlaces(t *testing.T) {
 	var p Program
 	var out bytes.Buffer
 	p.Stdout = &out
-	for _, n := range []int{damageShown, damageShown + 3} {
+	for _, n := range []int{maxProblemsShown, maxProblemsShown + 3} {
 		out.Reset()
 		p.writeReport(&savepoint.Report{Damage: slices.Repeat([]string{"broken"}, n)})
 		more := strings.Contains(out.String(), "and 3 more, which --output json lists")
-		if shown := strings.Count(out.String(), "broken"); shown != damageShown || more != (n > damageShown) {
+		if shown := strings.Count(out.String(), "broken"); shown != maxProblemsShown || more != (n > maxProblemsShown) {
 			t.Errorf("%d places:\n%s", n, out.String())
 		}
 	}

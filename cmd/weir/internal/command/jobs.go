@@ -12,25 +12,25 @@ import (
 	"github.com/weirstream/weir/internal/rest"
 )
 
-// running is a job that answers.
-type running struct {
+// runningJob is a job whose REST API responded.
+type runningJob struct {
 	rest.JobSummary
 	client *rest.Client
-	// url is where it listens; pid is 0 if it was found by its address.
+	// url is the address of the job's REST API. pid is 0 if the job was found through --address.
 	url string
 	pid int
 }
 
-// where are the jobs to look for.
-type where struct{ address string }
+// addressFlag is the --address flag, which selects where to look for jobs.
+type addressFlag struct{ address string }
 
-func (w *where) declare(f *flags) {
-	f.text(&w.address, "address", "URL", "Where the job listens, HOST:PORT. Default: the jobs of this user on this machine.")
+func (w *addressFlag) declare(f *flags) {
+	f.text(&w.address, "address", "URL", "Address of the job's REST API, HOST:PORT. Default: find the current user's jobs on this machine.")
 }
 
-// jobs finds the jobs that answer. Those that are listed but do not answer are
-// about to begin or to end, and are named on standard error.
-func (p *Program) jobs(ctx context.Context, w where) ([]running, error) {
+// jobs returns the jobs that respond. A job that is registered but does not respond is usually
+// starting or exiting; it is reported on standard error and skipped.
+func (p *Program) jobs(ctx context.Context, w addressFlag) ([]runningJob, error) {
 	if w.address != "" {
 		return jobsAt(ctx, discovery.Entry{URL: w.address})
 	}
@@ -38,14 +38,14 @@ func (p *Program) jobs(ctx context.Context, w where) ([]running, error) {
 	if err != nil && len(entries) == 0 {
 		return nil, fmt.Errorf("look for running jobs: %w", err)
 	}
-	var all []running
+	var all []runningJob
 	for _, e := range entries {
 		found, err := jobsAt(ctx, e)
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case err != nil:
-			fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not answer: %v\n", e.Job, e.PID, err)
+			fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
 		default:
 			all = append(all, found...)
 		}
@@ -53,34 +53,34 @@ func (p *Program) jobs(ctx context.Context, w where) ([]running, error) {
 	return all, nil
 }
 
-func jobsAt(ctx context.Context, e discovery.Entry) ([]running, error) {
+func jobsAt(ctx context.Context, e discovery.Entry) ([]runningJob, error) {
 	client, err := rest.NewClient(e.URL)
 	if err != nil {
 		return nil, usageError{err}
 	}
 	doc, err := client.Jobs(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask %s: %w", e.URL, err)
+		return nil, fmt.Errorf("query %s: %w", e.URL, err)
 	}
-	var found []running
+	var found []runningJob
 	for _, j := range doc.Jobs {
-		found = append(found, running{JobSummary: j, client: client, url: e.URL, pid: e.PID})
+		found = append(found, runningJob{JobSummary: j, client: client, url: e.URL, pid: e.PID})
 	}
 	return found, nil
 }
 
-// one finds the job with a name, an id, or an id that begins so. active prefers
-// the one that runs to those that stand by for it.
-func (p *Program) one(ctx context.Context, w where, name string, active bool) (running, error) {
+// findJob finds exactly one job by name, id or id prefix. If active is true, a running job is
+// preferred to its standbys.
+func (p *Program) findJob(ctx context.Context, w addressFlag, name string, active bool) (runningJob, error) {
 	all, err := p.jobs(ctx, w)
 	if err != nil {
-		return running{}, err
+		return runningJob{}, err
 	}
-	found := named(all, name)
-	if runs := slices.DeleteFunc(slices.Clone(found), func(j running) bool { return j.State != rest.Running }); active && len(runs) == 1 {
+	found := matchJobs(all, name)
+	if runs := slices.DeleteFunc(slices.Clone(found), func(j runningJob) bool { return j.State != rest.Running }); active && len(runs) == 1 {
 		found = runs
 	}
-	at := "on this machine, of this user"
+	at := "on this machine for the current user"
 	if w.address != "" {
 		at = "at " + w.address
 	}
@@ -88,29 +88,29 @@ func (p *Program) one(ctx context.Context, w where, name string, active bool) (r
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return running{}, fmt.Errorf("%d running jobs are called %s: name one by its id:\n%s", len(found), name, described(found))
+		return runningJob{}, fmt.Errorf("%d running jobs match %s; select one by its id:\n%s", len(found), name, describeJobs(found))
 	case len(all) == 0:
-		return running{}, fmt.Errorf("no job runs %s; one that runs elsewhere, or as another user, is reached by --address HOST:PORT, if it listens (--http)", at)
+		return runningJob{}, fmt.Errorf("no job is running %s; to reach a job on another machine or of another user, pass --address HOST:PORT (the job's --http address)", at)
 	}
-	return running{}, fmt.Errorf("no job %s runs %s; those that do:\n%s", name, at, described(all))
+	return runningJob{}, fmt.Errorf("job %s is not running %s; the running jobs are:\n%s", name, at, describeJobs(all))
 }
 
-// named are the jobs that a name may mean: an id before a name, and a name
-// before the beginning of an id.
-func named(all []running, name string) (found []running) {
-	for _, same := range []func(running) bool{
-		func(j running) bool { return j.ID == name },
-		func(j running) bool { return j.Name == name },
-		func(j running) bool { return len(name) >= 4 && strings.HasPrefix(j.ID, name) },
+// matchJobs returns the jobs that name matches. An exact id takes precedence over a job name, and a
+// job name over an id prefix of at least four characters.
+func matchJobs(all []runningJob, name string) (found []runningJob) {
+	for _, same := range []func(runningJob) bool{
+		func(j runningJob) bool { return j.ID == name },
+		func(j runningJob) bool { return j.Name == name },
+		func(j runningJob) bool { return len(name) >= 4 && strings.HasPrefix(j.ID, name) },
 	} {
-		if found = slices.DeleteFunc(slices.Clone(all), func(j running) bool { return !same(j) }); len(found) > 0 {
+		if found = slices.DeleteFunc(slices.Clone(all), func(j runningJob) bool { return !same(j) }); len(found) > 0 {
 			break
 		}
 	}
 	return found
 }
 
-func described(jobs []running) string {
+func describeJobs(jobs []runningJob) string {
 	lines := make([]string, len(jobs))
 	for i, j := range jobs {
 		lines[i] = fmt.Sprintf("%s  %s  %s  %s", j.ID, j.Name, j.State, j.url)
@@ -123,10 +123,10 @@ func described(jobs []running) string {
 
 const listUsage = `Usage: weir list [flags]
 
-List the running jobs of this user on this machine, or those at an address.
+List the current user's running jobs on this machine, or the jobs at --address.
 `
 
-// listed is a job in the JSON form of the list.
+// listed is a job in the JSON output of weir list.
 type listed struct {
 	ID          string        `json:"id"`
 	Name        string        `json:"name"`
@@ -143,7 +143,7 @@ type listed struct {
 
 func (p *Program) list(ctx context.Context, args []string) error {
 	f := newFlags(listUsage)
-	var w where
+	var w addressFlag
 	w.declare(f)
 	operands, proceed, err := f.parse(p.Stdout, args)
 	if err != nil || !proceed {
@@ -162,7 +162,7 @@ func (p *Program) list(ctx context.Context, args []string) error {
 		c, err := j.client.Checkpoints(ctx, j.ID)
 		var refused *rest.RefusedError
 		if err != nil && !errors.As(err, &refused) {
-			fmt.Fprintf(p.Stderr, "weir: job %s does not answer: %v\n", j.Name, err)
+			fmt.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
 			continue
 		}
 		l.Checkpoints, l.LastCheckpoint, l.LastSavepoint = c.Counts, c.Latest.Completed, c.Latest.Savepoint
@@ -179,10 +179,10 @@ func (p *Program) list(ctx context.Context, args []string) error {
 
 func (p *Program) writeJobs(jobs []listed) {
 	if len(jobs) == 0 {
-		fmt.Fprintln(p.Stderr, "No job runs.")
+		fmt.Fprintln(p.Stderr, "No running jobs.")
 		return
 	}
-	t := table{head: []string{"job", "id", "state", "for", "last checkpoint", "pid", "address"}}
+	t := table{head: []string{"job", "id", "state", "uptime", "last checkpoint", "pid", "address"}}
 	for _, j := range jobs {
 		pid := "-"
 		if j.PID != 0 {

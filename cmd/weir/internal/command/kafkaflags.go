@@ -15,8 +15,8 @@ type kafkaFlags struct {
 }
 
 func (k *kafkaFlags) declare(f *flags) {
-	f.text(&k.servers, "bootstrap-servers", "HOST:PORT,…", "Brokers to start from. Default: kafka.bootstrap.servers, or localhost:9092.")
-	f.text(&k.configFile, "config", "FILE", "Read the kafka.* keys from this configuration file of a job.")
+	f.text(&k.servers, "bootstrap-servers", "HOST:PORT,…", "Bootstrap brokers. Default: kafka.bootstrap.servers, or localhost:9092.")
+	f.text(&k.configFile, "config", "FILE", "Read the kafka.* keys from this job configuration file.")
 	f.Func("D", "", func(option string) error {
 		k.options = append(k.options, option)
 		return nil

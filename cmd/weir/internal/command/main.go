@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// Main runs weir with the arguments of the process, and ends it. The URLs of the
-// storages stand wherever a directory does.
+// Main runs the weir command with the arguments of the process and then exits the process. URLs of
+// the given storages are accepted wherever a directory is.
 func Main(storages ...storage.Scheme) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	p := Program{
@@ -27,8 +27,8 @@ func Main(storages ...storage.Scheme) {
 	os.Exit(code)
 }
 
-// isTerminal reports whether somebody may sit at f. Where that is /dev/null
-// they give no answer, which is none.
+// isTerminal reports whether f is a character device. That includes /dev/null, which is harmless: a
+// prompt reads no answer from it and treats that as "no".
 func isTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0

@@ -14,14 +14,14 @@ import (
 	"github.com/weirstream/weir/savepoint"
 )
 
-// rowsPerGroup bounds what the writer of Parquet holds in memory.
+// rowsPerGroup limits the number of rows that the Parquet writer buffers in memory.
 const rowsPerGroup = 50_000
 
-// parquetFile writes entries as Parquet: scalars as their own types, times as
-// timestamps of microseconds, everything else as JSON.
+// parquetFile writes entries as Parquet: scalars as the matching Parquet types, times as
+// microsecond timestamps, and everything else as JSON.
 type parquetFile struct {
 	w *parquet.GenericWriter[any]
-	// at are the positions of the columns, which Parquet sorts by name.
+	// at holds the position of each column in the file. Parquet sorts columns by name.
 	at   []int
 	make []func(v any) (parquet.Value, error)
 	rows int
@@ -68,8 +68,7 @@ func (f *parquetFile) write(row []any) error {
 	return nil
 }
 
-// close leaves a file without its end, which nothing reads, if entries may be
-// missing.
+// close omits the footer if entries may be missing, so that no reader accepts the incomplete file.
 func (f *parquetFile) close(whole bool) error {
 	if !whole {
 		return nil
@@ -77,10 +76,11 @@ func (f *parquetFile) close(whole bool) error {
 	return f.w.Close()
 }
 
-// byteArray are the formats of arrays of bytes, as values and as keys.
+// byteArray matches the value and key formats of byte arrays.
 var byteArray = regexp.MustCompile(`^(\[\d+\]uint8|bytes\d+)$`)
 
-// nodeOf is the type of a column, and what makes values of it.
+// nodeOf returns the Parquet type for a codec format, and a function that converts values to that
+// type.
 func nodeOf(f codec.Format) (parquet.Node, func(any) (parquet.Value, error)) {
 	id := f.ID
 	if byteArray.MatchString(id) || id == "array" && byteArray.MatchString(f.Schema) {
@@ -110,7 +110,8 @@ func nodeOf(f codec.Format) (parquet.Node, func(any) (parquet.Value, error)) {
 	case "float64":
 		return parquet.Leaf(parquet.DoubleType), as(func(v float64) parquet.Value { return parquet.DoubleValue(v) })
 	case "string", "text":
-		// Go's strings may be no UTF-8; readers refuse a whole file for one.
+		// A Go string may be invalid UTF-8, and readers reject the whole file for a single such
+		// string.
 		return parquet.String(), as(func(v string) parquet.Value { return parquet.ByteArrayValue([]byte(strings.ToValidUTF8(v, "\uFFFD"))) })
 	case "bytes", "binary", "fixed", "raw":
 		return parquet.Leaf(parquet.ByteArrayType), as(func(v []byte) parquet.Value { return parquet.ByteArrayValue(v) })
@@ -123,15 +124,15 @@ func nodeOf(f codec.Format) (parquet.Node, func(any) (parquet.Value, error)) {
 	}
 }
 
-// as makes values of what is a T, as the format of the column says.
+// as adapts a converter for T to values of type any. The result fails for values of other types.
 func as[T any](to func(T) parquet.Value) func(any) (parquet.Value, error) {
 	return func(v any) (parquet.Value, error) {
 		if t, ok := v.(T); ok {
 			return to(t), nil
 		}
 		if u, ok := v.(savepoint.Undecoded); ok {
-			return parquet.Value{}, fmt.Errorf("a value is not of its format %s: %s; run weir verify", u.Format.ID, u.Err)
+			return parquet.Value{}, fmt.Errorf("cannot decode a value of format %s: %s; run weir verify", u.Format.ID, u.Err)
 		}
-		return parquet.Value{}, fmt.Errorf("a value is a %T, not of the type of its column", v)
+		return parquet.Value{}, fmt.Errorf("a value of type %T does not match the type of its column", v)
 	}
 }

@@ -1,4 +1,5 @@
-// Package command is the program weir, with everything it touches passed in.
+// Package command implements the weir command. Program receives its streams, clock, environment and
+// storages as fields, so that tests can run it in process. Main connects it to the real process.
 package command
 
 import (
@@ -25,63 +26,64 @@ const (
 	exitUsage  = 2
 )
 
-// Program is what a run of weir touches.
+// Program holds the external dependencies of one run of the weir command.
 type Program struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	// Interactive tells that somebody sits at Stdin and can be asked.
+	// Interactive is true if Stdin is a terminal on which the user can answer prompts.
 	Interactive bool
 	// Terminal is true if Stdout is a terminal.
 	Terminal bool
 	Now      func() time.Time
 	// Environ is the environment, as os.Environ returns it.
 	Environ []string
-	// RuntimeDirs are where running jobs are announced.
+	// RuntimeDirs are the directories in which running jobs register; see package discovery.
 	RuntimeDirs []string
-	// Storages are for URLs in place of directories.
+	// Storages handle URLs that are given in place of directories.
 	Storages []storage.Scheme
 
-	places places
-	// rawStdout and rawStderr do not escape control characters, as Stdout and Stderr do during Run.
+	opener storageOpener
+	// During Run, Stdout and Stderr escape control characters. rawStdout and rawStderr are the same
+	// streams without escaping.
 	rawStdout, rawStderr io.Writer
 }
 
-const help = `weir controls running jobs, and looks at the snapshots and the ledger of jobs and
-at their transactions.
+const help = `weir controls running jobs and inspects their snapshots, ledgers and Kafka
+transactions.
 
 Usage:
-  weir list                            the jobs that run here
-  weir savepoint JOB [DIR]             take a savepoint, and print where it lies
+  weir list                            list the running jobs on this machine
+  weir savepoint JOB [DIR]             take a savepoint and print its path
   weir savepoint --dispose PATH        delete a savepoint
-  weir checkpoint JOB                  take a checkpoint besides the periodic ones
+  weir checkpoint JOB                  trigger an additional checkpoint
   weir stop JOB [--drain] [--savepoint DIR]
                                        stop a job with a savepoint
-  weir cancel JOB                      end a job without a snapshot
-  weir checkpoints DIR                 what a job has been started from, which
-                                       snapshots there are, and what each is
-                                       good for
-  weir inspect PATH                    what a snapshot holds; with --state, the
-                                       entries of a state
-  weir diff PATH PATH                  what differs in two snapshots
-  weir verify PATH                     read a snapshot whole, and list all damage
-  weir check PROGRAM -s PATH           whether a job's program restores a snapshot
-  weir kafka-transactions list         the open transactions of jobs in Kafka,
-                                       and what each waits for
-  weir kafka-transactions commit       end such transactions by hand, after
-  weir kafka-transactions abort        saying what it costs
-  weir version                         the version of Weir and its storages
-  weir help [COMMAND]                  flags of a command
+  weir cancel JOB                      cancel a job without a snapshot
+  weir checkpoints DIR                 show a job's attempts and snapshots, and
+                                       how to restore each snapshot
+  weir inspect PATH                    show the contents of a snapshot; with
+                                       --state, the entries of one state
+  weir diff PATH PATH                  compare two snapshots
+  weir verify PATH                     check a whole snapshot for corruption
+  weir check PROGRAM -s PATH           check that a job can restore a snapshot
+  weir kafka-transactions list         list the open Kafka transactions of jobs
+                                       and what each is waiting for
+  weir kafka-transactions commit       commit or abort transactions manually,
+  weir kafka-transactions abort        after showing the consequences
+  weir version                         print the Weir version and its storages
+  weir help [COMMAND]                  show the help of a command
 
-Exit codes: 0 done, 1 failed or refused (verify, checkpoints --verify: or a
-snapshot is damaged; diff: they differ), 2 wrong usage.
+Exit codes: 0 success, 1 failed or refused, 2 usage error. verify and
+checkpoints --verify also exit with 1 if a snapshot is corrupt, and diff if the
+snapshots differ.
 `
 
-// usageError is a command line that is wrong.
+// usageError is an invalid command line.
 type usageError struct{ error }
 
 func misuse(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// Run does what the arguments say and returns the exit code.
+// Run executes the command in args, which excludes the program name, and returns the exit code.
 func (p *Program) Run(ctx context.Context, args []string) int {
 	escaping := *p
 	escaping.rawStdout, escaping.rawStderr = p.Stdout, p.Stderr
@@ -90,10 +92,10 @@ func (p *Program) Run(ctx context.Context, args []string) int {
 }
 
 func (p *Program) run(ctx context.Context, args []string) int {
-	p.places = places{location.NewOpener(p.Storages...), p.Stderr}
+	p.opener = storageOpener{location.NewOpener(p.Storages...), p.Stderr}
 	err := redact.Error(p.dispatch(ctx, args))
-	// All is read and written by now.
-	_ = p.places.Close()
+	// All reads and writes have completed, so an error from Close does not matter.
+	_ = p.opener.Close()
 	var wrong usageError
 	var own exitError
 	switch {
@@ -128,7 +130,7 @@ func (p *Program) dispatch(ctx context.Context, args []string) error {
 	return misuse("unknown command %q; commands are list, savepoint, checkpoint, stop, cancel, checkpoints, inspect, diff, verify, check, kafka-transactions, version and help", name)
 }
 
-// command returns nil for a name that is none.
+// command returns the function that implements a command, or nil if the name is unknown.
 func (p *Program) command(name string) func(context.Context, []string) error {
 	switch name {
 	case "list":
@@ -167,23 +169,23 @@ func (p *Program) help(ctx context.Context, args []string) error {
 	if do := p.command(args[0]); do != nil {
 		return do(ctx, []string{"--help"})
 	}
-	return misuse("no help on %q", args[0])
+	return misuse("unknown help topic %q", args[0])
 }
 
-// flags are those of a command.
+// flags is the flag set of one command, with its help text.
 type flags struct {
 	*flag.FlagSet
 	usage  string
 	rows   []string
 	output string
-	// forms are what output may be.
+	// forms are the valid values of --output.
 	forms []string
 }
 
 func newFlags(usage string) *flags {
 	f := &flags{FlagSet: flag.NewFlagSet("", flag.ContinueOnError), usage: usage, output: "text", forms: []string{"text", "json"}}
 	f.SetOutput(io.Discard)
-	f.text(&f.output, "output", "FORM", "text, or json for programs. Default text.")
+	f.text(&f.output, "output", "FORMAT", "Output format: text or json. Default text.")
 	return f
 }
 
@@ -197,8 +199,8 @@ func (f *flags) boolean(target *bool, name, help string) {
 	f.rows = append(f.rows, fmt.Sprintf("  --%s\n        %s\n", name, help))
 }
 
-// parse reads flags and arguments in any order. It returns false if help was
-// asked for, and given.
+// parse reads flags and operands in any order. If help was requested, it prints the help and
+// returns false for proceed.
 func (f *flags) parse(out io.Writer, args []string) (operands []string, proceed bool, err error) {
 	for {
 		if err := f.Parse(args); errors.Is(err, flag.ErrHelp) {
@@ -214,7 +216,7 @@ func (f *flags) parse(out io.Writer, args []string) (operands []string, proceed 
 		operands, args = append(operands, f.Arg(0)), f.Args()[1:]
 	}
 	if !slices.Contains(f.forms, f.output) {
-		return nil, false, misuse("--output %q: allowed is one of %s", f.output, strings.Join(f.forms, ", "))
+		return nil, false, misuse("--output %q: must be one of %s", f.output, strings.Join(f.forms, ", "))
 	}
 	return operands, true, nil
 }
@@ -226,9 +228,9 @@ func (p *Program) writeJSON(v any) error {
 	return enc.Encode(v)
 }
 
-// redacting returns a copy of p whose output has no secrets of URLs. It is for
-// commands that show a ledger, where the path of an external snapshot keeps the
-// parameters that are needed to open it. A URL must not be split between two writes.
+// redacting returns a copy of p that removes secrets from the URLs in its output. Commands that
+// show a ledger need it, because the path of an external snapshot keeps the parameters that are
+// needed to open it. A URL must not be split across two writes.
 func (p *Program) redacting() *Program {
 	redacted := *p
 	redacted.Stdout, redacted.Stderr = redactingWriter{p.Stdout}, redactingWriter{p.Stderr}

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/printable"
 )
 
-// table is rows in columns, each with notes below it.
+// table is a text table. Each row may have notes, which are printed below it.
 type table struct {
 	head  []string
 	rows  [][]string
@@ -23,7 +23,7 @@ func (t *table) add(notes []string, cells ...string) {
 	t.rows, t.notes = append(t.rows, cells), append(t.notes, notes)
 }
 
-// widths are those of the columns.
+// widths returns the width of each column, in runes.
 func (t *table) widths() []int {
 	widths := make([]int, len(t.head))
 	for _, row := range append([][]string{t.head}, t.rows...) {
@@ -34,7 +34,8 @@ func (t *table) widths() []int {
 	return widths
 }
 
-// tableLine is a row; cells that are too wide push the others aside.
+// tableLine formats a row. A cell that is wider than its column shifts the following cells to the
+// right.
 func tableLine(row []string, widths []int) string {
 	var b strings.Builder
 	for i, cell := range row {

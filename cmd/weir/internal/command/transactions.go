@@ -18,21 +18,21 @@ import (
 
 const transactionsUsage = `Usage: weir kafka-transactions list|commit|abort [flags]
 
-List the open transactions of exactly-once sinks, by lineage, with what each
-waits for, or end them by hand: where a job is gone for good, or readers wait
-behind a transaction that nobody ends. Ids are those of exactly-once sinks,
-<prefix>.<lineage>.<attempt>.<sink>.<subtask>.<slot>; others are left alone.
+List the open transactions of exactly-once sinks by lineage, with what each is
+waiting for, or commit or abort them manually. Do that when a job will never run
+again, or when an abandoned transaction blocks readers. Only transactional ids of
+the form <prefix>.<lineage>.<attempt>.<sink>.<subtask>.<slot> are considered.
 
-With --checkpoint-dir it can be told which transactions a snapshot lists: those
-are to be committed, the others aborted, as a start of the job does. The job
-must not run then, and cannot be started meanwhile. commit and abort say what
-they cost before they do anything.
+With --checkpoint-dir, weir determines which transactions a snapshot lists. Commit
+those and abort the others, as recovery would. The job must be stopped for commit
+and abort, and cannot start while they run. Both commands show the consequences
+before they change anything.
 
-Brokers, TLS and SASL are set as for a job: by the kafka.* keys in --config, in
-the environment (WEIR_KAFKA_SASL_PASSWORD) and with -D.
+Configure brokers, TLS and SASL as for a job: with the kafka.* keys in --config,
+in the environment (such as WEIR_KAFKA_SASL_PASSWORD) or with -D.
 `
 
-// transactionFlags say which transactions, and what may be done.
+// transactionFlags select transactions and hold the user's confirmations.
 type transactionFlags struct {
 	servers, dir, job   string
 	prefix, lineage, id string
@@ -51,13 +51,13 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	t := transactionFlags{timeout: 30 * time.Second}
 	var connection kafkaFlags
 	connection.declare(f)
-	f.text(&t.dir, "checkpoint-dir", "DIR", "The checkpoint directory, or a job's directory in it.")
-	f.text(&t.job, "job", "NAME", "Transactions of this job in the checkpoint directory only.")
-	f.text(&t.prefix, "prefix", "P", "Transactions with this prefix (of kafka.ExactlyOnce) only.")
-	f.text(&t.lineage, "lineage", "L", "Transactions of this lineage only.")
-	f.text(&t.id, "id", "ID", "The transaction with this transactional id only.")
+	f.text(&t.dir, "checkpoint-dir", "DIR", "The checkpoint directory, or the directory of one job in it.")
+	f.text(&t.job, "job", "NAME", "Select the transactions of this job in the checkpoint directory.")
+	f.text(&t.prefix, "prefix", "P", "Select the transactions with this prefix (the argument of kafka.ExactlyOnce).")
+	f.text(&t.lineage, "lineage", "L", "Select the transactions of this lineage.")
+	f.text(&t.id, "id", "ID", "Select the transaction with this transactional id.")
 	f.DurationVar(&t.timeout, "timeout", t.timeout, "")
-	f.rows = append(f.rows, "  --timeout D\n        How long to wait for all brokers to answer. Default 30s.\n")
+	f.rows = append(f.rows, "  --timeout D\n        How long to wait for all brokers to respond. Default 30s.\n")
 	command, help := args[0], slices.Contains([]string{"-h", "-help", "--help"}, args[0])
 	if help {
 		args = []string{"", "--help"}
@@ -65,12 +65,12 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 		return misuse("unknown command kafka-transactions %s; commands are list, commit and abort", command)
 	}
 	if help || command == "list" {
-		f.boolean(&t.all, "all", "list: ended transactions that the brokers remember as well.")
+		f.boolean(&t.all, "all", "For list: include ended transactions that the brokers still remember.")
 	}
 	if help || command != "list" {
-		f.boolean(&t.yes, "yes", "commit, abort: do it without asking.")
-		f.boolean(&t.acceptLoss, "accept-loss", "abort: also what a snapshot lists, or may list; its output is lost for good.")
-		f.boolean(&t.acceptDuplicates, "accept-duplicates", "commit: also what no snapshot lists, or perhaps none; if the job is started again, its output is published twice.")
+		f.boolean(&t.yes, "yes", "For commit and abort: do not ask for confirmation.")
+		f.boolean(&t.acceptLoss, "accept-loss", "For abort: also abort transactions that a snapshot lists or may list. Their output is permanently lost.")
+		f.boolean(&t.acceptDuplicates, "accept-duplicates", "For commit: also commit transactions that no snapshot is known to list. If the job is restarted, their output is published twice.")
 	}
 	operands, proceed, err := f.parse(p.Stdout, args[1:])
 	switch t.output = f.output; {
@@ -93,22 +93,22 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	return p.endTransactions(ctx, t, command == "commit")
 }
 
-// picture is what the brokers and the directory say.
-type picture struct {
-	// entries are what the flags select.
-	entries []entry
+// txnScan is the result of querying the brokers and reading the checkpoint directory.
+type txnScan struct {
+	// entries are the transactions that the flags select.
+	entries []txnInfo
 	listed  []kafka.ListedTransaction
 	lines   []*checkpoint.Timeline
 }
 
-// find looks at what the flags select; locked tells that the jobs are locked by
-// this process.
-func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, dir *directory, locked bool) (*picture, error) {
-	p := &picture{}
-	known := newRegister(nil, nil, nil)
+// find returns the transactions that the flags select. locked is true if this process holds the
+// locks of the jobs.
+func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, dir *directory, locked bool) (*txnScan, error) {
+	p := &txnScan{}
+	known := newTxnIndex(nil, nil, nil)
 	if dir != nil {
 		var err error
-		if p.lines, err = dir.look(ctx, false); err != nil {
+		if p.lines, err = dir.inspect(ctx, false); err != nil {
 			return nil, err
 		}
 		claimants, err := dir.claimants(ctx)
@@ -117,11 +117,11 @@ func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, di
 		}
 		runs := map[string]bool{}
 		if !locked {
-			if runs, err = dir.running(withTwins(dir.jobs, claimants)); err != nil {
+			if runs, err = dir.running(withCopies(dir.jobs, claimants)); err != nil {
 				return nil, err
 			}
 		}
-		known = newRegister(p.lines, claimants, runs)
+		known = newTxnIndex(p.lines, claimants, runs)
 	}
 	selected := func(id, prefix string, n twophase.Name) bool {
 		return (t.id == "" || t.id == id) && (t.prefix == "" || t.prefix == prefix || twophase.Unescape(t.prefix) == prefix) && (t.lineage == "" || t.lineage == n.Lineage) &&
@@ -134,12 +134,12 @@ func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, di
 	}
 	for _, l := range p.listed {
 		if selected(l.ID, l.Prefix, l.Name) && (l.Open() || t.all || t.id != "") {
-			p.entries = append(p.entries, known.entryOf(l))
+			p.entries = append(p.entries, known.infoOf(l))
 		}
 	}
 	for _, e := range known.ended(p.listed) {
 		if selected(e.ID, e.Prefix, e.Name) {
-			p.entries = slices.DeleteFunc(p.entries, func(o entry) bool { return o.ID == e.ID && !o.Open() })
+			p.entries = slices.DeleteFunc(p.entries, func(o txnInfo) bool { return o.ID == e.ID && !o.Open() })
 			p.entries = append(p.entries, e)
 		}
 	}
@@ -158,7 +158,7 @@ func (p *Program) openTransactions(ctx context.Context, t transactionFlags) (*ka
 			return nil, nil, err
 		}
 		if _, ok := dir.blobs.(locker); !ok {
-			fmt.Fprintf(p.Stderr, "weir: there are no locks on %s, so it cannot be told whether a job runs: make sure that it does not before you commit or abort\n", dir.blobs)
+			fmt.Fprintf(p.Stderr, "weir: %s does not support locks, so a running job cannot be detected: make sure that the job is stopped before you commit or abort\n", dir.blobs)
 		}
 	}
 	return kafka.NewTransactions(kafka.StartTimeout(t.timeout)), dir, nil
@@ -181,14 +181,14 @@ func (p *Program) listTransactions(ctx context.Context, t transactionFlags) erro
 	return nil
 }
 
-// endTransactions commits or aborts what the flags select: all or nothing is
-// refused, and each is then tried.
+// endTransactions commits or aborts the selected transactions. If any of them needs a flag that is
+// missing, the whole command is refused. Otherwise each is tried, even after a failure.
 func (p *Program) endTransactions(ctx context.Context, t transactionFlags, commit bool) error {
 	if t.id == "" && t.lineage == "" && t.prefix == "" && t.job == "" {
-		return misuse("say which transactions: --id, --lineage, --prefix or --job")
+		return misuse("select transactions with --id, --lineage, --prefix or --job")
 	}
 	if !t.yes && (!p.Interactive || t.output == "json") {
-		return misuse("there is nobody to ask: add --yes once \"list\" shows what you mean")
+		return misuse("cannot prompt for confirmation: check the selection with \"list\", then add --yes")
 	}
 	tool, dir, err := p.openTransactions(ctx, t)
 	if err != nil {
@@ -203,36 +203,36 @@ func (p *Program) endTransactions(ctx context.Context, t transactionFlags, commi
 		if t.job == "" {
 			dir.jobs = jobsOf(found.entries)
 		}
-		unlock, err := dir.lock(lockedFor(dir.jobs, found.entries))
+		unlock, err := dir.lock(jobsToLock(dir.jobs, found.entries))
 		if err != nil {
 			return err
 		}
 		defer unlock()
-		// Only what is seen under the lock counts.
+		// Scan again, because a job may have changed something before the lock was taken.
 		if found, err = t.find(ctx, tool, dir, true); err != nil {
 			return err
 		}
 	}
-	todo := slices.DeleteFunc(slices.Clone(found.entries), func(e entry) bool { return !e.endable(commit) })
+	todo := slices.DeleteFunc(slices.Clone(found.entries), func(e txnInfo) bool { return !e.endable(commit) })
 	if len(todo) == 0 {
-		fmt.Fprintln(p.Stderr, "No transaction of that kind is open.")
+		fmt.Fprintln(p.Stderr, "No matching transaction is open.")
 		err = p.results(t, nil)
 	} else {
-		err = p.endThose(ctx, t, tool, todo, commit)
+		err = p.confirmAndEnd(ctx, t, tool, todo, commit)
 	}
 	if commit && dir != nil && !errors.Is(err, errNothingDone) {
-		err = errors.Join(err, p.mark(ctx, dir, found, todo))
+		err = errors.Join(err, p.writeCommitMarkers(ctx, dir, found, todo))
 	}
 	return err
 }
 
-// errNothingDone says that the command was refused, or not confirmed.
+// errNothingDone means that the command was refused or not confirmed.
 var errNothingDone = errors.New("nothing was done")
 
-func (p *Program) endThose(ctx context.Context, t transactionFlags, tool *kafka.Transactions, todo []entry, commit bool) error {
+func (p *Program) confirmAndEnd(ctx context.Context, t transactionFlags, tool *kafka.Transactions, todo []txnInfo, commit bool) error {
 	p.writePlan(todo, commit)
 	if missing := t.missing(todo, commit); missing != "" {
-		return fmt.Errorf("refused, and %w: add %s to accept that, or choose others", errNothingDone, missing)
+		return fmt.Errorf("refused, and %w: add %s to accept the consequences, or select other transactions", errNothingDone, missing)
 	}
 	if !t.yes && !p.confirmed(ctx, len(todo), commit) {
 		return errNothingDone
@@ -240,16 +240,16 @@ func (p *Program) endThose(ctx context.Context, t transactionFlags, tool *kafka.
 	return p.end(ctx, t, tool, todo, commit)
 }
 
-// endable reports whether there is something to do: it is open or, for a
-// commit, a snapshot needs it and it is not seen to be committed. Then the
-// brokers are asked, and what is lost is reported.
-func (e entry) endable(commit bool) bool {
-	return e.State == "Ongoing" || commit && e.standing == needed && e.outcome != "committed"
+// endable reports whether the command applies to the transaction. It does if the transaction is
+// open. A commit also applies if a snapshot needs the transaction and it is not known to be
+// committed; the brokers are then asked, and a lost transaction is reported.
+func (e txnInfo) endable(commit bool) bool {
+	return e.State == "Ongoing" || commit && e.status == needed && e.outcome != "committed"
 }
 
-// mark marks the snapshots whose transactions are all seen to be committed: a
-// start may then begin from them even where nothing else proves that.
-func (p *Program) mark(ctx context.Context, dir *directory, found *picture, ended []entry) error {
+// writeCommitMarkers writes the commit marker of each snapshot whose transactions are all known to
+// be committed. Recovery can then restore the snapshot even if nothing else proves the commits.
+func (p *Program) writeCommitMarkers(ctx context.Context, dir *directory, found *txnScan, ended []txnInfo) error {
 	committed := map[identity]bool{}
 	for _, e := range ended {
 		if e.result == "committed" && e.saved != nil {
@@ -272,13 +272,13 @@ func (p *Program) mark(ctx context.Context, dir *directory, found *picture, ende
 			if err := checkpoint.MarkCommitted(ctx, dir.blobs, s.Ref, p.Now()); err != nil {
 				return fmt.Errorf("mark snapshot %s as committed: %w", s.Path, err)
 			}
-			fmt.Fprintf(p.Stderr, "All that snapshot %s lists is committed: marked so.\n", s.Path)
+			fmt.Fprintf(p.Stderr, "All transactions of snapshot %s are committed: wrote its commit marker.\n", s.Path)
 		}
 	}
 	return nil
 }
 
-func jobsOf(all []entry) (jobs []string) {
+func jobsOf(all []txnInfo) (jobs []string) {
 	for _, e := range all {
 		if e.job != "" && !slices.Contains(jobs, e.job) {
 			jobs = append(jobs, e.job)
@@ -287,9 +287,8 @@ func jobsOf(all []entry) (jobs []string) {
 	return jobs
 }
 
-// lockedFor are the jobs to lock: those, and whatever else claims a lineage of
-// the entries.
-func lockedFor(jobs []string, all []entry) []string {
+// jobsToLock returns jobs plus every job that claims the lineage of one of the transactions.
+func jobsToLock(jobs []string, all []txnInfo) []string {
 	jobs = slices.Clone(jobs)
 	for _, e := range all {
 		jobs = append(jobs, e.claimants...)
@@ -298,8 +297,8 @@ func lockedFor(jobs []string, all []entry) []string {
 	return slices.Compact(jobs)
 }
 
-// withTwins adds to jobs those that share a lineage with another.
-func withTwins(jobs []string, claimants map[string][]string) []string {
+// withCopies returns jobs plus every job that shares a lineage with another job.
+func withCopies(jobs []string, claimants map[string][]string) []string {
 	jobs = slices.Clone(jobs)
 	for _, twins := range claimants {
 		if len(twins) > 1 {
@@ -309,17 +308,18 @@ func withTwins(jobs []string, claimants map[string][]string) []string {
 	return jobs
 }
 
-// missing is the flag that the action lacks.
-func (t transactionFlags) missing(all []entry, commit bool) string {
+// missing returns the flag that the commit or abort needs and that was not given, or "".
+func (t transactionFlags) missing(all []txnInfo, commit bool) string {
 	for _, e := range all {
-		if need := e.need(commit); need == "--accept-loss" && !t.acceptLoss || need == "--accept-duplicates" && !t.acceptDuplicates {
+		if need := e.requiredFlag(commit); need == "--accept-loss" && !t.acceptLoss || need == "--accept-duplicates" && !t.acceptDuplicates {
 			return need
 		}
 	}
 	return ""
 }
 
-// confirmed asks. A signal is a no; what still reads then ends with the process.
+// confirmed prompts the user and reports whether the answer is yes. A signal counts as no; the
+// goroutine that reads the answer then ends with the process.
 func (p *Program) confirmed(ctx context.Context, n int, commit bool) bool {
 	fmt.Fprintf(p.Stderr, "%s %s? [y/N] ", verb(commit), humanize.Count(n, "transaction"))
 	answers := make(chan string, 1)
@@ -343,9 +343,9 @@ func verb(commit bool) string {
 	return "Abort"
 }
 
-// end ends the transactions by the identity saved in a snapshot, or else by
-// that listed.
-func (p *Program) end(ctx context.Context, t transactionFlags, tool *kafka.Transactions, all []entry, commit bool) error {
+// end commits or aborts each transaction. It uses the producer id and epoch from the snapshot if
+// one lists the transaction, and otherwise the values that the brokers listed.
+func (p *Program) end(ctx context.Context, t transactionFlags, tool *kafka.Transactions, all []txnInfo, commit bool) error {
 	var errs []error
 	act, done := tool.Abort, "aborted"
 	if commit {
@@ -369,7 +369,7 @@ func (p *Program) end(ctx context.Context, t transactionFlags, tool *kafka.Trans
 	return errors.Join(p.results(t, all), errors.Join(errs...))
 }
 
-func (p *Program) results(t transactionFlags, all []entry) error {
+func (p *Program) results(t transactionFlags, all []txnInfo) error {
 	if t.output != "json" {
 		return nil
 	}

@@ -108,7 +108,7 @@ func (b *broker) write(w writer, value string) {
 	}
 }
 
-// precommit returns what a checkpoint holds of a writer.
+// precommit returns the writer's committable.
 func (b *broker) precommit(w writer, id int64) snapshot.Committable {
 	b.Helper()
 	cs, err := w.PreCommit(id)
@@ -142,8 +142,8 @@ func crashed(b *broker) (d *dir, listed, left string) {
 	return d, "pages.out." + name.String(), "pages.out." + other.String()
 }
 
-// abandon leaves a writer's transaction open, as a dying process does: it lets
-// a snapshot take it over that is never published.
+// abandon leaves a writer's transaction open, as a crash does. It hands the transaction to a
+// snapshot that is never published.
 func (b *broker) abandon(w writer) {
 	b.Helper()
 	b.precommit(w, 99)
@@ -173,8 +173,8 @@ func (b *broker) committed() []string {
 	return run.Values()
 }
 
-// settled waits until the brokers have written the markers of what ended.
-func (b *broker) settled(d *dir) {
+// awaitEnded waits until the brokers have written the markers of all ended transactions.
+func (b *broker) awaitEnded(d *dir) {
 	b.Helper()
 	for {
 		r := b.run("", d, "list")
@@ -204,24 +204,24 @@ func (b *broker) watchInits() {
 	})
 }
 
-// Case 48: what a snapshot lists is committed, what none lists is aborted, and
-// the other way round only where the cost is accepted.
+// Case 48: transactions that a snapshot lists are committed, and others are aborted. The opposite
+// needs a flag that accepts the consequences.
 func TestTransactionsOfADeadJob(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		b.watchInits()
 		r := b.run("", d, "list", "--checkpoint-dir", d.root)
 		r.want(t, exitDone, "Lineage "+d.attempt.Lineage+", job pages", listed+"  Ongoing", left+"  Ongoing",
-			"a start commits it: snapshot pages/chk-1 lists it", "the newest attempt left it; a start aborts it: no live snapshot lists it",
-			"holds back readers of "+b.topic+"[0]", "  1m")
+			"recovery commits it: snapshot pages/chk-1 lists it", "left by the newest attempt; recovery aborts it: no restorable snapshot lists it",
+			"blocks readers of "+b.topic+"[0]", "  1m")
 
 		// Refused, and nothing is done to either.
 		r = b.run("", d, "abort", "--yes", "--checkpoint-dir", d.root)
-		r.want(t, exitFailed, "snapshot pages/chk-1 lists it, so its output is lost for good", "until --accept-loss 1", "refused, and nothing was done: add --accept-loss")
+		r.want(t, exitFailed, "snapshot pages/chk-1 lists it, so its output is permanently lost", "until you pass --accept-loss 1", "refused, and nothing was done: add --accept-loss")
 		r = b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root)
-		r.want(t, exitFailed, "publishes it a second time", "Costs nothing", "add --accept-duplicates")
+		r.want(t, exitFailed, "publishes the output a second time", "This is safe", "add --accept-duplicates")
 		r = b.run("", d, "abort", "--yes")
-		r.want(t, exitFailed, "unclear: no --checkpoint-dir is given. If a snapshot that counts lists it", "add --accept-loss")
+		r.want(t, exitFailed, "unclear: --checkpoint-dir was not given. If a restorable snapshot lists it", "add --accept-loss")
 		r = b.run("n\n", d, "abort", "--id", left, "--checkpoint-dir", d.root)
 		r.want(t, exitFailed, "Abort 1 transaction? [y/N]", "nothing was done", "Nothing is lost")
 		if got := b.run("", d, "list"); strings.Count(got.out, "Ongoing") != 2 {
@@ -233,33 +233,33 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitFailed, "the job runs", "is in use by another process")
+		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitFailed, "the job is running", "is in use by another process")
 		if err := unlock(); err != nil {
 			t.Fatal(err)
 		}
 
 		b.run("y\n", d, "abort", "--id", left, "--checkpoint-dir", d.root).want(t, exitDone, left+": aborted")
-		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, "Costs nothing", listed+": committed")
-		b.settled(d)
+		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, "This is safe", listed+": committed")
+		b.awaitEnded(d)
 		if got := b.committed(); !slices.Equal(got, []string{"kept"}) {
 			t.Errorf("committed %q, want what the checkpoint held", got)
 		}
 		if b.inits != nil && len(*b.inits) > 0 {
 			t.Errorf("ids were initialised: %q", *b.inits)
 		}
-		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitDone, "No transaction of that kind is open")
+		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitDone, "No matching transaction is open")
 		if b.fake != nil {
 			return // it forgets what became of a transaction
 		}
-		// The commit left its mark; without that the brokers tell.
+		// The commit wrote the commit marker. Without the marker, the brokers provide the outcome.
 		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "No transaction of an exactly-once sink is open")
 		if err := os.Remove(filepath.Join(d.root, "pages", "chk-1", snapshot.MarkerName)); err != nil {
 			t.Fatal(err)
 		}
-		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "committed: snapshot pages/chk-1 lists it, a start sees that")
+		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "committed: snapshot pages/chk-1 lists it, and recovery will detect the commit")
 		b.run("", d, "list", "--all").want(t, exitDone, "CompleteCommit", "CompleteAbort")
 
-		// A start finds it committed.
+		// Recovery finds the transaction committed.
 		d.start(checkpoint.StartOptions{})
 		c, err := b.sink().NewCommitter(&connectortest.Context{LineageID: d.attempt.Lineage, AttemptNumber: d.attempt.Number, OperatorID: "rows"})
 		if err != nil {
@@ -276,7 +276,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 	})
 }
 
-// What was aborted although a snapshot lists it is shown as lost.
+// An aborted transaction that a snapshot lists is shown as lost.
 func TestAcceptedLossOfATransaction(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, _ := crashed(b)
@@ -290,11 +290,11 @@ func TestAcceptedLossOfATransaction(t *testing.T) {
 			ts[1].Standing != leftover || ts[1].Result != "aborted" || ts[0].TimeoutSeconds != 600 || ts[0].Prefix != "pages.out" {
 			t.Errorf("got %+v", ts)
 		}
-		b.settled(d)
+		b.awaitEnded(d)
 		if got := b.committed(); len(got) != 0 {
 			t.Errorf("committed %q", got)
 		}
-		says := "lost: snapshot pages/chk-1 lists it, a start from there will be refused"
+		says := "lost: snapshot pages/chk-1 lists it; recovery from that snapshot will be refused"
 		if b.fake != nil {
 			says = "unknown: snapshot pages/chk-1 lists it" // kfake forgets
 		}
@@ -302,7 +302,7 @@ func TestAcceptedLossOfATransaction(t *testing.T) {
 	})
 }
 
-// Where a snapshot cannot be read nobody knows what it lists.
+// If a snapshot is unreadable, the status of the transactions is unclear.
 func TestUnclearTransactions(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, _ := crashed(b)
@@ -312,14 +312,14 @@ func TestUnclearTransactions(t *testing.T) {
 		other := newDir(t)
 		other.lineages = 1e9 + 7
 		other.start(checkpoint.StartOptions{})
-		b.run("", d, "list", "--checkpoint-dir", other.root).want(t, exitDone, "its lineage is none of the jobs' in the directory")
+		b.run("", d, "list", "--checkpoint-dir", other.root).want(t, exitDone, "its lineage belongs to no job in the directory")
 		b.run("", d, "list", "--prefix", "pages").want(t, exitDone, "No transaction of an exactly-once sink is open")
 		b.run("", d, "list", "--prefix", "pages.out").want(t, exitDone, listed)
 		b.run("", d, "abort", "--yes", "--accept-loss").want(t, exitDone, listed+": aborted")
 	})
 }
 
-// Ctrl-C at a list that waits for brokers is told as that.
+// Ctrl-C while list waits for the brokers is reported as an interruption.
 func TestSignalAtUnreachableBrokers(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("interrupt signal received"))

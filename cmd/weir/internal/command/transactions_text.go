@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/humanize"
 )
 
-// jsonEntry is a transaction for programs.
+// jsonEntry is a transaction in the JSON output.
 type jsonEntry struct {
 	ID             string     `json:"id"`
 	Prefix         string     `json:"prefix"`
@@ -24,23 +24,23 @@ type jsonEntry struct {
 	TimeoutSeconds float64    `json:"timeout_seconds"`
 	Partitions     []string   `json:"partitions"`
 	// Standing is needed, leftover or unclear.
-	Standing standing `json:"standing"`
-	Outcome  string   `json:"outcome"`
-	Job      string   `json:"job,omitempty"`
-	// JobRuns: the job has its directory locked now.
+	Standing txnStatus `json:"standing"`
+	Outcome  string    `json:"outcome"`
+	Job      string    `json:"job,omitempty"`
+	// JobRuns is true if the job's directory is currently locked.
 	JobRuns  bool   `json:"job_runs"`
 	Snapshot string `json:"snapshot,omitempty"`
 	Why      string `json:"why,omitempty"`
 	Result   string `json:"result,omitempty"`
 }
 
-func (p *Program) writeEntries(all []entry) error {
+func (p *Program) writeEntries(all []txnInfo) error {
 	out := make([]jsonEntry, 0, len(all))
 	for _, e := range all {
 		j := jsonEntry{
 			ID: e.ID, Prefix: e.Prefix, Lineage: e.Name.Lineage, Attempt: e.Name.Attempt, Operator: e.Name.Operator, Subtask: e.Name.Subtask, Slot: e.Name.Slot,
 			ProducerID: e.ProducerID, Epoch: e.Epoch, State: e.State, TimeoutSeconds: e.Timeout.Seconds(), Partitions: append([]string{}, e.Partitions...),
-			Standing: e.standing, Outcome: e.outcome, Job: e.job, JobRuns: e.runs, Why: e.why, Result: e.result,
+			Standing: e.status, Outcome: e.outcome, Job: e.job, JobRuns: e.runs, Why: e.why, Result: e.result,
 		}
 		if !e.Opened.IsZero() {
 			opened := e.Opened.UTC()
@@ -56,8 +56,8 @@ func (p *Program) writeEntries(all []entry) error {
 	}{out})
 }
 
-// writeTransactions lists them by lineage.
-func (p *Program) writeTransactions(all []entry) {
+// writeTransactions prints one table of transactions per lineage.
+func (p *Program) writeTransactions(all []txnInfo) {
 	if len(all) == 0 {
 		fmt.Fprintln(p.Stdout, "No transaction of an exactly-once sink is open.")
 		return
@@ -71,7 +71,7 @@ func (p *Program) writeTransactions(all []entry) {
 		if job != "" {
 			fmt.Fprintf(p.Stdout, ", job %s", job)
 			if all[i].runs {
-				fmt.Fprint(p.Stdout, ", which runs now")
+				fmt.Fprint(p.Stdout, " (running)")
 			}
 		}
 		fmt.Fprintln(p.Stdout)
@@ -85,16 +85,16 @@ func (p *Program) writeTransactions(all []entry) {
 	}
 }
 
-func (e entry) notes() []string {
+func (e txnInfo) notes() []string {
 	notes := []string{e.waitsFor()}
 	if len(e.Partitions) > 0 {
-		notes = append(notes, "holds back readers of "+strings.Join(e.Partitions, ", "))
+		notes = append(notes, "blocks readers of "+strings.Join(e.Partitions, ", "))
 	}
 	return notes
 }
 
-// ages are the age of a transaction, and the time until the brokers abort it.
-func (p *Program) ages(e entry) (age, left string) {
+// ages returns the age of a transaction and the time until the brokers abort it.
+func (p *Program) ages(e txnInfo) (age, left string) {
 	if e.Opened.IsZero() || !e.Open() {
 		return "-", "-"
 	}
@@ -106,12 +106,12 @@ func (p *Program) ages(e entry) (age, left string) {
 	return a.Round(time.Second).String(), rest.Round(time.Second).String()
 }
 
-// writePlan says what will be done and what it costs, before it is done.
-func (p *Program) writePlan(all []entry, commit bool) {
+// writePlan prints the transactions that are about to be ended, and the consequences.
+func (p *Program) writePlan(all []txnInfo, commit bool) {
 	fmt.Fprintf(p.Stderr, "%s %s:\n", verb(commit), humanize.Count(len(all), "transaction"))
 	for _, e := range all {
 		age, left := p.ages(e)
-		fmt.Fprintf(p.Stderr, "  %s\n      attempt %d of lineage %s, sink %s, subtask %d; age %s, times out in %s; holds back readers of %s\n      %s\n",
-			e.ID, e.Name.Attempt, e.Name.Lineage, e.Name.Operator, e.Name.Subtask, age, left, orDash(strings.Join(e.Partitions, ", ")), e.cost(commit))
+		fmt.Fprintf(p.Stderr, "  %s\n      attempt %d of lineage %s, sink %s, subtask %d; age %s, times out in %s; blocks readers of %s\n      %s\n",
+			e.ID, e.Name.Attempt, e.Name.Lineage, e.Name.Operator, e.Name.Subtask, age, left, orDash(strings.Join(e.Partitions, ", ")), e.consequence(commit))
 	}
 }

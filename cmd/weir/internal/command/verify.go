@@ -13,13 +13,15 @@ import (
 
 const verifyUsage = `Usage: weir verify PATH... [flags]
 
-Read snapshots whole and compare all checksums; check that their files are of the
-right structure, that every state is there as _metadata lists it, with as many
-entries as it says, and that each key lies once, in its key group, in order. All
-damage is listed, as text up to 50 places of each snapshot, and the exit code is 1
-if there is any, or if a PATH cannot be read: the others are. Values are not
-decoded. PATH is the directory of a savepoint or checkpoint, or its _metadata; it
-may be a URL.
+Read each snapshot completely and verify all checksums. Also check that its files
+are well-formed, that every state in _metadata exists with the recorded number of
+entries, and that each key is stored once, in order, in the right key group.
+Values are not decoded. The text output lists up to 50 problems per snapshot, and
+the JSON output lists all.
+
+PATH is the directory of a savepoint or checkpoint, or its _metadata file. It may
+be a URL. The exit code is 1 if a snapshot is corrupt or a PATH cannot be read;
+the remaining snapshots are still verified.
 `
 
 func (p *Program) verify(ctx context.Context, args []string) error {
@@ -40,7 +42,7 @@ func (p *Program) verify(ctx context.Context, args []string) error {
 			return err
 		}
 		if err != nil {
-			unread = append(unread, err) // the others may be damaged, too
+			unread = append(unread, err) // continue, because the other snapshots may be corrupt too
 			continue
 		}
 		reports = append(reports, r)
@@ -59,30 +61,30 @@ func (p *Program) verify(ctx context.Context, args []string) error {
 		}
 	}
 	if len(bad) > 0 {
-		unread = append(unread, fmt.Errorf("damaged: %s", strings.Join(bad, ", ")))
+		unread = append(unread, fmt.Errorf("corrupt: %s", strings.Join(bad, ", ")))
 	}
 	return errors.Join(unread...)
 }
 
 func (p *Program) verifyOne(ctx context.Context, path string) (*savepoint.Report, error) {
-	blobs, dir, err := checkpoint.OpenPath(ctx, p.places)(path)
+	blobs, dir, err := checkpoint.OpenPath(ctx, p.opener)(path)
 	if err != nil {
 		return nil, err
 	}
 	return savepoint.VerifyIn(ctx, blobs, dir, p.progress())
 }
 
-// damageShown is how many places of damage the text names.
-const damageShown = 50
+// maxProblemsShown is the number of problems per snapshot that the text output lists.
+const maxProblemsShown = 50
 
 func (p *Program) writeReport(r *savepoint.Report) {
 	state := "intact"
 	if n := len(r.Damage); n > 0 {
-		state = fmt.Sprintf("damaged, in %d places", n)
+		state = fmt.Sprintf("corrupt, in %d places", n)
 	}
 	fmt.Fprintf(p.Stdout, "%s: %s. %d data files, %s, %d entries\n", r.Path, state, r.Files, humanize.BinarySize(r.Bytes), r.Entries)
 	for i, d := range r.Damage {
-		if i == damageShown {
+		if i == maxProblemsShown {
 			fmt.Fprintf(p.Stdout, "  and %d more, which --output json lists\n", len(r.Damage)-i)
 			break
 		}
@@ -93,7 +95,7 @@ func (p *Program) writeReport(r *savepoint.Report) {
 	}
 }
 
-// progress shows on a terminal how far it is, nil where there is none.
+// progress returns a callback that shows the percentage done, or nil if there is no terminal.
 func (p *Program) progress() func(done, total int64) {
 	if !p.Interactive {
 		return nil
@@ -113,20 +115,21 @@ func (p *Program) progress() func(done, total int64) {
 
 const diffUsage = `Usage: weir diff PATH PATH [flags]
 
-Compare two snapshots: their operators, the states of each and their types, and
-every entry of every state; where sources read, and what sinks have not
-committed. Ids, times, watermarks and parallelism are not compared. Both are read
-once, side by side. Exit code 0: equal, 1: different, 2: they cannot be compared,
-or wrong usage. Each PATH may be a URL.
+Compare two snapshots: their operators, states and state types, every state entry,
+the source positions, and the pending committables of sinks. Ids, times,
+watermarks and parallelism are not compared. Both snapshots are read once, side
+by side. Each PATH may be a URL.
+
+Exit codes: 0 equal, 1 different, 2 cannot be compared or usage error.
 `
 
 func (p *Program) diff(ctx context.Context, args []string) error {
 	f := newFlags(diffUsage)
 	limit := 10
 	f.IntVar(&limit, "limit", limit, "")
-	f.rows = append(f.rows, "  --limit N\n        Show at most N entries of each state that differ; 0 for all. Default 10.\n")
+	f.rows = append(f.rows, "  --limit N\n        Show at most N differing entries per state; 0 shows all. Default 10.\n")
 	var o savepoint.DiffOptions
-	f.boolean(&o.IgnoreAccess, "ignore-access", "Leave out the times of last access of states with a time to live.")
+	f.boolean(&o.IgnoreAccess, "ignore-access", "Ignore the last-access times of states with a TTL.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:
@@ -134,7 +137,7 @@ func (p *Program) diff(ctx context.Context, args []string) error {
 	case len(operands) != 2:
 		return misuse("diff needs two snapshots: weir diff PATH PATH")
 	case limit < 0:
-		return misuse("--limit %d: it must not be negative", limit)
+		return misuse("--limit %d: must not be negative", limit)
 	}
 	c := comparison{limit: limit, show: p.showDifference}
 	if f.output == "json" {
@@ -147,15 +150,15 @@ func (p *Program) diff(ctx context.Context, args []string) error {
 	return c.report(p, f.output)
 }
 
-// comparison counts what differs and shows the first of it.
+// comparison counts differences and prints up to limit of them per state.
 type comparison struct {
 	limit  int
 	show   func(savepoint.Difference) error
-	counts []*counted
+	counts []*diffCounts
 }
 
-// counted are the differences of one kind in a state.
-type counted struct {
+// diffCounts counts the differences of one kind in one state.
+type diffCounts struct {
 	Operator string `json:"operator"`
 	State    string `json:"state,omitempty"`
 	What     string `json:"what"`
@@ -177,12 +180,12 @@ func (c *comparison) run(ctx context.Context, p *Program, paths []string, o save
 }
 
 func (c *comparison) add(d savepoint.Difference) error {
-	var of *counted
-	// Those of a state come together.
+	var of *diffCounts
+	// The differences of a state are reported consecutively.
 	if n := len(c.counts); n > 0 && c.counts[n-1].Operator == d.Operator && c.counts[n-1].State == d.State && c.counts[n-1].What == d.What {
 		of = c.counts[n-1]
 	} else {
-		of = &counted{Operator: d.Operator, State: d.State, What: d.What}
+		of = &diffCounts{Operator: d.Operator, State: d.State, What: d.What}
 		c.counts = append(c.counts, of)
 	}
 	switch {
@@ -217,12 +220,12 @@ func (p *Program) showDifference(d savepoint.Difference) error {
 	return err
 }
 
-// report sums up; the error says that they differ.
+// report prints the totals. It returns an error with exit code 1 if the snapshots differ.
 func (c *comparison) report(p *Program, output string) error {
 	if output == "json" {
 		if err := newJSONLines(p.Stdout)(struct {
-			Differences []*counted `json:"differences"`
-		}{append([]*counted{}, c.counts...)}); err != nil {
+			Differences []*diffCounts `json:"differences"`
+		}{append([]*diffCounts{}, c.counts...)}); err != nil {
 			return exitError{exitUsage, err}
 		}
 	} else {
@@ -243,10 +246,10 @@ func (c *comparison) report(p *Program, output string) error {
 	return nil
 }
 
-// errQuiet says nothing: the exit code is the answer.
+// errQuiet is an error that is not printed, because the exit code is the result.
 var errQuiet = errors.New("different")
 
-// exitError is an error with an exit code of its own.
+// exitError is an error with a specific exit code.
 type exitError struct {
 	code int
 	error

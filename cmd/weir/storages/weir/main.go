@@ -1,5 +1,5 @@
-// Command weir is the operator's tool with all storages of Weir: it takes URLs
-// of S3, Google Cloud Storage, Azure and HDFS wherever it takes a directory.
+// Command weir is the command-line tool for operating Weir jobs, built with all storages. It
+// accepts S3, Google Cloud Storage, Azure and HDFS URLs wherever it accepts a directory.
 package main
 
 import (

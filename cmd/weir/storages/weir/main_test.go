@@ -41,7 +41,7 @@ func weir(t *testing.T, args ...string) (code int, out string) {
 	return cmd.ProcessState.ExitCode(), string(text)
 }
 
-// want runs weir and compares its exit code and what it says.
+// want runs weir and checks its exit code and output.
 func want(t *testing.T, code int, say string, args ...string) {
 	t.Helper()
 	if got, out := weir(t, args...); got != code || !strings.Contains(out, say) {
@@ -99,8 +99,7 @@ func saved(t *testing.T, s storage.Scheme, dir, savepoints string) (before, afte
 	return paths[0], paths[1]
 }
 
-// operate does on a storage what people do with weir. root is a URL with nothing
-// below it.
+// operate runs the usual weir commands on a storage. root is the URL of an empty directory.
 func operate(t *testing.T, s storage.Scheme, root string) {
 	t.Helper()
 	before, after := saved(t, s, root+"/weir", root+"/saved")
@@ -109,7 +108,7 @@ func operate(t *testing.T, s storage.Scheme, root string) {
 	want(t, 0, before+": intact", "verify", before, after)
 	want(t, 1, "1 changed", "diff", before, after)
 	want(t, 0, "Job test in "+root+"/weir/test", "checkpoints", "--verify", root+"/weir")
-	want(t, 0, "Savepoint "+before+" is deleted", "savepoint", "--dispose", before, "--checkpoint-dir", root+"/weir")
+	want(t, 0, "Deleted savepoint "+before, "savepoint", "--dispose", before, "--checkpoint-dir", root+"/weir")
 	want(t, 1, "not a snapshot", "verify", before)
 	want(t, 0, "", "verify", after)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
-// copyOf copies the checkpoint directory and looks at the copy.
+// copyOf returns a copy of the checkpoint directory.
 func (d *dir) copyOf(root string) *dir {
 	d.Helper()
 	if err := os.CopyFS(root, os.DirFS(d.root)); err != nil {
@@ -26,8 +26,8 @@ func (d *dir) copyOf(root string) *dir {
 	return &c
 }
 
-// A copy of the directory does not know what the job has written since, nor
-// does an older ledger that was put back: nothing there is called a leftover.
+// A copy of the directory, or a restored older ledger, lacks the job's later snapshots. No
+// transaction may be classified as leftover from either.
 func TestTransactionsSeenFromACopy(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
@@ -40,18 +40,18 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		ofTwo := strings.Replace(listed, ".1.rows", ".2.rows", 1)
-		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, ofTwo, "a start commits it: snapshot pages/chk-2 lists it")
+		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, ofTwo, "recovery commits it: snapshot pages/chk-2 lists it")
 
-		says := "the job was last started in " + d.root + ", and this is " + old.root
+		says := "the job was last started in " + d.root + ", but this is " + old.root
 		b.run("", d, "list", "--checkpoint-dir", old.root).want(t, exitDone, "unclear: "+says)
 		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", old.root).want(t, exitFailed, says, "add --accept-loss")
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", old.root).want(t, exitFailed, "unclear: snapshot pages/chk-1 lists it, but "+says, "add --accept-duplicates")
 
-		// A start of the copy ends neither.
+		// Starting the copy ends neither transaction.
 		started := old.copyOf(filepath.Join(t.TempDir(), "weir"))
 		started.start(checkpoint.StartOptions{})
-		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: attempt 1 ran in "+d.root+", and this is "+started.root, "add --accept-loss")
-		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: the ledger here knows no attempt 2 of its lineage", "add --accept-loss")
+		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: attempt 1 ran in "+d.root+", but this is "+started.root, "add --accept-loss")
+		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: this ledger has no attempt 2 of its lineage", "add --accept-loss")
 
 		// The older ledger, put back in place.
 		ledger := filepath.Join(d.root, "pages", "ledger")
@@ -59,15 +59,15 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 			os.RemoveAll(filepath.Join(d.root, "pages", "chk-2"))); err != nil {
 			t.Fatal(err)
 		}
-		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", d.root).want(t, exitFailed, "unclear: the ledger here ends with attempt 1: it is an older copy", "add --accept-loss")
+		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", d.root).want(t, exitFailed, "unclear: this ledger ends with attempt 1, so it is an outdated copy", "add --accept-loss")
 		if got := b.run("", d, "list"); strings.Count(got.out, "Ongoing") != 3 {
 			t.Errorf("something was done:\n%s", got.out)
 		}
 	})
 }
 
-// A copy beside the job, in the same checkpoint directory, claims the job's
-// lineage: nothing of it is a leftover, and the job's own lock counts.
+// A copy in the same checkpoint directory claims the job's lineage. No transaction of that lineage
+// is leftover, and the original job's lock applies.
 func TestTransactionsOfAJobCopiedBesideIt(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
@@ -80,18 +80,18 @@ func TestTransactionsOfAJobCopiedBesideIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		says := "the directories of jobs pages, pages-backup all claim its lineage"
-		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "job pages, which runs now", "unclear: "+says, "unclear: snapshot pages/chk-1 lists it, but "+says)
+		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "job pages (running)", "unclear: "+says, "unclear: snapshot pages/chk-1 lists it, but "+says)
 		for _, where := range [][]string{{d.root}, {d.root, "--job", "pages-backup"}, {d.root, "--job", "pages"}, {backup}} {
 			args := append([]string{"--checkpoint-dir"}, where...)
 			b.run("", d, append([]string{"list"}, args...)...).want(t, exitDone, "unclear: "+says)
-			b.run("", d, append([]string{"abort", "--yes", "--accept-loss", "--id", left}, args...)...).want(t, exitFailed, "the job runs")
+			b.run("", d, append([]string{"abort", "--yes", "--accept-loss", "--id", left}, args...)...).want(t, exitFailed, "the job is running")
 		}
 		if err := unlock(); err != nil {
 			t.Fatal(err)
 		}
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", backup).want(t, exitFailed, says, "add --accept-loss")
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, says, "add --accept-duplicates")
-		weir(t, "", "checkpoints", backup).want(t, exitDone, "The same command is refused: "+backup+" was written by job pages")
+		weir(t, "", "checkpoints", backup).want(t, exitDone, "A restart is refused: "+backup+" was written by job pages")
 
 		// Renamed: the tools ask for a flag, as for a directory that was moved.
 		if err := os.RemoveAll(filepath.Join(d.root, "pages")); err != nil {
@@ -114,9 +114,9 @@ func TestTransactionsSeenThroughALink(t *testing.T) {
 	})
 }
 
-// Without a ledger a snapshot can be begun from once all that it lists is
-// committed: committing it by hand marks it.
-func TestCommitByHandWithoutLedger(t *testing.T) {
+// Without a ledger, a snapshot can be restored once all its transactions are committed. A manual
+// commit writes its commit marker.
+func TestManualCommitWithoutLedger(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		if err := os.RemoveAll(filepath.Join(d.root, "pages", "ledger")); err != nil {
@@ -130,26 +130,26 @@ func TestCommitByHandWithoutLedger(t *testing.T) {
 			t.Fatalf("a start from a snapshot that is not committed: %v", err)
 		}
 		b.run("", d, "list", "--job", "pages", "--checkpoint-dir", d.root).want(t, exitDone, "Lineage "+d.attempt.Lineage+", job pages",
-			"unclear: snapshot pages/chk-1 lists it, but the ledger knows no start of its lineage", "unclear: the ledger knows no start of its lineage")
+			"unclear: snapshot pages/chk-1 lists it, but the ledger has no attempt of its lineage", "unclear: the ledger has no attempt of its lineage")
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-loss")
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-duplicates")
 		if _, err := os.Stat(filepath.Join(path, snapshot.MarkerName)); err == nil {
 			t.Fatal("marked by a command that did nothing")
 		}
-		b.run("", d, "commit", "--yes", "--accept-duplicates", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, listed+": committed", "All that snapshot pages/chk-1 lists is committed: marked so")
+		b.run("", d, "commit", "--yes", "--accept-duplicates", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, listed+": committed", "All transactions of snapshot pages/chk-1 are committed: wrote its commit marker")
 		if a, err := begin(); err != nil || a.Restored.ID != 1 {
 			t.Errorf("a start from the marked snapshot: %v", err)
 		}
 	})
 }
 
-// A commit by hand of what is lost says so.
-func TestCommitByHandOfWhatIsLost(t *testing.T) {
+// A manual commit of a lost transaction reports the loss.
+func TestManualCommitOfLostTransaction(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, _ := crashed(b)
 		b.run("", d, "abort", "--yes", "--accept-loss", "--checkpoint-dir", d.root).want(t, exitDone)
-		b.settled(d)
-		b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root, "--job", "pages").want(t, exitFailed, listed+": failed: ", "not open: it is asked for once more")
+		b.awaitEnded(d)
+		b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root, "--job", "pages").want(t, exitFailed, listed+": failed: ", "not open: the commit is retried")
 		if _, err := os.Stat(filepath.Join(d.root, "pages", "chk-1", snapshot.MarkerName)); err == nil {
 			t.Error("marked as committed")
 		}
@@ -174,11 +174,11 @@ func TestListOfTheWrongCluster(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, _ := crashed(b)
 		other := inProcess(t)
-		other.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "these brokers do not know it: is it the right cluster (--bootstrap-servers)?")
+		other.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "these brokers do not know it: check that this is the right cluster (--bootstrap-servers)")
 	})
 }
 
-// A job that runs is told from one that died.
+// The output distinguishes a running job from a crashed job.
 func TestListOfARunningJob(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, _ := crashed(b)
@@ -186,16 +186,16 @@ func TestListOfARunningJob(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "job pages, which runs now", "the job, which runs, commits it: snapshot pages/chk-1", "the job, which runs, writes it")
+		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "job pages (running)", "the running job commits it: snapshot pages/chk-1", "the running job is writing to it")
 		if err := unlock(); err != nil {
 			t.Fatal(err)
 		}
-		b.run("", d, "list", "--checkpoint-dir", d.root).wantNot(t, "which runs")
+		b.run("", d, "list", "--checkpoint-dir", d.root).wantNot(t, "running")
 	})
 }
 
-// A signal at the question is a no, and the lock goes.
-func TestSignalAtTheQuestion(t *testing.T) {
+// A signal at the prompt counts as no, and the lock is released.
+func TestSignalAtThePrompt(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, left := crashed(b)
 		ctx, cancel := context.WithCancel(t.Context())

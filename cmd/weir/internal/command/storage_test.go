@@ -49,7 +49,7 @@ func (r *remote) upload(dir, bucket string) {
 	}
 }
 
-// What is said of a snapshot at a URL is what is said of it in a directory.
+// A snapshot at a URL gives the same output as in a local directory.
 func TestSnapshotsAtURLs(t *testing.T) {
 	r := &remote{T: t}
 	dir := savedPages(t, 20, nil)
@@ -82,18 +82,18 @@ func TestCheckpointsAtURLs(t *testing.T) {
 	r, d := &remote{T: t}, history(t)
 	r.upload(d.root, "weir")
 	all := r.weir("checkpoints", "--verify", "test://weir")
-	all.want(t, exitDone, "Job pages in test://weir/pages, lineage lin1", "-s test://weir/pages/chk-4 --rewind", "chk-6: no snapshot")
+	all.want(t, exitDone, "Job pages in test://weir/pages, lineage lin1", "-s test://weir/pages/chk-4 --rewind", "chk-6: incomplete")
 	if own := r.weir("checkpoints", "--verify", "test://weir/pages/?x=1"); own != all {
 		t.Errorf("of the job's directory:\n%s%s", own.out, own.err)
 	}
 	r.weir("checkpoints", "test://weir", "--job", "none").want(t, exitFailed, `test://weir has no job "none"; it has pages`)
-	r.weir("checkpoints", "test://weir/pages/chk-4").want(t, exitFailed, "neither a job's directory nor one of checkpoints")
+	r.weir("checkpoints", "test://weir/pages/chk-4").want(t, exitFailed, "neither a job directory nor a checkpoint directory")
 	d.damage("pages/chk-5/count-0-a2")
 	r.upload(d.root, "weir")
-	r.weir("checkpoints", "--verify", "test://weir").want(t, exitFailed, "weir: damaged: pages/chk-5")
+	r.weir("checkpoints", "--verify", "test://weir").want(t, exitFailed, "weir: corrupt: pages/chk-5")
 }
 
-// A savepoint that a job goes on from stays, however the job was told of it.
+// A savepoint that a job would resume from is not deleted, however its path was spelled.
 func TestDisposeAtURLs(t *testing.T) {
 	m, r := newMachine(t), &remote{T: t}
 	r.Wrap = func(b storage.Blobs) storage.Blobs { return storagetest.NewFaulty(b) }
@@ -109,7 +109,7 @@ func TestDisposeAtURLs(t *testing.T) {
 	path := strings.TrimSpace(stopped.out)
 	weir("savepoint", "--dispose", path+"?x=1", "--checkpoint-dir", "test://jobs/weir").want(t, exitFailed, path+" is not deleted: the same command of job test resumes from it")
 
-	// Nor does it go because the storage fails while the job is looked at.
+	// It is also kept if the storage fails during the check.
 	r.Bucket("saved").(*storagetest.Faulty).Script(storagetest.Fault{Op: storagetest.List, Err: errors.New("no answer")})
 	weir("savepoint", "--dispose", path).want(t, exitFailed, path+" is not deleted")
 
@@ -118,13 +118,13 @@ func TestDisposeAtURLs(t *testing.T) {
 	weir("savepoint", "--dispose", path).want(t, exitFailed, "job test, which runs and has completed no checkpoint since it began from it, needs it to resume")
 	weir("checkpoint", "test").want(t, exitDone)
 	weir("savepoint", "--dispose", path).want(t, exitFailed, path+" is not deleted: the same command of job test resumes from it") // where it was before
-	weir("savepoint", "--dispose", path, "--checkpoint-dir", "test://jobs/other").want(t, exitDone, "Savepoint "+path+" is deleted.")
+	weir("savepoint", "--dispose", path, "--checkpoint-dir", "test://jobs/other").want(t, exitDone, "Deleted savepoint "+path+".")
 	weir("savepoint", "--dispose", path).want(t, exitFailed, "not a snapshot")
 	l.end()
 	l.wantEnd(context.Canceled)
 }
 
-// The URL goes to the program: that has the storage of the job, weir need not.
+// The URL is passed to the job's program, so weir itself does not need the storage.
 func TestCheckAtURLs(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
@@ -139,12 +139,12 @@ func TestURLsWithoutStorage(t *testing.T) {
 		{"inspect", "s3://b/x"}, {"verify", "gs://b/x"}, {"checkpoints", "azblob://b/x"}, {"savepoint", "--dispose", "hdfs://h/x"}, {"savepoint", "--dispose", "/x", "--checkpoint-dir", "S3://b/x"},
 		{"kafka-transactions", "list", "--checkpoint-dir", "s3://b/x"},
 	} {
-		weir(t, "", args...).want(t, exitFailed, "this weir reads directories only", install)
+		weir(t, "", args...).want(t, exitFailed, "this build of weir reads only local directories", installCommand)
 	}
-	weir(t, "", "diff", "s3://b/x", "s3://b/y").want(t, exitUsage, install)
+	weir(t, "", "diff", "s3://b/x", "s3://b/y").want(t, exitUsage, installCommand)
 	for _, where := range []string{"own://b/x", "own://b/x?secret=hush"} {
 		r := weir(t, "", "inspect", where)
 		r.want(t, exitFailed, "no storage for own://", "savepoint.OpenIn")
-		r.wantNot(t, "hush", install)
+		r.wantNot(t, "hush", installCommand)
 	}
 }

@@ -14,9 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/storagetest"
 )
 
-// Whoever waits for a server that is slow to answer is told once, and nobody
-// for one that answers.
-func TestPatience(t *testing.T) {
+// A slow request prints one warning, and a fast request prints none.
+func TestSlowRequestWarning(t *testing.T) {
 	requests := map[storagetest.Op]func(context.Context, storage.Blobs) error{
 		storagetest.Put: func(ctx context.Context, b storage.Blobs) error {
 			return b.Put(ctx, "a", func(io.Writer) error { return nil })
@@ -33,7 +32,7 @@ func TestPatience(t *testing.T) {
 		storagetest.Delete: func(ctx context.Context, b storage.Blobs) error { return b.Delete(ctx, "x") },
 	}
 	for op, request := range requests {
-		for after, want := range map[time.Duration]int{patience - 1: 0, patience + 1: 1} {
+		for after, want := range map[time.Duration]int{slowThreshold - 1: 0, slowThreshold + 1: 1} {
 			synctest.Test(t, func(t *testing.T) {
 				blobs := storagetest.NewFaulty(mem.New())
 				if err := blobs.PutIfAbsent(t.Context(), "x", []byte("x")); err != nil {
@@ -43,10 +42,10 @@ func TestPatience(t *testing.T) {
 				time.AfterFunc(after, func() { close(answer) })
 				blobs.Script(storagetest.Fault{Op: op, Wait: answer})
 				var said bytes.Buffer
-				if err := request(t.Context(), patient{blobs, &said}); err != nil {
+				if err := request(t.Context(), slowRequestWarner{blobs, &said}); err != nil {
 					t.Fatal(err)
 				}
-				if told := strings.Count(said.String(), "takes more than 10s"); told != want {
+				if told := strings.Count(said.String(), "is taking more than 10s"); told != want {
 					t.Errorf("%s after %v: told %d times: %q", op, after, told, said.String())
 				}
 			})
