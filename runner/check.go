@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// checkRestore tells on standard output whether the job restores the snapshot of
+// checkRestore runs the check command: it prints whether the job can restore the snapshot given by
 // -s.
 func (p *program) checkRestore(inv *invocation) int {
 	j, code := p.prepare(inv)
@@ -25,7 +25,7 @@ func (p *program) checkRestore(inv *invocation) int {
 	o.Schemes = p.opts.schemes
 	c, err := embedded.CheckRestore(context.Background(), j.graph, o)
 	if err != nil {
-		p.report("the snapshot cannot be checked", err)
+		p.report("cannot check the snapshot", err)
 		return exitFailed
 	}
 	if inv.output == "json" {
@@ -35,7 +35,7 @@ func (p *program) checkRestore(inv *invocation) int {
 	}
 	switch {
 	case err != nil:
-		p.report("writing the answer", err)
+		p.report("writing the result", err)
 		return exitFailed
 	case len(c.Refusals) > 0:
 		return exitFailed
@@ -44,9 +44,9 @@ func (p *program) checkRestore(inv *invocation) int {
 }
 
 func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
-	does := "restores"
+	does := "can restore"
 	if len(c.Refusals) > 0 {
-		does = "does not restore"
+		does = "cannot restore"
 	}
 	fmt.Fprintf(w, "%s %s %s (%s %d of job %s)\n", name, does, c.Path, c.Kind.Noun(), c.ID, c.Job)
 	for _, r := range c.Refusals {

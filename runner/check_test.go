@@ -29,7 +29,7 @@ func storedSnapshot(t *testing.T, change func(*snapshot.Metadata)) string {
 	return filepath.Join(dir, "chk-7")
 }
 
-func TestCheckFindsWhatAStartRefuses(t *testing.T) {
+func TestCheckFindsRestoreRefusals(t *testing.T) {
 	run := func(path string, args ...string) (int, string) {
 		h := newHarness(buildPipe, nil)
 		code := h.run(append([]string{"check", "-s", path}, args...))
@@ -41,7 +41,7 @@ func TestCheckFindsWhatAStartRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, said := run(path)
-	if code != exitFailed || !strings.Contains(said, `does not restore `+path+` (checkpoint 7 of job job)`) || !strings.Contains(said, `refused: operator "gone": the snapshot holds 1 committables of this sink`) {
+	if code != exitFailed || !strings.Contains(said, `cannot restore `+path+` (checkpoint 7 of job job)`) || !strings.Contains(said, `refused: operator "gone": the snapshot holds 1 committables of this sink`) {
 		t.Errorf("a sink that is gone: %d\n%s", code, said)
 	}
 	if after, err := os.ReadDir(path); err != nil || len(after) != len(before) {
@@ -51,7 +51,7 @@ func TestCheckFindsWhatAStartRefuses(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(path, "_committed"), []byte(mark), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, said := run(path); code != exitDone || !strings.Contains(said, "restores "+path) {
+	if code, said := run(path); code != exitDone || !strings.Contains(said, "can restore "+path) {
 		t.Errorf("one whose output is committed: %d\n%s", code, said)
 	}
 	hashed := storedSnapshot(t, func(m *snapshot.Metadata) { m.KeyHash, m.Operators = "other", nil })
@@ -70,7 +70,7 @@ func TestCheckFindsWhatAStartRefuses(t *testing.T) {
 	if code, said := run(lacking); code != exitFailed || !strings.Contains(said, "checksum mismatch") {
 		t.Errorf("a damaged file: %d\n%s", code, said)
 	}
-	if code, said := run(filepath.Join(path, "none")); code != exitFailed || !strings.Contains(said, "cannot be checked") {
+	if code, said := run(filepath.Join(path, "none")); code != exitFailed || !strings.Contains(said, "cannot check the snapshot") {
 		t.Errorf("no snapshot: %d\n%s", code, said)
 	}
 	h := newHarness(buildPipe, nil)

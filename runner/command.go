@@ -16,21 +16,21 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 )
 
-// sameSignal is the time in which a repeated signal is taken for the same one:
-// a terminal, a shell and a supervisor may each pass it on.
-const sameSignal = 200 * time.Millisecond
+// duplicateSignalWindow is the time within which a repeated signal counts as the same signal. A
+// terminal, a shell and a supervisor may each forward it.
+const duplicateSignalWindow = 200 * time.Millisecond
 
-// runJob runs the job until it ends or a second signal comes.
+// runJob runs the job until it ends or a second signal arrives.
 func (p *program) runJob(inv *invocation) int {
 	j, code := p.prepare(inv)
 	if code != exitDone {
 		return code
 	}
-	if j.unfit != nil {
-		p.report("the configuration is wrong", j.unfit)
+	if j.configErr != nil {
+		p.report("invalid configuration", j.configErr)
 		return exitUsage
 	}
-	r := request{cmp.Or(int(inv.rewind), p.opts.rewind), cmp.Or(int(inv.fresh), p.opts.fresh)}
+	r := resetFlags{cmp.Or(int(inv.rewind), p.opts.rewind), cmp.Or(int(inv.fresh), p.opts.fresh)}
 	if err := r.check(j); err != nil {
 		return p.misuse("run", "%v", err)
 	}
@@ -42,9 +42,9 @@ func (p *program) runJob(inv *invocation) int {
 	if logger == nil {
 		logger = newLogger(screen, j, inv.quiet)
 	}
-	x, err := j.start(surroundings{
+	x, err := j.start(startOptions{
 		logger: logger, registerer: p.opts.registerer,
-		request:    r,
+		reset:      r,
 		standby:    p.opts.standby || inv.standby,
 		schemes:    p.opts.schemes,
 		acceptLoss: cmp.Or(inv.acceptLoss, p.opts.acceptLoss),
@@ -63,7 +63,7 @@ func (p *program) runJob(inv *invocation) int {
 	return p.supervise(x, shown)
 }
 
-// supervise runs the job, with progress beside it, and listens for signals.
+// supervise runs the job, reports its progress and handles signals. It returns the exit code.
 func (p *program) supervise(x *execution, r *reporter) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -90,17 +90,17 @@ func (p *program) supervise(x *execution, r *reporter) int {
 		select {
 		case s := <-p.signals:
 			if !asked.IsZero() {
-				if time.Since(asked) < sameSignal {
+				if time.Since(asked) < duplicateSignalWindow {
 					continue
 				}
 				quit()
-				fmt.Fprintf(p.stderr, "%s: %v: ended at once; the same command goes on from the last checkpoint\n", p.name, s)
+				fmt.Fprintf(p.stderr, "%s: %v: exiting immediately; a restart resumes from the last checkpoint\n", p.name, s)
 				return exitInterrupted
 			}
 			if x.tracker.state() == standingBy {
-				r.note(fmt.Sprintf("%v: the standby ends", s))
+				r.note(fmt.Sprintf("%v: stopping the standby", s))
 			} else {
-				r.note(fmt.Sprintf("%v: stopping with a final snapshot; a second signal ends the job at once", s))
+				r.note(fmt.Sprintf("%v: stopping with a final snapshot; a second signal exits immediately", s))
 			}
 			asked = time.Now()
 			x.tracker.suspend()
@@ -108,7 +108,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 		case o := <-done:
 			quit()
 			if errors.Is(o.err, ErrCanceled) {
-				o.err = nil // as was asked for: no supervisor shall start it again
+				o.err = nil // exit with 0, so that a supervisor does not restart a cancelled job
 			}
 			r.end(o.finishedBefore, o.err)
 			if o.err == nil {
@@ -121,22 +121,21 @@ func (p *program) supervise(x *execution, r *reporter) int {
 	}
 }
 
-// nextStart says what the same command does after a failure; id is the newest
-// checkpoint, 0 for none. What is refused or fenced says itself what to do.
+// nextStart describes what a restart will do after a failure. id is the newest checkpoint, or 0. It
+// returns "" for refused and fenced attempts, whose errors already contain the remedy.
 func nextStart(id int64, err error) string {
 	lost := errors.Is(err, connector.ErrTransactionLost) || errors.Is(err, connector.ErrTransactionUnknown)
 	switch {
 	case id == 0 || errors.Is(err, checkpoint.ErrRefused) || errors.Is(err, checkpoint.ErrFenced):
 		return ""
 	case lost:
-		return fmt.Sprintf("The same command asks once more for what checkpoint %d holds; if it is lost, it is refused, and says what can be done.\n", id)
+		return fmt.Sprintf("A restart retries the commits of checkpoint %d. If a transaction is lost, the restart is refused and lists your options.\n", id)
 	}
-	return fmt.Sprintf("The same command goes on from checkpoint %d.\n", id)
+	return fmt.Sprintf("A restart resumes from checkpoint %d.\n", id)
 }
 
-// live reports whether a status line can be kept on the terminal: standard
-// error is one, nobody asked for less, and the job itself does not print
-// there.
+// live reports whether to show a continuously updated status line. That requires standard error to
+// be an interactive terminal, text output without --quiet, and a job without a print sink.
 func (p *program) live(inv *invocation, j *job) bool {
 	if inv.quiet || inv.output == "json" || p.width == nil || p.width() == 0 {
 		return false
@@ -151,7 +150,7 @@ func (p *program) live(inv *invocation, j *job) bool {
 
 func newLogger(w io.Writer, j *job, quiet bool) *slog.Logger {
 	var level slog.Level
-	// The table allows nothing else.
+	// The option table accepts only valid levels.
 	_ = level.UnmarshalText([]byte(j.text(config.LogLevel)))
 	if quiet {
 		level = max(level, slog.LevelWarn)

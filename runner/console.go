@@ -12,10 +12,10 @@ import (
 
 const clearLine = "\r\x1b[K"
 
-// console is a stream of lines that may keep a status line below them.
+// console writes lines of output, and can keep a status line below them.
 type console struct {
 	w io.Writer
-	// width is the width of the terminal; nil for no status line.
+	// width returns the width of the terminal. If it is nil, there is no status line.
 	width func() int
 
 	mu     sync.Mutex
@@ -46,7 +46,7 @@ func (c *console) write(p []byte) (int, error) {
 	return n, err
 }
 
-// setStatus shows s in place of the last status; "" removes it.
+// setStatus replaces the status line with s. An empty s removes the line.
 func (c *console) setStatus(s string) {
 	if c.width == nil {
 		return
@@ -58,13 +58,13 @@ func (c *console) setStatus(s string) {
 		s = string(r[:max(0, c.width()-1)])
 	}
 	if s != "" || c.status != "" {
-		// A terminal that is gone is no reason to stop the job.
+		// A closed terminal must not stop the job.
 		_, _ = io.WriteString(c.w, clearLine+s)
 	}
 	c.status = s
 }
 
-// stderrWidth is the width of the terminal that standard error is, or 0.
+// stderrWidth returns the width of the terminal on standard error, or 0 if it is not a terminal.
 func stderrWidth() int {
 	w, _, err := term.GetSize(int(os.Stderr.Fd()))
 	if err != nil {

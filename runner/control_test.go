@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// reachable is an engine that answers over HTTP while it runs.
+// reachable is an engine whose status can be queried over HTTP while it runs.
 type reachable struct {
 	*fakeEngine
 	plan *graph.Plan
@@ -41,7 +41,7 @@ func reach(body func(context.Context, *fakeEngine) error) engineMaker {
 	}
 }
 
-// found is the one job announced.
+// found returns the discovery entry of the only registered job.
 func found(t *testing.T, dirs []string) (discovery.Entry, *rest.Client) {
 	t.Helper()
 	jobs, err := discovery.List(dirs)
@@ -55,8 +55,8 @@ func found(t *testing.T, dirs []string) (discovery.Entry, *rest.Client) {
 	return jobs[0], c
 }
 
-// A program of a job listens unless it is told not to, and is found by its
-// name. Cancelled, it ends with code 0, so that no supervisor starts it again.
+// A job's program serves HTTP by default and can be found by name. When cancelled, it exits with
+// code 0, so that a supervisor does not restart it.
 func TestJobIsFoundAndCancelled(t *testing.T) {
 	dirs := []string{filepath.Join(t.TempDir(), "run")}
 	h := newHarness(buildPipe, reach(func(ctx context.Context, e *fakeEngine) error {
@@ -127,8 +127,8 @@ func TestHTTPOff(t *testing.T) {
 	}
 }
 
-// The default port is one of several: a second job takes any free one. A port
-// that was asked for is another matter.
+// If the default port is in use, a job falls back to a free port. It does not do so for a port that
+// was set explicitly.
 func TestDefaultPortInUse(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -149,7 +149,7 @@ func TestDefaultPortInUse(t *testing.T) {
 	}
 }
 
-// Who asked for a savepoint learns where it lies although the job has ended.
+// A client that requested a savepoint can fetch its path even after the job has ended.
 func TestResultOutlivesTheJob(t *testing.T) {
 	dirs := []string{filepath.Join(t.TempDir(), "run")}
 	told := make(chan string, 1)

@@ -65,8 +65,7 @@ func TestRealJobInsideAProgram(t *testing.T) {
 	}
 }
 
-// Jobs of one registry stand side by side, a job may run again, and the
-// registry shows the run that is under way.
+// Several jobs can share a registry, a job can run again, and the registry shows the current run.
 func TestRealJobsShareARegistry(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	shared := prometheus.WrapRegistererWithPrefix("app_", registry)
@@ -114,7 +113,7 @@ func TestRealJobsShareARegistry(t *testing.T) {
 	run("one", "one", "two")
 }
 
-// A failing job ends with its error and exit code 1, and says where.
+// A failing job exits with code 1 and prints its error and the error's location.
 func TestRealJobFails(t *testing.T) {
 	h := newHarness(func(j *stream.Job) {
 		odd := stream.TryMap(stream.FromSlice(j, "numbers", []int{1, 2, 3}), func(n int) (int, error) {

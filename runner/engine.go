@@ -10,12 +10,12 @@ import (
 
 // engine is a job that can be run once.
 type engine interface {
-	// Run blocks until the job has finished or was suspended (nil), failed,
-	// or ctx has ended.
+	// Run blocks until the job finishes, is suspended or fails, or until ctx ends. It returns nil
+	// in the first two cases.
 	Run(ctx context.Context) error
-	// Suspend stops the sources and takes a final snapshot; Run returns then.
+	// Suspend stops the sources and takes a final snapshot, after which Run returns.
 	Suspend()
-	// Job is what can be asked for over HTTP.
+	// Job provides the operations of the REST API.
 	server.Job
 }
 

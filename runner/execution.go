@@ -17,32 +17,33 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// surroundings are what a job runs in.
-type surroundings struct {
+// startOptions holds the dependencies and settings of an execution that are not configuration keys.
+type startOptions struct {
 	logger     *slog.Logger
 	registerer prometheus.Registerer
-	request    request
+	reset      resetFlags
 	standby    bool
 	schemes    []storage.Scheme
 	acceptLoss int64
 	newEngine  engineMaker
 	// events makes the tracker keep events for a reporter.
 	events bool
-	// runtimeDirs are where the job is announced, if it listens; none for
-	// nowhere.
+	// runtimeDirs are the directories in which the job registers if it serves HTTP. If there are
+	// none, the job does not register.
 	runtimeDirs []string
 }
 
-// request is which time --rewind and --fresh are meant, 0 for not.
-type request struct{ rewind, fresh int }
+// resetFlags holds the occurrence numbers of --rewind and --fresh. 0 means that the flag is not
+// set.
+type resetFlags struct{ rewind, fresh int }
 
-// check finds flags that do not go together.
-func (r request) check(j *job) error {
+// check returns an error if the flags conflict with the restore path.
+func (r resetFlags) check(j *job) error {
 	switch path := j.text(config.RestorePath); {
 	case r.rewind > 0 && path == "":
-		return errors.New("--rewind needs the snapshot to go back to: add -s PATH")
+		return errors.New("--rewind needs a snapshot to rewind to: add -s PATH")
 	case r.fresh > 0 && path != "":
-		return fmt.Errorf("--fresh begins from nothing and -s from a snapshot (%s): leave one out", path)
+		return fmt.Errorf("--fresh starts with empty state, but -s restores a snapshot (%s): remove one of the flags", path)
 	}
 	return nil
 }
@@ -51,36 +52,36 @@ func (r request) check(j *job) error {
 type execution struct {
 	engine  engine
 	tracker *tracker
-	// access is nil if the job does not listen.
-	access *access
-	log    *slog.Logger
-	kafka  *kafkaconfig.Settings
-	// canceled ends when somebody cancels the job.
+	// api is nil if the job does not serve HTTP.
+	api   *jobAPI
+	log   *slog.Logger
+	kafka *kafkaconfig.Settings
+	// canceled is done once a client cancels the job over HTTP.
 	canceled context.Context
 	cancel   context.CancelFunc
 }
 
-// start makes the engine and the HTTP server. The caller must call run.
-func (j *job) start(s surroundings) (*execution, error) {
+// start creates the engine and starts the HTTP server. The caller must call run.
+func (j *job) start(s startOptions) (*execution, error) {
 	s.logger = redact.Logger(s.logger)
 	registerer, gatherer := metricsOf(s.registerer)
 	x := &execution{tracker: newTracker(s.events), log: s.logger, kafka: j.kafka}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
 	o := j.engineOptions()
-	o.Rewind, o.Fresh, o.Nth = s.request.rewind > 0, s.request.fresh > 0, max(s.request.rewind, s.request.fresh)
+	o.Rewind, o.Fresh, o.Nth = s.reset.rewind > 0, s.reset.fresh > 0, max(s.reset.rewind, s.reset.fresh)
 	o.Standby, o.AcceptLoss, o.Schemes = s.standby, s.acceptLoss, s.schemes
 	o.Logger, o.Registerer, o.OnEvent = s.logger, registerer, x.tracker.event
 	var err error
 	if x.engine, err = s.newEngine(j.graph, o); err != nil {
 		return nil, err
 	}
-	j.announce(s.logger)
-	x.access, err = j.open(x, s, gatherer)
+	j.logOptions(s.logger)
+	x.api, err = j.serveAPI(x, s, gatherer)
 	return x, err
 }
 
-// metricsOf returns where metrics are registered and where they are read, nil
-// if they cannot be.
+// metricsOf returns the registerer and the gatherer for the job's metrics. If r is nil, it creates
+// a registry. The gatherer is nil if r does not implement prometheus.Gatherer.
 func metricsOf(r prometheus.Registerer) (prometheus.Registerer, prometheus.Gatherer) {
 	if r == nil {
 		own := prometheus.NewRegistry()
@@ -91,8 +92,8 @@ func metricsOf(r prometheus.Registerer) (prometheus.Registerer, prometheus.Gathe
 	return r, g
 }
 
-// announce logs warnings and the effective options with their origins.
-func (j *job) announce(log *slog.Logger) {
+// logOptions logs the warnings, and the effective options with their origins.
+func (j *job) logOptions(log *slog.Logger) {
 	for _, w := range j.warnings() {
 		log.Warn(w)
 	}
@@ -108,8 +109,8 @@ func (j *job) announce(log *slog.Logger) {
 	log.Debug("options by default", defaults...)
 }
 
-// run blocks until the job ends. finishedBefore tells that there was nothing
-// left to do.
+// run blocks until the job ends. finishedBefore is true if an earlier run had already finished the
+// job.
 func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer x.cancel()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -122,13 +123,13 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 		finishedBefore, err = true, nil
 	}
 	x.tracker.end(err, ctx.Err() != nil)
-	if x.access != nil {
-		x.access.close(x.log)
+	if x.api != nil {
+		x.api.close(x.log)
 	}
 	return finishedBefore, err
 }
 
-// run is Run with the engine passed in.
+// run implements Run. Tests pass their own engine.
 func run(ctx context.Context, name string, build func(*stream.Job), o options, newEngine engineMaker) error {
 	logger := o.logger
 	if logger == nil {
@@ -136,16 +137,16 @@ func run(ctx context.Context, name string, build func(*stream.Job), o options, n
 	}
 	j, err := prepare(name, build, settings{configFile: o.configFile, environ: o.environ, calls: o.entries})
 	if err == nil {
-		err = j.unfit
+		err = j.configErr
 	}
-	r := request{o.rewind, o.fresh}
+	r := resetFlags{o.rewind, o.fresh}
 	if err == nil {
 		err = r.check(j)
 	}
 	if err != nil {
 		return fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
-	x, err := j.start(surroundings{logger: logger, registerer: o.registerer, request: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss, newEngine: newEngine})
+	x, err := j.start(startOptions{logger: logger, registerer: o.registerer, reset: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss, newEngine: newEngine})
 	if err != nil {
 		return fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}

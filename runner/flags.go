@@ -21,7 +21,7 @@ type invocation struct {
 	entries       []config.Entry
 	keyErr        error // of the first malformed -D
 	configFile    string
-	rewind, fresh times
+	rewind, fresh occurrence
 	standby       bool
 	acceptLoss    int64
 	output        string
@@ -33,7 +33,7 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 	inv := &invocation{command: command, flags: flag.NewFlagSet(command, flag.ContinueOnError), own: flag.NewFlagSet(command, flag.ContinueOnError)}
 	inv.output = "text"
 	inv.flags.SetOutput(io.Discard)
-	for _, r := range inv.rows() {
+	for _, r := range inv.flagSpecs() {
 		for _, name := range []string{r.long, r.short} {
 			if name != "" {
 				r.declare(name)
@@ -46,7 +46,7 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 	var errs []error
 	inv.own.VisitAll(func(f *flag.Flag) {
 		if inv.flags.Lookup(f.Name) != nil {
-			errs = append(errs, fmt.Errorf("the job's flag --%s has the name of a flag of %s; rename it", f.Name, command))
+			errs = append(errs, fmt.Errorf("the job's flag --%s conflicts with a built-in flag of %s; rename it", f.Name, command))
 			return
 		}
 		inv.flags.Var(f.Value, f.Name, f.Usage)
@@ -54,14 +54,14 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 	return inv, errors.Join(errs...)
 }
 
-// row is a flag as help shows it.
-type row struct {
+// flagSpec holds the help text of a flag and the function that declares it.
+type flagSpec struct {
 	long, short, arg, help string
 	declare                func(name string)
 }
 
-func (inv *invocation) rows() []row {
-	var rows []row
+func (inv *invocation) flagSpecs() []flagSpec {
+	var rows []flagSpec
 	for _, o := range config.Options() {
 		if o.Flag == "" {
 			continue
@@ -72,13 +72,13 @@ func (inv *invocation) rows() []row {
 		} else {
 			help += " Default: " + o.DefaultText + "."
 		}
-		rows = append(rows, row{o.Flag, o.Short, o.Arg, help, func(name string) {
+		rows = append(rows, flagSpec{o.Flag, o.Short, o.Arg, help, func(name string) {
 			set := func(text string) error {
 				inv.entries = append(inv.entries, config.Entry{Key: o.Key, Text: text, Where: dashes(name)})
 				return nil
 			}
 			if o.Arg == "" {
-				inv.flags.BoolFunc(name, "", set) // text is true where none is given
+				inv.flags.BoolFunc(name, "", set) // text is "true" if the flag has no value
 				return
 			}
 			inv.flags.Func(name, "", set)
@@ -89,34 +89,34 @@ func (inv *invocation) rows() []row {
 	}
 	boolean := func(target *bool) func(string) { return func(n string) { inv.flags.BoolVar(target, n, false, "") } }
 	rows = append(rows,
-		row{"config", "", "FILE", "Read options from this YAML file.", text(&inv.configFile)},
-		row{"", "D", "KEY=VALUE", "Set any option by its key. May be given several times; \"help options\" lists the keys.", func(n string) { inv.flags.Func(n, "", inv.setKey) }})
+		flagSpec{"config", "", "FILE", "Read options from this YAML file.", text(&inv.configFile)},
+		flagSpec{"", "D", "KEY=VALUE", "Set any option by its key. May be given several times; \"help options\" lists the keys.", func(n string) { inv.flags.Func(n, "", inv.setKey) }})
 	if inv.command == "graph" {
-		return append(rows, row{"output", "", "FORM", "Form of the graph: text, json or mermaid. Default text.", text(&inv.output)})
+		return append(rows, flagSpec{"output", "", "FORMAT", "Output format: text, json or mermaid. Default text.", text(&inv.output)})
 	}
 	if inv.command == "check" {
-		return append(rows, row{"output", "", "FORM", "Form of the answer: text or json. Default text.", text(&inv.output)})
+		return append(rows, flagSpec{"output", "", "FORMAT", "Output format: text or json. Default text.", text(&inv.output)})
 	}
 	return append(rows,
-		row{"rewind", "", "", "Let --restore go back behind output that is committed already. It is written a second time. The job goes to a place once, so that a supervisor can repeat the flags; --rewind=2 goes there a second time.", inv.times(&inv.rewind)},
-		row{"fresh", "", "", "Begin anew, without the state of earlier runs. Once, too, as long as the job has not finished; --fresh=2 begins a second time.", inv.times(&inv.fresh)},
-		row{"standby", "", "", "If another process runs the job, wait until it has ended, however it did, and go on then. It needs a --checkpoint-dir that both share, with locks.", boolean(&inv.standby)},
-		row{"accept-loss", "", "ID", "Go on from the snapshot with this id although transactions that it holds are lost, or their outcome is unknown. Their output is missing for good. Counts for that snapshot only; a start that needs it names the id.",
+		flagSpec{"rewind", "", "", "Allow --restore to use a snapshot that is older than committed output. That output is written again. The job rewinds to a given snapshot only once, so a supervisor can safely repeat the flags; use --rewind=2 to rewind to it a second time.", inv.declareOccurrence(&inv.rewind)},
+		flagSpec{"fresh", "", "", "Start with empty state, ignoring earlier runs. Like --rewind, it applies only once until the job finishes; use --fresh=2 to start from scratch a second time.", inv.declareOccurrence(&inv.fresh)},
+		flagSpec{"standby", "", "", "If another process is running the job, wait until that process ends for any reason, then take over. Both processes need the same --checkpoint-dir, on a file system with locks.", boolean(&inv.standby)},
+		flagSpec{"accept-loss", "", "ID", "Resume from the snapshot with this id even though some of its transactions are lost or have an unknown outcome. Their output is permanently missing. It applies only to that snapshot; the error that asks for this flag gives the id.",
 			func(n string) { inv.flags.Func(n, "", inv.setAcceptLoss) }},
-		row{"output", "", "FORM", "Form of the progress: text, or json for one object a line on standard output. Default text.", text(&inv.output)},
-		row{"quiet", "q", "", "Show no progress, and log warnings and errors only.", boolean(&inv.quiet)})
+		flagSpec{"output", "", "FORMAT", "Progress format: text, or json for one object per line on standard output. Default text.", text(&inv.output)},
+		flagSpec{"quiet", "q", "", "Hide progress, and log only warnings and errors.", boolean(&inv.quiet)})
 }
 
-// times is a flag that may say which time it is meant: 1 without a number, 0
-// if it is not given.
-type times int
+// occurrence is the value of a flag such as --rewind=2, which applies once per number. It is 1 if
+// the flag has no number, and 0 if the flag is not given.
+type occurrence int
 
-func (t *times) String() string { return strconv.Itoa(int(*t)) }
+func (t *occurrence) String() string { return strconv.Itoa(int(*t)) }
 
-// IsBoolFlag lets it stand without a value.
-func (t *times) IsBoolFlag() bool { return true }
+// IsBoolFlag allows the flag to be given without a value.
+func (t *occurrence) IsBoolFlag() bool { return true }
 
-func (t *times) Set(text string) error {
+func (t *occurrence) Set(text string) error {
 	if on, err := strconv.ParseBool(text); err == nil && text != "1" && text != "0" {
 		*t = 0
 		if on {
@@ -126,13 +126,13 @@ func (t *times) Set(text string) error {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return errors.New("allowed is a number from 1, for the first, second, third time")
+		return errors.New("must be a number from 1: 1 for the first time, 2 for the second, and so on")
 	}
-	*t = times(n)
+	*t = occurrence(n)
 	return nil
 }
 
-func (inv *invocation) times(target *times) func(string) {
+func (inv *invocation) declareOccurrence(target *occurrence) func(string) {
 	return func(name string) { inv.flags.Var(target, name, "") }
 }
 
@@ -150,7 +150,7 @@ func (inv *invocation) setKey(text string) error {
 func (inv *invocation) setAcceptLoss(text string) error {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || id < 1 {
-		return fmt.Errorf("%q is not the id of a snapshot; a start that needs the flag names it", text)
+		return fmt.Errorf("%q is not a snapshot id; use the id from the error that asks for this flag", text)
 	}
 	inv.acceptLoss = id
 	return nil
@@ -179,7 +179,7 @@ func (inv *invocation) parse(args []string) error {
 		allowed = append(allowed, "mermaid")
 	}
 	if !slices.Contains(allowed, inv.output) {
-		return fmt.Errorf("--output %q: allowed is one of %s", inv.output, strings.Join(allowed, ", "))
+		return fmt.Errorf("--output %q: must be one of %s", inv.output, strings.Join(allowed, ", "))
 	}
 	return nil
 }
@@ -215,13 +215,13 @@ func writeHelp(w io.Writer, name string) {
 Usage:
   %[1]s run [flags]      run the job until its input ends or it is stopped
   %[1]s graph [flags]    show the plan and every option with its value and origin
-  %[1]s check -s PATH    tell whether the job restores a snapshot, and change nothing
+  %[1]s check -s PATH    check that the job can restore a snapshot (read-only)
   %[1]s version          print the versions of the job and of Weir
   %[1]s help [topic]     help on run, graph, check, version or options
 
-A signal (Ctrl-C, SIGTERM) stops the job with a final snapshot; the same
-command goes on from there. A second signal ends it at once, which is safe, too.
-Exit codes: 0 finished or stopped, 1 failed, 2 wrong usage, 130 second signal.
+A signal (Ctrl-C, SIGTERM) stops the job with a final snapshot; run the same
+command to resume from it. A second signal exits immediately, which is also safe.
+Exit codes: 0 finished or stopped, 1 failed, 2 usage error, 130 second signal.
 `, name)
 }
 
@@ -231,10 +231,10 @@ func (inv *invocation) writeHelp(w io.Writer, name string) {
 	case "graph":
 		what = "show the plan and every option with its value and origin"
 	case "check":
-		what = "tell whether the job restores the snapshot of -s with these flags, with all reasons if it does not; nothing is opened, claimed or written. Exit code 1 if it does not"
+		what = "check whether the job, with these flags, can restore the snapshot given by -s. If it cannot, list all reasons and exit with code 1. The check opens no connector, claims nothing and writes nothing"
 	}
 	fmt.Fprintf(w, "Usage: %s %s [flags]\n\n%s\nFlags:\n", name, inv.command, wrap(strings.ToUpper(what[:1])+what[1:]+".", ""))
-	for _, r := range inv.rows() {
+	for _, r := range inv.flagSpecs() {
 		left := "    "
 		if r.short != "" {
 			left = "-" + r.short
@@ -283,9 +283,10 @@ func wrap(text, indent string) string {
 
 // writeOptions lists all options by key.
 func writeOptions(w io.Writer) {
-	fmt.Fprint(w, `Options, in the order in which a later place wins: default, file (--config),
-environment (WEIR_ and the key in capitals, dots and hyphens as underscores),
-code, flags (-D KEY=VALUE, or the flag named).
+	fmt.Fprint(w, `Options are read from these sources, and later ones take precedence: defaults,
+the file given by --config, the environment (WEIR_ and the key in upper case, with
+underscores for dots and hyphens), code, and flags (-D KEY=VALUE or the option's
+own flag).
 
 `)
 	for _, o := range config.Options() {

@@ -25,27 +25,27 @@ import (
 )
 
 const (
-	// defaultHTTP is where a program of a job listens; if that is taken, at any
-	// free port.
+	// defaultHTTP is the default address for Main. If it is in use, the job listens on a free port.
 	defaultHTTP = "127.0.0.1:8081"
-	// grace is how long requests under way may take when the server closes.
-	grace = 2 * time.Second
-	// linger is how long the server stays after the job for who asked for a
-	// savepoint and has not seen yet what came of it.
+	// shutdownGrace is how long requests in progress may take when the server shuts down.
+	shutdownGrace = 2 * time.Second
+	// linger is how long the server keeps running after the job ends, so that clients can fetch the
+	// results of their operations, such as a stop with a savepoint.
 	linger = 5 * time.Second
 )
 
-// access is how a running job is reached.
-type access struct {
-	*listening
+// jobAPI is the HTTP server of a running job and the job's discovery entry.
+type jobAPI struct {
+	*httpServer
 	rest *server.Server
-	// withdraw is nil if the job is not announced.
+	// withdraw removes the discovery entry. It is nil if the job has none.
 	withdraw func() error
 }
 
-// open makes the job listen, if it is to. The caller must close what it
-// returns, which is nil if not.
-func (j *job) open(x *execution, s surroundings, metrics prometheus.Gatherer) (*access, error) {
+// serveAPI starts the job's HTTP server and registers the job for discovery. It returns nil if HTTP
+// is disabled, or if no address is configured and no port is available. Otherwise the caller must
+// close the result.
+func (j *job) serveAPI(x *execution, s startOptions, metrics prometheus.Gatherer) (*jobAPI, error) {
 	addr := j.values.Value(config.HTTPAddress)
 	if addr.Text == "" || addr.Text == config.HTTPOff {
 		return nil, nil
@@ -53,56 +53,57 @@ func (j *job) open(x *execution, s surroundings, metrics prometheus.Gatherer) (*
 	listener, err := listen(addr.Text)
 	if byDefault := addr.Origin.Layer == config.Default; err != nil && byDefault {
 		if listener, err = listen("0"); err != nil {
-			s.logger.Warn("the job listens nowhere: the weir command cannot reach it", "error", err)
+			s.logger.Warn("cannot start the HTTP server: the weir command cannot reach the job", "error", err)
 			return nil, nil
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	a := &access{rest: server.New(server.Config{
+	a := &jobAPI{rest: server.New(server.Config{
 		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: buildinfo.Read().Weir, Logger: s.logger,
 		RuntimeDirs: s.runtimeDirs,
 	})}
 	mux := handler(x.tracker.state, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
 	a.rest.Register(mux)
 	ip, _ := listener.Addr().(*net.TCPAddr)
-	a.listening = serve(listener, server.Guard(mux, ip != nil && ip.IP.IsLoopback()))
+	a.httpServer = serve(listener, server.Guard(mux, ip != nil && ip.IP.IsLoopback()))
 	s.logger.Info("listening", "url", a.url(), "id", a.rest.ID())
 	if len(s.runtimeDirs) > 0 {
 		a.withdraw, err = discovery.Announce(s.runtimeDirs, discovery.Entry{Job: j.graph.Job, ID: a.rest.ID(), URL: a.url(), PID: os.Getpid(), Started: time.Now()})
 		if err != nil {
-			s.logger.Warn("the job cannot be found by its name: the weir command needs --address", "url", a.url(), "error", err)
+			s.logger.Warn("cannot register the job for discovery: the weir command needs --address", "url", a.url(), "error", err)
 		}
 	}
 	return a, nil
 }
 
-// close stops to listen when who asked for something has had an answer.
-func (a *access) close(log *slog.Logger) {
+// close removes the discovery entry, waits up to linger for clients to fetch their results, and
+// stops the server.
+func (a *jobAPI) close(log *slog.Logger) {
 	if a.withdraw != nil {
 		if err := a.withdraw(); err != nil {
-			log.Warn("removing the entry by which the job is found", "error", err)
+			log.Warn("removing the job's discovery entry", "error", err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), linger)
 	defer cancel()
 	a.rest.Linger(ctx)
-	if err := a.listening.close(); err != nil {
+	if err := a.httpServer.close(); err != nil {
 		log.Warn("closing the HTTP server", "error", err)
 	}
 	a.rest.Close()
 }
 
-// listening is a server at work.
-type listening struct {
+// httpServer is a running HTTP server.
+type httpServer struct {
 	listener net.Listener
 	http     *http.Server
 	done     chan error
 }
 
-func serve(listener net.Listener, h http.Handler) *listening {
-	l := &listening{listener: listener, done: make(chan error, 1), http: &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}}
+func serve(listener net.Listener, h http.Handler) *httpServer {
+	l := &httpServer{listener: listener, done: make(chan error, 1), http: &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}}
 	go func() { l.done <- l.http.Serve(listener) }()
 	return l
 }
@@ -122,7 +123,7 @@ func listen(addr string) (net.Listener, error) {
 	return listener, nil
 }
 
-// address completes addr: a port alone is one of the loopback interface.
+// address validates addr and expands a bare port to an address on the loopback interface.
 func address(addr string) (string, error) {
 	if port := strings.TrimPrefix(addr, ":"); port != "" && strings.Trim(port, "0123456789") == "" {
 		addr = "127.0.0.1:" + port
@@ -132,13 +133,13 @@ func address(addr string) (string, error) {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil {
-		return "", fmt.Errorf("http: %q is no address: allowed is HOST:PORT, or a port alone for the loopback interface", addr)
+		return "", fmt.Errorf("http: invalid address %q: must be HOST:PORT, or a port alone for the loopback interface", addr)
 	}
 	return addr, nil
 }
 
-// url is where the server can be reached from this machine.
-func (l *listening) url() string {
+// url returns the URL at which this machine can reach the server.
+func (l *httpServer) url() string {
 	addr := l.listener.Addr().String()
 	if tcp, ok := l.listener.Addr().(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
 		addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(tcp.Port))
@@ -146,9 +147,9 @@ func (l *listening) url() string {
 	return "http://" + addr
 }
 
-// close stops the server after the requests under way.
-func (l *listening) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), grace)
+// close stops the server. Requests in progress get shutdownGrace to complete.
+func (l *httpServer) close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownGrace)
 	defer cancel()
 	err := l.http.Shutdown(ctx)
 	if err != nil {
@@ -160,7 +161,8 @@ func (l *listening) close() error {
 	return err
 }
 
-// handler serves the probes and the metrics. A job is ready if it runs and retries nothing.
+// handler serves the probes and the metrics. A job is ready if it is running and no operator is
+// retrying.
 func handler(state func() jobState, problems func() []embedded.Problem, metrics prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })

@@ -36,7 +36,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 	var x *execution
 	expect := func(path string, code int, text string) {
 		t.Helper()
-		if c, body := get(t, x.access.url()+path); c != code || !strings.Contains(body, text) {
+		if c, body := get(t, x.api.url()+path); c != code || !strings.Contains(body, text) {
 			t.Errorf("%s: %d %q, want %d %q", path, c, body, code, text)
 		}
 	}
@@ -59,12 +59,12 @@ func TestProbesFollowTheJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err = j.start(surroundings{logger: slog.New(slog.DiscardHandler), registerer: registry, newEngine: maker})
+	x, err = j.start(startOptions{logger: slog.New(slog.DiscardHandler), registerer: registry, newEngine: maker})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.HasPrefix(x.access.url(), "http://127.0.0.1:") {
-		t.Errorf("a port alone listens at %s", x.access.url())
+	if !strings.HasPrefix(x.api.url(), "http://127.0.0.1:") {
+		t.Errorf("a port alone listens at %s", x.api.url())
 	}
 	if _, err := x.run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 	if made().opts.Registerer != registry {
 		t.Error("the engine got another registerer")
 	}
-	if conn, err := net.Dial("tcp", x.access.listener.Addr().String()); err == nil {
+	if conn, err := net.Dial("tcp", x.api.listener.Addr().String()); err == nil {
 		conn.Close()
 		t.Error("the server still listens after the job's end")
 	}

@@ -50,7 +50,7 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// fakeEngine runs what a test says.
+// fakeEngine runs a function that the test provides.
 type fakeEngine struct {
 	server.Job
 	graph     *graph.Graph
@@ -87,7 +87,7 @@ func buildExactlyOnce(j *stream.Job) {
 	stream.To(stream.FromSlice(j, "numbers", []int{1, 2, 3}), "once", collect.NewExactlyOnce[int]())
 }
 
-// harness is a program whose surroundings the test holds.
+// harness is a program whose external dependencies the test controls.
 type harness struct {
 	program
 	out, err bytes.Buffer
@@ -111,26 +111,26 @@ func TestUsage(t *testing.T) {
 	}{
 		{"", []string{"test-job run [flags]"}},
 		{"start", []string{`unknown command "start"`, "Try: test-job help"}},
-		{"-p 4", []string{"-p stands before the command; write: test-job run -p 4"}},
+		{"-p 4", []string{"flag -p must come after the command; write: test-job run -p 4"}},
 		{"run --paralellism 4", []string{"unknown flag -paralellism", "Try: test-job help run"}},
 		{"run extra", []string{`unexpected argument "extra"`}},
 		{"run -p", []string{"flag needs an argument: -p"}},
-		{"run --output yaml", []string{`--output "yaml": allowed is one of text, json`}},
-		{"graph --output dot", []string{`allowed is one of text, json, mermaid`}},
+		{"run --output yaml", []string{`--output "yaml": must be one of text, json`}},
+		{"graph --output dot", []string{`must be one of text, json, mermaid`}},
 		{"graph --fresh", []string{"unknown flag -fresh"}},
 		{"run -p 0 --checkpoint-interval soon", []string{
-			`flag -p: parallelism.default = "0": allowed is a whole number from 1 to 32768`,
-			`flag --checkpoint-interval: execution.checkpointing.interval = "soon": allowed is a duration`}},
+			`flag -p: parallelism.default = "0": must be an integer from 1 to 32768`,
+			`flag --checkpoint-interval: execution.checkpointing.interval = "soon": must be a duration`}},
 		{"run -D parallelism=2", []string{`flag -D: unknown key "parallelism"`}},
 		{"run -D parallelism.default", []string{"not of the form KEY=VALUE"}},
-		{"run --checkpoint-interval 1s", []string{"the configuration is wrong", "--checkpoint-dir"}},
+		{"run --checkpoint-interval 1s", []string{"invalid configuration", "--checkpoint-dir"}},
 		{"run -Dpipeline.max-parallelism=4 -p 8", []string{"parallelism 8 is above the max parallelism 4"}},
 		{"run --config nowhere.yaml", []string{"nowhere.yaml"}},
 		{"run --state-backend tape", []string{"flag --state-backend", "one of heap, lsm"}},
-		{"run --rewind", []string{"--rewind needs the snapshot to go back to: add -s PATH", "Try: test-job help run"}},
-		{"run --fresh -s /snap", []string{"--fresh begins from nothing and -s from a snapshot (/snap): leave one out"}},
-		{"run --rewind=0 -s /snap", []string{"allowed is a number from 1"}},
-		{"help me", []string{`no help on "me"`}},
+		{"run --rewind", []string{"--rewind needs a snapshot to rewind to: add -s PATH", "Try: test-job help run"}},
+		{"run --fresh -s /snap", []string{"--fresh starts with empty state, but -s restores a snapshot (/snap): remove one of the flags"}},
+		{"run --rewind=0 -s /snap", []string{"must be a number from 1"}},
+		{"help me", []string{`unknown help topic "me"`}},
 	}
 	for _, tc := range tests {
 		t.Run(tc.args, func(t *testing.T) {
@@ -179,7 +179,7 @@ func TestOwnFlags(t *testing.T) {
 		t.Errorf("at build the flag was %d: %s", atBuild, h.err.String())
 	}
 	clash := Flags(func(f *flag.FlagSet) { f.String("http", "", "") })
-	if h := newHarness(build, maker, clash); h.run([]string{"run"}) != exitUsage || !strings.Contains(h.err.String(), "--http has the name of a flag of run") {
+	if h := newHarness(build, maker, clash); h.run([]string{"run"}) != exitUsage || !strings.Contains(h.err.String(), "--http conflicts with a built-in flag of run") {
 		t.Errorf("clash: %s", h.err.String())
 	}
 }
@@ -197,24 +197,24 @@ func TestExitCodes(t *testing.T) {
 			e.in.Store(1234567)
 			return nil
 		}},
-		{name: "finished before", code: exitDone, want: "already finished in an earlier run, nothing to do; --fresh begins anew",
+		{name: "finished before", code: exitDone, want: "already finished in an earlier run, nothing to do; use --fresh to start from scratch",
 			body: func(context.Context, *fakeEngine) error { return fmt.Errorf("start: %w", checkpoint.ErrFinished) }},
-		{name: "failed", code: exitFailed, want: "test-job: the job failed: operator \"x\": boom\nThe same command goes on from checkpoint 7.\n",
+		{name: "failed", code: exitFailed, want: "test-job: the job failed: operator \"x\": boom\nA restart resumes from checkpoint 7.\n",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
 				return errors.New(`operator "x": boom`)
 			}},
-		{name: "lost", code: exitFailed, want: "The same command asks once more for what checkpoint 7 holds; if it is lost, it is refused, and says what can be done.\n", not: "goes on",
+		{name: "lost", code: exitFailed, want: "A restart retries the commits of checkpoint 7. If a transaction is lost, the restart is refused and lists your options.\n", not: "goes on",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
 				return fmt.Errorf("commit sink rows up to checkpoint 7: %w", connector.ErrTransactionLost)
 			}},
-		{name: "refused", code: exitFailed, want: "test-job: the job failed: start refused: choose\n", not: "The same command",
+		{name: "refused", code: exitFailed, want: "test-job: the job failed: start refused: choose\n", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
 				return fmt.Errorf("%w: choose", checkpoint.ErrRefused)
 			}},
-		{name: "fenced", code: exitFailed, want: "the job was started again elsewhere", not: "The same command",
+		{name: "fenced", code: exitFailed, want: "the job was started again elsewhere", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
 				return checkpoint.ErrFenced
@@ -276,7 +276,7 @@ func TestFirstSignalSuspends(t *testing.T) {
 	if code := h.run([]string{"run"}); code != exitDone {
 		t.Errorf("exit code %d", code)
 	}
-	for _, want := range []string{"terminated: stopping with a final snapshot", "suspended after", "the same command goes on from here"} {
+	for _, want := range []string{"terminated: stopping with a final snapshot", "suspended after", "a restart resumes from here"} {
 		if !strings.Contains(h.err.String(), want) {
 			t.Errorf("stderr lacks %q:\n%s", want, h.err.String())
 		}
@@ -304,7 +304,7 @@ func TestStandbyEndsAtASignal(t *testing.T) {
 		if code := h.run(strings.Fields(standby.args)); code != exitDone || !made().opts.Standby {
 			t.Errorf("%s: exit code %d, standby %t", standby.args, code, made().opts.Standby)
 		}
-		for _, want := range []string{"terminated: the standby ends\n", "ended before it started the job"} {
+		for _, want := range []string{"terminated: stopping the standby\n", "stopped before the job started"} {
 			if !strings.Contains(h.err.String(), want) {
 				t.Errorf("stderr lacks %q:\n%s", want, h.err.String())
 			}
@@ -322,14 +322,14 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 		go func() {
 			h.signal <- syscall.SIGINT
 			h.signal <- syscall.SIGINT // an echo of the first
-			<-time.After(sameSignal)
+			<-time.After(duplicateSignalWindow)
 			h.signal <- syscall.SIGINT
 		}()
 		began := time.Now()
 		if code := h.run([]string{"run"}); code != exitInterrupted {
 			t.Errorf("exit code %d, want %d", code, exitInterrupted)
 		}
-		if d := time.Since(began); d != sameSignal {
+		if d := time.Since(began); d != duplicateSignalWindow {
 			t.Errorf("ended after %v: the echo was taken for a second signal", d)
 		}
 		select {
@@ -387,7 +387,7 @@ func TestGraphCommand(t *testing.T) {
 			t.Fatalf("exit code %d: %s", code, h.err.String())
 		}
 		golden(t, "graph."+form, sites.ReplaceAllString(h.out.String(), "_test.go:N"))
-		if want := "test-job: warning: environment WEIR_STATE_BACKEND: state.backend is the old name of state.backend.type; use that\n" +
+		if want := "test-job: warning: environment WEIR_STATE_BACKEND: state.backend is the old name of state.backend.type; use the new name\n" +
 			"test-job: warning: environment WEIR_STATE_BACKEND: state backend filesystem means heap; snapshots go to execution.checkpointing.dir\n"; h.err.String() != want {
 			t.Errorf("stderr %q", h.err.String())
 		}
@@ -416,9 +416,9 @@ func TestJSONProgress(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, h.err.String())
 	}
 	var got []string
-	var last line
+	var last progressLine
 	for _, text := range strings.Split(strings.TrimSpace(h.out.String()), "\n") {
-		last = line{}
+		last = progressLine{}
 		d := json.NewDecoder(strings.NewReader(text))
 		d.DisallowUnknownFields()
 		if err := d.Decode(&last); err != nil {

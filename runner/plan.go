@@ -19,8 +19,8 @@ func (p *program) showGraph(inv *invocation) int {
 	if code != exitDone {
 		return code
 	}
-	if j.unfit != nil {
-		p.report("the job cannot run like this", j.unfit)
+	if j.configErr != nil {
+		p.report("the job cannot run with this configuration", j.configErr)
 	}
 	for _, w := range j.warnings() {
 		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, printable.Text(redact.Text(w)))

@@ -21,7 +21,8 @@ const (
 	exitInterrupted = 130
 )
 
-// program is one run of a job's binary, with everything it touches passed in.
+// program is one run of a job's binary. Its external dependencies are fields, so that tests can
+// replace them.
 type program struct {
 	name           string
 	build          func(*stream.Job)
@@ -29,16 +30,17 @@ type program struct {
 	environ        []string
 	stdout, stderr io.Writer
 	signals        <-chan os.Signal
-	// width is the width of the terminal that stderr is, 0 if it is none.
+	// width returns the width of the terminal on stderr, or 0 if stderr is not a terminal.
 	width     func() int
 	newEngine engineMaker
-	// http is where the job listens if nothing else is said, "" for nowhere.
+	// http is the default address of the HTTP server. If it is empty, there is no server by
+	// default.
 	http string
-	// runtimeDirs are where it is announced.
+	// runtimeDirs are the directories in which the job registers for discovery.
 	runtimeDirs []string
 }
 
-// run does what the arguments say and returns the exit code.
+// run executes the command in args and returns the exit code.
 func (p *program) run(args []string) int {
 	p.stdout = printable.Writer(p.stdout)
 	if len(args) == 0 {
@@ -59,7 +61,7 @@ func (p *program) run(args []string) int {
 		return p.help(rest)
 	}
 	if strings.HasPrefix(command, "-") {
-		return p.misuse("", "%s stands before the command; write: %s run %s", command, p.name, strings.Join(args, " "))
+		return p.misuse("", "flag %s must come after the command; write: %s run %s", command, p.name, strings.Join(args, " "))
 	}
 	return p.misuse("", "unknown command %q; commands are run, graph, check, version and help", command)
 }
@@ -83,12 +85,12 @@ func (p *program) help(args []string) int {
 	case "options":
 		writeOptions(p.stdout)
 	default:
-		return p.misuse("", "no help on %q; topics are run, graph, check, version and options", topic)
+		return p.misuse("", "unknown help topic %q; topics are run, graph, check, version and options", topic)
 	}
 	return exitDone
 }
 
-// withFlags parses the flags of a command and does it.
+// withFlags parses the flags of a command and then calls do.
 func (p *program) withFlags(command string, args []string, do func(*invocation) int) int {
 	inv, err := newInvocation(command, p.opts.flags)
 	if err == nil {
@@ -104,15 +106,15 @@ func (p *program) withFlags(command string, args []string, do func(*invocation) 
 	return do(inv)
 }
 
-// misuse reports a command line that is wrong.
+// misuse reports an invalid command line and returns exitUsage.
 func (p *program) misuse(command, format string, args ...any) int {
 	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, printable.Text(redact.Text(fmt.Sprintf(format, args...))))
 	fmt.Fprintf(p.stderr, "Try: %s\n", strings.TrimSpace(p.name+" help "+command))
 	return exitUsage
 }
 
-// prepare builds the job; the code is not exitDone if it is wrong, which has
-// been reported then.
+// prepare builds and configures the job. On failure it reports the error and returns an exit code
+// other than exitDone.
 func (p *program) prepare(inv *invocation) (*job, int) {
 	file := inv.configFile
 	if file == "" {
@@ -129,14 +131,13 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 		p.report("the job cannot be built", err)
 		return nil, exitFailed
 	case err != nil:
-		p.report("the configuration is wrong", err)
+		p.report("invalid configuration", err)
 		return nil, exitUsage
 	}
 	return j, exitDone
 }
 
-// report writes an error for people: on one line if it has one, else one line
-// for each problem.
+// report prints an error to stderr. A multi-line error is indented below the heading.
 func (p *program) report(what string, err error) {
 	text := printable.Text(strings.TrimSpace(redact.Text(err.Error())))
 	if strings.Contains(text, "\n") {

@@ -17,17 +17,17 @@ const (
 	jsonEvery  = time.Second
 )
 
-// reporter tells people, or programs, how a job is getting on.
+// reporter reports the progress of a job, as text or JSON.
 type reporter struct {
 	name   string
 	x      *execution
 	screen *console
-	// json gets one object a line instead of text to screen.
+	// json, if not nil, receives one JSON object per line, in place of the text on screen.
 	json  io.Writer
 	quiet bool
 
 	began, last sample
-	// printed is the last plain line.
+	// printed is the last progress line that was printed when there is no status line.
 	printed string
 }
 
@@ -71,7 +71,7 @@ func (r *reporter) run(stop <-chan struct{}) {
 	}
 }
 
-// note tells something once.
+// note prints a message, unless the reporter is quiet.
 func (r *reporter) note(text string) {
 	if !r.quiet {
 		fmt.Fprintf(r.screen, "%s: %s\n", r.name, text)
@@ -95,7 +95,7 @@ func (s sample) dropped() string {
 	return strings.Join(parts, ", ")
 }
 
-// rates are records per second from one sample to the next.
+// rates returns the records per second between two samples.
 func rates(from, to sample) (in, out float64) {
 	s := to.at.Sub(from.at).Seconds()
 	if s <= 0 {
@@ -122,7 +122,7 @@ func (r *reporter) progress() {
 	}
 }
 
-// status is the line of text that progress shows.
+// status returns the progress line.
 func status(c counts, s sample, in, out float64) string {
 	parts := []string{
 		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.State, humanize.Thousands(s.in), humanize.Rate(in), humanize.Thousands(s.out), humanize.Rate(out)),
@@ -145,7 +145,7 @@ func status(c counts, s sample, in, out float64) string {
 	return strings.Join(parts, " | ")
 }
 
-// end is the last word: how the job ended, and what it did.
+// end prints the final summary: how the job ended, and its totals.
 func (r *reporter) end(finishedBefore bool, err error) {
 	c, now := r.x.tracker.snapshot(), r.sample()
 	in, out := rates(r.began, now)
@@ -159,9 +159,9 @@ func (r *reporter) end(finishedBefore bool, err error) {
 		r.write(l)
 	case r.quiet:
 	case finishedBefore:
-		r.note("already finished in an earlier run, nothing to do; --fresh begins anew")
+		r.note("already finished in an earlier run, nothing to do; use --fresh to start from scratch")
 	case c.State == suspended && c.Attempt == 0:
-		r.note("ended before it started the job; the same command starts it")
+		r.note("stopped before the job started; run the same command to start it")
 	default:
 		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.State, humanize.Duration(now.at.Sub(r.began.at)),
 			humanize.Count(now.in, "record"), humanize.Rate(in), humanize.Thousands(now.out))
@@ -170,14 +170,15 @@ func (r *reporter) end(finishedBefore bool, err error) {
 		}
 		text += fmt.Sprintf(", %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), humanize.Count(c.Restarts, "restart"))
 		if c.State == suspended {
-			text += "; the same command goes on from here"
+			text += "; a restart resumes from here"
 		}
 		r.note(text)
 	}
 }
 
-// line is an object of the JSON form of progress. Fields are only ever added.
-type line struct {
+// progressLine is one object of the JSON progress output. Fields may be added, but never changed or
+// removed.
+type progressLine struct {
 	Time time.Time `json:"time"`
 	Job  string    `json:"job"`
 	// Event is standing by, taking over, started, checkpoint, checkpoint
@@ -187,8 +188,8 @@ type line struct {
 	State    jobState `json:"state"`
 	Attempt  int64    `json:"attempt"`
 	Restarts int64    `json:"restarts"`
-	// Records so far; rates since the last progress line, at the end since
-	// the start.
+	// The counts are totals. The rates cover the time since the previous progress line or, in the
+	// end event, since the start.
 	RecordsIn           int64   `json:"records_in"`
 	RecordsOut          int64   `json:"records_out"`
 	RecordsInPerSecond  float64 `json:"records_in_per_second"`
@@ -197,19 +198,20 @@ type line struct {
 	RecordsSkipped      int64   `json:"records_skipped"`
 	Checkpoints         int64   `json:"checkpoints"`
 	CheckpointsFailed   int64   `json:"checkpoints_failed"`
-	// The checkpoint that the event is about, else the last completed one.
+	// These fields describe the event's checkpoint. In progress and end events, they describe the
+	// last completed checkpoint.
 	Checkpoint   int64              `json:"checkpoint"`
 	CheckpointMS float64            `json:"checkpoint_ms"`
 	Bytes        int64              `json:"checkpoint_bytes"`
 	Problems     []embedded.Problem `json:"problems,omitempty"`
-	// FinishedBefore says that an earlier run had finished the job.
+	// FinishedBefore is true if an earlier run had already finished the job.
 	FinishedBefore bool   `json:"finished_before,omitempty"`
 	Error          string `json:"error,omitempty"`
 }
 
-func (r *reporter) line(event string, s sample, in, out float64) line {
+func (r *reporter) line(event string, s sample, in, out float64) progressLine {
 	c := r.x.tracker.snapshot()
-	return line{
+	return progressLine{
 		Time: s.at.UTC(), Job: r.name, Event: event, State: c.State, Attempt: c.Attempt, Restarts: c.Restarts,
 		RecordsIn: s.in, RecordsOut: s.out, RecordsInPerSecond: in, RecordsOutPerSecond: out,
 		RecordsLate: s.late, RecordsSkipped: s.skipped, Problems: s.problems,
@@ -218,8 +220,7 @@ func (r *reporter) line(event string, s sample, in, out float64) line {
 	}
 }
 
-// writeEvents writes what has happened since the last call; the end has a
-// line of its own.
+// writeEvents writes the events since the last call. It skips the final event, which end reports.
 func (r *reporter) writeEvents() {
 	for _, e := range r.x.tracker.take() {
 		if e.Kind == embedded.Finished || e.Kind == embedded.Suspended || r.json == nil {
@@ -244,7 +245,7 @@ func eventName(k embedded.EventKind) string {
 	return string(k)
 }
 
-func (r *reporter) write(l line) {
+func (r *reporter) write(l progressLine) {
 	data, err := json.Marshal(l)
 	if err == nil {
 		_, err = r.json.Write(append(data, '\n'))

@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// unrepeatable warns of sources that cannot go back and feed exactly-once
-// sinks: the weakest part of a job decides what it delivers.
-func unrepeatable(g *graph.Graph) []string {
-	feeds := map[*graph.Node]*graph.Node{} // the exactly-once sink behind a node
+// replayWarnings returns a warning for each source that cannot rewind and feeds an exactly-once
+// sink. The weakest part of a job determines its delivery guarantee.
+func replayWarnings(g *graph.Graph) []string {
+	feeds := map[*graph.Node]*graph.Node{} // an exactly-once sink downstream of each node
 	var out []string
 	for i := len(g.Nodes) - 1; i >= 0; i-- { // consumers first
 		n := g.Nodes[i]
@@ -27,7 +27,7 @@ func unrepeatable(g *graph.Graph) []string {
 			feeds[e.From] = sink
 		}
 		if r, ok := n.Body.(connector.Rewinder); ok && !r.CanRewind() {
-			out = append(out, fmt.Sprintf("%s: source %q cannot go back, but sink %q, which it feeds, is exactly-once: after a failure what the source brought since the last checkpoint is missing from the output. Read from something that keeps its records, as Kafka does, or accept the loss",
+			out = append(out, fmt.Sprintf("%s: source %q cannot rewind, but sink %q, which it feeds, is exactly-once: after a failure, the records read since the last checkpoint are missing from the output. Use a replayable source such as Kafka, or accept the loss",
 				n.Site, n.ID, sink.ID))
 		}
 	}

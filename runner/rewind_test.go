@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// socket is a source that says whether it can go back.
+// socket is a source that reports whether it can rewind.
 type socket struct {
 	*datagen.Sequence[int]
 	rewinds bool
@@ -38,10 +38,10 @@ func TestRule17SourceThatCannotGoBack(t *testing.T) {
 			t.Fatalf("%s: exit code %d: %s", command, code, h.err.String())
 		}
 		text := strings.ReplaceAll(h.err.String(), `\"`, `"`)
-		if n := strings.Count(text, "cannot go back"); n != 2 {
+		if n := strings.Count(text, "cannot rewind"); n != 2 {
 			t.Errorf("%s: %d warnings, want 2:\n%s", command, n, text)
 		}
-		for _, want := range []string{`rewind_test.go:`, `source "lost" cannot go back, but sink "once"`, `source "also-lost" cannot go back, but sink "again"`, "missing from the output"} {
+		for _, want := range []string{`rewind_test.go:`, `source "lost" cannot rewind, but sink "once"`, `source "also-lost" cannot rewind, but sink "again"`, "missing from the output"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: stderr lacks %q:\n%s", command, want, text)
 			}

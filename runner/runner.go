@@ -1,5 +1,9 @@
-// Package runner runs a job: Main makes a program of it, with commands and
-// flags; Run runs it inside a program that exists already.
+// Package runner runs Weir jobs. [Main] turns a job into a command-line program with commands,
+// flags and signal handling. [Run] runs a job inside an existing program.
+//
+// Options come from these sources, in increasing order of precedence: defaults, a configuration
+// file, the environment, the job's build function, [Option] values, and flags.
+// docs/configuration.md lists all keys.
 package runner
 
 import (
@@ -19,20 +23,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Main is the body of a program's main function: it reads the command line,
-// does what it says with the job that build describes, and ends the process.
-// name names the job, its snapshots and its metrics; build is called once, and
-// must only describe.
+// Main parses the command line, executes the command for the job that build describes, and exits
+// the process. Call it from a program's main function. name identifies the job, its snapshots and
+// its metrics. build is called once, and must only describe the job.
 //
-// Commands are run, graph, check, version and help. The exit code is 0 when the job finished,
-// was suspended or was cancelled, 1 when it failed, 2 for a command line or configuration
-// that is wrong, 130 when a second signal ended the process at once. The first
-// SIGINT or SIGTERM suspends the job: it takes a final snapshot, from which
-// the same command goes on.
+// The commands are run, graph, check, version and help. The exit code is 0 if the job finished, was
+// suspended or was cancelled, 1 if it failed, 2 for an invalid command line or configuration, and
+// 130 if a second signal ended the process immediately. The first SIGINT or SIGTERM suspends the
+// job: it takes a final snapshot, and running the same command again resumes from that snapshot.
 //
-// While the job runs it listens on the loopback interface, so that the weir
-// command finds it and can take savepoints, stop or cancel it; --http says
-// otherwise.
+// By default a running job serves its REST API on the loopback interface, so that the weir command
+// can find it, take savepoints, and stop or cancel it. The --http flag changes the address or
+// disables the server.
 func Main(name string, build func(*stream.Job), opts ...Option) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -45,23 +47,22 @@ func Main(name string, build func(*stream.Job), opts ...Option) {
 	os.Exit(p.run(os.Args[1:]))
 }
 
-// Run runs the job that build describes and blocks until it ends. It reads no
-// flags, handles no signals and touches nothing global, so that several jobs
-// may run in one process. When ctx ends the job is cancelled, without a final
-// snapshot, and continues from its last checkpoint at the next Run with the same
-// name and directory, unless its checkpoint.Retention deletes that.
+// Run runs the job that build describes and blocks until the job ends. It reads no flags, handles
+// no signals and changes no global state, so several jobs may run in one process. When ctx ends,
+// the job is cancelled without a final snapshot. The next Run with the same name and checkpoint
+// directory resumes from the last checkpoint, unless the job's checkpoint.Retention deleted it.
 //
-// It returns nil when the job finished, now or in an earlier run, the cause of
-// the end of ctx when that came first, ErrCanceled when somebody cancelled the
-// job over HTTP (see WithHTTP), or the error that the job failed with.
+// Run returns nil if the job finished, in this run or an earlier run. It returns the cause of ctx
+// if ctx ended first, [ErrCanceled] if a client cancelled the job over HTTP (see [WithHTTP]), and
+// otherwise the error that failed the job.
 func Run(ctx context.Context, name string, build func(*stream.Job), opts ...Option) error {
 	return run(ctx, name, build, collectOptions(opts), newEmbedded)
 }
 
-// ErrCanceled is what Run returns for a job that was cancelled over HTTP.
+// ErrCanceled is returned by [Run] if the job was cancelled over HTTP.
 var ErrCanceled = errors.New("the job was cancelled over HTTP")
 
-// Option sets how a job is run.
+// Option configures [Main] or [Run].
 type Option func(*options)
 
 type options struct {
@@ -71,7 +72,7 @@ type options struct {
 	environ    []string
 	// entries override what build sets.
 	entries []config.Entry
-	// rewind and fresh are which time they are meant, 0 for not.
+	// rewind and fresh are occurrence numbers, counted from 1. 0 means not set.
 	rewind, fresh int
 	standby       bool
 	schemes       []storage.Scheme
@@ -92,20 +93,19 @@ func (o *options) set(key, text, where string) {
 	o.entries = append(o.entries, config.Entry{Key: key, Text: text, Where: where})
 }
 
-// WithLogger sends the log to l. Without it Main logs to standard error as
-// the options log.level and log.format say, and Run discards the log.
+// WithLogger sends the log to l. By default, Main logs to standard error according to the options
+// log.level and log.format, and Run discards the log.
 func WithLogger(l *slog.Logger) Option { return func(o *options) { o.logger = l } }
 
-// WithRegisterer registers the job's metrics with r. /metrics serves them if r
-// is a prometheus.Gatherer, too. The default is a registry of the job's own.
+// WithRegisterer registers the job's metrics with r. /metrics serves them only if r is also a
+// prometheus.Gatherer. By default each job has its own registry.
 func WithRegisterer(r prometheus.Registerer) Option { return func(o *options) { o.registerer = r } }
 
-// WithConfigFile reads options from a YAML file. In Main the flag --config
-// takes its place.
+// WithConfigFile reads options from a YAML file. In Main, the --config flag overrides the path.
 func WithConfigFile(path string) Option { return func(o *options) { o.configFile = path } }
 
-// WithEnvironment reads options from environ, "NAME=value" as os.Environ
-// returns it. Main reads the environment of the process by itself.
+// WithEnvironment reads options from environ, which has the format of os.Environ. By default, Main
+// reads the environment of the process, and Run reads none.
 func WithEnvironment(environ []string) Option { return func(o *options) { o.environ = environ } }
 
 // WithOption sets an option by its key, as a configuration file does, and
@@ -114,68 +114,69 @@ func WithOption(key, value string) Option {
 	return func(o *options) { o.set(key, value, "runner.WithOption") }
 }
 
-// WithParallelism sets the number of subtasks of operators that set none, and
-// overrides what build sets.
+// WithParallelism sets the number of subtasks for operators that do not set their own parallelism.
+// It overrides the default that build sets.
 func WithParallelism(n int) Option {
 	return func(o *options) { o.set(config.Parallelism, itoa(n), "runner.WithParallelism") }
 }
 
-// WithRestore starts the job from a checkpoint or savepoint. A start that
-// succeeds uses it up: the next one goes on from the newest snapshot.
+// WithRestore restores the job from the checkpoint or savepoint at path. It applies once: after a
+// successful restore, later runs with the same option resume from the job's newest snapshot.
 func WithRestore(path string) Option {
 	return func(o *options) { o.set(config.RestorePath, path, "runner.WithRestore") }
 }
 
-// WithAllowNonRestoredState drops state of the restored snapshot for which the
-// job has no operator, or the operator no state of that name. Without it such a
-// start is refused.
+// WithAllowNonRestoredState drops restored state that matches no operator of the job, or no state
+// name of its operator. By default the job refuses to start from such a snapshot.
 func WithAllowNonRestoredState() Option {
 	return func(o *options) { o.set(config.AllowNonRestored, "true", "runner.WithAllowNonRestoredState") }
 }
 
-// WithRewind allows WithRestore to go back behind output that is committed
-// already, which is then written a second time.
+// WithRewind allows [WithRestore] to use a snapshot that is older than committed output. That
+// output is written again. It is equivalent to WithRewindAgain(1).
 func WithRewind() Option { return WithRewindAgain(1) }
 
-// WithRewindAgain is WithRewind for the nth time, counted from 1: the job goes
-// to a place once, whoever repeats it, and with another n again.
+// WithRewindAgain is like [WithRewind] for the nth rewind, counted from 1. The job rewinds to a
+// given snapshot only once for each n, so a supervisor can safely restart it with the same options.
+// Pass another n to rewind to that snapshot again.
 func WithRewindAgain(n int) Option { return func(o *options) { o.rewind = n } }
 
-// WithFresh begins anew, without the state of earlier runs.
+// WithFresh starts the job with empty state, ignoring earlier runs. It is equivalent to
+// WithFreshAgain(1).
 func WithFresh() Option { return WithFreshAgain(1) }
 
-// WithFreshAgain is WithFresh for the nth time, counted from 1: as long as the
-// job has not finished it begins anew once, and with another n again.
+// WithFreshAgain is like [WithFresh] for the nth fresh start, counted from 1. Until the job has
+// finished, it starts from scratch only once for each n. Pass another n to start from scratch
+// again.
 func WithFreshAgain(n int) Option { return func(o *options) { o.fresh = n } }
 
-// WithStandby waits while another process runs the job, and starts when that
-// one has ended, however it did. Without it the start is refused. Both need
-// the same checkpoint directory, on a file system with locks.
+// WithStandby waits while another process is running the job, and takes over when that process ends
+// for any reason. By default a second process refuses to start. Both processes need the same
+// checkpoint directory, on a file system with locks.
 func WithStandby() Option { return func(o *options) { o.standby = true } }
 
-// WithStorage lets URLs stand wherever a directory of checkpoints or savepoints
-// does: runner.WithStorage(s3.Storage()), with the package
-// github.com/weirstream/weir/storage/s3, serves --checkpoint-dir
-// s3://bucket/weir.
+// WithStorage makes the URLs of the given storages valid wherever a checkpoint or savepoint
+// directory is. For example, runner.WithStorage(s3.Storage()), with the package
+// github.com/weirstream/weir/storage/s3, enables --checkpoint-dir s3://bucket/weir.
 func WithStorage(schemes ...storage.Scheme) Option {
 	return func(o *options) { o.schemes = append(o.schemes, schemes...) }
 }
 
-// WithAcceptLoss lets the job go on from the snapshot with this id although
-// transactions that it holds are lost, or their outcome is unknown: their
-// output is missing for good. It counts for that snapshot only, so that it
-// accepts no later loss; the error of a start that needs it names the id.
+// WithAcceptLoss lets the job resume from the snapshot with this id even though some of its
+// transactions are lost or have an unknown outcome. Their output is permanently missing. The option
+// applies only to that snapshot, so it never accepts a later loss. The error that asks for this
+// option gives the id.
 func WithAcceptLoss(snapshot int64) Option { return func(o *options) { o.acceptLoss = snapshot } }
 
-// WithHTTP serves the REST interface, /healthz, /readyz and /metrics at
-// HOST:PORT while the job runs; a port alone listens on the loopback interface.
-// There is no login: who reaches the port may stop the job.
+// WithHTTP serves the REST API, /healthz, /readyz and /metrics at addr while the job runs. addr is
+// HOST:PORT, or a port alone for the loopback interface. There is no authentication: anyone who can
+// reach the port can stop the job.
 func WithHTTP(addr string) Option {
 	return func(o *options) { o.set(config.HTTPAddress, addr, "runner.WithHTTP") }
 }
 
-// Flags adds flags of the job's own to the commands run, graph and check. They are
-// parsed before build runs. Run ignores it.
+// Flags adds the job's own flags to the commands run, graph and check. define declares the flags,
+// which are parsed before build is called. Run ignores this option.
 func Flags(define func(*flag.FlagSet)) Option {
 	return func(o *options) { o.flags = append(o.flags, define) }
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// settings is where options come from besides the job's code.
+// settings holds the sources of options other than the job's build function.
 type settings struct {
 	configFile string
 	environ    []string
@@ -36,27 +36,27 @@ type job struct {
 	plan   *graph.Plan
 	values *config.Set
 	kafka  *kafkaconfig.Settings
-	// unfit is why the job cannot run with these values, nil if it can: the
-	// graph is shown all the same.
-	unfit error
-	// batch tells that the job runs in batch mode.
+	// configErr is the reason why the job cannot run with these values, or nil. The graph command
+	// still shows such a job.
+	configErr error
+	// batch is true if the job runs in batch mode.
 	batch bool
 }
 
-// usageError is a command line or configuration that is wrong.
+// usageError is an invalid command line or configuration.
 type usageError struct{ err error }
 
 func (e usageError) Error() string { return e.err.Error() }
 func (e usageError) Unwrap() error { return e.err }
 
-// buildError is a job that is wrong.
+// buildError is an error in the job's definition.
 type buildError struct{ err error }
 
 func (e buildError) Error() string { return e.err.Error() }
 func (e buildError) Unwrap() error { return e.err }
 
-// describe calls the job's build function. A panic in it, or in a constructor
-// that it passes on, is the job's error: it must not end a service.
+// describe calls the job's build function. It converts a panic into an error, because a panic must
+// not crash a service that embeds the job.
 func describe(j *stream.Job, build func(*stream.Job)) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -67,8 +67,8 @@ func describe(j *stream.Job, build func(*stream.Job)) (err error) {
 	return nil
 }
 
-// prepare builds the job and settles its options. The error is a usageError
-// or a buildError and tells everything that is wrong.
+// prepare builds the job and resolves its options. The error is a usageError or a buildError, and
+// lists all problems of its kind.
 func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	values := config.New()
 	var errs []error
@@ -99,7 +99,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	}
 	j := &job{graph: g, values: values, kafka: kafka}
 	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
-	j.unfit = errors.Join(err, j.check())
+	j.configErr = errors.Join(err, j.check())
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {
 		return nil, usageError{err}
@@ -107,7 +107,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	return j, nil
 }
 
-// check finds options that do not go together, or not with the job.
+// check returns an error for options that conflict with each other or with the job.
 func (j *job) check() error {
 	c := j.checkpoints()
 	errs := []error{c.Validate(), j.restarts().Validate()}
@@ -118,16 +118,16 @@ func (j *job) check() error {
 		}
 		switch {
 		case c.Interval == 0:
-			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, which needs checkpoints: set --checkpoint-interval and --checkpoint-dir, or give the sink another delivery", n.Site, n.ID))
+			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, which needs checkpoints: set --checkpoint-interval and --checkpoint-dir, or give the sink another delivery guarantee", n.Site, n.ID))
 		case c.Mode != checkpoint.ExactlyOnce:
-			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, but checkpoints are at-least-once: set %s to %s, or give the sink another delivery",
+			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, but checkpoints are at-least-once: set %s to %s, or give the sink another delivery guarantee",
 				n.Site, n.ID, config.CheckpointMode, config.ExactlyOnce))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// warnings tells what is accepted but likely wrong.
+// warnings returns messages about settings that are valid but probably mistakes.
 func (j *job) warnings() []string {
 	out := append(slices.Clone(j.values.Warnings()), j.graph.Warnings()...)
 	const little = 1 << 20
@@ -137,7 +137,7 @@ func (j *job) warnings() []string {
 	if set, raised := j.duration(config.CheckpointInterval), j.checkpoints().Interval; set > 0 && raised > set {
 		out = append(out, fmt.Sprintf("%s is raised from %v to %v, the value of %s", config.CheckpointInterval, set, raised, config.CheckpointMinPause))
 	}
-	return append(out, unrepeatable(j.graph)...)
+	return append(out, replayWarnings(j.graph)...)
 }
 
 func (j *job) duration(key string) time.Duration { return config.Get[time.Duration](j.values, key) }
@@ -145,7 +145,7 @@ func (j *job) integer(key string) int            { return config.Get[int](j.valu
 func (j *job) text(key string) string            { return config.Get[string](j.values, key) }
 func (j *job) number(key string) float64         { return config.Get[float64](j.values, key) }
 
-// checkpoints returns the effective options, complete.
+// checkpoints returns the effective checkpoint options, with defaults filled in.
 func (j *job) checkpoints() checkpoint.Options {
 	c := checkpoint.Options{
 		Interval:          j.duration(config.CheckpointInterval),
@@ -177,8 +177,8 @@ func (j *job) checkpoints() checkpoint.Options {
 	return c
 }
 
-// delay returns the delay of a restart. The strategies take zero for their default, so the
-// shortest delay is a millisecond.
+// delay returns a restart delay of at least one millisecond, because the strategies replace zero
+// with their default.
 func (j *job) delay(key string) time.Duration { return max(j.duration(key), time.Millisecond) }
 
 // restarts returns the effective restart strategy.
@@ -205,7 +205,7 @@ func (j *job) restarts() checkpoint.Restart {
 	return checkpoint.DefaultRestart(r, true)
 }
 
-// engineOptions are the effective options as the engine takes them.
+// engineOptions converts the effective options for the engine.
 func (j *job) engineOptions() embedded.Options {
 	return embedded.Options{
 		Parallelism:           j.integer(config.Parallelism),
@@ -223,12 +223,11 @@ func (j *job) engineOptions() embedded.Options {
 		HeapMemory:            config.Get[int64](j.values, config.HeapMemory),
 		LSMMemory:             config.Get[int64](j.values, config.LSMMemory),
 		LSMDir:                j.text(config.LSMDir),
-		StopTimeout:           cmp.Or(j.duration(config.StopTimeout), -1), // The engine takes 0 for its default.
+		StopTimeout:           cmp.Or(j.duration(config.StopTimeout), -1), // The engine replaces 0 with its default.
 	}
 }
 
-// codeEntries are the options that the job sets itself; zero values are not
-// set.
+// codeEntries returns the options that the job's build function set. Zero values count as unset.
 func codeEntries(o stream.JobOptions) []config.Entry {
 	var es entries
 	es.integer(config.Parallelism, o.Parallelism)
@@ -292,8 +291,7 @@ func (es *entries) attempts(key string, n int) {
 	es.text(key, itoa(n))
 }
 
-// restart sets a strategy as a whole, so that no part of it comes from
-// elsewhere.
+// restart sets every parameter of the strategy, so that none is inherited from a lower layer.
 func (es *entries) restart(r checkpoint.Restart) {
 	decimal := func(key string, f float64) { es.text(key, strconv.FormatFloat(f, 'g', -1, 64)) }
 	switch r := r.(type) {

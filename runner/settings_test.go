@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// What the code sets comes back unchanged from the table.
+// Options set in code pass through the option table unchanged.
 func TestCodeOptionsSurvive(t *testing.T) {
 	all := checkpoint.Options{
 		Interval: 1500 * time.Millisecond, Mode: checkpoint.AtLeastOnce, Timeout: time.Hour, MinPause: 20 * time.Millisecond, MaxConcurrent: 1,
@@ -72,8 +72,8 @@ func TestWrongCodeOptions(t *testing.T) {
 		j.Checkpoints(checkpoint.Options{Mode: "sometimes"})
 		buildPipe(j)
 	}, settings{})
-	want := "code: parallelism.default = \"-1\": allowed is a whole number from 1 to 32768\n" +
-		"code: execution.checkpointing.mode = \"sometimes\": allowed is one of EXACTLY_ONCE, AT_LEAST_ONCE"
+	want := "code: parallelism.default = \"-1\": must be an integer from 1 to 32768\n" +
+		"code: execution.checkpointing.mode = \"sometimes\": must be one of EXACTLY_ONCE, AT_LEAST_ONCE"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v", err)
 	}
@@ -107,8 +107,8 @@ func TestRuntimeMode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if j.unfit != nil || j.batch != tc.batch || j.checkpoints().Interval != tc.interval {
-			t.Errorf("code %q, %+v: batch %t, interval %v, %v", tc.code, tc.s, j.batch, j.checkpoints().Interval, j.unfit)
+		if j.configErr != nil || j.batch != tc.batch || j.checkpoints().Interval != tc.interval {
+			t.Errorf("code %q, %+v: batch %t, interval %v, %v", tc.code, tc.s, j.batch, j.checkpoints().Interval, j.configErr)
 		}
 		if w := j.warnings(); len(w) > 0 {
 			t.Errorf("code %q, %+v: warnings %q", tc.code, tc.s, w)
@@ -120,7 +120,7 @@ func TestRuntimeMode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if j.unfit == nil || !strings.Contains(j.unfit.Error(), `source "ticks" never ends`) || !strings.Contains(j.unfit.Error(), "AUTOMATIC") {
-		t.Errorf("an endless source in batch mode: %v", j.unfit)
+	if j.configErr == nil || !strings.Contains(j.configErr.Error(), `source "ticks" never ends`) || !strings.Contains(j.configErr.Error(), "AUTOMATIC") {
+		t.Errorf("an endless source in batch mode: %v", j.configErr)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// jobState is what a job is doing.
+// jobState is the state of a job, as the progress output and /readyz report it.
 type jobState string
 
 const (
@@ -22,27 +22,28 @@ const (
 	failed     jobState = "failed"
 )
 
-// counts is what has happened to a job so far.
+// counts holds the current state and the totals of a job.
 type counts struct {
 	State    jobState
 	Attempt  int64
 	Restarts int64
-	// Checkpoints completed and failed, and the last completed one.
+	// The numbers of completed and failed checkpoints, and the details of the last completed
+	// checkpoint.
 	Checkpoints, Failed int64
 	LastID              int64
 	LastDuration        time.Duration
 	LastBytes           int64
 }
 
-// tracker follows a job by its events. The engine calls event from any
-// goroutine; it does not block.
+// tracker derives a job's state from its events. The engine may call event from any goroutine, and
+// event does not block.
 type tracker struct {
 	mu     sync.Mutex
 	counts counts
 	events []embedded.Event
-	// keep makes events wait for take.
+	// keep is true if events are queued for take.
 	keep bool
-	// more has room for one signal that there are events to take.
+	// more has capacity 1 and signals that events are queued.
 	more chan struct{}
 }
 
@@ -80,7 +81,7 @@ func (t *tracker) count(e embedded.Event) {
 	case embedded.CheckpointFailed:
 		c.Failed++
 	case embedded.Failed:
-		// If there is no restart, the end follows at once.
+		// If the job does not restart, end sets the final state immediately afterwards.
 		c.become(restarting)
 	case embedded.Restarting, embedded.RegionRestarted:
 		c.Restarts++
@@ -91,8 +92,7 @@ func (t *tracker) count(e embedded.Event) {
 	}
 }
 
-// become changes the state, but a job that is asked to suspend stays so
-// until its end.
+// become changes the state, except that a suspending job stays suspending until it ends.
 func (c *counts) become(s jobState) {
 	if c.State != suspending {
 		c.State = s
@@ -105,7 +105,7 @@ func (t *tracker) suspend() {
 	t.counts.State = suspending
 }
 
-// end settles the last state from what the engine returned.
+// end sets the final state from the result of the engine's Run.
 func (t *tracker) end(err error, ctxEnded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -43,7 +43,7 @@ func (p *program) version(args []string) int {
 			buildinfo.Info
 		}{p.name, info})
 	default:
-		return p.misuse("version", "--output %q: allowed is one of text, json", *output)
+		return p.misuse("version", "--output %q: must be one of text, json", *output)
 	}
 	if err != nil {
 		p.report("the version cannot be printed", err)

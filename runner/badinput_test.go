@@ -57,7 +57,7 @@ func TestBadBuildPanics(t *testing.T) {
 	for _, command := range []string{"run", "graph"} {
 		maker, made := fake(finish)
 		h := newHarness(build, maker)
-		if code := h.run([]string{command}); code != exitFailed || !strings.Contains(h.err.String(), "panic: no table") || !strings.Contains(h.err.String(), "bad_test.go") {
+		if code := h.run([]string{command}); code != exitFailed || !strings.Contains(h.err.String(), "panic: no table") || !strings.Contains(h.err.String(), "badinput_test.go") {
 			t.Errorf("%s: exit code %d: %s", command, code, h.err.String())
 		}
 		if made() != nil {
