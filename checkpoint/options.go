@@ -11,57 +11,55 @@ import (
 	"time"
 )
 
-// Mode says how often a record may take effect on state after a failure.
+// Mode is the guarantee for how often a record affects state across failures.
 type Mode string
 
 const (
 	// ExactlyOnce aligns barriers: each record takes effect on state once.
 	ExactlyOnce Mode = "exactly-once"
-	// AtLeastOnce does not hold back channels whose barrier has come: lower
-	// latency while a checkpoint is under way, but a failure may apply
-	// records to state twice. Not for jobs with exactly-once sinks.
+	// AtLeastOnce does not align barriers: a subtask keeps reading a channel after its barrier has
+	// arrived. Latency during a checkpoint is lower, but after a failure records may affect state
+	// twice. It cannot be used with exactly-once sinks.
 	AtLeastOnce Mode = "at-least-once"
 )
 
-// Retention says what becomes of completed checkpoints when the job ends.
-// After a failure, and after a suspend, they are kept in any case.
+// Retention determines whether completed checkpoints are deleted when the job ends. They are always
+// kept after a failure or a suspend.
 type Retention string
 
 const (
-	// RetainAlways keeps them. They are the user's to delete.
+	// RetainAlways keeps the checkpoints. The user must delete them.
 	RetainAlways Retention = "retain"
-	// DeleteOnCancel deletes them when the job is cancelled.
+	// DeleteOnCancel deletes the checkpoints when the job is canceled.
 	DeleteOnCancel Retention = "delete-on-cancel"
-	// DeleteAtEnd deletes them when the job is cancelled or its input ends.
+	// DeleteAtEnd deletes the checkpoints when the job is canceled or its input ends.
 	DeleteAtEnd Retention = "delete"
 )
 
-// Memory is the Dir that keeps checkpoints in the memory of the process:
-// recovery inside the process works, nothing survives it. For tests.
+// Memory is a value for Options.Dir that keeps checkpoints in the memory of the process. Restarts
+// within the process work, but nothing survives the process. It is meant for tests.
 const Memory = "memory:"
 
-// Unlimited, as TolerableFailures, lets the job run on however many
-// checkpoints fail.
+// Unlimited removes the limit from Options.TolerableFailures or from the Attempts of a restart
+// strategy.
 const Unlimited = -1
 
 // Options are the options of a job's checkpoints.
 type Options struct {
-	// Interval is the time from the start of one periodic checkpoint to that
-	// of the next; a checkpoint that takes longer delays the next one. The
-	// first comes after a random part of it. Zero, the default, means no
-	// periodic checkpoints. Needs Dir.
+	// Interval is the time between the starts of two periodic checkpoints. A checkpoint that takes
+	// longer delays the next. The first checkpoint starts after a random fraction of Interval.
+	// Zero, the default, disables periodic checkpoints. Any other value requires Dir.
 	Interval time.Duration
 	// Mode defaults to ExactlyOnce.
 	Mode Mode
-	// Timeout is how long a checkpoint may take before it is abandoned.
-	// Default 10 minutes.
+	// Timeout is how long a checkpoint may take before it is aborted. Default 10 minutes.
 	Timeout time.Duration
-	// MinPause is the least time between the completion of a checkpoint and
-	// the start of the next periodic one. Default 0. Not with MaxConcurrent
-	// above 1; raises an Interval below it.
+	// MinPause is the minimum time between the completion of a checkpoint and the start of the next
+	// periodic checkpoint. Default 0. It cannot be combined with a MaxConcurrent above 1. A shorter
+	// Interval is raised to MinPause.
 	MinPause time.Duration
-	// MaxConcurrent is how many checkpoints may be under way at once.
-	// Default 1. Savepoints do not count and may exceed it.
+	// MaxConcurrent is the number of checkpoints that may be in progress at once. Default 1.
+	// Savepoints do not count toward the limit.
 	MaxConcurrent int
 	// TolerableFailures is how many checkpoints in a row may fail before the
 	// job fails, Unlimited for any number. Default 0. Only failures of the
@@ -71,19 +69,16 @@ type Options struct {
 	Retained int
 	// Retention defaults to RetainAlways.
 	Retention Retention
-	// Incremental writes only what has changed since the checkpoint before where
-	// keyed state lies in memory, and from time to time a part of the rest, so that what a
-	// restore has to read stays within bounds. It takes 8 bytes of memory per
-	// key and operator. Checkpoints of the lsm backend are always incremental,
-	// savepoints never.
+	// Incremental makes checkpoints of in-memory keyed state write only the changes since the
+	// previous checkpoint. From time to time they also rewrite part of the unchanged state, which
+	// bounds how much a restore has to read. It needs 8 bytes of memory per key and operator.
+	// Checkpoints of the lsm backend are always incremental; savepoints never are.
 	Incremental bool
-	// Dir is where checkpoints and the ledger are kept, each job in a
-	// subdirectory of its own: a path, a URL (see runner.WithStorage), or
-	// Memory. Empty, the default, means
-	// that there are no checkpoints.
+	// Dir is where checkpoints and the ledger are stored, in one subdirectory per job. It is a
+	// path, a URL (see runner.WithStorage) or Memory. Empty, the default, disables checkpoints.
 	Dir string
-	// SavepointDir is where savepoints go that are asked for without a
-	// directory. Default none.
+	// SavepointDir is the directory for savepoints whose request names no directory. If it is
+	// empty, the default, such requests are refused.
 	SavepointDir string
 	// WorldReadable gives all users access to new files and directories of
 	// checkpoints, savepoints and the ledger, as far as the umask allows. By default
@@ -94,10 +89,10 @@ type Options struct {
 	PreferCheckpoint bool
 }
 
-// Enabled reports whether the job has a place for checkpoints.
+// Enabled reports whether the job has a checkpoint directory.
 func (o *Options) Enabled() bool { return o.Dir != "" }
 
-// EnsureDefaults fills in what is not set and raises an Interval below
+// EnsureDefaults sets unset fields to their defaults and raises a positive Interval to at least
 // MinPause.
 func (o *Options) EnsureDefaults() {
 	setDefault(&o.Mode, ExactlyOnce)
@@ -110,8 +105,7 @@ func (o *Options) EnsureDefaults() {
 	}
 }
 
-// Validate reports everything that is wrong with the options, in one error.
-// It is called after EnsureDefaults.
+// Validate returns one error that lists every invalid option, or nil. Call it after EnsureDefaults.
 func (o *Options) Validate() error {
 	var errs []error
 	bad := func(when bool, format string, args ...any) {
@@ -120,12 +114,12 @@ func (o *Options) Validate() error {
 		}
 	}
 	bad(o.Interval < 0, "Interval is %v: it must not be negative", o.Interval)
-	bad(o.Interval > 0 && o.Interval < time.Millisecond, "Interval is %v: the least is 1ms", o.Interval)
+	bad(o.Interval > 0 && o.Interval < time.Millisecond, "Interval is %v: it must be at least 1ms", o.Interval)
 	bad(o.Interval > 0 && o.Dir == "",
 		"Interval is %v but there is no directory to write to: add Dir: \"/path/to/checkpoints\" "+
 			"(execution.checkpointing.dir, --checkpoint-dir), or %q to keep checkpoints in memory", o.Interval, Memory)
 	bad(o.Mode != ExactlyOnce && o.Mode != AtLeastOnce, "Mode is %q: it must be %q or %q", o.Mode, ExactlyOnce, AtLeastOnce)
-	bad(o.Timeout < time.Millisecond, "Timeout is %v: the least is 1ms", o.Timeout)
+	bad(o.Timeout < time.Millisecond, "Timeout is %v: it must be at least 1ms", o.Timeout)
 	bad(o.MinPause < 0, "MinPause is %v: it must not be negative", o.MinPause)
 	bad(o.MaxConcurrent < 1, "MaxConcurrent is %d: it must be at least 1", o.MaxConcurrent)
 	bad(o.MinPause > 0 && o.MaxConcurrent > 1,
@@ -138,7 +132,7 @@ func (o *Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Warn logs what is accepted without effect.
+// Warn logs a warning for each option that is set but has no effect.
 func (o *Options) Warn(log *slog.Logger) {
 	if o.PreferCheckpoint {
 		log.Warn("prefer-checkpoint has no effect: a recovery always uses the newest snapshot")

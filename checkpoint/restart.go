@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// Restart says whether and when a job that failed starts again: None,
-// FixedDelay, FailureRate or ExponentialDelay. Nil means the default.
+// Restart is a restart strategy, which determines whether and when a failed job restarts: None,
+// FixedDelay, FailureRate or ExponentialDelay. Nil selects the default; see DefaultRestart.
 type Restart interface {
-	// Validate reports everything that is wrong with it, in one error.
+	// Validate returns one error that lists every invalid field, or nil.
 	Validate() error
-	// String describes it for people.
+	// String returns a human-readable description of the strategy.
 	String() string
 	withDefaults() Restart
 }
 
-// DefaultRestart returns r with what is not set filled in. For nil it returns
-// ExponentialDelay if the job has checkpoints and None if it has not.
+// DefaultRestart returns r with its unset fields set to their defaults. If r is nil, it returns
+// ExponentialDelay for a job with checkpoints and None for a job without.
 func DefaultRestart(r Restart, checkpoints bool) Restart {
 	switch {
 	case r != nil:
@@ -28,7 +28,7 @@ func DefaultRestart(r Restart, checkpoints bool) Restart {
 	return None{}
 }
 
-// None never restarts: the first failure is the job's end.
+// None never restarts: the first failure ends the job.
 type None struct{}
 
 // FixedDelay restarts a number of times, after the same delay each time.
@@ -36,18 +36,17 @@ type FixedDelay struct {
 	// Attempts is the number of restarts over the life of the process,
 	// Unlimited for any number. Default 1.
 	Attempts int
-	// Delay before each restart. Default 1 second.
+	// Delay is the wait before each restart. Default 1 second.
 	Delay time.Duration
 }
 
 // FailureRate restarts unless failures come too often.
 type FailureRate struct {
-	// Max is how many failures within Interval are put up with; one more ends
-	// the job. Default 1.
+	// Max is the number of failures tolerated within Interval; one more ends the job. Default 1.
 	Max int
-	// Interval over which failures are counted. Default 1 minute.
+	// Interval is the period over which failures are counted. Default 1 minute.
 	Interval time.Duration
-	// Delay before each restart. Default 1 second.
+	// Delay is the wait before each restart. Default 1 second.
 	Delay time.Duration
 }
 
@@ -59,14 +58,14 @@ type ExponentialDelay struct {
 	Max time.Duration
 	// Multiplier is the growth per failure. Default 1.5.
 	Multiplier float64
-	// Jitter is the part of the delay, 0 to 1, by which chance may lengthen or
-	// shorten it. Default 0.1; negative for none.
+	// Jitter is the fraction, from 0 to 1, by which each delay is randomly lengthened or shortened.
+	// Default 0.1; a negative value disables jitter.
 	Jitter float64
-	// ResetAfter is how long the job must have run without failure for the
-	// delay and the count of attempts to start anew. Default 10 minutes.
+	// ResetAfter is how long the job must run without a failure before the delay and the count of
+	// attempts are reset. Default 10 minutes.
 	ResetAfter time.Duration
-	// Attempts is the number of restarts in a row before the job fails.
-	// Default Unlimited, as is 0.
+	// Attempts is the number of consecutive restarts before the job fails. Zero, the default, means
+	// Unlimited.
 	Attempts int
 }
 
@@ -99,14 +98,14 @@ func (e ExponentialDelay) withDefaults() Restart {
 // Validate returns nil.
 func (None) Validate() error { return nil }
 
-// Validate reports everything that is wrong, in one error.
+// Validate returns one error that lists every invalid field, or nil.
 func (f FixedDelay) Validate() error {
 	return errors.Join(
 		wrong(f.Attempts < Unlimited, "fixed-delay: Attempts is %d: it must be %d (any number) or more", f.Attempts, Unlimited),
 		wrong(f.Delay < 0, "fixed-delay: Delay is %v: it must not be negative", f.Delay))
 }
 
-// Validate reports everything that is wrong, in one error.
+// Validate returns one error that lists every invalid field, or nil.
 func (f FailureRate) Validate() error {
 	return errors.Join(
 		wrong(f.Max < 0, "failure-rate: Max is %d: it must not be negative", f.Max),
@@ -114,7 +113,7 @@ func (f FailureRate) Validate() error {
 		wrong(f.Delay < 0, "failure-rate: Delay is %v: it must not be negative", f.Delay))
 }
 
-// Validate reports everything that is wrong, in one error.
+// Validate returns one error that lists every invalid field, or nil.
 func (e ExponentialDelay) Validate() error {
 	return errors.Join(
 		wrong(e.Initial < 0, "exponential-delay: Initial is %v: it must not be negative", e.Initial),
@@ -132,20 +131,21 @@ func wrong(when bool, format string, args ...any) error {
 	return fmt.Errorf("restart: "+format, args...)
 }
 
-// String is "none".
+// String returns "none".
 func (None) String() string { return "none" }
 
-// String is like "fixed-delay: 3 attempts, 1s apart".
+// String returns a text like "fixed-delay: 3 attempts, 1s apart".
 func (f FixedDelay) String() string {
 	return fmt.Sprintf("fixed-delay: %s, %v apart", attempts(f.Attempts), f.Delay)
 }
 
-// String is like "failure-rate: at most 3 failures in 1m0s, 1s apart".
+// String returns a text like "failure-rate: at most 3 failures in 1m0s, 1s apart".
 func (f FailureRate) String() string {
 	return fmt.Sprintf("failure-rate: at most %d failures in %v, %v apart", f.Max, f.Interval, f.Delay)
 }
 
-// String is like "exponential-delay: 1s to 1m0s, x1.5, jitter 0.1, reset after 10m0s, any number of attempts".
+// String returns a text like "exponential-delay: 1s to 1m0s, x1.5, jitter 0.1, reset after 10m0s,
+// any number of attempts".
 func (e ExponentialDelay) String() string {
 	return fmt.Sprintf("exponential-delay: %v to %v, x%v, jitter %v, reset after %v, %s",
 		e.Initial, e.Max, e.Multiplier, e.Jitter, e.ResetAfter, attempts(e.Attempts))

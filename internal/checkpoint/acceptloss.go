@@ -13,28 +13,27 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// LossOutcome is what became of a committable that is not known to be
-// committed.
+// LossOutcome is the outcome of a committable that can no longer be committed.
 type LossOutcome string
 
 const (
-	// Lost: the external system has aborted it.
+	// Lost means that the external system has aborted the transaction.
 	Lost LossOutcome = "lost"
-	// Unknown: nobody can tell.
+	// Unknown means that the sink cannot determine whether the transaction was committed.
 	Unknown LossOutcome = "unknown"
 )
 
 // Loss is a committable of a snapshot that cannot be committed any more.
 type Loss struct {
 	Operator string `json:"operator"`
-	// Checkpoint is the first one that lists it, Subtask who wrote it.
+	// Checkpoint is the first checkpoint that lists the committable, and Subtask is the index of
+	// the subtask that wrote it.
 	Checkpoint int64       `json:"checkpoint"`
 	Subtask    int         `json:"subtask"`
 	Outcome    LossOutcome `json:"outcome"`
-	// Digest tells the committable from others: the first 16 hex digits of the
-	// SHA-256 of its bytes.
+	// Digest identifies the committable: the first 16 hex digits of the SHA-256 of its bytes.
 	Digest string `json:"digest"`
-	// Reason is what the sink said.
+	// Reason is the sink's error message.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -53,10 +52,10 @@ func keyOf(op string, c snapshot.Committable) lossKey {
 	return lossKey{op, c.Checkpoint, c.Subtask, hex.EncodeToString(sum[:8])}
 }
 
-// LossError says that committables of the snapshot that a start has chosen
-// cannot be committed any more: a decision is wanted.
+// LossError reports that the snapshot chosen by recovery holds committables that can no longer be
+// committed. The user must roll back or accept the loss.
 type LossError struct {
-	// Snapshot holds them.
+	// Snapshot is the snapshot that holds the Losses.
 	Snapshot Ref
 	Losses   []Loss
 
@@ -64,24 +63,23 @@ type LossError struct {
 	cause error
 }
 
-// Error names the snapshot, each transaction, the input behind them, and the
-// choices with what each costs.
+// Error names the snapshot, each transaction, the affected input, and the user's choices with their
+// consequences.
 func (e *LossError) Error() string { return ErrRefused.Error() + ": " + e.text }
 
-// Unwrap returns ErrRefused and what the sinks said.
+// Unwrap returns ErrRefused and the errors of the sinks.
 func (e *LossError) Unwrap() []error { return []error{ErrRefused, e.cause} }
 
-// commitRestored commits the restored committables of all sinks. Those that
-// are lost for good are given up if that was asked for, and are an error
-// otherwise.
+// commitRestored commits the restored committables of all sinks. Permanently lost committables are
+// recorded in the ledger if --accept-loss names the snapshot, and cause a *LossError otherwise.
 func (a *Attempt) commitRestored(ctx context.Context, committers map[string]stage.Committer) error {
 	var losses []Loss
 	var causes []error
 	for _, op := range sortedKeys(a.open) {
 		err := committers[op].Commit(ctx, payloads(a.open[op]))
-		lost, settled := lossesOf(op, a.open[op], err)
-		if !settled {
-			return fmt.Errorf("commit what snapshot %s holds of sink %s: %w", a.RestoredDir, op, err)
+		lost, definite := lossesOf(op, a.open[op], err)
+		if !definite {
+			return fmt.Errorf("commit the transactions in snapshot %s for sink %s: %w", a.RestoredDir, op, err)
 		}
 		losses, causes = append(losses, lost...), append(causes, err)
 		a.log.Info("restored committables committed", "sink", op, "count", len(a.open[op])-len(lost))
@@ -92,8 +90,8 @@ func (a *Attempt) commitRestored(ctx context.Context, committers map[string]stag
 	return a.giveUp(ctx, losses)
 }
 
-// notAccepted returns a LossError unless there are no losses, or the start was
-// told to accept those of its snapshot.
+// checkLossesAccepted returns a *LossError unless there are no losses or --accept-loss names the
+// restored snapshot.
 func (a *Attempt) notAccepted(ctx context.Context, losses []Loss, causes []error) error {
 	if len(losses) == 0 || a.begun.AcceptLoss == a.Restored.ID {
 		return nil
@@ -101,7 +99,7 @@ func (a *Attempt) notAccepted(ctx context.Context, losses []Loss, causes []error
 	return &LossError{Snapshot: a.from.ref, Losses: losses, text: a.report(ctx, losses).text(), cause: errors.Join(causes...)}
 }
 
-// giveUp records that the losses are accepted.
+// recordLosses appends an accepted-loss record to the ledger and logs each loss.
 func (a *Attempt) giveUp(ctx context.Context, losses []Loss) error {
 	report := a.report(ctx, losses)
 	err := a.ledger.append(ctx, Record{
@@ -111,18 +109,17 @@ func (a *Attempt) giveUp(ctx context.Context, losses []Loss) error {
 	if err != nil {
 		return err
 	}
-	a.log.Warn("going on without output that is lost, as --accept-loss says; it is on record in the ledger",
+	a.log.Warn("continuing without the lost output, as requested by --accept-loss; the loss is recorded in the ledger",
 		"snapshot", a.from.ref.String(), "committables", len(losses), "cost", report.note())
 	for _, l := range losses {
-		a.log.Warn("given up", "sink", l.Operator, "subtask", l.Subtask, "checkpoint", l.Checkpoint, "outcome", l.Outcome, "reason", l.Reason)
+		a.log.Warn("transaction abandoned", "sink", l.Operator, "subtask", l.Subtask, "checkpoint", l.Checkpoint, "outcome", l.Outcome, "reason", l.Reason)
 	}
 	return nil
 }
 
-// lossesOf takes the committables that are settled as not committed from what
-// a committer answered. It returns false if the error says something else,
-// which may pass.
-func lossesOf(op string, cs []snapshot.Committable, err error) (losses []Loss, settled bool) {
+// lossesOf extracts the lost committables from a committer's error. definite is false if the error
+// also reports another failure, which may be transient.
+func lossesOf(op string, cs []snapshot.Committable, err error) (losses []Loss, definite bool) {
 	if err == nil {
 		return nil, true
 	}
@@ -131,7 +128,7 @@ func lossesOf(op string, cs []snapshot.Committable, err error) (losses []Loss, s
 	case all:
 	case len(failed) > 0 || !settles(err):
 		return nil, false
-	default: // the committer does not say which: any of them may be meant
+	default: // the error names no committable, so any of them may be affected
 		for _, c := range cs {
 			losses = append(losses, newLoss(op, c, Unknown, err))
 		}
@@ -164,9 +161,9 @@ func outcomeOf(err error) LossOutcome {
 	return ""
 }
 
-// settles reports whether err speaks of an outcome, and so does each that it
-// joins: beside a loss there may be another failure, which may pass. One that
-// names the outcome itself may wrap its cause as well.
+// onlyLosses reports whether err, and every error that it joins, reports a lost or unknown
+// transaction. A loss can be joined with another failure, which may be transient. An error that
+// directly wraps the outcome may also wrap its cause.
 func settles(err error) bool {
 	if one, ok := err.(*connector.CommitError); ok { //nolint:errorlint // the tree is walked by hand
 		return outcomeOf(one) != ""
@@ -182,8 +179,8 @@ func settles(err error) bool {
 	return outcomeOf(err) != ""
 }
 
-// commitErrors lists the CommitErrors that err consists of; all is false if it
-// holds others beside them.
+// commitErrors returns the CommitErrors in the tree of err. all is false if the tree also contains
+// other errors.
 func commitErrors(err error) (found []*connector.CommitError, all bool) {
 	switch e := err.(type) { //nolint:errorlint // the tree is walked by hand
 	case *connector.CommitError:

@@ -9,22 +9,22 @@ import (
 	"github.com/weirstream/weir/internal/humanize"
 )
 
-// lossReport says what a start has lost, and what can be done.
+// lossReport describes the losses that recovery found and the user's choices.
 type lossReport struct {
 	// where is the job and its directory.
 	where     string
 	snapshot  Ref
 	losses    []Loss
 	committed []string
-	// before is the snapshot to go back to, nil if there is none that can be
-	// used; exact tells that going back there repeats nothing.
+	// before is the snapshot to roll back to, or nil if no snapshot is usable. exact is true if
+	// that rollback duplicates no output.
 	before *Ref
 	exact  bool
-	// flags make a start begin from before.
+	// flags are the command-line flags that restore before.
 	flags string
-	// input is what was read between before and the snapshot.
+	// input describes the input that was read between before and snapshot.
 	input []string
-	// asked is the snapshot of --accept-loss, 0 for none.
+	// asked is the snapshot id given to --accept-loss, or 0.
 	asked int64
 }
 
@@ -63,8 +63,9 @@ func (a *Attempt) report(ctx context.Context, losses []Loss) lossReport {
 	return r
 }
 
-// before finds the newest snapshot, whole but for checksums, from which s
-// descends, that is older than the checkpoint, and that -s takes.
+// rollbackTarget returns the newest ancestor of from that is older than checkpoint, that -s
+// accepts, and whose files all exist. It does not verify checksums. It returns nil if there is no
+// such snapshot.
 func (s *start) before(ctx context.Context, v *view, from *found, checkpoint int64) *found {
 	for i := len(v.found) - 1; i >= 0; i-- {
 		f := &v.found[i]
@@ -81,9 +82,9 @@ func (s *start) before(ctx context.Context, v *view, from *found, checkpoint int
 	return nil
 }
 
-// undone reports whether nothing was published between before and s: every
-// committable that s, or a snapshot between the two, lists since then is lost.
-// It takes knowing all of them.
+// nothingPublishedSince reports whether no output was published between before and s: every
+// committable since before, in s or in a snapshot between the two, is lost. It returns false unless
+// all of these committables are known.
 func (v *view) undone(s *found, before Ref, lost map[lossKey]bool) bool {
 	if v.hidesSome(s.ref, before) {
 		return false
@@ -102,7 +103,8 @@ func (v *view) undone(s *found, before Ref, lost map[lossKey]bool) bool {
 				}
 			}
 		}
-		// One that was deleted since had its commits resolved before.
+		// A checkpoint is deleted only after its commits were resolved, so it may have published
+		// output.
 		if slices.ContainsFunc(f.meta.Deletes, func(dir string) bool { return checkpointID(dir) > before.ID }) {
 			return false
 		}
@@ -110,9 +112,8 @@ func (v *view) undone(s *found, before Ref, lost map[lossKey]bool) bool {
 	return true
 }
 
-// hidesSome reports whether between before and s there may be a snapshot whose
-// committables are not known: one that cannot be read, or that an attempt was
-// restored from and that does not lie in the job's directory.
+// hasUnknownBetween reports whether a snapshot with unknown committables may exist between before
+// and s: an unreadable snapshot, or a restored snapshot that is not in the job's directory.
 func (v *view) hidesSome(s, before Ref) bool {
 	if slices.ContainsFunc(v.found, func(f found) bool { return f.meta == nil && f.ref.ID > before.ID }) {
 		return true
@@ -140,12 +141,12 @@ func (r lossReport) text() string {
 	for _, c := range r.committed {
 		fmt.Fprintf(&b, "\ncommitted: %s", c)
 	}
-	fmt.Fprintf(&b, "\ninput behind them, and behind what was committed with them: %s", r.inputText())
+	fmt.Fprintf(&b, "\naffected input (of these transactions and of those committed with them): %s", r.inputText())
 	if unknown > 0 {
-		b.WriteString("\nbefore you choose: look whether the output of this input is there")
+		b.WriteString("\nbefore you choose: check whether the output for this input exists in the sink")
 	}
-	fmt.Fprintf(&b, "\nto go back: %s", r.goingBack())
-	fmt.Fprintf(&b, "\nto go on without it: the same command with --accept-loss %d: %s. It is recorded in the ledger, and counts for this snapshot only", r.snapshot.ID, r.cost())
+	fmt.Fprintf(&b, "\nto roll back: %s", r.goingBack())
+	fmt.Fprintf(&b, "\nto continue without the lost output: rerun the command with --accept-loss %d: %s. The decision is recorded in the ledger and applies to this snapshot only", r.snapshot.ID, r.cost())
 	if r.asked != 0 {
 		fmt.Fprintf(&b, "\n--accept-loss %d was for another snapshot: new losses need a new decision", r.asked)
 	}
@@ -166,12 +167,12 @@ func (r lossReport) counts() (lost, unknown int) {
 func (r lossReport) goingBack() string {
 	switch {
 	case r.before == nil:
-		return "no earlier snapshot is left from which this one stems and that -s takes; another directory begins from nothing: all input is read again, and all output written again"
+		return "no earlier snapshot remains that is an ancestor of this one and that -s accepts; a new checkpoint directory starts from scratch: all input is read again and all output is published again"
 	case r.exact:
-		return fmt.Sprintf("the same command with %s: exact. Everything written since that snapshot is lost, so nothing is published twice; "+
-			"the warning about repeated output does not apply", r.flags)
+		return fmt.Sprintf("rerun the command with %s: this is exact. All output written since that snapshot is lost, so nothing is published twice; "+
+			"the warning about duplicate output does not apply", r.flags)
 	}
-	return fmt.Sprintf("the same command with %s: nothing is missing then, but what was committed since that snapshot is published twice", r.flags)
+	return fmt.Sprintf("rerun the command with %s: no output is lost, but output committed since that snapshot is published twice", r.flags)
 }
 
 func (r lossReport) inputText() string {
@@ -180,23 +181,23 @@ func (r lossReport) inputText() string {
 		since = r.before.String()
 	}
 	if len(r.input) == 0 {
-		return fmt.Sprintf("what was read between %s and %s", since, r.snapshot)
+		return fmt.Sprintf("all input read between %s and %s", since, r.snapshot)
 	}
 	return fmt.Sprintf("read between %s and %s: %s", since, r.snapshot, strings.Join(r.input, "; "))
 }
 
-// cost is what it costs to go on.
+// cost describes the consequence of accepting the losses.
 func (r lossReport) cost() string {
 	lost, unknown := r.counts()
 	var parts []string
 	if lost > 0 {
-		parts = append(parts, fmt.Sprintf("the output in %s is missing for good", humanize.Count(lost, "lost transaction")))
+		parts = append(parts, fmt.Sprintf("the output of %s is permanently lost", humanize.Count(lost, "lost transaction")))
 	}
 	if unknown > 0 {
-		parts = append(parts, fmt.Sprintf("that in %d of unknown outcome is missing for good if they were not committed", unknown))
+		parts = append(parts, fmt.Sprintf("the output of %s of unknown outcome is permanently lost unless it was committed", humanize.Count(unknown, "transaction")))
 	}
 	return strings.Join(parts, ", ")
 }
 
-// note is the cost as the ledger keeps it.
+// note returns the text for the Note of an accepted-loss record.
 func (r lossReport) note() string { return r.cost() + ": " + r.inputText() }

@@ -16,8 +16,8 @@ type advisedError struct {
 func (e *advisedError) Error() string { return e.err.Error() + e.advice }
 func (e *advisedError) Unwrap() error { return e.err }
 
-// WithAdvice returns err followed by advice for the operator. Attempt.Overtaken
-// removes the advice if the attempt turns out to be fenced.
+// WithAdvice returns err followed by advice for the operator. Attempt.WrapIfFenced removes the
+// advice if the attempt turns out to be fenced.
 func WithAdvice(err error, advice string) error { return &advisedError{err, "; " + advice} }
 
 // withoutAdvice returns the failure of an advisedError, and any other error as it is.
@@ -41,5 +41,5 @@ func (c *Core) tooManyFailures(p *pending, reason error) error {
 		return &advisedError{err, counts + "). A barrier waits behind the records before it, so look for back-pressure first: " +
 			"speed up the busiest operator or raise its parallelism. If writing the state takes this long, raise execution.checkpointing.timeout"}
 	}
-	return &advisedError{err, counts + "; execution.checkpointing.tolerable-failed-checkpoints raises that)"}
+	return &advisedError{err, counts + "; execution.checkpointing.tolerable-failed-checkpoints raises the limit)"}
 }

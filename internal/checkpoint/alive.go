@@ -7,20 +7,21 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// history is what the records of a ledger say, by attempt. It is pure.
+// history indexes the records of a ledger by attempt. Its methods do no I/O on the job's storage.
 type history struct {
 	claims   claims
 	restored map[int64]Record
 	// final is the newest stopping or stopped record of each attempt.
 	final map[int64]Record
-	// accepted are the committables that were given up.
+	// accepted holds the committables whose loss the user accepted.
 	accepted map[lossKey]bool
-	// resolved are the snapshots of which some were: all others of theirs had
-	// been committed before that.
+	// resolved holds the snapshots with an accepted loss. All their other committables were
+	// committed before the loss was recorded.
 	resolved []Ref
-	// newest claim and newest attempt with a restored record, 0 for none.
+	// claimed is the newest attempt with a claim, and running is the newest attempt with a restored
+	// record. Each is 0 if there is no such attempt.
 	claimed, running int64
-	// anew is the first id of the newest start with --fresh, 0 for none.
+	// freshID is the first snapshot id of the newest attempt that applied --fresh, or 0.
 	anew int64
 
 	// summarized is the newest attempt that a summary covers, 0 without a summary.
@@ -32,7 +33,7 @@ type history struct {
 	without rules
 }
 
-// claims are those on record, by attempt.
+// claims holds the ledger's claim records by attempt.
 type claims map[int64]Record
 
 func newHistory(records []Record) *history {
@@ -58,10 +59,9 @@ func newHistory(records []Record) *history {
 	return h
 }
 
-// lineage returns the lineage that the next attempt carries on, "" if none; but
-// for one elsewhere, see moved.
-// A claim that chose no snapshot began nothing, and its lineage only counts
-// while there is no other.
+// lineage returns the lineage that the next attempt continues, or "" if the ledger is empty. A
+// directory that was moved gets a new lineage instead; see moved. A claim without a restored record
+// has written nothing, so its lineage counts only while no attempt has a restored record.
 func (h *history) lineage() string {
 	if c, ok := h.claims[h.running]; ok {
 		return c.Lineage
@@ -69,14 +69,14 @@ func (h *history) lineage() string {
 	return h.claims[h.claimed].Lineage
 }
 
-// id tells the ledger from those of other directories, but for copies of it, and
-// from one that was begun here after it was lost: the lineage of the first
-// claim, "" if there is none.
+// id identifies the ledger: it is the lineage of the first claim, or "" if there is no claim. It
+// differs from the id of another directory's ledger, unless that is a copy, and from the id of a
+// ledger that replaced a lost ledger in this directory.
 func (h *history) id() string { return h.claims[1].Lineage }
 
-// former returns the lineages of earlier claims that are not the claim's own,
-// with the last attempt of each; not those that were carried on under another
-// name of the storage, where the job may still run.
+// formerLineages returns the lineages of earlier claims other than the lineage of claim, each with
+// its last attempt. It ignores claims made under another storage name, because the job may still be
+// running there.
 func (h *history) former(claim Record) []connector.FormerLineage {
 	last := map[string]int64{}
 	for n, c := range h.claims {
@@ -95,7 +95,7 @@ func (h *history) former(claim Record) []connector.FormerLineage {
 	return former
 }
 
-// owns reports whether an attempt of this ledger wrote the snapshot.
+// wrote reports whether an attempt of this ledger wrote the snapshot.
 func (h *history) owns(r Ref) bool { return r.Lineage != "" && h.lineageOf(r.Attempt) == r.Lineage }
 
 // lineageOf returns the lineage of an attempt, "" if the ledger has no such attempt.
@@ -122,9 +122,9 @@ func (h *history) continuesChain(r Record) bool {
 	return r.Snapshot != nil && r.Snapshot.Attempt < r.Attempt && h.owns(*r.Snapshot)
 }
 
-// descends reports whether the attempt, when it came to write a snapshot with
-// the given id, had passed through the moment at which s was taken: s is an
-// earlier one of its own, or lies on the chain of what it was restored from.
+// descends reports whether s is an ancestor of the snapshot with the given attempt and id: s is an
+// earlier snapshot of that attempt, or is on the chain of snapshots from which the attempt was
+// restored.
 func (h *history) descends(attempt, id int64, s Ref) bool {
 	for {
 		if s.Attempt == attempt && h.owns(s) {
@@ -145,9 +145,8 @@ func (h *history) descends(attempt, id int64, s Ref) bool {
 	}
 }
 
-// alive reports whether a start may go on from s by itself: s was written by
-// the newest attempt that began, or is an ancestor of what that began from.
-// All else is void.
+// isLive reports whether recovery may resume from s without flags: the newest attempt with a
+// restored record wrote s or descends from it. All other snapshots are superseded.
 func (h *history) alive(s Ref) bool {
 	if h.without.off(voidByAttempt) {
 		return h.owns(s)
@@ -155,11 +154,14 @@ func (h *history) alive(s Ref) bool {
 	return h.running != 0 && h.descends(h.running, math.MaxInt64, s)
 }
 
-// owned reports whether s is the engine's to delete: it is alive, and either of
-// this ledger, and no snapshot that a user has ever chosen with -s, nor one that
-// came before it; or claimed by a later -s. What was chosen is the user's
-// whatever became of the start that obeyed: a restart before its first checkpoint
-// goes on from the same snapshot by itself.
+// engineOwns reports whether the engine may delete s. The snapshot must be live, and one of the
+// following must hold:
+//   - This ledger wrote it, and it is neither a snapshot that a user has chosen with -s nor an
+//     ancestor of such a snapshot.
+//   - The last -s that affected it claimed it (--claim-mode claim).
+//
+// A snapshot chosen with -s belongs to the user even if that attempt failed, because a restart
+// before the first checkpoint resumes from the same snapshot without flags.
 func (h *history) owned(s Ref) bool {
 	if !h.alive(s) {
 		return false
@@ -192,14 +194,14 @@ func (h *history) finals() []Ref {
 	return refs
 }
 
-// provesCommitted reports whether a record says that the commits of s have
-// returned, but for what was given up.
+// provesCommitted reports whether a ledger record shows that all committables of s were committed,
+// except for accepted losses.
 func (h *history) provesCommitted(s Ref) bool {
 	r, ok := h.final[s.Attempt]
 	return slices.ContainsFunc(h.resolved, s.same) || ok && r.Kind == StoppedRecord && r.Snapshot != nil && r.Snapshot.same(s)
 }
 
-// largestID returns the largest snapshot id that the ledger speaks of.
+// largestID returns the largest snapshot id in the ledger.
 func (h *history) largestID() int64 {
 	id := h.summarizedID
 	for _, records := range []map[int64]Record{h.restored, h.final} {

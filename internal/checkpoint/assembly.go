@@ -12,20 +12,21 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// barrier is what the driver knows of one snapshot from its trigger until all
-// tasks have answered and it has ended.
+// barrier is the driver's state for one snapshot, from its trigger until the snapshot has ended and
+// all tasks have answered.
 type barrier struct {
 	*stage.Barrier
 	target
-	// tasks is how many take part; missing are those that have not answered.
+	// tasks is the number of participating tasks, and missing holds the tasks that have not
+	// answered.
 	tasks   int
 	missing map[stage.TaskID]bool
 	// prepared are the sinks' subtasks whose committables are in the pool.
 	prepared map[sinkTask]bool
 	acks     map[stage.TaskID]Ack
-	// enumerators by the id of their source.
+	// enumerators holds the enumerator states by source id.
 	enumerators map[string]enumeratorState
-	// dead: it will not be completed; what still comes is deleted.
+	// dead is true once the snapshot is aborted. Files that are acknowledged later are deleted.
 	dead bool
 }
 
@@ -39,18 +40,18 @@ type enumeratorState struct {
 	format codec.Format
 }
 
-// target is where a snapshot goes.
+// target is the location of a snapshot.
 type target struct {
 	blobs storage.Blobs
 	dir   string
-	// path is the directory as a user would give it; external tells that it
-	// lies outside the job's storage.
+	// path is the user-facing path of the directory. external is true if the directory is outside
+	// the job's storage.
 	path     string
 	external bool
 }
 
-// metadata puts the snapshot together of what the tasks acknowledged and what
-// the sinks have not confirmed.
+// metadata builds the snapshot's _metadata from the tasks' acknowledgements and the unconfirmed
+// committables in p.
 func (b *barrier) metadata(p *pool) *snapshot.Metadata {
 	m := &snapshot.Metadata{ID: b.ID, Kind: b.Kind, Triggered: b.Triggered}
 	acks := make([]Ack, 0, len(b.acks))
@@ -64,9 +65,9 @@ func (b *barrier) metadata(p *pool) *snapshot.Metadata {
 	return m
 }
 
-// Assemble puts together what tasks acknowledged of one snapshot: operators in
-// order of the acks, their subtasks by index, files by name. A file that several
-// tasks refer to is listed once.
+// Assemble merges the acknowledgements of one snapshot. Operators keep the order of acks, their
+// subtasks are sorted by index, and files are sorted by name. A file that several tasks refer to is
+// listed once.
 func Assemble(acks []Ack) ([]snapshot.Operator, []snapshot.File) {
 	ops, files := []snapshot.Operator{}, []snapshot.File{}
 	at := map[string]int{}
@@ -108,7 +109,8 @@ func merge(into *snapshot.Operator, part snapshot.Operator) {
 	into.CommittableFormat = cmp.Or(into.CommittableFormat, part.CommittableFormat)
 }
 
-// finish adds what is not a subtask's.
+// finish adds the parts of an operator that belong to no subtask: enumerator state and
+// committables.
 func (b *barrier) finish(op *snapshot.Operator, p *pool) {
 	if e, ok := b.enumerators[op.ID]; ok {
 		op.Enumerator, op.EnumeratorFormat = e.state, &e.format
@@ -143,7 +145,7 @@ func (t target) filesOf(ack Ack) []string {
 	return names
 }
 
-// notice sums up what the tasks reported; now is in ms.
+// notice aggregates the tasks' acknowledgements. now is in ms since the epoch.
 func (b *barrier) notice(now int64) Notice {
 	n := Notice{
 		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),

@@ -9,12 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// checkLedger refuses to go on where snapshots show that the ledger is not the
-// one of the job: there are some, but no start on record that can have made
-// them, or one whose attempt the ledger does not know, for an older copy was
-// put back. What the job was to go on from is lost with the records, and
-// attempts would be counted twice. It comes before the claim, which would
-// begin a new ledger.
+// checkLedger refuses to start if the snapshots show that the ledger is lost or out of date:
+// snapshots exist but no attempt has a restored record, or the ledger does not know a snapshot's
+// attempt because an older copy was put back. The restore point is lost with the records, and
+// attempt numbers would be used twice. It runs before the claim, which would begin a new ledger.
 func (s *start) checkLedger(ctx context.Context) error {
 	h := s.ledger.history()
 	lost := len(h.restored) == 0
@@ -24,7 +22,7 @@ func (s *start) checkLedger(ctx context.Context) error {
 	case lost && s.req != (RestoreRequest{}):
 		return nil
 	case s.req.Fresh && h.carriedOut(s.req, nil) == 0:
-		return nil // a lineage of its own
+		return nil // --fresh starts a new lineage
 	}
 	unknown, err := s.unknownTo(ctx, h)
 	if err != nil || len(unknown) == 0 {
@@ -43,22 +41,22 @@ func (s *start) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return refuse("the ledger %s in %s is missing or names no start, but there are snapshots: %s. Restore the ledger, which costs nothing; %s",
+		return refuse("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
 			s.ledger.dir, s.Blobs, list(refsOf(unknown)), withoutLedger)
 	}
 	for _, u := range unknown {
 		if r := u.ref; h.misses(u.meta) {
-			return refuse("the ledger %s in %s knows nothing of attempt %d, which wrote %s: records at its end are missing, as where an older copy was put back. "+
-				"Restore the ledger as it was, which costs nothing; or delete it, and then %s", s.ledger.dir, s.Blobs, r.Attempt, r, strings.TrimPrefix(withoutLedger, "or "))
+			return refuse("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
+				"Restore the current ledger (no loss, no duplicates); or delete it, and then %s", s.ledger.dir, s.Blobs, r.Attempt, r, strings.TrimPrefix(withoutLedger, "or "))
 		}
 	}
 	return nil
 }
 
-// withoutLedger is what can be done where the ledger is lost.
-const withoutLedger = "or begin from one of them with -s PATH (and --rewind, unless it is the last), as a copy of the job: its committables must be known to be committed (weir kafka-transactions commit " +
-	"commits and marks those of Kafka sinks), and what was committed after it is published again; or begin from nothing with --fresh, " +
-	"which publishes everything again and leaves what they hold uncommitted unpublished"
+// withoutLedger lists the user's choices if the ledger is lost.
+const withoutLedger = "or restore one of the snapshots with -s PATH (add --rewind unless it is the newest), as a copy of the job: its committables must be known to be committed (weir kafka-transactions commit " +
+	"commits those of Kafka sinks and writes the commit marker), and output committed after it is published again; or start from scratch with --fresh, " +
+	"which publishes all output again and never publishes the uncommitted output in these snapshots"
 
 func refsOf(fs []found) (refs []Ref) {
 	for _, f := range fs {
@@ -67,8 +65,8 @@ func refsOf(fs []found) (refs []Ref) {
 	return refs
 }
 
-// unknownTo lists the snapshots in the job's directory of which a ledger that
-// is whole would know more. Where it knows of no start they are not read.
+// unknownTo lists the snapshots in the job's directory whose attempts h should know but does not.
+// If h has no restored record, it lists all snapshots without reading them.
 func (s *start) unknownTo(ctx context.Context, h *history) ([]found, error) {
 	dirs, err := directories(ctx, s.Blobs, s.Job)
 	if err != nil {
@@ -95,10 +93,10 @@ func (s *start) unknownTo(ctx context.Context, h *history) ([]found, error) {
 	return unknown, nil
 }
 
-// misses reports whether the snapshot's attempt was on record in this ledger, or
-// is of its newest lineage, and yet the ledger lacks the record that the attempt
-// wrote before any snapshot. What is older than a start with --fresh counts no
-// more: that one has begun anew in spite of it.
+// lacksAttemptOf reports whether the snapshot belongs to this ledger or to its newest lineage,
+// although the ledger lacks the restored record that the snapshot's attempt wrote before any
+// snapshot. Snapshots from before a --fresh do not count, because the user chose to start from
+// scratch despite them.
 func (h *history) misses(m *snapshot.Metadata) bool {
 	_, ok := h.restored[m.Attempt]
 	if m.Lineage == "" || ok && h.owns(refOf(m, "")) {
@@ -107,12 +105,12 @@ func (h *history) misses(m *snapshot.Metadata) bool {
 	return m.Lineage == h.lineage() || m.Ledger == h.id() && m.ID >= h.anew
 }
 
-// refuseLedger is the refusal where the ledger cannot be read to its end. What
-// fails for another reason may pass.
+// refuseLedger turns the error of a corrupt ledger into a refusal. It returns other errors, which
+// may be transient, unchanged.
 func (s *start) refuseLedger(err error) error {
 	if !Fatal(err) {
 		return err
 	}
-	return fmt.Errorf("%w: %w. Restore it from a backup, which costs nothing; another checkpoint directory begins from nothing: all input is read again and all output published "+
-		"a second time, and what the snapshots in this one hold uncommitted is never published", ErrRefused, err)
+	return fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
+		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err)
 }

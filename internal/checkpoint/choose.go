@@ -12,11 +12,11 @@ import (
 )
 
 var (
-	// ErrFinished says that the job's input has ended and everything is
-	// committed: there is nothing left to do.
+	// ErrFinished means that the job's input has ended and all output is committed, so there is
+	// nothing left to do.
 	ErrFinished = errors.New("already finished")
-	// ErrRefused marks the refusals of a start. They repeat until the user
-	// decides otherwise: restarting does not help.
+	// ErrRefused is wrapped by every refusal to start a job. A refusal needs a decision by the
+	// user; restarting does not help.
 	ErrRefused = errors.New("start refused")
 )
 
@@ -24,56 +24,58 @@ func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
 }
 
-// found is a snapshot that a start has seen.
+// found is a snapshot that recovery has found in a storage.
 type found struct {
-	// ref of one that cannot be read has only ID and Path.
+	// ref has only ID and Path if the snapshot is unreadable.
 	ref  Ref
 	meta *snapshot.Metadata
 	// err is why meta is nil.
 	err error
-	// committed tells that the mark stands beside it.
+	// committed is true if the snapshot has its commit marker.
 	committed bool
 }
 
-// view is all that the choice of a snapshot depends on.
+// view holds the inputs for choosing a snapshot: the ledger's history and the snapshots in the
+// job's directory.
 type view struct {
 	*history
 	// found are the snapshots in the job's directory, ascending by id.
 	found []found
-	// opts tell how to name things.
+	// opts is used to name paths and committables in messages.
 	opts *StartOptions
-	// exactlyOnce tells that the job has exactly-once sinks.
+	// exactlyOnce is true if the job has exactly-once sinks.
 	exactlyOnce bool
 }
 
-// ended returns ErrFinished if nothing is left to do for the newest attempt.
+// ended returns ErrFinished if the newest attempt finished the job, and a refusal if it was
+// canceled and deleted its checkpoints.
 func (v *view) ended() error {
 	r, ok := v.final[v.running]
 	switch {
 	case !ok || r.Kind != StoppedRecord:
 		return nil
 	case r.Outcome == Finished:
-		return fmt.Errorf("%w: attempt %d committed its last output; --fresh begins anew", ErrFinished, r.Attempt)
+		return fmt.Errorf("%w: attempt %d committed its last output; --fresh starts from scratch", ErrFinished, r.Attempt)
 	case r.Outcome == Canceled:
-		return refuse("attempt %d was cancelled and its checkpoints were deleted, as its retention says; --fresh begins anew: all input is read again, and all output published a second time", r.Attempt)
+		return refuse("attempt %d was cancelled and its checkpoints were deleted, as the retention setting requires; --fresh starts from scratch: all input is read again and all output is published again", r.Attempt)
 	}
 	return nil
 }
 
-// candidate is a snapshot to go on from.
+// candidate is a snapshot that the job may resume from.
 type candidate struct {
 	ref Ref
-	// named: a record of the ledger names it, so its absence is an error.
+	// named is true if a ledger record names the snapshot, so that its absence is an error.
 	named bool
-	// found is nil if it lies elsewhere or is missing.
+	// found is nil if the snapshot is outside the job's directory or is missing.
 	found *found
-	// elsewhere is where a record says that it lies as well, nil if nowhere:
-	// where what is found is damaged.
+	// elsewhere is an external copy that a ledger record names, or nil. It is used if the snapshot
+	// in the job's directory is corrupt.
 	elsewhere *Ref
 }
 
-// continuation lists what the job may go on from, best first; none if it has
-// not begun yet. All but the first are for when those before are corrupt.
+// candidates lists the snapshots that the job may resume from, best first. The list is empty for a
+// new job. Later entries are fallbacks for when the earlier ones are corrupt.
 func (v *view) continuation() []candidate {
 	var all []candidate
 	for i := range v.found {
@@ -99,8 +101,8 @@ func (v *view) continuation() []candidate {
 	}
 	name(v.final[v.running].Snapshot, followFinal)
 	name(v.restored[v.running].Snapshot, followRestored)
-	// Ids grow over all attempts, also past that of a snapshot from elsewhere.
-	// What a record names goes before what cannot be read and has the same id.
+	// Ids increase across attempts, and also past the id of a restored external snapshot. For equal
+	// ids, a snapshot that a record names precedes an unreadable snapshot.
 	slices.SortStableFunc(all, func(a, b candidate) int {
 		if by := cmp.Compare(b.ref.ID, a.ref.ID); by != 0 || a.named == b.named {
 			return by
@@ -135,8 +137,8 @@ func (v *view) live() []Ref {
 	return refs
 }
 
-// explicit decides whether s may be begun from because a user says so (-s).
-// The warning says what going back costs.
+// checkExplicit returns a refusal if -s must not restore s. If rewind permits a rollback, warning
+// describes its consequence.
 func (v *view) explicit(s *found, rewind bool) (warning string, err error) {
 	for _, f := range v.found {
 		if f.meta != nil && v.owns(f.ref) && slices.Contains(f.meta.Deletes, s.ref.Path) && !v.without.off(refuseDeleted) {
@@ -156,15 +158,15 @@ func (v *view) explicit(s *found, rewind bool) (warning string, err error) {
 	if len(behind) == 0 || v.without.off(askBeforeRewind) {
 		return "", nil
 	}
-	cost := fmt.Sprintf("%s lies behind %s: what was committed since is written again, and exactly-once sinks publish it twice", s.ref, list(behind))
+	cost := fmt.Sprintf("%s is older than %s: output committed since then is written again, and exactly-once sinks publish it twice", s.ref, list(behind))
 	if !rewind {
 		return "", refuse("%s. Add --rewind to accept the duplicates", cost)
 	}
 	return cost, nil
 }
 
-// behind lists what s lies behind: live snapshots that are neither s nor what s
-// descends from, and later ones of which nobody knows whether they are live.
+// newerThan lists the snapshots that restoring s would roll back: live snapshots other than s and
+// its ancestors, and later snapshots that may be live.
 func (v *view) behind(s *found) []Ref {
 	refs := slices.DeleteFunc(v.live(), func(r Ref) bool {
 		return r.same(s.ref) || v.owns(s.ref) && v.descends(s.ref.Attempt, s.ref.ID, r)
@@ -179,10 +181,9 @@ func (v *view) behind(s *found) []Ref {
 	return refs
 }
 
-// unproven returns the committables of s, by operator, that nothing here
-// proves to be committed: neither the mark, nor the ledger, nor a snapshot
-// that descends from s and no longer lists them. Those that were given up are
-// not among them.
+// unproven returns, by operator, the committables of s that are not known to be committed. Proof is
+// the commit marker, a ledger record, or a descendant of s that no longer lists the committable.
+// Accepted losses are left out.
 func (v *view) unproven(s *found) map[string][]snapshot.Committable {
 	if s.committed || v.owns(s.ref) && v.provesCommitted(s.ref) {
 		return nil
@@ -198,7 +199,7 @@ func (v *view) unproven(s *found) map[string][]snapshot.Committable {
 	return open
 }
 
-// gaveUp reports whether a loss in s was accepted.
+// hasAcceptedLoss reports whether the user accepted the loss of a committable of s.
 func (v *view) gaveUp(s *found) bool {
 	return slices.ContainsFunc(s.meta.Operators, func(op snapshot.Operator) bool {
 		return slices.ContainsFunc(op.Committables, func(c snapshot.Committable) bool { return v.accepted[keyOf(op.ID, c)] })

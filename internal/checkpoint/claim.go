@@ -7,8 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// owned lists the checkpoints that are the engine's to delete, and where those
-// lie that a user gave it from elsewhere; the restored record counts.
+// ownedCheckpoints returns the ids of the checkpoints that the engine may delete, and the locations
+// of the external snapshots among them, which a user handed over with --claim-mode claim. Call it
+// after appending the restored record.
 func (s *start) owned(ctx context.Context) (ids []int64, elsewhere map[int64]target) {
 	h := s.ledger.history()
 	here := func(ref Ref) bool {
@@ -33,8 +34,8 @@ func (s *start) owned(ctx context.Context) (ids []int64, elsewhere map[int64]tar
 	return ids, elsewhere
 }
 
-// claimedAt finds a snapshot elsewhere that a user gave to the engine; false if
-// it is there no more: then it was deleted already.
+// claimedAt locates a claimed external snapshot. It returns false if the snapshot was already
+// deleted or cannot be read.
 func (s *start) claimedAt(ctx context.Context, ref Ref) (target, bool) {
 	if s.OpenPath == nil {
 		return target{}, false
@@ -47,7 +48,7 @@ func (s *start) claimedAt(ctx context.Context, ref Ref) (target, bool) {
 	m, err := snapshot.Load(ctx, blobs, dir)
 	if err != nil || !refOf(m, "").same(ref) {
 		if err != nil && !missing(err) {
-			s.Logger.Warn("a snapshot that --claim-mode claim gave to this job cannot be read, and is not deleted", "snapshot", ref.String(), "error", err)
+			s.Logger.Warn("cannot read a snapshot that this job owns through --claim-mode claim; it will not be deleted", "snapshot", ref.String(), "error", err)
 		}
 		return target{}, false
 	}

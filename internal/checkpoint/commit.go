@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// sweepPause lies between two sweeps of a running attempt.
+	// sweepPause is the minimum time between two sweeps of the sinks in a running attempt.
 	sweepPause = time.Minute
-	// sweepTimeout bounds one: commits wait for it.
+	// sweepTimeout limits one sweep, because commits wait for it.
 	sweepTimeout = 10 * time.Second
 )
 
-// sink is the committing side of one sink. One call of its committer is under
-// way at a time; what completes meanwhile goes with the next.
+// sink is the commit state of one sink. At most one call of its committer is in progress;
+// checkpoints that complete in the meantime are committed by the next call.
 type sink struct {
 	committer stage.Committer
 	worker    *worker
@@ -26,8 +26,8 @@ type sink struct {
 	done int64
 }
 
-// commit commits, sink by sink and apart from everything else, what was
-// pre-committed up to a completed checkpoint.
+// commit commits the committables up to the completed checkpoint id. Each sink commits on its own
+// goroutine, so a slow sink blocks nothing else.
 func (d *driver) commit(id int64) {
 	for op, u := range d.pool.sinks {
 		if d.sinks[op] == nil && len(u.list) > 0 {
@@ -73,7 +73,7 @@ func (d *driver) commitNext(op string, s *sink) {
 	})
 }
 
-// committed tells the core how far all sinks have come.
+// committed reports to the core the checkpoint up to which all sinks have committed.
 func (d *driver) committed() {
 	upTo := d.wanted
 	for _, s := range d.sinks {
@@ -84,9 +84,9 @@ func (d *driver) committed() {
 	}
 }
 
-// sweepSinks has the sinks abort what earlier attempts opened after the start
-// had looked: one that was paused goes on writing until it learns that it is
-// fenced, and would hold up readers with what it leaves open.
+// sweepSinks makes the sinks abort transactions that earlier attempts opened after recovery's
+// sweep. A paused attempt keeps writing until it learns that it is fenced, and its open
+// transactions would block readers.
 func (d *driver) sweepSinks() {
 	if time.Since(d.swept) < sweepPause {
 		return
@@ -99,7 +99,7 @@ func (d *driver) sweepSinks() {
 			defer cancel()
 			err := s.committer.Sweep(ctx, func() error { return d.cfg.Attempt.StillNewest(ctx) })
 			if err != nil && parent.Err() == nil {
-				d.cfg.Logger.Warn("looking for what earlier attempts left open; the next look follows", "sink", op, "error", err)
+				d.cfg.Logger.Warn("cannot abort the transactions that earlier attempts left open; will retry after a later checkpoint", "sink", op, "error", err)
 			}
 		})
 	}

@@ -29,8 +29,8 @@ func (c *Core) publishNext() {
 	c.do(Publish{p.id, p.deletes})
 }
 
-// deletable lists what goes when one more checkpoint is completed: what is
-// beyond the number retained and has its commits resolved, and the orphans.
+// deletable returns the checkpoints to delete when the next checkpoint completes: the orphans, and
+// the checkpoints beyond the retained number whose commits are resolved.
 func (c *Core) deletable() []int64 {
 	ids := slices.Clone(c.orphans)
 	resolved := func(id int64) bool { return len(c.uncommitted) == 0 || id < c.uncommitted[0] }
@@ -53,7 +53,7 @@ func (c *Core) onPublished(e Published) {
 	case PublishedFailed:
 		if p.kind != snapshot.Savepoint {
 			c.orphans = append(c.orphans, p.id)
-			c.subsume(p.id) // they must not delete, or reuse, what it may hold
+			c.subsume(p.id) // older checkpoints must not delete files or reuse transactions that p may list
 		}
 		c.failed(p, e.Err, false)
 	case PublishedTaken:
@@ -63,7 +63,8 @@ func (c *Core) onPublished(e Published) {
 	}
 }
 
-// again takes the next id for a snapshot whose id is taken.
+// retryWithNextID aborts a snapshot whose id another attempt has used, and triggers it again under
+// the next id if the job's state permits.
 func (c *Core) again(p *pending) {
 	tokens := p.tokens
 	p.tokens = nil
@@ -100,7 +101,8 @@ func (c *Core) published(p *pending, committables int) {
 	}
 }
 
-// complete makes a published checkpoint count.
+// complete makes a published checkpoint the newest completed checkpoint: it notifies the tasks, and
+// starts commits and deletions.
 func (c *Core) complete(p *pending) {
 	c.failures, c.latest = 0, p.id
 	gone := func(id int64) bool { return slices.Contains(p.deletes, id) }
@@ -126,7 +128,7 @@ func (c *Core) complete(p *pending) {
 	c.reply(p.tokens, p.id, nil)
 }
 
-// subsume gives up the checkpoints before id.
+// subsume aborts the pending checkpoints older than id.
 func (c *Core) subsume(id int64) {
 	for _, p := range slices.Clone(c.pending) {
 		if p.id < id && p.kind != snapshot.Savepoint {
@@ -183,7 +185,7 @@ func (c *Core) onRecorded(e Recorded) {
 	switch {
 	case s == nil:
 	case e.Err != nil:
-		c.fail(fmt.Errorf("%s record: %w", e.Kind, e.Err))
+		c.fail(fmt.Errorf("write the %s record: %w", e.Kind, e.Err))
 	case s.phase == stopRecording:
 		s.phase = stopCommitting
 		c.complete(s.snapshot)

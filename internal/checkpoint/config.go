@@ -14,61 +14,58 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Host is the side of the coordinator on which the tasks run. Its methods are
-// called from the coordinator's goroutine and must not block.
+// Host connects the coordinator to the running tasks. Its methods are called from the coordinator's
+// goroutine and must not block.
 type Host interface {
-	// Tasks are all subtasks of all stages.
+	// Tasks returns all subtasks of all stages.
 	Tasks() []stage.TaskID
-	// Trigger takes the state of each source's enumerator, tells it by the
-	// callback, and only then sends the barrier to the sources. The callback
-	// may be called from any goroutine; an error ends the attempt.
+	// Trigger snapshots the enumerator of each source, passes each state to the callback, and only
+	// then sends the barrier to the sources. The callback may be called from any goroutine. Passing
+	// it an error ends the attempt.
 	Trigger(b *stage.Barrier, enumerators func(operator string, state []byte, format codec.Format, err error))
-	// Drain ends the input of all sources, behind every barrier for which
-	// Trigger was called before.
+	// Drain ends the input of all sources, after every barrier that was already passed to Trigger.
 	Drain()
-	// CheckpointComplete and CheckpointAborted are passed on to the tasks. When
-	// the first returns, and before Trigger is called again, whoever writes files
-	// knows that later checkpoints may refer to those of this one, and to no
-	// others (snapshot.Uploads).
+	// CheckpointComplete and CheckpointAborted notify the tasks. After CheckpointComplete returns,
+	// and before the next Trigger, the snapshot writers must know that later checkpoints may refer
+	// to the files of this checkpoint and to no others (see snapshot.Uploads).
 	CheckpointComplete(id int64)
 	CheckpointAborted(id int64)
-	// Committed tells that the transactions of checkpoints up to id are
-	// committed and that no completed checkpoint lists them any more.
+	// Committed notifies the tasks that the transactions of the checkpoints up to id are committed
+	// and that no completed checkpoint lists them any more.
 	Committed(id int64)
 }
 
-// Config is what a Coordinator is made of.
+// Config configures a Coordinator. Attempt and Host are required.
 type Config struct {
 	Attempt *Attempt
-	// Options without Dir and Interval mean that there are no snapshots: the
-	// coordinator only waits for the tasks to end.
+	// Options are the job's checkpoint options. Without Dir and Interval the coordinator takes no
+	// snapshots and only waits for the tasks to end.
 	Options checkpoint.Options
 	Job     string
-	// Blobs hold the checkpoints. May be nil if there are none.
+	// Blobs stores the checkpoints. It may be nil if the job takes none.
 	Blobs storage.Blobs
 	Host  Host
-	// Committers of the sinks, by operator id. Each is used from one
-	// goroutine at a time, and not closed.
+	// Committers holds the sinks' committers by operator id. The coordinator uses each from one
+	// goroutine at a time and does not close it.
 	Committers map[string]stage.Committer
-	// OpenDir opens the directory that a savepoint is to be written below.
-	// Nil refuses savepoints.
+	// OpenDir opens the parent directory of a savepoint. If it is nil, savepoints are refused.
 	OpenDir func(path string) (storage.Blobs, error)
 	// Now is the wall clock in ms since the epoch. Default: the system's.
 	Now func() int64
-	// Logger defaults to none.
-	Logger *slog.Logger
-	// Registerer takes the metrics. Default none.
+	// Logger receives the coordinator's log. Nil discards it.
+	Logger     *slog.Logger
 	Registerer prometheus.Registerer
-	// OnEvent is told of every checkpoint that completes or fails. It is
-	// called from the coordinator's goroutine and must not block.
+	// OnEvent is called for every snapshot that completes or fails. It runs on the coordinator's
+	// goroutine and must not block.
 	OnEvent func(Notice)
-	// Version of Weir, KeyHash the name of the key hash: for _metadata.
+	// Version is the version of Weir, and KeyHash is the name of the key hash. Both are written to
+	// _metadata.
 	Version, KeyHash string
 	// Seed chooses the moment of the first periodic checkpoint.
 	Seed uint64
 }
 
-// Notice tells of a snapshot that completed or, if Err is set, failed.
+// Notice describes a snapshot that completed or, if Err is set, failed.
 type Notice struct {
 	ID   int64
 	Kind snapshot.Kind
@@ -76,33 +73,35 @@ type Notice struct {
 	Path string
 	// Triggered is when the coordinator sent the barrier, in ms since the epoch.
 	Triggered int64
-	// Tasks is how many take part, Acked how many have stored their part.
+	// Tasks is the number of participating tasks, and Acked is the number that have stored their
+	// part.
 	Tasks, Acked int
-	// Duration from the trigger on.
+	// Duration is the time since the trigger.
 	Duration time.Duration
-	// Bytes written by the tasks; FullBytes includes the files of earlier ones that it needs.
+	// Bytes is the number of bytes that the tasks wrote. FullBytes also counts the files of earlier
+	// checkpoints that the snapshot refers to.
 	Bytes, FullBytes int64
-	// Native tells that a savepoint was asked for in that format.
+	// Native is true if a savepoint was requested in the state backend's native format.
 	Native bool
-	// SyncNanos and AsyncNanos sum what the tasks spent; BarrierNanos is the
-	// longest time that one of them spent on the barrier.
+	// AsyncNanos is the sum of the tasks' Ack.AsyncNanos, and BarrierNanos is the maximum of their
+	// Ack.BarrierNanos.
 	SyncNanos, AsyncNanos, BarrierNanos int64
 	Err                                 error
 }
 
-// Ack is a task's part of a snapshot, stored.
+// Ack describes the part of a snapshot that one task has stored.
 type Ack struct {
 	Task stage.TaskID
 	ID   int64
-	// Operators of the task, each with exactly one entry in Subtasks.
+	// Operators are the task's operators, each with exactly one entry in Subtasks.
 	Operators []snapshot.Operator
-	// Files are all that the operators refer to, shared ones that earlier
-	// checkpoints wrote included.
+	// Files are all files that the operators refer to, including shared files that earlier
+	// checkpoints wrote.
 	Files []snapshot.File
-	// Bytes of the files that were written for this snapshot.
+	// Bytes is the size of the files that were written for this snapshot.
 	Bytes int64
-	// SyncNanos is the time spent on the stage's goroutine, AsyncNanos that in
-	// encoding and writing, BarrierNanos that inside barrier handling.
+	// AsyncNanos is the time spent encoding and writing, and BarrierNanos is the time spent
+	// handling the barrier.
 	SyncNanos, AsyncNanos, BarrierNanos int64
 }
 
@@ -112,34 +111,33 @@ type Request struct {
 	Kind snapshot.Kind
 	// Stop ends the job with the snapshot.
 	Stop bool
-	// Drain, of a savepoint with Stop, ends the input first: event time goes to
-	// its end, so that windows and timers fire, and the job has finished.
+	// Drain, for a savepoint with Stop, ends the input first. Event time advances to its maximum,
+	// so windows and timers fire, and the job counts as finished.
 	Drain bool
-	// Path is the directory below which a savepoint gets its own. Default:
-	// Options.SavepointDir.
+	// Path is the parent directory of a savepoint. Default: Options.SavepointDir.
 	Path string
-	// Native asks for a savepoint in the state backend's own files, if it has any:
-	// it is written and restored faster.
+	// Native requests a savepoint in the state backend's own file format, if it has one. Such a
+	// savepoint is faster to write and restore.
 	Native bool
 }
 
-// Result tells of the snapshot that a request led to.
+// Result identifies the snapshot that a Request produced.
 type Result struct {
 	ID int64
 	// Path is its directory.
 	Path string
 }
 
-// Status is a coordinator's account of itself.
+// Status describes the current state of a Coordinator.
 type Status struct {
-	// Completed and Failed snapshots of this attempt.
+	// Completed and Failed count the snapshots of this attempt.
 	Completed, Failed int64
-	// InProgress is how many are under way.
+	// InProgress is the number of snapshots in progress.
 	InProgress int
-	// Pending are those under way whose parts are not all stored, by id. Not
-	// all of a Notice is known of them.
+	// Pending describes the snapshots in progress, ordered by id. Each Notice covers only the
+	// acknowledgements so far.
 	Pending []Notice
-	// Last is the last one completed, nil if none.
+	// Last is the most recently completed snapshot, or nil.
 	Last *Notice
 	// Stop is the progress toward the end of the job.
 	Stop StopStatus
@@ -166,12 +164,12 @@ func (c *Config) ensureDefaults() {
 
 func (c *Config) validate() error {
 	if c.Host == nil || c.Attempt == nil {
-		return errors.New("coordinator: no host, or no attempt")
+		return errors.New("coordinator: Config.Host and Config.Attempt must be set")
 	}
 	return nil
 }
 
-// core is the decider for these options.
+// core returns a Core for this configuration.
 func (c *Config) core() *Core {
 	o := c.Options
 	return NewCore(CoreOptions{

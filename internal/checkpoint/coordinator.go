@@ -11,24 +11,24 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Coordinator drives the Core of one attempt. All methods but Run and
-// DiscardUnfinished may be called from any goroutine, before, during and after
-// Run; none of them blocks but Trigger.
+// Coordinator takes the snapshots of one attempt by driving a Core. All methods except Run and
+// DiscardUnfinished may be called from any goroutine, before, during and after Run. Of these, only
+// Trigger and RegionStopped block.
 type Coordinator struct {
 	cfg Config
 
-	// wake has a message when inbox has.
+	// wake is signaled when inbox is not empty.
 	wake chan struct{}
 	// done is closed when Run has ended.
 	done chan struct{}
 	// driver belongs to the goroutine of Run.
 	driver *driver
-	// failure is what Run has returned. It may be read once done is closed.
+	// failure is the result of Run. It may be read once done is closed.
 	failure error
 
 	mu struct {
 		sync.Mutex
-		// inbox is what the goroutine of Run is to do next.
+		// inbox holds the functions that the goroutine of Run executes next.
 		inbox []func(*driver)
 		// acks are the acknowledgements that the driver has not taken yet.
 		acks    []Ack
@@ -39,7 +39,8 @@ type Coordinator struct {
 	}
 }
 
-// New makes the coordinator of an attempt whose sinks are resolved.
+// New returns the coordinator of an attempt. Attempt.ResolveSinks must have succeeded before the
+// coordinator runs.
 func New(cfg Config) (*Coordinator, error) {
 	cfg.ensureDefaults()
 	if err := cfg.validate(); err != nil {
@@ -51,10 +52,9 @@ func New(cfg Config) (*Coordinator, error) {
 	return c, nil
 }
 
-// Run drives checkpoints until the job has ended (nil), the attempt fails
-// (its error), or ctx ends (its cause). It is called once, when all tasks are
-// running: until then requests other than Suspend are refused. When it
-// returns it has left no goroutine behind.
+// Run takes checkpoints until the job ends, the attempt fails or ctx is done. It returns nil, the
+// attempt's error or the cause of ctx, respectively. Call it once, when all tasks are running;
+// earlier requests are queued until then. It leaves no goroutine behind.
 func (c *Coordinator) Run(ctx context.Context) error {
 	defer close(c.done)
 	c.driver = newDriver(c)
@@ -62,19 +62,16 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	return c.failure
 }
 
-// Prepared tells what a subtask of a sink pre-committed at the barrier id.
-// A host calls it, in the order of barriers, before it begins to store the
-// task's part: so the committables are carried on even if the checkpoint
-// fails or storing takes long. What is told here may, but need not, be
-// repeated in the Ack.
+// Prepared reports the committables that a sink subtask pre-committed at barrier id. The host calls
+// it in barrier order, before it starts to store the task's part, so that the committables reach
+// later checkpoints even if this checkpoint fails or is slow. The Ack may repeat them but need not.
 func (c *Coordinator) Prepared(t stage.TaskID, id int64, operator string, format *codec.Format, committables [][]byte) {
 	c.post(func(d *driver) { d.prepared(t, id, operator, format, committables) })
 }
 
-// Ack tells that a task has stored its part of a snapshot. A task answers
-// each barrier that it takes part in with one Ack or Decline. Without
-// Prepared, committables of an Ack that never comes, or comes after that of a
-// later barrier, are lost.
+// Ack reports that a task has stored its part of a snapshot. A task answers each of its barriers
+// with exactly one Ack or Decline. Committables that were not passed to Prepared are lost if their
+// Ack never arrives, or arrives after the Ack of a later barrier.
 func (c *Coordinator) Ack(a Ack) {
 	c.mu.Lock()
 	c.mu.acks = append(c.mu.acks, a)
@@ -97,31 +94,31 @@ func (c *Coordinator) nextAck() (a Ack, ok bool) {
 	return a, true
 }
 
-// Decline tells that a task could not take or store its part.
+// Decline reports that a task could not take or store its part of a snapshot.
 func (c *Coordinator) Decline(t stage.TaskID, id int64, err error) {
 	c.post(func(d *driver) { d.decline(t, id, err) })
 }
 
-// Ended tells that the input of a task has ended and all of it is processed.
-// The task still takes part in checkpoints.
+// Ended reports that a task has processed all of its input. The task still takes part in
+// checkpoints.
 func (c *Coordinator) Ended(t stage.TaskID) { c.post(func(d *driver) { d.step(Ended{t}) }) }
 
-// Suspend ends the job with a final snapshot from which the same command goes
-// on: Run returns nil once its output is committed. It may be called before
-// Run, and more than once.
+// Suspend ends the job with a final snapshot, from which a restart resumes. Run returns nil once
+// the snapshot's output is committed. Suspend may be called before Run, and more than once.
 func (c *Coordinator) Suspend() {
 	c.post(func(d *driver) { d.step(Requested{Kind: snapshot.Final, Stop: true}) })
 }
 
-// Cancel ends the job without a snapshot: Run returns nil once what completed
-// checkpoints hold is committed and, if retention says so, they are deleted.
+// Cancel ends the job without a snapshot. Run returns nil once the output of the completed
+// checkpoints is committed and, if the retention setting requires it, the checkpoints are deleted.
 func (c *Coordinator) Cancel() { c.post(func(d *driver) { d.step(Cancel{}) }) }
 
-// Trigger takes a snapshot and waits for it. A checkpoint is done when it is
-// completed; a savepoint when its output is committed as well, and marked so;
-// with Stop, when the job has ended. The error wraps one of the package's
-// errors where the request is refused; an *UncommittedError tells that the
-// snapshot is there all the same. If the attempt fails first, the error wraps
+// Trigger takes a snapshot and waits for it. For a checkpoint it waits for completion. For a
+// savepoint it also waits until the output is committed and the commit marker is written. With
+// r.Stop it waits until the job has ended.
+//
+// If the request is refused, the error wraps one of this package's errors. An *UncommittedError
+// means that the snapshot exists despite the error. If the attempt fails first, the error wraps
 // that failure.
 func (c *Coordinator) Trigger(ctx context.Context, r Request) (Result, error) {
 	if r.Kind == snapshot.Savepoint {
@@ -174,8 +171,8 @@ func (c *Coordinator) openTarget(path string) error {
 	return nil
 }
 
-// Target returns where the files of a snapshot go; false if it is none that
-// is under way.
+// Target returns the storage and directory for the files of snapshot id. ok is false if that
+// snapshot is not in progress.
 func (c *Coordinator) Target(id int64) (blobs storage.Blobs, dir string, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -183,7 +180,7 @@ func (c *Coordinator) Target(id int64) (blobs storage.Blobs, dir string, ok bool
 	return t.blobs, t.dir, ok
 }
 
-// Status returns the present account.
+// Status returns the coordinator's current status.
 func (c *Coordinator) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()

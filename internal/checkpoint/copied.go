@@ -11,15 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// A job's directory holds its ledger, and with it the lineage that goes into
-// the ids of transactions. Copied to another name beside it, and started there,
-// it is the same lineage twice: the two end each other's transactions. Renamed,
-// it is the same job, which may go on.
+// A job's directory holds its ledger, and with it the lineage that is part of transaction ids. If
+// the directory is copied to another job name and both jobs run, they share a lineage and abort
+// each other's transactions. A renamed directory is still one job, which may resume.
 
-// checkCopy refuses to start where the directory was written under another
-// job's name, and that job's directory still claims a lineage of this one. No
-// flags help: every start ends what earlier attempts of its ledger left open.
-// It comes before the claim.
+// checkCopy refuses to start if the directory was written under another job name and that job's
+// ledger still claims one of this ledger's lineages. No flag overrides it, because every recovery
+// aborts the transactions that earlier attempts of its ledger left open. It runs before the claim.
 func (s *start) checkCopy(ctx context.Context) error {
 	h := s.ledger.history()
 	var err error
@@ -35,15 +33,15 @@ func (s *start) checkCopy(ctx context.Context) error {
 			continue
 		}
 		here, there := location.Join(s.Blobs.String(), s.Job), location.Join(s.Blobs.String(), name)
-		return refuse("%s was written by job %s, whose directory %s is there as well: one is a copy of the other with its ledger, and jobs started in both end each other's transactions. "+
-			"Choices: if this is job %s under another name, move %s out of %s, which costs nothing; "+
-			"or, if job %s is to be a job of its own, delete %s, which drops what it has done since it was copied, and start it with -s and a snapshot in %s whose output is committed, as the final one of a stop",
+		return refuse("%s was written by job %s, whose directory %s also exists: one is a copy of the other, including the ledger, and jobs started in both abort each other's transactions. "+
+			"Choices: if this is job %s under a new name, move %s out of %s (no loss, no duplicates); "+
+			"or, if job %s is meant to be a separate job, delete %s, which discards its progress since the copy, and start it with -s and a snapshot in %s whose output is committed, such as the final snapshot of a stop",
 			here, name, there, name, there, s.Blobs, s.Job, here, there)
 	}
 	return nil
 }
 
-// lineage reports whether a claim is of the lineage.
+// lineage reports whether any claim has the lineage l.
 func (c claims) lineage(l string) bool {
 	for _, r := range c {
 		if r.Lineage == l {
@@ -53,8 +51,8 @@ func (c claims) lineage(l string) bool {
 	return false
 }
 
-// otherNames are the names of other jobs under which the directory was written,
-// as claims have them and, where claims are older than that, snapshots.
+// otherNames returns the other job names under which the directory was written. It takes them from
+// the claims, and from the snapshots if some claims are too old to hold a job name.
 func (s *start) otherNames(ctx context.Context, h *history) ([]string, error) {
 	names := map[string]bool{}
 	all := true
@@ -82,8 +80,8 @@ func (s *start) otherNames(ctx context.Context, h *history) ([]string, error) {
 	return sortedKeys(names), nil
 }
 
-// writtenAs is the name of the job under which the directory was last written,
-// "" if nothing tells.
+// writtenAs returns the job name under which the directory was last written, or "" if it is
+// unknown.
 func (v *view) writtenAs() string {
 	if c := v.claims[v.claimed]; c.Job != "" {
 		return c.Job
@@ -96,12 +94,12 @@ func (v *view) writtenAs() string {
 	return ""
 }
 
-// Lineages lists those that the ledger of a job's directory claims, none if
-// there is no ledger. One that is damaged counts up to its damage.
+// Lineages returns the sorted lineages that the job's ledger claims, or nil if there is no ledger.
+// It reads a corrupt ledger up to the first corrupt or missing record.
 func Lineages(ctx context.Context, blobs storage.Blobs, job string) ([]string, error) {
 	l := newLedger(blobs, job)
 	if err := l.load(ctx); err != nil && !Fatal(err) {
-		return nil, fmt.Errorf("whether %s shares its lineage: %w", job, err)
+		return nil, fmt.Errorf("check whether job %s shares the lineage: %w", job, err)
 	}
 	var lineages []string
 	for _, c := range l.history().claims {
@@ -113,15 +111,15 @@ func Lineages(ctx context.Context, blobs storage.Blobs, job string) ([]string, e
 	return lineages, nil
 }
 
-// moved returns the claim of the newest attempt that began, if it had the
-// storage under another name: the directory was moved, or is a copy.
+// moved returns the claim of the newest attempt with a restored record, and reports whether that
+// attempt used another storage name, which means that the directory was moved or copied.
 func (h *history) moved(storage string) (before Record, moved bool) {
 	before, ok := h.claims[h.running]
 	return before, ok && !sameStorage(before.Storage, storage) && !h.without.off(lineageByPlace)
 }
 
-// warnIfMoved tells of a directory that was moved, renamed or copied with its
-// ledger. Only where no other job can have this lineage does it carry that on.
+// warnIfMoved logs a warning if the directory was moved, renamed or copied with its ledger. The
+// lineage continues only if no other job can have it.
 func (s *start) warnIfMoved() {
 	h := s.ledger.history()
 	c, ok := h.claims[h.running]
@@ -139,11 +137,11 @@ func (s *start) warnIfMoved() {
 	before, now := location.Join(c.Storage, job), location.Join(s.claim.Storage, s.Job)
 	switch _, moved := h.moved(s.claim.Storage); {
 	case moved:
-		s.Logger.Warn("the job's directory was written under another name. If it was copied, and the job goes on there as well, both publish the same output. "+
-			"What attempts there left open is left alone: if the directory was moved, that may hold up readers until its timeout, or until it is aborted by hand (weir kafka-transactions)",
+		s.Logger.Warn("the job's directory was written under another name. If it was copied and the job also runs in the old location, both jobs publish the same output. "+
+			"Transactions that attempts in the old location left open are not aborted: if the directory was moved, they may block readers until they time out or you abort them (weir kafka-transactions)",
 			"before", before, "now", now, "attempt", c.Attempt, "lineage before", c.Lineage, "lineage now", s.claim.Lineage)
 	case job != s.Job:
 		s.Logger.Warn("the job's directory was written under another name; if this is a copy and the job still runs there, stop one of the two: "+
-			"they share a lineage and end each other's transactions", "before", before, "now", now, "attempt", c.Attempt)
+			"they share a lineage and abort each other's transactions", "before", before, "now", now, "attempt", c.Attempt)
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// CoreOptions are what a Core decides by. Times are in milliseconds.
+// CoreOptions configures a Core. Times are in milliseconds.
 type CoreOptions struct {
-	// Off means that no snapshot is ever taken: the job has no place for them.
+	// Off disables all snapshots, for a job without a checkpoint directory.
 	Off                         bool
 	Interval, MinPause, Timeout int64
 	MaxConcurrent               int
@@ -19,7 +19,7 @@ type CoreOptions struct {
 	Retained                    int
 	Retention                   checkpoint.Retention
 	AtLeastOnce                 bool
-	// SavepointDir is the target of savepoints that name none.
+	// SavepointDir is the default parent directory of savepoints.
 	SavepointDir string
 	// NextID is the id of the first snapshot.
 	NextID int64
@@ -31,17 +31,15 @@ type CoreOptions struct {
 }
 
 const (
-	// maxUncommitted is how many completed checkpoints may await their
-	// commits before periodic ones wait, too.
+	// maxUncommitted is the number of completed but uncommitted checkpoints at which periodic
+	// checkpoints pause.
 	maxUncommitted = 16
-	// retryPause, in ms, lies between a failed snapshot and one that follows
-	// for no other reason than that failure.
+	// retryPause is the delay in ms before a failed snapshot is retried.
 	retryPause = 1000
 )
 
-// Core decides when snapshots are taken and when they count. It is a pure
-// state machine: no clock, no I/O, no goroutine. What Step returns is to be
-// done in order.
+// Core decides when snapshots are triggered, completed, committed and deleted. It is a pure state
+// machine without a clock, I/O or goroutines. It is not safe for concurrent use.
 type Core struct {
 	opt CoreOptions
 	now int64
@@ -54,17 +52,17 @@ type Core struct {
 
 	next    int64
 	pending []*pending // ascending by id
-	// publishing is the pending snapshot whose Publish is under way.
+	// publishing is the pending snapshot whose Publish is in progress.
 	publishing *pending
 
 	// completed are the checkpoints that retention counts, ascending.
 	completed []int64
-	// orphans were acked in full and failed to be published: their _metadata
-	// may stand. They go with the next completion.
+	// orphans are fully acknowledged checkpoints whose Publish failed, so their _metadata may
+	// exist. The next completion deletes them.
 	orphans []int64
-	// uncommitted are completed and await their commits, ascending.
+	// uncommitted are the completed checkpoints that await their commits, ascending.
 	uncommitted []int64
-	// committed: all commits of checkpoints up to this one have returned.
+	// committed is the checkpoint up to which all commits have returned.
 	committed int64
 	// reusable is the last NotifyCommitted.
 	reusable int64
@@ -80,13 +78,13 @@ type Core struct {
 	// checkpoint, ascending.
 	unmarked []*pending
 	stop     *stopping
-	// draining is the stop that follows once the sources, which were told to
-	// end, and all tasks behind them have ended; nil if none was asked for.
+	// draining is the stop that begins once the drained sources and all downstream tasks have
+	// ended. It is nil if no drain was requested.
 	draining *stopping
 	cancel   cancelPhase
 
-	// down are the tasks of regions that have failed, and stopped the regions
-	// whose tasks have ended and that have no answer yet.
+	// down holds the tasks of failed regions. stopped holds the regions whose tasks have ended and
+	// that await their RestoreRegion.
 	down    map[stage.TaskID]bool
 	stopped []Region
 	// held are requests that wait until no region is down.
@@ -106,8 +104,8 @@ type pending struct {
 	triggered int64
 	waiting   map[stage.TaskID]bool
 	deletes   []int64
-	// reusable is what is committed as it is published: it lists nothing of
-	// checkpoints up to that one.
+	// reusable is Core.committed at the time of publishing. The snapshot lists no committable of a
+	// checkpoint up to that id.
 	reusable int64
 	marking  bool
 }
@@ -119,7 +117,8 @@ func NewCore(o CoreOptions) *Core {
 	return &Core{opt: o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), tasks: map[stage.TaskID]bool{}, down: map[stage.TaskID]bool{}}
 }
 
-// Step takes an event at a time in ms, which never goes back.
+// Step handles an event and returns the actions that the caller must perform, in order. now is in
+// ms and must never decrease.
 func (c *Core) Step(now int64, ev Event) []Action {
 	c.now, c.out = now, nil
 	if c.ended {
@@ -178,7 +177,7 @@ func (c *Core) handle(ev Event) {
 	}
 }
 
-// advance does what has become due or possible.
+// advance runs the steps that the last event or the current time has made possible.
 func (c *Core) advance() {
 	for _, step := range []func(){c.expire, c.publishNext, c.restoreRegions, c.trigger, c.finishCancel, c.setTimer} {
 		if c.ended {
@@ -304,7 +303,7 @@ func (c *Core) replyHeld(err error) {
 	c.held = nil
 }
 
-// replyAll answers everybody who still waits.
+// replyAll answers all outstanding requests with err.
 func (c *Core) replyAll(err error) {
 	c.reply(c.queue, 0, err)
 	for _, p := range c.pending {

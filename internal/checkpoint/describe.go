@@ -7,16 +7,16 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// Describer puts into words what only connectors can read. Its methods return
-// "" for what they cannot read.
+// Describer gives human-readable descriptions of data that only connectors can decode. Its methods
+// return "" for data that they cannot decode.
 type Describer interface {
-	// Split returns the id of a split and where in it reading goes on.
+	// Split returns the id of a split and the position at which reading resumes.
 	Split(operator string, data []byte) (id, position string)
-	// Committable names what is to be committed.
+	// Committable returns a name for the transaction or file to be committed.
 	Committable(operator string, data []byte) string
 }
 
-// inWords names a committable, "" if nobody can.
+// committableName returns a human-readable name for c, or "" if there is none.
 func (o *StartOptions) inWords(op string, c snapshot.Committable) string {
 	if o.Describer == nil {
 		return ""
@@ -24,7 +24,7 @@ func (o *StartOptions) inWords(op string, c snapshot.Committable) string {
 	return o.Describer.Committable(op, c.Data)
 }
 
-// userPath is the path of a snapshot as -s takes it.
+// userPath returns the path of a snapshot in the format that -s accepts.
 func (o *StartOptions) userPath(r Ref) string {
 	if r.External {
 		return r.Path
@@ -32,8 +32,8 @@ func (o *StartOptions) userPath(r Ref) string {
 	return location.Join(o.Blobs.String(), r.Path)
 }
 
-// inputBetween tells, split by split, what sources read between two
-// snapshots; from is nil for the beginning.
+// inputBetween describes, for each split, the input that sources read between two snapshots. A nil
+// from means the beginning of the input.
 func inputBetween(d Describer, from, to *snapshot.Metadata) []string {
 	if d == nil {
 		return nil

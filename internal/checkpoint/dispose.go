@@ -39,7 +39,7 @@ func Dispose(ctx context.Context, o Opener, path string, dirs ...Directory) erro
 		return fmt.Errorf("dispose of %s: %w", path, err)
 	}
 	if m.Kind != snapshot.Savepoint {
-		return fmt.Errorf("dispose of %s: it is the %s %d of job %s and not a savepoint: the job deletes it as its retention says", path, m.Kind.Noun(), m.ID, m.Job)
+		return fmt.Errorf("dispose of %s: it is the %s %d of job %s and not a savepoint: the job deletes it according to its retention setting", path, m.Kind.Noun(), m.ID, m.Job)
 	}
 	if err := checkUnneeded(ctx, o, path, m.Home, dirs); err != nil {
 		return err
@@ -54,12 +54,12 @@ func Dispose(ctx context.Context, o Opener, path string, dirs ...Directory) erro
 // checkpoint directory home, would resume from the savepoint at path.
 func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Directory) error {
 	needed := func(job string) error {
-		return fmt.Errorf("%s is not deleted: the same command of job %s resumes from it. Keep it until that job has completed a checkpoint", path, job)
+		return fmt.Errorf("%s is not deleted: a restart of job %s resumes from it. Keep it until that job has completed a checkpoint", path, job)
 	}
 	for _, d := range dirs {
 		job, err := d.resumesFrom(ctx, o, path)
 		if err != nil {
-			return fmt.Errorf("%s is not deleted: whether a job in %s would resume from it is not known: %w", path, d.Blobs, err)
+			return fmt.Errorf("%s is not deleted: cannot determine whether a job in %s would resume from it: %w", path, d.Blobs, err)
 		}
 		if job != "" {
 			return needed(job)
@@ -70,7 +70,7 @@ func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Dire
 	}
 	job, err := resumesInHome(ctx, o, home, path)
 	if err != nil {
-		return fmt.Errorf("%s is not deleted: whether the job that wrote the savepoint would resume from it is not known: %w. "+
+		return fmt.Errorf("%s is not deleted: cannot determine whether the job that wrote the savepoint would resume from it: %w. "+
 			"Name its directory with weir savepoint --dispose PATH --checkpoint-dir DIR", path, err)
 	}
 	if job != "" {

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// driver is the coordinator at work: its fields belong to the goroutine of
-// Run. Workers do the I/O and post what came of it.
+// driver performs the actions of the Core. Its fields belong to the goroutine of Run. I/O runs on
+// serial queues, which post the results back.
 type driver struct {
 	*Coordinator
 	core  *Core
@@ -26,21 +26,24 @@ type driver struct {
 
 	shares   *shares
 	barriers map[int64]*barrier
-	// published are those handed to publish whose mark, or record, may follow.
+	// published holds the snapshots that were passed to publish and may still need a commit marker
+	// or a ledger record.
 	published map[int64]*barrier
 	pool      *pool
 	sinks     map[string]*sink
-	// wanted is the checkpoint up to which commits are asked for.
+	// wanted is the checkpoint up to which commits were requested.
 	wanted int64
-	// swept is when the sinks last looked for what earlier attempts left open.
+	// swept is when the sinks last aborted the open transactions of earlier attempts.
 	swept time.Time
-	// records does what must happen in order: publish, append, mark.
+	// records runs the writes that must stay in order: publish, append and mark. deleter runs
+	// deletions.
 	records, deleter *worker
 	workers          []*worker
 	metrics          *metrics
 	tokens           map[int64]request
 	lastToken        int64
-	// regions wait for what they start from, by id.
+	// regions holds, by region id, the channels on which stopped regions wait for their restore
+	// point.
 	regions map[int]chan<- int64
 
 	// undeleted are unneeded files whose deletion the end of the attempt cut off. They
@@ -66,7 +69,7 @@ func newDriver(c *Coordinator) *driver {
 		regions: map[int]chan<- int64{},
 		metrics: newMetrics(c.cfg.Registerer, c.cfg.Job),
 	}
-	d.swept = d.began // by the start
+	d.swept = d.began // recovery has just swept the sinks
 	if d.shares == nil {
 		d.shares = newShares(c.cfg.Attempt.Number, 0)
 	}
@@ -126,7 +129,7 @@ func (d *driver) waitForWorkers() {
 	}
 }
 
-// step feeds the core and does what it wants. No action calls step.
+// step passes an event to the core and performs the resulting actions. No action calls step.
 func (d *driver) step(ev Event) {
 	now := d.epoch + time.Since(d.began).Milliseconds()
 	for _, a := range d.core.Step(now, ev) {
@@ -140,8 +143,8 @@ func (d *driver) step(ev Event) {
 	d.account()
 }
 
-// account keeps the status of what is under way: the list anew, for readers
-// hold the last one.
+// updateStatus publishes the status of the snapshots in progress. It builds a new slice, because
+// readers may still hold the previous slice.
 func (d *driver) account() {
 	var pending []Notice
 	for _, p := range d.core.pending {
@@ -231,7 +234,7 @@ func (d *driver) trigger(a Trigger) {
 	})
 }
 
-// stored is where a completed checkpoint of the engine's lies.
+// stored returns the location of a completed checkpoint that the engine owns.
 func (d *driver) stored(id int64) target {
 	if t, ok := d.cfg.Attempt.claimed[id]; ok {
 		return t
@@ -258,8 +261,8 @@ func (d *driver) prepared(t stage.TaskID, id int64, op string, format *codec.For
 	d.pool.add(op, format, id, t.Subtask, committables)
 }
 
-// ack takes a task's part: into the snapshot, or, if that is dead, only its
-// committables, and its files away. One that comes twice is ignored.
+// ack adds a task's part to its snapshot. If the snapshot was aborted, ack keeps the committables
+// and deletes the files. It ignores duplicates.
 func (d *driver) ack(a Ack) {
 	b := d.barriers[a.ID]
 	if b == nil || !b.missing[a.Task] {
@@ -301,8 +304,8 @@ func (d *driver) decline(t stage.TaskID, id int64, err error) {
 	d.step(Declined{t, id, err})
 }
 
-// forget lets go of a snapshot that has ended and that no task will answer to
-// any more.
+// forget removes the target of a snapshot that has ended, and its remaining state once all tasks
+// have answered.
 func (d *driver) forget(b *barrier) {
 	d.mu.Lock()
 	delete(d.mu.targets, b.ID)
@@ -323,7 +326,7 @@ func (d *driver) completed(id int64) {
 	killpoint.Reach("complete.notified")
 }
 
-// succeeded accounts for a snapshot that is there.
+// succeeded counts, logs and reports a completed snapshot.
 func (d *driver) succeeded(b *barrier) {
 	n := b.notice(d.core.now)
 	d.forget(b)
@@ -345,7 +348,7 @@ func (d *driver) aborted(a NotifyAborted) {
 	d.forget(b)
 	d.cfg.Host.CheckpointAborted(a.ID)
 	if errors.Is(a.Reason, errSubsumed) || errors.Is(a.Reason, ErrCanceled) {
-		d.cfg.Logger.Debug("snapshot given up", "id", a.ID, "kind", b.Kind, "reason", a.Reason)
+		d.cfg.Logger.Debug("snapshot aborted", "id", a.ID, "kind", b.Kind, "reason", a.Reason)
 		return
 	}
 	n := b.notice(d.core.now)
@@ -368,7 +371,7 @@ func (d *driver) request(r Request, answer chan<- reply) {
 func (d *driver) reply(a Reply) {
 	r, ok := d.tokens[a.Token]
 	if !ok {
-		return // a suspend that nobody waits for
+		return // Suspend has no caller that waits for a reply
 	}
 	delete(d.tokens, a.Token)
 	result := reply{err: d.located(a.Err)}
@@ -378,7 +381,7 @@ func (d *driver) reply(a Reply) {
 	r.answer <- result
 }
 
-// located gives an UncommittedError its path.
+// withPath replaces the parent directory in an UncommittedError with the snapshot's own path.
 func (d *driver) located(err error) error {
 	var u *UncommittedError
 	if !errors.As(err, &u) {
@@ -387,8 +390,8 @@ func (d *driver) located(err error) error {
 	return &UncommittedError{ID: u.ID, Path: d.pathOf(u.ID, u.Path), Err: u.Err}
 }
 
-// pathOf is the directory of a snapshot as a user would give it; parent is
-// the one that a savepoint was asked for.
+// pathOf returns the user-facing path of a snapshot. parent is the parent directory of a savepoint,
+// or "" for a checkpoint.
 func (d *driver) pathOf(id int64, parent string) string {
 	if parent != "" {
 		return location.Join(parent, snapshot.SavepointDir(d.cfg.Job, id))

@@ -18,29 +18,27 @@ var (
 	// ErrInterrupted ends a snapshot with its attempt. The error that wraps it also
 	// wraps the cause of the attempt's end.
 	ErrInterrupted = errors.New("the attempt ended before the snapshot was done")
-	// ErrCanceled refuses or ends a snapshot of a job that was cancelled.
+	// ErrCanceled refuses or aborts a snapshot of a canceled job.
 	ErrCanceled = errors.New("the job was cancelled")
-	// ErrSuspended ends the attempt of a job that was suspended while not all of
-	// it was running: the next start goes on from the last checkpoint.
+	// ErrSuspended ends the attempt of a job that was suspended while some of its tasks were not
+	// running. The next attempt resumes from the last checkpoint.
 	ErrSuspended = errors.New("suspended")
 	// ErrOff refuses a snapshot of a job without a checkpoint directory.
-	ErrOff = errors.New("the job has no place for snapshots: set a checkpoint directory (execution.checkpointing.dir, --checkpoint-dir)")
+	ErrOff = errors.New("the job has no storage for snapshots: set a checkpoint directory (execution.checkpointing.dir, --checkpoint-dir)")
 	// ErrNoSavepointDir refuses a savepoint without target.
 	ErrNoSavepointDir = errors.New("no savepoint directory: name one, or set a default (execution.checkpointing.savepoint-dir)")
-	// ErrTimeout is why a checkpoint that took too long failed.
+	// ErrTimeout is the cause of a snapshot that exceeded the checkpoint timeout.
 	ErrTimeout = errors.New("timed out")
-	// errSubsumed is why a checkpoint ends that a later one has overtaken.
+	// errSubsumed aborts a checkpoint when a later checkpoint is published first.
 	errSubsumed = errors.New("a later checkpoint was written first")
-	// errRegionFailed is why a snapshot ends that a part of the job cannot take
-	// part in.
-	errRegionFailed = errors.New("a region of the job failed and starts again")
-	// errIDTaken is why a checkpoint ends whose id another attempt has used.
+	// errRegionFailed aborts the snapshots in progress when a region fails.
+	errRegionFailed = errors.New("a region of the job failed and is restarting")
+	// errIDTaken aborts a snapshot whose id another attempt has used.
 	errIDTaken = errors.New("its id was used by another attempt")
 )
 
-// UncommittedError says that the snapshot of a savepoint or a stop is
-// complete, but that its transactions are not known to be committed. Starting
-// the job again commits them.
+// UncommittedError reports that a savepoint or final snapshot is complete, but that its
+// transactions are not known to be committed. Restarting the job commits them.
 type UncommittedError struct {
 	ID int64
 	// Path is the snapshot's directory.
@@ -54,71 +52,71 @@ func (e *UncommittedError) Error() string {
 
 func (e *UncommittedError) Unwrap() error { return e.Err }
 
-// Event is what Core.Step is told.
+// Event is an input of Core.Step.
 type Event interface{ fmt.Stringer }
 
 type (
-	// Started: all tasks are running. It comes first.
+	// Started reports that all tasks are running. It is the first event.
 	Started struct{ Tasks []stage.TaskID }
-	// Tick: the time of SetTimer has come.
+	// Tick reports that the time of the last SetTimer has come.
 	Tick struct{}
-	// Requested: somebody asks for a snapshot; the answer is a Reply.
+	// Requested asks for a snapshot. The core answers with a Reply that has the same Token.
 	Requested struct {
 		Token int64
 		// Kind is Final for a suspend, which always has Stop.
 		Kind snapshot.Kind
 		Stop bool
-		// Drain, of a savepoint with Stop, ends the input before it.
+		// Drain, for a savepoint with Stop, ends the input before the savepoint.
 		Drain bool
 		// Path is the target directory of a savepoint.
 		Path string
 		// Native asks for a savepoint in the state backend's own files.
 		Native bool
 	}
-	// Acked: a task has taken its part of a snapshot and stored it.
+	// Acked reports that a task has stored its part of a snapshot.
 	Acked struct {
 		Task stage.TaskID
 		ID   int64
 	}
-	// Declined: a task could not take or store its part.
+	// Declined reports that a task could not take or store its part.
 	Declined struct {
 		Task stage.TaskID
 		ID   int64
 		Err  error
 	}
-	// EnumeratorFailed: the state of a source's enumerator could not be had.
+	// EnumeratorFailed reports that a source's enumerator could not be snapshotted.
 	EnumeratorFailed struct {
 		ID  int64
 		Err error
 	}
-	// Published: the end of a Publish.
+	// Published reports the result of a Publish.
 	Published struct {
 		ID      int64
 		Outcome PublishOutcome
-		// Committables is how many the snapshot holds.
+		// Committables is the number of committables in the snapshot.
 		Committables int
 		Err          error
 	}
-	// Recorded: the end of an Append.
+	// Recorded reports the result of an Append.
 	Recorded struct {
 		Kind RecordKind
 		Err  error
 	}
-	// Marked: the end of a Mark.
+	// Marked reports the result of a Mark.
 	Marked struct {
 		ID  int64
 		Err error
 	}
-	// CommittedUpTo: the commits of the completed checkpoint ID, and of all
-	// before it, have returned.
+	// CommittedUpTo reports that the commits of the completed checkpoint ID and of all earlier
+	// checkpoints have returned.
 	CommittedUpTo struct{ ID int64 }
-	// CommitFailed: a committer has given up.
+	// CommitFailed reports that a committer returned an error.
 	CommitFailed struct{ Err error }
-	// Ended: the input of a task has ended and all of it is processed.
+	// Ended reports that a task has processed all of its input.
 	Ended struct{ Task stage.TaskID }
-	// Cancel: the user cancels the job.
+	// Cancel reports that the user canceled the job.
 	Cancel struct{}
-	// Interrupted: the host ends the attempt, for example because a task has failed.
+	// Interrupted reports that the host ends the attempt, for example because a task has failed.
 	Interrupted struct{ Err error }
 )
 
@@ -126,17 +124,17 @@ type (
 type PublishOutcome string
 
 const (
-	// PublishedOK: _metadata stands and the attempt is still the newest.
+	// PublishedOK means that _metadata is durable and the attempt is still the newest.
 	PublishedOK PublishOutcome = "ok"
-	// PublishedFenced: another start has claimed the job.
+	// PublishedFenced means that a newer attempt has claimed the job.
 	PublishedFenced PublishOutcome = "fenced"
-	// PublishedTaken: a snapshot with this id exists.
+	// PublishedTaken means that another snapshot with this id exists.
 	PublishedTaken PublishOutcome = "taken"
-	// PublishedFailed: the storage failed; _metadata may stand or not.
+	// PublishedFailed means that the storage failed. _metadata may or may not exist.
 	PublishedFailed PublishOutcome = "failed"
 )
 
-// Action is what Core.Step wants done.
+// Action is an output of Core.Step, which the caller must perform.
 type Action interface{ fmt.Stringer }
 
 type (
@@ -145,10 +143,10 @@ type (
 		Barrier *stage.Barrier
 		Path    string
 	}
-	// Drain ends the input of all sources, behind the barriers sent before.
+	// Drain ends the input of all sources, after the barriers that were already sent.
 	Drain struct{}
-	// Publish writes _metadata, then reads the ledger again. Deletes are the
-	// checkpoints that its completion deletes. One is under way at a time.
+	// Publish writes _metadata and then rereads the ledger. Deletes are the checkpoints that the
+	// snapshot's completion deletes. At most one Publish is in progress.
 	Publish struct {
 		ID      int64
 		Deletes []int64
@@ -160,9 +158,9 @@ type (
 		ID      int64
 		Outcome Outcome
 	}
-	// Mark puts the mark beside a snapshot all of whose commits have returned.
+	// Mark writes the commit marker of a snapshot whose commits have all returned.
 	Mark struct{ ID int64 }
-	// Commit commits all that was pre-committed up to the completed checkpoint ID.
+	// Commit commits the committables up to the completed checkpoint ID.
 	Commit struct{ ID int64 }
 	// NotifyComplete tells the tasks that a checkpoint is completed.
 	NotifyComplete struct{ ID int64 }
@@ -178,10 +176,12 @@ type (
 	Discard struct{ ID int64 }
 	// Delete deletes checkpoints of the job.
 	Delete struct{ IDs []int64 }
-	// Sweep deletes what earlier attempts left unfinished; with Own, at the end of
-	// a job whose checkpoints are deleted, shared files of this one as well.
+	// Sweep deletes the unfinished checkpoints and unreferenced shared files of earlier attempts.
+	// With Own, which is set when a job deletes its checkpoints at its end, it also deletes this
+	// attempt's shared files.
 	Sweep struct{ Own bool }
-	// SetTimer asks for a Tick at a time, replacing the one before; 0 for none.
+	// SetTimer requests a Tick at the time At and replaces the previous timer. An At of 0 stops the
+	// timer.
 	SetTimer struct{ At int64 }
 	// Reply answers a Requested.
 	Reply struct {

@@ -7,13 +7,13 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// fatalError marks an error that a restart does not mend.
+// fatalError marks an error that a restart does not fix.
 type fatalError struct{ error }
 
 func (f fatalError) Unwrap() error { return f.error }
 
-// AsFatal marks err, if it is one, as final for the job: Fatal reports true
-// for what wraps it.
+// AsFatal wraps err so that Fatal reports true for it and for any error that wraps it. It returns
+// nil if err is nil.
 func AsFatal(err error) error {
 	if err == nil {
 		return nil
@@ -21,12 +21,13 @@ func AsFatal(err error) error {
 	return fatalError{err}
 }
 
-// Fatal reports whether starting the job again cannot help, or must not be
-// done without a decision: err was marked by AsFatal, is ErrFinished,
-// ErrRefused, ErrFenced, a connector.ErrFatal, a storage.ErrFatal, an UncommittedError, or tells of
-// transactions that are lost or whose outcome is unknown, and of nothing beside
-// them that may pass: then another start has to see what is left. A damaged
-// ledger is marked so.
+// Fatal reports whether restarting the job cannot help, or needs a decision by the user. That is
+// the case if err:
+//   - was marked by AsFatal, as the errors of a corrupt ledger are;
+//   - wraps ErrFinished, ErrRefused, ErrFenced, connector.ErrFatal, storage.ErrFatal or an
+//     *UncommittedError; or
+//   - reports only transactions that are lost or of unknown outcome. If it also reports another
+//     failure, which may be transient, the next recovery has to find out which losses remain.
 func Fatal(err error) bool {
 	var marked fatalError
 	var uncommitted *UncommittedError

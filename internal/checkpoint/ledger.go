@@ -13,19 +13,18 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// ErrFenced says that another start has claimed the job since: what this
-// attempt does no longer counts.
+// ErrFenced means that a newer attempt has claimed the job. The fenced attempt must not complete,
+// commit or delete anything.
 var ErrFenced = errors.New("fenced: the job was started again elsewhere")
 
 // recordDigits is the width of a record's number in its name, so that names
 // sort like numbers.
 const recordDigits = 10
 
-// LedgerName is the name of the ledger's directory in a job's.
+// LedgerName is the name of the ledger's directory inside a job's directory.
 const LedgerName = "ledger"
 
-// IsRecord reports whether a file of the ledger's directory is a record, by its
-// name.
+// IsRecord reports whether name is the file name of a ledger record.
 func IsRecord(name string) bool {
 	_, err := strconv.ParseUint(name, 10, 64)
 	return err == nil && len(name) == recordDigits
@@ -81,8 +80,7 @@ func (l *ledger) parseNextLocked(data []byte) error {
 	return nil
 }
 
-// unreadable is the error of a damaged record. Records do not change, so it
-// does not pass.
+// unreadable returns the error for a corrupt record. It is fatal, because records never change.
 func (l *ledger) unreadable(name string, err error) error {
 	return AsFatal(fmt.Errorf("ledger record %s in %s cannot be used: %w", name, l.blobs, err))
 }
@@ -94,7 +92,7 @@ func (l *ledger) addLocked(r Record) {
 	}
 }
 
-// readOnLocked reads to the end.
+// readToEndLocked reads the records that were appended after the known ones.
 func (l *ledger) readOnLocked(ctx context.Context) error {
 	for {
 		data, found, err := l.get(ctx, l.countLocked()+1)
@@ -107,8 +105,9 @@ func (l *ledger) readOnLocked(ctx context.Context) error {
 	}
 }
 
-// claim appends the claim of a new attempt; fill sets what depends on the
-// ledger as it stands, its attempt included, or refuses.
+// claim appends the claim of a new attempt. fill builds the record, including its attempt number,
+// from the current history, or returns an error. It is called again if another process appends a
+// record first.
 func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error)) (Record, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,8 +125,7 @@ func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error
 	}
 }
 
-// append appends a record of an attempt, or returns ErrFenced if a newer
-// claim stands.
+// append appends a record of an attempt, or returns ErrFenced if the ledger has a newer claim.
 func (l *ledger) append(ctx context.Context, r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,8 +159,8 @@ func (l *ledger) putLocked(ctx context.Context, r Record) (taken bool, err error
 	return false, nil
 }
 
-// stillNewest returns ErrFenced if a claim newer than the attempt's stands,
-// and another error if the ledger is not the one that was read before.
+// stillNewest returns ErrFenced if the ledger has a claim newer than attempt, and another error if
+// the ledger was deleted or replaced.
 func (l *ledger) stillNewest(ctx context.Context, attempt int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -179,9 +177,8 @@ func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
 	return l.standsLocked(ctx)
 }
 
-// standsLocked checks that the last known record is still there. Where the
-// directory was deleted, or another volume is mounted in its place, newer
-// claims would go unseen.
+// checkTailLocked checks that the last known record still exists unchanged. If the directory was
+// deleted, or another volume was mounted in its place, newer claims would go unnoticed.
 func (l *ledger) standsLocked(ctx context.Context) error {
 	if l.countLocked() == 0 {
 		return nil
@@ -202,22 +199,22 @@ func (l *ledger) standsLocked(ctx context.Context) error {
 		return l.unreadable(name, err)
 	}
 	if r.Kind != last.Kind || r.Attempt != last.Attempt || r.Time != last.Time || r.Lineage != last.Lineage {
-		return fmt.Errorf("ledger record %s in %s is another one than before: %w", name, l.blobs, errLedgerGone)
+		return fmt.Errorf("ledger record %s in %s has changed: %w", name, l.blobs, errLedgerGone)
 	}
 	return nil
 }
 
-// errLedgerGone says that the ledger disappeared under a running job.
+// errLedgerGone means that the ledger disappeared while the job was running.
 var errLedgerGone = errors.New("the job's directory was deleted or replaced while the job was running")
 
 func fencedBy(c Record, attempt int64) error {
 	return fmt.Errorf("%w (attempt %d by pid %d on host %s; this is attempt %d)", ErrFenced, c.Attempt, c.PID, c.Host, attempt)
 }
 
-// history returns what the ledger says, as far as it was read.
+// history returns the history of the records that were read so far.
 func (l *ledger) history() *history { return l.before(math.MaxInt64) }
 
-// before returns what the ledger said before an attempt.
+// before returns the history of the attempts before the given attempt.
 func (l *ledger) before(attempt int64) *history {
 	l.mu.Lock()
 	defer l.mu.Unlock()

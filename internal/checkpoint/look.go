@@ -16,19 +16,18 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// errIncomplete says that a snapshot's data files are not as its _metadata
-// says.
+// errIncomplete means that a snapshot's data files do not match its _metadata.
 var errIncomplete = errors.New("incomplete snapshot")
 
-// errReplaced says that another snapshot lies where one should be.
-var errReplaced = errors.New("another snapshot lies there now")
+// errReplaced means that a snapshot's path now holds a different snapshot.
+var errReplaced = errors.New("the path now holds a different snapshot")
 
-// missing reports whether there is nothing where a snapshot should be.
+// missing reports whether err means that no snapshot exists at a path.
 func missing(err error) bool {
 	return errors.Is(err, snapshot.ErrNotSnapshot) && errors.Is(err, storage.ErrNotFound)
 }
 
-// corrupt tells a snapshot that is damaged from a storage that fails.
+// corrupt reports whether err means a corrupt or missing snapshot, as opposed to a storage failure.
 func corrupt(err error) bool {
 	for _, kind := range []error{
 		errIncomplete, snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound,
@@ -40,15 +39,15 @@ func corrupt(err error) bool {
 	return false
 }
 
-// unreadable tells that nobody here can know what a snapshot holds.
+// unreadable reports whether err means that a snapshot is corrupt or has a newer format, so that
+// its contents are unknown.
 func unreadable(err error) bool { return corrupt(err) || errors.Is(err, snapshot.ErrNewer) }
 
-// listing is what lies in a job's directory.
+// listing is the content of a job's directory, without the ledger.
 type listing struct {
-	// checkpoints are the directories of checkpoints: by id, the names and sizes
-	// of the files.
+	// checkpoints maps the id of each checkpoint directory to the names and sizes of its files.
 	checkpoints map[int64]map[string]int64
-	// others are further directories that are snapshots, shared are the names of
+	// others holds the other directories that contain a snapshot, and shared holds the names of the
 	// shared files.
 	others, shared []string
 }
@@ -78,15 +77,14 @@ func listJob(ctx context.Context, blobs storage.Blobs, job string) (listing, err
 	return l, nil
 }
 
-// directories lists what lies in the directories of a job's checkpoints: by
-// id, the names and sizes of the files.
+// directories returns listing.checkpoints for a job.
 func directories(ctx context.Context, blobs storage.Blobs, job string) (map[int64]map[string]int64, error) {
 	l, err := listJob(ctx, blobs, job)
 	return l.checkpoints, err
 }
 
-// checkpointID is the id in the name of a checkpoint's directory, 0 if it is
-// none.
+// checkpointID returns the id in the name of a checkpoint directory, or 0 if dir is not a
+// checkpoint directory.
 func checkpointID(dir string) int64 {
 	digits, ok := strings.CutPrefix(path.Base(dir), "chk-")
 	id, err := strconv.ParseInt(digits, 10, 64)
@@ -96,7 +94,7 @@ func checkpointID(dir string) int64 {
 	return id
 }
 
-// IsCheckpoint reports whether a directory is that of a checkpoint, by its name.
+// IsCheckpoint reports whether dir has the name of a checkpoint directory.
 func IsCheckpoint(dir string) bool { return checkpointID(dir) != 0 }
 
 func has(files map[string]int64, name string) bool {
@@ -104,7 +102,7 @@ func has(files map[string]int64, name string) bool {
 	return ok
 }
 
-// look lists and loads the snapshots in the job's directory.
+// scan lists the snapshots in the job's directory, loads their _metadata, and sets s.view.
 func (s *start) look(ctx context.Context) error {
 	listed, err := listJob(ctx, s.Blobs, s.Job)
 	if err != nil {
@@ -122,7 +120,7 @@ func (s *start) look(ctx context.Context) error {
 		meta, err := snapshot.Load(ctx, s.Blobs, dir)
 		switch {
 		case missing(err):
-			continue // deleted since by the attempt before
+			continue // the previous attempt deleted it after the listing
 		case err != nil && !corrupt(err) && !errors.Is(err, snapshot.ErrNewer):
 			return err
 		}
@@ -187,8 +185,8 @@ func (s *start) load(ctx context.Context, c candidate) (origin, error) {
 	return origin{found: c.found, blobs: s.Blobs, dir: c.ref.Path}, nil
 }
 
-// loadVerified loads a candidate to begin from. Damage must show before the
-// start is recorded: later there is no falling back.
+// loadVerified loads a candidate and verifies its checksums. Corruption must be found before the
+// restored record is written, because no fallback is possible afterwards.
 func (s *start) loadVerified(ctx context.Context, c candidate) (origin, error) {
 	from, err := s.load(ctx, c)
 	if err == nil {
@@ -208,9 +206,9 @@ func verify(ctx context.Context, o origin) error {
 	return snapshot.Verify(ctx, o.blobs, o.dir, o.meta)
 }
 
-// loadExternal loads a snapshot by the path that a user gives. If it is the
-// ledger that names it no other one will do: nobody has asked for that, nor
-// looked whether what it holds is committed.
+// loadExternal loads a snapshot by its user-facing path. If named is not nil, the path comes from
+// the ledger and must still hold that snapshot: the user did not ask for a different snapshot, and
+// its committables were never checked.
 func (s *start) loadExternal(ctx context.Context, userPath string, named *Ref) (origin, error) {
 	if s.OpenPath == nil {
 		return origin{}, errors.New("snapshots outside the job's storage cannot be opened here")
@@ -238,8 +236,7 @@ func (s *start) loadExternal(ctx context.Context, userPath string, named *Ref) (
 	return origin{found: f, blobs: blobs, dir: dir}, nil
 }
 
-// complete checks that the data files of a snapshot are there and have the
-// right sizes.
+// checkFiles checks that the data files of a snapshot exist and have the sizes in its _metadata.
 func complete(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) error {
 	sizes, shared := map[string]int64{}, len(m.SharedFiles(dir)) > 0
 	list := func(in string) error {
@@ -259,7 +256,7 @@ func complete(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.
 		size, ok := sizes[path.Join(dir, f.Name)]
 		switch {
 		case !ok && snapshot.IsShared(f.Name):
-			return fmt.Errorf("%w: %s in %s: data file %s is missing, which checkpoints of the job share: put it back; or, if this is a copy, take a savepoint instead, which has all of its files in its own directory", errIncomplete, dir, blobs, f.Name)
+			return fmt.Errorf("%w: %s in %s: data file %s is missing; it is shared between the job's checkpoints. Put it back; or, if this is a copy, take a savepoint instead, which has all its files in its own directory", errIncomplete, dir, blobs, f.Name)
 		case !ok:
 			return fmt.Errorf("%w: %s in %s: data file %s is missing", errIncomplete, dir, blobs, f.Name)
 		case size != f.Size:

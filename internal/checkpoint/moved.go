@@ -9,12 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// Once a start to another place is on record the job stands there, whatever
-// becomes of the start. So what can be known before is asked before; and what
-// fails after it says where the job stands.
+// Once the restored record of -s or --fresh is in the ledger, the job's restore point has changed,
+// even if the attempt then fails. Recovery therefore runs all possible checks before it writes that
+// record, and later errors name the new restore point.
 
-// prepare has the job look at what was chosen, and the sinks at what a request
-// would have them commit.
+// prepare lets the host validate the chosen snapshot. If -s chose it, prepare also asks the sinks
+// whether its committables are lost.
 func (s *start) prepare(ctx context.Context, a *Attempt) error {
 	if s.Prepare == nil {
 		return nil
@@ -29,20 +29,21 @@ func (s *start) prepare(ctx context.Context, a *Attempt) error {
 	return a.inspect(ctx, committers)
 }
 
-// lacksNone refuses a job without a sink whose committables are not committed.
+// checkSinksPresent refuses to start if the snapshot holds uncommitted committables of a sink for
+// which the job has no committer.
 func (a *Attempt) lacksNone(committers map[string]stage.Committer) error {
 	for _, op := range sortedKeys(a.open) {
 		if committers[op] == nil {
-			return refuse("job %s in %s: snapshot %s holds %s, not known to be committed, and the job has no such sink that commits any more: their output would never be published. "+
-				"Start the job with the sink once and suspend it, which costs nothing (if that start finds them lost, it takes --accept-loss %d); then take the sink out. If it cannot be started, %s", a.begun.Job, a.begun.Blobs, a.from.ref,
+			return refuse("job %s in %s: snapshot %s holds %s, not known to be committed, and the job no longer has a committing sink with that id: their output would never be published. "+
+				"Start the job once with the sink and suspend it (no loss, no duplicates; if that run finds them lost, it needs --accept-loss %d); then remove the sink. If the job cannot be started, %s", a.begun.Job, a.begun.Blobs, a.from.ref,
 				a.begun.describe(map[string][]snapshot.Committable{op: a.open[op]}), a.from.ref.ID, a.begun.byHand())
 		}
 	}
 	return nil
 }
 
-// inspect returns a LossError if sinks know that committables are lost, and
-// that was not accepted.
+// inspect returns a *LossError if sinks report lost committables and the user has not accepted the
+// loss. It commits nothing.
 func (a *Attempt) inspect(ctx context.Context, committers map[string]stage.Committer) error {
 	var losses []Loss
 	var causes []error
@@ -52,18 +53,19 @@ func (a *Attempt) inspect(ctx context.Context, committers map[string]stage.Commi
 			continue
 		}
 		err := inspector.Inspect(ctx, payloads(a.open[op]))
-		lost, settled := lossesOf(op, a.open[op], err)
-		if !settled {
-			return fmt.Errorf("ask sink %s for what snapshot %s holds: %w", op, a.RestoredDir, err)
+		lost, definite := lossesOf(op, a.open[op], err)
+		if !definite {
+			return fmt.Errorf("ask sink %s about the transactions in snapshot %s: %w", op, a.RestoredDir, err)
 		}
 		losses, causes = append(losses, lost...), append(causes, err)
 	}
 	return a.notAccepted(ctx, losses, causes)
 }
 
-// left finds out what the job has left, if it is at a place that a request has
-// chosen: in this start, or in the attempt moved, since which none has got any
-// further.
+// previousRestorePoint returns the snapshot that the job would have resumed from if -s or --fresh
+// had not changed its restore point, and the attempt that made the change. That is this attempt, or
+// an earlier attempt if the job has made no progress since. It returns nil if the restore point did
+// not change.
 func (s *start) left(from origin) (left *candidate, moved int64) {
 	v := *s.view
 	if moved = s.claim.Attempt; !from.explicit {
@@ -79,9 +81,8 @@ func (s *start) left(from origin) (left *candidate, moved int64) {
 	return &all[0], moved
 }
 
-// chosen returns the attempt that went to a snapshot (nil for nothing) because
-// a request said so, if all attempts that began since have begun from the same
-// one, 0 if not.
+// requestedBy returns the attempt that restored at (nil for empty state) because of -s or --fresh,
+// provided that all later attempts restored the same snapshot. Otherwise it returns 0.
 func (h *history) chosen(at *found) int64 {
 	for _, n := range slices.Backward(sortedKeys(h.restored)) {
 		r := h.restored[n]
@@ -95,39 +96,40 @@ func (h *history) chosen(at *found) int64 {
 	return 0
 }
 
-// WithRestorePoint adds to the error of an attempt where the job stands since, if a
-// request has moved it there, in this attempt or an earlier one, and none has
-// completed a snapshot since; this one's own are for the caller to know.
+// WithRestorePoint appends the job's new restore point to err, with the way to return to the
+// previous one, if -s or --fresh changed it in this or an earlier attempt and no earlier attempt
+// has completed a snapshot since. The caller must not use it once this attempt has completed a
+// snapshot. A nil or fenced err is returned unchanged.
 func (a *Attempt) WithRestorePoint(err error) error {
 	if err == nil || a.left == nil || fenced(err) {
 		return err
 	}
-	at := "nothing"
+	at := "empty state"
 	if a.from.found != nil {
 		at = a.from.ref.String()
 	}
-	since := "this start"
+	since := "this attempt"
 	if a.moved != a.Number {
 		since = fmt.Sprintf("attempt %d", a.moved)
 	}
-	return fmt.Errorf("%w\nthe job stands at %s since %s: the same command goes on from there, and no longer from %s. %s", err, at, since, a.left.ref, a.wayBack())
+	return fmt.Errorf("%w\nthe restore point changed to %s in %s; a restart resumes from it, not from %s. %s", err, at, since, a.left.ref, a.wayBack())
 }
 
-// view is what the start has seen, with the ledger as it is since.
+// view returns the snapshots that recovery found, with the ledger's current history.
 func (a *Attempt) view() *view {
 	v := *a.begun.view
 	v.history = a.ledger.history()
 	return &v
 }
 
-// wayBack says how to return to what the job would have gone on from.
+// returnHint tells the user how to return to the previous restore point.
 func (a *Attempt) wayBack() string {
 	if a.left.found == nil || a.left.found.meta == nil {
-		return "weir checkpoints shows what can be begun from"
+		return "weir checkpoints lists the snapshots that can be restored"
 	}
 	flags, _, err := a.view().wayTo(a.left.found)
 	if err != nil {
-		return "There is no way back to that: " + whyRefused(err)
+		return "The previous restore point cannot be restored: " + whyRefused(err)
 	}
 	return "To return: " + flags
 }

@@ -13,17 +13,16 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// refusedName is the file in a job's directory that says why starts were
-// refused: for people who look later. Nothing depends on it, and it may be
-// lost.
+// refusedName is the file in a job's directory that stores why starts were refused, for weir
+// checkpoints to show. Recovery does not depend on it, so it may be lost.
 const refusedName = "refused"
 
-// refusalsKept is how many refusals it keeps, the newest ones; beside them the
-// newest one for what is lost, if that is older.
+// refusalsKept is the number of recent refusals that the file keeps. It also keeps the newest
+// refusal for lost transactions, if that is older.
 const refusalsKept = 20
 
-// refusedStarts is its content, oldest first. Version 1 was a single one, without
-// lineage.
+// refusedStarts is the content of the file, oldest refusal first. Version 1 held a single refusal
+// without a lineage.
 type refusedStarts struct {
 	Version  int            `json:"version"`
 	Refusals []refusedStart `json:"refusals"`
@@ -36,14 +35,14 @@ type refusedStart struct {
 	// Time is in ms since the epoch.
 	Time int64  `json:"time"`
 	Why  string `json:"why"`
-	// Losses is the snapshot that holds what is lost, nil if that is not why;
-	// Unknown tells that the outcome of some is unknown, which may change.
+	// Losses is the snapshot that holds lost transactions, or nil if the refusal had another cause.
+	// Unknown is true if some have an unknown outcome, which may become known later.
 	Losses  *Ref `json:"losses,omitempty"`
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// noteRefusal leaves word of a refusal that came after the claim, or of what
-// does not fit and will not by itself.
+// recordRefusal adds a fatal error that occurred after the claim, such as a refusal or an
+// incompatible snapshot, to the file of refusals.
 func (s *start) noteRefusal(ctx context.Context, err error) {
 	if !Fatal(err) || errors.Is(err, ErrFinished) || fenced(err) || s.claim.Attempt == 0 {
 		return
@@ -62,11 +61,11 @@ func (s *start) noteRefusal(ctx context.Context, err error) {
 		})
 	}
 	if failed != nil {
-		s.Logger.Warn("that the start was refused could not be noted for weir checkpoints", "error", failed)
+		s.Logger.Warn("cannot store the reason for the refusal; weir checkpoints will not show it", "error", failed)
 	}
 }
 
-// encodeRefusals drops what is too old to be kept.
+// encodeRefusals encodes the file of refusals, without the entries that are too old to keep.
 func encodeRefusals(all []refusedStart) []byte {
 	old := max(0, len(all)-refusalsKept)
 	kept := all[old:]
@@ -86,7 +85,7 @@ func encodeRefusals(all []refusedStart) []byte {
 	return append(data, '\n')
 }
 
-// readRefusals returns nothing if there is no file, or none that can be read.
+// readRefusals returns the stored refusals, or nil if the file is missing or malformed.
 func readRefusals(ctx context.Context, blobs storage.Blobs, job string) ([]refusedStart, error) {
 	data, err := blobs.Get(ctx, path.Join(job, refusedName))
 	if errors.Is(err, storage.ErrNotFound) {
@@ -115,10 +114,9 @@ func parseRefusals(data []byte) []refusedStart {
 	return nil
 }
 
-// addRefusals puts the notes where they belong: each counts for its attempt, and
-// the newest one for what is lost for the start that goes on from the same
-// snapshot, as long as that holds something uncommitted. Those of attempts of
-// another ledger, which was lost since, count for nothing.
+// addRefusals attaches each stored refusal to its attempt. The newest refusal for lost transactions
+// also applies to the next start, if that resumes from the same snapshot and the snapshot still has
+// uncommitted committables. Refusals from an earlier ledger that was lost are ignored.
 func (t *Timeline) addRefusals(all []refusedStart) {
 	refused := map[int64]bool{}
 	var loss *refusedStart

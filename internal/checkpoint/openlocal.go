@@ -16,10 +16,9 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// OpenLocal is an OpenPath for snapshots in directories of this machine; path
-// is that of the directory or of its _metadata. Its error wraps ErrNotSnapshot
-// and storage.ErrNotFound where there is nothing: what is gone is not taken for
-// damaged.
+// OpenLocal implements StartOptions.OpenPath for the local file system. path is a snapshot's
+// directory or its _metadata. If the path does not exist, the error wraps snapshot.ErrNotSnapshot
+// and storage.ErrNotFound, so that a missing snapshot is not mistaken for a corrupt snapshot.
 func OpenLocal(path string) (blobs storage.Blobs, dir string, err error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
@@ -28,7 +27,7 @@ func OpenLocal(path string) (blobs storage.Blobs, dir string, err error) {
 	if filepath.Base(abs) == snapshot.MetadataName {
 		abs = filepath.Dir(abs)
 	}
-	// A directory above it may be a file by now.
+	// ENOTDIR means that a parent directory has been replaced by a file.
 	if _, err := os.Stat(abs); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, "", fmt.Errorf("%w: %s does not exist (%w)", snapshot.ErrNotSnapshot, abs, storage.ErrNotFound)
 	} else if err != nil {
@@ -37,13 +36,12 @@ func OpenLocal(path string) (blobs storage.Blobs, dir string, err error) {
 	return file.New(filepath.Dir(abs)), filepath.Base(abs), nil
 }
 
-// Opener opens storages by directories and URLs.
+// Opener opens the storage at a directory path or URL.
 type Opener interface {
 	Open(ctx context.Context, where string) (storage.Blobs, error)
 }
 
-// OpenPath returns an OpenPath for directories of this machine and for the URLs
-// that o knows.
+// OpenPath returns a StartOptions.OpenPath for local paths and for the URLs that o supports.
 func OpenPath(ctx context.Context, o Opener) func(path string) (blobs storage.Blobs, dir string, err error) {
 	return func(path string) (storage.Blobs, string, error) {
 		if !location.IsURL(path) {
@@ -64,7 +62,8 @@ func OpenPath(ctx context.Context, o Opener) func(path string) (blobs storage.Bl
 // SameLocation reports whether two paths, as OpenPath takes them, may lead to one snapshot.
 func SameLocation(a, b string) bool {
 	directory := func(path string) string {
-		// Only Hadoop's configuration knows which names are of one cluster.
+		// Only Hadoop's configuration knows which host names belong to the same cluster, so ignore
+		// the host.
 		if rest, ok := strings.CutPrefix(path, "hdfs://"); ok {
 			_, rest, _ = strings.Cut(rest, "/")
 			path = "hdfs:///" + rest
@@ -77,8 +76,8 @@ func SameLocation(a, b string) bool {
 	return sameStorage(directory(a), directory(b))
 }
 
-// sameStorage reports whether two names of storages are of one: a directory may
-// have several, by symbolic links or mounts.
+// sameStorage reports whether two names refer to the same storage. A local directory can have
+// several names through symbolic links or mounts.
 func sameStorage(a, b string) bool {
 	if a == b {
 		return true

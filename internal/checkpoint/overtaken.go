@@ -6,9 +6,10 @@ import (
 	"fmt"
 )
 
-// WrapIfFenced returns err, or ErrFenced with it if another start has claimed the
-// job since. What an attempt meets then, such as a snapshot that was deleted
-// behind its back, says nothing about the job, and its advice would do harm.
+// WrapIfFenced returns an error that wraps ErrFenced if a newer attempt has claimed the job, and
+// err otherwise. The failures of a fenced attempt, such as a snapshot that the newer attempt
+// deleted, say nothing about the job, and following their advice would do harm, so the advice is
+// removed.
 func (a *Attempt) WrapIfFenced(ctx context.Context, err error) error {
 	return a.ledger.overtaken(ctx, a.Number, err)
 }

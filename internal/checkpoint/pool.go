@@ -7,14 +7,14 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// pool holds the committables of this attempt that are not known to be
-// committed. They are part of every snapshot until they are, also those made
-// for a checkpoint that failed: the job does not rewind for it.
+// committablePool holds this attempt's committables that are not known to be committed. Every
+// snapshot lists them until they are. That includes the committables of a failed checkpoint,
+// because the job does not roll back when a checkpoint fails.
 type pool struct {
 	sinks map[string]*unconfirmed
 }
 
-// unconfirmed are those of one sink, in order of checkpoint and subtask.
+// unconfirmed holds the committables of one sink, ordered by checkpoint and subtask.
 type unconfirmed struct {
 	format *codec.Format
 	list   []entry
@@ -22,7 +22,7 @@ type unconfirmed struct {
 
 type entry struct {
 	snapshot.Committable
-	// sent: the committer has it.
+	// sent is true once the committable was passed to the committer.
 	sent bool
 }
 
@@ -37,7 +37,7 @@ func (p *pool) sink(op string) *unconfirmed {
 	return u
 }
 
-// add takes what one subtask of a sink pre-committed at a barrier.
+// add stores the committables that one sink subtask pre-committed at a barrier.
 func (p *pool) add(op string, format *codec.Format, checkpoint int64, subtask int, data [][]byte) {
 	if len(data) == 0 {
 		return
@@ -63,7 +63,7 @@ func (p *pool) upTo(op string, id int64) []snapshot.Committable {
 	return cs
 }
 
-// send returns the data of the same, and notes that the committer has it.
+// send returns the data of a sink's committables up to id and marks them as sent.
 func (p *pool) send(op string, id int64) [][]byte {
 	var data [][]byte
 	u := p.sink(op)
@@ -76,7 +76,7 @@ func (p *pool) send(op string, id int64) [][]byte {
 	return data
 }
 
-// confirm drops what was sent: it is committed.
+// confirm removes a sink's sent committables after their commit succeeded.
 func (p *pool) confirm(op string) {
 	u := p.sink(op)
 	u.list = slices.DeleteFunc(u.list, func(e entry) bool { return e.sent })

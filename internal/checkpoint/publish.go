@@ -45,8 +45,8 @@ func (d *driver) publish(a Publish) {
 	})
 }
 
-// store writes _metadata and then reads the ledger again: only if no other
-// start has claimed the job by then does the snapshot count.
+// store writes _metadata and then rereads the ledger. The snapshot is complete only if no newer
+// attempt has claimed the job by then.
 func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata) (PublishOutcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Options.Timeout)
 	defer cancel()
@@ -69,8 +69,8 @@ func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata) (P
 	return PublishedOK, nil
 }
 
-// ours reports whether what stands under a snapshot's name is this attempt's
-// own, written by a call whose answer was lost.
+// ours reports whether the existing _metadata of b was written by this attempt, in a request whose
+// response was lost.
 func (d *driver) ours(ctx context.Context, b *barrier) bool {
 	m, err := snapshot.Load(ctx, b.blobs, b.dir)
 	return err == nil && d.ref(b).same(refOf(m, ""))
@@ -84,7 +84,7 @@ func (d *driver) ref(b *barrier) Ref {
 	return r
 }
 
-// refOf is the reference of a snapshot of this attempt, nil for none.
+// refOf returns the Ref of this attempt's snapshot id, or nil if id is 0.
 func (d *driver) refOf(id int64) *Ref {
 	if b := d.published[id]; b != nil {
 		ref := d.ref(b)
@@ -104,7 +104,7 @@ func (d *driver) append(a Append) {
 	})
 }
 
-// mark says beside a snapshot that all of its committables are committed.
+// mark writes the commit marker of a snapshot.
 func (d *driver) mark(id int64) {
 	b := d.published[id]
 	ctx := d.ctx
@@ -127,9 +127,8 @@ func (d *driver) marked(b *barrier, err error) {
 	d.step(Marked{b.ID, err})
 }
 
-// discard deletes the files of a snapshot that was never published, shared ones
-// unless another one refers to them. No other attempt, of this lineage or another, has
-// files of the same names.
+// discard deletes the files of a snapshot that was never published, except for shared files that
+// another snapshot refers to. No other attempt, in any lineage, uses the same file names.
 func (d *driver) discard(id int64) {
 	b := d.barriers[id]
 	d.remove(b, b.files())
@@ -145,14 +144,14 @@ func (d *driver) remove(b *barrier, names []string) {
 		killpoint.Reach("discard.begin")
 		for _, name := range names {
 			if err := d.deleteFile(ctx, storedFile{b.blobs, name}); err != nil {
-				d.cfg.Logger.Warn("deleting a file of a failed snapshot", "file", name, "error", err)
+				d.cfg.Logger.Warn("cannot delete a file of a failed snapshot", "file", name, "error", err)
 			}
 		}
 	})
 }
 
-// delete deletes checkpoints, and then the shared files that only they referred
-// to: what is left if it is interrupted between is for a sweep.
+// delete deletes checkpoints, and then the shared files that only they referred to. If it is
+// interrupted in between, a later sweep deletes the rest.
 func (d *driver) delete(ids []int64) {
 	ctx := d.ctx
 	d.deleter.do(func() {
@@ -164,19 +163,19 @@ func (d *driver) delete(ids []int64) {
 				remove = deleteListed
 			}
 			if err := remove(ctx, t.blobs, t.dir); err != nil {
-				d.cfg.Logger.Warn("deleting a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
-				continue // it may stand, and need its files
+				d.cfg.Logger.Warn("cannot delete a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
+				continue // the checkpoint may still exist and need its shared files
 			}
 			killpoint.Reach("delete.end")
-			if !t.external { // else its shared files are another directory's
+			if !t.external { // the shared files of an external snapshot belong to another directory
 				d.deleteSharedNow(ctx, d.shares.drop(t.dir))
 			}
 		}
 	})
 }
 
-// sweep deletes directories without _metadata, and shared files without a
-// snapshot, that earlier attempts left. What they may yet publish there is void.
+// sweep deletes the directories without _metadata and the unreferenced shared files that earlier
+// attempts left. Any snapshot that these attempts still publish is superseded.
 func (d *driver) sweep(a Sweep) {
 	ctx, before := d.ctx, d.cfg.Attempt.Number
 	if a.Own {
@@ -185,7 +184,7 @@ func (d *driver) sweep(a Sweep) {
 	d.deleter.do(func() {
 		l, err := listJob(ctx, d.cfg.Blobs, d.cfg.Job)
 		if err != nil {
-			d.cfg.Logger.Warn("looking for abandoned checkpoints", "error", err)
+			d.cfg.Logger.Warn("cannot list abandoned checkpoints", "error", err)
 			return
 		}
 		for _, id := range sortedKeys(l.checkpoints) {
@@ -195,16 +194,16 @@ func (d *driver) sweep(a Sweep) {
 			dir := snapshot.CheckpointDir(d.cfg.Job, id)
 			killpoint.Reach("abandoned.begin")
 			if err := deleteDirectory(ctx, d.cfg.Blobs, dir); err != nil {
-				d.cfg.Logger.Warn("deleting an abandoned checkpoint", "directory", dir, "error", err)
+				d.cfg.Logger.Warn("cannot delete an abandoned checkpoint", "directory", dir, "error", err)
 			}
 		}
 		if err := d.sweepShared(ctx, l, before); err != nil {
-			d.cfg.Logger.Warn("shared files that earlier attempts left are not deleted; the next attempt tries again", "error", err)
+			d.cfg.Logger.Warn("cannot delete the shared files that earlier attempts left; the next attempt tries again", "error", err)
 		}
 	})
 }
 
-// deleteDirectory deletes a directory of the job's own, whichever attempts wrote to it.
+// deleteDirectory deletes a checkpoint directory of the job with the files of all attempts.
 func deleteDirectory(ctx context.Context, blobs storage.Blobs, dir string) error {
 	return deleteFiles(ctx, blobs, dir, func(string) bool { return true })
 }
@@ -233,8 +232,8 @@ func deleteListed(ctx context.Context, blobs storage.Blobs, dir string) error {
 	return deleteFiles(ctx, blobs, dir, func(name string) bool { return listed[name] })
 }
 
-// deleteFiles deletes _metadata first: what is left if it is interrupted is no
-// snapshot.
+// deleteFiles deletes _metadata, the commit marker and the files that own selects. It deletes
+// _metadata first, so that an interruption leaves nothing that looks like a snapshot.
 func deleteFiles(ctx context.Context, blobs storage.Blobs, dir string, own func(name string) bool) error {
 	if err := blobs.Delete(ctx, path.Join(dir, snapshot.MetadataName)); err != nil {
 		return err

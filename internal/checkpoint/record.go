@@ -12,20 +12,20 @@ import (
 // RecordVersion is the version of the records that this package writes.
 const RecordVersion = 1
 
-// RecordKind tells what a record of the ledger says.
+// RecordKind is the type of a ledger record.
 type RecordKind string
 
 const (
-	// ClaimRecord: a start has begun. It fences all earlier attempts.
+	// ClaimRecord begins an attempt and fences all earlier attempts.
 	ClaimRecord RecordKind = "claim"
-	// RestoredRecord: the attempt has chosen what it begins from.
+	// RestoredRecord names the snapshot that the attempt restores, if any.
 	RestoredRecord RecordKind = "restored"
-	// StoppingRecord: the final snapshot stands, its commits have not begun.
+	// StoppingRecord means that the final snapshot is durable. Its commits begin after this record.
 	StoppingRecord RecordKind = "stopping"
-	// StoppedRecord: the commits of the final snapshot have returned.
+	// StoppedRecord means that the commits of the final snapshot have succeeded.
 	StoppedRecord RecordKind = "stopped"
-	// AcceptedLossRecord: an operator has given up committables of the snapshot
-	// that the attempt began from.
+	// AcceptedLossRecord means that the user accepted the loss of committables in the snapshot that
+	// the attempt restored.
 	AcceptedLossRecord RecordKind = "accepted-loss"
 )
 
@@ -33,12 +33,12 @@ const (
 type Outcome string
 
 const (
-	// Finished: its input ended.
+	// Finished means that the job's input ended.
 	Finished Outcome = "finished"
-	// Stopped: it was suspended, or stopped with a savepoint; it can go on.
+	// Stopped means that the job was suspended or stopped with a savepoint. It can resume.
 	Stopped Outcome = "stopped"
-	// Canceled: it was cancelled. Recorded only where its checkpoints were
-	// deleted with it.
+	// Canceled means that the job was canceled. The ledger records this outcome only if the job's
+	// checkpoints are deleted.
 	Canceled Outcome = "canceled"
 )
 
@@ -52,53 +52,54 @@ type Record struct {
 	// Time is when it was written, in ms since the epoch.
 	Time int64 `json:"time"`
 
-	// Lineage, Host, PID, Storage (its name, as the attempt saw it) and Job
-	// belong to a claim; Host and PID also to an accepted-loss record. Claims of
-	// earlier versions lack Job.
+	// Lineage, Host, PID, Storage (the storage's name as the attempt saw it) and Job are set in a
+	// claim. Host and PID are also set in an accepted-loss record. Claims written by earlier
+	// releases lack Job.
 	Lineage string `json:"lineage,omitempty"`
 	Host    string `json:"host,omitempty"`
 	PID     int    `json:"pid,omitempty"`
 	Storage string `json:"storage,omitempty"`
-	// Process tells the claim's process from others with its Host and PID.
+	// Process distinguishes processes that have the same Host and PID.
 	Process string `json:"process,omitempty"`
 	Job     string `json:"job,omitempty"`
 
-	// Request is what was asked for: in a claim and, where it is used up, in
-	// a restored record.
+	// Request holds the restore flags, in a claim and in the restored record that applies them.
 	Request *RestoreRequest `json:"request,omitempty"`
-	// AcceptLoss is what a claim was asked to accept, 0 for nothing.
+	// AcceptLoss is the snapshot id of --accept-loss in a claim, or 0.
 	AcceptLoss int64 `json:"accept_loss,omitempty"`
-	// Explicit tells that the request chose the snapshot of a restored
-	// record, and not the ledger.
+	// Explicit is true in a restored record if Request, not the ledger, chose the snapshot.
 	Explicit bool `json:"explicit,omitempty"`
-	// Claim tells that an explicit restored record makes its snapshot the
-	// engine's to delete; else it stays the user's.
+	// Claim is true in an explicit restored record if the engine takes ownership of the snapshot
+	// and may delete it. Otherwise the user keeps it.
 	Claim bool `json:"claim,omitempty"`
-	// Snapshot is what a restored record begins from, nil for nothing, the
-	// final snapshot in stopping and stopped records, and the one that holds
-	// the losses of an accepted-loss record.
+	// Snapshot is the restored snapshot in a restored record (nil for empty state), the final
+	// snapshot in stopping and stopped records, and the snapshot that holds the losses in an
+	// accepted-loss record.
 	Snapshot *Ref `json:"snapshot,omitempty"`
-	// NextID belongs to a restored record of --fresh: ids of snapshots from
-	// before are smaller. 0 in those of earlier versions.
+	// NextID is set in the restored record of --fresh: all earlier snapshots have smaller ids. It
+	// is 0 in records written by earlier releases.
 	NextID int64 `json:"next_id,omitempty"`
-	// Outcome belongs to a stopped record.
+	// Outcome is set in a stopped record.
 	Outcome Outcome `json:"outcome,omitempty"`
-	// Losses are what an accepted-loss record gives up; Note says what it costs.
+	// Losses are the committables that an accepted-loss record abandons, and Note describes the
+	// consequence.
 	Losses []Loss `json:"losses,omitempty"`
 	Note   string `json:"note,omitempty"`
 }
 
-// RestoreRequest is what the user of a start asked for, beyond going on.
+// RestoreRequest holds the flags that override the default of resuming from the newest snapshot.
+// The zero value means no flags.
 type RestoreRequest struct {
 	// Path is the snapshot of -s.
 	Path   string `json:"path,omitempty"`
 	Rewind bool   `json:"rewind,omitempty"`
 	Fresh  bool   `json:"fresh,omitempty"`
-	// Nth is the N of --rewind=N and --fresh=N, 0 without: a request is carried
-	// out once, and one with another number is another one.
+	// Nth is the N of --rewind=N and --fresh=N, or 0. Each request is applied only once; a
+	// different number makes it a new request.
 	Nth int `json:"time,omitempty"`
 }
 
+// String returns the request as command-line flags, with secrets masked.
 func (r RestoreRequest) String() string {
 	var parts []string
 	if r.Path != "" {
@@ -117,7 +118,7 @@ func (r RestoreRequest) String() string {
 	return s
 }
 
-// Ref names a snapshot: by who wrote it, and where it lies.
+// Ref identifies a snapshot by lineage, attempt and id, and gives its location.
 type Ref struct {
 	Lineage string `json:"lineage"`
 	Attempt int64  `json:"attempt"`
@@ -128,11 +129,12 @@ type Ref struct {
 	External bool   `json:"external,omitempty"`
 }
 
-// same reports whether a and b are one snapshot, wherever it lies.
+// same reports whether a and b are the same snapshot, regardless of location.
 func (a Ref) same(b Ref) bool {
 	return a.Lineage == b.Lineage && a.Attempt == b.Attempt && a.ID == b.ID
 }
 
+// String returns the path, id and attempt, for messages.
 func (a Ref) String() string {
 	if a.Attempt == 0 {
 		return fmt.Sprintf("%s (id %d)", a.Path, a.ID)

@@ -12,67 +12,67 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// What a start that is refused says: what stands in the way, by name, the
-// choices, and what each costs.
+// This file builds the messages of refused starts. Each names the obstacle, the user's choices, and
+// the consequence of each choice.
 
-// freshCost is what --fresh costs where it may lose something.
-const freshCost = "--fresh begins from nothing: all input is read again and all output published a second time, and what that snapshot holds uncommitted is never published"
+// freshCost describes the consequences of --fresh when it may lose output.
+const freshCost = "--fresh starts from scratch: all input is read again, all output is published again, and the uncommitted output in that snapshot is never published"
 
-// anew is the choice to begin from nothing where the newest snapshot is there
-// and cannot be used: --fresh, if that would not be refused as well.
+// freshChoice describes how to start from scratch when the newest snapshot exists but is unusable.
+// It offers --fresh unless that would be refused too.
 func (s *start) anew(ctx context.Context) string {
 	look := *s
 	look.Logger = slog.New(slog.DiscardHandler)
 	if _, err := look.beginAnew(ctx); err != nil {
 		return s.withoutAll()
 	}
-	return "or --fresh, which begins from nothing: all input is read again, and all output written a second time"
+	return "or use --fresh, which starts from scratch: all input is read again and all output is published again"
 }
 
-// withoutAll is the choice that always works.
+// deleteDirChoice describes the choice that always works: deleting the job's directory.
 func (s *start) withoutAll() string {
-	return fmt.Sprintf("or delete the job's directory %s, which begins from nothing: all input is read again and all output published a second time, "+
-		"and what that snapshot holds uncommitted is never published", s.userPath(Ref{Path: s.Job}))
+	return fmt.Sprintf("or delete the job's directory %s, which starts from scratch: all input is read again, all output is published again, "+
+		"and the uncommitted output in that snapshot is never published", s.userPath(Ref{Path: s.Job}))
 }
 
-// refuseGone is the refusal where what the ledger names is gone.
+// refuseGone returns the refusal for a missing snapshot that the ledger names.
 func (s *start) refuseGone(r Ref, err error) error {
-	return refuse("the ledger names %s to go on from, and it is gone: %v. Choices: put it back, which costs nothing; %s. %s", r, err, s.goingBack(r), freshCost)
+	return refuse("the ledger names %s as the restore point, but it is missing: %v. Choices: put it back (no loss, no duplicates); %s. %s", r, err, s.goingBack(r), freshCost)
 }
 
-// refuseUnusable is the refusal where the newest snapshot cannot be used.
+// refuseUnusable returns the refusal for a corrupt newest snapshot.
 func (s *start) refuseUnusable(ctx context.Context, r Ref, err error) error {
-	return refuse("the newest snapshot %s cannot be used: %v. Choices: repair it, or restore its files from a backup, which costs nothing; %s; %s", r, err, s.goingBack(r), s.anew(ctx))
+	return refuse("the newest snapshot %s cannot be used: %v. Choices: repair it or restore its files from a backup (no loss, no duplicates); %s; %s", r, err, s.goingBack(r), s.anew(ctx))
 }
 
-// refuseNewer is the refusal where a newer version of Weir wrote it.
+// refuseNewer returns the refusal for a snapshot that a newer version of Weir wrote.
 func (s *start) refuseNewer(ctx context.Context, r Ref, err error) error {
-	return refuse("the newest snapshot %s: %v. Choices: start that version of Weir, or one after it, which costs nothing; %s; %s", r, err, s.goingBack(r), s.anew(ctx))
+	return refuse("the newest snapshot %s: %v. Choices: run that version of Weir or a later one (no loss, no duplicates); %s; %s", r, err, s.goingBack(r), s.anew(ctx))
 }
 
-// refuseAll is the refusal where no snapshot can be used.
+// refuseAll returns the refusal for a job that has no usable snapshot.
 func (s *start) refuseAll(ctx context.Context, tried []string) error {
-	return refuse("none of the job's snapshots can be used: %s. Choices: repair one, or restore its files from a backup, which costs nothing; "+
+	return refuse("none of the job's snapshots can be used: %s. Choices: repair one or restore its files from a backup (no loss, no duplicates); "+
 		"%s", strings.Join(tried, "; "), s.anew(ctx))
 }
 
-// refuseUnmarked is the refusal of a snapshot of which nothing here proves that
-// what it holds is committed: nor whether it ever will be.
+// refuseUnmarked returns the refusal for a snapshot that this ledger did not write and that has no
+// commit marker. Nothing shows whether its committables are, or ever will be, committed.
 func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) error {
-	const byHand = "commit them by hand: weir kafka-transactions commit does it for Kafka sinks, and puts the mark"
+	const byHand = "commit them manually: for Kafka sinks, weir kafka-transactions commit does that and writes the commit marker"
 	if !s.ref.External {
-		return refuse("%s was written by a start that the ledger here does not know, for the ledger was lost or is another one. It holds %s and has no %s mark: "+
-			"whether they are published is not known here. Restore the ledger, which costs nothing; or %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
+		return refuse("%s was written by an attempt that is not in this ledger, because the ledger was lost or replaced. It holds %s and has no %s marker: "+
+			"their output may be unpublished. Restore the ledger (no loss, no duplicates); or %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
 	}
-	return refuse("%s was written by another job or into another directory, holds %s and has no %s mark: "+
-		"whether they are published is not known here, and the job that wrote it may yet commit or abort them. "+
-		"Take a savepoint that was reported as done, or the final snapshot of a stop, which costs nothing; "+
-		"or, if that job is gone for good, %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
+	return refuse("%s was written by another job or into another directory, holds %s and has no %s marker: "+
+		"their output may be unpublished, and the job that wrote the snapshot may still commit or abort them. "+
+		"Use a savepoint that was reported as completed, or the final snapshot of a stop (no loss, no duplicates); "+
+		"or, if that job will never run again, %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
 }
 
-// instead says what a start does without -s, and what else -s takes than the
-// snapshot that was refused, nil if its _metadata could not be read; damage is
-// what is wrong with it, nil if it is whole.
+// alternatives describes what a start without -s would do, and which other snapshots -s accepts.
+// refused is the refused snapshot, or nil if its _metadata is unreadable. damage is its corruption,
+// or nil if it is intact.
 func (s *start) instead(ctx context.Context, refused *found, damage error) string {
 	var choices []string
 	look := *s
@@ -85,13 +85,13 @@ func (s *start) instead(ctx context.Context, refused *found, damage error) strin
 	}
 	switch from, err := look.plain(ctx); {
 	case err == nil && from.found == nil:
-		choices = append(choices, "Leave out -s to begin from nothing, which reads all input and writes all output again")
+		choices = append(choices, "Omit -s to start from scratch, which reads all input and publishes all output again")
 	case err == nil:
-		choices = append(choices, "Leave out -s to go on from "+s.userPath(from.ref))
+		choices = append(choices, "Omit -s to resume from "+s.userPath(from.ref))
 	case errors.Is(err, ErrFinished):
 		choices = append(choices, "Without -s nothing is left to do: "+err.Error())
 	case errors.Is(err, ErrRefused):
-		choices = append(choices, "Without -s the start is refused as well: "+whyRefused(err))
+		choices = append(choices, "Without -s the start is also refused: "+whyRefused(err))
 	}
 	var takes []string
 	for i := range s.view.found {
@@ -104,12 +104,12 @@ func (s *start) instead(ctx context.Context, refused *found, damage error) strin
 		}
 	}
 	if len(takes) > 0 {
-		choices = append(choices, "These can be begun from: "+strings.Join(takes, "; "))
+		choices = append(choices, "These snapshots can be restored: "+strings.Join(takes, "; "))
 	}
 	return strings.Join(choices, ". ")
 }
 
-// plain is what the start would begin from without flags.
+// chooseWithoutFlags returns the snapshot that a start without flags would restore.
 func (s *start) plain(ctx context.Context) (origin, error) {
 	if err := s.checkLedger(ctx); err != nil {
 		return origin{}, err
@@ -117,7 +117,7 @@ func (s *start) plain(ctx context.Context) (origin, error) {
 	return s.goOn(ctx)
 }
 
-// goingBack offers the newest live snapshot before r that can be read.
+// rollbackChoice offers a rollback to the newest readable live snapshot before r.
 func (s *start) goingBack(r Ref) string {
 	for _, f := range slices.Backward(s.view.found) {
 		if f.meta == nil || f.ref.same(r) || f.ref.Path == r.Path || f.ref.ID > r.ID || !s.view.alive(f.ref) {
@@ -126,20 +126,21 @@ func (s *start) goingBack(r Ref) string {
 		if _, err := s.view.explicit(&f, true); err != nil {
 			continue
 		}
-		return fmt.Sprintf("or go back to %s with %s, which would publish again, in exactly-once sinks, what was committed since", f.ref, s.restoreFlags(s.view.history, f.ref, true))
+		return fmt.Sprintf("or roll back to %s with %s, after which exactly-once sinks publish the output committed since then again", f.ref, s.restoreFlags(s.view.history, f.ref, true))
 	}
-	return "no older snapshot is left to go back to"
+	return "no older snapshot remains to roll back to"
 }
 
-// byHand says how to commit what the newest snapshot holds without a start.
+// manualCommitHint describes how to commit the newest snapshot's committables without starting the
+// job.
 func (o *StartOptions) byHand() string {
-	return fmt.Sprintf("weir kafka-transactions commit --checkpoint-dir %s --job %s commits what Kafka sinks have there, and marks the snapshot", o.Blobs, o.Job)
+	return fmt.Sprintf("weir kafka-transactions commit --checkpoint-dir %s --job %s commits the transactions of Kafka sinks and writes the snapshot's commit marker", o.Blobs, o.Job)
 }
 
 // committablesShown is how many committables of a sink a message names.
 const committablesShown = 5
 
-// describe is like "3 committables of sink rows (name, name, name)".
+// describe returns a text like "3 committables of sink rows (name, name, name)".
 func (o *StartOptions) describe(open map[string][]snapshot.Committable) string {
 	var parts []string
 	for _, op := range sortedKeys(open) {

@@ -9,26 +9,27 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// Region is a part of the job that exchanges no records with the others, and
-// may start again alone.
+// Region is a set of tasks that exchanges no records with the rest of the job and can restart
+// alone.
 type Region struct {
 	ID    int
 	Tasks []stage.TaskID
 }
 
-// RegionFailed tells that a region has failed, before its tasks are ended: no
-// answer of theirs counts from here on. What is under way and not yet being
-// published is given up, and no snapshot is taken until RegionRestarted. A job
-// that is about to end does so with err.
+// RegionFailed reports that a region has failed. Call it before stopping the region's tasks; their
+// later answers do not count. The coordinator aborts the snapshots in progress, except for one that
+// is being published, and takes no snapshot until RegionRestarted. If the job is already stopping,
+// the attempt fails with err.
 func (c *Coordinator) RegionFailed(r Region, err error) {
 	c.post(func(d *driver) { d.step(RegionFailed{r, err}) })
 }
 
-// RegionStopped tells that the tasks of a region that has failed have ended,
-// and waits until it is known what it starts from: the newest checkpoint that
-// this attempt has completed, or, if that is 0, what the attempt began from. ctx
-// must end with the attempt: one that ends because of this failure, or is about
-// to end anyway, gives no answer.
+// RegionStopped reports that the tasks of a failed region have ended, and blocks until the region's
+// restore point is known. It returns the newest checkpoint that this attempt has completed, or 0
+// for the attempt's own restore point.
+//
+// ctx must end with the attempt, because an attempt that is ending, for this failure or any other
+// reason, never answers.
 func (c *Coordinator) RegionStopped(ctx context.Context, r Region) (checkpoint int64, err error) {
 	answer := make(chan int64, 1)
 	c.post(func(d *driver) {
@@ -44,14 +45,14 @@ func (c *Coordinator) RegionStopped(ctx context.Context, r Region) (checkpoint i
 	}
 }
 
-// RegionRestarted tells that the tasks of a region take part again. They may
-// report from here on.
+// RegionRestarted reports that a region's tasks take part in checkpoints again. They may call the
+// coordinator from then on.
 func (c *Coordinator) RegionRestarted(r Region) {
 	c.post(func(d *driver) { d.step(RegionRestarted{r}) })
 }
 
-// regionStopped no longer waits for answers of tasks that are gone. What they
-// have not answered is dead.
+// regionStopped stops waiting for answers from the region's tasks. The snapshots that they did not
+// answer are already aborted.
 func (d *driver) regionStopped(r Region) {
 	for _, b := range d.barriers {
 		for _, t := range r.Tasks {
@@ -68,21 +69,22 @@ func (d *driver) restoreRegion(a RestoreRegion) {
 	delete(d.regions, a.Region)
 }
 
-// The core's part.
+// The rest of this file is the Core's handling of regions.
 
 type (
-	// RegionFailed: the tasks of a region are being ended, because of Err.
+	// RegionFailed reports that a region's tasks are being stopped because of Err.
 	RegionFailed struct {
 		Region Region
 		Err    error
 	}
-	// RegionStopped: they have ended; the answer is a RestoreRegion.
+	// RegionStopped reports that a region's tasks have ended. The core answers with a
+	// RestoreRegion.
 	RegionStopped struct{ Region Region }
-	// RegionRestarted: they are there again.
+	// RegionRestarted reports that a region's tasks are running again.
 	RegionRestarted struct{ Region Region }
 
-	// RestoreRegion tells where a region starts from: the checkpoint From, or
-	// what the attempt began from if that is 0.
+	// RestoreRegion restores a region from the checkpoint From, or from the attempt's restore point
+	// if From is 0.
 	RestoreRegion struct {
 		Region int
 		From   int64
@@ -98,8 +100,8 @@ func (a RestoreRegion) String() string {
 	return fmt.Sprintf("restore region %d from %d", a.Region, a.From)
 }
 
-// onRegionFailed gives up all that lacks an answer of the region, or may: what
-// is published later must not hold more than the region goes on from.
+// onRegionFailed aborts every pending snapshot that is not being published. A snapshot published
+// later must not hold newer state of the region than the state that the region resumes from.
 func (c *Core) onRegionFailed(e RegionFailed) {
 	if c.stop != nil || c.draining != nil || c.cancel != notCanceled {
 		c.fail(e.Err)
@@ -133,8 +135,8 @@ func (c *Core) onRegionRestarted(e RegionRestarted) {
 	}
 }
 
-// restoreRegions answers those that have stopped, once it is known what the
-// newest checkpoint is.
+// restoreRegions answers the stopped regions once no Publish is in progress, so that the newest
+// checkpoint is known.
 func (c *Core) restoreRegions() {
 	if c.publishing != nil {
 		return
@@ -145,8 +147,8 @@ func (c *Core) restoreRegions() {
 	c.stopped = nil
 }
 
-// hold keeps a request until all regions are there. To suspend the job need not
-// wait: the next start goes on from where this one has come to.
+// hold defers a request until all regions are running. A suspend does not wait: it ends the
+// attempt, and the next attempt resumes from the last checkpoint.
 func (c *Core) hold(r Requested) {
 	if !r.Stop || r.Kind != snapshot.Final {
 		c.held = append(c.held, r)

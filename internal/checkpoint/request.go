@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// A request is carried out once: a supervisor repeats the flags of a command,
-// and must not go back each time, whatever was asked for by hand in between.
-// Who means it once more says which time it is: --rewind=2.
+// A restore request is applied only once. A supervisor restarts the job with the same flags, and
+// the job must not roll back each time, even if other requests were made manually in between. To
+// repeat a request on purpose, the user numbers it: --rewind=2.
 
-// carriedOut returns the attempt that has done what is requested, 0 if none
-// has. names is the snapshot at the request's path, nil if it was not looked
-// at. --fresh counts anew once the job has finished.
+// appliedBy returns the attempt that applied req, or 0 if no attempt did. names is the snapshot at
+// the request's path, or nil if it was not loaded. --fresh applies again once the job has finished
+// or was canceled.
 func (h *history) carriedOut(req RestoreRequest, names *Ref) (attempt int64) {
 	if outcome := h.final[h.running].Outcome; req.Fresh && (outcome == Finished || outcome == Canceled) {
 		return 0
@@ -28,7 +28,7 @@ func (h *history) carriedOut(req RestoreRequest, names *Ref) (attempt int64) {
 	return attempt
 }
 
-// flags are the request without its place.
+// flags returns the request without its path.
 func (r RestoreRequest) flags() RestoreRequest {
 	r.Path = ""
 	return r
@@ -52,8 +52,8 @@ func withoutSecrets(place string) string {
 	return place[:i] + redact.URL(place[i:])
 }
 
-// went reports whether a restored record went to the place: by its path,
-// however it was spelled, or since the same snapshot lay there.
+// restoredFrom reports whether the request in a restored record named the same snapshot: by an
+// equivalent path, or because names is the snapshot that it restored.
 func (r Record) went(place string, names *Ref) bool {
 	return directoryOf(withoutSecrets(r.Request.Path)) == directoryOf(withoutSecrets(place)) ||
 		names != nil && r.Snapshot != nil && r.Snapshot.same(*names)
@@ -66,7 +66,8 @@ func directoryOf(place string) string {
 	return place
 }
 
-// again is the request, numbered so that it is not carried out yet.
+// unapplied returns req with --rewind or a number added as needed, so that it counts as a new
+// request.
 func (h *history) again(req RestoreRequest, names *Ref) RestoreRequest {
 	for h.carriedOut(req, names) != 0 {
 		if req.Path != "" && !req.Rewind {
@@ -78,14 +79,13 @@ func (h *history) again(req RestoreRequest, names *Ref) RestoreRequest {
 	return req
 }
 
-// restoreFlags are the flags that make a start begin from a snapshot, even if
-// one did before.
+// restoreFlags returns the flags that restore r, even if an earlier request already restored it.
 func (o *StartOptions) restoreFlags(h *history, r Ref, rewind bool) string {
 	return h.again(RestoreRequest{Path: o.userPath(r), Rewind: rewind}, &r).String()
 }
 
-// wayTo returns the flags that make a start begin from a snapshot, and what that
-// costs. The error says why no flags do.
+// flagsFor returns the flags that restore s and the consequence of using them, or the refusal if no
+// flags can restore it.
 func (v *view) wayTo(s *found) (flags, cost string, err error) {
 	rewind := false
 	if _, err = v.explicit(s, rewind); err != nil {
@@ -98,8 +98,8 @@ func (v *view) wayTo(s *found) (flags, cost string, err error) {
 	return v.opts.restoreFlags(v.history, s.ref, rewind), cost, nil
 }
 
-// done tells that what is requested was carried out before.
+// warnAlreadyApplied logs that an earlier attempt already applied the request.
 func (s *start) done(attempt int64, names *Ref) {
-	s.Logger.Warn("going on as without flags: what the flags ask for was done by an earlier attempt, and is done once, for a supervisor repeats them",
+	s.Logger.Warn("ignoring the restore flags and resuming normally: an earlier attempt already applied them, and they apply only once because a supervisor repeats them on every restart",
 		"flags", s.req.String(), "attempt", attempt, "to do it once more", s.view.again(s.req, names).String())
 }

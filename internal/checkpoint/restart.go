@@ -7,27 +7,26 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 )
 
-// Restarter decides, failure by failure, whether and when a job starts again.
-// It is pure: it is told the time, and reads no clock. One goroutine uses it.
+// Restarter applies a restart strategy: for each failure it decides whether and when the job
+// restarts. It reads no clock, and is not safe for concurrent use.
 type Restarter struct {
 	strategy checkpoint.Restart
 	random   func() float64
-	// count is the number of restarts, for exponential delay since the last
-	// reset.
+	// count is the number of restarts; for exponential delay, since the last reset.
 	count int
 	// recent are the failures within the interval of a failure rate.
 	recent []time.Time
 	delay  time.Duration
 }
 
-// NewRestarter returns the decider of a strategy with its defaults filled in
-// (checkpoint.DefaultRestart). random gives numbers in [0, 1), for the jitter.
+// NewRestarter returns a Restarter for r, whose defaults must be filled in (see
+// checkpoint.DefaultRestart). random returns numbers in [0, 1) for the jitter.
 func NewRestarter(r checkpoint.Restart, random func() float64) *Restarter {
 	return &Restarter{strategy: r, random: random}
 }
 
-// Failure tells of a failure now, of an attempt that began at begin. It
-// returns the pause before the next attempt, or false if there is none.
+// Failure records that the attempt that started at begin failed at now. It returns the delay before
+// the next attempt. ok is false if the job must not restart.
 func (r *Restarter) Failure(begin, now time.Time) (delay time.Duration, ok bool) {
 	switch s := r.strategy.(type) {
 	case checkpoint.FixedDelay:
@@ -43,7 +42,7 @@ func (r *Restarter) Failure(begin, now time.Time) (delay time.Duration, ok bool)
 	return 0, false
 }
 
-// another counts a restart, if that is not one too many.
+// countRestart counts a restart, or returns false if the limit is reached.
 func (r *Restarter) another(attempts int) bool {
 	if attempts != checkpoint.Unlimited && r.count >= attempts {
 		return false
@@ -52,20 +51,19 @@ func (r *Restarter) another(attempts int) bool {
 	return true
 }
 
-// seldom reports whether there were at most Max failures in the last Interval.
+// withinRate records a failure and reports whether the last Interval had at most Max failures.
 func (r *Restarter) seldom(s checkpoint.FailureRate, now time.Time) bool {
 	r.recent = append(r.recent, now)
 	for now.Sub(r.recent[0]) >= s.Interval {
 		r.recent = r.recent[1:]
 		if len(r.recent) == 0 {
-			return true // an interval of nothing
+			return true // Interval is zero
 		}
 	}
 	return len(r.recent) <= s.Max
 }
 
-// backOff is the next delay: it grows up to the bound, which holds with jitter
-// as well.
+// backOff returns the next delay. It never exceeds s.Max, even with jitter.
 func (r *Restarter) backOff(s checkpoint.ExponentialDelay) time.Duration {
 	if r.delay == 0 {
 		r.delay = s.Initial

@@ -1,43 +1,40 @@
 package checkpoint
 
-// rules is a set of rules that are not followed. Tests switch rules off, one
-// by one, to show what each is for; outside of them the set is empty.
+// rules is a set of disabled safety rules. Tests disable one rule at a time to show that each is
+// needed. Outside tests the set is empty.
 type rules uint32
 
 const (
-	// fenceRecords: records but claims are appended only while one's own claim
-	// is the newest.
+	// fenceRecords lets an attempt append records other than claims only while its claim is the
+	// newest.
 	fenceRecords rules = 1 << iota
-	// voidByAttempt: what the newest attempt does not descend from is void,
-	// however large its id.
+	// supersedeByAttempt treats a snapshot as superseded, however large its id, unless the newest
+	// attempt descends from it.
 	voidByAttempt
-	// followFinal: what a stopping or stopped record names is gone on from.
+	// followFinal resumes from the snapshot that a stopping or stopped record names.
 	followFinal
-	// followRestored: what the newest restored record names is gone on from.
+	// followRestored resumes from the snapshot that the newest restored record names.
 	followRestored
-	// askBeforeRewind: -s does not go back behind live snapshots by itself.
+	// askBeforeRewind requires --rewind before -s rolls back past live snapshots.
 	askBeforeRewind
-	// refuseVoid: -s takes no void snapshot with committables not proven to be
+	// refuseSuperseded makes -s refuse a superseded snapshot whose committables are not known to be
 	// committed.
 	refuseVoid
-	// refuseDeleted: -s takes no snapshot that the completion of another one
-	// deletes.
+	// refuseDeleted makes -s refuse a snapshot that the completion of another snapshot deletes.
 	refuseDeleted
-	// refuseUnmarked: -s takes no snapshot from elsewhere with committables and
-	// without mark.
+	// refuseUnmarked makes -s refuse another ledger's snapshot that has committables but no commit
+	// marker.
 	refuseUnmarked
-	// proveByLedger: a committable that a descendant no longer lists is
-	// committed.
+	// proveByLedger treats a committable as committed if a descendant no longer lists it.
 	proveByLedger
-	// proveByDescent: other snapshots than descendants prove nothing.
+	// proveByDescent accepts only descendants as that proof.
 	proveByDescent
-	// lineageByPlace: a directory under another name has a lineage of its own.
+	// lineageByPlace gives a directory under another storage name a new lineage.
 	lineageByPlace
-	// leaveOthers: of former lineages only what this ledger's attempts opened,
-	// under this name, is ended.
+	// leaveOthers aborts only those transactions of former lineages that this ledger's attempts
+	// opened under this storage name.
 	leaveOthers
-	// countReferences: a shared file goes with the last snapshot that refers to
-	// it.
+	// countReferences deletes a shared file only with the last snapshot that refers to it.
 	countReferences
 )
 

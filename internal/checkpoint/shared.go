@@ -8,8 +8,9 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// shares are what the snapshots in the job's directory refer to, those included
-// that nobody can go on from: void ones, and copies that somebody made.
+// countSharedRefs counts the references to shared files from all snapshots in the job's directory.
+// That includes snapshots that the job cannot resume from, such as superseded snapshots and manual
+// copies.
 func (s *start) shares(ctx context.Context) *shares {
 	all := newShares(s.claim.Attempt, s.without)
 	if len(s.listed.shared) == 0 {
@@ -46,25 +47,25 @@ func (d *driver) deleteShared(names []string) {
 	d.deleter.do(func() { d.deleteSharedNow(ctx, names) })
 }
 
-// deleteSharedNow runs on the deleter's goroutine. What it fails to delete is
-// left to the sweep of the next attempt.
+// deleteSharedNow runs on the deleter's goroutine. Files that it fails to delete are left to the
+// next attempt's sweep.
 func (d *driver) deleteSharedNow(ctx context.Context, names []string) {
 	for _, name := range names {
 		killpoint.Reach("shared.delete")
 		if err := d.deleteFile(ctx, storedFile{d.cfg.Blobs, name}); err != nil {
-			d.cfg.Logger.Warn("deleting a shared file; the next attempt tries again", "file", name, "error", err)
+			d.cfg.Logger.Warn("cannot delete a shared file; the next attempt tries again", "file", name, "error", err)
 		}
 	}
 }
 
-// sweepShared deletes the shared files that a process which died has left: of
-// attempts before the given one, and in no snapshot.
+// sweepShared deletes the shared files that crashed processes left: files that an attempt below
+// before wrote and that no snapshot refers to.
 func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error {
 	if len(l.shared) == 0 || d.shares.keepEarlier {
 		return nil
 	}
-	// Its own view: that of the attempt may be locked by a publication that
-	// takes long.
+	// Use a separate ledger reader, because a slow Publish may hold the lock of the attempt's
+	// reader.
 	ledger := newLedger(d.cfg.Blobs, d.cfg.Job)
 	ledger.tuning = d.cfg.Attempt.ledger.tuning
 	if err := ledger.load(ctx); err != nil {
@@ -73,7 +74,7 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 	h, left := ledger.history(), map[string]bool{}
 	for _, name := range l.shared {
 		lineage, attempt, ok := snapshot.SharedWriter(name)
-		// What another ledger's attempts wrote may be in use.
+		// Files written by the attempts of another ledger may still be in use.
 		if ok && attempt < before && h.lineageOf(attempt) == lineage && !d.shares.knows(name) {
 			left[name] = true
 		}
@@ -90,10 +91,10 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 	for _, dir := range dirs {
 		m, err := snapshot.Load(ctx, d.cfg.Blobs, dir)
 		if missing(err) {
-			continue // deleted since
+			continue // deleted after the listing
 		}
 		if err != nil {
-			return fmt.Errorf("what it refers to is not known: %w", err)
+			return fmt.Errorf("cannot determine which shared files a snapshot refers to: %w", err)
 		}
 		for _, name := range m.SharedFiles(dir) {
 			delete(left, name)

@@ -7,28 +7,26 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// shares counts which snapshots refer to which shared files of a job, and tells
-// which files nobody needs any more. It holds the snapshots whose _metadata
-// stood in the job's directory at the start, and those of this attempt from
-// their first acknowledgement on. Its methods may be called from any goroutine.
+// sharedRefs counts the references from snapshots to a job's shared files and determines which
+// files can be deleted. It tracks the snapshots that recovery found in the job's directory, and
+// this attempt's snapshots from their first acknowledgement on. It is safe for concurrent use.
 type shares struct {
 	attempt int64
-	// keepEarlier keeps files of earlier attempts: what the start could not
-	// read may need them.
+	// keepEarlier prevents the deletion of earlier attempts' files, because a snapshot that
+	// recovery could not read may need them.
 	keepEarlier bool
 	without     rules
 
 	mu sync.Mutex
-	// refs are the snapshots, by directory, that refer to a file, by its name
-	// in the storage; held is the same the other way round.
+	// refs maps the storage name of a file to the number of snapshots that refer to it. held maps a
+	// snapshot's directory to its shared files.
 	refs map[string]int
 	held map[string][]string
-	// open are the checkpoints that were triggered and of which a task's part is
-	// still to come: it may refer to what the newest completed checkpoint lists,
-	// or listed when the upload began.
+	// open holds the triggered checkpoints that still await a task's part. That part may refer to
+	// any file that the newest completed checkpoint lists, or listed when the upload began.
 	open map[int64]bool
-	// waiting are files without references, with the newest checkpoint that was
-	// open when the last reference went.
+	// waiting maps each unreferenced file to the newest checkpoint that was open when its last
+	// reference was dropped.
 	waiting map[string]int64
 }
 
@@ -38,7 +36,7 @@ func newShares(attempt int64, without rules) *shares {
 	}
 }
 
-// hold notes files that the snapshot in dir refers to, beside those it holds.
+// hold adds references from the snapshot in dir to the named files.
 func (s *shares) hold(dir string, names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,8 +48,7 @@ func (s *shares) hold(dir string, names []string) {
 	}
 }
 
-// drop notes that the snapshot in dir is gone, and returns the files that may go
-// now.
+// drop removes the references of the snapshot in dir and returns the files that can now be deleted.
 func (s *shares) drop(dir string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,14 +66,15 @@ func (s *shares) drop(dir string) []string {
 	return s.freeLocked()
 }
 
-// opened notes that a checkpoint is triggered, closed that no part of it is
-// still to come, or counts; closed returns the files that may go now.
+// opened records that a checkpoint was triggered.
 func (s *shares) opened(id int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open[id] = true
 }
 
+// closed records that a checkpoint was fully acknowledged or aborted, and returns the files that
+// can now be deleted.
 func (s *shares) closed(id int64) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +85,7 @@ func (s *shares) closed(id int64) []string {
 	return s.freeLocked()
 }
 
-// freeLocked takes the files that wait for nothing any more.
+// freeLocked removes and returns the unreferenced files that no open checkpoint can refer to.
 func (s *shares) freeLocked() (names []string) {
 	for _, name := range sortedKeys(s.waiting) {
 		_, attempt, _ := snapshot.SharedWriter(name)
@@ -103,7 +101,7 @@ func (s *shares) freeLocked() (names []string) {
 	return names
 }
 
-// awaitedLocked tells whether a checkpoint up to id is open.
+// awaitedLocked reports whether a checkpoint up to id is open.
 func (s *shares) awaitedLocked(id int64) bool {
 	for open := range s.open {
 		if open <= id {

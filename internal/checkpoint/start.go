@@ -18,57 +18,54 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// StartOptions are what a start of a job depends on.
+// StartOptions configures the recovery of one attempt; see Start.
 type StartOptions struct {
 	// Job is the name of the job, and of its directory in Blobs.
 	Job   string
 	Blobs storage.Blobs
-	// RestorePath is the snapshot of -s, "" to go on from the newest: an
-	// absolute path, so that it means the same at the next start.
+	// RestorePath is the snapshot of -s, or "" to resume from the newest snapshot. It must be
+	// absolute, so that it means the same at the next start.
 	RestorePath string
 	// OpenPath opens the storage of a snapshot outside Blobs; dir is its
 	// directory there. It is called for RestorePath and for external paths
 	// that the ledger names.
 	OpenPath func(path string) (blobs storage.Blobs, dir string, err error)
-	// Claim makes the snapshot of RestorePath the engine's: it is deleted as
-	// retention says, and in the job's directory its shared files are referred
-	// to. Without, it stays the user's, and nothing depends on it after the first
-	// checkpoint.
+	// Claim gives the engine ownership of the snapshot at RestorePath: retention deletes it, and if
+	// it is in the job's directory, new checkpoints may refer to its shared files. Otherwise the
+	// user keeps the snapshot, and the job does not depend on it after its first checkpoint.
 	Claim bool
-	// Rewind accepts that going back to RestorePath repeats output; Fresh
-	// begins from nothing.
+	// Rewind accepts that rolling back to RestorePath duplicates output. Fresh starts from scratch
+	// and excludes RestorePath.
 	Rewind, Fresh bool
-	// Nth is the N of --rewind=N and --fresh=N, for what is meant once more; 0
-	// and 1 are without.
+	// Nth is the N of --rewind=N and --fresh=N, which repeats a request that was already applied. 0
+	// and 1 both mean no number.
 	Nth int
-	// AcceptLoss is the id of the snapshot whose committables may be given up
-	// where they are lost or their outcome is unknown, 0 for none. It counts
-	// for no other snapshot: a supervisor that repeats it accepts no new loss.
+	// AcceptLoss is the id of a snapshot whose committables may be abandoned if they are lost or
+	// their outcome is unknown, or 0. It applies to no other snapshot, so a supervisor that repeats
+	// the flag accepts no new loss.
 	AcceptLoss int64
-	// Prepare is called once the snapshot is chosen and loaded, and before the
-	// choice is on record: it makes sure that the job fits a.Restored, and makes
-	// the committers, by operator id. It must change nothing that outlives the
-	// process. May be nil.
+	// Prepare is called after the snapshot is chosen and loaded, and before the choice is recorded
+	// in the ledger. It checks that the job is compatible with a.Restored and returns the
+	// committers by operator id. It must change nothing that outlives the process. It may be nil.
 	Prepare func(ctx context.Context, a *Attempt) (map[string]stage.Committer, error)
-	// Describer puts splits and committables into words. May be nil.
+	// Describer describes splits and committables in messages. It may be nil.
 	Describer Describer
-	// After is the attempt of this process that the start follows, 0 for the
-	// first one. If another process has claimed the job since, the start ends
-	// with ErrFenced: a restart must not take the job back.
+	// After is the previous attempt of this process, or 0 for its first attempt. If another process
+	// has claimed the job since, Start returns ErrFenced: a restart must not take the job back.
 	After int64
-	// ExactlyOnceSinks tells that the job has sinks with that delivery.
+	// ExactlyOnceSinks is true if the job has exactly-once sinks.
 	ExactlyOnceSinks bool
 	// Host and PID go into the claim. Default: this process.
 	Host string
 	PID  int
-	// Process tells the process from others with its Host and PID, as those of
-	// containers may have: whoever sets After sets it to something random.
+	// Process distinguishes processes with the same Host and PID, as in containers. A caller that
+	// uses After must set it to a random value that is constant for the process.
 	Process string
 	// Now is the wall clock in ms since the epoch. Default: the system's.
 	Now func() int64
-	// NewLineage makes a lineage id, of letters and digits. Default: random.
+	// NewLineage returns a new lineage id of letters and digits. Default: random.
 	NewLineage func() string
-	// Logger defaults to none.
+	// Logger receives the log of recovery. Nil discards it.
 	Logger *slog.Logger
 
 	without rules // for tests
@@ -100,56 +97,55 @@ func newLineage() string {
 	return hex.EncodeToString(id[:])
 }
 
-// Attempt is a start that has claimed the job and chosen what it begins from.
+// Attempt is one run of a job between restarts. It has claimed the job in the ledger and has chosen
+// the snapshot to restore.
 type Attempt struct {
 	Lineage string
 	Number  int64
-	// FormerLineages are the other lineages of earlier attempts, as far as they
-	// had the storage under the same name.
+	// FormerLineages are the other lineages of earlier attempts that used the same storage name.
 	FormerLineages []connector.FormerLineage
-	// Restored is the snapshot that it begins from, nil for nothing;
-	// RestoredDir is its directory in RestoredBlobs.
+	// Restored is the snapshot to restore, or nil for empty state. RestoredDir is its directory in
+	// RestoredBlobs.
 	Restored      *snapshot.Metadata
 	RestoredDir   string
 	RestoredBlobs storage.Blobs
-	// Share tells that checkpoints of this attempt may refer to the shared files
-	// of Restored: it lies in the job's directory, and is the engine's own.
+	// Share is true if this attempt's checkpoints may refer to the shared files of Restored,
+	// because it is in the job's directory and the engine owns it.
 	Share bool
 	// NextID is the id of the attempt's first checkpoint.
 	NextID int64
 
 	ledger *ledger
-	// ledgerID tells the ledger from others of the job. It does not change, so
-	// that nobody who asks for it waits for a reader of the storage.
+	// ledgerID is history.id. It never changes and is cached here, so that reading it does not wait
+	// for the ledger's lock, which is held during storage requests.
 	ledgerID string
 	now      func() int64
 	log      *slog.Logger
-	// begun is the start that chose Restored, from is the choice.
+	// recovery is the recovery that chose Restored, and from is its choice.
 	begun *start
 	from  origin
-	// left is what the job would have gone on from, had a request not chosen
-	// another place, where it stands since the attempt moved; nil for nothing, or
-	// if the job had gone on from Restored anyway, or has got further.
+	// previous is the restore point before -s or --fresh changed it in the attempt changedBy. It is
+	// nil if there was none, if it equals Restored, or if the job has made progress since.
 	left  *candidate
 	moved int64
-	// owned are the ids of earlier checkpoints that are the engine's to
-	// delete, ascending.
+	// owned holds the ids of earlier checkpoints that the engine may delete, in ascending order.
 	owned []int64
-	// claimed are those of them that lie elsewhere.
+	// claimed holds the locations of the owned snapshots outside the job's directory.
 	claimed map[int64]target
-	// shares are the snapshots in the job's directory, as far as they refer to
-	// shared files.
+	// shares counts the references to shared files from the snapshots in the job's directory.
 	shares *shares
-	// open are the restored committables not proven to be committed.
+	// open holds, by operator, the restored committables that are not known to be committed.
 	open map[string][]snapshot.Committable
 }
 
-// Start claims the job, chooses and loads the snapshot to begin from, and
-// records it. Errors wrap ErrFinished if there is nothing left to do,
-// ErrRefused if a decision is wanted, ErrFenced if yet another start has
-// claimed the job; of others Fatal tells whether they may pass.
+// Start runs recovery for a new attempt: it claims the job in the ledger, chooses and loads the
+// snapshot to restore, and records the choice.
 //
-// ResolveSinks must follow before any task starts.
+// The error wraps ErrFinished if the job has nothing left to do, ErrRefused if the user must make a
+// decision, and ErrFenced if a newer attempt has claimed the job. For any error, Fatal reports
+// whether a retry is pointless.
+//
+// The caller must call Attempt.ResolveSinks before any task starts.
 func Start(ctx context.Context, o StartOptions) (*Attempt, error) {
 	s, err := newStart(o)
 	if err != nil {
@@ -165,9 +161,9 @@ func newStart(o StartOptions) (*start, error) {
 	}
 	switch {
 	case req.Rewind && req.Path == "":
-		return nil, refuse("--rewind needs the snapshot to go back to: add -s PATH")
+		return nil, refuse("--rewind needs a snapshot to roll back to: add -s PATH")
 	case req.Fresh && req.Path != "":
-		return nil, refuse("--fresh begins from nothing and -s from a snapshot: leave one out")
+		return nil, refuse("--fresh starts from scratch and -s restores a snapshot: use only one of them")
 	}
 	o.ensureDefaults()
 	s := &start{StartOptions: o, req: req, ledger: newLedger(o.Blobs, o.Job), verify: verify}
@@ -175,31 +171,30 @@ func newStart(o StartOptions) (*start, error) {
 	return s, nil
 }
 
-// start is a start under way.
+// recovery is the state of one call of Start. Inspect uses it too, without writing.
 type start struct {
 	StartOptions
 	req    RestoreRequest
 	ledger *ledger
 	claim  Record
 	view   *view
-	// barred tells a look that a start takes no snapshot with -s either.
+	// ledgerRefused is set by Inspect if the ledger causes a refusal that -s cannot override.
 	barred bool
-	// formerNames are those of other jobs under which the directory was written.
+	// formerNames are the other job names under which the directory was written.
 	formerNames []string
 	// verify compares the checksums of data files.
 	verify func(context.Context, origin) error
-	// listed is what the look has listed; dirs are its directories of
-	// checkpoints.
+	// listed is the result of scan, and dirs is listed.checkpoints.
 	listed listing
 	dirs   map[int64]map[string]int64
 }
 
-// origin is what a start begins from.
+// origin is the snapshot that an attempt restores, with its location.
 type origin struct {
-	*found // nil for nothing
+	*found // nil for empty state
 	blobs  storage.Blobs
 	dir    string
-	// explicit tells that the request chose it.
+	// explicit is true if -s or --fresh made the choice.
 	explicit bool
 }
 
@@ -212,7 +207,7 @@ func (s *start) run(ctx context.Context) (a *Attempt, err error) {
 	return a, err
 }
 
-// begin claims the job and looks at what there is.
+// begin checks the ledger, claims the job and scans its directory.
 func (s *start) begin(ctx context.Context) (err error) {
 	killpoint.Reach("start.begin")
 	if err := s.ledger.load(ctx); err != nil {
@@ -241,7 +236,7 @@ func (s *start) begin(ctx context.Context) (err error) {
 	return nil
 }
 
-// end chooses, loads and records what the attempt begins from.
+// end chooses and loads the snapshot to restore, and appends the restored record.
 func (s *start) end(ctx context.Context) (*Attempt, error) {
 	from, err := s.choose(ctx)
 	if err != nil {
@@ -282,14 +277,14 @@ func describeOrigin(from origin) string {
 	return from.ref.String()
 }
 
-// newClaim is the claim of this start as the ledger now stands.
+// newClaim returns this attempt's claim, given the ledger's current history.
 func (s *start) newClaim(h *history) (Record, error) {
 	if c := h.claims[h.claimed]; s.After > 0 && c.Attempt > s.After && (c.Host != s.Host || c.PID != s.PID || c.Process != s.Process) {
 		return Record{}, fencedBy(c, s.After)
 	}
 	if h.claimed < s.After {
-		return Record{}, refuse("the ledger in %s does not know attempt %d of this process: %v. Put the directory back; "+
-			"beginning from nothing would repeat output", s.Blobs, s.After, errLedgerGone)
+		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. Put the directory back; "+
+			"starting from scratch would duplicate output", s.Blobs, s.After, errLedgerGone)
 	}
 	r := Record{
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),
@@ -306,7 +301,7 @@ func (s *start) newClaim(h *history) (Record, error) {
 	return r, nil
 }
 
-// choose decides what to begin from, and loads it.
+// choose selects the snapshot to restore and loads it.
 func (s *start) choose(ctx context.Context) (origin, error) {
 	if s.req == (RestoreRequest{}) {
 		return s.goOn(ctx)
@@ -321,7 +316,8 @@ func (s *start) choose(ctx context.Context) (origin, error) {
 	return s.goTo(ctx)
 }
 
-// goOn begins from the newest live candidate.
+// resume loads the newest live candidate. It falls back to an older candidate only if the job has
+// no exactly-once sinks.
 func (s *start) goOn(ctx context.Context) (origin, error) {
 	if err := s.view.ended(); err != nil {
 		return origin{}, err
@@ -342,7 +338,7 @@ func (s *start) goOn(ctx context.Context) (origin, error) {
 			return origin{}, s.refuseUnusable(ctx, c.ref, err)
 		}
 		tried = append(tried, fmt.Sprintf("%s: %v", c.ref, err))
-		s.Logger.Warn("the newest snapshot cannot be used; going back to the one before", "snapshot", c.ref.String(), "error", err)
+		s.Logger.Warn("the newest snapshot cannot be used; falling back to the previous one", "snapshot", c.ref.String(), "error", err)
 	}
 	if len(tried) > 0 {
 		return origin{}, s.refuseAll(ctx, tried)
@@ -350,24 +346,24 @@ func (s *start) goOn(ctx context.Context) (origin, error) {
 	return origin{}, nil
 }
 
-// beginAnew begins a new lineage from nothing.
+// startFresh applies --fresh, unless that could discard uncommitted output.
 func (s *start) beginAnew(ctx context.Context) (origin, error) {
 	if all := s.view.continuation(); len(all) > 0 {
 		c := all[0]
 		newest, err := s.load(ctx, c)
 		switch {
 		case missing(err), errors.Is(err, errReplaced):
-			s.Logger.Warn("the snapshot that the job would go on from is gone", "snapshot", c.ref.String(), "error", err)
+			s.Logger.Warn("the snapshot that the job would resume from is missing", "snapshot", c.ref.String(), "error", err)
 		case unreadable(err) && s.ExactlyOnceSinks:
-			return origin{}, refuse("--fresh would drop %s, which cannot be read (%v): what it holds may not be committed, and would never be published. "+
-				"Choices: repair it, restore its files from a backup, or start the version of Weir that wrote it, and start without --fresh once; %s", c.ref, err, s.withoutAll())
+			return origin{}, refuse("--fresh would drop %s, which cannot be read (%v): it may hold uncommitted output, which would never be published. "+
+				"Choices: repair it, restore its files from a backup, or run the version of Weir that wrote it, and then start once without --fresh; %s", c.ref, err, s.withoutAll())
 		case unreadable(err):
 		case err != nil:
 			return origin{}, err
 		default:
 			if open := s.view.unproven(newest.found); len(open) > 0 {
 				return origin{}, refuse("--fresh would drop %s, which holds %s not known to be committed: their output would never be published. "+
-					"Start the job without --fresh once and suspend it: that commits them, and costs nothing (if that start finds them lost, it takes --accept-loss %d). If it cannot be started, %s",
+					"Start the job once without --fresh and suspend it, which commits them (no loss, no duplicates; if that run finds them lost, it needs --accept-loss %d). If the job cannot be started, %s",
 					newest.ref, s.describe(open), newest.ref.ID, s.byHand())
 			}
 		}
@@ -375,7 +371,7 @@ func (s *start) beginAnew(ctx context.Context) (origin, error) {
 	return origin{explicit: true}, nil
 }
 
-// goTo begins from the snapshot that the request names.
+// restoreRequested loads the snapshot that -s names.
 func (s *start) goTo(ctx context.Context) (origin, error) {
 	from, err := s.loadExternal(ctx, s.req.Path, nil)
 	if err == nil {
@@ -408,8 +404,8 @@ func (s *start) goTo(ctx context.Context) (origin, error) {
 	return from, nil
 }
 
-// ownOf verifies what -s names, and prefers the same snapshot in the job's own
-// directory, unless that is damaged.
+// preferLocalCopy verifies the snapshot that -s names. If the job's directory holds an intact copy
+// of the same snapshot, it returns that copy instead.
 func (s *start) ownOf(ctx context.Context, from origin) (origin, error) {
 	for i := range s.view.found {
 		f := &s.view.found[i]
@@ -420,12 +416,12 @@ func (s *start) ownOf(ctx context.Context, from origin) (origin, error) {
 		if !corrupt(err) {
 			return own, err
 		}
-		s.Logger.Warn("the snapshot that -s names lies in the job's directory as well, and is damaged there", "directory", f.ref.Path, "error", err)
+		s.Logger.Warn("the job's directory holds a corrupt copy of the snapshot that -s names; using the path given to -s", "directory", f.ref.Path, "error", err)
 	}
 	return from, s.verify(ctx, from)
 }
 
-// nextID is larger than all ids in the directory and in the ledger.
+// nextID returns an id larger than all ids in the directory and in the ledger.
 func (s *start) nextID() int64 {
 	largest := s.view.largestID()
 	for id := range s.dirs {
@@ -448,7 +444,9 @@ func (s *start) attempt(from origin) *Attempt {
 	return a
 }
 
-// StillNewest returns ErrFenced if another start has claimed the job since.
+// StillNewest reads the ledger and returns ErrFenced if a newer attempt has claimed the job. It
+// returns another error if the ledger cannot be read or was replaced. It is safe for concurrent
+// use.
 func (a *Attempt) StillNewest(ctx context.Context) error {
 	return a.ledger.stillNewest(ctx, a.Number)
 }
@@ -460,10 +458,11 @@ func (a *Attempt) record(ctx context.Context, kind RecordKind, last *Ref, outcom
 	})
 }
 
-// ResolveSinks brings the restored committables to a definite outcome, those
-// of all sinks, and only then lets each committer sweep what else earlier
-// attempts left open. Committers are by operator id. It refuses a job that
-// lacks a sink whose committables are not committed yet.
+// ResolveSinks commits the restored committables of all sinks, and only then lets each committer
+// abort the other transactions that earlier attempts left open. committers is keyed by operator id.
+//
+// It returns a *LossError if committables are lost and StartOptions.AcceptLoss does not name the
+// snapshot. It refuses a job that lacks a sink whose committables are not known to be committed.
 func (a *Attempt) ResolveSinks(ctx context.Context, committers map[string]stage.Committer) error {
 	if err := a.lacksNone(committers); err != nil {
 		a.begun.noteRefusal(ctx, err)
@@ -479,7 +478,7 @@ func (a *Attempt) ResolveSinks(ctx context.Context, committers map[string]stage.
 	stillNewest := func() error { return a.StillNewest(ctx) }
 	for _, op := range sortedKeys(committers) {
 		if err := committers[op].Sweep(ctx, stillNewest); err != nil {
-			return fmt.Errorf("sweep what earlier attempts left open in sink %s: %w", op, err)
+			return fmt.Errorf("abort the transactions that earlier attempts left open in sink %s: %w", op, err)
 		}
 	}
 	killpoint.Reach("resolve.swept")

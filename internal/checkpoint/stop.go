@@ -7,29 +7,29 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// stopping is a job on its way to its end: a last snapshot, the stopping
-// record, its commits, the mark, the stopped record.
+// stopping is the state of a job that is ending. The steps are: the final snapshot, the stopping
+// record, the commits, the commit marker, the stopped record.
 type stopping struct {
 	kind snapshot.Kind
-	// barrier makes the sources stop at it; at the end of input they have.
+	// barrier is true if the sources must stop at the barrier. It is false at the end of input,
+	// when they have already stopped.
 	barrier bool
 	native  bool
 	path    string
 	outcome Outcome
 	tokens  []int64
 	phase   stopPhase
-	// snapshot is the last one, nil in phase stopWanted.
+	// snapshot is the final snapshot. It is nil in phase stopWanted.
 	snapshot *pending
 	failures int
 }
 
-// suspendTries is how often a suspend tries to take its snapshot, whatever the
-// job tolerates: somebody waits for its end, and without it the job goes on from
+// suspendTries limits the tries of a suspend's snapshot, however many failures the job tolerates.
+// The user is waiting for the job to end, and without the snapshot the job can still resume from
 // its last checkpoint.
 const suspendTries = 3
 
-// failed counts a snapshot that did not come to be, and reports whether it was
-// the last try.
+// failed counts a failed final snapshot and reports whether that was the last try.
 func (s *stopping) failed() bool {
 	s.failures++
 	return s.failures >= suspendTries
@@ -53,8 +53,8 @@ func (c *Core) beginStop(s *stopping) {
 	c.queue = nil
 }
 
-// beginDrain ends the input. Until the last snapshot there is no other: what is
-// emitted from here on must not count if the drain fails.
+// beginDrain ends the input. No checkpoint is triggered until the final snapshot, because the
+// output of the drain must not be committed if the drain fails.
 func (c *Core) beginDrain(s *stopping) {
 	c.draining = s
 	c.reply(c.queue, 0, ErrStopping)
@@ -76,14 +76,14 @@ type cancelPhase int
 
 const (
 	notCanceled cancelPhase = iota
-	// cancelCommitting waits for a publication under way and for commits.
+	// cancelCommitting waits for a Publish in progress and for commits.
 	cancelCommitting
 	// cancelRecording waits for the record of the deletion.
 	cancelRecording
 )
 
-// onCancel gives up what is not published. A job whose last snapshot stands
-// is about to end anyway.
+// onCancel aborts the unpublished snapshots. It does nothing if the final snapshot is already
+// durable, because the job is then about to end.
 func (c *Core) onCancel() {
 	if c.cancel != notCanceled || c.stop != nil && c.stop.phase >= stopRecording {
 		return
@@ -109,9 +109,9 @@ func (c *Core) onCancel() {
 	}
 }
 
-// finishCancel ends the job once the commits of all that is completed have
-// returned. If the checkpoints go with it the ledger says so first: the same
-// command must not silently begin from nothing.
+// finishCancel ends a canceled job once all completed checkpoints are committed. If the checkpoints
+// are to be deleted, it first records that in the ledger, so that a restart does not silently start
+// from scratch.
 func (c *Core) finishCancel() {
 	if c.cancel != cancelCommitting || c.publishing != nil || len(c.uncommitted) > 0 {
 		return
@@ -124,8 +124,9 @@ func (c *Core) finishCancel() {
 	c.do(Append{Kind: StoppedRecord, ID: c.newestOwn(), Outcome: Canceled})
 }
 
-// newestOwn is the newest checkpoint that this attempt completed, 0 for none.
-// A record that names it keeps what was published known when it is deleted.
+// newestOwn returns the newest checkpoint that this attempt completed, or 0. The stopped record
+// names it, so that the ledger still shows how far output was published after the checkpoint is
+// deleted.
 func (c *Core) newestOwn() int64 {
 	if newest := c.completed[len(c.completed)-1]; newest >= c.opt.NextID {
 		return newest

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// StopStatus describes the coordinator's way to the end of the job.
+// StopStatus describes the coordinator's progress toward the end of the job.
 type StopStatus struct {
 	// Requested is true once a suspend or a stop with a savepoint has been accepted,
 	// and stays true when the attempt ends. The end of the input is not a request.

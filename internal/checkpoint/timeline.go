@@ -13,85 +13,89 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// InspectOptions say which job to look at.
+// InspectOptions selects the job for Inspect.
 type InspectOptions struct {
 	Job   string
 	Blobs storage.Blobs
-	// OpenPath opens snapshots elsewhere that the ledger names. Nil leaves
-	// them out.
+	// OpenPath opens the external snapshots that the ledger names. If it is nil, they are not read.
 	OpenPath func(path string) (blobs storage.Blobs, dir string, err error)
-	// Verify reads all data files and compares their checksums, but for those
-	// that a running job writes meanwhile. Without it their sizes are compared.
+	// Verify reads all data files and compares their checksums, except for files that a running job
+	// writes during the inspection. Otherwise only sizes are compared.
 	Verify bool
 }
 
-// Timeline is all that a job's directory says: who started the job, from what,
-// how that ended, which snapshots there are and what each is good for.
+// Timeline describes a job's directory: the job's attempts, what each restored and how it ended,
+// and the snapshots with the way to restore each.
 type Timeline struct {
 	Job       string `json:"job"`
 	Directory string `json:"directory"`
-	// WrittenAs is the name of the job under which the directory was last
-	// written, if that is another one: it was renamed or copied.
+	// WrittenAs is the job name under which the directory was last written, if it differs from Job
+	// because the directory was renamed or copied.
 	WrittenAs string `json:"written_as,omitempty"`
 	// LedgerCorruption names a missing or corrupt record that the ledger's summary
 	// covers. Starts still succeed, but Attempts holds only what the summary keeps.
 	LedgerCorruption string `json:"ledger_damage,omitempty"`
-	// Lineage is the one that the next start carries on.
+	// Lineage is the lineage that the next attempt continues.
 	Lineage string `json:"lineage"`
-	// ExactlyOnceSinks are those that a snapshot names. What is said of restores
-	// assumes that the job has no others.
+	// ExactlyOnceSinks are the exactly-once sinks that appear in snapshots. The predictions about
+	// restores assume that the job has no others.
 	ExactlyOnceSinks []string           `json:"exactly_once_sinks"`
 	Attempts         []TimelineAttempt  `json:"attempts"`
 	Snapshots        []TimelineSnapshot `json:"snapshots"`
-	// Unfinished are directories without _metadata: no snapshots, or none yet.
+	// Unfinished are the checkpoint directories without _metadata, which are abandoned or still in
+	// progress.
 	Unfinished []UnfinishedSnapshot `json:"unfinished"`
 	Losses     []AcceptedLoss       `json:"accepted_losses"`
 	Next       NextStart            `json:"next_start"`
 }
 
-// TimelineAttempt is a start of the job.
+// TimelineAttempt describes one attempt of the job.
 type TimelineAttempt struct {
 	Attempt int64  `json:"attempt"`
 	Lineage string `json:"lineage"`
 	Host    string `json:"host"`
 	PID     int    `json:"pid"`
-	// Storage is the directory of checkpoints, as the attempt named it.
+	// Storage is the checkpoint directory under the name that the attempt used.
 	Storage string    `json:"storage"`
 	Claimed time.Time `json:"claimed"`
 	// Flags are the flags that it was started with, "" for none.
 	Flags string `json:"asked"`
-	// Chose tells that it came to choose what to begin from: From, nil for
-	// nothing.
+	// Chose is true if the attempt recorded its restore point. From is the restored snapshot, or
+	// nil for empty state.
 	Chose bool `json:"chose"`
 	From  *Ref `json:"from"`
-	// End says how it ended, as far as anybody knows.
+	// End is a human-readable description of how the attempt ended, as far as that is known.
 	End string `json:"end"`
-	// Ended is when that was recorded, nil if it was not.
+	// Ended is the time at which the end was recorded, or nil.
 	Ended *time.Time `json:"ended"`
-	// Refused is why it was refused, as far as that is still known.
+	// Refused is the reason why the attempt was refused, if it is still stored.
 	Refused string `json:"refused,omitempty"`
 }
 
-// TimelineSnapshot is a snapshot, and what it is good for.
+// TimelineSnapshot describes a snapshot and whether it can be restored.
 type TimelineSnapshot struct {
 	Ref
 	Kind snapshot.Kind `json:"kind"`
 	// Completed is when its _metadata was written.
 	Completed time.Time `json:"completed"`
-	// Bytes of all files.
+	// Bytes is the total size of the snapshot's files.
 	Bytes int64 `json:"bytes"`
-	// Committables that it lists; Open are those not proven to be committed.
+	// Committables is the number of committables in the snapshot. Open lists the committables that
+	// are not known to be committed.
 	Committables int               `json:"committables"`
 	Open         []OpenCommittable `json:"open,omitempty"`
-	// Committed tells of the mark: all committables are committed.
+	// Committed is true if the snapshot has its commit marker.
 	Committed bool `json:"committed"`
-	// Restorable: a start may go on from it. Else Void says why not.
+	// Restorable is true if the snapshot is live, that is, not superseded. Otherwise
+	// WhyNotRestorable gives the reason.
 	Restorable       bool   `json:"alive"`
 	WhyNotRestorable string `json:"void,omitempty"`
-	// Corruption is why it cannot be read, "" if it can, as far as was looked.
+	// Corruption is the reason why the snapshot is unreadable, or "" if the inspection found no
+	// corruption.
 	Corruption string `json:"damage,omitempty"`
-	// Restore are the flags to begin from it; Next tells that none are needed.
-	// Refused is why it cannot be begun from. Cost is what it costs.
+	// Restore holds the flags that restore the snapshot, and Cost describes their consequence. Next
+	// is true if a start without flags restores it. Refused is the reason why no flags can restore
+	// it.
 	Restore string `json:"restore,omitempty"`
 	Next    bool   `json:"next"`
 	Refused string `json:"refused,omitempty"`
@@ -116,7 +120,7 @@ type UnfinishedSnapshot struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// AcceptedLoss is what an operator has given up.
+// AcceptedLoss is a loss that a user accepted with --accept-loss.
 type AcceptedLoss struct {
 	Attempt  int64     `json:"attempt"`
 	Time     time.Time `json:"time"`
@@ -127,16 +131,19 @@ type AcceptedLoss struct {
 	Note     string    `json:"note"`
 }
 
-// NextStart is what the same command would do.
+// NextStart predicts what a start without flags would do.
 type NextStart struct {
 	// Step is one of the constants below.
 	Step NextStep `json:"does"`
-	// From is what it goes on from.
+	// From is the snapshot that the job would resume from.
 	From *Ref `json:"from"`
-	// Reason is the reason of a refusal, or that nothing is left to do. Last is the
-	// attempt that was refused at From, for what From holds is lost, 0 if none
-	// was: the next one will be, too, unless it is told what to do. Ledger
-	// tells that it is the ledger: then nothing said of snapshots is certain.
+	// Reason explains a refusal, or why nothing is left to do.
+	//
+	// Last is the attempt that was refused because From holds lost transactions, or 0. The next
+	// attempt will be refused too, unless the user makes a decision.
+	//
+	// Ledger is true if the ledger causes the refusal. The verdicts on the snapshots are then
+	// uncertain.
 	Reason string `json:"why,omitempty"`
 	Last   int64  `json:"last_refused,omitempty"`
 	Ledger bool   `json:"ledger,omitempty"`
@@ -145,22 +152,22 @@ type NextStart struct {
 // NextStep is what a start without flags would do.
 type NextStep string
 
-// The steps.
+// The values of NextStep. They appear in JSON output and must not change.
 const (
 	Resumes     NextStep = "goes on"
 	StartsEmpty NextStep = "begins from nothing"
 	HasFinished NextStep = "has finished"
-	// WasCanceled: a start is refused, for the checkpoints were deleted with
-	// the job; all that they held was committed before.
+	// WasCanceled means that a start is refused because the job was canceled and its checkpoints
+	// were deleted. All their output had been committed.
 	WasCanceled NextStep = "was canceled"
 	IsRefused   NextStep = "is refused"
-	// Undetermined: it goes on from a snapshot elsewhere that cannot be looked at
-	// now, as where one is not let in. Why is the error.
+	// Undetermined means that the job resumes from an external snapshot that cannot be read now,
+	// for example because access is denied. NextStart.Reason holds the error.
 	Undetermined NextStep = "cannot be told"
 )
 
-// Jobs lists the jobs that have a directory in a storage. own tells that the
-// storage itself is the directory of a job.
+// Jobs returns the sorted names of the jobs that have a directory in blobs. own is true if blobs is
+// itself the directory of a job.
 func Jobs(ctx context.Context, blobs storage.Blobs) (jobs []string, own bool, err error) {
 	seen := map[string]bool{}
 	ofJob := func(parts []string) bool {
@@ -177,12 +184,13 @@ func Jobs(ctx context.Context, blobs storage.Blobs) (jobs []string, own bool, er
 	return sortedKeys(seen), own, err
 }
 
-// looks is how often a look is repeated where a running job deletes what is
-// being looked at.
+// maxScans limits how often Inspect scans a directory in which a running job deletes snapshots
+// during the scan.
 const looks = 20
 
-// Inspect reads a job's directory, by the eyes of a start, and writes nothing. A
-// damaged ledger is part of the picture; an error is one of the storage.
+// Inspect returns a job's attempts, its snapshots and the snapshot that recovery would choose. It
+// is read-only and may run while the job does. A corrupt ledger is reported in the result; only
+// storage failures return an error.
 func Inspect(ctx context.Context, o InspectOptions) (*Timeline, error) {
 	check := unverified
 	if o.Verify {
@@ -210,8 +218,9 @@ func Inspect(ctx context.Context, o InspectOptions) (*Timeline, error) {
 	}
 }
 
-// blurred is for a job that deletes faster than one can look: what is gone is
-// left out, and a start goes on from what is newest by now, unchecked.
+// dropDeleted corrects t for a job that deletes snapshots faster than Inspect can scan them. It
+// removes the deleted snapshots and predicts that the job resumes from the currently newest
+// snapshot, without checking that snapshot.
 func (o InspectOptions) blurred(ctx context.Context, t *Timeline, gone map[string]bool) error {
 	t.Snapshots = slices.DeleteFunc(t.Snapshots, func(s TimelineSnapshot) bool { return !s.External && gone[s.Path] })
 	s := o.start()
@@ -226,7 +235,7 @@ func (o InspectOptions) blurred(ctx context.Context, t *Timeline, gone map[strin
 	}
 	for i := range t.Snapshots {
 		if one := &t.Snapshots[i]; one.Next {
-			one.Next, one.Restore, one.Refused = false, "", "a newer one was completed meanwhile"
+			one.Next, one.Restore, one.Refused = false, "", "a newer snapshot was completed during the inspection"
 		}
 	}
 	return nil
@@ -238,8 +247,9 @@ func (o InspectOptions) start() *start {
 	return &start{StartOptions: so, ledger: newLedger(o.Blobs, o.Job), verify: unverified}
 }
 
-// gone are the directories of the snapshots that were deleted during the look,
-// if anything in the picture is bad: then that may be why. _metadata goes first.
+// deletedDuringScan returns the directories of the snapshots that were deleted during the scan. It
+// checks only if t reports a refusal or corruption, which such a deletion may have caused. A
+// deletion removes _metadata first.
 func (s *start) gone(ctx context.Context, t *Timeline) (map[string]bool, error) {
 	damaged := func(s TimelineSnapshot) bool { return s.Corruption != "" }
 	if t.Next.Step != IsRefused && !slices.ContainsFunc(t.Snapshots, damaged) {
@@ -310,8 +320,8 @@ func sum(files map[string]int64) (n int64) {
 	return n
 }
 
-// sinks are the exactly-once sinks in snapshots. Older ones tell of them only
-// by their committables.
+// sinks returns the exactly-once sinks that appear in snapshots. Snapshots of earlier releases
+// reveal a sink only through its committables.
 func (v *view) sinks() []string {
 	seen := map[string]bool{}
 	for _, f := range v.found {

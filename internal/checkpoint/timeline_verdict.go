@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// end says how an attempt ended.
+// end describes how attempt n ended, and returns the time if the ledger has it.
 func (h *history) end(n int64) (text string, at *time.Time) {
 	if r, ok := h.final[n]; ok {
 		t := timeOf(r.Time)
 		switch {
 		case r.Kind == StoppingRecord:
-			return fmt.Sprintf("was ending: its final snapshot %s stands, not all of its commits are known to have returned", r.Snapshot), &t
+			return fmt.Sprintf("stopping: its final snapshot %s is durable, but not all of its output is known to be committed", r.Snapshot), &t
 		case r.Outcome == Canceled:
 			return "canceled, its checkpoints were deleted", &t
 		}
@@ -26,20 +26,20 @@ func (h *history) end(n int64) (text string, at *time.Time) {
 	next := h.after(n)
 	switch {
 	case next == 0 && !chose:
-		return "has chosen nothing yet, was refused, or died before", nil
+		return "still recovering, or was refused or crashed during recovery", nil
 	case next == 0:
-		return "runs, or ended without a word", nil
+		return "running or crashed", nil
 	case !chose:
-		return fmt.Sprintf("chose nothing, was refused, or died before attempt %d came", next), nil
+		return fmt.Sprintf("was refused or crashed during recovery, before attempt %d", next), nil
 	}
 	a, b := h.claims[n], h.claims[next]
 	if a.Host == b.Host && a.PID == b.PID && a.Process == b.Process {
 		return fmt.Sprintf("failed, and was restarted in the process as attempt %d", next), nil
 	}
-	return fmt.Sprintf("ended without a word before attempt %d", next), nil
+	return fmt.Sprintf("crashed or was fenced; followed by attempt %d", next), nil
 }
 
-// after is the next attempt that claimed, 0 for none.
+// after returns the first attempt after n that has a claim, or 0.
 func (h *history) after(n int64) (next int64) {
 	for m := range h.claims {
 		if m > n && (next == 0 || m < next) {
@@ -49,39 +49,39 @@ func (h *history) after(n int64) (next int64) {
 	return next
 }
 
-// whyVoid says why a snapshot is not alive.
+// whySuperseded explains why a snapshot is not live.
 func (h *history) whyVoid(f *found) string {
 	s := f.ref
 	if h.running == 0 {
-		return "no start is on record that can have written it"
+		return "the ledger records no attempt that could have written it"
 	}
 	if h.misses(f.meta) {
-		return fmt.Sprintf("the ledger knows nothing of attempt %d, which wrote it: records at its end are missing", s.Attempt)
+		return fmt.Sprintf("the ledger has no record of attempt %d, which wrote it: its last records are missing", s.Attempt)
 	}
 	if !h.owns(s) {
 		return fmt.Sprintf("it was written by another job or into another directory (lineage %s)", s.Lineage)
 	}
 	if attempt := h.begunAnew(s.Attempt); attempt != 0 {
-		return fmt.Sprintf("a start with --fresh has begun another lineage (%s) since", h.claims[attempt].Lineage)
+		return fmt.Sprintf("--fresh has since started another lineage (%s)", h.claims[attempt].Lineage)
 	}
 	for attempt := h.running; attempt != 0; {
 		r := h.restoredOf(attempt)
 		from := r.Snapshot
 		switch {
 		case from == nil:
-			return fmt.Sprintf("attempt %d began from nothing", cmp.Or(r.Attempt, attempt))
+			return fmt.Sprintf("attempt %d started from scratch", cmp.Or(r.Attempt, attempt))
 		case from.Attempt < s.Attempt || from.Attempt == s.Attempt && from.ID < s.ID:
-			return fmt.Sprintf("attempt %d began from %s, before it", r.Attempt, from)
+			return fmt.Sprintf("attempt %d restored the older snapshot %s", r.Attempt, from)
 		case !h.continuesChain(r):
-			return fmt.Sprintf("attempt %d began from %s, which does not stem from it", r.Attempt, from)
+			return fmt.Sprintf("attempt %d restored %s, which does not descend from it", r.Attempt, from)
 		}
 		attempt = from.Attempt
 	}
-	return "the newest attempt does not stem from it"
+	return "the newest attempt does not descend from it"
 }
 
-// begunAnew is the newest start with --fresh after an attempt, on the chain of
-// what the newest attempt began from, 0 for none.
+// freshAfter returns the newest attempt after the given attempt that applied --fresh and is on the
+// newest attempt's chain of restores, or 0.
 func (h *history) begunAnew(after int64) int64 {
 	for attempt := h.running; attempt > after; {
 		r := h.restoredOf(attempt)
@@ -90,23 +90,24 @@ func (h *history) begunAnew(after int64) int64 {
 			attempt = r.Snapshot.Attempt
 		case r.Snapshot == nil && r.Explicit && r.Request != nil && r.Request.Fresh:
 			return attempt
-		default: // from nothing, by itself: perhaps after a start with --fresh that did not get far
+		default: // started from scratch without flags, perhaps after a --fresh that completed no snapshot
 			attempt--
 		}
 	}
 	return 0
 }
 
-// next is what a start without flags would do.
+// next predicts what a start without flags would do. broken is the error of a corrupt ledger, or
+// nil.
 func (s *start) next(ctx context.Context, broken error) (NextStart, error) {
-	if broken != nil { // part of the picture, not a failure to look
+	if broken != nil { // a corrupt ledger is a result of the inspection, not a failure
 		s.barred = true
 		next, err := refusal(s.refuseLedger(broken))
 		next.Ledger = true
 		return next, err
 	}
 	if err := s.checkLedger(ctx); err != nil {
-		s.barred = s.view.running != 0 // without any start -s is a way out
+		s.barred = s.view.running != 0 // if the ledger records no attempt, -s still works
 		next, err := refusal(err)
 		next.Ledger = true
 		return next, err
@@ -143,9 +144,8 @@ func refusal(err error) (NextStart, error) {
 	return NextStart{}, err
 }
 
-// whyRefused is a refusal without saying that it is one.
-// whyRefused is the error without what a list says anyway: the job, and that it
-// is refused.
+// whyRefused returns the text of a refusal without the job's name and the "start refused" prefix,
+// which a listing already shows.
 func whyRefused(err error) string {
 	if _, why, ok := strings.Cut(err.Error(), ErrRefused.Error()+": "); ok {
 		return why
@@ -153,8 +153,8 @@ func whyRefused(err error) string {
 	return err.Error()
 }
 
-// snapshots lists the snapshots in the job's directory, and those elsewhere
-// that the ledger names, by id.
+// snapshots lists the snapshots in the job's directory and the external snapshots that the ledger
+// names, ordered by id.
 func (s *start) snapshots(ctx context.Context, next *Ref) ([]TimelineSnapshot, error) {
 	var out []TimelineSnapshot
 	for i := range s.view.found {
@@ -188,8 +188,8 @@ func (s *start) snapshots(ctx context.Context, next *Ref) ([]TimelineSnapshot, e
 	return out, nil
 }
 
-// external are the snapshots elsewhere that records name, but for those that
-// are here as well, and whole.
+// external returns the external snapshots that ledger records name, except for those with an intact
+// copy in here.
 func (v *view) external(here []TimelineSnapshot) []Ref {
 	var out []Ref
 	add := func(r *Ref) {
@@ -205,7 +205,7 @@ func (v *view) external(here []TimelineSnapshot) []Ref {
 	return out
 }
 
-// inspect looks at the data files.
+// inspect checks the data files of a snapshot and reports corruption in t.
 func (s *start) inspect(ctx context.Context, from origin, t *TimelineSnapshot) error {
 	err := complete(ctx, from.blobs, from.dir, from.meta)
 	if err == nil {
@@ -217,12 +217,12 @@ func (s *start) inspect(ctx context.Context, from origin, t *TimelineSnapshot) e
 	if !corrupt(err) {
 		return err
 	}
-	t.Corruption, t.Refused = err.Error(), "it is damaged"
+	t.Corruption, t.Refused = err.Error(), "it is corrupt"
 	t.Restore, t.Cost, t.Next = "", "", false
 	return nil
 }
 
-// verdict says what a snapshot is good for, as far as its _metadata tells.
+// verdict determines from a snapshot's _metadata whether and how it can be restored.
 func (s *start) verdict(f *found, next *Ref) TimelineSnapshot {
 	t := TimelineSnapshot{Ref: f.ref, Committed: f.committed}
 	if f.meta == nil {
@@ -245,7 +245,7 @@ func (s *start) verdict(f *found, next *Ref) TimelineSnapshot {
 		return t
 	}
 	if s.barred {
-		t.Refused = "the ledger is refused"
+		t.Refused = "the ledger cannot be used"
 		return t
 	}
 	var err error

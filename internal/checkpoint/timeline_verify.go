@@ -2,13 +2,13 @@ package checkpoint
 
 import "context"
 
-// unverified takes data files as they are.
+// unverified is a verify function that accepts all data files without reading them.
 func unverified(context.Context, origin) error { return nil }
 
-// verifyAll verifies the snapshots in the job's directory, and returns a verify
-// that knows. It comes before the look: it may take so long that a running job
-// deletes some and completes others meanwhile. Snapshots elsewhere, which no job
-// deletes, are verified as they are met.
+// verifyAll verifies the snapshots in the job's directory and returns a verify function that
+// answers from the results. It runs before the scan, because it can take so long that a running job
+// deletes and completes snapshots in the meantime. External snapshots, which no job deletes, are
+// verified on demand.
 func verifyAll(ctx context.Context, s *start) (func(context.Context, origin) error, error) {
 	if err := s.look(ctx); err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ func (c *Core) send(p *pending) {
 	}})
 }
 
-// slotFree reports whether another checkpoint may be under way.
+// slotFree reports whether MaxConcurrent permits another checkpoint.
 func (c *Core) slotFree() bool {
 	n := 0
 	for _, p := range c.pending {
@@ -57,8 +57,8 @@ func (c *Core) slotFree() bool {
 	return n < c.opt.MaxConcurrent
 }
 
-// periodicAt is when the next periodic checkpoint goes out, if nothing but
-// time stands in its way.
+// periodicAt returns the time of the next periodic checkpoint. ok is false if periodic checkpoints
+// are disabled or are waiting for something other than time.
 func (c *Core) periodicAt() (at int64, ok bool) {
 	if c.opt.Interval == 0 || !c.slotFree() || len(c.uncommitted) >= maxUncommitted {
 		return 0, false
@@ -66,8 +66,8 @@ func (c *Core) periodicAt() (at int64, ok bool) {
 	return max(c.due, c.pauseUntil), true
 }
 
-// followUpWanted reports whether a savepoint awaits a later checkpoint, which
-// commits what it holds, and none is under way.
+// followUpWanted reports whether a savepoint needs a later checkpoint to commit its committables,
+// and no such checkpoint is in progress.
 func (c *Core) followUpWanted() bool {
 	var newest int64
 	for _, p := range c.unmarked {
@@ -100,8 +100,8 @@ func (c *Core) missing(p *pending) string {
 	return fmt.Sprint(names)
 }
 
-// failed ends a snapshot that did not come to be, and the job if that is one
-// too many. Files are discarded unless _metadata may stand.
+// failed aborts a failed snapshot, and fails the attempt if that exceeds the tolerated failures.
+// discard must be false if the snapshot's _metadata may exist.
 func (c *Core) failed(p *pending, reason error, discard bool) {
 	c.abort(p, reason, discard)
 	if p.plainSavepoint() || c.cancel != notCanceled {
@@ -111,7 +111,7 @@ func (c *Core) failed(p *pending, reason error, discard bool) {
 	c.retryAt = c.now + retryPause
 	switch tolerable := c.opt.TolerableFailures; {
 	case p.stop && p.kind == snapshot.Savepoint:
-		c.fail(WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint, if its restart strategy lets it"))
+		c.fail(WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint if its restart strategy permits"))
 	case p.stop && c.stop.failed():
 		c.fail(fmt.Errorf("the final snapshot failed %d times: %w", suspendTries, reason))
 	case tolerable >= 0 && c.failures > tolerable:
@@ -119,7 +119,7 @@ func (c *Core) failed(p *pending, reason error, discard bool) {
 	}
 }
 
-// abort takes a pending snapshot away.
+// abort removes a pending snapshot, notifies the tasks and answers its requests with reason.
 func (c *Core) abort(p *pending, reason error, discard bool) {
 	c.remove(p)
 	if discard {
@@ -132,7 +132,7 @@ func (c *Core) abort(p *pending, reason error, discard bool) {
 	}
 }
 
-// setTimer asks for the next moment at which time alone changes something.
+// setTimer requests a Tick for the next timeout, retry or periodic checkpoint.
 func (c *Core) setTimer() {
 	var at int64
 	earliest := func(t int64) {

@@ -51,7 +51,7 @@ func (c *Coordinator) DiscardUnfinished(ctx context.Context) {
 	d.deleter.do(func() {
 		for _, f := range files {
 			if err := d.deleteFile(ctx, f); err != nil {
-				d.cfg.Logger.Warn("deleting a file of a failed snapshot", "file", f.name, "error", err)
+				d.cfg.Logger.Warn("cannot delete a file of a failed snapshot", "file", f.name, "error", err)
 			}
 		}
 	})

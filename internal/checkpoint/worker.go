@@ -2,8 +2,8 @@ package checkpoint
 
 import "sync"
 
-// worker does jobs one after the other, on a goroutine that lives while there
-// are any. Only one goroutine gives it jobs and waits for them.
+// serialQueue runs functions in order on a goroutine that exists only while the queue is not empty.
+// do and wait must be called from a single goroutine.
 type worker struct {
 	wg sync.WaitGroup
 

@@ -41,7 +41,7 @@ func CheckRunning(ctx context.Context, processes []discovery.Entry, path string,
 			}
 			from, done := c.Latest.Restored, c.Latest.Completed
 			if from != nil && checkpoint.SameLocation(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
-				return fmt.Errorf("%s is not deleted: job %s, which runs and has completed no checkpoint since it began from it, needs it to resume", path, j.Name)
+				return fmt.Errorf("%s is not deleted: the running job %s was restored from it and has completed no checkpoint since, so a restart needs it. Keep it until that job has completed a checkpoint", path, j.Name)
 			}
 		}
 	}
