@@ -160,7 +160,6 @@ func (b *barrier) notice(now int64) Notice {
 				n.FullBytes += f.Size
 			}
 		}
-		n.SyncNanos += ack.SyncNanos
 		n.AsyncNanos += ack.AsyncNanos
 		n.BarrierNanos = max(n.BarrierNanos, ack.BarrierNanos)
 	}

@@ -5,8 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/snapshot"
@@ -53,8 +51,7 @@ type Config struct {
 	// Now is the wall clock in ms since the epoch. Default: the system's.
 	Now func() int64
 	// Logger receives the coordinator's log. Nil discards it.
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer
+	Logger *slog.Logger
 	// OnEvent is called for every snapshot that completes or fails. It runs on the coordinator's
 	// goroutine and must not block.
 	OnEvent func(Notice)
@@ -85,8 +82,8 @@ type Notice struct {
 	Native bool
 	// AsyncNanos is the sum of the tasks' Ack.AsyncNanos, and BarrierNanos is the maximum of their
 	// Ack.BarrierNanos.
-	SyncNanos, AsyncNanos, BarrierNanos int64
-	Err                                 error
+	AsyncNanos, BarrierNanos int64
+	Err                      error
 }
 
 // Ack describes the part of a snapshot that one task has stored.
@@ -102,7 +99,7 @@ type Ack struct {
 	Bytes int64
 	// AsyncNanos is the time spent encoding and writing, and BarrierNanos is the time spent
 	// handling the barrier.
-	SyncNanos, AsyncNanos, BarrierNanos int64
+	AsyncNanos, BarrierNanos int64
 }
 
 // Request asks for a snapshot.

@@ -39,7 +39,6 @@ type driver struct {
 	// deletions.
 	records, deleter *worker
 	workers          []*worker
-	metrics          *metrics
 	tokens           map[int64]request
 	lastToken        int64
 	// regions holds, by region id, the channels on which stopped regions wait for their restore
@@ -67,7 +66,6 @@ func newDriver(c *Coordinator) *driver {
 		Coordinator: c, core: c.cfg.core(), shares: c.cfg.Attempt.shares, epoch: c.cfg.Now(), began: time.Now(),
 		barriers: map[int64]*barrier{}, published: map[int64]*barrier{}, pool: newPool(), sinks: map[string]*sink{}, tokens: map[int64]request{},
 		regions: map[int]chan<- int64{},
-		metrics: newMetrics(c.cfg.Registerer, c.cfg.Job),
 	}
 	d.swept = d.began // recovery has just swept the sinks
 	if d.shares == nil {
@@ -334,7 +332,6 @@ func (d *driver) succeeded(b *barrier) {
 	d.mu.status.Completed++
 	d.mu.status.Last = &n
 	d.mu.Unlock()
-	d.metrics.succeeded(n)
 	d.cfg.Logger.Info("snapshot completed", "id", n.ID, "kind", n.Kind, "path", n.Path, "duration", n.Duration, "bytes", n.Bytes)
 	d.cfg.OnEvent(n)
 }
@@ -356,7 +353,6 @@ func (d *driver) aborted(a NotifyAborted) {
 	d.mu.Lock()
 	d.mu.status.Failed++
 	d.mu.Unlock()
-	d.metrics.failed.Inc()
 	d.cfg.Logger.Warn("snapshot failed", "id", a.ID, "kind", b.Kind, "error", a.Reason)
 	d.cfg.OnEvent(n)
 }

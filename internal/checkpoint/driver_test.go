@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"syscall"
@@ -12,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -51,7 +49,7 @@ func TestCheckpointEndToEnd(t *testing.T) {
 		j.wantEvents("complete 1", "complete 2", "committed 1")
 		s := j.c.Status()
 		if s.Completed != 2 || s.Failed != 0 || s.InProgress != 0 || s.Last.ID != 2 || s.Last.Bytes != 12 ||
-			s.Last.BarrierNanos != 11 || s.Last.AsyncNanos != 15 || s.Last.SyncNanos != 6 {
+			s.Last.BarrierNanos != 11 || s.Last.AsyncNanos != 15 {
 			t.Errorf("status %+v, last %+v", s, s.Last)
 		}
 		j.crash()
@@ -408,29 +406,6 @@ func TestEnumeratorFailure(t *testing.T) {
 			t.Errorf("run ended with %v", err)
 		}
 	})
-}
-
-func TestMetricsOutliveAttempts(t *testing.T) {
-	r := prometheus.NewRegistry()
-	a, b := newMetrics(r, "job"), newMetrics(r, "job")
-	a.succeeded(Notice{Duration: 2 * second, Bytes: 7})
-	b.succeeded(Notice{Duration: 3 * second, Bytes: 8})
-	families, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := map[string]float64{}
-	for _, f := range families {
-		m := f.GetMetric()[0]
-		got[f.GetName()] = m.GetCounter().GetValue() + m.GetGauge().GetValue()
-	}
-	want := map[string]float64{
-		"weir_coordinator_snapshots_completed_total": 2, "weir_coordinator_snapshots_failed_total": 0,
-		"weir_coordinator_last_snapshot_duration_seconds": 3, "weir_coordinator_last_snapshot_bytes": 8,
-	}
-	if !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
 }
 
 func TestTriggerGivesUpWithContext(t *testing.T) {

@@ -134,7 +134,7 @@ func (j *job) answer(task stage.TaskID, id int64) { j.c.Ack(j.part(task, id)) }
 
 func (j *job) part(task stage.TaskID, id int64) Ack {
 	name := snapshot.Name(task.Stage, task.Subtask, j.attempt.Number)
-	a := Ack{Task: task, ID: id, Bytes: 4, BarrierNanos: int64(10 + task.Subtask), AsyncNanos: 5, SyncNanos: 2,
+	a := Ack{Task: task, ID: id, Bytes: 4, BarrierNanos: int64(10 + task.Subtask), AsyncNanos: 5,
 		Files: []snapshot.File{{Name: name}}}
 	if blobs, dir, ok := j.c.Target(id); ok {
 		f, err := putFile(j.t.Context(), blobs, dir, name)

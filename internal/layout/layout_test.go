@@ -145,7 +145,7 @@ var heavy = map[string][]string{
 	"github.com/zeebo/xxh3":               {"internal/keygroup", "agg"},
 	"github.com/klauspost/compress":       {"internal/snapshot", "connector/file", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
-	"github.com/prometheus/client_golang": {"runner", "runner/embedded", "internal/checkpoint"},
+	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/protoshape", "internal/prototest"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/prototest"},
 	"golang.org/x/term":                   {"runner"},
