@@ -241,7 +241,7 @@ func (u *universe) aborting(id string, t kafkaTxn) {
 // live reports whether a start may go on from a snapshot.
 func (u *universe) live(m *snapshot.Metadata) bool {
 	for _, records := range u.records {
-		if h := newHistory(records); h.alive(refOf(m, "")) {
+		if h := newHistory(records); h.isLive(refOf(m, "")) {
 			return true
 		}
 	}

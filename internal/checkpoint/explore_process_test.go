@@ -120,7 +120,7 @@ func (p *proc) start() (err error) {
 			return "L" + strconv.Itoa(p.u.lineages)
 		},
 	}
-	s, err := newStart(o)
+	s, err := newRecovery(o)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (p *proc) start() (err error) {
 }
 
 // resolveEarly commits, against the rule, before the start is on record.
-func (p *proc) resolveEarly(ctx context.Context, s *start) error {
+func (p *proc) resolveEarly(ctx context.Context, s *recovery) error {
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (p *proc) prepare(committer stage.Committer) (err error) {
 	p.d = newDriver(p.c)
 	p.d.ctx = context.Background()
 	p.d.timer = time.NewTimer(time.Hour)
-	for i, w := range p.d.workers {
+	for i, w := range p.d.queues {
 		w.running = true // by a fiber
 		kind := [...]string{"records", "deleter", "commits"}[min(i, 2)]
 		rank := [...]int{1, 5, 4}[min(i, 2)]
@@ -212,7 +212,7 @@ func (p *proc) prepare(committer stage.Committer) (err error) {
 	return nil
 }
 
-func (p *proc) work(w *worker) {
+func (p *proc) work(w *serialQueue) {
 	f := p.u.current
 	for f.wait(func() bool { return len(w.queue) > 0 }) {
 		job := w.next()

@@ -77,7 +77,7 @@ var neededRules = []needed{
 	{"fence records", []switches{{rules: fenceRecords}}, scenario{
 		commands: []command{{script: "rcrS"}, {script: "r"}}, budget: budget{pauses: 2},
 	}},
-	{"void by attempt", []switches{{rules: voidByAttempt}}, scenario{
+	{"void by attempt", []switches{{rules: supersedeByAttempt}}, scenario{
 		commands: []command{{script: "rcrc"}, {script: "r"}}, budget: budget{pauses: 1, crashes: 1},
 	}},
 	{"follow the final snapshot", []switches{{rules: followFinal}}, scenario{
@@ -89,7 +89,7 @@ var neededRules = []needed{
 	{"ask before a rewind", []switches{{rules: askBeforeRewind}}, scenario{
 		retained: 3, setup: []command{{script: "rcrcx"}}, commands: []command{{from: chk1, refusable: true}}, finishers: []command{{}},
 	}},
-	{"refuse void snapshots", []switches{{rules: refuseVoid}}, scenario{
+	{"refuse void snapshots", []switches{{rules: refuseSuperseded}}, scenario{
 		commands: []command{
 			{script: "rcrc"}, {script: "r"},
 			{from: "/weir/job/chk-2", rewind: true, refusable: true, after: there("/weir/job/chk-2/_metadata")},

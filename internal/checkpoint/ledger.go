@@ -93,7 +93,7 @@ func (l *ledger) addLocked(r Record) {
 }
 
 // readToEndLocked reads the records that were appended after the known ones.
-func (l *ledger) readOnLocked(ctx context.Context) error {
+func (l *ledger) readToEndLocked(ctx context.Context) error {
 	for {
 		data, found, err := l.get(ctx, l.countLocked()+1)
 		if err != nil || !found {
@@ -112,7 +112,7 @@ func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		if err := l.readOnLocked(ctx); err != nil {
+		if err := l.readToEndLocked(ctx); err != nil {
 			return Record{}, err
 		}
 		r, err := fill(l.base.history(l.records, math.MaxInt64))
@@ -168,18 +168,18 @@ func (l *ledger) stillNewest(ctx context.Context, attempt int64) error {
 }
 
 func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
-	if err := l.readOnLocked(ctx); err != nil {
+	if err := l.readToEndLocked(ctx); err != nil {
 		return err
 	}
 	if c := l.newest; c.Attempt > attempt {
 		return fencedBy(c, attempt)
 	}
-	return l.standsLocked(ctx)
+	return l.checkTailLocked(ctx)
 }
 
 // checkTailLocked checks that the last known record still exists unchanged. If the directory was
 // deleted, or another volume was mounted in its place, newer claims would go unnoticed.
-func (l *ledger) standsLocked(ctx context.Context) error {
+func (l *ledger) checkTailLocked(ctx context.Context) error {
 	if l.countLocked() == 0 {
 		return nil
 	}

@@ -35,7 +35,7 @@ type world struct {
 	t        *testing.T
 	ctx      context.Context
 	stores   map[string]storage.Blobs // "/weir" is the job's own
-	starts   map[string]*start
+	starts   map[string]*recovery
 	attempts map[string]*Attempt
 	lineages int
 	say      script.Printf
@@ -44,7 +44,7 @@ type world struct {
 
 func (w *world) reset() {
 	w.stores = map[string]storage.Blobs{"/weir": mem.New()}
-	w.starts, w.attempts, w.lineages, w.expired = map[string]*start{}, map[string]*Attempt{}, 0, map[string]bool{}
+	w.starts, w.attempts, w.lineages, w.expired = map[string]*recovery{}, map[string]*Attempt{}, 0, map[string]bool{}
 }
 
 // run carries out a line; who is the directory of a start's job, with its
@@ -175,7 +175,7 @@ func (w *world) begin(name string, flags []string) bool {
 			}
 		}
 	}
-	s, err := newStart(o)
+	s, err := newRecovery(o)
 	if err == nil {
 		err = s.begin(w.ctx)
 	}
@@ -247,7 +247,7 @@ func (w *world) mark(blobs storage.Blobs, dir string, by *Attempt) {
 	if by != nil {
 		ref.Attempt = by.Number
 	}
-	w.tell(putMark(w.ctx, blobs, dir, ref, 0))
+	w.tell(putMarker(w.ctx, blobs, dir, ref, 0))
 }
 
 func (w *world) unnamed(a *Attempt) {
@@ -306,23 +306,23 @@ func (w *world) resolve(name string, sinks []string) {
 
 func (w *world) look(name string) {
 	job := w.starts[name].Job
-	s := &start{StartOptions: StartOptions{Job: job, Blobs: w.home(name)}, ledger: newLedger(w.home(name), job)}
+	s := &recovery{StartOptions: StartOptions{Job: job, Blobs: w.home(name)}, ledger: newLedger(w.home(name), job)}
 	if err := s.ledger.load(w.ctx); err != nil {
 		w.tell(err)
 		return
 	}
-	if err := s.look(w.ctx); err != nil {
+	if err := s.scan(w.ctx); err != nil {
 		w.tell(err)
 		return
 	}
-	owned, _ := s.owned(w.ctx)
+	owned, _ := s.ownedCheckpoints(w.ctx)
 	for _, f := range s.view.found {
 		switch {
 		case f.meta == nil:
 			w.say("%s unreadable: %v", f.ref.Path, f.err)
 		case slices.Contains(owned, f.ref.ID):
 			w.say("%s alive, owned", f.ref.Path)
-		case s.view.alive(f.ref):
+		case s.view.isLive(f.ref):
 			w.say("%s alive", f.ref.Path)
 		default:
 			w.say("%s void", f.ref.Path)
