@@ -88,13 +88,13 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("next start %+v", got.Next)
 	}
 	three := got.Snapshots[2]
-	if want := "attempt 2 began from job/chk-2 (id 2, attempt 1), before it"; three.WhyNotRestorable != want {
+	if want := "attempt 2 restored the older snapshot job/chk-2 (id 2, attempt 1)"; three.WhyNotRestorable != want {
 		t.Errorf("void because %q, want %q", three.WhyNotRestorable, want)
 	}
-	if !strings.Contains(three.Refused, "is void") || !strings.Contains(got.Snapshots[0].Refused, "is being deleted by the completion of job/chk-4") {
+	if !strings.Contains(three.Refused, "is superseded") || !strings.Contains(got.Snapshots[0].Refused, "is being deleted by the completion of job/chk-4") {
 		t.Errorf("refusals %q, %q", three.Refused, got.Snapshots[0].Refused)
 	}
-	if cost := got.Snapshots[3].Cost; !strings.Contains(cost, "lies behind job/chk-5") {
+	if cost := got.Snapshots[3].Cost; !strings.Contains(cost, "does not include the progress of job/chk-5") {
 		t.Errorf("cost %q", cost)
 	}
 	if !slices.Equal(got.ExactlyOnceSinks, []string{"rows"}) || len(got.Unfinished) != 1 || got.Unfinished[0].Path != "job/chk-6" {
@@ -105,7 +105,7 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("attempts %+v", a)
 	}
 	wantStrings(t, "ends", []string{a[0].End, a[1].End, a[2].End},
-		"failed, and was restarted in the process as attempt 2", "ended without a word before attempt 3", "has chosen nothing yet, was refused, or died before")
+		"failed, and was restarted in the process as attempt 2", "ended without recording an outcome, before attempt 3", "still recovering, or was refused or crashed during recovery")
 }
 
 func putNothing(t *testing.T, blobs storage.Blobs, name string) error {
@@ -214,7 +214,7 @@ func TestTimelineOfEnds(t *testing.T) {
 	if err := j.a.record(t.Context(), StoppingRecord, ref, ""); err != nil {
 		t.Fatal(err)
 	}
-	if got := j.look(false).Attempts[0]; !strings.HasPrefix(got.End, "was ending: its final snapshot job/chk-1") || got.Ended == nil {
+	if got := j.look(false).Attempts[0]; !strings.HasPrefix(got.End, "stopping: its final snapshot job/chk-1") || got.Ended == nil {
 		t.Errorf("stopping: %+v", got)
 	}
 	if err := j.a.record(t.Context(), StoppedRecord, ref, Finished); err != nil {
@@ -253,9 +253,9 @@ func TestTimelineOfRefusals(t *testing.T) {
 	}
 	// A refusal of something else says nothing of the ordinary command, and both
 	// stay known.
-	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "lies behind")
+	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "does not include the progress of")
 	got = j.look(false)
-	if a := got.Attempts[2]; got.Next.Step != Resumes || got.Next.Last != 2 || !strings.HasPrefix(a.Refused, "job/chk-1 (id 1, attempt 1) lies behind") {
+	if a := got.Attempts[2]; got.Next.Step != Resumes || got.Next.Last != 2 || !strings.HasPrefix(a.Refused, "job/chk-1 (id 1, attempt 1) does not include the progress of") {
 		t.Errorf("after -s: next %+v, attempt %+v", got.Next, a)
 	}
 	if a := got.Attempts[1]; a.End != "refused" || !strings.Contains(a.Refused, "1 lost") {

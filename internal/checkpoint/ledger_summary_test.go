@@ -213,7 +213,7 @@ func TestGapAfterTheSummaryIsRefused(t *testing.T) {
 // A summary does not hide that the records were deleted or rolled back.
 func TestSummaryOfALostLedgerIsIgnored(t *testing.T) {
 	t.Parallel()
-	for left, want := range map[int]string{0: "is missing or names no start", 4: "knows nothing of attempt 20"} {
+	for left, want := range map[int]string{0: "is missing or records no attempt", 4: "has no record of attempt 20"} {
 		j := restartedJob(t)
 		for n := left + 1; n <= 40; n++ {
 			if err := j.blobs.Delete(t.Context(), fmt.Sprintf("job/ledger/%010d", n)); err != nil {
@@ -271,7 +271,7 @@ func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 			t.Fatal("the summary keeps attempt 4")
 		}
 		j.moveAway("away", back)
-		wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/" + back}), "lies behind", "job/chk-26 (id 26, attempt 24)", "Add --rewind")
+		wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/" + back}), "does not include the progress of", "job/chk-26 (id 26, attempt 24)", "Add --rewind")
 		j.mustStart(StartOptions{RestorePath: "memory:/" + back, Rewind: true})
 		j.mustStart(StartOptions{})
 		if j.a.Restored.ID != 5 || j.a.NextID != 27 {

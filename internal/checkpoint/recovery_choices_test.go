@@ -40,7 +40,7 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 			j.publish(1, nil, "1.0")
 			j.publish(2, nil, "2.0")
 			damage(j)
-			way := "or delete the job's directory memory:/job, which begins from nothing"
+			way := "or delete the job's directory memory:/job, which starts from scratch"
 			err := j.start(StartOptions{})
 			wantRefusal(t, err, "the newest snapshot job/chk-2", way)
 			if strings.Contains(err.Error(), "--fresh") {
@@ -55,14 +55,14 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 		j := newLossJob(t)
 		j.publishFile(1)
 		rewriteBlob(t, j.blobs, "job/chk-1/data", flipLastBit)
-		wantRefusal(t, j.start(StartOptions{}), "the newest snapshot job/chk-1", "or --fresh, which begins from nothing")
+		wantRefusal(t, j.start(StartOptions{}), "the newest snapshot job/chk-1", "or use --fresh, which starts from scratch")
 		j.mustStart(StartOptions{Fresh: true})
 	})
 	t.Run("without exactly-once sinks", func(t *testing.T) {
 		j := newLossJob(t)
 		j.publish(1, nil)
 		rewriteBlob(t, j.blobs, "job/chk-1/_metadata", ofNewerVersion)
-		wantRefusal(t, j.startWithoutSinks(StartOptions{}), "newer version of Weir", "no older snapshot is left to go back to; or --fresh, which begins from nothing")
+		wantRefusal(t, j.startWithoutSinks(StartOptions{}), "newer version of Weir", "no older snapshot remains to roll back to; or use --fresh, which starts from scratch")
 		if err := j.startWithoutSinks(StartOptions{Fresh: true}); err != nil {
 			t.Errorf("--fresh was offered, and: %v", err)
 		}
@@ -76,14 +76,14 @@ func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
 	j.publish(1, nil, "1.0")
 	j.emptyDirectory("job/ledger")
 	err := j.start(StartOptions{RestorePath: "memory:/job/chk-1"})
-	wantRefusal(t, err, "job/chk-1 (id 1, attempt 1) was written by a start that the ledger here does not know, for the ledger was lost",
-		"1 committable of sink rows (transaction 1.0)", "Without -s the start is refused as well: the ledger job/ledger in memory: is missing or names no start")
-	for _, not := range []string{"another job", "begin from nothing, which reads"} {
+	wantRefusal(t, err, "job/chk-1 (id 1, attempt 1) was written by an attempt that is not in this ledger, because the ledger was lost",
+		"1 committable of sink rows (transaction 1.0)", "Without -s the start is also refused: the ledger job/ledger in memory: is missing or records no attempt")
+	for _, not := range []string{"another job", "start from scratch, which reads"} {
 		if strings.Contains(err.Error(), not) {
 			t.Errorf("it says %q: %v", not, err)
 		}
 	}
-	wantRefusal(t, j.start(StartOptions{}), "is missing or names no start")
+	wantRefusal(t, j.start(StartOptions{}), "is missing or records no attempt")
 }
 
 // What is offered in place of a damaged snapshot is neither that one, nor
@@ -99,7 +99,7 @@ func TestInsteadOfADamagedSnapshot(t *testing.T) {
 	offers := func(err error) string {
 		t.Helper()
 		wantRefusal(t, err, "-s memory:/job/chk-")
-		_, offers, _ := strings.Cut(err.Error(), "These can be begun from: ")
+		_, offers, _ := strings.Cut(err.Error(), "These snapshots can be restored: ")
 		return offers
 	}
 	damaged := StartOptions{RestorePath: "memory:/job/chk-2", Rewind: true}
@@ -124,7 +124,7 @@ func TestInsteadOfADamagedSnapshot(t *testing.T) {
 	j.a = writer
 	j.publishFile(4)
 	rewriteBlob(t, blobs, "job/chk-4/data", flipLastBit)
-	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-4"}), "Without -s the start is refused as well: the newest snapshot job/chk-4")
+	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-4"}), "Without -s the start is also refused: the newest snapshot job/chk-4")
 }
 
 // publishFile stores a checkpoint with a data file.

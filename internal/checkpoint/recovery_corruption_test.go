@@ -100,7 +100,7 @@ func TestFlippedBitInNewestDataFile(t *testing.T) {
 		if a.RestoredDir != "job/chk-1" || a.NextID != 3 {
 			t.Errorf("began from %s, next id %d", a.RestoredDir, a.NextID)
 		}
-		if text := log.String(); !strings.Contains(text, "WARN") || !strings.Contains(text, file) || !strings.Contains(text, "going back to the one before") {
+		if text := log.String(); !strings.Contains(text, "WARN") || !strings.Contains(text, file) || !strings.Contains(text, "falling back to the previous one") {
 			t.Errorf("log: %s", text)
 		}
 	})
@@ -108,7 +108,7 @@ func TestFlippedBitInNewestDataFile(t *testing.T) {
 		blobs := twoCheckpoints(t)
 		rewriteBlob(t, blobs, file, flipLastBit)
 		_, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, ExactlyOnceSinks: true})
-		wantRefusal(t, err, file, "job/chk-2", "restore its files from a backup, which costs nothing", "go back to job/chk-1", "-s memory:/job/chk-1 --rewind", "would publish again")
+		wantRefusal(t, err, file, "job/chk-2", "restore its files from a backup (no loss, no duplicates)", "roll back to job/chk-1", "-s memory:/job/chk-1 --rewind", "publish the output committed since then again")
 		if got := ledgerKinds(t, blobs); got != "claim restored claim" {
 			t.Errorf("ledger: %s", got)
 		}
@@ -156,7 +156,7 @@ func TestLedgerDeletedBetweenStarts(t *testing.T) {
 		OpenPath: func(string) (storage.Blobs, string, error) { return blobs, "job/chk-2", nil }}
 	for range 2 {
 		_, err := Start(t.Context(), o)
-		wantRefusal(t, err, "job/ledger", "job/chk-1 (id 1), job/chk-2 (id 2)", "Restore the ledger", "-s PATH", "--fresh", "publishes everything again")
+		wantRefusal(t, err, "job/ledger", "job/chk-1 (id 1), job/chk-2 (id 2)", "Restore the ledger", "-s PATH", "--fresh", "publishes all output again")
 	}
 	if got := ledgerKinds(t, blobs); got != "" {
 		t.Errorf("a refused start wrote %s", got)
@@ -196,13 +196,13 @@ func TestOlderLedgerPutBack(t *testing.T) {
 			}
 			before := ledgerKinds(t, j.blobs)
 			for _, o := range []StartOptions{{}, {RestorePath: "memory:/job/chk-2"}, {RestorePath: "memory:/job/chk-1", Rewind: true}} {
-				wantRefusal(t, j.start(o), "knows nothing of attempt 2, which wrote job/chk-2 (id 2, attempt 2)", "Restore the ledger as it was, which costs nothing", "or delete it, and then begin from one of them with -s PATH")
+				wantRefusal(t, j.start(o), "has no record of attempt 2, which wrote job/chk-2 (id 2, attempt 2)", "Restore the current ledger (no loss, no duplicates)", "or delete it, and then restore one of the snapshots with -s PATH")
 			}
 			if got := ledgerKinds(t, j.blobs); got != before {
 				t.Errorf("refused starts wrote to the ledger: %s", got)
 			}
 			look := j.look(false)
-			if s := look.Snapshots[1]; look.Next.Step != IsRefused || !look.Next.Ledger || !strings.Contains(s.WhyNotRestorable, "knows nothing of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
+			if s := look.Snapshots[1]; look.Next.Step != IsRefused || !look.Next.Ledger || !strings.Contains(s.WhyNotRestorable, "has no record of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
 				t.Errorf("the look: %+v, snapshot %+v", look.Next, s)
 			}
 			// A lineage of its own counts attempts for itself.
@@ -232,8 +232,8 @@ func TestBackBehindWhatCannotBeRead(t *testing.T) {
 	j.publish(2, nil, "2.0")
 	j.publish(3, nil, "3.0")
 	rewriteBlob(t, j.blobs, "job/chk-3/_metadata", flipLastBit)
-	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-2"}), "job/chk-2 (id 2, attempt 1) lies behind job/chk-3 (id 3)", "--rewind")
-	if s := j.look(false).Snapshots[1]; s.Restore != "-s memory:/job/chk-2 --rewind" || !strings.Contains(s.Cost, "lies behind job/chk-3") {
+	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-2"}), "job/chk-2 (id 2, attempt 1) does not include the progress of job/chk-3 (id 3)", "--rewind")
+	if s := j.look(false).Snapshots[1]; s.Restore != "-s memory:/job/chk-2 --rewind" || !strings.Contains(s.Cost, "does not include the progress of job/chk-3") {
 		t.Errorf("offered by %q, which costs %q", s.Restore, s.Cost)
 	}
 	j.mustStart(StartOptions{RestorePath: "memory:/job/chk-2", Rewind: true})
@@ -253,7 +253,7 @@ func TestBackWithoutLedger(t *testing.T) {
 	j.publish(1, nil)
 	j.publish(2, nil)
 	deleteLedger(t, j.blobs)
-	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "job/chk-1 (id 1, attempt 1) lies behind job/chk-2", "--rewind")
+	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "job/chk-1 (id 1, attempt 1) does not include the progress of job/chk-2", "--rewind")
 	if s := j.look(false).Snapshots[0]; s.Restore != "-s memory:/job/chk-1 --rewind" {
 		t.Errorf("offered by %q", s.Restore)
 	}
@@ -286,7 +286,7 @@ func TestDamagedLedgerIsFatal(t *testing.T) {
 			}
 			damage(t, blobs)
 			_, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs})
-			if !Fatal(err) || !strings.Contains(err.Error(), "ledger") || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "Restore it from a backup, which costs nothing") {
+			if !Fatal(err) || !strings.Contains(err.Error(), "ledger") || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "Restore the ledger from a backup (no loss, no duplicates)") {
 				t.Errorf("start: %v, fatal %v", err, Fatal(err))
 			}
 			if err := running.stillNewest(t.Context(), 1); name != "gap" && !Fatal(err) {

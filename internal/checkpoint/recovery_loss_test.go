@@ -168,8 +168,8 @@ func TestAllLostOffersTheSnapshotBefore(t *testing.T) {
 		"job/chk-2 (id 2, attempt 1)", "2 lost, 0 of unknown outcome, 0 committed",
 		"lost: sink rows, subtask 0, checkpoint 2: transaction 2.0: transaction lost: expired", "subtask 1, checkpoint 2: transaction 2.1",
 		"read between job/chk-1 (id 1, attempt 1) and job/chk-2 (id 2, attempt 1): source clicks, orders-0 from offset 100 to offset 200",
-		"-s memory:/job/chk-1 --rewind: exact", "--accept-loss 2: the output in 2 lost transactions is missing for good",
-	}, "orders-1", "was for another snapshot", "what was committed since")
+		"-s memory:/job/chk-1 --rewind: this is exact", "--accept-loss 2: the output of 2 lost transactions is permanently lost",
+	}, "orders-1", "was for another snapshot", "output committed since")
 	if !errors.Is(err, connector.ErrTransactionLost) {
 		t.Error("the error hides that transactions are lost")
 	}
@@ -191,7 +191,7 @@ func TestAllLostOffersTheSnapshotBefore(t *testing.T) {
 	// The same place once more is another request, with a number.
 	j.publish(3, nil, "3.0")
 	j.mustStart(StartOptions{})
-	wantLossError(t, j.resolve(allLost("3.0")), []string{"-s memory:/job/chk-1 --rewind=2: exact"})
+	wantLossError(t, j.resolve(allLost("3.0")), []string{"-s memory:/job/chk-1 --rewind=2: this is exact"})
 }
 
 // Where some are committed going back repeats them.
@@ -241,7 +241,7 @@ func TestSomeCommittedIsNotExact(t *testing.T) {
 			j := newLossJob(t)
 			c := set(j)
 			j.mustStart(StartOptions{})
-			wantLossError(t, j.resolve(c), []string{"-s memory:/job/chk-1 --rewind: nothing is missing then, but what was committed since that snapshot is published twice"}, "exact")
+			wantLossError(t, j.resolve(c), []string{"-s memory:/job/chk-1 --rewind: no output is lost, but output committed since that snapshot is published twice"}, "exact")
 		})
 	}
 }
@@ -252,7 +252,7 @@ func TestLossReportOffersWhatWorks(t *testing.T) {
 	j.publish(1, nil)
 	j.publish(2, []int64{1}, "2.0")
 	j.mustStart(StartOptions{})
-	wantLossError(t, j.resolve(allLost("2.0")), []string{"no earlier snapshot is left from which this one stems and that -s takes", "all input is read again"}, "--rewind")
+	wantLossError(t, j.resolve(allLost("2.0")), []string{"no earlier snapshot remains that is an ancestor of this one and that -s accepts", "all input is read again"}, "--rewind")
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1", Rewind: true}), "is being deleted by the completion of job/chk-2")
 }
 
@@ -265,12 +265,12 @@ func TestLossesOfSeveralCheckpoints(t *testing.T) {
 	j.publish(3, nil, "1.0", "2.0", "3.0")
 	j.mustStart(StartOptions{})
 	wantLossError(t, j.resolve(allLost("2.0", "3.0")), []string{
-		"-s memory:/job/chk-1 --rewind: exact", "from offset 100 to offset 300",
+		"-s memory:/job/chk-1 --rewind: this is exact", "from offset 100 to offset 300",
 		"committed: sink rows, subtask 0, checkpoint 1: transaction 1.0",
 	})
 	j.mustStart(StartOptions{})
 	wantLossError(t, j.resolve(allLost("1.0", "2.0", "3.0")), []string{
-		"no earlier snapshot is left from which this one stems", "between the beginning and job/chk-3", "orders-0 up to offset 300",
+		"no earlier snapshot remains that is an ancestor of this one", "between the beginning and job/chk-3", "orders-0 up to offset 300",
 	})
 }
 

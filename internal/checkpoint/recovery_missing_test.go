@@ -96,9 +96,9 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(filepath.Dir(elsewhere)), os.WriteFile(filepath.Dir(elsewhere), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	wantRefusal(t, start(""), "the ledger names "+elsewhere, "and it is gone", "put it back")
+	wantRefusal(t, start(""), "the ledger names "+elsewhere, "but it is missing", "put it back")
 	wantRefusal(t, start(filepath.Join(root, "backup")), "not a snapshot")
-	if n := look(OpenLocal).Next; n.Step != IsRefused || !strings.Contains(n.Reason, "it is gone") {
+	if n := look(OpenLocal).Next; n.Step != IsRefused || !strings.Contains(n.Reason, "it is missing") {
 		t.Errorf("next start: %+v", n)
 	}
 }
@@ -154,5 +154,5 @@ func TestDamageIsToldBeforeWhatIsReplaced(t *testing.T) {
 		}
 	}
 	_, err := start("")
-	wantRefusal(t, err, "none of the job's snapshots can be used: job/chk-2", "lost", "another snapshot lies there now")
+	wantRefusal(t, err, "none of the job's snapshots can be used: job/chk-2", "lost", "the path now holds a different snapshot")
 }

@@ -25,7 +25,7 @@ func TestRefusals(t *testing.T) {
 				rewriteBlob(j.T, j.blobs, "job/chk-2/_metadata", ofNewerVersion)
 			},
 			StartOptions{},
-			[]string{"job job in memory:", "job/chk-2", "newer version of Weir", "start that version of Weir, or one after it, which costs nothing", "-s memory:/job/chk-1 --rewind"},
+			[]string{"job job in memory:", "job/chk-2", "newer version of Weir", "run that version of Weir or a later one (no loss, no duplicates)", "-s memory:/job/chk-1 --rewind"},
 		},
 		"newest is gone": {
 			func(j *lossJob) {
@@ -37,12 +37,12 @@ func TestRefusals(t *testing.T) {
 				}
 			},
 			StartOptions{},
-			[]string{"job/chk-2 (id 2, attempt 1)", "put it back, which costs nothing", "go back to job/chk-1 (id 1, attempt 1) with -s memory:/job/chk-1 --rewind, which would publish again", "--fresh begins from nothing: all input is read again"},
+			[]string{"job/chk-2 (id 2, attempt 1)", "put it back (no loss, no duplicates)", "roll back to job/chk-1 (id 1, attempt 1) with -s memory:/job/chk-1 --rewind, after which exactly-once sinks publish the output committed since then again", "--fresh starts from scratch: all input is read again"},
 		},
 		"behind": {
 			func(j *lossJob) { j.publish(1, nil); j.publish(2, nil) },
 			StartOptions{RestorePath: "memory:/job/chk-1"},
-			[]string{"job/chk-1 (id 1, attempt 1) lies behind job/chk-2 (id 2, attempt 1)", "exactly-once sinks publish it twice", "Leave out -s", "--rewind to accept the duplicates"},
+			[]string{"job/chk-1 (id 1, attempt 1) does not include the progress of job/chk-2 (id 2, attempt 1)", "exactly-once sinks publish it twice", "Omit -s", "--rewind to accept the duplicates"},
 		},
 		"void by --fresh": {
 			func(j *lossJob) {
@@ -57,7 +57,7 @@ func TestRefusals(t *testing.T) {
 				}
 			},
 			StartOptions{RestorePath: "memory:/job/chk-2", Rewind: true},
-			[]string{"job/chk-2 (id 2, attempt 1) is void: a start with --fresh has begun another lineage"},
+			[]string{"job/chk-2 (id 2, attempt 1) is superseded: --fresh has since started another lineage"},
 		},
 		"behind, where the newest cannot be used": {
 			func(j *lossJob) {
@@ -66,12 +66,12 @@ func TestRefusals(t *testing.T) {
 				rewriteBlob(j.T, j.blobs, "job/chk-2/_metadata", flipLastBit)
 			},
 			StartOptions{RestorePath: "memory:/job/chk-1"},
-			[]string{"Without -s the start is refused as well: the newest snapshot job/chk-2 (id 2) cannot be used"},
+			[]string{"Without -s the start is also refused: the newest snapshot job/chk-2 (id 2) cannot be used"},
 		},
 		"fresh with committables": {
 			func(j *lossJob) { j.publish(1, nil, "1.0", "1.1", "1.2", "1.3", "1.4", "1.5", "1.6") },
 			StartOptions{Fresh: true},
-			[]string{"job/chk-1", "7 committables of sink rows (transaction 1.0, transaction 1.1, transaction 1.2, transaction 1.3, transaction 1.4, and 2 more)", "would never be published", "that commits them, and costs nothing"},
+			[]string{"job/chk-1", "7 committables of sink rows (transaction 1.0, transaction 1.1, transaction 1.2, transaction 1.3, transaction 1.4, and 2 more)", "would never be published", "which commits them (no loss, no duplicates"},
 		},
 		"void": {
 			func(j *lossJob) {
@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 				j.mustStart(StartOptions{RestorePath: "memory:/job/chk-1", Rewind: true})
 			},
 			StartOptions{RestorePath: "memory:/job/chk-2", Rewind: true},
-			[]string{"job/chk-2 (id 2, attempt 1) is void", "1 committable of sink rows (transaction 2.0)", "missing for good", "attempt 2 began from job/chk-1 (id 1, attempt 1), before it", "Leave out -s to go on from memory:/job/chk-1. These can be begun from: -s memory:/job/chk-1"},
+			[]string{"job/chk-2 (id 2, attempt 1) is superseded", "1 committable of sink rows (transaction 2.0)", "permanently lost", "attempt 2 restored the older snapshot job/chk-1 (id 1, attempt 1)", "Omit -s to resume from memory:/job/chk-1. These snapshots can be restored: -s memory:/job/chk-1"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestRefusalOfALackingSink(t *testing.T) {
 	j.publish(1, nil, "1.0")
 	j.mustStart(StartOptions{})
 	err := j.a.ResolveSinks(t.Context(), map[string]stage.Committer{})
-	wantRefusal(t, err, "job job in memory:", "job/chk-1 (id 1, attempt 1)", "1 committable of sink rows (transaction 1.0)", "never be published", "Start the job with the sink once and suspend it, which costs nothing")
+	wantRefusal(t, err, "job job in memory:", "job/chk-1 (id 1, attempt 1)", "1 committable of sink rows (transaction 1.0)", "never be published", "Start the job once with the sink and suspend it (no loss, no duplicates")
 }
 
 // The choice that a refusal offers is one that a start accepts.

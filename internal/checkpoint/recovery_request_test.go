@@ -38,7 +38,7 @@ func TestRequestIsCarriedOutOnce(t *testing.T) {
 	}
 	for _, place := range []string{one, one + "/_metadata", "memory:/copied"} {
 		log := begin(5, StartOptions{RestorePath: place, Rewind: true})
-		if !strings.Contains(log, "WARN") || !strings.Contains(log, "done by an earlier attempt") || !strings.Contains(log, "--rewind=2") {
+		if !strings.Contains(log, "WARN") || !strings.Contains(log, "an earlier attempt already applied them") || !strings.Contains(log, "--rewind=2") {
 			t.Errorf("the log does not say how to go there again: %s", log)
 		}
 	}
