@@ -34,7 +34,7 @@ func TestMarkNamesItsSnapshot(t *testing.T) {
 	}
 }
 
-// FuzzMark: only what names the snapshot is its mark.
+// FuzzMark checks that a commit marker matches only the snapshot that it names.
 func FuzzMark(f *testing.F) {
 	own := Ref{Lineage: "ab", Attempt: 2, ID: 7}
 	f.Add(snapshot.Marker{Lineage: "ab", Attempt: 2, ID: 7}.Encode())

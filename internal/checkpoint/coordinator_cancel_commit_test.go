@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// canceled is a job that was cancelled with its first checkpoint, whose commit
-// waits for the gate.
+// canceled returns a job that was canceled after its first checkpoint, whose commit waits for the
+// gate.
 func canceled(t *testing.T) (j *job, gate chan struct{}) {
 	j, gate = launch(t, newStore(), checkpoint.Options{Retention: checkpoint.DeleteOnCancel}), make(chan struct{})
 	j.sink.gate = gate
@@ -20,8 +20,7 @@ func canceled(t *testing.T) (j *job, gate chan struct{}) {
 	return j, gate
 }
 
-// TestRule13CancelCommitsBeforeItDeletes: a job that is cancelled with its
-// checkpoints first commits what completed ones hold.
+// A canceled job commits the output of its completed checkpoints before it deletes them.
 func TestRule13CancelCommitsBeforeItDeletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, gate := canceled(t)
@@ -42,8 +41,7 @@ func TestRule13CancelCommitsBeforeItDeletes(t *testing.T) {
 	})
 }
 
-// TestRule13CancelKeepsWhatItCannotCommit: where the commits fail, nothing is
-// deleted, and the next start commits.
+// If the commits fail, nothing is deleted, and the next recovery commits the output.
 func TestRule13CancelKeepsWhatItCannotCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, _ := canceled(t)

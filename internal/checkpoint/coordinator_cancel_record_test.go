@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// TestRule04CanceledJobKnowsWhatItPublished: what a cancelled job committed
-// after a savepoint counts, although its checkpoints are deleted: going back to
-// the savepoint repeats output, and has to be asked for.
+// Output that a canceled job committed after a savepoint still counts when its checkpoints are
+// deleted: restoring the savepoint duplicates output and requires --rewind.
 func TestRule04CanceledJobKnowsWhatItPublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Retention: checkpoint.DeleteOnCancel})

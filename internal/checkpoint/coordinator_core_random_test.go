@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// TestCoreInvariants throws random events at the core, in every order that a
-// driver could, and checks after each action what must hold in all of them.
+// TestCoreInvariants feeds the core random events, in any order that a driver could produce, and
+// checks the invariants after each action.
 func TestCoreInvariants(t *testing.T) {
 	for seed := range uint64(1000) {
 		s := newSimulation(seed)
@@ -23,8 +23,8 @@ func TestCoreInvariants(t *testing.T) {
 	}
 }
 
-// simulation is a driver without I/O: what the core starts stays open until a
-// random moment.
+// simulation is a driver without I/O. Each operation that the core starts finishes at a random
+// later step.
 type simulation struct {
 	rnd  *rand.Rand
 	core *Core
@@ -36,21 +36,21 @@ type simulation struct {
 	// barriers that went out and were not aborted, with the tasks to answer.
 	open map[int64]*stage.Barrier
 	acks map[int64][]stage.TaskID
-	// publishing, append and marks are I/O under way.
+	// publishing, append and marks are the I/O in progress.
 	publishing *Publish
 	record     *Append
 	marks      []int64
 	// listed is the least checkpoint whose committables a snapshot lists.
-	listed    map[int64]int64
-	completed []int64 // with their files there
-	doubtful  []int64 // published perhaps, not completed
-	unsettled []int64 // completed, commits under way
-	committed int64   // what was told to the core
-	commitTo  int64   // what it asked for
-	waiting   map[int64]bool
-	tokens    int64
-	last      int64 // the last id
-	// regions are those that are down: each task is one.
+	listed      map[int64]int64
+	completed   []int64 // with their files there
+	doubtful    []int64 // published perhaps, not completed
+	uncommitted []int64 // completed, commits in progress
+	committed   int64   // what was told to the core
+	commitTo    int64   // what it asked for
+	waiting     map[int64]bool
+	tokens      int64
+	last        int64 // the last id
+	// regions holds the regions that are down. Each task is its own region.
 	regions map[int]regionState
 	over    bool
 }
@@ -110,7 +110,7 @@ func (s *simulation) event() Event {
 		return s.published(p.ID)
 	case n < 70 && s.commitTo > s.committed:
 		s.committed += 1 + s.rnd.Int64N(s.commitTo-s.committed)
-		s.unsettled = slices.DeleteFunc(s.unsettled, func(id int64) bool { return id <= s.committed })
+		s.uncommitted = slices.DeleteFunc(s.uncommitted, func(id int64) bool { return id <= s.committed })
 		return CommittedUpTo{s.committed}
 	case n < 76 && s.record != nil:
 		kind := s.record.Kind
@@ -213,7 +213,7 @@ func (s *simulation) step(ev Event) error {
 	return nil
 }
 
-// check holds an action against what went before.
+// check validates an action against the earlier events and actions.
 func (s *simulation) check(action Action) error {
 	switch a := action.(type) {
 	case Trigger:
@@ -256,7 +256,7 @@ func (s *simulation) check(action Action) error {
 			return fmt.Errorf("commit %d, completed %v", a.ID, s.completed)
 		}
 		s.commitTo = a.ID
-		s.unsettled = append(s.unsettled, a.ID)
+		s.uncommitted = append(s.uncommitted, a.ID)
 	case NotifyCommitted:
 		newest := s.completed[len(s.completed)-1]
 		if s.listed[newest] <= a.ID {
@@ -313,8 +313,8 @@ func (s *simulation) checkPublish(p Publish) error {
 	return nil
 }
 
-// checkDelete: never the newest completed one while the job may go on, never
-// one whose commits are open, nothing that is newer than what was completed.
+// checkDelete rejects the deletion of the newest completed checkpoint while the job may resume, of
+// a checkpoint with open commits, and of a checkpoint newer than the last completed checkpoint.
 func (s *simulation) checkDelete(d Delete) error {
 	ending := s.core.ended
 	for _, id := range d.IDs {
@@ -322,7 +322,7 @@ func (s *simulation) checkDelete(d Delete) error {
 		switch {
 		case id >= newest && !ending:
 			return fmt.Errorf("delete %d, the newest is %d", id, newest)
-		case slices.Contains(s.unsettled, id):
+		case slices.Contains(s.uncommitted, id):
 			return fmt.Errorf("delete %d, commits up to %d have returned", id, s.committed)
 		case !slices.Contains(s.completed, id) && !slices.Contains(s.doubtful, id):
 			return fmt.Errorf("delete %d, which never was", id)

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// TestTraces feeds the core the events of each script in testdata/core. What
-// it does stands below each event.
+// TestTraces feeds the core the events of each script in testdata/core. The script lists the
+// expected actions below each event.
 func TestTraces(t *testing.T) {
 	script.Run(t, "core", func(t *testing.T, say script.Printf) func([]string) {
 		tr := &trace{t: t}

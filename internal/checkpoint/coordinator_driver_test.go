@@ -109,7 +109,7 @@ func TestC01AckAfterExpiry(t *testing.T) {
 		wantStrings(t, "files after the late ack", files(t, j.blobs, "job/chk-1"))
 		delete(j.silent, sink1)
 		j.checkpoint()
-		// The transactions of the checkpoint that failed are carried on.
+		// The transactions of the failed checkpoint move to the next checkpoint.
 		wantStrings(t, "committables", committables(j.load("job/chk-2")), "1.0", "1.1", "2.0", "2.1")
 		wantStrings(t, "committed", j.sink.all(), "1.0", "1.1", "2.0", "2.1")
 		j.wantEvents("aborted 1", "complete 2")
@@ -156,8 +156,8 @@ func TestC23DuplicateAck(t *testing.T) {
 	})
 }
 
-// TestPreparedBeforeDecline: what a sink pre-committed is carried on though
-// its task could not store its part, and in order though acks overtake.
+// A sink's committables are kept although its task could not store its part, and they stay in order
+// although acknowledgements arrive out of order.
 func TestPreparedBeforeDecline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{TolerableFailures: 5}, sink1)
@@ -179,8 +179,8 @@ func TestPreparedBeforeDecline(t *testing.T) {
 	})
 }
 
-// TestC03SlowCommits: commits run apart from checkpoints, in order, and what
-// is not confirmed is part of every later checkpoint.
+// Commits run in order and independently of checkpoints. Every later checkpoint lists the
+// unconfirmed committables.
 func TestC03SlowCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Retained: 1})
@@ -209,8 +209,8 @@ func TestC03SlowCommits(t *testing.T) {
 	})
 }
 
-// TestConcurrentBarriers: a checkpoint holds nothing of a later barrier, and a
-// later one all that came before.
+// A checkpoint holds no committable of a later barrier, and a later checkpoint holds those of all
+// earlier barriers.
 func TestConcurrentBarriers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{MaxConcurrent: 2}, source)
@@ -239,7 +239,7 @@ func TestRestartCommitsRestored(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
 		j.sink.gate = make(chan struct{})
 		j.checkpoint()
-		// An unfinished one, and files of it.
+		// An unfinished checkpoint and its files.
 		j.silent[source] = true
 		go j.trigger(Request{Kind: snapshot.Checkpoint})
 		synctest.Wait()
@@ -259,8 +259,7 @@ func TestRestartCommitsRestored(t *testing.T) {
 	})
 }
 
-// TestFencedCommitsNothing: a start elsewhere between the barrier and the
-// second look at the ledger.
+// Another process claims the job between the barrier and the reread of the ledger.
 func TestFencedCommitsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Retained: 1})
@@ -280,7 +279,8 @@ func TestFencedCommitsNothing(t *testing.T) {
 	})
 }
 
-// TestIDTakenByZombie: the next id is taken, nothing of the other is touched.
+// If a fenced attempt has used an id, the coordinator takes the next id and leaves the other
+// snapshot untouched.
 func TestIDTakenByZombie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		blobs := newStore()
@@ -332,8 +332,8 @@ func TestDiskFull(t *testing.T) {
 	})
 }
 
-// TestLostAnswer: _metadata was written though the storage says it failed.
-// A crash at that moment goes on from it.
+// _metadata was written although the storage reports a failure. After a crash at that moment the
+// job resumes from the checkpoint.
 func TestLostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faulty := storagetest.NewFaulty(newStore())

@@ -198,7 +198,7 @@ func (j *job) load(dir string) *snapshot.Metadata {
 	return m
 }
 
-// files lists what lies below a directory, without it.
+// files lists the files below a directory, relative to it.
 func files(t *testing.T, blobs storage.Blobs, dir string) (names []string) {
 	t.Helper()
 	err := blobs.List(t.Context(), dir, func(name string, _ int64) error {
@@ -227,7 +227,7 @@ func wantStrings(t *testing.T, what string, got []string, want ...string) {
 	}
 }
 
-// fakeCommitter notes what it commits. A gate, if set, holds commits back.
+// fakeCommitter records its commits. A gate, if set, blocks them.
 type fakeCommitter struct {
 	mu        sync.Mutex
 	committed []string
@@ -235,8 +235,8 @@ type fakeCommitter struct {
 	gate      chan struct{}
 	err       error
 	sweepErr  error
-	// onSweep, if set, is called as a sweep begins, sweptWith is how the last
-	// one was told the ledger stands.
+	// onSweep, if set, is called when a sweep begins. sweptWith is the result of the last sweep's
+	// ledger check.
 	onSweep   func()
 	sweptWith error
 }

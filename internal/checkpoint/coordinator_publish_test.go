@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// The coordinator publishes while somebody reads the storage with the ledger
-// locked, as the sweep of a sink does; what it hands on waits.
+// The coordinator does not block while another goroutine, such as a sink's sweep, holds the
+// ledger's lock during a storage request. Only the queued write waits.
 func TestPublishDoesNotWaitForTheLedger(t *testing.T) {
 	j := prepare(t, newStore(), checkpoint.Options{})
 	d := newDriver(j.c)

@@ -14,10 +14,9 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// TestSchedules runs processes of one job in random turns: they crash and
-// pause at every step of a start, of a checkpoint and of its commit, wake up
-// late, and overtake each other. A job numbers its records; whatever happens,
-// each number is published once.
+// TestSchedules interleaves processes of one job at random. They crash and pause at every step of
+// recovery, of a checkpoint and of its commit, wake up late, and fence each other. The job numbers
+// its records, and each number must be published exactly once.
 func TestSchedules(t *testing.T) {
 	for seed := range uint64(500) {
 		s := &schedule{rnd: rand.New(rand.NewPCG(seed, 7)), blobs: mem.New(), transactions: map[string]*transaction{}}
@@ -40,7 +39,7 @@ type schedule struct {
 	log          []string
 }
 
-// transaction is one of the external system; its name carries the attempt.
+// transaction is a transaction of the external system. Its name includes the attempt.
 type transaction struct {
 	attempt    int64
 	first, end int // the numbers written
@@ -63,8 +62,7 @@ func (s *schedule) run(ctx context.Context) error {
 			}
 		}
 	}
-	// The last one is left alone by the others until it has committed; then
-	// they may try again.
+	// The last process runs undisturbed until it has committed; then the others may try again.
 	last := &process{schedule: s, name: -1}
 	others := s.processes
 	for range 30 {
@@ -242,7 +240,7 @@ func (p *process) delete(ctx context.Context) error {
 	return nil
 }
 
-// Commit is the external system's: it fails if what it should publish is lost.
+// Commit models the external system: it fails if a transaction is lost.
 func (p *process) Commit(_ context.Context, data [][]byte) error {
 	for _, d := range data {
 		x := p.transactions[string(d)]

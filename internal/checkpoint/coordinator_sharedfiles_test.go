@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// A file goes with the last snapshot that refers to it; if an upload is under
-// way that may refer to it as well, when that has said so.
+// A shared file is deleted with the last snapshot that refers to it. If an upload in progress may
+// also refer to it, the deletion waits for that upload's acknowledgement.
 func TestSharesAwaitUploads(t *testing.T) {
 	const f1, f2, f3 = "job/shared/L-a2-s-0-1", "job/shared/L-a2-s-0-2", "job/shared/L-a1-s-0-3"
 	s := newSharedRefs(2, 0)
@@ -86,7 +86,7 @@ func putShared(t *testing.T, blobs storage.Blobs, name string) snapshot.File {
 	return f
 }
 
-// begin asks for a checkpoint, which nobody answers yet.
+// begin requests a checkpoint that no task answers yet.
 func (j *job) begin() {
 	go func() { _, _ = j.trigger(Request{Kind: snapshot.Checkpoint}) }()
 	synctest.Wait()
@@ -113,7 +113,8 @@ func TestSharedFilesGoWithTheirLastSnapshot(t *testing.T) {
 		shared("while 3 is under way", "L-a1-rows-0-1", "L-a1-rows-0-2", "L-a1-rows-0-3")
 		j.answerShared(3, []string{"L-a1-rows-0-3"}, "L-a1-rows-0-4")
 		shared("after 3", "L-a1-rows-0-3", "L-a1-rows-0-4")
-		// One that fails takes what only it has along, also what comes late.
+		// A failed checkpoint deletes the files that only it refers to, including files
+		// acknowledged late.
 		j.begin()
 		a := j.part(sink0, 4)
 		a.Files = append(a.Files, putShared(t, blobs, "L-a1-rows-0-5"), putShared(t, blobs, "L-a1-rows-0-4"))
@@ -127,7 +128,7 @@ func TestSharedFilesGoWithTheirLastSnapshot(t *testing.T) {
 		j.c.Ack(a)
 		shared("after the late part", "L-a1-rows-0-3", "L-a1-rows-0-4")
 		j.crash()
-		// The next attempt goes on with them.
+		// The next attempt keeps using the shared files.
 		j = launch(t, blobs, checkpoint.Options{Retained: 1}, allSilent()...)
 		if !j.attempt.Share || j.attempt.Restored.ID != 3 {
 			t.Errorf("restored %d, its files are shared: %v", j.attempt.Restored.ID, j.attempt.Share)
@@ -148,8 +149,8 @@ func directoriesOf(t *testing.T, blobs storage.Blobs) []string {
 	return slices.Compact(dirs)
 }
 
-// What a process that died has left is found after the next one's first
-// checkpoint; what some snapshot names, or others wrote, is not touched.
+// The files of a crashed process are swept after the next attempt's first checkpoint. Files that a
+// snapshot refers to, or that another ledger's attempts wrote, are kept.
 func TestSharedFilesAreSwept(t *testing.T) {
 	for _, unreadable := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -222,8 +223,8 @@ func (o *onList) List(ctx context.Context, prefix string, fn func(string, int64)
 	return err
 }
 
-// The checkpoints of a job that is cancelled go with their shared files, those
-// that an upload has just written included.
+// A canceled job deletes its checkpoints with their shared files, including files that an upload
+// has just written.
 func TestCancelDeletesSharedFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		blobs := newStore()
@@ -241,7 +242,7 @@ func TestCancelDeletesSharedFiles(t *testing.T) {
 	})
 }
 
-// Who copies a checkpoint without the files that it shares is told what to do.
+// The error for a checkpoint that was copied without its shared files gives the remedy.
 func TestCopyWithoutSharedFiles(t *testing.T) {
 	for name, want := range map[string]string{"../shared/L-a1-rows-0-1": "take a savepoint instead", "rows-0-a1": "data file rows-0-a1 is missing"} {
 		err := checkFiles(t.Context(), newStore(), "copy", &snapshot.Metadata{Files: []snapshot.File{{Name: name, Size: 1}}})

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
-// TestC09Savepoint: done only with the mark, committed by the next checkpoint.
+// A savepoint is done only when it has its commit marker. The next checkpoint commits its output.
 func TestC09Savepoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
@@ -25,7 +25,7 @@ func TestC09Savepoint(t *testing.T) {
 		wantStrings(t, "files", files(t, j.blobs, "sp/savepoint-job-1"), "_committed", "_metadata", "rows-0-a1", "rows-1-a1", "src-0-a1")
 		wantStrings(t, "committed", j.sink.all(), "1.0", "1.1", "2.0", "2.1")
 		j.wantEvents("complete 2")
-		// It is not gone on from, and may be deleted.
+		// The job does not resume from the savepoint, so it may be deleted.
 		if err := deleteDirectory(t.Context(), j.blobs, "sp/savepoint-job-1"); err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +36,7 @@ func TestC09Savepoint(t *testing.T) {
 	})
 }
 
-// TestR01NoSavepointDirectory: refused, the job goes on, and a second call works.
+// A savepoint without a directory is refused. The job keeps running, and a second request works.
 func TestR01NoSavepointDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})

@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 )
 
-// TestRule07SweptAgain: a running attempt looks again, once a minute, for what
-// an earlier one opened after the start had looked; a failure is no reason to
-// end.
+// Once a minute a running attempt aborts the transactions that an earlier attempt opened after
+// recovery's sweep. A failed sweep does not end the attempt.
 func TestRule07SweptAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Interval: 10 * second})
@@ -42,8 +41,8 @@ func TestRule07SweptAgain(t *testing.T) {
 	})
 }
 
-// TestRule07FencedSweepsNothing: once another start has claimed the job, the
-// sweep of a running attempt is told so.
+// Once a newer attempt has claimed the job, the sweep of a running attempt learns that it is
+// fenced.
 func TestRule07FencedSweepsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})

@@ -89,8 +89,8 @@ func (handleCodec) Decode(src []byte) (handle, error) {
 	return handle{parts[0], pid, epoch}, errors.Join(err1, err2)
 }
 
-// initProducer fences whoever had the id, aborts what is open on it, and
-// gives a new epoch.
+// initProducer fences the id's previous producer, aborts its open transaction, and returns a new
+// epoch.
 func (u *universe) initProducer(id, topic string) (handle, error) {
 	if err := u.step("init", id); err != nil {
 		return handle{}, err
@@ -171,7 +171,7 @@ func (u *universe) ended(h handle, commit bool, ended transactionState) error {
 	return nil
 }
 
-// outcome is what DescribeTransactions tells of a transaction that is over.
+// outcome is the state that DescribeTransactions reports for a finished transaction.
 func (u *universe) outcome(h handle) (transactionState, error) {
 	if err := u.step("describe", h.id); err != nil {
 		return 0, err

@@ -54,7 +54,7 @@ func (u *universe) publish(topic, records string) {
 	}
 }
 
-// checkExact holds what a job that has finished published against its input.
+// checkExact compares the output of a finished job with its input.
 func (u *universe) checkExact(root string) {
 	o := u.outputs[root]
 	for s := range u.sc.subtasks {
@@ -72,7 +72,7 @@ func (u *universe) checkExact(root string) {
 	}
 }
 
-// checkEnded holds that nothing is left open that holds readers back.
+// checkEnded checks that no open transaction is left to block readers.
 func (u *universe) checkEnded(a *Attempt) {
 	if a == nil {
 		return
@@ -89,8 +89,8 @@ func (u *universe) checkEnded(a *Attempt) {
 	}
 }
 
-// checkEnd looks at how a process ends by itself: well, or because another one
-// has taken the job over, or because the storage failed.
+// checkEnd checks that a process that ends by itself succeeded, was fenced, or met a storage
+// failure.
 func (u *universe) checkEnd(p *proc) {
 	switch err := p.err; {
 	case err == nil && p.c.Status().Outcome == Finished, errors.Is(err, ErrFinished):
@@ -101,7 +101,7 @@ func (u *universe) checkEnd(p *proc) {
 	}
 }
 
-// written looks at a blob as it comes to be.
+// written checks a blob when it is written.
 func (u *universe) written(root, at string, data []byte) error {
 	switch {
 	case path.Base(at) == snapshot.MetadataName:
@@ -134,7 +134,7 @@ func (l *lasting) decode(data []byte) (*snapshot.Metadata, error) {
 	return m, err
 }
 
-// recorded keeps account of rewinds, and checks what a record says.
+// recorded tracks rewinds and checks that a ledger record is true.
 func (u *universe) recorded(root string, r Record) {
 	n, copied := u.copied[root]
 	first := !slices.ContainsFunc(u.records[root][n:], func(r Record) bool { return r.Kind == RestoredRecord })
@@ -195,8 +195,8 @@ func committableOf(c snapshot.Committable) (twophase.Committable[handle], error)
 	return twophase.Sink[int, handle](kafkaSink{}).CommittableCodec().Decode(c.Data)
 }
 
-// tooEarly does, where a rule is off, what must wait until a snapshot is
-// completed as soon as its _metadata stands.
+// tooEarly models a disabled rule: as soon as a snapshot's _metadata is durable, it takes the
+// actions that must wait for the snapshot's completion.
 func (u *universe) tooEarly(m *snapshot.Metadata) {
 	p := u.current.p
 	pending := p.d.core.publishing
@@ -215,7 +215,7 @@ func (u *universe) tooEarly(m *snapshot.Metadata) {
 	}
 }
 
-// reported looks at what a user is told.
+// reported checks a result that is reported to the user.
 func (u *universe) reported(p *proc, r Request, result Result) {
 	u.say("%d reports %s %s", p.number, r.Kind, result.Path)
 	if r.Kind != snapshot.Savepoint {
@@ -238,7 +238,7 @@ func (u *universe) aborting(id string, t kafkaTxn) {
 	}
 }
 
-// live reports whether a start may go on from a snapshot.
+// live reports whether recovery may resume from a snapshot.
 func (u *universe) live(m *snapshot.Metadata) bool {
 	for _, records := range u.records {
 		if h := newHistory(records); h.isLive(refOf(m, "")) {
@@ -248,8 +248,8 @@ func (u *universe) live(m *snapshot.Metadata) bool {
 	return false
 }
 
-// deleting checks a deletion: live snapshots stay whole, the newest one stays,
-// and what one holds uncommitted is in another one.
+// deleting checks a deletion: live snapshots stay intact, the newest snapshot stays, and the
+// uncommitted committables of a deleted snapshot are in another snapshot.
 func (u *universe) deleting(root, at string) {
 	if path.Dir(at) == path.Join(root, snapshot.SharedDir("job")) {
 		u.deletingShared(at)
@@ -320,8 +320,8 @@ func (u *universe) deletingShared(at string) {
 	}
 }
 
-// checkShared holds that an attempt that completed a checkpoint and ended left
-// no shared file that no snapshot refers to.
+// checkShared checks that an attempt that completed a checkpoint and ended left no unreferenced
+// shared file.
 func (u *universe) checkShared(p *proc) {
 	if p.d == nil || !p.d.core.swept {
 		return

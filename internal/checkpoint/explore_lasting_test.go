@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// lasting is what outlives all processes: the blobs of all directories, the
-// brokers, and what the checks derive from them.
+// lasting is the durable state, which outlives all processes: the blobs of all directories, the
+// brokers, and the data that the checks derive from them.
 type lasting struct {
 	blobs    map[string][]byte // by path, "/weir/job/chk-1/_metadata"; never written to
 	blobsSum uint64
@@ -52,7 +52,7 @@ func (l *lasting) clone() *lasting {
 	return &c
 }
 
-// sum tells lasting states apart.
+// sum returns a hash that distinguishes durable states.
 func (l *lasting) sum() uint64 {
 	sum := mix(l.blobsSum) + mix(uint64(l.lineages)) + l.brokers.sum()
 	for root, o := range l.outputs {
@@ -119,7 +119,7 @@ func (b blobsOf) String() string { return b.root }
 
 func (b blobsOf) path(name string) string { return b.root + "/" + name }
 
-// isLedger tells records, which never change once they are there.
+// isLedger recognizes ledger records, which never change once written.
 func isLedger(name string) bool { return strings.Contains(name, "/ledger/") }
 
 func (b blobsOf) PutIfAbsent(_ context.Context, name string, data []byte) error {

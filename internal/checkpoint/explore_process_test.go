@@ -24,15 +24,15 @@ type command struct {
 	// copies is the root of which this one is a copy, if it is not there yet.
 	copies        string
 	rewind, fresh bool
-	// claim makes what from names the engine's.
+	// claim gives the engine ownership of the snapshot named by from.
 	claim bool
 	// script: r reads a record in each subtask; c takes a checkpoint and waits
 	// for it, C does not wait; s takes a savepoint; S stops with one; x
 	// suspends; k cancels; w waits for all commits. Behind its end the input is read to the end.
 	script string
-	// refusable tells that the start may be refused.
+	// refusable is true if the start may be refused.
 	refusable bool
-	// after tells when the process may begin, at once if nil.
+	// after reports whether the process may begin. If it is nil, the process begins at once.
 	after func(*universe) bool
 }
 
@@ -144,7 +144,7 @@ func (p *proc) start() (err error) {
 	return p.prepare(committer)
 }
 
-// resolveEarly commits, against the rule, before the start is on record.
+// resolveEarly breaks a rule by committing before the restored record is in the ledger.
 func (p *proc) resolveEarly(ctx context.Context, s *recovery) error {
 	if err := s.begin(ctx); err != nil {
 		return err
@@ -253,7 +253,7 @@ func (p *proc) deleted() bool {
 	return len(p.d.deleter.queue) == 0 && !slices.ContainsFunc(p.fibers, atWork)
 }
 
-// killOthers lets go of all fibers but f and, if it may go on, the deleter.
+// killOthers ends all fibers except f and, if it may continue, the deleter.
 func (p *proc) killOthers(f *fiber, deleter bool) {
 	for _, g := range p.fibers {
 		if g != f && !(deleter && g.name == "deleter") {

@@ -2,6 +2,6 @@
 
 package checkpoint
 
-// underRace tells that the race detector is on. One fiber runs at a time, so
-// it finds little there and makes an exploration ten times as long.
+// underRace is true if the race detector is on. Only one fiber runs at a time, so the detector
+// finds little and makes an exploration ten times slower.
 const underRace = true

@@ -25,8 +25,8 @@ func (s switches) has(r modelRules) bool { return s.model&r != 0 }
 type modelRules uint
 
 const (
-	// recordBeforeCommit: restored committables are committed only once the
-	// restored record stands.
+	// recordBeforeCommit: restored committables are committed only after the restored record is
+	// durable.
 	recordBeforeCommit modelRules = 1 << iota
 	// commitWhenCompleted, reuseWhenCompleted, deleteWhenCompleted: commits,
 	// the reuse of slots and deletions wait until the ledger was read again.
@@ -42,7 +42,7 @@ const (
 	sweepEarlier
 	// rereadInSweep: the ledger is read between the list and the aborts.
 	rereadInSweep
-	// reportWhenMarked: a savepoint is reported once its mark stands.
+	// reportWhenMarked: a savepoint is reported only after its commit marker is durable.
 	reportWhenMarked
 	// shareCompleted: a checkpoint refers only to files that a completed one
 	// lists.

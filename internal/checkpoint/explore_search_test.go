@@ -26,7 +26,8 @@ type scenario struct {
 	summaries bool
 	budget    budget
 	off       switches
-	// only, if set, tells where a deviation may be; all other steps are taken.
+	// only, if set, selects the steps at which the execution may deviate. All other steps run
+	// normally.
 	only func(f *fiber) bool
 }
 
@@ -182,7 +183,7 @@ func (e *explorer) seen(u *universe, left budget) bool {
 	return false
 }
 
-// fresh checks a lasting state that is new.
+// fresh checks a durable state that was not seen before.
 func (e *explorer) fresh(u *universe, again bool) {
 	sum := u.lasting.sum()
 	if _, ok := e.checked[sum]; ok && !again || u.violation != "" {

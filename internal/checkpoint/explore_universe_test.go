@@ -60,7 +60,7 @@ func (u *universe) close() {
 	u.order = nil
 }
 
-// fault is what becomes of a step, beside that it happens.
+// fault is the failure that is injected into a step.
 type fault int
 
 const (
@@ -79,8 +79,8 @@ type fiber struct {
 	stop func()
 	// yield hands control back.
 	yield func(struct{}) bool
-	// waits, if set, tells when there is something to do; else a step is next,
-	// what it does and on what.
+	// waits, if set, reports whether the fiber has work. Otherwise the fiber is about to take a
+	// step, and the other fields describe that step.
 	waits      func() bool
 	what, path string
 	fault      fault
@@ -188,8 +188,8 @@ func (u *universe) learnedNumber(n uint64) {
 	p.history = mix(p.history ^ n)
 }
 
-// sum tells states of the universe apart: what is stored, what each process
-// has gone through, and whose turn it is.
+// sum returns a hash that distinguishes states of the universe: the stored data, each process's
+// history, and the process that runs next.
 func (u *universe) sum() uint64 {
 	sum := u.lasting.sum()
 	for i, p := range u.order {
@@ -245,7 +245,7 @@ func (u *universe) forgetEnded() {
 	u.order = slices.DeleteFunc(u.order, func(p *proc) bool { return p.ended })
 }
 
-// perform lets a fiber do the step it stands before.
+// perform lets a fiber take its next step.
 func (u *universe) perform(f *fiber) {
 	f.p.at = f
 	u.resume(f)
@@ -283,8 +283,8 @@ func (p *proc) whereabouts() string {
 	return strings.Join(at, "; ")
 }
 
-// pick returns the fiber of a process that goes on: the one that is under
-// way, else the first by rank that can.
+// pick returns the fiber that a process runs next: the fiber in progress, or else the first
+// runnable fiber by rank.
 func (p *proc) pick() *fiber {
 	if f := p.at; f != nil && f.rank < heldBack && f.ready() && f.waits == nil {
 		return f

@@ -28,8 +28,8 @@ func contents(t *testing.T, blobs storage.Blobs) map[string]string {
 	return all
 }
 
-// look looks, and holds that nothing was written.
-func (j *lossJob) look(verify bool) *Timeline {
+// inspect calls Inspect and checks that it wrote nothing.
+func (j *lossJob) inspect(verify bool) *Timeline {
 	j.Helper()
 	before := contents(j.T, j.blobs)
 	t, err := Inspect(j.Context(), InspectOptions{Job: "job", Blobs: j.blobs, Verify: verify,
@@ -77,7 +77,7 @@ func TestTimeline(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got := j.look(false)
+	got := j.inspect(false)
 	wantStrings(t, "snapshots", verdicts(got),
 		"1 checkpoint alive=true open=0/1 refused", // its deletion has begun
 		"2 checkpoint alive=true open=0/1 by -s memory:/job/chk-2 --rewind=2",
@@ -112,7 +112,7 @@ func putNothing(t *testing.T, blobs storage.Blobs, name string) error {
 	return blobs.PutIfAbsent(t.Context(), name, nil)
 }
 
-// What a look says of each way to start is what a start then does.
+// Recovery does what Inspect predicts, for each way to start.
 func TestTimelineKeepsItsWord(t *testing.T) {
 	for name, set := range map[string]func(j *lossJob){
 		"plain": func(j *lossJob) { j.publish(1, nil, "1.0"); j.publish(2, nil, "2.0") },
@@ -133,7 +133,7 @@ func TestTimelineKeepsItsWord(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			j := newLossJob(t)
 			set(j)
-			look := j.look(true)
+			look := j.inspect(true)
 			try := func(o StartOptions) (*Attempt, error) {
 				c := &lossJob{T: t, blobs: mem.New()}
 				for name, data := range contents(t, j.blobs) {
@@ -214,13 +214,13 @@ func TestTimelineOfEnds(t *testing.T) {
 	if err := j.a.record(t.Context(), StoppingRecord, ref, ""); err != nil {
 		t.Fatal(err)
 	}
-	if got := j.look(false).Attempts[0]; !strings.HasPrefix(got.End, "stopping: its final snapshot job/chk-1") || got.Ended == nil {
+	if got := j.inspect(false).Attempts[0]; !strings.HasPrefix(got.End, "stopping: its final snapshot job/chk-1") || got.Ended == nil {
 		t.Errorf("stopping: %+v", got)
 	}
 	if err := j.a.record(t.Context(), StoppedRecord, ref, Finished); err != nil {
 		t.Fatal(err)
 	}
-	got := j.look(false)
+	got := j.inspect(false)
 	if got.Attempts[0].End != "finished" || got.Next.Step != HasFinished || len(got.Snapshots[0].Open) != 0 {
 		t.Errorf("finished: %+v, next %+v", got.Attempts[0], got.Next)
 	}
@@ -231,13 +231,13 @@ func TestTimelineOfEnds(t *testing.T) {
 	if err := j.resolve(allLost("1.0")); err != nil {
 		t.Fatal(err)
 	}
-	got = j.look(false)
+	got = j.inspect(false)
 	if len(got.Losses) != 1 || got.Losses[0].Snapshot.ID != 1 || got.Losses[0].Host != "host-7" || len(got.Losses[0].Losses) != 1 || len(got.Snapshots[0].Open) != 0 {
 		t.Errorf("losses: %+v", got.Losses)
 	}
 }
 
-// A look says that, and why, the last start was refused.
+// Inspect reports that the last start was refused, and why.
 func TestTimelineOfRefusals(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
@@ -246,15 +246,15 @@ func TestTimelineOfRefusals(t *testing.T) {
 	if err := j.resolve(allLost("2.0")); err == nil {
 		t.Fatal("no refusal")
 	}
-	got := j.look(false)
+	got := j.inspect(false)
 	a := got.Attempts[1]
 	if got.Next.Step != Resumes || got.Next.Last != 2 || !strings.Contains(got.Next.Reason, "1 lost") || a.End != "refused" || !strings.Contains(a.Refused, "1 lost") || a.Flags != "--accept-loss 7" {
 		t.Errorf("after a loss: next %+v, attempt %+v", got.Next, a)
 	}
-	// A refusal of something else says nothing of the ordinary command, and both
-	// stay known.
+	// The refusal of other flags does not affect the prediction for a start without flags, and both
+	// refusals stay stored.
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "does not include the progress of")
-	got = j.look(false)
+	got = j.inspect(false)
 	if a := got.Attempts[2]; got.Next.Step != Resumes || got.Next.Last != 2 || !strings.HasPrefix(a.Refused, "job/chk-1 (id 1, attempt 1) does not include the progress of") {
 		t.Errorf("after -s: next %+v, attempt %+v", got.Next, a)
 	}
@@ -265,7 +265,7 @@ func TestTimelineOfRefusals(t *testing.T) {
 	if err := j.resolve(allLost("2.0")); err != nil {
 		t.Fatal(err)
 	}
-	if got := j.look(false); got.Next.Last != 0 || got.Attempts[3].Refused != "" {
+	if got := j.inspect(false); got.Next.Last != 0 || got.Attempts[3].Refused != "" {
 		t.Errorf("after it was accepted: %+v", got.Next)
 	}
 }
@@ -294,9 +294,9 @@ func TestJobs(t *testing.T) {
 	}
 }
 
-// deleting is the storage of a job that runs: as checkpoint 2 is looked at, in a
-// way that on recognises, the job completes checkpoint 3 and deletes 2; from then
-// on, with more, it does so each time with the next ones.
+// deleting is the storage of a running job. When checkpoint 2 is accessed in a way that on
+// recognizes, the job completes checkpoint 3 and deletes 2. With more, it does the same for each
+// later checkpoint.
 type deleting struct {
 	storage.Blobs
 	t    *testing.T
@@ -332,7 +332,7 @@ func (d *deleting) List(ctx context.Context, prefix string, fn func(string, int6
 	return d.Blobs.List(ctx, prefix, fn)
 }
 
-// A running job deletes what is being looked at: that is no damage.
+// A snapshot that a running job deletes during the inspection is not reported as corrupt.
 func TestTimelineOfARunningJob(t *testing.T) {
 	for _, call := range []string{"get range", "list"} {
 		for _, verify := range []bool{true, false} {
@@ -356,7 +356,7 @@ func TestTimelineOfARunningJob(t *testing.T) {
 	}
 }
 
-// One that does so at every look is no reason to call anything damaged.
+// Nothing is reported as corrupt even if the job deletes a snapshot during every scan.
 func TestTimelineOfAJobThatIsFaster(t *testing.T) {
 	running := &deleting{Blobs: twoCheckpoints(t), t: t, next: 2, more: true, on: func(c, _ string) bool { return c == "list" }}
 	got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: running})

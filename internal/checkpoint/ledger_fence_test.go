@@ -31,8 +31,8 @@ func (b *interrupted) Get(ctx context.Context, name string) ([]byte, error) {
 	return b.Blobs.Get(ctx, name)
 }
 
-// A start that was paused while another one took the job over, and deleted
-// what the first was about to load, ends fenced and not with advice.
+// An attempt is paused during recovery while a newer attempt claims the job and deletes the
+// snapshot that it was about to load. It must end as fenced, without advice.
 func TestOvertakenStartEndsFenced(t *testing.T) {
 	blobs := mem.New()
 	first, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs})

@@ -74,7 +74,7 @@ func TestRecordRefusals(t *testing.T) {
 	}
 }
 
-// FuzzRecord: whatever parses is what encode would have written of it.
+// FuzzRecord checks that every record that parses survives a round trip.
 func FuzzRecord(f *testing.F) {
 	for _, r := range sampleRecords() {
 		f.Add(encodeRecord(f, r))

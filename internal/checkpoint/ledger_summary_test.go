@@ -110,7 +110,7 @@ func TestStartCostIsIndependentOfThePast(t *testing.T) {
 	}
 }
 
-// appendAsReleased appends attempts the way ef2a1bd does, without a summary.
+// appendAsReleased appends attempts as a release without ledger summaries does.
 func appendAsReleased(j *lossJob, attempts int) {
 	j.Helper()
 	l := newLedger(j.blobs, "job")
@@ -250,8 +250,8 @@ func TestStartGoesOnIfTheSummaryCannotBeWritten(t *testing.T) {
 	}
 }
 
-// Only the omitted records show that the snapshot is alive: its attempt wrote a
-// later one, which the next attempt restored.
+// Only the omitted records show that the snapshot is live: its attempt wrote a later snapshot,
+// which the next attempt restored.
 func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 	t.Parallel()
 	for _, back := range []string{"job/chk-5", "saved"} {
@@ -283,11 +283,11 @@ func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 func TestLookShowsAllAttemptsAndDamageBelowTheSummary(t *testing.T) {
 	t.Parallel()
 	j := restartedJob(t)
-	if line := j.look(false); len(line.Attempts) != 20 || line.LedgerCorruption != "" {
+	if line := j.inspect(false); len(line.Attempts) != 20 || line.LedgerCorruption != "" {
 		t.Errorf("%d attempts, damage %q", len(line.Attempts), line.LedgerCorruption)
 	}
 	rewriteBlob(t, j.blobs, "job/ledger/0000000010", flipLastBit)
-	if line := j.look(false); line.Next.Step != Resumes || !strings.Contains(line.LedgerCorruption, "0000000010") {
+	if line := j.inspect(false); line.Next.Step != Resumes || !strings.Contains(line.LedgerCorruption, "0000000010") {
 		t.Errorf("next start %+v, damage %q", line.Next, line.LedgerCorruption)
 	}
 	j.mustStart(StartOptions{})

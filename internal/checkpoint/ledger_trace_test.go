@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// TestLedgerTraces runs the scripts in testdata/ledger: starts of a job that
-// overtake, outlive and copy each other.
+// TestLedgerTraces runs the scripts in testdata/ledger, in which attempts of a job fence, outlive
+// and copy each other.
 func TestLedgerTraces(t *testing.T) {
 	script.Run(t, "ledger", func(t *testing.T, say script.Printf) func([]string) {
 		w := &world{t: t, ctx: t.Context(), say: say}

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// emptyDirectory deletes what lies below a directory.
+// emptyDirectory deletes all files below a directory.
 func (j *lossJob) emptyDirectory(dir string) {
 	j.Helper()
 	for name := range contents(j.T, j.blobs) {
@@ -28,8 +28,8 @@ func (j *lossJob) startWithoutSinks(o StartOptions) error {
 	return err
 }
 
-// Where the newest snapshot is there and cannot be read, exactly-once sinks do
-// not let --fresh drop it: it is not offered then, and what is offered works.
+// With exactly-once sinks, --fresh must not discard an unreadable newest snapshot. The refusal then
+// does not offer --fresh, and the choice that it offers works.
 func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 	for name, damage := range map[string]func(j *lossJob){
 		"damaged":            func(j *lossJob) { rewriteBlob(j.T, j.blobs, "job/chk-2/_metadata", flipLastBit) },
@@ -69,8 +69,8 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 	})
 }
 
-// Without a ledger a start without -s is refused as well, and nobody says that
-// another job wrote what lies in the job's own directory.
+// Without a ledger, a start without -s is also refused, and the message does not attribute the
+// snapshots in the job's own directory to another job.
 func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
@@ -86,8 +86,8 @@ func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
 	wantRefusal(t, j.start(StartOptions{}), "is missing or records no attempt")
 }
 
-// What is offered in place of a damaged snapshot is neither that one, nor
-// another one that lacks files.
+// The alternatives to a corrupt snapshot include neither that snapshot nor a snapshot with missing
+// files.
 func TestInsteadOfADamagedSnapshot(t *testing.T) {
 	blobs := twoCheckpoints(t)
 	j := &lossJob{T: t, blobs: blobs}
@@ -120,7 +120,7 @@ func TestInsteadOfADamagedSnapshot(t *testing.T) {
 		t.Errorf("offers %q, want %q", got, want)
 	}
 
-	// The newest one is not what the job would go on from.
+	// The corrupt newest snapshot is not offered as the restore point.
 	j.a = writer
 	j.publishFile(4)
 	rewriteBlob(t, blobs, "job/chk-4/data", flipLastBit)

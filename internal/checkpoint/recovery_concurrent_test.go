@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// pausing is a storage before whose first listing of a directory something
-// else happens.
+// pausing is a storage that runs a callback before its first listing of a directory.
 type pausing struct {
 	storage.Blobs
 	dir    string
@@ -24,8 +23,8 @@ func (p pausing) List(ctx context.Context, prefix string, fn func(name string, s
 	return p.Blobs.List(ctx, prefix, fn)
 }
 
-// Between the look into an empty ledger and that into the directory another
-// process starts the job and takes a checkpoint. The ledger is not lost.
+// After recovery has read an empty ledger and before it lists the directory, another process starts
+// the job and takes a checkpoint. The ledger must not be reported as lost.
 func TestTwoFirstStartsAtOnce(t *testing.T) {
 	blobs := newStore()
 	start := func(b storage.Blobs) (*Attempt, error) {

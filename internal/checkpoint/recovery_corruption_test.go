@@ -148,7 +148,7 @@ func deleteLedger(t *testing.T, blobs storage.Blobs) {
 	}
 }
 
-// A job whose ledger was deleted does not begin from nothing unasked.
+// A job whose ledger was deleted does not start from scratch without --fresh.
 func TestLedgerDeletedBetweenStarts(t *testing.T) {
 	blobs := twoCheckpoints(t)
 	deleteLedger(t, blobs)
@@ -180,8 +180,8 @@ func TestLedgerDeletedBetweenStarts(t *testing.T) {
 	}
 }
 
-// An older copy of the ledger, put back, lacks the start that wrote the newest
-// snapshots: nothing begins from older ones, or counts attempts anew.
+// An older copy of the ledger lacks the attempt that wrote the newest snapshots. Recovery must
+// neither restore an older snapshot nor reuse attempt numbers.
 func TestOlderLedgerPutBack(t *testing.T) {
 	for name, records := range map[string]int{"before the claim": 2, "after the claim": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -201,11 +201,11 @@ func TestOlderLedgerPutBack(t *testing.T) {
 			if got := ledgerKinds(t, j.blobs); got != before {
 				t.Errorf("refused starts wrote to the ledger: %s", got)
 			}
-			look := j.look(false)
+			look := j.inspect(false)
 			if s := look.Snapshots[1]; look.Next.Step != IsRefused || !look.Next.Ledger || !strings.Contains(s.WhyNotRestorable, "has no record of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
 				t.Errorf("the look: %+v, snapshot %+v", look.Next, s)
 			}
-			// A lineage of its own counts attempts for itself.
+			// A new lineage counts its attempts separately.
 			j.mustStart(StartOptions{Fresh: true})
 			if j.a.Restored != nil || j.a.NextID != 3 {
 				t.Errorf("fresh: from %+v, next id %d", j.a.Restored, j.a.NextID)
@@ -224,8 +224,7 @@ func TestLedgerDeletedThenFresh(t *testing.T) {
 	}
 }
 
-// Nobody knows what a snapshot that cannot be read has published: one before it
-// lies behind it.
+// An unreadable snapshot may have published output, so restoring an earlier snapshot is a rollback.
 func TestBackBehindWhatCannotBeRead(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
@@ -233,12 +232,13 @@ func TestBackBehindWhatCannotBeRead(t *testing.T) {
 	j.publish(3, nil, "3.0")
 	rewriteBlob(t, j.blobs, "job/chk-3/_metadata", flipLastBit)
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-2"}), "job/chk-2 (id 2, attempt 1) does not include the progress of job/chk-3 (id 3)", "--rewind")
-	if s := j.look(false).Snapshots[1]; s.Restore != "-s memory:/job/chk-2 --rewind" || !strings.Contains(s.Cost, "does not include the progress of job/chk-3") {
+	if s := j.inspect(false).Snapshots[1]; s.Restore != "-s memory:/job/chk-2 --rewind" || !strings.Contains(s.Cost, "does not include the progress of job/chk-3") {
 		t.Errorf("offered by %q, which costs %q", s.Restore, s.Cost)
 	}
 	j.mustStart(StartOptions{RestorePath: "memory:/job/chk-2", Rewind: true})
 
-	// One before it does not lie behind an older one.
+	// An unreadable snapshot that is older than the restored snapshot does not make the restore a
+	// rollback.
 	j = newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.publish(2, nil, "2.0")
@@ -246,21 +246,21 @@ func TestBackBehindWhatCannotBeRead(t *testing.T) {
 	j.mustStart(StartOptions{RestorePath: "memory:/job/chk-2"})
 }
 
-// Without a ledger nothing is known to be void: one before the newest lies
-// behind it.
+// Without a ledger no snapshot is known to be superseded, so restoring any snapshot but the newest
+// is a rollback.
 func TestBackWithoutLedger(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
 	j.publish(2, nil)
 	deleteLedger(t, j.blobs)
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1"}), "job/chk-1 (id 1, attempt 1) does not include the progress of job/chk-2", "--rewind")
-	if s := j.look(false).Snapshots[0]; s.Restore != "-s memory:/job/chk-1 --rewind" {
+	if s := j.inspect(false).Snapshots[0]; s.Restore != "-s memory:/job/chk-1 --rewind" {
 		t.Errorf("offered by %q", s.Restore)
 	}
 	j.mustStart(StartOptions{RestorePath: "memory:/job/chk-2"})
 }
 
-// Damage to the ledger does not pass: a restart strategy must not wait for it.
+// A corrupt ledger is fatal: a restart strategy must not retry.
 func TestDamagedLedgerIsFatal(t *testing.T) {
 	for name, damage := range map[string]func(t *testing.T, blobs storage.Blobs){
 		"gap": func(t *testing.T, blobs storage.Blobs) {
@@ -296,8 +296,8 @@ func TestDamagedLedgerIsFatal(t *testing.T) {
 	}
 }
 
-// What -s names is not taken from the job's own directory where that is damaged
-// there, neither at once nor by the starts that follow.
+// If the job's directory holds a corrupt copy of the snapshot that -s names, neither this attempt
+// nor later attempts use that copy.
 func TestBeginsFromAWholeCopyOfADamagedSnapshot(t *testing.T) {
 	for name, damage := range map[string]func(t *testing.T, blobs storage.Blobs){
 		"bit of a data file": func(t *testing.T, blobs storage.Blobs) {
@@ -327,7 +327,7 @@ func TestBeginsFromAWholeCopyOfADamagedSnapshot(t *testing.T) {
 					t.Errorf("attempt %d began from %s", j.a.Number, j.a.RestoredDir)
 				}
 			}
-			line := j.look(true)
+			line := j.inspect(true)
 			if next := line.Next; next.Step != Resumes || next.From.Path != "memory:/copy" {
 				t.Errorf("next start: %+v", next)
 			}

@@ -15,11 +15,11 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// lossyCommitter answers by what stands for a committable in fate; what does
-// not is committed.
+// lossyCommitter returns the error that fate holds for a committable, and commits the other
+// committables.
 type lossyCommitter struct {
 	fate map[string]error
-	// coarse committers do not say which.
+	// A coarse committer does not report which committables failed.
 	coarse    bool
 	committed []string
 	swept     bool
@@ -48,7 +48,7 @@ func (c *lossyCommitter) Sweep(_ context.Context, stillNewest func() error) erro
 
 func (*lossyCommitter) Close() error { return nil }
 
-// plainWords says what splits and committables hold.
+// plainWords is a Describer for the splits and committables of these tests.
 type plainWords struct{}
 
 func (plainWords) Split(_ string, data []byte) (id, position string) {
@@ -156,7 +156,7 @@ func wantLossError(t *testing.T, err error, says []string, not ...string) {
 	}
 }
 
-// Rule 11: where all is lost going back is exact, is offered, and is allowed.
+// Rule 11: if all committables are lost, the rollback is exact, is offered, and is accepted.
 func TestAllLostOffersTheSnapshotBefore(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0", "1.1")
@@ -188,13 +188,13 @@ func TestAllLostOffersTheSnapshotBefore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// The same place once more is another request, with a number.
+	// Restoring the same snapshot again is a new request, which needs a number.
 	j.publish(3, nil, "3.0")
 	j.mustStart(StartOptions{})
 	wantLossError(t, j.resolve(allLost("3.0")), []string{"-s memory:/job/chk-1 --rewind=2: this is exact"})
 }
 
-// Where some are committed going back repeats them.
+// If some committables are committed, a rollback duplicates their output.
 func TestSomeCommittedIsNotExact(t *testing.T) {
 	for name, set := range map[string]func(j *lossJob) *lossyCommitter{
 		"a committable of the same checkpoint": func(j *lossJob) *lossyCommitter {
@@ -246,7 +246,7 @@ func TestSomeCommittedIsNotExact(t *testing.T) {
 	}
 }
 
-// What a start would refuse is not offered, however exact it were.
+// A rollback that recovery would refuse is not offered, even if it would be exact.
 func TestLossReportOffersWhatWorks(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
@@ -256,8 +256,8 @@ func TestLossReportOffersWhatWorks(t *testing.T) {
 	wantRefusal(t, j.start(StartOptions{RestorePath: "memory:/job/chk-1", Rewind: true}), "is being deleted by the completion of job/chk-2")
 }
 
-// Committables that earlier checkpoints left: the one to go back to lies
-// before the oldest loss, and those in between are lost, too.
+// If the losses include committables of earlier checkpoints, the rollback target precedes the
+// oldest loss, and the committables in between are lost too.
 func TestLossesOfSeveralCheckpoints(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
@@ -299,8 +299,8 @@ func TestAcceptLoss(t *testing.T) {
 		t.Errorf("record %+v", r)
 	}
 
-	// From the same snapshot again, without the flag: they are given up, and the
-	// record proves that the other one was committed.
+	// The same snapshot is restored again without the flag. The losses stay accepted, and the
+	// record proves that the other committable was committed.
 	j.mustStart(StartOptions{})
 	again := allLost("2.0", "2.2")
 	if err := j.resolve(again); err != nil {
@@ -308,7 +308,7 @@ func TestAcceptLoss(t *testing.T) {
 	}
 	wantStrings(t, "committed again", again.committed)
 
-	// A supervisor repeats the flag: new losses are another matter.
+	// A supervisor that repeats the flag does not accept new losses.
 	j.publish(3, nil, "3.0")
 	j.mustStart(StartOptions{AcceptLoss: 2})
 	wantLossError(t, j.resolve(allLost("3.0")), []string{"--accept-loss 3", "--accept-loss 2 was for another snapshot"})
@@ -329,7 +329,7 @@ func TestAcceptLossIsFenced(t *testing.T) {
 	}
 }
 
-// What may pass is no loss, even beside one.
+// A failure that may be transient is not a loss, even if it is joined with a loss.
 func TestOtherFailuresAreNoLoss(t *testing.T) {
 	passing := errors.New("broker away")
 	for name, c := range map[string]*lossyCommitter{
@@ -356,7 +356,7 @@ func TestOtherFailuresAreNoLoss(t *testing.T) {
 	}
 }
 
-// A committer that does not say which ones leaves all of them in doubt.
+// If a committer does not name the failed committables, all have an unknown outcome.
 func TestCommitterWithoutDetails(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0", "1.1")
@@ -366,15 +366,15 @@ func TestCommitterWithoutDetails(t *testing.T) {
 	wantLossError(t, j.resolve(c), []string{"0 lost, 2 of unknown outcome"})
 }
 
-// What a committer's error says of each of two committables.
+// Each case gives the losses that a committer's error reports for two committables.
 func TestLossesOfAnError(t *testing.T) {
 	named := &connector.CommitError{Index: 1, Err: errExpired}
 	passing := errors.New("broker away")
 	cs := []snapshot.Committable{{Checkpoint: 1, Data: []byte("1.0")}, {Checkpoint: 1, Subtask: 1, Data: []byte("1.1")}}
 	for name, c := range map[string]struct {
-		err     error
-		lost    string
-		settled bool
+		err      error
+		lost     string
+		definite bool
 	}{
 		"none":                      {nil, "", true},
 		"by name":                   {fmt.Errorf("commit: %w", errors.Join(named)), "1 lost", true},
@@ -386,13 +386,13 @@ func TestLossesOfAnError(t *testing.T) {
 		"another":                   {passing, "", false},
 		"another, and no such name": {&connector.CommitError{Index: 2, Err: errExpired}, "", false},
 	} {
-		losses, settled := lossesOf("rows", cs, c.err)
+		losses, definite := lossesOf("rows", cs, c.err)
 		var got []string
 		for _, l := range losses {
 			got = append(got, fmt.Sprint(l.Subtask, " ", l.Outcome))
 		}
-		if settled != c.settled || strings.Join(got, " ") != c.lost {
-			t.Errorf("%s: %q, settled %v; want %q, %v", name, got, settled, c.lost, c.settled)
+		if definite != c.definite || strings.Join(got, " ") != c.lost {
+			t.Errorf("%s: %q, definite %v; want %q, %v", name, got, definite, c.lost, c.definite)
 		}
 	}
 }

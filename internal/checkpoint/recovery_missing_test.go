@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// TestLedgerGone deletes the job's directory under a running attempt: it
-// completes nothing more, and a restart does not begin from nothing.
+// TestLedgerGone deletes the job's directory under a running attempt. The attempt completes no more
+// checkpoints, and a restart does not start from scratch.
 func TestLedgerGone(t *testing.T) {
 	for name, replaced := range map[string]bool{"deleted": false, "replaced": true} {
 		t.Run(name, func(t *testing.T) {
@@ -65,9 +65,9 @@ func TestLedgerGone(t *testing.T) {
 	}
 }
 
-// What a start named is gone as well where a directory above it has become a
-// file: it is refused and not tried again. What one is not let into stays the
-// job's, and the rest of the picture is seen.
+// A restored snapshot also counts as missing if a parent directory has become a file: the start is
+// refused and not retried. If access is denied, the snapshot remains the restore point, and Inspect
+// still reports everything else.
 func TestSnapshotElsewhereIsGone(t *testing.T) {
 	root := t.TempDir()
 	elsewhere := filepath.Join(root, "backup", "chk-2")
@@ -103,8 +103,8 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 	}
 }
 
-// Checkpoints are damaged, and what the attempt that took them began from has
-// been deleted since, as it should: the damage is what is told, not that.
+// The checkpoints are corrupt, and the snapshot that their attempt restored was since deleted
+// normally. The refusal reports the corruption, not the deleted snapshot.
 func TestDamageIsToldBeforeWhatIsGone(t *testing.T) {
 	blobs := mem.New()
 	start := func() (*Attempt, error) { return Start(t.Context(), StartOptions{Job: "job", Blobs: blobs}) }
@@ -128,7 +128,7 @@ func TestDamageIsToldBeforeWhatIsGone(t *testing.T) {
 	wantRefusal(t, err, "none of the job's snapshots can be used: job/chk-2", "lost", "restore its files from a backup")
 }
 
-// The same if another snapshot lies there by now: to start again does not help.
+// The same holds if the path now holds a different snapshot: a restart does not help.
 func TestDamageIsToldBeforeWhatIsReplaced(t *testing.T) {
 	blobs, elsewhere := mem.New(), mem.New()
 	start := func(path string) (*Attempt, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// However many other starts are refused, the loss is told.
+// A loss is still reported after any number of other refusals.
 func TestLossIsToldAfterManyRefusals(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
@@ -19,7 +19,7 @@ func TestLossIsToldAfterManyRefusals(t *testing.T) {
 	for range refusalsKept + 3 {
 		wantRefusal(t, j.start(StartOptions{Fresh: true}), "--fresh would drop")
 	}
-	got := j.look(false)
+	got := j.inspect(false)
 	if got.Next.Last != 2 || !strings.Contains(got.Next.Reason, "1 lost") {
 		t.Errorf("next start: %+v", got.Next)
 	}
@@ -28,7 +28,7 @@ func TestLossIsToldAfterManyRefusals(t *testing.T) {
 	}
 }
 
-// What was unknown may have become known to an attempt that began since.
+// A later attempt may have resolved an unknown outcome.
 func TestUnknownOutcomeMayPass(t *testing.T) {
 	for outcome, last := range map[error]int64{connector.ErrTransactionUnknown: 0, errExpired: 2} {
 		j := newLossJob(t)
@@ -36,17 +36,17 @@ func TestUnknownOutcomeMayPass(t *testing.T) {
 		j.mustStart(StartOptions{})
 		c := &lossyCommitter{fate: map[string]error{"1.0": outcome}}
 		wantLossError(t, j.resolve(c), nil)
-		if got := j.look(false).Next.Last; got != 2 {
+		if got := j.inspect(false).Next.Last; got != 2 {
 			t.Errorf("%v: attempt %d was refused, not 2", outcome, got)
 		}
 		j.mustStart(StartOptions{})
-		if got := j.look(false).Next.Last; got != last {
+		if got := j.inspect(false).Next.Last; got != last {
 			t.Errorf("%v: after another start attempt %d was refused, not %d", outcome, got, last)
 		}
 	}
 }
 
-// A refusal noted under another ledger says nothing of this one's attempts.
+// A refusal stored under another ledger does not apply to this ledger's attempts.
 func TestRefusalsOfALostLedger(t *testing.T) {
 	for name, edit := range map[string]func(j *lossJob){
 		"version 2": func(*lossJob) {},
@@ -71,7 +71,7 @@ func TestRefusalsOfALostLedger(t *testing.T) {
 			j.publish(2, nil)
 			j.mustStart(StartOptions{})
 			j.publish(3, nil)
-			for _, a := range j.look(false).Attempts {
+			for _, a := range j.inspect(false).Attempts {
 				if a.Refused != "" || a.End == "refused" {
 					t.Errorf("attempt %d: end %q, refused %q", a.Attempt, a.End, a.Refused)
 				}
@@ -80,7 +80,7 @@ func TestRefusalsOfALostLedger(t *testing.T) {
 	}
 }
 
-// The only refusal that earlier versions noted is told.
+// The single refusal in a version 1 file is reported.
 func TestRefusalOfVersion1(t *testing.T) {
 	got := parseRefusals([]byte(`{"version": 1, "attempt": 2, "time": 5, "why": "x", "losses": {"lineage": "L", "attempt": 1, "id": 3, "path": "job/chk-3"}}`))
 	if len(got) != 1 || got[0].Attempt != 2 || got[0].Why != "x" || got[0].Losses == nil || got[0].Losses.ID != 3 {
@@ -93,7 +93,7 @@ func TestRefusalOfVersion1(t *testing.T) {
 	}
 }
 
-// FuzzRefusals: whatever is read is written back as it was, but for its age.
+// FuzzRefusals checks that parsed refusals survive a round trip, except for those too old to keep.
 func FuzzRefusals(f *testing.F) {
 	f.Add([]byte(`{"version": 1, "attempt": 2, "time": 5, "why": "x"}`))
 	f.Add(encodeRefusals([]refusedStart{{Attempt: 1, Lineage: "L", Why: "y", Losses: &Ref{ID: 3}, Unknown: true}}))

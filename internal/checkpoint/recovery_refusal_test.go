@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// Every refusal names what stands in the way, the choices, and their cost.
-// What the ledger's traces hold of them word by word is not repeated here.
+// Every refusal names the obstacle, the choices and their consequences. Refusals that the ledger
+// traces quote in full are not repeated here.
 func TestRefusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		set   func(j *lossJob)

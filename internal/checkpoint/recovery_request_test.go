@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A supervisor repeats its flags: what they ask for is not done again, though
-// somebody went elsewhere by hand meanwhile, and however the place is spelled.
+// A request that a supervisor repeats is not applied again, even after a manual restore of another
+// snapshot, and however the path is spelled.
 func TestRequestIsCarriedOutOnce(t *testing.T) {
 	j := newLossJob(t)
 	for id := range int64(3) {
@@ -61,13 +61,13 @@ func TestRequestIsCarriedOutOnce(t *testing.T) {
 	begin(8, StartOptions{Fresh: true})
 }
 
-// The flags offered for a place that was gone to are ones that work.
+// The flags offered for a snapshot that was already restored once do work.
 func TestFlagsToGoBackOnceMore(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
 	j.publish(2, nil)
 	for n, want := range []string{"--rewind", "--rewind=2", "--rewind=3"} {
-		got := j.look(false).Snapshots[0].Restore
+		got := j.inspect(false).Snapshots[0].Restore
 		if got != "-s memory:/job/chk-1 "+want {
 			t.Fatalf("offered by %q, want %q", got, want)
 		}

@@ -38,8 +38,8 @@ func TestRestartAfterAnotherProcessClaimed(t *testing.T) {
 	}
 }
 
-// Containers may have one host name, and the process the same id in each: the
-// restart in one is no restart in the other, and the record says so.
+// Containers may share a host name and a process id. The ledger must still distinguish a restart
+// within one container from a start in another.
 func TestRestartOfANamesake(t *testing.T) {
 	blobs := mem.New()
 	start := func(process string, after int64) error {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// failure is one failure: when the attempt began and failed, in seconds, the
-// random number then drawn, and what should come of it; -1 is the end.
+// failure is one test case: the times in seconds at which the attempt began and failed, the random
+// number drawn, and the expected delay, or -1 for no restart.
 type failure struct {
 	begin, at float64
 	random    float64
