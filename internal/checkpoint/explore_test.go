@@ -99,7 +99,7 @@ var explorations = []scenario{
 	},
 }
 
-// The explorer runs the real start (newStart, start.run, ResolveSinks), the
+// The explorer runs the real recovery (newRecovery, recovery.run, ResolveSinks), the
 // real driver and Core, and the real writer and committer of package twophase,
 // in processes whose every step is the explorer's to order. Modelled are only
 // the surroundings:
@@ -113,7 +113,7 @@ var explorations = []scenario{
 //     scenarios with shared files also a backend that adds a file at each
 //     checkpoint and keeps three (explore_task_test.go), by snapshot.Uploads;
 //   - goroutines (explore_universe_test.go): fibers, that is coroutines which
-//     hand back before each step. The driver's workers are fibers, too.
+//     hand back before each step. The driver's queues are fibers, too.
 //
 // TestExplorer goes through all executions that deviate from the undisturbed
 // order (each process runs to its end, then the next begins) by no more than
