@@ -105,7 +105,7 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("attempts %+v", a)
 	}
 	wantStrings(t, "ends", []string{a[0].End, a[1].End, a[2].End},
-		"failed, and was restarted in the process as attempt 2", "ended without recording an outcome, before attempt 3", "still recovering, or was refused or crashed during recovery")
+		"failed, and was restarted in the process as attempt 2", "ended without a word before attempt 3", "has chosen nothing yet, was refused, or died before")
 }
 
 func putNothing(t *testing.T, blobs storage.Blobs, name string) error {
@@ -214,7 +214,7 @@ func TestTimelineOfEnds(t *testing.T) {
 	if err := j.a.record(t.Context(), StoppingRecord, ref, ""); err != nil {
 		t.Fatal(err)
 	}
-	if got := j.inspect(false).Attempts[0]; !strings.HasPrefix(got.End, "stopping: its final snapshot job/chk-1") || got.Ended == nil {
+	if got := j.inspect(false).Attempts[0]; !strings.HasPrefix(got.End, "was ending: its final snapshot job/chk-1") || got.Ended == nil {
 		t.Errorf("stopping: %+v", got)
 	}
 	if err := j.a.record(t.Context(), StoppedRecord, ref, Finished); err != nil {

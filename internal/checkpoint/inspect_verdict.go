@@ -10,13 +10,15 @@ import (
 	"time"
 )
 
-// end describes how attempt n ended, and returns the time if the ledger has it.
+// end describes how attempt n ended, and returns the time if the ledger has it. The texts are
+// released values of `weir checkpoints --output json`, which programs compare, so they must not
+// change. The command rewords them for its text output.
 func (h *history) end(n int64) (text string, at *time.Time) {
 	if r, ok := h.final[n]; ok {
 		t := timeOf(r.Time)
 		switch {
 		case r.Kind == StoppingRecord:
-			return fmt.Sprintf("stopping: its final snapshot %s is durable, but not all of its output is known to be committed", r.Snapshot), &t
+			return fmt.Sprintf("was ending: its final snapshot %s stands, not all of its commits are known to have returned", r.Snapshot), &t
 		case r.Outcome == Canceled:
 			return "canceled, its checkpoints were deleted", &t
 		}
@@ -26,17 +28,17 @@ func (h *history) end(n int64) (text string, at *time.Time) {
 	next := h.after(n)
 	switch {
 	case next == 0 && !chose:
-		return "still recovering, or was refused or crashed during recovery", nil
+		return "has chosen nothing yet, was refused, or died before", nil
 	case next == 0:
-		return "running or crashed", nil
+		return "runs, or ended without a word", nil
 	case !chose:
-		return fmt.Sprintf("was refused or crashed during recovery, before attempt %d", next), nil
+		return fmt.Sprintf("chose nothing, was refused, or died before attempt %d came", next), nil
 	}
 	a, b := h.claims[n], h.claims[next]
 	if a.Host == b.Host && a.PID == b.PID && a.Process == b.Process {
 		return fmt.Sprintf("failed, and was restarted in the process as attempt %d", next), nil
 	}
-	return fmt.Sprintf("ended without recording an outcome, before attempt %d", next), nil
+	return fmt.Sprintf("ended without a word before attempt %d", next), nil
 }
 
 // after returns the first attempt after n that has a claim, or 0.

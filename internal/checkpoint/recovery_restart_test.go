@@ -56,7 +56,7 @@ func TestRestartOfANamesake(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{"ended without recording an outcome, before attempt 2", "failed, and was restarted in the process as attempt 3"} {
+	for i, want := range []string{"ended without a word before attempt 2", "failed, and was restarted in the process as attempt 3"} {
 		if got := line.Attempts[i].End; got != want {
 			t.Errorf("attempt %d: %q, want %q", i+1, got, want)
 		}

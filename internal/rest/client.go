@@ -96,17 +96,20 @@ func refused(resp *http.Response, data []byte) error {
 
 // Jobs returns a summary of the server's jobs.
 func (c *Client) Jobs(ctx context.Context) (doc JobsOverview, err error) {
-	return doc, c.call(ctx, http.MethodGet, "/jobs/overview", nil, &doc)
+	err = c.call(ctx, http.MethodGet, "/jobs/overview", nil, &doc)
+	return doc, err
 }
 
 // Job returns the details of a job.
 func (c *Client) Job(ctx context.Context, id string) (doc Job, err error) {
-	return doc, c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &doc)
+	err = c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &doc)
+	return doc, err
 }
 
 // Checkpoints returns the checkpoint statistics and history of a job.
 func (c *Client) Checkpoints(ctx context.Context, id string) (doc Checkpoints, err error) {
-	return doc, c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id)+"/checkpoints", nil, &doc)
+	err = c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id)+"/checkpoints", nil, &doc)
+	return doc, err
 }
 
 // Kind is the kind of an asynchronous operation, as it appears in the URL path.
@@ -141,7 +144,8 @@ func (c *Client) trigger(ctx context.Context, id, what string, body any) (string
 
 // Status returns the current status of an operation.
 func (c *Client) Status(ctx context.Context, id string, kind Kind, trigger string) (doc TriggerStatus, err error) {
-	return doc, c.call(ctx, http.MethodGet, fmt.Sprintf("/jobs/%s/%s/%s", url.PathEscape(id), kind, url.PathEscape(trigger)), nil, &doc)
+	err = c.call(ctx, http.MethodGet, fmt.Sprintf("/jobs/%s/%s/%s", url.PathEscape(id), kind, url.PathEscape(trigger)), nil, &doc)
+	return doc, err
 }
 
 // Cancel requests that the job end without a snapshot. It does not wait; see WaitForEnd.

@@ -75,8 +75,8 @@ func corruptPaths(lines []*checkpoint.Timeline) (paths []string) {
 // attemptEndWording rewords checkpoint.TimelineAttempt.End for the text output. The JSON
 // output keeps the original values, because programs may compare them.
 var attemptEndWording = strings.NewReplacer(
-	"runs, or ended without a word", "running or crashed",
-	"ended without a word before", "crashed before",
+	"runs, or ended without a word", "running or crashed, or ended without a record",
+	"ended without a word before", "crashed or ended without a record, before",
 	"has chosen nothing yet, was refused, or died before", "recovering, refused, or crashed during recovery",
 	"chose nothing, was refused, or died before", "refused or crashed during recovery, before",
 	" came", "",
@@ -122,7 +122,7 @@ func writeTimeline(w io.Writer, t *checkpoint.Timeline) {
 	}
 	snapshots.write(w)
 	for _, u := range t.Unfinished {
-		fmt.Fprintf(w, "  %s: incomplete, it has no _metadata (yet): %d files, %s\n", u.Path, u.Files, humanize.BinarySize(u.Bytes))
+		fmt.Fprintf(w, "  %s: incomplete, it has no _metadata (yet): %s, %s\n", u.Path, humanize.Count(u.Files, "file"), humanize.BinarySize(u.Bytes))
 	}
 	writeLosses(w, t.Losses)
 }

@@ -80,9 +80,9 @@ const maxProblemsShown = 50
 func (p *Program) writeReport(r *savepoint.Report) {
 	state := "intact"
 	if n := len(r.Damage); n > 0 {
-		state = fmt.Sprintf("corrupt, in %d places", n)
+		state = "corrupt, in " + humanize.Count(n, "place")
 	}
-	fmt.Fprintf(p.Stdout, "%s: %s. %d data files, %s, %d entries\n", r.Path, state, r.Files, humanize.BinarySize(r.Bytes), r.Entries)
+	fmt.Fprintf(p.Stdout, "%s: %s. %s, %s, %d entries\n", r.Path, state, humanize.Count(r.Files, "data file"), humanize.BinarySize(r.Bytes), r.Entries)
 	for i, d := range r.Damage {
 		if i == maxProblemsShown {
 			fmt.Fprintf(p.Stdout, "  and %d more, which --output json lists\n", len(r.Damage)-i)
