@@ -1,28 +1,36 @@
-// Package agg holds aggregators: what a window or an aggregating state
-// computes from its records.
+// Package agg provides aggregators, which compute a result incrementally from the records of a
+// window or of an aggregating state.
+//
+// [Count], [Sum], [SumFloat], [Avg], [Min], [Max] and [TopN] are exact. [Quantile], [Quantiles] and
+// [Distinct] are approximate; [Accuracy] sets their error. [Reduce] applies your own function, and
+// [Pair] combines two aggregators. For anything else, implement [Aggregator].
 package agg
 
-// Aggregator folds records of In into an accumulator and reads a result from
-// it. Implementations are stateless: all state is in the accumulator, which
-// the engine stores. An accumulator is either a pointer-free value, kept in
-// place in state memory, or a []byte in a form of the aggregator's own (Flat).
+// Aggregator folds records of type In into an accumulator and reads a result from it.
+// Implementations must be stateless: all state is in the accumulator, which the engine stores. An
+// accumulator is either a pointer-free value, which is updated in place in state memory, or a
+// []byte in the aggregator's own encoding (a flat accumulator).
 //
-// Aggregators are called from one goroutine per subtask, one at a time per
-// accumulator. A method must not keep acc or other after it returns. A result may
-// point into the accumulator: where the types allow that, the engine passes Result
-// a copy that belongs to the result.
+// All subtasks share one Aggregator and call it concurrently, but never for the same accumulator. A
+// method must not keep acc or other after it returns. A result may point into the accumulator: if
+// the types make that possible, the engine passes Result a copy that the result may keep.
+//
+// An Aggregator may have two optional methods. Err() error reports invalid constructor arguments
+// when the job is built. Skipped(*Acc) int64 returns the number of inputs, such as NaN, that an
+// accumulator has ignored.
 type Aggregator[In, Acc, Out any] interface {
-	// Init sets acc, which holds the zero value or the bytes of a former
-	// accumulator cut to length 0, to the accumulator of no record.
+	// Init sets acc to the empty accumulator. On entry, acc holds the zero value or the bytes of a
+	// former accumulator truncated to length 0.
 	Init(acc *Acc)
-	// Add folds one record in. The error fails the record's task.
+	// Add folds one record into acc. An error fails the task.
 	Add(acc *Acc, in In) error
-	// Merge folds other into acc; other stays as it is.
+	// Merge folds other into acc. It must not modify other.
 	Merge(acc, other *Acc) error
-	// Result reads the result; acc stays as it is. ok is false where there is
-	// none, as for the average of nothing.
+	// Result returns the result and must not modify acc. ok is false if there is no result, as for
+	// the average of no values.
 	Result(acc *Acc) (out Out, ok bool)
-	// Kind names the aggregator and its parameters, for example "sum" or
-	// "quantile(0.01)". A snapshot stores it; another kind cannot be restored.
+	// Kind identifies the aggregator and its parameters, for example "sum" or "quantile(0.01)".
+	// Snapshots store it, and a restore rejects the accumulators of a different kind unless a
+	// migration converts them.
 	Kind() string
 }

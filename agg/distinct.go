@@ -13,7 +13,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A distinct count is a []byte in one of three forms, little-endian:
+// The accumulator of Distinct is a []byte in one of three little-endian formats (see
+// docs/adr/0021-own-hyperloglog.md):
 //
 //	empty      nothing
 //	hashes     0, the 64-bit hashes of the values seen, ascending
@@ -23,12 +24,12 @@ const (
 	formRegisters = 1
 )
 
-var errDistinct = errors.New("accumulator is not that of a distinct count")
+var errDistinct = errors.New("the accumulator is not a valid distinct count")
 
-// Distinct counts how many different values of has for the records. Up to 256
-// different values per slice and window the count is exact (fewer at a coarse
-// Accuracy); beyond, its standard error is within the Accuracy, by default
-// 0.02, and the accumulator takes 4 KiB.
+// Distinct counts the distinct values that of returns for the records. The count is exact for up to
+// 256 distinct values per slice and window (fewer with a coarser Accuracy). Above that it is a
+// HyperLogLog estimate whose standard error is at most the Accuracy. At the default of 0.02 the
+// accumulator takes 4 KiB.
 func Distinct[T any, V Integer | ~string](of func(T) V, opts ...Option) Aggregator[T, []byte, int64] {
 	o := collect(0.02, opts)
 	p := int(math.Ceil(2 * math.Log2(1.04/o.accuracy)))
@@ -38,7 +39,8 @@ func Distinct[T any, V Integer | ~string](of func(T) V, opts ...Option) Aggregat
 type distinct[T any, V Integer | ~string] struct {
 	of   func(T) V
 	hash func(V) uint64
-	// p is the precision, exact the most hashes that are kept.
+	// p is the precision. exact is the maximum number of hashes kept before the switch to
+	// registers.
 	p, exact int
 	err      error
 }
@@ -142,8 +144,8 @@ func (d *distinct[T, V]) toRegisters(b []byte) []byte {
 	return b
 }
 
-// register notes a hash: its first p bits choose the register, which keeps the
-// greatest position of the first 1 among the others.
+// register adds a hash to the registers. The first p bits select the register, which keeps the
+// greatest position of the first 1 in the remaining bits.
 func (d *distinct[T, V]) register(registers []byte, hash uint64) {
 	r := &registers[hash>>(64-d.p)]
 	*r = max(*r, byte(min(bits.LeadingZeros64(hash<<d.p), 64-d.p)+1))
@@ -189,8 +191,8 @@ func (d *distinct[T, V]) Result(acc *[]byte) (int64, bool) {
 
 func (d *distinct[T, V]) Kind() string { return fmt.Sprintf("distinct(%d)", d.p) }
 
-// estimate is Ertl's improved estimator: unbiased over the whole range,
-// without tables.
+// estimate implements the improved estimator of Ertl (arXiv:1702.01284), which removes the bias at
+// small and large cardinalities without correction tables.
 func (d *distinct[T, V]) estimate(registers []byte) float64 {
 	top := 64 - d.p + 1
 	var histogram [66]float64

@@ -17,7 +17,7 @@ type Float interface{ ~float32 | ~float64 }
 // Number is any integer or floating-point type.
 type Number interface{ Integer | Float }
 
-// ErrOverflow says that a sum does not fit into an int64.
+// ErrOverflow indicates that a sum does not fit into an int64.
 var ErrOverflow = errors.New("aggregate overflow")
 
 // Count counts records.
@@ -36,9 +36,8 @@ func (count[T]) Merge(acc, other *int64) error   { return addInt(acc, *other) }
 func (count[T]) Result(acc *int64) (int64, bool) { return *acc, true }
 func (count[T]) Kind() string                    { return "count" }
 
-// Sum adds up the integers that of reads from records, whatever their type, in
-// an int64. A sum that leaves its range fails with ErrOverflow; SumWrapping
-// and SumFloat do not.
+// Sum adds the integers that of returns for the records, in an int64 regardless of their type. If
+// the sum overflows, the task fails with ErrOverflow. SumWrapping and SumFloat never fail.
 func Sum[T any, N Integer](of func(T) N) Aggregator[T, int64, int64] { return sum[T, N]{of} }
 
 type sum[T any, N Integer] struct{ of func(T) N }
@@ -49,7 +48,7 @@ func (s sum[T, N]) Add(acc *int64, in T) error {
 	n := s.of(in)
 	v := int64(n)
 	if (n > 0) != (v > 0) {
-		return fmt.Errorf("%w: %d is beyond an int64", ErrOverflow, n)
+		return fmt.Errorf("%w: %d does not fit into an int64", ErrOverflow, n)
 	}
 	return addInt(acc, v)
 }
@@ -61,7 +60,7 @@ func (sum[T, N]) Kind() string                    { return "sum" }
 func addInt(acc *int64, v int64) error {
 	to := *acc + v
 	if (to > *acc) != (v > 0) && v != 0 {
-		return fmt.Errorf("%w: %d + %d is beyond an int64", ErrOverflow, *acc, v)
+		return fmt.Errorf("%w: %d + %d does not fit into an int64", ErrOverflow, *acc, v)
 	}
 	*acc = to
 	return nil
@@ -92,7 +91,7 @@ func (wrapping[T, N]) Kind() string                    { return "sum-wrapping" }
 // Mean is the accumulator of SumFloat and Avg.
 type Mean struct {
 	Sum float64
-	// N counts the values in Sum, NaN those left out.
+	// N counts the values in Sum, and NaN counts the skipped NaN values.
 	N, NaN int64
 }
 
@@ -111,14 +110,14 @@ func (m *Mean) merge(o *Mean) {
 	m.NaN += o.NaN
 }
 
-// SumFloat adds up numbers in a float64. NaN are left out and counted; the sum
-// of nothing else has no result.
+// SumFloat adds numbers in a float64. NaN values are skipped and counted. There is no result if no
+// other value was added.
 func SumFloat[T any, N Number](of func(T) N) Aggregator[T, Mean, float64] {
 	return sumFloat[T, N]{mean[T, N]{of}}
 }
 
-// Avg is the arithmetic mean. NaN are left out and counted; the mean of
-// nothing else has no result.
+// Avg computes the arithmetic mean. NaN values are skipped and counted. There is no result if no
+// other value was added.
 func Avg[T any, N Number](of func(T) N) Aggregator[T, Mean, float64] {
 	return avg[T, N]{mean[T, N]{of}}
 }
@@ -152,18 +151,18 @@ func (avg[T, N]) Kind() string                     { return "avg" }
 // Extreme is the accumulator of Min and Max.
 type Extreme[N Number] struct {
 	Value N
-	// Seen: Value is one of the values; NaN counts those left out.
+	// Seen is true if Value is set. NaN counts the skipped NaN values.
 	Seen bool
 	NaN  int64
 }
 
-// Min is the smallest of the numbers. NaN are left out and counted; of nothing
-// else there is no result.
+// Min finds the smallest number. NaN values are skipped and counted. There is no result if no other
+// value was added.
 func Min[T any, N Number](of func(T) N) Aggregator[T, Extreme[N], N] {
 	return extreme[T, N]{of, false}
 }
 
-// Max is the greatest of the numbers; otherwise it is as Min.
+// Max finds the greatest number. It treats NaN values as Min does.
 func Max[T any, N Number](of func(T) N) Aggregator[T, Extreme[N], N] {
 	return extreme[T, N]{of, true}
 }

@@ -2,7 +2,7 @@ package agg
 
 import "fmt"
 
-// Option changes an aggregator.
+// Option configures an aggregator.
 type Option func(*options)
 
 type options struct {
@@ -18,10 +18,9 @@ func collect(accuracy float64, opts []Option) options {
 	return o
 }
 
-// Accuracy sets the relative error of an approximate aggregator, from 0.001 to
-// 0.1. Half the error takes twice the memory in a quantile sketch, four times
-// the memory in a distinct count. The default is 0.01 for quantiles and 0.02
-// for distinct counts.
+// Accuracy sets the relative error of an approximate aggregator, from 0.001 to 0.1. Halving the
+// error doubles the memory of a quantile sketch and quadruples the memory of a distinct count. The
+// default is 0.01 for quantiles and 0.02 for distinct counts.
 func Accuracy(relative float64) Option {
 	return func(o *options) {
 		if !(relative >= 0.001 && relative <= 0.1) {
@@ -32,8 +31,8 @@ func Accuracy(relative float64) Option {
 	}
 }
 
-// Err says what is wrong with the arguments that a was made from. An
-// aggregator of one's own may have a method Err() error to take part.
+// Err returns an error if a was created with invalid arguments. It calls the optional method Err()
+// error of a. An aggregator that wraps another aggregator can use it to implement that method.
 func Err[In, Acc, Out any](a Aggregator[In, Acc, Out]) error {
 	if c, ok := a.(interface{ Err() error }); ok {
 		return c.Err()
@@ -41,8 +40,9 @@ func Err[In, Acc, Out any](a Aggregator[In, Acc, Out]) error {
 	return nil
 }
 
-// Skipped is the number of inputs, NaN, that an accumulator of a has left out.
-// An aggregator of one's own may have a method Skipped(*Acc) int64 to take part.
+// Skipped returns the number of inputs, such as NaN, that the accumulator acc of a has ignored. It
+// calls the optional method Skipped(*Acc) int64 of a. An aggregator that wraps another aggregator
+// can use it to implement that method.
 func Skipped[In, Acc, Out any](a Aggregator[In, Acc, Out], acc *Acc) int64 {
 	if s, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
 		return s.Skipped(acc)

@@ -12,18 +12,18 @@ import (
 	"github.com/weirstream/weir/internal/fixed"
 )
 
-// Both is the result of Pair. FirstOK and SecondOK tell whether the aggregator
-// has a result.
+// Both is the result of Pair. FirstOK and SecondOK report whether the respective aggregator has a
+// result.
 type Both[A, B any] struct {
 	First             A
 	Second            B
 	FirstOK, SecondOK bool
 }
 
-var errPair = errors.New("accumulator is not that of the pair")
+var errPair = errors.New("the accumulator is not a valid pair")
 
-// Pair computes two aggregates of one input. It has a result if one of the two
-// has. The accumulator is a []byte that holds both; pairs may be paired.
+// Pair computes two aggregates of one input. It has a result if at least one of the two has a
+// result. The accumulator is a []byte that holds both accumulators. Pairs may be nested.
 func Pair[In, AccA, OutA, AccB, OutB any](a Aggregator[In, AccA, OutA], b Aggregator[In, AccB, OutB]) Aggregator[In, []byte, Both[OutA, OutB]] {
 	left, errA := newSide[AccA, OutA]()
 	right, errB := newSide[AccB, OutB]()
@@ -35,8 +35,8 @@ func Pair[In, AccA, OutA, AccB, OutB any](a Aggregator[In, AccA, OutA], b Aggreg
 	return &pair[In, AccA, OutA, AccB, OutB]{a: a, b: b, left: left, right: right, err: err}
 }
 
-// A paired accumulator is empty before the first record, else a uint32 with
-// the length of the first part, and the two parts.
+// The accumulator of a pair is empty before the first record. Afterwards it is a uint32 with the
+// length of the first part, followed by the two parts.
 const pairHeader = 4
 
 type pair[In, AccA, OutA, AccB, OutB any] struct {
@@ -48,8 +48,8 @@ type pair[In, AccA, OutA, AccB, OutB any] struct {
 	frames sync.Pool
 }
 
-// frame is where the two accumulators lie while they are used. The pair is
-// shared by subtasks, so frames come from a pool.
+// frame holds the decoded accumulators during a call. Subtasks share the pair, so frames come from
+// a pool.
 type frame[AccA, AccB any] struct {
 	a, otherA AccA
 	b, otherB AccB
@@ -119,8 +119,8 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) openOrInit(acc []byte, f *frame[AccA,
 	return nil
 }
 
-// open decodes both accumulators. Flat ones are views of src; the first does
-// not grow into the second.
+// open decodes both accumulators. Flat accumulators are views of src. The capacity of the first is
+// limited, so that it cannot grow into the second.
 func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) error {
 	if len(src) < pairHeader {
 		return errPair
@@ -136,8 +136,8 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) er
 	return p.right.open(b, src[end:])
 }
 
-// store writes both accumulators: in place if the first kept its size and
-// those that are flat their place, else to new memory.
+// store writes both accumulators. It writes in place if the first kept its size and no flat
+// accumulator has moved, and to new memory otherwise.
 func (p *pair[In, AccA, OutA, AccB, OutB]) store(dst []byte, a *AccA, b *AccB) []byte {
 	sizeA, sizeB := p.left.size(a), p.right.size(b)
 	end := pairHeader + sizeA
@@ -195,8 +195,8 @@ func (p *swapped[In, AccB, OutB, AccA, OutA]) Kind() string {
 	return fmt.Sprintf("pair(%s,%s)", p.b.Kind(), p.a.Kind())
 }
 
-// side is how an accumulator lies in that of a pair: in its layout, or as it
-// is if it is a []byte (nil layout).
+// side describes how one accumulator is encoded within a pair: in its fixed layout, or unchanged if
+// it is a []byte (layout is nil).
 type side[Acc any] struct {
 	layout *fixed.Layout
 	// detach is true if a result could point into the frame, which is reused.
@@ -243,13 +243,13 @@ func (s side[Acc]) size(acc *Acc) int {
 	return s.layout.Size()
 }
 
-// within reports whether a flat accumulator still begins where dst does, or
-// has no place of its own.
+// within reports whether the accumulator can be written in place: it has a fixed layout, or it is
+// flat and still starts at dst.
 func (s side[Acc]) within(acc *Acc, dst []byte) bool {
 	return s.layout != nil || cap(*flat(acc)) > 0 && unsafe.SliceData(*flat(acc)) == unsafe.SliceData(dst)
 }
 
-// write stores the accumulator in its place dst; a flat one is there.
+// write stores the accumulator in dst. A flat accumulator is already there.
 func (s side[Acc]) write(dst []byte, acc *Acc) {
 	if s.layout != nil {
 		s.layout.Append(dst[:0], unsafe.Pointer(acc))

@@ -6,23 +6,22 @@ import (
 	"slices"
 )
 
-// Quantile estimates the q-quantile, 0 <= q <= 1, of the numbers that of reads
-// from records: 0.5 is the median, 0.99 the 99th percentile. It interpolates
-// between the two closest ranks. Of up to 32 numbers per slice and window it
-// is exact; beyond, each rank's value is within a relative error (see
-// Accuracy) of 0.01 of the exact one. NaN are left out and counted; of nothing
-// else there is no result.
+// Quantile estimates the q-quantile, 0 <= q <= 1, of the numbers that of returns for the records:
+// 0.5 is the median and 0.99 the 99th percentile. It interpolates between the two closest ranks.
+// The result is exact for up to 32 numbers per slice and window. Above that, the value of each rank
+// has a relative error of at most 0.01 (see Accuracy). NaN values are skipped and counted. There is
+// no result if no other value was added.
 //
-// The accumulator is a sketch that takes about a byte for each percent by which
-// magnitudes differ (a few hundred bytes where they differ a thousandfold),
-// more where a bin counts above 255, and never more than 35 decimal orders'
-// worth: numbers smaller than that below the greatest lose accuracy.
+// The accumulator is a sketch with logarithmic bins. By default it takes about one byte for every
+// 2% between the smallest and the greatest magnitude, which is a few hundred bytes for a factor of
+// 1,000. It takes more once a bin counts more than 255 values. The bins cover at most 35 orders of
+// magnitude below the greatest value; smaller numbers lose accuracy.
 func Quantile[T any](q float64, of func(T) float64, opts ...Option) Aggregator[T, []byte, float64] {
 	return &quantile[T]{newQuantiles([]float64{q}, of, opts)}
 }
 
-// Quantiles estimates several quantiles at once, from one sketch; the result
-// has them in the order of qs. Otherwise it is as Quantile.
+// Quantiles is like Quantile, but estimates several quantiles from one sketch. The results are in
+// the order of qs.
 func Quantiles[T any](qs []float64, of func(T) float64, opts ...Option) Aggregator[T, []byte, []float64] {
 	a := newQuantiles(slices.Clone(qs), of, opts)
 	return &a
@@ -89,10 +88,10 @@ func (*quantiles[T]) Skipped(acc *[]byte) int64 {
 	return 0
 }
 
-// Kind does not name the quantiles: which are asked for may change.
+// Kind omits the quantiles, so that a job may change them across a restore.
 func (a *quantiles[T]) Kind() string { return fmt.Sprintf("quantile(%v)", a.scale.accuracy) }
 
-// quantile is quantiles of one.
+// quantile adapts quantiles to a single result.
 type quantile[T any] struct{ quantiles[T] }
 
 func (a *quantile[T]) Result(acc *[]byte) (float64, bool) {

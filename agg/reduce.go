@@ -9,13 +9,13 @@ import (
 // Folded is the accumulator of Reduce.
 type Folded[T any] struct {
 	Value T
-	// Seen: there is a value.
+	// Seen is true if Value is set.
 	Seen bool
 }
 
-// Reduce combines records pairwise, those of earlier time first where several
-// slices of a window are put together. f must be associative. T must be free
-// of pointers; see ReduceEncoded.
+// Reduce combines records pairwise with f, which must be associative. When the slices of a window
+// are merged, the earlier slice is the first argument. T must not contain pointers; for other types
+// use ReduceEncoded.
 func Reduce[T any](f func(a, b T) T) Aggregator[T, Folded[T], T] { return reduce[T]{f} }
 
 type reduce[T any] struct{ f func(a, b T) T }

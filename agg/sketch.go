@@ -7,18 +7,18 @@ import (
 	"slices"
 )
 
-// A quantile sketch is a []byte in one of three forms, all little-endian:
+// A quantile sketch is a DDSketch (see docs/adr/0020-own-quantile-sketch.md) in a []byte. It has
+// one of three little-endian formats:
 //
 //	empty   nothing
 //	values  0, skipped uint64, up to 32 values float64: exact
 //	bins    1, width, 2 bytes of zero, two stores {bins uint32, first int32},
 //	        skipped uint64, zeros uint64, min float64, max float64,
-//	        the bins of the negative store, those of the positive store
+//	        the bins of the negative store, the bins of the positive store
 //
-// A bin counts, in width bytes (1, 2, 4 or 8), the values whose magnitude lies
-// between two powers of gamma; bins of a store are adjacent. A store keeps
-// the bins of the greatest magnitudes, over 35 decimal orders: what is smaller
-// counts in its last bin.
+// A bin is a counter of width bytes (1, 2, 4 or 8) for the values whose magnitude is between two
+// consecutive powers of gamma. The bins of a store are contiguous. A store keeps the bins of the
+// greatest magnitudes, over 35 orders of magnitude; smaller values are counted in its lowest bin.
 const (
 	formValues = 0
 	formBins   = 1
@@ -50,7 +50,7 @@ type scale struct {
 	logGamma float64
 	// perLog is 1 / logGamma.
 	perLog float64
-	// mid is what the upper bound of a bin is multiplied by for its value.
+	// mid is the factor from the upper bound of a bin to its representative value.
 	mid  float64
 	bins int64
 	// top is the bin of the greatest finite value; infinity is in the next.
@@ -74,7 +74,7 @@ func (s *scale) bin(magnitude float64) int64 {
 	return int64(math.Ceil(math.Log(magnitude) * s.perLog))
 }
 
-// value is the magnitude that stands for a bin.
+// value returns the magnitude that represents a bin.
 func (s *scale) value(bin int64) float64 {
 	if bin > s.top {
 		return math.Inf(1)
@@ -99,7 +99,8 @@ func valid(b []byte) bool {
 		(binsOf(b, negative)+binsOf(b, positive))*int(w) == len(b)-binsHeader
 }
 
-// plausible bounds a store far beyond what any accuracy needs.
+// plausible reports whether the size and the first bin of a store are within limits that far exceed
+// the needs of any accuracy.
 func plausible(b []byte, store int) bool {
 	const far = 1 << 22
 	first := firstOf(b, store)
@@ -263,7 +264,7 @@ func addAt(b []byte, store, i int, n uint64) []byte {
 	return b
 }
 
-// widen gives all bins a greater width, from the last one on, in place.
+// widen increases the width of all bins in place, working backward from the last bin.
 func widen(b []byte, width int) []byte {
 	old := int(b[offWidth])
 	n := (len(b) - binsHeader) / old
@@ -275,8 +276,8 @@ func widen(b []byte, width int) []byte {
 	return b
 }
 
-// cover makes a store hold the bins from low to high, as far as its limit
-// allows: the highest are kept, and the lowest one takes what is below.
+// cover extends a store to the bins from low to high. If that exceeds the store's limit, the
+// highest bins are kept and the lower bins collapse into the lowest kept bin.
 func (s *scale) cover(b []byte, store int, low, high int64) []byte {
 	n, first := int64(binsOf(b, store)), firstOf(b, store)
 	if n == 0 {

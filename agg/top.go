@@ -10,10 +10,10 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// TopN keeps the n records with the greatest score, encoded by c; the result
-// has the greatest first, and of equal scores the earlier. Records whose score
-// is NaN are left out and counted; without any other there is no result.
-// If c cannot decode a kept record, Result panics, which fails the task.
+// TopN keeps the n records with the greatest scores, encoded by c. The result is in descending
+// order of score; among equal scores the earlier record comes first. Records whose score is NaN are
+// skipped and counted. There is no result if no other record was added. If c cannot decode a kept
+// record, Result panics, which fails the task.
 func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, []byte, []T] {
 	t := &topN[T]{n: n, score: score, codec: newRecordCodec(c)}
 	if n < 1 {
@@ -22,8 +22,8 @@ func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, [
 	return t
 }
 
-// An accumulator of TopN is empty, or the number of records left out (uint64)
-// and the entries in descending order of score: score float64, length uint32,
+// The accumulator of TopN is empty, or holds the number of skipped records (uint64) followed by the
+// entries in descending order of score. An entry is the score (float64), the length (uint32) and
 // the encoded record. The length has revisedBit set if the codec is revised.
 const (
 	topHeader   = 8
@@ -31,7 +31,7 @@ const (
 	revisedBit  = 1 << 31
 )
 
-var errTop = errors.New("accumulator is not that of a top n")
+var errTop = errors.New("the accumulator is not a valid top-N list")
 
 type topN[T any] struct {
 	n     int
@@ -45,7 +45,7 @@ func (t *topN[T]) Err() error { return t.err }
 func (*topN[T]) Init(acc *[]byte) { *acc = (*acc)[:0] }
 
 func (t *topN[T]) Add(acc *[]byte, in T) error {
-	b, err := t.begun(*acc)
+	b, err := t.withHeader(*acc)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (t *topN[T]) Add(acc *[]byte, in T) error {
 		*acc = b
 		return nil
 	}
-	at, ok := t.place(b, score)
+	at, ok := t.insertOffset(b, score)
 	if !ok {
 		*acc = b
 		return nil
@@ -75,8 +75,8 @@ func (t *topN[T]) Add(acc *[]byte, in T) error {
 	return nil
 }
 
-// begun checks an accumulator and gives it a header.
-func (t *topN[T]) begun(b []byte) ([]byte, error) {
+// withHeader validates an accumulator and adds the header if it is empty.
+func (t *topN[T]) withHeader(b []byte) ([]byte, error) {
 	if len(b) == 0 {
 		return append(b, make([]byte, topHeader)...), nil
 	}
@@ -104,9 +104,9 @@ func entrySize(b []byte, at int) int {
 	return entryHeader + int(binary.LittleEndian.Uint32(b[at+8:])&^revisedBit)
 }
 
-// place returns where an entry with the score goes, or false if it is not
-// among the first n.
-func (t *topN[T]) place(b []byte, score float64) (at int, ok bool) {
+// insertOffset returns the offset at which to insert an entry with the score, or false if the entry
+// is not among the first n.
+func (t *topN[T]) insertOffset(b []byte, score float64) (at int, ok bool) {
 	at = topHeader
 	for i := 0; i < t.n; i++ {
 		if at == len(b) || f64(b, at) < score {
@@ -125,7 +125,7 @@ func rotate(b []byte, at, end int) []byte {
 	return b
 }
 
-// trim drops what is behind the n-th entry.
+// trim drops all entries after the first n.
 func (t *topN[T]) trim(b []byte) []byte {
 	at := topHeader
 	for i := 0; i < t.n && at < len(b); i++ {
@@ -142,13 +142,13 @@ func (t *topN[T]) Merge(acc, other *[]byte) error {
 	if len(o) == 0 {
 		return nil
 	}
-	b, err := t.begun(*acc)
+	b, err := t.withHeader(*acc)
 	if err != nil {
 		return err
 	}
 	setU64(b, 0, u64(b, 0)+u64(o, 0))
 	for from := topHeader; from < len(o); from += entrySize(o, from) {
-		at, ok := t.place(b, f64(o, from))
+		at, ok := t.insertOffset(b, f64(o, from))
 		if !ok {
 			break
 		}

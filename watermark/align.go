@@ -5,12 +5,15 @@ import (
 	"time"
 )
 
-// Alignment is how far a source may be ahead of others.
+// Alignment holds the settings of watermark alignment, which limits how far a source may run ahead
+// of other sources.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Alignment struct {
-	// Group is the name of the group, "" without alignment.
+	// Group is the name of the alignment group, or "" if alignment is off.
 	Group string
-	// Drift is how far a watermark may be ahead of the group's least, Interval
-	// how often it is compared, in milliseconds.
+	// Drift is how far a watermark may be ahead of the group's minimum, and Interval is the time
+	// between two comparisons. Both are in milliseconds.
 	Drift, Interval int64
 	// UnalignedSplits accepts readers that cannot pause single splits.
 	UnalignedSplits bool
@@ -19,15 +22,15 @@ type Alignment struct {
 // alignInterval is the default of AlignInterval.
 const alignInterval = time.Second
 
-// Align stops reading while the watermark is more than drift ahead of the least
-// in a group: of all sources of the job that name the group, each subtask and,
-// within these, each split. So what joins a fast and a slow source holds a
-// bounded part of the fast one. Idle splits and sources that have ended do not count; a
-// source without a watermark yet holds back the others, and so does a silent
-// one that has no Idle timeout. drift is a whole number of milliseconds, not
-// negative.
+// Align pauses reading while the watermark is more than drift ahead of the minimum watermark of a
+// group. The group consists of all splits, in all subtasks, of the job's sources that name it.
+// Alignment bounds the state of an operator that joins a fast and a slow source.
 //
-// The records of one batch may go beyond the drift.
+// Idle splits and sources that have ended do not count. A source that has no watermark yet holds
+// back the others, and so does a quiet source without an Idle timeout. The records of one batch may
+// exceed the drift.
+//
+// group must not be empty. drift must be a whole number of milliseconds and not negative.
 func (s Strategy[T]) Align(group string, drift time.Duration) Strategy[T] {
 	var err error
 	s.align.Group = group
@@ -45,8 +48,9 @@ func (s Strategy[T]) Align(group string, drift time.Duration) Strategy[T] {
 	return s.failed(err)
 }
 
-// AlignInterval is how often the watermarks of a group are compared at least: they are
-// also when one has moved on by the drift. Default 1 s. It follows Align.
+// AlignInterval sets the longest time between two comparisons of a group's watermarks. They are
+// also compared whenever a watermark has advanced by the drift. The default is 1 s. Call it after
+// Align.
 func (s Strategy[T]) AlignInterval(d time.Duration) Strategy[T] {
 	var err error
 	if s.align.Interval, err = millis("interval of a watermark alignment", d); err == nil && d == 0 {
@@ -55,21 +59,23 @@ func (s Strategy[T]) AlignInterval(d time.Duration) Strategy[T] {
 	return s.failed(err)
 }
 
-// AlignUnalignedSplits accepts a source whose readers cannot pause single splits: the
-// source as a whole is aligned then, by the least of its splits. Without it such a source fails as soon
-// as one of its splits is ahead. It follows Align.
+// AlignUnalignedSplits accepts a source whose readers cannot pause individual splits. The source is
+// then aligned as a whole, by the minimum watermark of its splits. Without this option, such a
+// source fails as soon as one of its splits is ahead. Call it after Align.
 func (s Strategy[T]) AlignUnalignedSplits() Strategy[T] {
 	s.align.UnalignedSplits = true
 	return s
 }
 
-// Alignment returns what Align and its options have set.
+// Alignment returns the settings made by Align and its options.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) Alignment() Alignment { return s.align }
 
-// Align calls pause and resume with the ids of splits that are ahead of limit, or are not
-// any more: each once, until that changes. With a single split nothing is paused: the
-// source as a whole is then what is ahead. From then on OnBatch asks for Advance as soon
-// as a split passes the limit.
+// Align calls change with the ids of the splits that have moved ahead of limit and of the splits
+// that are no longer ahead. It reports each transition once. A single split is never paused,
+// because the source as a whole is then ahead. After the call, OnBatch requests an Advance as soon
+// as a split passes limit.
 func (s *Splits[T]) Align(limit int64, change func(pause, resume []string) error) error {
 	s.limit = limit
 	var pause, resume []string

@@ -1,13 +1,13 @@
 package watermark
 
-// Combiner computes the event time of an operator from that of its input
-// channels. It is owned by one goroutine. Make one with NewCombiner.
+// Combiner computes the watermark of an operator from the watermarks of its input channels. Create
+// it with NewCombiner. It is not safe for concurrent use.
 //
-// The watermark is the minimum over the channels that are active, and it only
-// grows. An idle channel is left out; a channel that comes back from idle
-// behind the watermark counts again when it has caught up. A channel that has
-// ended counts no more; when all have ended the watermark is End. While no
-// channel is active, but some are idle, the operator is idle and time stands.
+// The output is the minimum over the active channels, and it never decreases. An idle channel is
+// excluded. A channel that becomes active while it is behind the output counts again once it has
+// caught up. A channel that has ended no longer counts, and when all channels have ended the output
+// is End. While some channels are idle and none is active, the operator is idle and the output does
+// not advance.
 type Combiner struct {
 	channels []channel
 	output   int64
@@ -26,16 +26,16 @@ type channelState uint8
 const (
 	active channelState = iota
 	idle
-	// gone: ended, or removed.
+	// gone marks a channel that has ended or was removed.
 	gone
 )
 
-// Change is what an event did to the output of a Combiner. What changed is
-// forwarded in this order: active, the watermark, idle.
+// Change describes how an event changed the output of a Combiner. The caller must forward the
+// changes in this order: active status, watermark, idle status.
 type Change struct {
-	// Advanced: Watermark has grown.
+	// Advanced is true if Watermark has increased.
 	Advanced bool
-	// Switched: Idle has changed.
+	// Switched is true if Idle has changed.
 	Switched bool
 }
 
@@ -49,50 +49,50 @@ func NewCombiner(n int) *Combiner {
 	return c
 }
 
-// Watermark is the current output.
+// Watermark returns the current output.
 func (c *Combiner) Watermark() int64 { return c.output }
 
 // Idle reports whether no channel is active although some have not ended.
 func (c *Combiner) Idle() bool { return c.idle }
 
-// Advance says that channel i has reached a watermark; one that is not beyond
-// the channel's last is ignored. End is the same as Ended.
+// Advance records that channel i has reached watermark. A watermark that does not exceed the
+// channel's previous watermark is ignored. Advance(i, End) is the same as Ended(i).
 func (c *Combiner) Advance(i int, watermark int64) Change {
 	if watermark == End {
 		return c.Ended(i)
 	}
 	c.raise(i, watermark)
-	return c.settle(false)
+	return c.recompute(false)
 }
 
-// raise notes a watermark without computing the output.
+// raise records a channel's watermark without recomputing the output.
 func (c *Combiner) raise(i int, watermark int64) {
 	if ch := &c.channels[i]; watermark > ch.watermark {
 		ch.watermark = watermark
 	}
 }
 
-// SetIdle says that channel i brings nothing for the time being.
+// SetIdle marks channel i as idle.
 func (c *Combiner) SetIdle(i int) Change {
 	ch := &c.channels[i]
 	if ch.state != active {
 		return Change{}
 	}
 	ch.state = idle
-	return c.settle(ch.watermark == c.output)
+	return c.recompute(ch.watermark == c.output)
 }
 
-// SetActive says that channel i brings records again.
+// SetActive marks channel i as active again.
 func (c *Combiner) SetActive(i int) Change {
 	ch := &c.channels[i]
 	if ch.state != idle {
 		return Change{}
 	}
 	ch.state, ch.behind = active, ch.watermark < c.output
-	return c.settle(false)
+	return c.recompute(false)
 }
 
-// Ended says that nothing more comes from channel i, idle or not.
+// Ended marks channel i as ended, whether it was active or idle.
 func (c *Combiner) Ended(i int) Change {
 	change := c.leave(i)
 	for _, ch := range c.channels {
@@ -105,18 +105,18 @@ func (c *Combiner) Ended(i int) Change {
 	return change
 }
 
-// leave takes channel i out without ever ending time.
+// leave removes channel i. Unlike Ended, it never advances the output to End.
 func (c *Combiner) leave(i int) Change {
 	ch := &c.channels[i]
 	held := ch.state == active && ch.watermark == c.output
 	ch.state = gone
-	return c.settle(held)
+	return c.recompute(held)
 }
 
-// settle computes the output. flush says that the channel which held the
-// minimum has just become idle or ended: if no other is active, time goes to
-// the furthest of the idle channels before it stands.
-func (c *Combiner) settle(flush bool) Change {
+// recompute updates the output. flush is true if the channel that held the minimum has just become
+// idle or ended. If no other channel is active, the output then advances to the highest watermark
+// of the idle channels before it stops.
+func (c *Combiner) recompute(flush bool) Change {
 	lowest, furthest := End, None
 	someActive, someIdle, counted := false, false, false
 	for i := range c.channels {

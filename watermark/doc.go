@@ -1,21 +1,27 @@
-// Package watermark says how event time is taken from records and how it
+// Package watermark defines how a source assigns event times to its records and how its watermark
 // advances.
 //
-// A Strategy belongs to a source: it assigns each record its timestamp and
-// makes one Generator per split, so that reading one split ahead of another
-// makes nothing late. A watermark t promises that no record at or before t
-// follows; the watermark of a source is the minimum over its splits, that of
-// an operator the minimum over its input channels. Splits and Combiner compute
-// them.
+// A job passes a [Strategy] to each source. Most jobs need only [Bounded], for records that are out
+// of order by a known bound, or [Monotonous]:
 //
-// All times are milliseconds since the epoch unless they are time.Time.
+//	watermark.Bounded(5*time.Second, Click.Time).Idle(time.Minute)
+//
+// [Strategy.Idle] and [Strategy.FollowWallClock] handle quiet splits, and [Strategy.Align] handles
+// sources of different speed. [Custom] takes your own [Generator]. [NoEventTime] excludes an input
+// from event time. The deprecated names belong to the engine.
+//
+// A watermark t promises that no record at or before t follows. Each split has its own Generator,
+// so reading one split ahead of another makes no record late. The watermark of a source is the
+// minimum over its splits, and the watermark of an operator is the minimum over its input channels.
+//
+// All times are milliseconds since the epoch unless their type is time.Time.
 package watermark
 
 import "math"
 
 const (
-	// None is the timestamp of a record that has none, and the watermark
-	// before the first.
+	// None is the timestamp of a record without event time. It is also the value of a watermark
+	// that has not advanced yet.
 	None int64 = math.MinInt64
 	// End is the watermark after the last record of a bounded input.
 	End int64 = math.MaxInt64

@@ -5,17 +5,16 @@ import (
 	"time"
 )
 
-// Generator makes the watermarks of one split from its records. It is called
-// from one goroutine. Records without timestamp, and those beyond MaxAhead,
-// are kept from it.
+// Generator derives the watermarks of one split from its records. The engine calls it from one
+// goroutine. It does not see records without a timestamp or records beyond MaxAhead.
 type Generator[T any] interface {
-	// OnBatch sees records of the split in order, at least one. taken is how
-	// many it took, at least one; the others are offered again. forward asks
-	// to forward Current before the records that follow those taken; without
-	// it Current is forwarded at the watermark interval of the job.
+	// OnBatch receives one or more records of the split, in order. It returns the number of records
+	// that it consumed, which must be at least 1; the engine offers the rest again. If forward is
+	// true, the engine emits Current right after the consumed records. Otherwise it emits Current
+	// at the job's watermark interval.
 	OnBatch(vals []T, times []int64) (taken int, forward bool)
-	// Current is the watermark after the records seen so far, None before
-	// there is one. A smaller value than before is ignored.
+	// Current returns the watermark after the records seen so far, or None if there is no watermark
+	// yet. The engine ignores a value below the previous one.
 	Current() int64
 }
 
@@ -38,10 +37,9 @@ func (g *bounded[T]) Current() int64 {
 	return g.highest - g.bound - 1
 }
 
-// Punctuated makes generators, for Custom, that read watermarks off the
-// records themselves: punctuate is called for each record with its event time
-// and says whether the record carries a watermark, which is then forwarded
-// before the next record.
+// Punctuated returns a generator factory for Custom that reads watermarks from the records
+// themselves. punctuate receives each record with its event time and reports whether the record
+// carries a watermark. That watermark is emitted before the next record.
 func Punctuated[T any](punctuate func(v T, at time.Time) (watermark time.Time, ok bool)) func() Generator[T] {
 	return func() Generator[T] { return &punctuated[T]{punctuate, None} }
 }

@@ -5,37 +5,37 @@ import (
 	"time"
 )
 
-// Splits computes the event time of one source subtask from the records of its
-// splits. It is owned by one goroutine.
+// Splits computes the watermark of one source subtask from the records of its splits. It is not
+// safe for concurrent use.
 //
-// OnBatch sees the records of a split before they are emitted; Tick moves the
-// idle clocks; Advance, called at the watermark interval and when OnBatch asks
-// for it, computes the output. The rules are those of Combiner, except that
-// a split which is added holds time even if it begins behind the watermark, and
-// that time never ends: a subtask without splits counts as one silent split
-// until Unassigned says that it gets none for the time being.
+// OnBatch must see the records of a split before they are emitted. Tick advances the idle clocks.
+// Advance computes the output; call it at the watermark interval and whenever OnBatch requests it.
+//
+// The rules are those of Combiner, with two exceptions. A new split holds back the output even if
+// it starts behind it. And the output never reaches End: a subtask without splits counts as one
+// quiet split until Unassigned is called.
 type Splits[T any] struct {
 	strategy Strategy[T]
 	combined Combiner
 	splits   map[string]*split[T]
 	order    []*split[T]
-	// busy are the splits that are not idle: those that are cost nothing.
+	// busy holds the splits that are not idle, so that idle splits cost no time.
 	busy []*split[T]
 	free []int
 	last *split[T]
-	// nothing stands for the splits while there are none, at channel 0.
-	nothing *split[T]
-	// without is how long there have been none, in milliseconds: nothing is quiet for
-	// as long as the last split was, too.
-	without int64
-	// told is the output that Advance and OnBatch have reported.
-	told     int64
-	toldIdle bool
-	// limit is that of the last Align, End without one.
+	// placeholder occupies channel 0 while the subtask has no splits.
+	placeholder *split[T]
+	// withoutSplits is how long the subtask has had no splits, in milliseconds. It differs from the
+	// quiet time of placeholder, which includes that of the last split.
+	withoutSplits int64
+	// reported and reportedIdle are the output that Advance and OnBatch have reported.
+	reported     int64
+	reportedIdle bool
+	// limit is the argument of the last Align, or End before the first call.
 	limit int64
 
 	ticked int64
-	clock  bool
+	hasTicked  bool
 	ahead  int64
 	// caughtUp is the function of Confirm, or nil.
 	caughtUp func(split string) (time.Time, bool)
@@ -45,18 +45,19 @@ type Splits[T any] struct {
 	wall int64
 }
 
-// split is one split and how long nothing has come from it.
+// split tracks the generator and the quiet time of one split.
 type split[T any] struct {
 	id        string
 	channel   int
 	generator Generator[T]
 	paused    bool
-	// quiet is in milliseconds; stirred says that records came since the last tick.
+	// quiet is in milliseconds. sawRecords is true if records arrived since the last tick.
 	quiet   int64
-	stirred bool
+	sawRecords bool
 	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
 	confirmed time.Time
-	// unconfirmed is what quiet has gained without confirmations since the last FollowWallClock.
+	// unconfirmed is the part of quiet that was added without confirmations since the last
+	// FollowWallClock.
 	unconfirmed int64
 }
 
@@ -66,38 +67,38 @@ func NewSplits[T any](s Strategy[T]) *Splits[T] {
 		strategy: s,
 		combined: *NewCombiner(1),
 		splits:   map[string]*split[T]{},
-		nothing:  &split[T]{stirred: true},
-		told:     None,
+		placeholder:  &split[T]{sawRecords: true},
+		reported:     None,
 		limit:    End,
 	}
 }
 
-// Add registers a split before its first record: until that it holds time.
-// Adding a split that is there does nothing.
+// Add registers a split, which holds back the output until its first record arrives. Adding a known
+// split has no effect.
 func (s *Splits[T]) Add(id string) { s.get(id) }
 
-// Unassigned says that there is no split for the subtask for the time being:
-// without splits it is idle at once, whatever the idle timeout. Without being
-// told, a subtask may be about to get its first split, and holds time.
+// Unassigned records that no split is available for the subtask at present. A subtask without
+// splits then becomes idle immediately, regardless of the idle timeout. Until this call the subtask
+// holds back the output, because its first split may be about to arrive.
 func (s *Splits[T]) Unassigned() {
 	if len(s.order) == 0 {
 		s.combined.SetIdle(0)
 	}
 }
 
-// Waiting is how long the subtask has held time without a split, in time as Tick
-// counts it; 0 if it has one, or was told Unassigned.
+// Waiting returns how long the subtask has held back the output without having a split, as counted
+// by Tick. It returns 0 if the subtask has a split or Unassigned was called.
 func (s *Splits[T]) Waiting() time.Duration {
 	if len(s.order) > 0 || s.strategy.generate == nil || s.combined.channels[0].state == idle {
 		return 0
 	}
-	return time.Duration(s.without) * time.Millisecond
+	return time.Duration(s.withoutSplits) * time.Millisecond
 }
 
-// Len is the number of splits.
+// Len returns the number of splits.
 func (s *Splits[T]) Len() int { return len(s.order) }
 
-// Release takes out a split that is finished or was given away.
+// Release removes a split that is finished or was handed back.
 func (s *Splits[T]) Release(id string) {
 	sp := s.splits[id]
 	if sp == nil {
@@ -105,7 +106,7 @@ func (s *Splits[T]) Release(id string) {
 	}
 	s.raise(sp)
 	if len(s.order) == 1 {
-		*s.nothing, s.without = split[T]{quiet: sp.quiet, stirred: sp.stirred}, 0
+		*s.placeholder, s.withoutSplits = split[T]{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
 		s.combined.channels[0] = s.combined.channels[sp.channel]
 	}
 	s.combined.leave(sp.channel)
@@ -116,7 +117,7 @@ func (s *Splits[T]) Release(id string) {
 	s.last = nil
 }
 
-// Pause stops the idle clock of a split that is not read on purpose.
+// Pause stops the idle clock of a split that is deliberately not being read.
 func (s *Splits[T]) Pause(id string) { s.get(id).paused = true }
 
 // Resume ends a Pause.
@@ -135,7 +136,7 @@ func (s *Splits[T]) get(id string) *split[T] {
 }
 
 func (s *Splits[T]) add(id string) *split[T] {
-	sp := &split[T]{id: id, channel: len(s.combined.channels), stirred: true}
+	sp := &split[T]{id: id, channel: len(s.combined.channels), sawRecords: true}
 	if n := len(s.free); n > 0 {
 		sp.channel, s.free = s.free[n-1], s.free[:n-1]
 	} else {
@@ -143,7 +144,7 @@ func (s *Splits[T]) add(id string) *split[T] {
 	}
 	s.combined.channels[sp.channel] = channel{watermark: None}
 	s.combined.channels[0].state = gone
-	s.combined.settle(false) // active, before the split's first record
+	s.combined.recompute(false) // active, before the split's first record
 	if s.strategy.generate != nil {
 		sp.generator = s.strategy.generate()
 	}
@@ -152,26 +153,27 @@ func (s *Splits[T]) add(id string) *split[T] {
 	return sp
 }
 
-// Step is what OnBatch made of a batch.
+// Step is the result of OnBatch.
 type Step struct {
-	// Taken is how many of the records it took. The others are shown to
-	// OnBatch again after these were emitted.
+	// Taken is the number of records consumed. The caller emits them and then passes the remaining
+	// records to OnBatch again.
 	Taken int
-	// Active: the output was idle; forward that it is active again, then emit.
+	// Active is true if the output was idle. The caller must forward the active status before it
+	// emits the records.
 	Active bool
-	// Forward: call Advance right after the records taken were emitted, and
-	// forward what it changed before anything else.
+	// Forward is true if the caller must call Advance right after it has emitted the consumed
+	// records, and forward the change before anything else.
 	Forward bool
 }
 
-// OnBatch shows records of a split, with their event times, that are about to
-// be emitted. wall is the wall clock in milliseconds.
+// OnBatch receives records of a split, with their event times, before they are emitted. wall is the
+// wall clock in milliseconds.
 func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step {
 	if len(vals) == 0 {
 		return Step{}
 	}
 	sp := s.get(id)
-	sp.stirred = true
+	sp.sawRecords = true
 	var step Step
 	if s.combined.channels[sp.channel].state == idle {
 		s.raise(sp)
@@ -179,13 +181,13 @@ func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step
 		s.busy = append(s.busy, sp)
 		step.Forward = true
 	}
-	if s.toldIdle && !s.combined.idle {
-		s.toldIdle, step.Active = false, true
+	if s.reportedIdle && !s.combined.idle {
+		s.reportedIdle, step.Active = false, true
 	}
 	times = times[:len(vals)]
 	highest := s.offer(sp, vals, times, wall, &step)
 	if s.limit < End && !sp.paused && sp.generator != nil && sp.generator.Current() > s.limit {
-		step.Forward = true // it would get far ahead of others until the next interval
+		step.Forward = true // otherwise the split could run far ahead before the next interval
 	}
 	if far := after(wall, time.Hour.Milliseconds()); highest > far {
 		for _, t := range times[:step.Taken] {
@@ -197,12 +199,12 @@ func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step
 	return step
 }
 
-// Ahead is the number of records so far that were more than an hour ahead of
-// the wall clock, whether or not they moved the watermark.
+// Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
+// whether or not they advanced the watermark.
 func (s *Splits[T]) Ahead() int64 { return s.ahead }
 
-// offer shows the generator what may move the watermark and returns the
-// highest time of all.
+// offer passes the records that may advance the watermark to the generator. It returns the highest
+// timestamp of the whole batch.
 func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, step *Step) int64 {
 	lowest, highest := End, None
 	for _, t := range times {
@@ -214,16 +216,16 @@ func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, ste
 	case sp.generator == nil:
 		step.Taken = len(vals)
 	case lowest == None || highest > limit:
-		step.Taken, cut = filtered(sp.generator, vals, times, limit)
+		step.Taken, cut = offerUpTo(sp.generator, vals, times, limit)
 	default:
-		step.Taken, cut = show(sp.generator, vals, times)
+		step.Taken, cut = callGenerator(sp.generator, vals, times)
 	}
 	step.Forward = step.Forward || cut
 	return highest
 }
 
-// filtered shows a generator the runs of records that have a time up to limit.
-func filtered[T any](g Generator[T], vals []T, times []int64, limit int64) (taken int, forward bool) {
+// offerUpTo passes to g each run of records whose timestamps are set and at most limit.
+func offerUpTo[T any](g Generator[T], vals []T, times []int64, limit int64) (taken int, forward bool) {
 	shown := func(t int64) bool { return t != None && t <= limit }
 	for i := 0; i < len(times); {
 		if !shown(times[i]) {
@@ -234,7 +236,7 @@ func filtered[T any](g Generator[T], vals []T, times []int64, limit int64) (take
 		for j < len(times) && shown(times[j]) {
 			j++
 		}
-		n, forward := show(g, vals[i:j], times[i:j])
+		n, forward := callGenerator(g, vals[i:j], times[i:j])
 		if forward {
 			return i + n, true
 		}
@@ -243,53 +245,53 @@ func filtered[T any](g Generator[T], vals []T, times []int64, limit int64) (take
 	return len(times), false
 }
 
-// show holds a generator to its contract: it takes a record at least, and one
-// that leaves some wants to be asked for its watermark.
-func show[T any](g Generator[T], vals []T, times []int64) (taken int, forward bool) {
+// callGenerator calls g.OnBatch and enforces its contract: at least one record is consumed, and
+// leaving records unconsumed implies forward.
+func callGenerator[T any](g Generator[T], vals []T, times []int64) (taken int, forward bool) {
 	taken, forward = g.OnBatch(vals, times)
 	taken = min(max(taken, 1), len(vals))
 	return taken, forward || taken < len(vals)
 }
 
-// Advance computes the output from what the splits have brought and from their
-// idle clocks, and returns what is to be forwarded.
+// Advance computes the output from the splits' generators and idle clocks, and returns the change
+// to forward.
 func (s *Splits[T]) Advance() Change {
 	for _, sp := range s.busy {
 		s.raise(sp)
 	}
-	s.combined.settle(false)
+	s.combined.recompute(false)
 	if s.strategy.idle > 0 {
 		if len(s.order) == 0 {
-			s.rest(s.nothing)
+			s.idleIfQuiet(s.placeholder)
 		}
 		for _, sp := range s.busy {
-			s.rest(sp)
+			s.idleIfQuiet(sp)
 		}
 		s.busy = slices.DeleteFunc(s.busy, func(sp *split[T]) bool { return s.combined.channels[sp.channel].state == idle })
 	}
-	c := Change{s.combined.output > s.told, s.combined.idle != s.toldIdle}
-	s.told, s.toldIdle = s.combined.output, s.combined.idle
+	c := Change{s.combined.output > s.reported, s.combined.idle != s.reportedIdle}
+	s.reported, s.reportedIdle = s.combined.output, s.combined.idle
 	return c
 }
 
-// raise takes over the watermark of a split's generator, which never ends time.
+// raise copies the watermark of a split's generator to its channel. The value is capped below End,
+// because a generator must not end event time.
 func (s *Splits[T]) raise(sp *split[T]) {
 	if sp.generator != nil {
 		s.combined.raise(sp.channel, min(sp.generator.Current(), End-1))
 	}
 }
 
-// rest makes a split idle that has been quiet for long enough.
-func (s *Splits[T]) rest(sp *split[T]) {
-	if !sp.stirred && sp.quiet >= s.strategy.idle {
+// idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
+func (s *Splits[T]) idleIfQuiet(sp *split[T]) {
+	if !sp.sawRecords && sp.quiet >= s.strategy.idle {
 		s.combined.SetIdle(sp.channel)
 	}
 }
 
-// Watermark is the output that Advance has computed last, None before the
-// first.
-func (s *Splits[T]) Watermark() int64 { return s.told }
+// Watermark returns the output of the last Advance, or None before the first.
+func (s *Splits[T]) Watermark() int64 { return s.reported }
 
-// Idle reports whether the output is idle: every split has been silent for the
-// idle timeout.
-func (s *Splits[T]) Idle() bool { return s.toldIdle }
+// Idle reports whether the output is idle, that is, whether every split has been quiet for the idle
+// timeout.
+func (s *Splits[T]) Idle() bool { return s.reportedIdle }

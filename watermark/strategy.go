@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Strategy assigns timestamps to records of T and makes the watermarks of a
-// source. The zero value keeps the source's timestamps and makes no
-// watermark. It is a value: methods return a changed copy.
+// Strategy assigns timestamps to records of type T and generates the watermarks of a source. The
+// zero value keeps the source's timestamps and generates no watermarks. A Strategy is immutable:
+// its methods return a modified copy. Invalid arguments are reported when the job is built.
 type Strategy[T any] struct {
 	assign   func(T) time.Time
 	assignAt func(v T, source int64) int64
@@ -27,20 +27,21 @@ type Strategy[T any] struct {
 	err  error
 }
 
-// Monotonous is for splits whose timestamps never fall: the watermark is one
-// millisecond behind the greatest one. A smaller timestamp is tolerated, but
-// its record may be late. assign is as for Bounded.
+// Monotonous returns a strategy for splits whose timestamps never decrease. The watermark is one
+// millisecond behind the greatest timestamp. A smaller timestamp is tolerated, but its record may
+// be late. See Bounded for assign.
 func Monotonous[T any](assign func(T) time.Time) Strategy[T] {
 	s := Bounded(0, assign)
 	s.name = "monotonous"
 	return s
 }
 
-// Bounded is for splits whose records are at most d out of order: the
-// watermark is d and a millisecond behind the greatest timestamp. assign reads
-// the event time of a record; the zero Time means that it has none. With a nil
-// assign records keep the timestamp of the source. d is a whole number of
-// milliseconds, not negative.
+// Bounded returns a strategy for splits whose records are at most d out of order. The watermark is
+// d plus one millisecond behind the greatest timestamp. d must be a whole number of milliseconds
+// and not negative.
+//
+// assign returns the event time of a record, or the zero Time if the record has none. If assign is
+// nil, records keep the timestamp that the source gave them.
 func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 	bound, err := millis("out-of-orderness", d)
 	return Strategy[T]{
@@ -51,8 +52,8 @@ func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 	}
 }
 
-// Custom makes the watermarks of each split with a generator of its own;
-// assign is as for Bounded.
+// Custom returns a strategy that calls generator once per split to create the split's Generator.
+// See Bounded for assign.
 func Custom[T any](generator func() Generator[T], assign func(T) time.Time) Strategy[T] {
 	s := Strategy[T]{assign: assign, generate: generator, name: "custom"}
 	if generator == nil {
@@ -61,29 +62,27 @@ func Custom[T any](generator func() Generator[T], assign func(T) time.Time) Stra
 	return s
 }
 
-// NoEventTime is for an input that takes no part in event time, such as a stream
-// of rules. It never holds back the windows and timers of the other inputs, from
-// the start and whether or not it has records. Its records keep the timestamps of
-// the source. An operator with windows or event timers needs another input that
-// has event time.
+// NoEventTime returns a strategy for an input that takes no part in event time, such as a stream of
+// rules. The input never holds back the windows and timers of the other inputs, whether or not it
+// has records. Its records keep the timestamps of the source. An operator with windows or
+// event-time timers needs another input that has event time.
 func NoEventTime[T any]() Strategy[T] { return Strategy[T]{excluded: true, name: "no event time"} }
 
-// WithTimestamps replaces the timestamp assigner by one that also sees the
-// timestamp of the source, None if it has none. It returns milliseconds, or
-// None for a record without event time.
+// WithTimestamps replaces the timestamp assigner with a function that also receives the source's
+// timestamp, or None if there is none. assign returns milliseconds since the epoch, or None for a
+// record without event time.
 func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strategy[T] {
 	s.assign, s.assignAt = nil, assign
 	return s
 }
 
-// Idle leaves a split out of the minimum once it has had nothing to read for d.
-// Without Idle a silent split holds event time. d is a positive whole number of
-// milliseconds.
+// Idle excludes a split from the minimum once it has had nothing to read for d. Without Idle, a
+// quiet split holds back event time. d must be a positive whole number of milliseconds.
 //
-// The Kafka and file sources confirm that a split is empty, so a backlog, an
-// unreachable server or a paused process never makes a split idle. For a reader
-// that is no connector.CatchUpReporter, the timeout runs while the reader is
-// polled and brings no record of the split.
+// The Kafka and file sources confirm that a split is empty, so a backlog, an unreachable server or
+// a paused process never makes a split idle. If the reader does not implement
+// connector.CatchUpReporter, the timeout runs while the reader is polled and returns no record of
+// the split.
 func (s Strategy[T]) Idle(d time.Duration) Strategy[T] {
 	var err error
 	if s.idle, err = millis("idle timeout", d); err == nil && d == 0 {
@@ -123,9 +122,9 @@ func (s Strategy[T]) needsGenerator(option string) Strategy[T] {
 	return s.failed(fmt.Errorf("watermark.%s: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", option))
 }
 
-// MaxAhead keeps records that are more than d ahead of the wall clock from
-// moving the watermark: one absurd timestamp then makes nothing late. The
-// records themselves pass. Without it they move the watermark as any other.
+// MaxAhead prevents records that are more than d ahead of the wall clock from advancing the
+// watermark, so that one absurd timestamp cannot make all other records late. The records
+// themselves are still emitted. By default there is no limit.
 func (s Strategy[T]) MaxAhead(d time.Duration) Strategy[T] {
 	var err error
 	s.maxAhead, err = millis("watermark.MaxAhead", d)
@@ -147,14 +146,18 @@ func millis(what string, d time.Duration) (int64, error) {
 	return d.Milliseconds(), nil
 }
 
-// TimestampsOnly is the strategy without watermarks, idle splits and alignment:
-// records keep their event times, and time stands still until the input ends.
-// Batch mode reads sources so.
+// TimestampsOnly returns the strategy without watermarks, idleness and alignment. Records keep
+// their event times, and event time does not advance until the input ends. Batch mode reads sources
+// this way.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) TimestampsOnly() Strategy[T] {
 	return Strategy[T]{assign: s.assign, assignAt: s.assignAt, err: s.err}
 }
 
-// Err says what is wrong with the arguments the strategy was made from.
+// Err returns an error if the strategy was created with invalid arguments or conflicting options.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) Err() error {
 	if s.err == nil && s.idle > 0 && s.wallLag > 0 {
 		return fmt.Errorf("watermark.FollowWallClock and Idle exclude each other, because an idle split has no watermark: remove Idle")
@@ -180,24 +183,35 @@ func (s Strategy[T]) String() string {
 	return text
 }
 
-// HasEventTime is false for NoEventTime and true for all other strategies.
+// HasEventTime returns false for NoEventTime and true for all other strategies.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) HasEventTime() bool { return !s.excluded }
 
 // AwaitsDiscovery reports whether AwaitDiscovery was called.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) AwaitsDiscovery() bool { return s.awaitDiscovery }
 
-// WallClockLag is the lag of FollowWallClock in milliseconds, 0 if there is none.
+// WallClockLag returns the lag of FollowWallClock in milliseconds, or 0 if it is not set.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) WallClockLag() int64 { return s.wallLag }
 
-// Generates reports whether the strategy makes watermarks at all; the zero
-// Strategy does not.
+// Generates reports whether the strategy generates watermarks. The zero Strategy does not.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) Generates() bool { return s.generate != nil }
 
-// IdleTimeout is the idle timeout in milliseconds, 0 if there is none.
+// IdleTimeout returns the idle timeout in milliseconds, or 0 if it is not set.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) IdleTimeout() int64 { return s.idle }
 
-// Assign returns the event time of v, whose source gave it the timestamp
-// source; None if it has none.
+// Assign returns the event time of v, or None if it has none. source is the timestamp that the
+// source gave to v.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) Assign(v T, source int64) int64 {
 	switch {
 	case s.assignAt != nil:
@@ -208,8 +222,9 @@ func (s Strategy[T]) Assign(v T, source int64) int64 {
 	return source
 }
 
-// AssignAll replaces the timestamps that the source gave to vals, in times, by
-// their event times.
+// AssignAll replaces the source timestamps in times with the event times of vals.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) AssignAll(vals []T, times []int64) {
 	times = times[:len(vals)]
 	switch {

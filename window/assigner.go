@@ -9,45 +9,44 @@ import (
 )
 
 var (
-	// ErrNoTimestamp says that a record has no event time.
+	// ErrNoTimestamp indicates that a record has no event time.
 	ErrNoTimestamp = errors.New("record has no timestamp")
-	// ErrOutOfRange says that an event time lies so far from the epoch that
-	// the bounds of its windows cannot be expressed.
+	// ErrOutOfRange indicates that an event time is so far from the epoch that the bounds of its
+	// windows would overflow an int64.
 	ErrOutOfRange = errors.New("timestamp out of range")
 )
 
-// exact bounds the integers between which a float64 holds each one.
+// exact is a bound below which a float64 represents every integer exactly.
 const exact = 1 << 52
 
 // noTimestamp is the event time of a record that has none.
 const noTimestamp int64 = math.MinInt64
 
-// Assigner assigns event times to windows of one fixed size that begin at
-// regular distances. It is an immutable value. Make one with Tumbling or
-// Sliding; of one whose Err is not nil nothing else may be called.
+// Assigner assigns event times to windows of a fixed size that start at regular intervals. Create
+// it with Tumbling or Sliding; invalid arguments are reported when the job is built. An Assigner is
+// immutable and safe for concurrent use.
 type Assigner struct{ *shape }
 
 // shape is behind a pointer so that passing an Assigner costs nothing.
 type shape struct {
 	size, slide, offset int64
-	// cut is where, after the start of a window, an earlier window ends; 0 if
-	// windows end only where others start.
+	// cut is the offset from the start of a window at which an earlier window ends. It is 0 if
+	// windows end only where other windows start.
 	cut int64
-	// lowest and highest are the event times that can be assigned.
+	// lowest and highest bound the event times that can be assigned.
 	lowest, highest int64
 	// perMilli is the number of slides in a millisecond.
 	perMilli float64
 	err      error
 }
 
-// Option changes an assigner.
+// Option configures an Assigner.
 type Option func(*shape) error
 
-// Offset moves all windows by d, which is shorter than the distance between
-// two windows and may be negative. Without it windows are aligned to the
-// epoch in UTC: Tumbling(24*time.Hour, Offset(-8*time.Hour)) has the days of a
-// zone eight hours ahead of UTC. The offset is fixed: windows know nothing of
-// daylight-saving time.
+// Offset shifts all windows by d, which may be negative. Its magnitude must be less than the slide
+// (for tumbling windows, the size). By default windows are aligned to the epoch in UTC. For
+// example, Tumbling(24*time.Hour, Offset(-8*time.Hour)) yields the days of a time zone eight hours
+// ahead of UTC. The offset is fixed and does not follow daylight-saving time.
 func Offset(d time.Duration) Option {
 	return func(a *shape) (err error) {
 		a.offset, err = millis("window offset", d)
@@ -55,15 +54,16 @@ func Offset(d time.Duration) Option {
 	}
 }
 
-// Tumbling returns windows of the given size, each beginning where the one
-// before ends.
+// Tumbling returns an assigner of consecutive, non-overlapping windows. size must be a positive
+// whole number of milliseconds.
 func Tumbling(size time.Duration, opts ...Option) Assigner {
 	return Sliding(size, size, opts...)
 }
 
-// Sliding returns windows of the given size of which one begins every slide.
-// A record belongs to all windows that cover it; if slide is greater than
-// size there are gaps, and a record in a gap belongs to no window.
+// Sliding returns an assigner of windows of the given size, with a new window starting every slide.
+// Both must be positive whole numbers of milliseconds. A record belongs to all windows that cover
+// it. If slide is greater than size, the windows have gaps between them, and a record in a gap
+// belongs to no window.
 func Sliding(size, slide time.Duration, opts ...Option) Assigner {
 	a := Assigner{&shape{}}
 	a.err = a.set(size, slide, opts)
@@ -106,7 +106,8 @@ func millis(what string, d time.Duration) (int64, error) {
 	return d.Milliseconds(), nil
 }
 
-// Err says what is wrong with the arguments the assigner was made from.
+// Err returns an error if the assigner was created with invalid arguments. In that case no other
+// method may be called.
 func (a Assigner) Err() error {
 	if a.shape == nil {
 		return errors.New("no window is given; use window.Tumbling or window.Sliding")
@@ -114,13 +115,13 @@ func (a Assigner) Err() error {
 	return a.err
 }
 
-// Size is the length of a window in milliseconds.
+// Size returns the length of a window in milliseconds.
 func (a Assigner) Size() int64 { return a.size }
 
-// Slide is the distance between the starts of two windows in milliseconds.
+// Slide returns the distance between the starts of two consecutive windows in milliseconds.
 func (a Assigner) Slide() int64 { return a.slide }
 
-// Offset is what windows are shifted by, in milliseconds.
+// Offset returns the shift of the windows in milliseconds.
 func (a Assigner) Offset() int64 { return a.offset }
 
 // String names the assigner and its parameters, as a snapshot stores it:
@@ -138,20 +139,24 @@ func (a Assigner) String() string {
 	return name + "(" + args + ")"
 }
 
-// Check returns nil for an event time that can be assigned, else an error
-// that wraps ErrNoTimestamp or ErrOutOfRange.
+// Check returns nil if ts can be assigned to windows. Otherwise it returns an error that wraps
+// ErrNoTimestamp or ErrOutOfRange.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) Check(ts int64) error {
 	switch {
 	case ts == noTimestamp:
 		return fmt.Errorf("%w: event-time windows need one; give the source a timestamp assigner", ErrNoTimestamp)
 	case ts < a.lowest || ts > a.highest:
-		return fmt.Errorf("%w: %d ms is beyond what %v windows can express", ErrOutOfRange, ts, a)
+		return fmt.Errorf("%w: %d ms is too far from the epoch for %v windows", ErrOutOfRange, ts, a)
 	}
 	return nil
 }
 
-// Slice returns the slice that ts falls into. ok is false where ts belongs to
-// no window: in a gap between windows, or if Check refuses it.
+// Slice returns the slice that contains ts. ok is false if ts belongs to no window, because it is
+// in a gap between windows or Check rejects it.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) Slice(ts int64) (s Span, ok bool) {
 	if ts < a.lowest || ts > a.highest {
 		return Span{}, false
@@ -167,13 +172,17 @@ func (a Assigner) Slice(ts int64) (s Span, ok bool) {
 	}
 }
 
-// SliceStart is the start of the slice that ts falls into; ok is as for Slice.
+// SliceStart returns the start of the slice that contains ts. See Slice for ok.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) SliceStart(ts int64) (start int64, ok bool) {
 	s, ok := a.Slice(ts)
 	return s.Start, ok
 }
 
-// MaxSlices is the number of slices in a window.
+// MaxSlices returns the number of slices in a window.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) MaxSlices() int {
 	n := a.size / a.slide
 	if a.cut == 0 {
@@ -182,8 +191,8 @@ func (a Assigner) MaxSlices() int {
 	return int(2*n + 1)
 }
 
-// Windows lists the windows that cover ts, in ascending order; none if Slice
-// finds none.
+// Windows iterates over the windows that cover ts, in ascending order. It yields nothing if ts
+// belongs to no window.
 func (a Assigner) Windows(ts int64) iter.Seq[Span] {
 	return func(yield func(Span) bool) {
 		first, last, ok := a.ends(ts)
@@ -195,24 +204,32 @@ func (a Assigner) Windows(ts int64) iter.Seq[Span] {
 	}
 }
 
-// Ending is the window that ends at end, which is the end of a window.
+// Ending returns the window that ends at end, which must be the end of a window.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) Ending(end int64) Span { return Span{end - a.size, end} }
 
-// FirstEnd is the earliest end of a window that covers ts, and so of one that
-// covers all of ts's slice.
+// FirstEnd returns the earliest end of a window that covers ts. That window covers the whole slice
+// of ts.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) FirstEnd(ts int64) (end int64, ok bool) {
 	first, _, ok := a.ends(ts)
 	return first, ok
 }
 
-// LastEnd is the latest end of a window that covers ts.
+// LastEnd returns the latest end of a window that covers ts.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) LastEnd(ts int64) (end int64, ok bool) {
 	_, last, ok := a.ends(ts)
 	return last, ok
 }
 
-// EndAfter is the earliest end, above after, of a window that covers ts. It
-// takes constant time however far apart the two are.
+// EndAfter returns the earliest end greater than after of a window that covers ts. It takes
+// constant time.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) EndAfter(ts, after int64) (end int64, ok bool) {
 	first, last, ok := a.ends(ts)
 	switch {
@@ -224,8 +241,10 @@ func (a Assigner) EndAfter(ts, after int64) (end int64, ok bool) {
 	return first + ((after-first)/a.slide+1)*a.slide, true
 }
 
-// Late reports whether a record at ts is too late: it has windows, and all of
-// them have expired at the watermark. All times are in milliseconds.
+// Late reports whether a record at ts is late: it belongs to at least one window, and all its
+// windows have expired at the watermark. All times are in milliseconds.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) Late(ts, watermark, lateness int64) bool {
 	last, ok := a.LastEnd(ts)
 	return ok && expiry(last, lateness) <= watermark
@@ -245,8 +264,7 @@ func (a *shape) ends(ts int64) (first, last int64, ok bool) {
 	return last - (a.size-1-into)/a.slide*a.slide, last, true
 }
 
-// lastStart is the latest start of a window that is not after ts, which is in
-// range.
+// lastStart returns the latest window start at or before ts. ts must be in the assignable range.
 func (a *shape) lastStart(ts int64) int64 {
 	x := ts - a.offset
 	if -exact < x && x < exact {

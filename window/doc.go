@@ -1,12 +1,14 @@
-// Package window assigns event times to windows.
+// Package window defines event-time windows.
 //
-// An Assigner is a plain value: Tumbling and Sliding make one. Windows are
-// half-open spans of milliseconds since the epoch: a record at the end of a
-// window belongs to the next one.
+// A job calls [Tumbling] or [Sliding], optionally with [Offset], and passes the resulting
+// [Assigner] to package stream. Each result comes with the [Span] of its window. The deprecated
+// names belong to the engine.
 //
-// Windows that overlap share their contents. An assigner cuts time into
-// slices at every start and every end of a window, so that each window is a
-// whole number of slices and a record belongs to exactly one slice, however
-// many windows cover it. The engine keeps one accumulator per slice and merges
-// those of a window when the window fires.
+// Windows are half-open intervals of milliseconds since the epoch: a record whose timestamp equals
+// the end of a window belongs to the next window.
+//
+// Overlapping windows share their contents. An assigner cuts time into slices at every window start
+// and end. Each window is therefore a whole number of slices, and a record belongs to exactly one
+// slice, however many windows cover it. The engine keeps one accumulator per slice and merges a
+// window's accumulators when the window fires.
 package window

@@ -7,6 +7,8 @@ import (
 )
 
 // Parse is the inverse of Assigner.String.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func Parse(text string) (Assigner, error) {
 	name, rest, _ := strings.Cut(text, "(")
 	args, ok := strings.CutSuffix(rest, ")")
@@ -31,5 +33,5 @@ func Parse(text string) (Assigner, error) {
 		a := Sliding(durations[0], durations[1], opts...)
 		return a, a.Err()
 	}
-	return Assigner{}, fmt.Errorf("%q is no window assigner", text)
+	return Assigner{}, fmt.Errorf("invalid window assigner %q: want tumbling(SIZE) or sliding(SIZE,SLIDE), with an optional offset=DURATION argument", text)
 }

@@ -6,29 +6,30 @@ import (
 	"time"
 )
 
-// Span is the time of a window: from Start up to, not including, End, both in
+// Span is the time interval of a window, from Start inclusive to End exclusive. Both are in
 // milliseconds since the epoch.
 type Span struct{ Start, End int64 }
 
-// StartTime is the first instant of the window, in UTC.
+// StartTime returns the first instant of the window, in UTC.
 func (s Span) StartTime() time.Time { return time.UnixMilli(s.Start).UTC() }
 
-// EndTime is the first instant after the window, in UTC.
+// EndTime returns the first instant after the window, in UTC.
 func (s Span) EndTime() time.Time { return time.UnixMilli(s.End).UTC() }
 
-// MaxTimestamp is the last millisecond of the window. The window is complete
-// when the watermark reaches it, and results of the window bear it.
+// MaxTimestamp returns the last millisecond of the window. The window is complete when the
+// watermark reaches this time, and the window's results carry it as their timestamp.
 func (s Span) MaxTimestamp() int64 { return s.End - 1 }
 
 // Contains reports whether a record at ts falls into the span.
 func (s Span) Contains(ts int64) bool { return s.Start <= ts && ts < s.End }
 
-// Expiry is the watermark, in milliseconds, at which nothing more is accepted
-// for the window and its state goes: MaxTimestamp plus the allowed lateness,
-// at most the largest time there is.
+// Expiry returns the watermark at which the window stops accepting records and its state is
+// removed. This is MaxTimestamp plus the allowed lateness in milliseconds, capped at math.MaxInt64.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Span) Expiry(lateness int64) int64 { return expiry(s.End, lateness) }
 
-// String shows the span in UTC.
+// String formats the span in UTC.
 func (s Span) String() string {
 	const layout = "2006-01-02T15:04:05.999Z"
 	return fmt.Sprintf("[%s,%s)", s.StartTime().Format(layout), s.EndTime().Format(layout))

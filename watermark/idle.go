@@ -2,28 +2,27 @@ package watermark
 
 import "time"
 
-// Confirm sets the function that Tick asks whether a split has nothing to read;
-// see connector.CatchUpReporter for its contract. Without one, or where ok is
-// false, a split is quiet while it brings no records.
+// Confirm sets the function that Tick calls to learn whether a split has nothing to read; see
+// connector.CatchUpReporter for its contract. Without the function, or if it returns ok == false, a
+// split is quiet while it delivers no records.
 func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
 	s.caughtUp = caughtUp
 }
 
-// Tick moves the idle clocks to now, in milliseconds of a monotonic clock.
-// running is true if the source was free to emit all the time since the last
-// Tick: time in which it was back-pressured, or stopped by an alignment, counts
-// for no split. A split whose records came between two Ticks is quiet from the
-// second on. The clock of a split for which Confirm's function answers follows
-// those answers instead of now and running.
+// Tick advances the idle clocks to now, in milliseconds of a monotonic clock. running is true if
+// the source was free to emit during the whole time since the last Tick: time spent under
+// back-pressure or paused by alignment counts for no split. If a split delivered records between
+// two ticks, its quiet time starts at the second tick. If the function set by Confirm answers for a
+// split, the split's clock follows those answers instead of now and running.
 func (s *Splits[T]) Tick(now int64, running bool) {
 	passed := now - s.ticked
-	if !s.clock || !running {
+	if !s.hasTicked || !running {
 		passed = 0
 	}
-	s.ticked, s.clock = now, true
+	s.ticked, s.hasTicked = now, true
 	if len(s.order) == 0 {
-		s.tick(s.nothing, passed)
-		s.without += passed
+		s.tick(s.placeholder, passed)
+		s.withoutSplits += passed
 	}
 	s.wakeLagging()
 	for _, sp := range s.busy {
@@ -52,15 +51,15 @@ func (s *Splits[T]) wakeLagging() {
 			s.busy = append(s.busy, sp)
 		}
 	}
-	s.combined.settle(false)
+	s.combined.recompute(false)
 }
 
 func (s *Splits[T]) tick(sp *split[T], passed int64) {
 	timeout := max(s.strategy.idle, s.strategy.wallLag)
 	switch {
 	case timeout == 0:
-	case sp.stirred:
-		sp.quiet, sp.stirred, sp.confirmed = 0, false, time.Time{}
+	case sp.sawRecords:
+		sp.quiet, sp.sawRecords, sp.confirmed = 0, false, time.Time{}
 	case sp.paused:
 		sp.confirmed = time.Time{}
 	default:
@@ -89,8 +88,8 @@ func (sp *split[T]) confirm(at time.Time, timeout int64) {
 	}
 }
 
-// FollowWallClock raises the watermarks of quiet splits if the strategy has that
-// option. Call it between Tick and Advance, with the wall clock in milliseconds.
+// FollowWallClock raises the watermarks of quiet splits if a wall-clock lag is configured. Call it
+// between Tick and Advance, with the wall clock in milliseconds.
 func (s *Splits[T]) FollowWallClock(wall int64) {
 	lag := s.strategy.wallLag
 	if lag == 0 {
@@ -106,7 +105,7 @@ func (s *Splits[T]) FollowWallClock(wall int64) {
 			sp.quiet = 0 // The reader was not polled for a while, so records may be waiting.
 		}
 		sp.unconfirmed = 0
-		if !sp.stirred && !sp.paused && sp.quiet >= lag {
+		if !sp.sawRecords && !sp.paused && sp.quiet >= lag {
 			s.combined.raise(sp.channel, quietAt-lag-1)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// total is the number of values in a sketch, 0 if b is none.
+// total returns the number of values in a sketch, or 0 if b is not a valid sketch.
 func total(b []byte) uint64 {
 	if len(b) == 0 || !valid(b) {
 		return 0
@@ -43,7 +43,7 @@ func (s *scale) quantile(b []byte, n uint64, q float64) float64 {
 	return between(x, y, part)
 }
 
-// between interpolates. Of two infinities of unlike sign it is the first.
+// between interpolates from x to y. For two infinities of opposite sign it returns x.
 func between(x, y, part float64) float64 {
 	if part == 0 || x == y || math.IsInf(x, 0) && math.IsInf(y, 0) {
 		return x
@@ -51,8 +51,7 @@ func between(x, y, part float64) float64 {
 	return x*(1-part) + y*part
 }
 
-// ranked returns the values of rank k, from 0, and of the next rank, in the
-// bins form.
+// ranked returns the values of the zero-based ranks k and k+1. b must be in the bins format.
 func (s *scale) ranked(b []byte, k uint64) (x, y float64) {
 	lowest, highest := f64(b, offMin), f64(b, offMax)
 	clamp := func(v float64) float64 { return max(min(v, highest), lowest) }
@@ -96,7 +95,7 @@ func (s *scale) ascend(b []byte, fn func(v float64, n uint64) bool) {
 	}
 }
 
-// checkQuantiles says which of qs is not between 0 and 1.
+// checkQuantiles returns an error for the first quantile that is not between 0 and 1.
 func checkQuantiles(qs []float64) error {
 	for _, q := range qs {
 		if !(q >= 0 && q <= 1) || math.IsNaN(q) {
