@@ -113,7 +113,7 @@ func f64(b []byte, off int) float64      { return math.Float64frombits(u64(b, of
 
 func setF64(b []byte, off int, v float64) { setU64(b, off, math.Float64bits(v)) }
 
-// binsOf and firstOf describe a store of the bins form.
+// binsOf and firstOf describe a store of the bins format.
 func binsOf(b []byte, store int) int {
 	return int(binary.LittleEndian.Uint32(b[offStores+store*storeSize:]))
 }
@@ -193,7 +193,7 @@ func skippedOff(b []byte) int {
 	return offSkipped
 }
 
-// toBins turns the values form into bins.
+// toBins turns the values format into bins.
 func (s *scale) toBins(b []byte) []byte {
 	var values [maxValues]float64
 	vs := valuesIn(b, &values)
@@ -217,7 +217,7 @@ func valuesIn(b []byte, into *[maxValues]float64) []float64 {
 	return vs
 }
 
-// addValue folds a value into the bins form.
+// addValue folds a value into the bins format.
 func (s *scale) addValue(b []byte, v float64) []byte {
 	if v < f64(b, offMin) {
 		setF64(b, offMin, v)

@@ -10,14 +10,14 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// Aggregating is one accumulator per key, and the result computed from it.
+// Aggregating is a handle on one accumulator per key and the result computed from it.
 type Aggregating[In, Acc, Out any] struct{ c *aggregate[In, Acc, Out] }
 
 // aggregate is what the copies of an Aggregating handle share.
 type aggregate[In, Acc, Out any] struct {
 	single[Acc]
 	agg agg.Aggregator[In, Acc, Out]
-	// flat accumulators are byte slices.
+	// flat is true if the accumulator is a byte slice.
 	flat bool
 	// detach is true if a result could point into the accumulator.
 	detach bool
@@ -25,8 +25,8 @@ type aggregate[In, Acc, Out any] struct {
 	acc Acc
 }
 
-// AggregatingIn declares an aggregating state. The accumulator of the
-// aggregator must be without pointers, or a []byte. A codec cannot be given.
+// AggregatingIn declares an aggregating state. The aggregator's accumulator must be a pointer-free
+// type or a []byte. The Codec option is not allowed.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
 	o.migrations = o.migrations.ofAccumulators()
@@ -43,22 +43,22 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	if o.codec != nil {
 		return errAccumulatorCodec
 	}
-	f, err := accumulatorForm[Acc]()
+	f, err := accumulatorRepresentation[Acc]()
 	if err != nil {
 		return err
 	}
 	if err := o.migrations.check(reflect.TypeFor[Acc]()); err != nil {
 		return err
 	}
-	f.fresh = c.agg.Init // of a []byte it is not asked for
+	f.fresh = c.agg.Init // never called for a []byte
 	c.adopt(f)
 	c.f.Detail = c.agg.Kind()
-	c.flat = c.form.class == byt
+	c.flat = c.repr.class == byt
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
 }
 
-// Add folds v in.
+// Add folds v into the accumulator of the current key.
 func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 	c := s.c
 	p := c.cur.P
@@ -74,7 +74,7 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 	if c.flat {
 		return c.addFlat(p, a, held, v)
 	}
-	acc := (*Acc)(c.form.room(c.slot(p), a, held))
+	acc := (*Acc)(c.repr.writable(c.slot(p), a, held))
 	if !held {
 		var zero Acc
 		*acc = zero
@@ -85,7 +85,7 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 }
 
 func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) error {
-	t := textAt(c.slot(p))
+	t := byteStringAt(c.slot(p))
 	if !held {
 		t.init(a, nil, 0)
 	}
@@ -131,13 +131,13 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 
 func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
 	acc := &c.acc
-	switch c.form.class {
+	switch c.repr.class {
 	case inline:
 		acc = (*Acc)(c.slot(p))
 	case block:
-		acc = (*Acc)(c.form.blockAt(c.slot(p), a))
+		acc = (*Acc)(c.repr.blockAt(c.slot(p), a))
 	default:
-		*(*[]byte)(unsafe.Pointer(acc)) = textAt(c.slot(p)).bytes(a)
+		*(*[]byte)(unsafe.Pointer(acc)) = byteStringAt(c.slot(p)).bytes(a)
 	}
 	if c.detach {
 		acc = alias.Copy(acc)

@@ -9,30 +9,28 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// ErrReadOnly is wrapped by the error of a write to broadcast state where it may
-// only be read.
+// ErrReadOnly is wrapped by the error of a write to broadcast state outside ProcessBroadcast and
+// Initialize.
 var ErrReadOnly = errors.New("broadcast state is read-only here; write it in ProcessBroadcast or Initialize")
 
-// Broadcast is a map that all subtasks of a function hold alike, apart from any
-// key: rules, prices, settings. It lives in memory, once in each subtask.
+// Broadcast is a map that is not scoped to a key and has the same contents in all subtasks of a
+// function, for example rules, prices or settings. Each subtask keeps its own copy in memory.
 //
-// Functions with a broadcast input have it: see stream.KeyedBroadcastProcess.
-// It can be read everywhere and written only in ProcessBroadcast and
-// Initialize. All subtasks see every record of the broadcast stream, and must
-// do the same to the map for it: what they write may depend on the record and
-// on the map, and not on the subtask, on keyed state or on the clock. Records of
-// one broadcast stream come in order; if several subtasks or streams make it up,
-// subtasks may see them in different orders.
+// It is available to functions with a broadcast input; see stream.KeyedBroadcastProcess. It can be
+// read everywhere, but written only in ProcessBroadcast and Initialize. Every subtask sees every
+// record of the broadcast stream and must make the same change to the map. A write may depend on
+// the record and on the map, but not on the subtask, on keyed state or on the clock. The records of
+// one broadcast stream arrive in order. If several subtasks or streams produce them, subtasks may
+// see them in different orders.
 //
-// Every subtask stores its own copy in a snapshot. At a restore with another
-// parallelism each is given the copy of one of them.
+// Every subtask stores its own copy in a snapshot. After a restore with a different parallelism,
+// each subtask has the copy of one old subtask.
 //
-// Equality of keys is that of their canonical encoding: all NaN are one key, and
-// so are -0 and +0.
+// Keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and +0.
 type Broadcast[K comparable, V any] struct{ m *broadcastMap[K, V] }
 
-// BroadcastIn declares broadcast state. Of the options only Codec and KeyCodec
-// are possible; the default of values is codec.For.
+// BroadcastIn declares broadcast state. It accepts the options Codec, KeyCodec and Migrate. The
+// default codec for values is codec.For.
 func BroadcastIn[K comparable, V any](r *Registry, name string, opts ...Option) Broadcast[K, V] {
 	m := &broadcastMap[K, V]{name: name, reg: r}
 	r.broadcast = true
@@ -63,9 +61,8 @@ func (b *Broadcast[K, V]) Contains(k K) (bool, error) {
 // Len returns the number of entries.
 func (b *Broadcast[K, V]) Len() int { return len(b.m.index) }
 
-// All iterates over the entries, in the order in which their keys were first put. While it
-// runs the map may be changed: an entry that is removed before its turn is left
-// out, one that is put meanwhile is not visited.
+// All iterates over the entries in insertion order. The map may be modified during the iteration.
+// An entry that is removed before its turn is skipped, and a new entry is not visited.
 func (b *Broadcast[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		b.m.walks++
@@ -73,7 +70,7 @@ func (b *Broadcast[K, V]) All() iter.Seq2[K, V] {
 			b.m.walks--
 			b.m.closeGaps()
 		}()
-		for i := range len(b.m.entries) { // they may move, but keep their positions
+		for i := range len(b.m.entries) { // the slice may be reallocated, but positions stay the same
 			if p := &b.m.entries[i]; p.live && !yield(p.key, p.val) {
 				return
 			}
@@ -83,7 +80,7 @@ func (b *Broadcast[K, V]) All() iter.Seq2[K, V] {
 
 // Put sets the value of k. It does not copy what v points to.
 func (b *Broadcast[K, V]) Put(k K, v V) error {
-	if err := b.m.write(); err != nil {
+	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
 	if nilable(reflect.TypeFor[V]()) && isNil(&v) {
@@ -99,7 +96,7 @@ func (b *Broadcast[K, V]) Put(k K, v V) error {
 
 // Remove removes k; it is no error if k has no value.
 func (b *Broadcast[K, V]) Remove(k K) error {
-	if err := b.m.write(); err != nil {
+	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
 	key, err := b.m.keys.bytes(k)
@@ -112,7 +109,7 @@ func (b *Broadcast[K, V]) Remove(k K) error {
 
 // Clear removes all entries.
 func (b *Broadcast[K, V]) Clear() error {
-	if err := b.m.write(); err != nil {
+	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
 	if b.m.walks == 0 {
@@ -129,17 +126,17 @@ type broadcastMap[K comparable, V any] struct {
 	name       string
 	reg        *Registry
 	keys       mapKey[K]
-	values     form[V]
+	values     representation[V]
 	migrations migrations
-	// index has the positions by the encoded keys.
+	// index maps encoded keys to positions in entries.
 	index map[string]int
 	// entries are in the order of their first Put, with gaps.
 	entries []broadcastEntry[K, V]
-	// walks counts the iterations under way.
+	// walks counts the iterations in progress.
 	walks int
 }
 
-// broadcastEntry is an entry; one that was removed is not live.
+// broadcastEntry is an entry of the map. live is false after its removal.
 type broadcastEntry[K comparable, V any] struct {
 	key  K
 	val  V
@@ -148,7 +145,7 @@ type broadcastEntry[K comparable, V any] struct {
 
 func (m *broadcastMap[K, V]) init(o options) error {
 	var err error
-	if m.values, err = operatorForm[V](o); err != nil {
+	if m.values, err = operatorRepresentation[V](o); err != nil {
 		return err
 	}
 	m.migrations = o.migrations
@@ -169,8 +166,8 @@ func (m *broadcastMap[K, V]) failed(err error) error {
 	return fmt.Errorf("broadcast state %q: %w", m.name, err)
 }
 
-// write tells whether the map may be written.
-func (m *broadcastMap[K, V]) write() error {
+// checkWritable returns an error if the map is read-only at present.
+func (m *broadcastMap[K, V]) checkWritable() error {
 	if !m.reg.writable {
 		return m.failed(ErrReadOnly)
 	}
@@ -186,7 +183,7 @@ func (m *broadcastMap[K, V]) put(key []byte, k K, v V) {
 	m.entries = append(m.entries, broadcastEntry[K, V]{k, v, true})
 }
 
-// minGaps is how many gaps there are at least when they are closed.
+// minGaps is the minimum number of gaps that closeGaps removes.
 const minGaps = 32
 
 func (m *broadcastMap[K, V]) remove(key []byte) {
@@ -199,7 +196,7 @@ func (m *broadcastMap[K, V]) remove(key []byte) {
 	m.closeGaps()
 }
 
-// closeGaps moves the entries together if gaps are many, and no iteration is under way.
+// closeGaps compacts the entries if most are gaps and no iteration is in progress.
 func (m *broadcastMap[K, V]) closeGaps() {
 	if gaps := len(m.entries) - len(m.index); gaps < minGaps || gaps <= len(m.index) || m.walks > 0 {
 		return
@@ -242,7 +239,7 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 			return nil, fmt.Errorf("encode the value of key %v: %w", p.key, err)
 		}
 		if size > 0 && len(value) != size {
-			return nil, fmt.Errorf("the codec of %s says that it writes %d bytes, and wrote %d", typeName[V](), size, len(value))
+			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", typeName[V](), size, len(value))
 		}
 		all = snapshot.AppendItem(all, size, value)
 	}
@@ -279,7 +276,7 @@ func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
 	return nil
 }
 
-// decodeEntry takes an entry off data and returns the rest.
+// decodeEntry decodes the first entry of data and returns the remaining bytes.
 func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (rest []byte, err error) {
 	stored, data, err := snapshot.Item(data, keys.size)
 	if err == nil && keys.append != nil {
@@ -300,20 +297,23 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (re
 	if err != nil {
 		return nil, fmt.Errorf("decode the value of key %v: %w", k, err)
 	}
-	key, err := m.keys.bytes(k) // canonical, whatever was stored
+	key, err := m.keys.bytes(k) // the stored bytes may not be canonical
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := m.index[string(key)]; ok {
-		return nil, fmt.Errorf("key %v comes twice", k)
+		return nil, fmt.Errorf("duplicate key %v", k)
 	}
 	m.put(key, k, v)
 	return rest, nil
 }
 
-// HasBroadcast tells whether broadcast state is declared. It is for the engine.
+// HasBroadcast reports whether broadcast state is declared.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) HasBroadcast() bool { return r.broadcast }
 
-// AllowBroadcast tells whether broadcast state may be written from now on. It is
-// for the engine.
+// AllowBroadcast sets whether broadcast state may be written from now on.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) AllowBroadcast(write bool) { r.writable = write }

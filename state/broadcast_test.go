@@ -188,7 +188,7 @@ func TestBroadcastDamaged(t *testing.T) {
 	}{
 		"key cut off":   {item("a", "1", "b")[:5], "entry 2: key"},
 		"value missing": {item("a", "1", "b"), "entry 2: value of key b"},
-		"twice":         {item("a", "1", "a", "2"), "key a comes twice"},
+		"twice":         {item("a", "1", "a", "2"), "duplicate key a"},
 	} {
 		r, b := newBroadcast[string, string](t)
 		s := b.m.describe()

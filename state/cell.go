@@ -10,16 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// ErrNoKey is returned by handles of keyed state that are used while no key
-// is current: in a constructor, in Open, in Close, or on another goroutine.
+// ErrNoKey is returned by a handle of keyed state that is used while there is no current key: in a
+// constructor, in Open, in Close, or on another goroutine.
 var ErrNoKey = errors.New("state: no key is current; keyed state can be used only while a record or a timer is processed")
 
-// cell is what all kinds of keyed state have.
+// cell holds the fields common to all kinds of keyed state.
 type cell struct {
 	cur *entry.Cursor
 	f   *entry.Field
 	ttl ttl
-	// migrations are those to the type of the values.
+	// migrations convert older types to the type of the values.
 	migrations migrations
 }
 
@@ -38,10 +38,11 @@ func (c *cell) reset(p unsafe.Pointer, a *memory.Arena) {
 	}
 }
 
-// expiredAt tells whether what was accessed at a time has expired.
+// expiredAt reports whether a TTL is set and a value last accessed at time at has expired.
 func (c *cell) expiredAt(at, now int64) bool { return c.ttl.on() && c.ttl.expired(at, now) }
 
-// loadTime takes the time of last access off src, which has one if timed.
+// loadTime reads the time of last access from the start of src. If timed is false, src has no such
+// time and now is used.
 func (c *cell) loadTime(src []byte, timed bool, now int64) (at int64, rest []byte, err error) {
 	if !timed {
 		return now, src, nil
@@ -52,9 +53,9 @@ func (c *cell) loadTime(src []byte, timed bool, now int64) (at int64, rest []byt
 	return int64(binary.LittleEndian.Uint64(src)), src[timeSize:], nil
 }
 
-// countOf takes a count of elements, each of which is at least a byte, off
-// src.
-func countOf(src []byte) (n int, rest []byte, err error) {
+// cutCount reads an element count from the start of src. Each element takes at least one byte,
+// which bounds the count.
+func cutCount(src []byte) (n int, rest []byte, err error) {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)-k) || count > math.MaxUint32 {
 		return 0, nil, errTruncated
@@ -62,19 +63,19 @@ func countOf(src []byte) (n int, rest []byte, err error) {
 	return int(count), src[k:], nil
 }
 
-// single is one T per key: the storage of Value and Reducing.
+// single stores one T per key for Value, Reducing and Aggregating. Its field is:
 //
-//	time of last access (with TTL), slot of the form
+//	time of last access (with TTL), slot of the value
 type single[T any] struct {
 	cell
-	form form[T]
-	// at is the offset of the form's slot within the field.
+	repr representation[T]
+	// at is the offset of the value's slot within the field.
 	at uintptr
 }
 
-// init completes the field once the form is known.
+// init completes the field once the options are known.
 func (c *single[T]) init(o options) error {
-	f, err := formOf[T](o)
+	f, err := representationOf[T](o)
 	if err != nil {
 		return err
 	}
@@ -82,10 +83,10 @@ func (c *single[T]) init(o options) error {
 	return nil
 }
 
-// adopt completes the field for a form.
-func (c *single[T]) adopt(f form[T]) {
-	c.form = f
-	c.f.Format = c.form.format
+// adopt completes the field for a representation.
+func (c *single[T]) adopt(f representation[T]) {
+	c.repr = f
+	c.f.Format = c.repr.format
 	if c.ttl.on() {
 		c.at = timeSize
 		c.f.Expire, c.f.Prune = c.expire, c.ttl.pruneValue
@@ -93,14 +94,14 @@ func (c *single[T]) adopt(f form[T]) {
 			c.f.Format.Size += timeSize
 		}
 	}
-	c.f.Size = c.at + c.form.slot
+	c.f.Size = c.at + c.repr.slot
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Convert = c.convert
-	if c.form.class != inline {
-		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.form.touch(c.slot(p), v) }
+	if c.repr.class != inline {
+		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.repr.touch(c.slot(p), v) }
 	}
-	if c.form.class == block {
-		c.f.Block, c.f.BlockAt = c.form.mem, c.at
+	if c.repr.class == block {
+		c.f.Block, c.f.BlockAt = c.repr.mem, c.at
 	}
 }
 
@@ -117,14 +118,14 @@ func (c *single[T]) lookup() (v T, ok bool, err error) {
 	if c.ttl.on() {
 		return c.lookupTimed(p)
 	}
-	v, err = c.form.get(c.slot(p), c.cur.Arena)
+	v, err = c.repr.get(c.slot(p), c.cur.Arena)
 	return v, err == nil, err
 }
 
 func (c *single[T]) lookupTimed(p unsafe.Pointer) (v T, ok bool, err error) {
 	a, at := c.cur.Arena, timeAt(c.f.At(p))
 	if c.ttl.visible(*at, c.cur.Now) {
-		if v, err = c.form.get(c.slot(p), a); err != nil {
+		if v, err = c.repr.get(c.slot(p), a); err != nil {
 			return v, false, err
 		}
 		ok = true
@@ -142,14 +143,14 @@ func (c *single[T]) set(v T) error {
 	if p == nil {
 		return ErrNoKey
 	}
-	if err := c.form.put(c.slot(p), c.cur.Arena, c.f.Has(p), v); err != nil {
+	if err := c.repr.put(c.slot(p), c.cur.Arena, c.f.Has(p), v); err != nil {
 		return err
 	}
 	c.written(p)
 	return nil
 }
 
-// written notes that the value was written.
+// written marks the value as present and updates its time of last access.
 func (c *single[T]) written(p unsafe.Pointer) {
 	*entry.Bits(p) |= c.f.Bit
 	if c.ttl.on() {
@@ -166,7 +167,7 @@ func (c *single[T]) remove() error {
 }
 
 func (c *single[T]) clear(p unsafe.Pointer, a *memory.Arena) {
-	c.form.drop(c.slot(p), a)
+	c.repr.drop(c.slot(p), a)
 	*entry.Bits(p) &^= c.f.Bit
 }
 
@@ -180,7 +181,7 @@ func (c *single[T]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byt
 	if c.ttl.on() {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(c.f.At(p))))
 	}
-	return c.form.append(dst, c.slot(p), v), nil
+	return c.repr.append(dst, c.slot(p), v), nil
 }
 
 func (c *single[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
@@ -189,7 +190,7 @@ func (c *single[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Are
 	if err != nil || c.expiredAt(at, now) {
 		return err
 	}
-	if err := c.form.load(src, c.slot(p), a); err != nil {
+	if err := c.repr.load(src, c.slot(p), a); err != nil {
 		return err
 	}
 	*entry.Bits(p) |= c.f.Bit

@@ -10,21 +10,23 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// ErrIncompatible is wrapped by the errors that refuse a snapshot because the
-// operator's states are of another form now.
+// ErrIncompatible is wrapped by the errors that reject a snapshot because its states do not match
+// the states that the operator declares.
 var ErrIncompatible = errors.New("incompatible state")
 
-// CheckFields tells whether stored states of an operator can be restored into
-// the fields: each must be there, of the same kind, and in a form that can be
-// converted. All differences are reported. It is for the engine; Registry.Check
-// is for one registry.
+// CheckFields returns an error unless the stored states of an operator can be restored into fields.
+// Each stored state must be declared, with the same kind and a format to which it can be converted.
+// The error lists all differences. Registry.Check does the same for a registry.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func CheckFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
 	return checkStates(operator, declarations(fields), func(string) (string, bool) { return "", false }, stored)
 }
 
-// Notes say in words what becomes of the fields of stored structs at a restore
-// that CheckFields accepts: which are dropped, and which are new. It is for the
-// engine.
+// Notes returns human-readable notes on a restore that CheckFields accepts, such as which struct
+// fields are dropped and which are new.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
 	declared := declarations(fields)
 	for _, s := range stored {
@@ -44,8 +46,8 @@ func notesOf(operator, state string, notes []string) (full []string) {
 	return full
 }
 
-// declaration is a declared keyed state; field is nil for what has no form of
-// its own: raw state, and timers in a registry.
+// declaration is a declared keyed state. field is nil for states without a value format: raw state,
+// and the timers of a registry.
 type declaration struct {
 	state snapshot.State
 	field *entry.Field
@@ -59,7 +61,7 @@ func declarations(fields []*entry.Field) map[string]declaration {
 	return declared
 }
 
-// conversion returns how the stored state becomes the declared one.
+// conversion returns the conversion from the stored state to the declared state.
 func (d declaration) conversion(stored snapshot.State) (entry.Conversion, error) {
 	if d.field != nil {
 		return d.field.Conversion(stored)
@@ -70,8 +72,8 @@ func (d declaration) conversion(stored snapshot.State) (entry.Conversion, error)
 	return entry.Conversion{}, nil
 }
 
-// checkStates compares stored keyed states with the declared ones. other says
-// what else a name is declared as.
+// checkStates compares stored keyed states with the declared states. other describes a name that is
+// declared as something other than keyed state.
 func checkStates(operator string, declared map[string]declaration, other func(name string) (form string, ok bool), stored []snapshot.State) error {
 	var errs []error
 	for _, s := range stored {
@@ -82,37 +84,38 @@ func checkStates(operator string, declared map[string]declaration, other func(na
 				continue
 			}
 		} else if form, ok = other(s.Name); !ok {
-			errs = append(errs, noLonger(operator, s.Name, describe(s)))
+			errs = append(errs, undeclaredError(operator, s.Name, describe(s)))
 			continue
 		}
-		errs = append(errs, changed(operator, s.Name, describe(s), form, cause))
+		errs = append(errs, changedError(operator, s.Name, describe(s), form, cause))
 	}
 	return errors.Join(errs...)
 }
 
-func noLonger(operator, name, stored string) error {
+func undeclaredError(operator, name, stored string) error {
 	return fmt.Errorf("operator %q: %w: state %q is stored as %s and no longer declared; declare it again, or drop it with --allow-non-restored-state",
 		operator, ErrIncompatible, name, stored)
 }
 
-// changed refuses a state that is declared in another form, and says what to do.
-func changed(operator, name, stored, declared string, cause error) error {
-	what := "convert it with state.Migrate, declare the new form beside it under another name, or restore with the old one"
+// changedError returns the error, with a remedy, for a state whose declaration is incompatible with
+// the snapshot.
+func changedError(operator, name, stored, declared string, cause error) error {
+	what := "convert it with state.Migrate, declare the new type as a second state under another name, or restore with the old declaration"
 	if errors.Is(cause, entry.ErrKind) || errors.Is(cause, errMapKey) {
-		what = "declare the new form beside it under another name, or restore with the old one"
+		what = "declare the new type as a second state under another name, or restore with the old declaration"
 	}
 	return fmt.Errorf("operator %q: %w: state %q is stored as %s and declared as %s: %w; %s",
 		operator, ErrIncompatible, name, stored, declared, cause, what)
 }
 
-// stateOf returns how a field is named in snapshots.
+// stateOf returns the description of a field that snapshots store.
 func stateOf(f *entry.Field) snapshot.State {
 	return snapshot.State{Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail, TTL: f.TTL, ItemSize: f.ItemSize}
 }
 
 func isTimers(kind string) bool { return kind == eventTimers || kind == processingTimers }
 
-// describe says in words what a state is.
+// describe returns a human-readable description of a state.
 func describe(s snapshot.State) string {
 	switch {
 	case isTimers(s.Kind):
@@ -130,8 +133,8 @@ func describe(s snapshot.State) string {
 	return text + " of " + describeFormat(s.Format)
 }
 
-// describeFormat names the types of the values of a format, and Avro, which the
-// same types may be stored without.
+// describeFormat describes the value type of a format. It mentions Avro explicitly, because the
+// same type can also be stored without Avro.
 func describeFormat(f codec.Format) string {
 	if f.ID == "slices" { // the schema is that of the accumulators
 		return f.Schema

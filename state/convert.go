@@ -16,18 +16,18 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// conversion is how one stored value becomes one of a form.
+// conversion converts one stored value to the declared format.
 type conversion struct {
-	// size is that of stored values, 0 if it varies.
+	// size is the size of stored values in bytes, or 0 if it varies.
 	size int
 	// append is nil if the bytes are the same.
 	append func(dst, src []byte) ([]byte, error)
 	notes  []string
 }
 
-// from returns how values stored in a format become those of the form. chain
-// are the user's migrations.
-func (f *form[T]) from(stored codec.Format, chain migrations) (conversion, error) {
+// from returns the conversion from the stored format to the format of f. chain holds the user's
+// migrations.
+func (f *representation[T]) from(stored codec.Format, chain migrations) (conversion, error) {
 	if isFormat(stored, f.format) {
 		return conversion{size: f.format.Size}, nil
 	}
@@ -50,13 +50,13 @@ func (f *form[T]) from(stored codec.Format, chain migrations) (conversion, error
 	}
 	c, merr := f.migrated(stored, m, chain)
 	if merr != nil {
-		return conversion{}, fmt.Errorf("%w; nor can it be migrated: %w", err, merr)
+		return conversion{}, fmt.Errorf("%w; migration failed too: %w", err, merr)
 	}
 	return c, nil
 }
 
-// resolved is from without migrations of the user.
-func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
+// resolved is like from, but ignores the user's migrations.
+func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 	if r, ok := f.codec.(codec.Resolver[T]); ok {
 		c, err := r.Resolve(stored)
 		if err != nil {
@@ -76,12 +76,12 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 	if stored.ID == "json" && stored.Version == 1 {
 		return f.through(0, codec.JSON[T]().Decode), nil
 	}
-	from, to, err := trees(stored, f.format)
+	from, to, err := parseSchemas(stored, f.format)
 	if err != nil {
 		return conversion{}, err
 	}
 	if !from.Known() || !to.Known() {
-		return conversion{}, f.otherForm()
+		return conversion{}, f.noConversion()
 	}
 	conv, err := schema.Convert(from, to.For(reflect.TypeFor[T]()), f.freshBytes())
 	if err != nil {
@@ -96,24 +96,24 @@ func (f *form[T]) resolved(stored codec.Format) (conversion, error) {
 
 const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
 
-var errOtherForm = errors.New("no rule makes the one of the other")
+var errNoConversion = errors.New("no conversion rule applies to these formats")
 
-// otherForm is errOtherForm, and why a type is stored as JSON.
-func (f *form[T]) otherForm() error {
+// noConversion returns errNoConversion. If T is stored as JSON, it adds the reason.
+func (f *representation[T]) noConversion() error {
 	if _, err := codec.Avro[T](); err != nil && f.format.ID == "json" {
-		return fmt.Errorf("%w (%w)", errOtherForm, err)
+		return fmt.Errorf("%w (%w)", errNoConversion, err)
 	}
-	return errOtherForm
+	return errNoConversion
 }
 
-// isFormat tells whether values are stored as they are wanted. The size of elements
-// is not stored.
+// isFormat reports whether the stored format equals the wanted format. A stored size of 0 matches
+// any size, because the formats of lists and maps omit the element size.
 func isFormat(stored, wanted codec.Format) bool {
 	return entry.SameFormat(stored, wanted) && (stored.Size == 0 || stored.Size == wanted.Size)
 }
 
-// trees reads the forms off two formats.
-func trees(stored, wanted codec.Format) (from, to *schema.Schema, err error) {
+// parseSchemas parses the schemas of two formats.
+func parseSchemas(stored, wanted codec.Format) (from, to *schema.Schema, err error) {
 	if stored.ID == wanted.ID && stored.Size == 0 {
 		stored.Size = wanted.Size
 	}
@@ -123,7 +123,7 @@ func trees(stored, wanted codec.Format) (from, to *schema.Schema, err error) {
 	return from, to, err
 }
 
-// sizeOf is the size of stored values of a codec of one's own.
+// sizeOf returns the size of values that were stored by a custom codec.
 func sizeOf(stored, wanted codec.Format) int {
 	if tree, err := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err == nil && tree.Known() {
 		return tree.Size()
@@ -134,9 +134,9 @@ func sizeOf(stored, wanted codec.Format) int {
 	return stored.Size
 }
 
-// freshBytes is the encoding of the value that fields which are not stored are
-// taken from.
-func (f *form[T]) freshBytes() []byte {
+// freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
+// the snapshot lacks. It returns nil for other values.
+func (f *representation[T]) freshBytes() []byte {
 	if f.fresh == nil || f.layout == nil {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (f *form[T]) freshBytes() []byte {
 }
 
 // through converts by decoding and encoding again.
-func (f *form[T]) through(size int, decode func([]byte) (T, error)) conversion {
+func (f *representation[T]) through(size int, decode func([]byte) (T, error)) conversion {
 	return conversion{size: size, append: func(dst, src []byte) ([]byte, error) {
 		v, err := decode(src)
 		if err != nil {
@@ -156,8 +156,8 @@ func (f *form[T]) through(size int, decode func([]byte) (T, error)) conversion {
 	}}
 }
 
-// encode appends a value as it is in a snapshot.
-func (f *form[T]) encode(dst []byte, v T) ([]byte, error) {
+// encode appends v in its snapshot encoding.
+func (f *representation[T]) encode(dst []byte, v T) ([]byte, error) {
 	switch f.class {
 	case inline, block:
 		return f.layout.Append(dst, unsafe.Pointer(&v)), nil
@@ -170,7 +170,7 @@ func (f *form[T]) encode(dst []byte, v T) ([]byte, error) {
 }
 
 // value is the inverse of encode.
-func (f *form[T]) value(src []byte) (v T, err error) {
+func (f *representation[T]) value(src []byte) (v T, err error) {
 	switch f.class {
 	case inline, block:
 		err = f.layout.Load(unsafe.Pointer(&v), src)
@@ -181,8 +181,8 @@ func (f *form[T]) value(src []byte) (v T, err error) {
 
 var errMapKey = errors.New("the keys of a map cannot change their type")
 
-// sameKeys tells whether the keys of maps are encoded as they were: the name of
-// their type in a schema may be another one.
+// sameKeys reports whether map keys have the same encoding in both formats. The type name in the
+// schema may differ.
 func sameKeys(stored, wanted codec.Format) bool {
 	if keygroup.SameKeys(stored, wanted) {
 		return true
@@ -208,43 +208,44 @@ func (c *single[T]) convert(stored snapshot.State) (entry.Conversion, error) {
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
 	}
-	conv, err := c.form.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
+	conv, err := c.repr.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
 	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.append(dst, src) }), err
 }
 
-// accumulator is from for an accumulator, which another aggregate has stored
-// unless same.
-func (f *form[T]) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
+// accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
+// stored it.
+func (f *representation[T]) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
 	if same {
 		return f.from(stored, chain)
 	}
 	t := reflect.TypeFor[T]()
 	old := chain.differences(t, stored)
-	// The present type may be alike an old one: the Kind tells those apart, and no others.
+	// The current type may have the same format as an old type. The Kind distinguishes those two,
+	// but it cannot distinguish two old types.
 	if i := slices.IndexFunc(old, (*schema.Difference).IsEmpty); i < 0 {
 		own := differences(stored, f.format, f.codec)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
-			return conversion{}, fmt.Errorf("%w without a migration: %w", errDetail, err)
+			return conversion{}, fmt.Errorf("%w without a migration: %w", errOtherAggregator, err)
 		}
 		if nearest < len(own) {
-			return conversion{}, errDetail
+			return conversion{}, errOtherAggregator
 		}
 	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsEmpty) {
-		return conversion{}, errAlike
+		return conversion{}, errAmbiguousMigrations
 	}
 	return f.migrated(stored, chain.last(t), chain)
 }
 
-var errAlike = errors.New("several old types of its migrations are stored alike: keep one, from the type that has stored it")
+var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
 
-// Accumulator is how accumulators stored in a format become those of the type
-// Acc. same tells that the same aggregate has stored them; fresh makes one of no
-// record. It returns the size of stored ones, 0 if it varies, and what
-// appends one in its present form, nil if that is what is stored. It is for the
-// engine.
+// Accumulator returns the conversion of stored accumulators to the type Acc. same is true if an
+// aggregator of the same Kind stored them. fresh initializes an empty accumulator. size is the size
+// of stored accumulators, or 0 if it varies. conv.Append is nil if no conversion is needed.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts ...Option) (size int, conv entry.Conversion, err error) {
-	f, err := accumulatorForm[Acc]()
+	f, err := accumulatorRepresentation[Acc]()
 	if err != nil {
 		return 0, conv, err
 	}
@@ -253,8 +254,9 @@ func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts
 	return c.size, entry.Conversion{Append: c.append, Notes: c.notes}, err
 }
 
-// CheckMigrations tells whether the options of Migrate lead to a T. It is for the
-// engine.
+// CheckMigrations returns an error unless the Migrate options form a chain that ends in T.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func CheckMigrations[T any](opts ...Option) error {
 	o := collect(opts)
 	if o.err != nil {
@@ -263,10 +265,10 @@ func CheckMigrations[T any](opts ...Option) error {
 	return o.migrations.check(reflect.TypeFor[T]())
 }
 
-var errDetail = errors.New("an aggregate cannot become another one")
+var errOtherAggregator = errors.New("an accumulator cannot be restored into a different aggregator")
 
-// field makes the conversion of a field of that of its parts. each is given
-// what follows the time of a timed value.
+// field builds the conversion of a whole field from c. If timed is true, the time of last access is
+// copied and each receives the bytes after it.
 func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)) entry.Conversion {
 	if c.append == nil {
 		return entry.Conversion{Notes: c.notes}
@@ -283,12 +285,12 @@ func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)
 }
 
 func (c *listCell[T]) convert(stored snapshot.State) (entry.Conversion, error) {
-	conv, err := c.form.from(stored.Format, c.migrations)
+	conv, err := c.repr.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, nil, 0, c.form.format.Size)
+		return conv.parts(dst, src, stored.TTL, nil, 0, c.repr.format.Size)
 	}), nil
 }
 
@@ -297,7 +299,7 @@ func (c *mapCell[K, V]) convert(stored snapshot.State) (entry.Conversion, error)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
-	conv, err := c.form.from(stored.Format, c.migrations)
+	conv, err := c.repr.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
@@ -306,14 +308,14 @@ func (c *mapCell[K, V]) convert(stored snapshot.State) (entry.Conversion, error)
 		conv.append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.form.format.Size)
+		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.repr.format.Size)
 	}), nil
 }
 
-// parts converts the elements of a list, for which keys is nil, or the entries of a
-// map. keySize and size are those of the new keys and values, 0 if they vary.
+// parts converts the elements of a list (keys is nil) or the entries of a map. keySize and size are
+// the sizes of the new keys and values, or 0 if they vary.
 func (c conversion) parts(dst, src []byte, timed bool, keys *conversion, keySize, size int) ([]byte, error) {
-	n, src, err := countOf(src)
+	n, src, err := cutCount(src)
 	if err != nil {
 		return dst, err
 	}

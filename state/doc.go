@@ -1,7 +1,12 @@
-// Package state holds what a function keeps per key and per subtask: typed
-// handles on state, and the Registry through which they are declared.
+// Package state provides typed handles on the state that a function keeps per key or per subtask.
 //
-// A constructor takes a *Registry and declares its state in it:
+// Most functions need only [ValueIn], [ListIn] or [MapIn], perhaps with a [TTL], and [EventTimers]
+// or [ProcessingTimers]. [ReducingIn] and [AggregatingIn] fold values as they are added.
+// [OperatorListIn], [UnionListIn] and [BroadcastIn] declare state that has no key. [RawIn] and
+// [KeyedRawIn] store bytes that the function encodes itself. The deprecated names belong to the
+// engine.
+//
+// A function's constructor takes a [Registry] and declares its state there:
 //
 //	type dedupe struct{ seen state.Value[bool] }
 //
@@ -9,30 +14,30 @@
 //		return &dedupe{seen: state.ValueIn[bool](r, "seen", state.TTL(24*time.Hour))}
 //	}
 //
-// Handles are scoped by the current key, which the engine sets before each
-// record and each timer. They are used on the goroutine that calls the
-// function, and nowhere else. What they return may be kept; what was passed
-// to them may be changed afterwards. A handle that no constructor declared is
-// of no use: its methods panic.
+// Handles of keyed state are scoped to the current key, which the engine sets before each record
+// and each timer. They copy values in and out: the caller may keep a returned value and may modify
+// an argument after the call. Use a handle only on the goroutine that calls the function. The
+// methods of a handle that was never declared panic.
 //
-// # How values are kept
+// # How values are stored
 //
-// How a T is kept is settled once, when it is declared:
+// The representation of a type is chosen once, when the state is declared:
 //
-//   - numbers, bools, and arrays and structs of them of at most 48 bytes lie
-//     in the key's entry; to read or write one is a plain memory access;
-//   - strings, byte slices and larger arrays and structs without pointers lie
-//     beside it, short strings in the entry itself;
-//   - everything else (slices, maps, pointers, structs that hold any) is
-//     encoded when it is set and decoded when it is read, with the codec of
-//     codec.For or the one given by Codec. So are integer types with
-//     MarshalText and UnmarshalText, and what holds one, so that an enumeration
-//     is stored by name.
+//   - Numbers, bools, and arrays and structs of them of at most 48 bytes are stored in the key's
+//     entry. Reading or writing them is a plain memory access.
+//   - Strings, byte slices, and larger arrays and structs without pointers are stored outside the
+//     entry, except that short strings fit into it.
+//   - All other types (slices, maps, pointers, and structs that contain them) are encoded on every
+//     write and decoded on every read, with the codec from codec.For or from the [Codec] option. So
+//     are integer types that have MarshalText and UnmarshalText, and types that contain them, so
+//     that an enumeration is stored by name.
 //
-// A snapshot says the form of each state. A restore converts what is stored in
-// another one: structs may gain, lose, reorder and rename fields, and numbers
-// become wider (see codec.Resolve); Migrate converts what no rule covers. What
-// cannot be converted is refused, with both forms named.
+// A nil []byte is stored as an empty slice. Nil pointers are rejected with [ErrNil].
 //
-// A nil []byte is kept as an empty one. Nil pointers are refused with ErrNil.
+// # Changing the type of a state
+//
+// A snapshot records the format of each state, and a restore converts it to the declared format.
+// Structs may gain, lose, reorder and rename fields, and numbers may become wider (see
+// codec.Resolve). [Migrate] handles all other changes. If a state cannot be converted, the restore
+// fails with an error that names both formats.
 package state

@@ -229,7 +229,7 @@ func TestEvolutionRefused(t *testing.T) {
 	refuse[float64, float32](t, "it is float64 in the snapshot and float32 now")
 	refuse[float32, int64](t, "it is float32 in the snapshot and int64 now")
 	refuse[int32, string](t, "it is int32 in the snapshot and string now")
-	refuse[time.Time, int64](t, "no rule")
+	refuse[time.Time, int64](t, "no conversion rule")
 	refuse[[2]uint8, [3]uint8](t, "it is [2]byte in the snapshot and [3]byte now")
 	refuse[*int64, int64](t, "it is *int64 in the snapshot and int64 now")
 	refuse[v1, narrower](t, "field A is int64 in the snapshot and int32 now")
@@ -310,8 +310,8 @@ func TestMigrateNowhere(t *testing.T) {
 	there := func(v accountV1) (accountV2, error) { return accountV2{}, nil }
 	back := func(v accountV2) (accountV1, error) { return accountV1{}, nil }
 	ValueIn[string](r, "f", Migrate(there), Migrate(back))
-	wants(t, r.Err(), `state "a": a migration makes a state.accountV2, the state holds int64`, `state "b": two migrations`, `state "c"`, "a type of its own",
-		`state "d": the function given to Migrate is nil`, `state "e": a migration makes a state.accountV2, the state holds int`, `state "f"`, "in a circle")
+	wants(t, r.Err(), `state "a": a migration returns state.accountV2, but the state holds int64`, `state "b": two migrations`, `state "c"`, "a type of its own",
+		`state "d": the function given to Migrate is nil`, `state "e": a migration returns state.accountV2, but the state holds int`, `state "f"`, "form a cycle")
 }
 
 func TestMigrateFails(t *testing.T) {
@@ -324,7 +324,7 @@ func TestMigrateFails(t *testing.T) {
 	conv, err := s.reg.Fields()[0].Conversion(stored.states[0])
 	ok(t, err)
 	_, err = conv.Append(nil, stored.values[0]["value"])
-	wants(t, err, "migrate a state.accountV2 to a state.accountV3", `"?" is no currency`)
+	wants(t, err, "migrate state.accountV2 to state.accountV3", `"?" is no currency`)
 }
 
 // A codec of one's own takes part by codec.Migrate.
@@ -360,7 +360,7 @@ func TestEvolutionOfAccumulators(t *testing.T) {
 	// Another aggregate needs a migration.
 	r := NewRegistry("op")
 	AggregatingIn(r, "a", lastFlat{})
-	wants(t, r.Check(stored.states), "an aggregate cannot become another one", "state.Migrate")
+	wants(t, r.Check(stored.states), "an accumulator cannot be restored into a different aggregator", "state.Migrate")
 	s, flat := newStore(t, 1, func(r *Registry) Aggregating[int64, accV3, string] {
 		return AggregatingIn(r, "a", extremes3{}, Migrate(func(v accV1) (accV3, error) { return accV3(v), nil }))
 	})

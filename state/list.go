@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// List is a list per key. A list never written is empty, and one that has
-// become empty is no longer stored.
+// List is a handle on one list per key. A list that was never written is empty, and an empty list
+// takes no storage.
 type List[T any] struct{ c *listCell[T] }
 
 // ListIn declares a list state.
@@ -22,14 +22,13 @@ func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
 // Add appends v. It takes constant time on average, however long the list is.
 func (l *List[T]) Add(v T) error { return l.c.add(v) }
 
-// AddAll appends all of vs, or none of them on an error.
+// AddAll appends all elements of vs. On an error it appends nothing.
 func (l *List[T]) AddAll(vs ...T) error { return l.c.addAll(vs) }
 
-// Update replaces the list by vs, and leaves it as it is on an error.
+// Update replaces the list with vs. On an error the list is unchanged.
 func (l *List[T]) Update(vs []T) error { return l.c.update(vs) }
 
-// Get returns the elements in order, nil if there are none. The slice is the
-// caller's.
+// Get returns the elements in order, or nil if the list is empty. The caller owns the slice.
 func (l *List[T]) Get() ([]T, error) {
 	var vs []T
 	l.c.each(func(v T) bool {
@@ -42,18 +41,18 @@ func (l *List[T]) Get() ([]T, error) {
 	return vs, l.c.err
 }
 
-// All iterates over the elements in order. Elements added while it runs are
-// not visited; it ends when the list is cleared or replaced. Ask Err
-// afterwards. An iteration must end before the function returns.
+// All iterates over the elements in order. Elements added during the iteration are not visited, and
+// clearing or replacing the list ends it. Check Err afterwards. The iteration must end before the
+// call for the current record or timer returns.
 func (l *List[T]) All() iter.Seq[T] {
 	return func(yield func(T) bool) { l.c.each(yield) }
 }
 
-// Err returns the error that ended the last iteration early, nil if there
-// was none: ErrNoKey, or one of a codec.
+// Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
+// error.
 func (l *List[T]) Err() error { return l.c.err }
 
-// Len returns the number of elements. With a TTL it looks at each of them.
+// Len returns the number of elements. With a TTL it takes time linear in that number.
 func (l *List[T]) Len() (int, error) {
 	p, err := l.c.current()
 	if err != nil || !l.c.f.Has(p) {

@@ -9,20 +9,21 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// listCell is the storage of a list state: a block of elements, to which
-// others are appended in place.
+// listCell is the storage of a list state. A list is one arena block of elements, and new elements
+// are appended in place.
 //
 //	element:  time of last access (with TTL, little-endian), then
-//	          the T as it lies in Go memory, if it has no pointers;
+//	          the T in its Go memory layout, if it has no pointers;
 //	          or its encoded bytes, after their uvarint length unless that is fixed
 //
-// A snapshot reads the bytes in use at its barrier. So appending changes a
-// block in place always, anything else only where the arena says so.
+// A snapshot reads only the bytes that were in use at its barrier. An append can therefore always
+// write in place. Other changes do so only if the arena reports the block as writable.
 type listCell[T any] struct {
 	cell
-	form form[T]
-	// raw elements lie as in Go memory, stride bytes apart; head is where
-	// the T begins. plain ones lie so in a snapshot, too.
+	repr representation[T]
+	// raw is true if elements have their Go memory layout, stride bytes apart. head is the offset
+	// of the T within an element. plain is true if the snapshot encoding equals the bytes in
+	// memory.
 	raw          bool
 	plain        bool
 	head, stride int
@@ -32,7 +33,7 @@ type listCell[T any] struct {
 	err error
 }
 
-// listSlot is what a list takes in the state entry.
+// listSlot is the part of a list that is stored in the key's entry.
 type listSlot struct {
 	block memory.Handle
 	count uint32
@@ -43,20 +44,20 @@ const listSlotSize = unsafe.Sizeof(listSlot{})
 
 func (c *listCell[T]) init(o options) error {
 	var err error
-	if c.form, err = formOf[T](o); err != nil {
+	if c.repr, err = representationOf[T](o); err != nil {
 		return err
 	}
-	c.raw = c.form.layout != nil
-	c.stride = int(c.form.mem)
+	c.raw = c.repr.layout != nil
+	c.stride = int(c.repr.mem)
 	if c.ttl.on() {
 		c.head = timeSize
-		c.stride = timeSize + int(align8(c.form.mem))
+		c.stride = timeSize + int(align8(c.repr.mem))
 		c.f.Expire = c.expire
-		c.f.Prune = c.ttl.pruneElements(c.form.format.Size)
+		c.f.Prune = c.ttl.pruneElements(c.repr.format.Size)
 	}
-	c.plain = !c.raw || c.form.layout.Plain() && c.head+c.form.layout.Size() == c.stride
-	c.f.Format = c.form.format
-	c.f.Format.Size, c.f.ItemSize = 0, c.form.format.Size
+	c.plain = !c.raw || c.repr.layout.Plain() && c.head+c.repr.layout.Size() == c.stride
+	c.f.Format = c.repr.format
+	c.f.Format.Size, c.f.ItemSize = 0, c.repr.format.Size
 	c.f.Append, c.f.Load, c.f.Clear, c.f.Touch = c.appendTo, c.load, c.clear, c.touch
 	c.f.Convert = c.convert
 	return nil
@@ -106,7 +107,7 @@ func (c *listCell[T]) encode(vs []T) error {
 		return nil
 	}
 	for i := range vs {
-		b, err := c.form.bytes(&vs[i])
+		b, err := c.repr.bytes(&vs[i])
 		if err != nil {
 			return err
 		}
@@ -119,10 +120,10 @@ func (c *listCell[T]) appendElement(dst []byte, at int64, b []byte) []byte {
 	if c.head > 0 {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
 	}
-	return snapshot.AppendItem(dst, c.form.format.Size, b)
+	return snapshot.AppendItem(dst, c.repr.format.Size, b)
 }
 
-// push appends elements; those that are not raw lie in buf.
+// push appends elements. Unless they are raw, encode must have put them into buf.
 func (c *listCell[T]) push(p unsafe.Pointer, vs []T) {
 	if c.raw {
 		for _, v := range vs {
@@ -137,8 +138,7 @@ func (c *listCell[T]) push(p unsafe.Pointer, vs []T) {
 	}
 }
 
-// extend appends n elements of size bytes together, and returns where they
-// are to be written.
+// extend reserves size bytes for n new elements and returns their address.
 func (c *listCell[T]) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
 	s := c.slot(p)
 	if !c.f.Has(p) {
@@ -188,8 +188,8 @@ func (c *listCell[T]) clear(p unsafe.Pointer, a *memory.Arena) {
 	*entry.Bits(p) &^= c.f.Bit
 }
 
-// element returns the time of the element at the front of b, 0 without TTL,
-// its value and the number of bytes it takes. The list is well formed.
+// element returns the time (0 without TTL), the value and the total size of the first element in b,
+// which must be well formed.
 func (c *listCell[T]) element(b []byte) (at int64, v []byte, size int) {
 	if c.head > 0 {
 		at = int64(binary.LittleEndian.Uint64(b))
@@ -197,7 +197,7 @@ func (c *listCell[T]) element(b []byte) (at int64, v []byte, size int) {
 	if c.raw {
 		return at, b[c.head:c.stride], c.stride
 	}
-	v, rest, _ := snapshot.Item(b[c.head:], c.form.format.Size)
+	v, rest, _ := snapshot.Item(b[c.head:], c.repr.format.Size)
 	return at, v, len(b) - len(rest)
 }
 
@@ -247,10 +247,11 @@ func (c *listCell[T]) decode(b []byte) (T, error) {
 	if c.raw {
 		return *(*T)(start(b)), nil
 	}
-	return c.form.decode(b)
+	return c.repr.decode(b)
 }
 
-// filterCurrent does what a read does to times.
+// filterCurrent applies the TTL effects of a read: it removes expired elements and, with
+// OnReadAndWrite, renews the others.
 func (c *listCell[T]) filterCurrent(p unsafe.Pointer) {
 	if c.cur.P == p && c.f.Has(p) {
 		c.filter(p, c.cur.Arena, c.cur.Now, c.ttl.onRead)

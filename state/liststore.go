@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// filter removes the elements that have expired at now, and gives the others
-// that time if renew is set.
+// filter removes the elements that have expired at now. If renew is true, it sets the time of the
+// remaining elements to now.
 func (c *listCell[T]) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
 	s := c.slot(p)
 	live := c.live(a.Bytes(s.block, int(s.used)), now)
@@ -48,9 +48,9 @@ func (c *listCell[T]) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew
 	}
 }
 
-// expire removes expired elements, once they are a part of all of them that is
-// worth the copying. They are in the order of their times, so mostly a look at
-// the first is enough; when the clock was set back others wait for it.
+// expire removes expired elements once they make up an eighth of the list, which justifies the
+// copying. Elements are ordered by time, so checking the first is usually enough. If the clock was
+// set back, later elements stay until the earlier elements have expired.
 func (c *listCell[T]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	const part = 8
 	s := c.slot(p)
@@ -84,7 +84,7 @@ func putTime(e unsafe.Pointer, at int64) {
 	binary.LittleEndian.PutUint64(unsafe.Slice((*byte)(e), timeSize), uint64(at))
 }
 
-// touch loads the end of the last element, behind which the next one goes.
+// touch prefetches the end of the last element, where the next element will go.
 func (c *listCell[T]) touch(p unsafe.Pointer, v memory.View) byte {
 	s := c.slot(p)
 	if s.used == 0 {
@@ -106,18 +106,18 @@ func (c *listCell[T]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]b
 		if c.head > 0 {
 			dst = append(dst, b[:timeSize]...)
 		}
-		dst = c.form.layout.Append(dst, unsafe.Add(start(b), c.head))
+		dst = c.repr.layout.Append(dst, unsafe.Add(start(b), c.head))
 	}
 	return dst, nil
 }
 
 func (c *listCell[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
-	n, src, err := countOf(src)
+	n, src, err := cutCount(src)
 	if err != nil {
 		return err
 	}
-	if size := c.form.format.Size; size > 0 {
+	if size := c.repr.format.Size; size > 0 {
 		if timed {
 			size += timeSize
 		}
@@ -146,7 +146,7 @@ func (c *listCell[T]) loadElement(src []byte, timed bool, p unsafe.Pointer, a *m
 	if err != nil {
 		return nil, err
 	}
-	b, rest, err := snapshot.Item(src, c.form.format.Size)
+	b, rest, err := snapshot.Item(src, c.repr.format.Size)
 	if err != nil || c.expiredAt(at, now) {
 		return rest, err
 	}
@@ -160,7 +160,7 @@ func (c *listCell[T]) loadElement(src []byte, timed bool, p unsafe.Pointer, a *m
 	if c.head > 0 {
 		putTime(e, at)
 	}
-	if err := c.form.layout.Load(unsafe.Add(e, c.head), b); err != nil {
+	if err := c.repr.layout.Load(unsafe.Add(e, c.head), b); err != nil {
 		return nil, err
 	}
 	return rest, nil

@@ -7,11 +7,11 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// Map is a map per key. A map never written is empty, and one that has become
-// empty is no longer stored.
+// Map is a handle on one map per key. A map that was never written is empty, and an empty map takes
+// no storage.
 //
-// Equality of map keys is that of their canonical encoding: all NaN are one
-// key, and so are -0 and +0.
+// Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
+// +0.
 type Map[K comparable, V any] struct{ c *mapCell[K, V] }
 
 // MapIn declares a map state.
@@ -55,7 +55,7 @@ func (m *Map[K, V]) Clear() error {
 	return err
 }
 
-// Len returns the number of entries. With a TTL it looks at each of them.
+// Len returns the number of entries. With a TTL it takes time linear in that number.
 func (m *Map[K, V]) Len() (int, error) {
 	p, err := m.c.current()
 	if err != nil || !m.c.f.Has(p) {
@@ -70,19 +70,17 @@ func (m *Map[K, V]) IsEmpty() (bool, error) {
 	return n == 0, err
 }
 
-// All iterates over the entries in the natural order of their keys: numbers by
-// value, NaN before all others, false before true, strings and byte arrays by their
-// bytes, arrays and structs by their parts from the first on, and keys with a
-// KeyCodec, or with names of their own, by their encoded bytes.
+// All iterates over the entries in the natural order of their keys. Numbers are ordered by value
+// with NaN first, false comes before true, strings and byte arrays are ordered by their bytes, and
+// arrays and structs element by element. Keys with a KeyCodec, and enumerations that are stored by
+// name, are ordered by their encoded bytes.
 //
-// While it runs the map may be changed. It visits what is there at its start, each
-// entry once, with the value it has then; one that is removed before its turn is
-// left out, also if it is put again, and one that is put meanwhile is not
-// visited. A Clear ends it. Ask Err afterwards. An iteration must end before
-// the function returns.
+// The map may be modified during the iteration. Each entry that exists at the start is visited
+// once, with its value at the time of the visit. An entry that is removed before its turn is
+// skipped, even if it is put again, and a new entry is not visited. Clear ends the iteration. Check
+// Err afterwards. The iteration must end before the call for the current record or timer returns.
 //
-// It looks at all keys at its start, and sorts them unless they were put in order and
-// none was removed.
+// All first scans all keys. It sorts them unless they were inserted in order and none was removed.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) { m.c.each(nil, yield) }
 }
@@ -102,8 +100,8 @@ func (m *Map[K, V]) Values() iter.Seq[V] {
 	return func(yield func(V) bool) { m.c.each(nil, func(_ K, v V) bool { return yield(v) }) }
 }
 
-// Err returns the error that ended the last iteration early, nil if there
-// was none: ErrNoKey, or one of a codec.
+// Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
+// error.
 func (m *Map[K, V]) Err() error { return m.c.err }
 
 // mapCell is what the copies of a Map handle share.
@@ -111,10 +109,10 @@ type mapCell[K comparable, V any] struct {
 	cell
 	table table
 	key   mapKey[K]
-	form  form[V]
-	// plain entries lie in a block as they lie in a snapshot.
+	repr  representation[V]
+	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
-	// words are where keys that are words are compared.
+	// words are scratch buffers for comparing keys of at most 8 bytes.
 	words [2][8]byte
 	err   error
 }
@@ -134,17 +132,17 @@ func (c *mapCell[K, V]) init(o options) error {
 	if c.key, err = newMapKey(kc); err != nil {
 		return err
 	}
-	if c.form, err = formOf[V](o); err != nil {
+	if c.repr, err = representationOf[V](o); err != nil {
 		return err
 	}
 	c.layOut()
-	c.f.Format, c.f.Key = c.form.format, c.key.format
-	c.f.Format.Size, c.f.ItemSize = 0, c.form.format.Size
+	c.f.Format, c.f.Key = c.repr.format, c.key.format
+	c.f.Format.Size, c.f.ItemSize = 0, c.repr.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Touch, c.f.Convert = c.touch, c.convert
 	if c.ttl.on() {
 		c.f.Expire = c.expire
-		c.f.Prune = c.ttl.pruneElements(c.key.size, c.form.format.Size)
+		c.f.Prune = c.ttl.pruneElements(c.key.size, c.repr.format.Size)
 	}
 	return nil
 }
@@ -156,14 +154,14 @@ func (c *mapCell[K, V]) layOut() {
 		t.key = timeSize
 	}
 	t.val = t.key + c.key.slot()
-	t.stride = t.val + c.form.slot
+	t.stride = t.val + c.repr.slot
 	t.word, t.keyBytes = c.key.word, c.key.size
-	if c.key.size == 0 || c.form.class != inline {
+	if c.key.size == 0 || c.repr.class != inline {
 		t.release = c.releaseEntry
 	}
 	t.layOutPages()
 	t.seedHash()
-	// Texts have no size, and what is not a multiple of 8 is padded.
-	c.plain = c.form.class == inline && c.form.layout.Plain() &&
-		uintptr(c.key.size)+uintptr(c.form.layout.Size()) == t.stride-t.key
+	// A byteString has no fixed size, and sizes that are not a multiple of 8 are padded.
+	c.plain = c.repr.class == inline && c.repr.layout.Plain() &&
+		uintptr(c.key.size)+uintptr(c.repr.layout.Size()) == t.stride-t.key
 }

@@ -50,18 +50,18 @@ func (c *mapCell[K, V]) get(k K) (v V, ok bool, err error) {
 	if c.table.timed {
 		return c.getTimed(c.slot(p), i, e)
 	}
-	if c.form.class == inline {
+	if c.repr.class == inline {
 		return *(*V)(unsafe.Add(e, c.table.val)), true, nil
 	}
-	v, err = c.form.get(unsafe.Add(e, c.table.val), c.cur.Arena)
+	v, err = c.repr.get(unsafe.Add(e, c.table.val), c.cur.Arena)
 	return v, err == nil, err
 }
 
-// getTimed is get of an entry that may have expired.
+// getTimed is get for an entry that may have expired.
 func (c *mapCell[K, V]) getTimed(s *slot, i int, e unsafe.Pointer) (v V, ok bool, err error) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.visible(at, c.cur.Now) {
-		if v, err = c.form.get(unsafe.Add(e, c.table.val), a); err != nil {
+		if v, err = c.repr.get(unsafe.Add(e, c.table.val), a); err != nil {
 			return v, false, err
 		}
 		ok = true
@@ -70,8 +70,8 @@ func (c *mapCell[K, V]) getTimed(s *slot, i int, e unsafe.Pointer) (v V, ok bool
 	return v, ok, nil
 }
 
-// read counts a read of the i-th entry, e: it removes the entry if it has
-// expired, and renews its time if reads do.
+// read applies the TTL effects of reading e, the i-th entry: it removes an expired entry and, with
+// OnReadAndWrite, renews a live entry.
 func (c *mapCell[K, V]) read(s *slot, i int, e unsafe.Pointer) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.expired(at, c.cur.Now) {
@@ -111,9 +111,9 @@ func (c *mapCell[K, V]) put(k K, v V) error {
 	if s.paged() || !a.Writable(s.entries) {
 		e = c.table.own(s, a, i, e)
 	}
-	if c.form.class == inline {
+	if c.repr.class == inline {
 		*(*V)(unsafe.Add(e, c.table.val)) = v
-	} else if err := c.form.put(unsafe.Add(e, c.table.val), a, true, v); err != nil {
+	} else if err := c.repr.put(unsafe.Add(e, c.table.val), a, true, v); err != nil {
 		return err
 	}
 	if c.table.timed {
@@ -122,11 +122,11 @@ func (c *mapCell[K, V]) put(k K, v V) error {
 	return nil
 }
 
-// insert puts a key that has no value yet. What fails leaves nothing behind.
+// insert adds a key that has no value yet. On an error the map is unchanged.
 func (c *mapCell[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 	var b []byte
-	if c.form.class > block {
-		if b, err = c.form.bytes(&v); err != nil {
+	if c.repr.class > block {
+		if b, err = c.repr.bytes(&v); err != nil {
 			return err
 		}
 	}
@@ -144,11 +144,11 @@ func (c *mapCell[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 		*timeAt(e) = c.cur.Now
 	}
 	at := unsafe.Add(e, c.table.val)
-	if c.form.class > block {
-		textAt(at).init(a, b, len(b))
+	if c.repr.class > block {
+		byteStringAt(at).init(a, b, len(b))
 		return nil
 	}
-	return c.form.put(at, a, false, v)
+	return c.repr.put(at, a, false, v)
 }
 
 func (c *mapCell[K, V]) remove(k K) error {
@@ -163,7 +163,7 @@ func (c *mapCell[K, V]) remove(k K) error {
 	return err
 }
 
-// removeAt removes an entry of the current map, and the map with its last.
+// removeAt removes an entry of the current map. Removing the last entry frees the map.
 func (c *mapCell[K, V]) removeAt(s *slot, i int) {
 	if s.count == 1 {
 		c.clear(c.cur.P, c.cur.Arena)
@@ -196,8 +196,8 @@ func (c *mapCell[K, V]) len(p unsafe.Pointer) int {
 	return n
 }
 
-// each calls yield for every entry of the current map, in the order of the keys;
-// for those from the key on unless it is nil.
+// each calls yield for the entries of the current map in key order. A non-nil from is the lowest
+// key to visit.
 func (c *mapCell[K, V]) each(from *K, yield func(K, V) bool) {
 	p := c.cur.P
 	c.err = nil
@@ -236,7 +236,7 @@ func (c *mapCell[K, V]) each(from *K, yield func(K, V) bool) {
 	}
 }
 
-// dropExpired removes all that has expired of the current map.
+// dropExpired removes all expired entries of the current map.
 func (c *mapCell[K, V]) dropExpired(p unsafe.Pointer) {
 	s, a := c.slot(p), c.cur.Arena
 	for i := int(s.count) - 1; i >= 0; i-- {
@@ -254,7 +254,7 @@ func (c *mapCell[K, V]) visit(p unsafe.Pointer, i int) (k K, v V, ok bool, err e
 		if k, err = c.key.get(unsafe.Add(e, t.key), t, a); err != nil {
 			return k, v, false, err
 		}
-		if v, err = c.form.get(unsafe.Add(e, t.val), a); err != nil {
+		if v, err = c.repr.get(unsafe.Add(e, t.val), a); err != nil {
 			return k, v, false, err
 		}
 		ok = true
@@ -267,7 +267,7 @@ func (c *mapCell[K, V]) visit(p unsafe.Pointer, i int) (k K, v V, ok bool, err e
 
 func (c *mapCell[K, V]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
 	c.key.drop(unsafe.Add(e, c.table.key), a)
-	c.form.drop(unsafe.Add(e, c.table.val), a)
+	c.repr.drop(unsafe.Add(e, c.table.val), a)
 }
 
 func (c *mapCell[K, V]) clear(p unsafe.Pointer, a *memory.Arena) {
@@ -275,8 +275,8 @@ func (c *mapCell[K, V]) clear(p unsafe.Pointer, a *memory.Arena) {
 	*entry.Bits(p) &^= c.f.Bit
 }
 
-// expire removes expired entries; of a large map it looks at a part each time,
-// from the last position down. No iteration is under way.
+// expire removes expired entries. In a large map each call scans only a part, working down from the
+// last position. No iteration may be in progress.
 func (c *mapCell[K, V]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	const few, parts = 64, 16
 	s := c.slot(p)
@@ -298,8 +298,8 @@ func (c *mapCell[K, V]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	s.sweep = s.sweep&pagedBit | uint32(at)
 }
 
-// touch loads a word of each line of a small map. Of a larger one it would be
-// too many, and which of them is needed depends on a key not known here.
+// touch prefetches each cache line of a small map. A larger map has too many lines, and the line
+// that will be needed depends on a map key that is not known yet.
 func (c *mapCell[K, V]) touch(p unsafe.Pointer, v memory.View) byte {
 	const line, most = 64, 512
 	s := c.slot(p)
@@ -331,7 +331,7 @@ func (c *mapCell[K, V]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([
 				dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(e)))
 			}
 			dst = c.key.appendItem(dst, unsafe.Add(e, t.key), v)
-			dst = c.form.appendItem(dst, unsafe.Add(e, t.val), v)
+			dst = c.repr.appendItem(dst, unsafe.Add(e, t.val), v)
 		}
 	})
 	return dst, nil
@@ -339,7 +339,7 @@ func (c *mapCell[K, V]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([
 
 func (c *mapCell[K, V]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
-	n, src, err := countOf(src)
+	n, src, err := cutCount(src)
 	if err != nil {
 		return err
 	}
@@ -360,7 +360,7 @@ func (c *mapCell[K, V]) load(src []byte, timed bool, p unsafe.Pointer, a *memory
 	return err
 }
 
-var errTwice = errors.New("a key is there twice")
+var errDuplicateKey = errors.New("duplicate map key")
 
 // loadEntry decodes one entry, puts it into the map unless it has expired,
 // and returns what follows it.
@@ -373,7 +373,7 @@ func (c *mapCell[K, V]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *m
 	if err != nil {
 		return nil, err
 	}
-	v, rest, err := snapshot.Item(src, c.form.format.Size)
+	v, rest, err := snapshot.Item(src, c.repr.format.Size)
 	if err != nil || c.expiredAt(at, now) {
 		return rest, err
 	}
@@ -384,11 +384,11 @@ func (c *mapCell[K, V]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *m
 	s := c.slot(p)
 	if s.count > 0 {
 		if i, _ := c.table.find(s, a, key); i >= 0 {
-			return nil, errTwice
+			return nil, errDuplicateKey
 		}
 	}
 	e := c.table.insert(s, a, key)
-	if err := c.form.load(v, unsafe.Add(e, c.table.val), a); err != nil {
+	if err := c.repr.load(v, unsafe.Add(e, c.table.val), a); err != nil {
 		c.key.drop(unsafe.Add(e, c.table.key), a)
 		s.count--
 		return nil, err

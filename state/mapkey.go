@@ -15,21 +15,21 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// mapKey is how the keys of a map lie in its entries: canonically encoded, in
-// a word where they fit, as plain bytes where their length is fixed, as a
-// text elsewhere.
+// mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
+// They are stored in a word if they fit, as plain bytes if their length is fixed, and as a
+// byteString otherwise.
 type mapKey[K comparable] struct {
 	enc   keygroup.Encoding[K]
 	codec codec.Codec[K] // overrides enc unless nil
-	// size is the encoded size, 0 if it varies; word is whether it fits into one.
+	// size is the encoded size, or 0 if it varies. word is true if it is 1 to 8 bytes.
 	size int
 	word bool
-	// native keys of 8 bytes are their own word; texts are strings.
+	// native is true if a key's 8 bytes in memory are its encoding. text is true for string keys.
 	native, text bool
 	nilable      bool
-	// copiesInput is as in form.
+	// copiesInput has the same meaning as in representation.
 	copiesInput bool
-	// order is that of the keys; in native keys, signed says so.
+	// order is the order of the keys. signed is true for native int64 keys.
 	order   keygroup.Order
 	signed  bool
 	format  codec.Format
@@ -38,7 +38,7 @@ type mapKey[K comparable] struct {
 
 func newMapKey[K comparable](c codec.Codec[K]) (mapKey[K], error) {
 	t, given := reflect.TypeFor[K](), c != nil
-	if !given && holdsNames(t) {
+	if !given && containsEnum(t) {
 		var err error
 		if c, err = codec.For[K](); err != nil {
 			return mapKey[K]{}, fmt.Errorf("map keys: %w", err)
@@ -63,12 +63,12 @@ func newMapKey[K comparable](c codec.Codec[K]) (mapKey[K], error) {
 // slot is the size of a key in an entry.
 func (m *mapKey[K]) slot() uintptr {
 	if m.size == 0 {
-		return textSize
+		return byteStringSize
 	}
 	return align8(uintptr(m.size))
 }
 
-// key returns k as the table knows it, good until the next call.
+// key returns the table's lookup key for k. It is valid until the next call.
 func (m *mapKey[K]) key(t *table, k K) (key, error) {
 	if m.native {
 		return t.wordKey(*(*uint64)(unsafe.Pointer(&k))), nil
@@ -88,7 +88,7 @@ func (m *mapKey[K]) encoded(t *table, k K) (key, error) {
 	return m.tableKey(t, b), nil
 }
 
-// bytes returns k canonically encoded, good until the next call.
+// bytes returns the canonical encoding of k. It is valid until the next call.
 func (m *mapKey[K]) bytes(k K) ([]byte, error) {
 	b := m.scratch[:0]
 	if m.codec == nil {
@@ -102,14 +102,14 @@ func (m *mapKey[K]) bytes(k K) ([]byte, error) {
 			return nil, fmt.Errorf("state: encode a map key: %w", err)
 		}
 		if m.size > 0 && len(b) != m.size {
-			return nil, fmt.Errorf("state: the codec of %s says that it writes %d bytes, and wrote %d", typeName[K](), m.size, len(b))
+			return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", typeName[K](), m.size, len(b))
 		}
 	}
 	m.scratch = b
 	return b, nil
 }
 
-// tableKey returns an encoded key as the table knows it.
+// tableKey returns the table's lookup key for an encoded key.
 func (m *mapKey[K]) tableKey(t *table, b []byte) key {
 	if !m.word {
 		return t.bytesKey(b)
@@ -119,7 +119,7 @@ func (m *mapKey[K]) tableKey(t *table, b []byte) key {
 	return t.wordKey(binary.LittleEndian.Uint64(w[:]))
 }
 
-// load returns a key from a snapshot as the table knows it.
+// load returns the table's lookup key for a key from a snapshot.
 func (m *mapKey[K]) load(t *table, b []byte) (key, error) {
 	if m.native || m.text || m.codec != nil {
 		return m.tableKey(t, b), nil
@@ -128,13 +128,13 @@ func (m *mapKey[K]) load(t *table, b []byte) (key, error) {
 	if err != nil {
 		return key{}, err
 	}
-	return m.key(t, k) // canonical, whatever b was
+	return m.key(t, k) // b may not be canonical
 }
 
-// drop gives back what the key of an entry owns.
+// drop frees the memory that an entry's key owns.
 func (m *mapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
 	if m.size == 0 {
-		textAt(at).drop(a)
+		byteStringAt(at).drop(a)
 	}
 }
 
@@ -162,7 +162,7 @@ func (m *mapKey[K]) rank(at unsafe.Pointer, t *table, a *memory.Arena) uint64 {
 	return m.order.Rank(t.keyView(at, a))
 }
 
-// wordBytes writes the word at a place to w and returns the encoded key.
+// wordBytes copies the word at address at to w and returns the encoded key.
 func (m *mapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
 	binary.LittleEndian.PutUint64(w[:], *(*uint64)(at))
 	return w[:m.size]
@@ -183,8 +183,8 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 	return k, err
 }
 
-// from returns how keys that are stored in a format become those of the map. Only
-// keys that codec.Lossy has written need a conversion.
+// from returns the conversion of stored keys to the keys of the map. Only keys written by
+// codec.Lossy need a conversion.
 func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
 	lossy := oldcodec.For(m.codec, stored)
 	if lossy == nil || !sameKeys(stored, lossy.Format()) {
@@ -210,5 +210,5 @@ func (m *mapKey[K]) appendItem(dst []byte, at unsafe.Pointer, v memory.View) []b
 	case m.size > 0:
 		return append(dst, unsafe.Slice((*byte)(at), m.size)...)
 	}
-	return snapshot.AppendItem(dst, 0, textAt(at).frozen(v))
+	return snapshot.AppendItem(dst, 0, byteStringAt(at).frozen(v))
 }

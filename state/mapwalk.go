@@ -8,17 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// walk is an iteration over a map, in the order of the keys that were there at
-// its start.
+// walk is an iteration, in key order, over the entries that a map had at its start.
 type walk struct {
-	// s is the map, nil while no iteration is under way.
+	// s is the map, or nil while no iteration is in progress.
 	s *slot
-	// order are the entries by their positions at the start; those before next
-	// were visited.
+	// order lists the entries by their initial positions. The entries before next have been
+	// visited.
 	order []ranked
 	next  int
-	// Once an entry has been removed, now holds where the entry from each position
-	// lies, and was where that at each position lay at the start; gone is nowhere.
+	// Once an entry has been removed, now maps initial positions to current positions, and was is
+	// the inverse. The value gone means that there is no such position.
 	now, was []uint32
 }
 
@@ -70,17 +69,17 @@ func (w *walk) step() (i int, ok bool) {
 	return 0, false
 }
 
-// inserted notes that a new entry lies at a position.
+// inserted records that a new entry is at position i.
 func (w *walk) inserted(i int) {
 	if i < len(w.was) {
 		w.was[i] = gone
 	}
 }
 
-// removed notes that the entry at i has gone and that from last moved there.
+// removed records that the entry at i was removed and the entry at last moved there.
 func (w *walk) removed(i, last int) {
 	if len(w.now) == 0 {
-		w.follow()
+		w.startTracking()
 	}
 	if o := w.original(i); o != gone {
 		w.now[o] = gone
@@ -97,7 +96,7 @@ func (w *walk) removed(i, last int) {
 	}
 }
 
-// original returns where the entry that lies at i lay at the start.
+// original returns the initial position of the entry that is now at i.
 func (w *walk) original(i int) uint32 {
 	if i >= len(w.was) {
 		return gone
@@ -105,16 +104,15 @@ func (w *walk) original(i int) uint32 {
 	return w.was[i]
 }
 
-// follow begins to note where entries move. As many as there were at the start
-// are known.
-func (w *walk) follow() {
+// startTracking initializes now and was for the initial positions.
+func (w *walk) startTracking() {
 	n := int(w.known())
 	for i := range n {
 		w.now, w.was = append(w.now, uint32(i)), append(w.was, uint32(i))
 	}
 }
 
-// known returns the number of positions at the start.
+// known returns one more than the highest initial position in order.
 func (w *walk) known() uint32 {
 	most := uint32(0)
 	for _, r := range w.order {
@@ -123,8 +121,8 @@ func (w *walk) known() uint32 {
 	return most
 }
 
-// visitInOrder fills a walk with the entries of a map, those from the key on
-// unless it is nil.
+// visitInOrder fills a walk with the entries of a map in key order. A non-nil from is the lowest
+// key to include.
 func (c *mapCell[K, V]) visitInOrder(w *walk, from []byte) {
 	s, a, t := w.s, c.cur.Arena, &c.table
 	order := &c.key.order

@@ -11,29 +11,30 @@ import (
 	"github.com/weirstream/weir/internal/schema"
 )
 
-// Migrate lets a state restore what was stored as another type: convert makes a
-// New, which is the type of the state's values, elements of a list, values of a
-// map, or accumulators, of the Old that was stored. It is for changes that no rule covers (see
-// codec.Resolve): another unit, a field that is split, another meaning. Of an
-// aggregating state the aggregate may be another one, too.
+// Migrate lets a state restore values that were stored as a different type. convert turns a stored
+// Old into a New. New is the type of the state's values, list elements, map values or accumulators.
+// Use Migrate for changes that the automatic rules (see codec.Resolve) do not cover, such as a
+// different unit, a split field or a new meaning. For an aggregating state, the aggregator may
+// change too.
 //
-// A snapshot in the form of New is restored as it is, so the option may stay as
-// long as there are snapshots in the form of Old. Several make a chain, in any order:
+// A snapshot that already holds New values is restored unchanged, so the option can stay for as
+// long as snapshots with Old values exist. Several Migrate options form a chain and may be given in
+// any order:
 //
 //	state.ValueIn[Account](r, "account",
 //		state.Migrate(func(v AccountV1) (AccountV2, error) { … }),
 //		state.Migrate(func(v AccountV2) (Account, error) { … }))
 //
-// The names of Go types do not count; Old must have just the stored fields. A snapshot
-// in the form of none of them is read as the newest if that is clearly nearest, or
-// refused. Types that are stored alike
-// are refused when the job is built, for nothing would tell which a snapshot holds:
-// rename a field. Accumulators may be alike, and are converted then only if the
-// aggregate's Kind is another.
+// The stored type is recognized by its fields, not by its Go name, so Old must have exactly the
+// stored fields. A snapshot that matches none of the types is read as the newest type if that is
+// clearly the closest match, and rejected otherwise. Two types with the same stored format are
+// rejected when the job is built, because a restore could not tell them apart; rename a field of
+// one of them. Accumulator types may have the same format. They are then converted only if the
+// aggregator's Kind has changed.
 //
-// old is the codec that Old was stored with, if not by default. convert must depend on
-// its argument alone; its error fails the restore. Keys, also those of maps,
-// cannot be migrated: they decide where state lies.
+// old is the codec that stored Old, if it was not the default. convert must depend only on its
+// argument. An error from convert fails the restore. Keys, including map keys, cannot be migrated,
+// because they determine where state is stored.
 func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Old]) Option {
 	return func(o *options) {
 		if convert == nil {
@@ -51,43 +52,44 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 // migrator is a migration without its types.
 type migrator interface {
 	types() (from, to reflect.Type)
-	// format is that of the old type in keyed state or in operator state, zero if it
-	// has none; differences compares what is stored with it.
+	// format returns the format of the old type in keyed state or in operator state, or the zero
+	// Format if it has none. differences compares a stored format with it.
 	format(keyed bool) codec.Format
 	differences(stored codec.Format) []*schema.Difference
-	// reader returns what decodes stored values, as the new type, and how they become the old one.
+	// reader returns a function that decodes stored values into the new type, and the conversion
+	// from the stored format to the old type.
 	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), before conversion, err error)
-	// ofAccumulators is the same migration, of an old type that was stored as an accumulator.
+	// ofAccumulators returns the same migration for an old type that was stored as an accumulator.
 	ofAccumulators() migrator
 }
 
-// migrations are those of a state.
+// migrations is the migration chain of a state.
 type migrations []migrator
 
-// check tells whether all lead to t.
+// check returns an error unless the migrations form one chain that ends in t.
 func (ms migrations) check(t reflect.Type) error {
 	for i, m := range ms {
 		from, to := m.types()
 		if from == to {
-			return fmt.Errorf("a migration makes a %v of a %v: give the old form a type of its own", to, from)
+			return fmt.Errorf("a migration returns %v for an argument of the same type %v: give the old format a type of its own", to, from)
 		}
 		others := slices.ContainsFunc(ms, func(o migrator) bool { f, _ := o.types(); return f == to })
 		if to != t && !others {
-			return fmt.Errorf("a migration makes a %v, the state holds %v", to, t)
+			return fmt.Errorf("a migration returns %v, but the state holds %v", to, t)
 		}
 		for _, o := range ms[:i] {
 			if _, again := o.types(); again == to {
-				return fmt.Errorf("two migrations make a %v", to)
+				return fmt.Errorf("two migrations return %v", to)
 			}
 		}
 	}
 	if len(ms) > 0 && ms.last(t) == nil {
-		return fmt.Errorf("the migrations go in a circle and never make a %v", t)
+		return fmt.Errorf("the migrations form a cycle and never produce %v", t)
 	}
 	return nil
 }
 
-// last is the migration that makes a t, nil if there is none.
+// last returns the migration that produces t, or nil if there is none.
 func (ms migrations) last(t reflect.Type) migrator {
 	for _, m := range ms {
 		if _, to := m.types(); to == t {
@@ -97,8 +99,8 @@ func (ms migrations) last(t reflect.Type) migrator {
 	return nil
 }
 
-// distinct tells whether the old types, and the present one in its format, are each
-// stored otherwise.
+// distinct returns an error if two types of the chain have the same stored format. t is the current
+// type and format is its format.
 func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) error {
 	types, formats := []reflect.Type{t}, []codec.Format{format}
 	for _, m := range ms {
@@ -106,8 +108,8 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 		was := m.format(keyed)
 		for i, other := range formats {
 			if was.ID != "" && differ(was, other, types[i]).IsEmpty() {
-				return fmt.Errorf("migration: a %v and a %v are both stored as %s, so nothing tells which a snapshot holds: "+
-					"rename a field of the newer one, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
+				return fmt.Errorf("migration: %v and %v are both stored as %s, so a restore cannot tell which type a snapshot holds: "+
+					"rename a field of the newer type, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
 			}
 		}
 		types, formats = append(types, old), append(formats, was)
@@ -115,7 +117,7 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 	return nil
 }
 
-// differences compares what is stored with the old types that lead to t, newest first.
+// differences compares the stored format with the old types that lead to t, newest first.
 func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.Difference {
 	m := ms.last(t)
 	if m == nil {
@@ -125,8 +127,8 @@ func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 	return append(m.differences(stored), ms.without(t).differences(old, stored)...)
 }
 
-// differences compares what is stored with the format of a T, or with all that its
-// codec reads if codec.Migrate has made it. c may be nil.
+// differences compares the stored format with the format of T. If c was created by codec.Migrate,
+// it compares with every format that c reads. c may be nil.
 func differences[T any](stored, wanted codec.Format, c codec.Codec[T]) []*schema.Difference {
 	if m, ok := c.(interface {
 		Differences(codec.Format) []*schema.Difference
@@ -143,7 +145,7 @@ func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 	if isFormat(stored, wanted) {
 		return &schema.Difference{}
 	}
-	from, to, err := trees(stored, wanted)
+	from, to, err := parseSchemas(stored, wanted)
 	if err != nil {
 		return nil
 	}
@@ -158,7 +160,7 @@ func (ms migrations) ofAccumulators() (chain migrations) {
 	return chain
 }
 
-// without is what is left of a chain below a type.
+// without returns the chain without the migration that produces t.
 func (ms migrations) without(t reflect.Type) migrations {
 	return slices.DeleteFunc(slices.Clone(ms), func(m migrator) bool { _, to := m.types(); return to == t })
 }
@@ -166,7 +168,7 @@ func (ms migrations) without(t reflect.Type) migrations {
 type migration[Old, New any] struct {
 	convert func(Old) (New, error)
 	codec   codec.Codec[Old]
-	// accumulators tells that Old was stored in the form of one.
+	// accumulators is true if Old was stored as an accumulator.
 	accumulators bool
 }
 
@@ -174,40 +176,40 @@ func (m *migration[Old, New]) ofAccumulators() migrator {
 	return &migration[Old, New]{convert: m.convert, codec: m.codec, accumulators: true}
 }
 
-// form is that in which Old was stored, by c unless that is nil.
-func (m *migration[Old, New]) form(c codec.Codec[Old]) (form[Old], error) {
+// repr returns the representation in which Old was stored. A non-nil c overrides the default codec.
+func (m *migration[Old, New]) repr(c codec.Codec[Old]) (representation[Old], error) {
 	if m.accumulators && m.codec == nil {
-		if f, err := accumulatorForm[Old](); err == nil {
+		if f, err := accumulatorRepresentation[Old](); err == nil {
 			return f, nil
 		}
 	}
-	return newForm(c)
+	return newRepresentation(c)
 }
 
 func (*migration[Old, New]) types() (from, to reflect.Type) {
 	return reflect.TypeFor[Old](), reflect.TypeFor[New]()
 }
 
-func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.formIn(keyed).format }
+func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.reprIn(keyed).format }
 
-// formIn is the form of Old in keyed state or in operator state.
-func (m *migration[Old, New]) formIn(keyed bool) form[Old] {
+// reprIn returns the representation of Old in keyed state or in operator state.
+func (m *migration[Old, New]) reprIn(keyed bool) representation[Old] {
 	c := m.codec
 	if c == nil && !keyed {
-		c, _ = codec.For[Old]() // what has none was in no operator state
+		c, _ = codec.For[Old]() // a type without a codec cannot have been in operator state
 	}
-	f, _ := m.form(c) // reader tells
+	f, _ := m.repr(c) // reader reports the error
 	return f
 }
 
 func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
-	keyed := stored.ID != m.format(false).ID // the encoding tells which kind of state it is
-	f := m.formIn(keyed)
+	keyed := stored.ID != m.format(false).ID // the encoding identifies the kind of state
+	f := m.reprIn(keyed)
 	return differences(stored, f.format, f.codec)
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {
-	f, err := m.form(m.codec)
+	f, err := m.repr(m.codec)
 	if err != nil {
 		return nil, conversion{}, fmt.Errorf("migration from %s: %w", typeName[Old](), err)
 	}
@@ -229,14 +231,14 @@ func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (fun
 		}
 		is, err := m.convert(was)
 		if err != nil {
-			return nil, fmt.Errorf("migrate a %s to a %s: %w", typeName[Old](), typeName[New](), err)
+			return nil, fmt.Errorf("migrate %s to %s: %w", typeName[Old](), typeName[New](), err)
 		}
 		return is, nil
 	}, c, nil
 }
 
 // migrated converts by a migration to T.
-func (f *form[T]) migrated(stored codec.Format, m migrator, chain migrations) (conversion, error) {
+func (f *representation[T]) migrated(stored codec.Format, m migrator, chain migrations) (conversion, error) {
 	decode, before, err := m.reader(stored, chain)
 	if err != nil {
 		return conversion{}, err

@@ -125,12 +125,12 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 		dimes cents
 		mills cents
 	)
-	f, err := accumulatorForm[cents]()
+	f, err := accumulatorRepresentation[cents]()
 	ok(t, err)
 	_, _, err = Accumulator[cents](f.format, false, nil, Migrate(zeroOf[euros, cents]))
-	wants(t, err, "cannot become another one")
+	wants(t, err, "cannot be restored into a different aggregator")
 	_, _, err = Accumulator[mills](f.format, false, nil, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
-	wants(t, err, "stored alike")
+	wants(t, err, "have the same stored format")
 	_, _, err = Accumulator[mills](f.format, false, nil, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
 	ok(t, err)
 }
@@ -144,7 +144,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 			Twice int64
 		}
 	)
-	f, err := accumulatorForm[v1]()
+	f, err := accumulatorRepresentation[v1]()
 	ok(t, err)
 	twice := Migrate(func(v v1) (v2, error) { return v2{v.Worst, 2 * int64(v.Worst)}, nil })
 	for _, same := range []bool{true, false} {

@@ -9,40 +9,39 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// OperatorList is a list per subtask, apart from any key. It lives in memory.
-// When a job is restored with another parallelism, the elements of all
-// subtasks are dealt out again, evenly and in order.
+// OperatorList is a handle on one list per subtask. It is not scoped to a key and is kept in
+// memory. When a job is restored with a different parallelism, the elements of all subtasks are
+// redistributed evenly and in order.
 type OperatorList[T any] struct{ elements[T] }
 
-// OperatorListIn declares an operator list. Of the options only Codec is
-// possible; the default is codec.For.
+// OperatorListIn declares an operator list. It accepts the options Codec and Migrate. The default
+// codec is codec.For.
 func OperatorListIn[T any](r *Registry, name string, opts ...Option) OperatorList[T] {
 	return OperatorList[T]{elementsIn[T](r, name, snapshot.EvenSplit, opts)}
 }
 
-// UnionList is a list per subtask, apart from any key, of which every subtask
-// is given the elements of all when a job is restored, in the order of the
-// subtasks: with any parallelism, the same one included. It lives in memory.
+// UnionList is a handle on one list per subtask. It is not scoped to a key and is kept in memory.
+// On every restore, even with the same parallelism, each subtask receives the elements of all
+// subtasks, in subtask order.
 //
-// A subtask must then keep what is its own and drop the rest, by Update or
-// Clear, before the next snapshot: every snapshot stores what the subtasks
-// hold, and what several hold is stored, and restored, several times.
+// Before the next snapshot, each subtask must use Update or Clear to drop the elements that it does
+// not own. An element that several subtasks keep is stored, and restored, several times.
 type UnionList[T any] struct{ elements[T] }
 
-// UnionListIn declares a union list. Of the options only Codec is possible;
-// the default is codec.For.
+// UnionListIn declares a union list. It accepts the options Codec and Migrate. The default codec is
+// codec.For.
 func UnionListIn[T any](r *Registry, name string, opts ...Option) UnionList[T] {
 	return UnionList[T]{elementsIn[T](r, name, snapshot.UnionList, opts)}
 }
 
-// elements are the methods of lists per subtask.
+// elements implements the methods of OperatorList and UnionList.
 type elements[T any] struct{ l *operatorList[T] }
 
 func elementsIn[T any](r *Registry, name string, kind snapshot.ListKind, opts []Option) elements[T] {
 	l := &operatorList[T]{name: name, kind: kind}
 	var err error
 	o := collect(opts)
-	l.form, err = operatorForm[T](o)
+	l.repr, err = operatorRepresentation[T](o)
 	l.migrations = o.migrations
 	r.declareOperatorState(name, l, err)
 	return elements[T]{l}
@@ -74,13 +73,13 @@ func (s *elements[T]) Clear() { s.l.items = nil }
 type operatorList[T any] struct {
 	name       string
 	kind       snapshot.ListKind
-	form       form[T]
+	repr       representation[T]
 	migrations migrations
 	items      []T
 }
 
 func (l *operatorList[T]) describe() snapshot.ListState {
-	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.form.format}
+	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.format}
 }
 
 func (l *operatorList[T]) encode() ([][]byte, error) {
@@ -90,7 +89,7 @@ func (l *operatorList[T]) encode() ([][]byte, error) {
 		if nilable && isNil(&l.items[i]) {
 			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
 		}
-		b, err := l.form.codec.Append(nil, l.items[i])
+		b, err := l.repr.codec.Append(nil, l.items[i])
 		if err != nil {
 			return nil, fmt.Errorf("encode element %d: %w", i, err)
 		}
@@ -100,18 +99,18 @@ func (l *operatorList[T]) encode() ([][]byte, error) {
 }
 
 func (l *operatorList[T]) check(stored snapshot.ListState) error {
-	_, err := l.form.from(stored.Format, l.migrations)
+	_, err := l.repr.from(stored.Format, l.migrations)
 	return err
 }
 
 func (l *operatorList[T]) decode(stored snapshot.ListState) error {
-	conv, err := l.form.from(stored.Format, l.migrations)
+	conv, err := l.repr.from(stored.Format, l.migrations)
 	if err != nil {
 		return err
 	}
 	l.items = make([]T, 0, len(stored.Items))
 	for i, b := range stored.Items {
-		v, err := decodeStored(&l.form, conv, b)
+		v, err := decodeStored(&l.repr, conv, b)
 		if err != nil {
 			return fmt.Errorf("decode element %d: %w", i, err)
 		}

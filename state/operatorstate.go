@@ -8,18 +8,19 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/rescale"
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// operatorState is a state of a subtask, apart from any key, without its type.
+// operatorState is the untyped interface of a per-subtask state.
 type operatorState interface {
-	// describe returns it without its content.
+	// describe returns the state's description without items.
 	describe() snapshot.ListState
-	// encode returns the content, which does not change when the state does.
+	// encode returns the items. Later changes to the state do not affect them.
 	encode() ([][]byte, error)
 	// decode replaces the content; there are no items if nothing is stored.
 	decode(stored snapshot.ListState) error
-	// check tells whether what is stored as the same kind can be decoded.
+	// check returns an error if a stored state of the same kind cannot be decoded.
 	check(stored snapshot.ListState) error
 }
 
@@ -27,14 +28,14 @@ type operatorState interface {
 func (r *Registry) declareOperatorState(name string, s operatorState, err error) {
 	if err != nil {
 		r.fail(name, err)
-	} else if r.name(name) {
+	} else if r.claimName(name) {
 		r.lists = append(r.lists, s)
 	}
 }
 
-// operatorForm is the form of the values of an operator state, which always has
-// a codec.
-func operatorForm[T any](o options) (f form[T], err error) {
+// operatorRepresentation returns the representation of an operator state's values, which always
+// uses a codec.
+func operatorRepresentation[T any](o options) (f representation[T], err error) {
 	if o.err != nil {
 		return f, o.err
 	}
@@ -56,11 +57,11 @@ func operatorForm[T any](o options) (f form[T], err error) {
 	if err != nil {
 		return f, err
 	}
-	return newForm(c)
+	return newRepresentation(c)
 }
 
 // decodeStored decodes a value of an operator state.
-func decodeStored[T any](f *form[T], c conversion, src []byte) (T, error) {
+func decodeStored[T any](f *representation[T], c conversion, src []byte) (T, error) {
 	if c.append != nil {
 		b, err := c.append(nil, src)
 		if err != nil {
@@ -72,8 +73,10 @@ func decodeStored[T any](f *form[T], c conversion, src []byte) (T, error) {
 	return f.codec.Decode(f.input(src))
 }
 
-// SnapshotLists encodes the operator states, in the order they were declared.
-// What it returns does not change when they do.
+// SnapshotLists encodes the operator states in declaration order. Later changes to the states do
+// not affect the result.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
 	var lists []snapshot.ListState
 	for _, l := range r.lists {
@@ -87,31 +90,35 @@ func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
 	return lists, nil
 }
 
-// RestoreLists replaces the contents of the operator states by stored ones,
-// which CheckLists must accept. Those that are not stored become empty.
+// RestoreLists replaces the contents of the operator states with stored, which must pass
+// CheckLists. States that are missing from stored become empty.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
 	if err := r.CheckLists(stored); err != nil {
 		return err
 	}
 	for _, l := range r.lists {
 		form := l.describe()
-		if err := l.decode(partOf(stored, form)); err != nil {
+		if err := l.decode(rescale.PartOf(stored, form)); err != nil {
 			return fmt.Errorf("operator %q: %s: %w", r.operator, nameList(form), err)
 		}
 	}
 	return nil
 }
 
-// CheckLists tells whether stored operator states can be restored: each must be
-// declared as the same kind, in a form that what is stored can be converted to.
+// CheckLists returns an error unless the stored operator states can be restored. Each must be
+// declared with the same kind and a format to which it can be converted.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) CheckLists(stored []snapshot.ListState) error {
 	var errs []error
 	for _, s := range stored {
 		want, ok := r.declaredAs(s.Name)
 		if !ok {
-			errs = append(errs, noLonger(r.operator, s.Name, describeList(s)))
+			errs = append(errs, undeclaredError(r.operator, s.Name, describeList(s)))
 		} else if err := r.checkList(s); err != nil {
-			errs = append(errs, changed(r.operator, s.Name, describeList(s), want, err))
+			errs = append(errs, changedError(r.operator, s.Name, describeList(s), want, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -126,8 +133,9 @@ func (r *Registry) checkList(stored snapshot.ListState) error {
 	return entry.ErrKind
 }
 
-// Declares reports whether there is a state of that name, or timers of that
-// kind. It is for the engine.
+// Declares reports whether name is a declared state or a declared kind of timers.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) Declares(name string) bool {
 	for _, d := range r.domains {
 		if string(timerKind(d)) == name {
@@ -138,7 +146,7 @@ func (r *Registry) Declares(name string) bool {
 	return ok
 }
 
-// declaredAs says in words as what a name is declared.
+// declaredAs returns a human-readable description of the state with that name.
 func (r *Registry) declaredAs(name string) (form string, ok bool) {
 	if i := slices.IndexFunc(r.lists, func(l operatorState) bool { return l.describe().Name == name }); i >= 0 {
 		return describeList(r.lists[i].describe()), true
@@ -151,7 +159,7 @@ func (r *Registry) declaredAs(name string) (form string, ok bool) {
 	return "", false
 }
 
-// nounOf is what people call a kind of operator state.
+// nounOf returns the human-readable name of a kind of operator state.
 func nounOf(k snapshot.ListKind) string {
 	switch k {
 	case snapshot.EvenSplit:
@@ -168,8 +176,8 @@ func nounOf(k snapshot.ListKind) string {
 
 func nameList(s snapshot.ListState) string { return fmt.Sprintf("%s %q", nounOf(s.Kind), s.Name) }
 
-// describeList says in words what an operator state is. What differs in it is
-// not restored.
+// describeList returns a human-readable description of an operator state, with its kind and
+// formats.
 func describeList(s snapshot.ListState) string {
 	switch s.Kind {
 	case snapshot.RawParts:

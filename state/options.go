@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Option sets something about a state where it is declared.
+// Option configures a state when it is declared.
 type Option func(*options)
 
 type options struct {
@@ -19,21 +19,21 @@ type options struct {
 	err             error
 }
 
-// Codec has values of T (elements of a list, values of a map) encoded by c,
-// instead of being kept as the package comment says. A T that is kept in line by default is then
-// encoded and decoded at each access.
+// Codec sets the codec for the state's values, list elements or map values, in place of the default
+// representation that the package comment describes. Every access then encodes or decodes, even for
+// a T that would be stored inline by default.
 func Codec[T any](c codec.Codec[T]) Option {
 	return func(o *options) { o.codec = c }
 }
 
-// KeyCodec has the keys of a map state encoded by c. Equal keys must have equal
-// encodings. It is needed for keys of types that hold pointers or interfaces.
+// KeyCodec sets the codec for the keys of a map state. Equal keys must have equal encodings. It is
+// required for key types that contain pointers or interfaces.
 func KeyCodec[K comparable](c codec.Codec[K]) Option {
 	return func(o *options) { o.keyCodec = c }
 }
 
-// TTLOption changes how a time to live is counted, what expired values look
-// like, or how they are removed.
+// TTLOption configures when a time to live restarts, whether expired values are visible, or how
+// they are removed.
 type TTLOption interface{ apply(*ttl) error }
 
 type ttlMode int
@@ -48,8 +48,8 @@ const (
 	// ReturnExpiredIfNotCleanedUp lets a read return an expired value that is
 	// still stored, once: the read removes it.
 	ReturnExpiredIfNotCleanedUp
-	// DisableCleanupInBackground leaves expired values stored until they are read
-	// or a snapshot is restored. What is never read again then takes memory for ever.
+	// DisableCleanupInBackground keeps expired values until they are read or a snapshot is
+	// restored. A value that is never read again uses memory indefinitely.
 	DisableCleanupInBackground
 )
 
@@ -67,43 +67,41 @@ func (m ttlMode) apply(t *ttl) error {
 	return nil
 }
 
-// CleanupIncremental has n places of the table of keys looked at for expired
-// values with every record, 1 to 1,000; without it 4 are. A large table is gone
-// through in so many records as it has keys, about, and half of that with twice
-// the n. Of keys that lie on local disk, in the lsm backend, a quarter of n are
-// looked at, one at least. It holds for all states of an operator: the largest n
-// counts.
+// CleanupIncremental sets the number of slots of the key table that are checked for expired values
+// per record, from 1 to 1,000. The default is 4. At the default, a full pass over a large table
+// takes about as many records as the table has keys; doubling n halves that. In the lsm backend,
+// n/4 keys on local disk are checked, and at least one. The largest n of an operator's states
+// applies to all of them.
 func CleanupIncremental(n int) TTLOption { return cleanup(n) }
 
 type cleanup int
 
 const (
 	defaultCleanup cleanup = 4
-	mostCleanup    cleanup = 1000
+	maxCleanup     cleanup = 1000
 )
 
 func (n cleanup) apply(t *ttl) error {
-	if n < 1 || n > mostCleanup {
-		return fmt.Errorf("CleanupIncremental(%d) is not possible; give 1 to %d, or DisableCleanupInBackground", int(n), int(mostCleanup))
+	if n < 1 || n > maxCleanup {
+		return fmt.Errorf("CleanupIncremental(%d) is out of range; give 1 to %d, or DisableCleanupInBackground", int(n), int(maxCleanup))
 	}
 	t.sweep = int(n)
 	return nil
 }
 
-// TTL gives what is kept a time to live of d, at least a millisecond. It is
-// counted by the wall clock in milliseconds, which goes on while the job is
-// down, and expires when the last access is d or longer ago. Each value, each
-// list element and each map entry has its own. Expired values are removed when
-// they are read and in the background, and are not written to snapshots, except
-// where one shares the files of the lsm backend.
+// TTL gives the state a time to live of d, which must be at least a millisecond. A value expires
+// when its last access was d or longer ago. Time is measured in milliseconds of the wall clock and
+// includes the time during which the job is down. Each value, list element and map entry expires
+// separately. Expired values are removed when they are read and in the background. They are omitted
+// from snapshots, unless the snapshot shares the files of the lsm backend.
 //
-// A time to live may be changed, switched on or switched off from one run of a
-// job to the next. Switched on, values that are there count from the restore.
+// A time to live may be changed, enabled or disabled between runs of a job. When it is enabled, the
+// time of existing values starts at the restore.
 func TTL(d time.Duration, opts ...TTLOption) Option {
 	return func(o *options) {
 		o.ttl = ttl{millis: d.Milliseconds(), sweep: int(defaultCleanup)}
 		if o.ttl.millis < 1 {
-			o.err = fmt.Errorf("a time to live of %v is not possible; give at least a millisecond", d)
+			o.err = fmt.Errorf("a time to live of %v is too short; give at least a millisecond", d)
 		}
 		for _, opt := range opts {
 			if err := opt.apply(&o.ttl); err != nil {
@@ -113,18 +111,18 @@ func TTL(d time.Duration, opts ...TTLOption) Option {
 	}
 }
 
-// ttl is a time to live. The zero value is none.
+// ttl is a time to live. The zero value disables expiry.
 type ttl struct {
 	millis int64
 	// onRead counts reads as accesses; lenient lets expired values be read.
 	onRead, lenient bool
-	// sweep is how many positions are looked at per record, 0 for none.
+	// sweep is the number of slots checked per record, or 0 to disable background cleanup.
 	sweep int
 }
 
 func (t *ttl) on() bool { return t.millis != 0 }
 
-// expired tells whether what was last accessed at a time has expired now.
+// expired reports whether a value last accessed at time at has expired at now.
 func (t *ttl) expired(at, now int64) bool {
 	if at > math.MaxInt64-t.millis {
 		return false
@@ -132,7 +130,7 @@ func (t *ttl) expired(at, now int64) bool {
 	return at+t.millis <= now
 }
 
-// visible tells whether a read may return what was last accessed at a time.
+// visible reports whether a read may return a value last accessed at time at.
 func (t *ttl) visible(at, now int64) bool {
 	return t.lenient || !t.expired(at, now)
 }
@@ -152,7 +150,7 @@ func codecOf[T any](given any) (codec.Codec[T], error) {
 	}
 	c, ok := given.(codec.Codec[T])
 	if !ok {
-		return nil, fmt.Errorf("the codec given is a %T, which is none of %s", given, typeName[T]())
+		return nil, fmt.Errorf("the given codec has type %T, which is not a codec of %s", given, typeName[T]())
 	}
 	return c, nil
 }

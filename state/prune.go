@@ -18,13 +18,13 @@ func (t *ttl) pruneValue(dst, value []byte, now int64) ([]byte, error) {
 	return append(dst, value...), nil
 }
 
-var errBehind = errors.New("bytes follow the last element")
+var errTrailingBytes = errors.New("bytes follow the last element")
 
-// pruneElements returns the Prune of lists and maps. An encoded element is its
-// time and items of the given sizes, 0 where they vary.
+// pruneElements returns the entry.Field.Prune function for lists and maps. An encoded element is
+// its time followed by items of the given sizes, where 0 means a variable size.
 func (t *ttl) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]byte, error) {
 	return func(dst, value []byte, now int64) ([]byte, error) {
-		n, elements, err := countOf(value)
+		n, elements, err := cutCount(value)
 		if err != nil {
 			return nil, err
 		}
@@ -41,7 +41,7 @@ func (t *ttl) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]
 		}
 		switch {
 		case len(src) > 0:
-			return nil, errBehind
+			return nil, errTrailingBytes
 		case live == n:
 			return append(dst, value...), nil
 		case live == 0:
@@ -59,7 +59,7 @@ func (t *ttl) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]
 	}
 }
 
-// cutElement takes an element off src and returns its time.
+// cutElement skips the first element of src and returns its time.
 func cutElement(src []byte, sizes []int) (at int64, rest []byte, err error) {
 	if len(src) < timeSize {
 		return 0, nil, errTruncated

@@ -14,23 +14,22 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// rawFormat is the format of what functions encode themselves.
+// rawFormat is the format of state that functions encode themselves.
 var rawFormat = codec.Format{ID: "raw", Version: 1}
 
-// Raw is state of a subtask, apart from any key, in a form of the function's own:
-// parts, each of bytes that the function writes to a stream and reads from one.
-// It is for what has an encoding of its own, such as an index or a model. A function
-// writes it in its hook Snapshot and reads it in Initialize:
+// Raw is a handle on per-subtask state that the function encodes itself, such as an index or a
+// model. The state is a list of parts, and each part is a byte stream. A function writes it in its
+// Snapshot hook and reads it in Initialize:
 //
 //	func (f *scorer) Snapshot() error {
 //		f.stored.Clear()
 //		return f.stored.Add(f.model.Save)
 //	}
 //
-// When a job is restored with another parallelism, the parts of all subtasks are
-// dealt out again as the elements of an OperatorList are: a part is never
-// divided, and a subtask may be given several or none. The bytes lie in memory.
-// Nothing is known of their form: put a version in front if it may change.
+// When a job is restored with a different parallelism, the parts of all subtasks are redistributed
+// like the elements of an OperatorList. A part is never split, and a subtask may receive several
+// parts or none. The bytes are kept in memory. The engine does not know their format, so start them
+// with a version if the format may change.
 type Raw struct{ s *rawParts }
 
 // RawIn declares raw state of a subtask.
@@ -54,7 +53,7 @@ func (s *Raw) Parts() iter.Seq[io.Reader] {
 // Len returns the number of parts.
 func (s *Raw) Len() int { return len(s.s.parts) }
 
-// Add adds a part of what write writes, nothing if that fails.
+// Add appends a part with the bytes that write produces. If write fails, nothing is added.
 func (s *Raw) Add(write func(w io.Writer) error) error {
 	b, err := written(write)
 	if err != nil {
@@ -95,17 +94,16 @@ func (s *rawParts) decode(stored snapshot.ListState) error {
 	return nil
 }
 
-// ErrNoGroup is wrapped by the error of a use of raw state in a key group that is
-// not the subtask's.
-var ErrNoGroup = errors.New("the key group is not one of this subtask")
+// ErrNoGroup is wrapped by the error of an access to the raw state of a key group that the subtask
+// does not own.
+var ErrNoGroup = errors.New("the key group does not belong to this subtask")
 
-// KeyedRaw is state of key groups in a form of the function's own: bytes that the
-// function writes to a stream and reads from one, for each key group of the
-// subtask. It is as Raw otherwise, for functions on keyed streams.
+// KeyedRaw is like Raw for functions on keyed streams. It holds one byte stream for each key group
+// of the subtask.
 //
-// A key belongs to one key group for good: Group tells the current key's. When a
-// job is restored with another parallelism, each subtask is given the bytes
-// of the groups that are its own then. So a function keeps what it has by group:
+// A key belongs permanently to one key group, and Group returns the group of the current key. When
+// a job is restored with a different parallelism, each subtask receives the bytes of the groups
+// that it then owns. A function must therefore organize its data by group:
 //
 //	func (f *sketches) Snapshot() error {
 //		for g := range f.stored.Groups() {
@@ -120,7 +118,7 @@ type KeyedRaw struct{ s *rawGroups }
 // KeyedRawIn declares raw state of key groups.
 func KeyedRawIn(r *Registry, name string) KeyedRaw {
 	s := &rawGroups{name: name, reg: r}
-	if r.name(name) {
+	if r.claimName(name) {
 		r.raws = append(r.raws, s)
 	}
 	return KeyedRaw{s}
@@ -147,8 +145,8 @@ func (s *KeyedRaw) Group() (int, error) {
 	return keygroup.Group(*entry.Hash(r.cur.P), r.maxParallelism), nil
 }
 
-// Reader returns a stream of the bytes of a key group, which is empty if there
-// are none. The error wraps ErrNoGroup.
+// Reader returns a reader of a key group's bytes, which is empty if nothing is stored. The error
+// wraps ErrNoGroup if the subtask does not own the group.
 func (s *KeyedRaw) Reader(group int) (io.Reader, error) {
 	b, err := s.s.at(group)
 	if err != nil {
@@ -157,8 +155,9 @@ func (s *KeyedRaw) Reader(group int) (io.Reader, error) {
 	return bytes.NewReader(*b), nil
 }
 
-// Write replaces the bytes of a key group by what write writes, which may be
-// nothing. If that fails they stay as they are. Other errors wrap ErrNoGroup.
+// Write replaces a key group's bytes with the bytes that write produces, which may be none. If
+// write fails, the stored bytes are unchanged. The error wraps ErrNoGroup if the subtask does not
+// own the group.
 func (s *KeyedRaw) Write(group int, write func(w io.Writer) error) error {
 	at, err := s.s.at(group)
 	if err != nil {
@@ -175,7 +174,8 @@ func (s *KeyedRaw) Write(group int, write func(w io.Writer) error) error {
 type rawGroups struct {
 	name string
 	reg  *Registry
-	// bytes are by group from the registry's first. They are never changed.
+	// bytes is indexed by key group minus the registry's first group. Its elements are replaced,
+	// never modified.
 	bytes [][]byte
 }
 
@@ -198,13 +198,16 @@ func (s *rawGroups) state() snapshot.State {
 	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
 }
 
-// BindGroups says which key groups are the subtask's. It is for the engine, as
-// what follows.
+// BindGroups sets the key groups that the subtask owns.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) BindGroups(groups keygroup.Range, maxParallelism int) {
 	r.groups, r.maxParallelism = groups, maxParallelism
 }
 
-// RawStates describes the raw state of key groups as snapshots do.
+// RawStates returns the snapshot descriptions of the declared KeyedRaw states.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) RawStates() []snapshot.State {
 	var states []snapshot.State
 	for _, s := range r.raws {
@@ -213,14 +216,18 @@ func (r *Registry) RawStates() []snapshot.State {
 	return states
 }
 
-// RawPart is the raw state of key groups as of a barrier.
+// RawPart is the content of a KeyedRaw state at a barrier.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type RawPart struct {
 	State snapshot.State
 	first int
 	bytes [][]byte
 }
 
-// FreezeRaw returns the raw state of key groups as it is now.
+// FreezeRaw returns the current content of the KeyedRaw states. Later writes do not affect it.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) FreezeRaw() []RawPart {
 	var parts []RawPart
 	for _, s := range r.raws {
@@ -237,8 +244,9 @@ func (p RawPart) Group(group int) []byte {
 	return nil
 }
 
-// RestoreRaw takes over the stored bytes of a key group, which Check must have
-// accepted.
+// RestoreRaw restores the bytes of one key group. st must have passed Check.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
 	for _, s := range r.raws {
 		if s.name != st.Name {

@@ -2,14 +2,14 @@ package state
 
 import "github.com/weirstream/weir/internal/entry"
 
-// Reducing is one value per key into which others are folded.
+// Reducing is a handle on one value per key, into which added values are folded.
 type Reducing[T any] struct {
 	c      *single[T]
 	reduce func(a, b T) T
 }
 
-// ReducingIn declares a reducing state. reduce folds b, which is added, into
-// a; it must not keep or change either.
+// ReducingIn declares a reducing state. reduce combines the stored value a with the added value b.
+// It must not keep or modify either argument.
 func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...Option) Reducing[T] {
 	if reduce == nil {
 		r.fail(name, errNoReduce)
@@ -17,7 +17,7 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 	return Reducing[T]{newSingle[T](r, name, entry.Reducing, collect(opts)), reduce}
 }
 
-// Add folds v in; the first v added is the value.
+// Add folds v into the value of the current key. If there is no value, v becomes the value.
 func (s *Reducing[T]) Add(v T) error {
 	c := s.c
 	p := c.cur.P
@@ -27,7 +27,7 @@ func (s *Reducing[T]) Add(v T) error {
 	if !c.f.Has(p) || c.ttl.on() && !c.ttl.visible(*timeAt(c.f.At(p)), c.cur.Now) {
 		return c.set(v)
 	}
-	old, err := c.form.get(c.slot(p), c.cur.Arena)
+	old, err := c.repr.get(c.slot(p), c.cur.Arena)
 	if err != nil {
 		return err
 	}

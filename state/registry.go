@@ -13,20 +13,21 @@ import (
 var (
 	errNoReduce         = errors.New("the reduce function is nil")
 	errNoAggregator     = errors.New("the aggregator is nil")
-	errAccumulatorCodec = errors.New("an accumulator is kept as the aggregator defines it; a codec cannot be given")
+	errAccumulatorCodec = errors.New("the aggregator defines how its accumulator is stored; remove the codec option")
 )
 
-// Registry is where a function declares its state. A constructor gets one
-// and passes it on to ValueIn, ListIn, MapIn and so on.
+// Registry collects the state declarations of a function. The function's constructor receives a
+// Registry and passes it to ValueIn, ListIn, MapIn and so on.
 //
-// The constructor runs more than once: when the job is built, and in each
-// subtask. It must declare the same states in the same order every time.
+// The constructor runs more than once: when the job is built, and in each subtask. It must declare
+// the same states in the same order every time. Invalid declarations are reported when the job is
+// built.
 //
-// The methods are for the engine.
+// A job calls no method of a Registry. A test can check a constructor's declarations with
+// NewRegistry and Err.
 type Registry struct {
 	operator string
-	// declared is what an earlier run of the constructor declared, nil in
-	// the first.
+	// declared is the registry of the constructor's first run. It is nil in that registry itself.
 	declared *Registry
 	cur      *entry.Cursor
 	names    []string
@@ -34,38 +35,42 @@ type Registry struct {
 	domains  []entry.Domain
 	lists    []operatorState
 	raws     []*rawGroups
-	// groups are the key groups of the subtask, maxParallelism is the number of
-	// all, 0 before BindGroups.
+	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
+	// or 0 before BindGroups.
 	groups         keygroup.Range
 	maxParallelism int
-	// broadcast says whether there is broadcast state, and writable whether it
-	// may be written now.
+	// broadcast is true if broadcast state is declared. writable is true while it may be written.
 	broadcast, writable bool
 	errs                []error
 }
 
-// NewRegistry returns a registry that records what is declared for an
-// operator. Handles declared in it return ErrNoKey.
+// NewRegistry returns a registry that only records the declarations of an operator, so that they
+// can be checked without running a job. Handles of keyed state that are declared in it return
+// ErrNoKey.
 func NewRegistry(operator string) *Registry {
 	return &Registry{operator: operator, cur: new(entry.Cursor)}
 }
 
-// Bind returns a registry for another run of the constructor, in a subtask:
-// its handles work on the entry at the cursor, once entry.Plan has placed its
-// Fields. Err then tells whether all is declared as in r.
+// Bind returns a registry for a run of the constructor in a subtask. Its handles access the entry
+// at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ
+// from those in r.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) Bind(cur *entry.Cursor) *Registry {
 	return &Registry{operator: r.operator, declared: r, cur: cur}
 }
 
-// Fields returns the keyed states in the order they were declared. Those of
-// timers are not among them: see TimerDomains.
+// Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) Fields() []*entry.Field { return r.fields }
 
-// TimerDomains returns the domains of timers that were declared, in the order
-// of their constants.
+// TimerDomains returns the declared time domains of timers, in ascending order.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) TimerDomains() []entry.Domain { return r.domains }
 
-// Err returns what is wrong with the declarations, nil if nothing is.
+// Err returns all errors in the declarations, or nil if they are valid.
 func (r *Registry) Err() error {
 	errs := r.errs
 	if n := len(r.fields) + len(r.domains); n > entry.MaxFields {
@@ -77,14 +82,14 @@ func (r *Registry) Err() error {
 	return errors.Join(errs...)
 }
 
-// cell returns what a handle needs to work.
+// cell returns the common fields of a new keyed state.
 func (r *Registry) cell(o options) cell {
 	return cell{cur: r.cur, ttl: o.ttl, migrations: o.migrations}
 }
 
 // declare adds a keyed state; init completes its field.
 func (r *Registry) declare(f *entry.Field, o options, init func() error) {
-	if !r.name(f.Name) {
+	if !r.claimName(f.Name) {
 		return
 	}
 	f.Lifetime, f.Sweep = o.ttl.millis, o.ttl.sweep
@@ -97,13 +102,14 @@ func (r *Registry) declare(f *entry.Field, o options, init func() error) {
 	}
 }
 
-// name takes a name, which must be free.
-func (r *Registry) name(name string) bool {
+// claimName reserves a state name. If the name is invalid or taken, it records an error and returns
+// false.
+func (r *Registry) claimName(name string) bool {
 	switch {
 	case name == "":
 		r.errs = append(r.errs, fmt.Errorf("operator %q: a state has no name", r.operator))
 	case name == eventTimers || name == processingTimers:
-		r.fail(name, errors.New("the name is that of the engine's own timers; choose another"))
+		r.fail(name, errors.New("the name is reserved for the engine's own timers; choose another"))
 	case slices.Contains(r.names, name):
 		r.fail(name, errors.New("it is declared twice; names are unique within an operator"))
 	default:
@@ -119,7 +125,7 @@ func (r *Registry) fail(name string, err error) {
 
 // compare returns how the declarations of a later run differ from r's.
 func (r *Registry) compare(later *Registry) (errs []error) {
-	was, is := r.forms(), later.forms()
+	was, is := r.descriptions(), later.descriptions()
 	for i := range max(len(was), len(is)) {
 		a, b := "nothing", "nothing"
 		if i < len(was) {
@@ -136,8 +142,8 @@ func (r *Registry) compare(later *Registry) (errs []error) {
 	return errs
 }
 
-// forms describes all declarations.
-func (r *Registry) forms() (forms []string) {
+// descriptions returns a human-readable description of each declaration.
+func (r *Registry) descriptions() (forms []string) {
 	for _, s := range r.keyedStates() {
 		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describe(s)))
 	}
@@ -151,7 +157,7 @@ func (r *Registry) forms() (forms []string) {
 	return forms
 }
 
-// keyedStates describes the keyed states but those of timers.
+// keyedStates describes the keyed states, excluding timers.
 func (r *Registry) keyedStates() []snapshot.State {
 	var states []snapshot.State
 	for _, f := range r.fields {
@@ -160,10 +166,11 @@ func (r *Registry) keyedStates() []snapshot.State {
 	return append(states, r.RawStates()...)
 }
 
-// Check tells whether the keyed states of a snapshot of the operator can be
-// restored: each must be declared as the same kind, in a form that what is stored
-// can be converted to. That one has a TTL and the other has none is no
-// difference.
+// Check returns an error unless the stored keyed states of the operator can be restored. Each must
+// be declared with the same kind and a format to which it can be converted. Adding or removing a
+// TTL is compatible.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) Check(stored []snapshot.State) error {
 	declared := declarations(r.fields)
 	for _, d := range r.domains {

@@ -236,7 +236,7 @@ func TestCodecOption(t *testing.T) {
 	ok(t, h.v.Set(300)) // the codec keeps the low byte: so it is used
 	ok(t, h.l.AddAll(1, 2, 3))
 	ok(t, h.m.Put(4, 5))
-	wants(t, h.f.Set(1), "says that it writes 1")
+	wants(t, h.f.Set(1), "declares a size of 1")
 	saved := s.snapshot(t)
 	equals(t, "stored", saved.values[0], map[string][]byte{"v": {44}, "l": {3, 1, 2, 3}, "m": {1, 4, 5}})
 	s, h = newStore(t, 1, build)

@@ -67,7 +67,7 @@ func TestMapShrinks(t *testing.T) {
 		}
 	}
 	slot := h.c.slot(s.cur.P)
-	if room := h.c.table.room(slot, s.cur.Arena); room > 16*few {
+	if room := h.c.table.capacity(slot, s.cur.Arena); room > 16*few {
 		t.Errorf("room for %d entries is kept for %d", room, few)
 	}
 	if cells := s.cur.Arena.Cap(slot.index) / 4; cells > 64*few {
@@ -105,7 +105,7 @@ func TestChangeOfLargeMapCopiesPages(t *testing.T) {
 		stored, err := f.encode()
 		ok(t, err)
 		f.thaw()
-		n, _, err := countOf(stored.values[0]["m"])
+		n, _, err := cutCount(stored.values[0]["m"])
 		ok(t, err)
 		if n < many-1 || n > many {
 			t.Errorf("%d entries are stored", n)
@@ -229,8 +229,8 @@ func TestLoadRefusesWhatIsNoValue(t *testing.T) {
 func TestTextMovesBetweenItsPlaces(t *testing.T) {
 	s, _ := newStore(t, 1, func(r *Registry) Value[string] { return ValueIn[string](r, "v") })
 	a := s.cur.Arena
-	var x text
-	p := textAt(unsafe.Pointer(&x))
+	var x byteString
+	p := byteStringAt(unsafe.Pointer(&x))
 	p.init(a, nil, 0)
 	long := make([]byte, 1000)
 	for i := range long {

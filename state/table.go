@@ -9,49 +9,49 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// table is the storage of maps of one state. A map is a block of entries that
-// lie densely in the order they were put; a removed one is replaced by the
-// last. Up to small entries are found through one byte of the hash each, kept
-// in front of the entries; more through an index, a block of its own with a
-// linear-probing table of positions.
+// table implements the hash maps of one map state. A map is a dense block of entries in insertion
+// order; the last entry moves into the place of a removed entry. In a map of up to small entries, a
+// lookup scans one hash byte per entry, stored before the entries. A larger map has an index: a
+// separate block with a linear-probing table of positions.
 //
-//	block of entries:  small bytes of hashes, then the entries; or pages
+//	block of entries:  small hash bytes, then the entries; or a directory of pages
 //	entry:             time of last access (with TTL), key, value
 //
-// A snapshot reads the entries alone. So the bytes of hashes and the index
-// are changed in place always; entries only where the arena says so, except
-// that new ones are appended: no snapshot reads beyond the count it knows.
+// A snapshot reads only the entries, so the hash bytes and the index are always modified in place.
+// Entries are modified in place only if the arena reports the block as writable. Appending in place
+// is always safe, because a snapshot never reads beyond the count that it saw at its barrier.
 type table struct {
-	// key, val and stride are offsets within an entry and its size.
+	// key and val are offsets within an entry, and stride is the size of an entry.
 	key, val, stride uintptr
 	timed            bool
 	// pageShift is the binary logarithm of the number of entries of a page.
 	pageShift uint8
-	// Keys are words of 8 bytes, or keyBytes bytes, or a text if that is 0.
+	// A key is stored as an 8-byte word if word is true. Otherwise it takes keyBytes bytes, or is a
+	// byteString if keyBytes is 0.
 	word     bool
 	keyBytes int
-	// release gives back what an entry owns; nil if that is nothing.
+	// release frees the memory that an entry owns. It is nil if entries own none.
 	release func(e unsafe.Pointer, a *memory.Arena)
 
 	seed       maphash.Seed
 	mul1, mul2 uint64
-	// walks are the iterations, under way or to be used again.
+	// walks holds the iterations in progress and finished iterations for reuse.
 	walks []*walk
 }
 
 // small is how many entries a map without index holds.
 const small = 16
 
-// slot is what a map takes in the state entry.
+// slot is the part of a map that is stored in the key's entry.
 type slot struct {
 	entries memory.Handle
 	count   uint32
 	index   memory.Handle
-	// sweep is the position up to which expired entries were looked for, and pagedBit.
+	// sweep holds the position that the scan for expired entries has reached, and pagedBit.
 	sweep uint32
 }
 
-// key is a key as a table knows it: word or bytes.
+// key is a lookup key: a hash with either a word or bytes.
 type key struct {
 	hash  uint64
 	word  uint64
@@ -86,7 +86,7 @@ func (t *table) keyView(at unsafe.Pointer, a *memory.Arena) []byte {
 	if t.keyBytes > 0 {
 		return unsafe.Slice((*byte)(at), t.keyBytes)
 	}
-	return textAt(at).bytes(a)
+	return byteStringAt(at).bytes(a)
 }
 
 func (t *table) same(e unsafe.Pointer, a *memory.Arena, k key) bool {
@@ -160,8 +160,8 @@ func (t *table) findWord(s *slot, a *memory.Arena, w uint64) (int, unsafe.Pointe
 
 var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
-// matches has the top bit of each byte of tags set that equals the top byte
-// of the hash, and now and then one more.
+// matches returns a word with the top bit set in each byte of tags that equals the top byte of
+// hash. It can report false positives.
 func matches(tags, hash uint64) uint64 {
 	const lows, tops = 0x0101010101010101, 0x8080808080808080
 	if !littleEndian {
@@ -222,7 +222,7 @@ func (x index) insert(i int, hash uint64) {
 	x.set(c, i, hash)
 }
 
-// remove empties cell c, moving others back so that each is still found.
+// remove empties cell c by backward-shift deletion, so that all other cells stay reachable.
 func (x index) remove(c int, hashAt func(i int) uint64) {
 	for n := x.next(c); x.cells[n] != 0; n = x.next(n) {
 		home := x.home(hashAt(x.position(x.cells[n])))

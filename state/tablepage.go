@@ -6,25 +6,24 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// The entries of a large map lie in pages instead of one block, so that a change
-// while a snapshot is pending copies a page, and growing copies nothing. The
-// block of entries is then a directory: a word with the number of pages, and the
-// handle of each. A snapshot reads only the handles of pages that its count
-// reaches.
+// The entries of a large map are stored in pages instead of one block, so that a write during a
+// pending snapshot copies only one page, and growth copies no entries. The block of entries is then
+// a directory: a word with the number of pages, followed by the handle of each page. A snapshot
+// reads only the handles of the pages that its count reaches.
 
 const (
-	// pageBytes is the most that a page takes, unless a few entries take more.
+	// pageBytes is the maximum size of a page, unless the minimum of 8 entries needs more.
 	pageBytes = 8<<10 - 8
-	// mostBlock is the size up to which entries lie in one block.
-	mostBlock = 64 << 10
-	// pagedBit marks a slot whose entries lie in pages.
+	// maxBlockBytes is the size up to which entries are stored in one block.
+	maxBlockBytes = 64 << 10
+	// pagedBit marks a slot whose entries are stored in pages.
 	pagedBit   = 1 << 31
 	handleSize = unsafe.Sizeof(memory.Handle(0))
 )
 
 func (s *slot) paged() bool { return s.sweep&pagedBit != 0 }
 
-// layOutPages settles how many entries a page has.
+// layOutPages chooses the number of entries per page.
 func (t *table) layOutPages() {
 	for t.pageShift = 3; t.stride<<(t.pageShift+1) <= pageBytes; t.pageShift++ {
 	}
@@ -35,10 +34,10 @@ func (t *table) perPage() int { return 1 << t.pageShift }
 
 func (t *table) pageSize() int { return int(t.stride) << t.pageShift }
 
-// pageCount returns the place of the number of pages in a directory, page that of the
-// k-th handle.
+// pageCount returns the address of a directory's page count.
 func pageCount(directory unsafe.Pointer) *uint32 { return (*uint32)(directory) }
 
+// page returns the address of the k-th page handle in a directory.
 func page(directory unsafe.Pointer, k int) *memory.Handle {
 	return (*memory.Handle)(unsafe.Add(directory, uintptr(k+1)*handleSize))
 }
@@ -120,8 +119,8 @@ func (t *table) addPage(s *slot, a *memory.Arena) {
 	*pageCount(d) = uint32(k + 1)
 }
 
-// dropPages gives back all pages at the end but one that are not needed, and the
-// rest of the pages of a map that has become small.
+// dropPages frees the unused pages at the end, except for one spare page. It moves a map that has
+// become small back into one block.
 func (t *table) dropPages(s *slot, a *memory.Arena) {
 	n := int(s.count)
 	used := (n + t.perPage() - 1) >> t.pageShift
@@ -131,7 +130,7 @@ func (t *table) dropPages(s *slot, a *memory.Arena) {
 		*pageCount(d)--
 		a.Free(*page(d, int(*pageCount(d))))
 	}
-	if 4*n*int(t.stride) <= mostBlock {
+	if 4*n*int(t.stride) <= maxBlockBytes {
 		t.toBlock(s, a, max(2*n, small))
 		t.reindex(s, a, 4*max(n, small))
 	} else if 16*n < len(indexOf(s, a).cells) {
@@ -139,7 +138,7 @@ func (t *table) dropPages(s *slot, a *memory.Arena) {
 	}
 }
 
-// freePages gives back all pages and the directory.
+// freePages frees all pages and the directory.
 func (t *table) freePages(s *slot, a *memory.Arena) {
 	d := base(s, a)
 	for k := range int(*pageCount(d)) {
@@ -149,8 +148,7 @@ func (t *table) freePages(s *slot, a *memory.Arena) {
 	s.entries = 0
 }
 
-// runs calls fn with the entries of a map in a snapshot, as many as lie
-// together at a time.
+// runs calls fn with each contiguous run of a map's entries in a snapshot.
 func (t *table) runs(s *slot, v memory.View, fn func(entries []byte)) {
 	n, stride := int(s.count), int(t.stride)
 	if !s.paged() {

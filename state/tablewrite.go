@@ -15,14 +15,14 @@ func (t *table) own(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Po
 	if a.Writable(s.entries) {
 		return e
 	}
-	t.resize(s, a, t.room(s, a))
+	t.resize(s, a, t.capacity(s, a))
 	return t.entry(base(s, a), i)
 }
 
 func (t *table) ownAt(s *slot, a *memory.Arena, i int) { t.own(s, a, i, t.at(s, a, i)) }
 
-// room is how many entries the block, or the pages, take.
-func (t *table) room(s *slot, a *memory.Arena) int {
+// capacity returns the number of entries that fit into the block or the pages.
+func (t *table) capacity(s *slot, a *memory.Arena) int {
 	if s.paged() {
 		return int(*pageCount(base(s, a))) << t.pageShift
 	}
@@ -66,9 +66,9 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 	case t.keyBytes > 0:
 		copy(unsafe.Slice((*byte)(at), t.keyBytes), k.bytes)
 	default:
-		textAt(at).init(a, k.bytes, len(k.bytes))
+		byteStringAt(at).init(a, k.bytes, len(k.bytes))
 	}
-	// The arena may have moved on for the key; the block has not.
+	// Storing the key may have allocated in the arena, but that does not move the block.
 	return e
 }
 
@@ -78,12 +78,12 @@ func (t *table) grow(s *slot, a *memory.Arena) {
 	switch {
 	case s.entries == 0:
 		t.resize(s, a, 4)
-	case n < t.room(s, a):
-	case n >= small && 2*n*int(t.stride) > mostBlock:
+	case n < t.capacity(s, a):
+	case n >= small && 2*n*int(t.stride) > maxBlockBytes:
 		if !s.paged() {
 			t.toPages(s, a)
 		}
-		if n == t.room(s, a) {
+		if n == t.capacity(s, a) {
 			t.addPage(s, a)
 		}
 	default:
@@ -113,7 +113,7 @@ func (t *table) reindex(s *slot, a *memory.Arena, cells int) {
 // remove removes the i-th entry; the last takes its place.
 func (t *table) remove(s *slot, a *memory.Arena, i int) {
 	t.ownAt(s, a, i)
-	t.ownAt(s, a, int(s.count)-1) // another will be put there
+	t.ownAt(s, a, int(s.count)-1) // a later insert will overwrite this position
 	if s.index != 0 {
 		hashAt := func(i int) uint64 { return t.keyOf(t.at(s, a, i), a).hash }
 		x := indexOf(s, a)
@@ -149,21 +149,21 @@ func (t *table) move(s *slot, a *memory.Arena, from, to int) {
 	copy(unsafe.Slice((*byte)(dst), t.stride), unsafe.Slice((*byte)(src), t.stride))
 }
 
-// shrink gives memory back when most of it is unused.
+// shrink frees memory when most of the capacity is unused.
 func (t *table) shrink(s *slot, a *memory.Arena) {
 	n := int(s.count)
 	if s.paged() {
 		t.dropPages(s, a)
 		return
 	}
-	if n < small || 8*n > t.room(s, a) {
+	if n < small || 8*n > t.capacity(s, a) {
 		return
 	}
 	t.resize(s, a, 2*n)
 	t.reindex(s, a, 4*n)
 }
 
-// drop gives back all that a map owns.
+// drop frees all memory that a map owns.
 func (t *table) drop(s *slot, a *memory.Arena) {
 	if t.release != nil && s.count > 0 {
 		b := base(s, a)

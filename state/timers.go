@@ -44,12 +44,13 @@ func (r *Registry) timers(d entry.Domain) Timers {
 	return Timers{r.cur, d}
 }
 
-// Set sets a timer at t, cut to the millisecond. Setting it again changes
-// nothing. In the past, a processing-time timer fires at once, after the
-// record, and an event-time timer when the watermark moves next.
+// Set sets a timer for the current key at the given time, truncated to milliseconds. Setting the
+// same timer again has no effect. If the time is in the past, a processing-time timer fires right
+// after the current record, and an event-time timer fires when the watermark next advances.
 func (t *Timers) Set(at time.Time) error { return t.SetMillis(at.UnixMilli()) }
 
-// Delete deletes the timer at t, cut to the millisecond, if there is one.
+// Delete deletes the current key's timer at the given time, truncated to milliseconds, if it
+// exists.
 func (t *Timers) Delete(at time.Time) error { return t.DeleteMillis(at.UnixMilli()) }
 
 // SetMillis is Set with milliseconds since the epoch.

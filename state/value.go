@@ -6,11 +6,11 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// Value is one value per key.
+// Value is a handle on one value per key.
 type Value[T any] struct {
 	cur *entry.Cursor
 	f   *entry.Field
-	// direct values lie in the field as they lie in Go memory.
+	// direct is true if the field holds the value in its Go memory layout.
 	direct bool
 	c      *single[T]
 }
@@ -28,10 +28,10 @@ func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *sin
 	return c
 }
 
-// direct tells that a set value is exactly a T in the field. A form that
-// could not be settled is not.
+// direct reports whether the field of a present value is exactly a T. It is false if the
+// declaration failed.
 func (c *single[T]) direct() bool {
-	return c.form.layout != nil && c.form.class == inline && !c.ttl.on()
+	return c.repr.layout != nil && c.repr.class == inline && !c.ttl.on()
 }
 
 // Get returns the value, the zero T if there is none.

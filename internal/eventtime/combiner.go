@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 // Combiner computes the watermark of an operator from the watermarks of its input channels. Create
 // it with NewCombiner. It is not safe for concurrent use.

@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 import (
 	"math/rand/v2"

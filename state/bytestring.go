@@ -7,36 +7,35 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// text is a string of bytes in state memory. Up to maxShort of them lie in
-// the text itself, more in a block of the arena. The zero text is empty and
-// owns nothing.
+// byteString is a variable-length string of bytes in state memory. Up to maxShort bytes are stored
+// inline, and longer strings in an arena block. The zero value is empty and owns no memory.
 //
 //	byte 0       the length, or isLong
 //	bytes 1-23   the bytes, if short
 //	bytes 4-7    the handle, if long
 //	bytes 8-15   the length, if long
-type text [textSize]byte
+type byteString [byteStringSize]byte
 
 const (
-	textSize = 24
-	maxShort = textSize - 1
-	isLong   = 0xFF
+	byteStringSize = 24
+	maxShort       = byteStringSize - 1
+	isLong         = 0xFF
 )
 
-func textAt(p unsafe.Pointer) *text { return (*text)(p) }
+func byteStringAt(p unsafe.Pointer) *byteString { return (*byteString)(p) }
 
-func (t *text) long() bool            { return t[0] == isLong }
-func (t *text) handle() memory.Handle { return memory.Handle(binary.NativeEndian.Uint32(t[4:])) }
-func (t *text) len() int              { return int(binary.NativeEndian.Uint64(t[8:])) }
+func (t *byteString) long() bool            { return t[0] == isLong }
+func (t *byteString) handle() memory.Handle { return memory.Handle(binary.NativeEndian.Uint32(t[4:])) }
+func (t *byteString) len() int              { return int(binary.NativeEndian.Uint64(t[8:])) }
 
-func (t *text) setLong(h memory.Handle, n int) {
+func (t *byteString) setLong(h memory.Handle, n int) {
 	t[0] = isLong
 	binary.NativeEndian.PutUint32(t[4:], uint32(h))
 	binary.NativeEndian.PutUint64(t[8:], uint64(n))
 }
 
-// bytes returns a view of the bytes, good until the next change.
-func (t *text) bytes(a *memory.Arena) []byte {
+// bytes returns a view of the bytes that is valid until the next change.
+func (t *byteString) bytes(a *memory.Arena) []byte {
 	if t.long() {
 		return a.Bytes(t.handle(), t.len())
 	}
@@ -44,15 +43,15 @@ func (t *text) bytes(a *memory.Arena) []byte {
 }
 
 // frozen is bytes for a snapshot.
-func (t *text) frozen(v memory.View) []byte {
+func (t *byteString) frozen(v memory.View) []byte {
 	if t.long() {
 		return v.Bytes(t.handle(), t.len())
 	}
 	return t[1 : 1+t[0]]
 }
 
-// set replaces the bytes by a copy of b, which is no view of t.
-func (t *text) set(a *memory.Arena, b []byte) {
+// set replaces the bytes with a copy of b, which must not alias t.
+func (t *byteString) set(a *memory.Arena, b []byte) {
 	if t.long() {
 		h := t.handle()
 		if len(b) > maxShort && fits(len(b), a.Cap(h)) && a.Writable(h) {
@@ -65,12 +64,12 @@ func (t *text) set(a *memory.Arena, b []byte) {
 	t.init(a, b, len(b))
 }
 
-// fits tells whether n bytes go into a block and do not waste most of it.
+// fits reports whether n bytes fit into a block without wasting most of it.
 func fits(n, block int) bool { return n <= block && block <= 4*n+64 }
 
-// init stores a copy of b in a text that owns nothing, with room to grow to
-// room bytes.
-func (t *text) init(a *memory.Arena, b []byte, room int) {
+// init stores a copy of b in t, which must own no memory. If b needs a block, the block has a
+// capacity of at least room bytes.
+func (t *byteString) init(a *memory.Arena, b []byte, room int) {
 	if len(b) <= maxShort {
 		t[0] = byte(len(b))
 		copy(t[1:], b)
@@ -83,9 +82,9 @@ func (t *text) init(a *memory.Arena, b []byte, room int) {
 
 // open returns the bytes as a slice that may be changed, and appended to
 // within its capacity; close must follow.
-func (t *text) open(a *memory.Arena) []byte {
+func (t *byteString) open(a *memory.Arena) []byte {
 	if !t.long() {
-		return t[1 : 1+t[0] : textSize]
+		return t[1 : 1+t[0] : byteStringSize]
 	}
 	h, n := t.handle(), t.len()
 	if !a.Writable(h) {
@@ -98,15 +97,15 @@ func (t *text) open(a *memory.Arena) []byte {
 	return a.Bytes(h, n)
 }
 
-// close stores b, which has become of what open returned.
-func (t *text) close(a *memory.Arena, b []byte) {
+// close stores b, the possibly modified or reallocated result of open.
+func (t *byteString) close(a *memory.Arena, b []byte) {
 	switch {
 	case !t.long() && sameStart(b, t[1:]):
 		t[0] = byte(len(b))
 	case t.long() && sameStart(b, a.Bytes(t.handle(), t.len())):
 		t.setLong(t.handle(), len(b))
 	default:
-		// b may lie anywhere, in the old block too: copy before that goes.
+		// b may point into the old block, so copy it before freeing that block.
 		old, had := t.handle(), t.long()
 		if len(b) <= maxShort {
 			var short [maxShort]byte
@@ -125,15 +124,15 @@ func sameStart(a, b []byte) bool {
 	return cap(a) > 0 && unsafe.SliceData(a) == unsafe.SliceData(b)
 }
 
-// drop gives back what the text owns.
-func (t *text) drop(a *memory.Arena) {
+// drop frees the block, if there is one.
+func (t *byteString) drop(a *memory.Arena) {
 	if t.long() {
 		a.Free(t.handle())
 	}
 }
 
 // touch loads a word of the block, if there is one.
-func (t *text) touch(v memory.View) byte {
+func (t *byteString) touch(v memory.View) byte {
 	if t.long() {
 		return v.Bytes(t.handle(), 1)[0]
 	}

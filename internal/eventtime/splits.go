@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ import (
 // it starts behind it. And the output never reaches End: a subtask without splits counts as one
 // quiet split until Unassigned is called.
 type Splits[T any] struct {
-	strategy Strategy[T]
+	config   Config[T]
 	combined Combiner
 	splits   map[string]*split[T]
 	order    []*split[T]
@@ -34,9 +34,9 @@ type Splits[T any] struct {
 	// limit is the argument of the last Align, or End before the first call.
 	limit int64
 
-	ticked int64
-	hasTicked  bool
-	ahead  int64
+	ticked    int64
+	hasTicked bool
+	ahead     int64
 	// caughtUp is the function of Confirm, or nil.
 	caughtUp func(split string) (time.Time, bool)
 	// idleChecked is when caughtUp was last called for the idle splits.
@@ -52,7 +52,7 @@ type split[T any] struct {
 	generator Generator[T]
 	paused    bool
 	// quiet is in milliseconds. sawRecords is true if records arrived since the last tick.
-	quiet   int64
+	quiet      int64
 	sawRecords bool
 	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
 	confirmed time.Time
@@ -62,14 +62,14 @@ type split[T any] struct {
 }
 
 // NewSplits returns the tracker of a source subtask that has no split yet.
-func NewSplits[T any](s Strategy[T]) *Splits[T] {
+func NewSplits[T any](c Config[T]) *Splits[T] {
 	return &Splits[T]{
-		strategy: s,
-		combined: *NewCombiner(1),
-		splits:   map[string]*split[T]{},
-		placeholder:  &split[T]{sawRecords: true},
-		reported:     None,
-		limit:    End,
+		config:      c,
+		combined:    *NewCombiner(1),
+		splits:      map[string]*split[T]{},
+		placeholder: &split[T]{sawRecords: true},
+		reported:    None,
+		limit:       End,
 	}
 }
 
@@ -89,7 +89,7 @@ func (s *Splits[T]) Unassigned() {
 // Waiting returns how long the subtask has held back the output without having a split, as counted
 // by Tick. It returns 0 if the subtask has a split or Unassigned was called.
 func (s *Splits[T]) Waiting() time.Duration {
-	if len(s.order) > 0 || s.strategy.generate == nil || s.combined.channels[0].state == idle {
+	if len(s.order) > 0 || s.config.NewGenerator == nil || s.combined.channels[0].state == idle {
 		return 0
 	}
 	return time.Duration(s.withoutSplits) * time.Millisecond
@@ -145,8 +145,8 @@ func (s *Splits[T]) add(id string) *split[T] {
 	s.combined.channels[sp.channel] = channel{watermark: None}
 	s.combined.channels[0].state = gone
 	s.combined.recompute(false) // active, before the split's first record
-	if s.strategy.generate != nil {
-		sp.generator = s.strategy.generate()
+	if s.config.NewGenerator != nil {
+		sp.generator = s.config.NewGenerator()
 	}
 	s.splits[id] = sp
 	s.order, s.busy = append(s.order, sp), append(s.busy, sp)
@@ -210,7 +210,7 @@ func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, ste
 	for _, t := range times {
 		lowest, highest = min(lowest, t), max(highest, t)
 	}
-	limit := s.strategy.limit(wall)
+	limit := s.config.latest(wall)
 	var cut bool
 	switch {
 	case sp.generator == nil:
@@ -260,7 +260,7 @@ func (s *Splits[T]) Advance() Change {
 		s.raise(sp)
 	}
 	s.combined.recompute(false)
-	if s.strategy.idle > 0 {
+	if s.config.IdleTimeout > 0 {
 		if len(s.order) == 0 {
 			s.idleIfQuiet(s.placeholder)
 		}
@@ -284,7 +284,7 @@ func (s *Splits[T]) raise(sp *split[T]) {
 
 // idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
 func (s *Splits[T]) idleIfQuiet(sp *split[T]) {
-	if !sp.sawRecords && sp.quiet >= s.strategy.idle {
+	if !sp.sawRecords && sp.quiet >= s.config.IdleTimeout {
 		s.combined.SetIdle(sp.channel)
 	}
 }
@@ -295,3 +295,29 @@ func (s *Splits[T]) Watermark() int64 { return s.reported }
 // Idle reports whether the output is idle, that is, whether every split has been quiet for the idle
 // timeout.
 func (s *Splits[T]) Idle() bool { return s.reportedIdle }
+
+// Align calls change with the ids of the splits that have moved ahead of limit and of the splits
+// that are no longer ahead. It reports each transition once. A single split is never paused,
+// because the source as a whole is then ahead. After the call, OnBatch requests an Advance as soon
+// as a split passes limit.
+func (s *Splits[T]) Align(limit int64, change func(pause, resume []string) error) error {
+	s.limit = limit
+	var pause, resume []string
+	for _, sp := range s.order {
+		c := &s.combined.channels[sp.channel]
+		ahead := len(s.order) > 1 && c.state != idle && c.watermark > limit
+		switch {
+		case ahead && !sp.paused:
+			pause = append(pause, sp.id)
+		case !ahead && sp.paused:
+			resume = append(resume, sp.id)
+		default:
+			continue
+		}
+		sp.paused = ahead
+	}
+	if len(pause)+len(resume) == 0 {
+		return nil
+	}
+	return change(pause, resume)
+}

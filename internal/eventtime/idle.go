@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 import "time"
 
@@ -55,7 +55,7 @@ func (s *Splits[T]) wakeLagging() {
 }
 
 func (s *Splits[T]) tick(sp *split[T], passed int64) {
-	timeout := max(s.strategy.idle, s.strategy.wallLag)
+	timeout := max(s.config.IdleTimeout, s.config.WallClockLag)
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
@@ -91,7 +91,7 @@ func (sp *split[T]) confirm(at time.Time, timeout int64) {
 // FollowWallClock raises the watermarks of quiet splits if a wall-clock lag is configured. Call it
 // between Tick and Advance, with the wall clock in milliseconds.
 func (s *Splits[T]) FollowWallClock(wall int64) {
-	lag := s.strategy.wallLag
+	lag := s.config.WallClockLag
 	if lag == 0 {
 		return
 	}
