@@ -166,7 +166,7 @@ func TestDistinctStandardError(t *testing.T) {
 	}
 }
 
-func TestDistinctIsAlikeForAllIntegers(t *testing.T) {
+func TestDistinctIsEqualForAllIntegerTypes(t *testing.T) {
 	want := *run(t, Distinct(same[int64]), -1, 5)
 	for name, got := range map[string][]byte{
 		"int8": *run(t, Distinct(same[int8]), -1, 5), "int16": *run(t, Distinct(same[int16]), -1, 5),

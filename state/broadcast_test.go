@@ -174,7 +174,7 @@ func TestBroadcastRefusesNil(t *testing.T) {
 	equals(t, "entries", b.Len(), 0)
 }
 
-func TestBroadcastDamaged(t *testing.T) {
+func TestBroadcastCorrupt(t *testing.T) {
 	item := func(words ...string) []byte {
 		var b []byte
 		for _, w := range words {

@@ -174,7 +174,7 @@ func wantAmbiguous[Old, New any](t *testing.T) {
 	}
 }
 
-func TestMigrateGoesOnFromACodecThatMigrates(t *testing.T) {
+func TestMigrateContinuesFromACodecThatMigrates(t *testing.T) {
 	type micros struct {
 		Name   string
 		Micros int64
@@ -185,7 +185,7 @@ func TestMigrateGoesOnFromACodecThatMigrates(t *testing.T) {
 }
 
 // A migration that would never be called is refused.
-func TestMigrateBetweenTypesStoredAlike(t *testing.T) {
+func TestMigrateBetweenTypesWithTheSameFormat(t *testing.T) {
 	type (
 		euros  int64
 		cents  int64
@@ -212,7 +212,7 @@ func TestMigrateBetweenTypesStoredAlike(t *testing.T) {
 	wants(t, err, "both stored as")
 }
 
-func TestRefusalTellsWhyATypeIsJSON(t *testing.T) {
+func TestRefusalExplainsWhyATypeIsJSON(t *testing.T) {
 	type counted struct {
 		Name   string
 		Counts map[int]int

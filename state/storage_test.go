@@ -186,7 +186,7 @@ func TestStoredForms(t *testing.T) {
 		Schema: "struct{A bool; B int32; _ [4]uint8; C [2]uint16; D complex64}"})
 }
 
-func TestLoadRefusesWhatIsNoValue(t *testing.T) {
+func TestLoadRejectsInvalidValues(t *testing.T) {
 	type handles struct {
 		b Value[bool]
 		p Value[struct {
@@ -226,7 +226,7 @@ func TestLoadRefusesWhatIsNoValue(t *testing.T) {
 	}
 }
 
-func TestTextMovesBetweenItsPlaces(t *testing.T) {
+func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
 	s, _ := newStore(t, 1, func(r *Registry) Value[string] { return ValueIn[string](r, "v") })
 	a := s.cur.Arena
 	var x byteString
