@@ -144,14 +144,12 @@ func TestIdleClockStandsStill(t *testing.T) {
 	s.Pause("b")
 	s.Tick(900, true)
 	s.Tick(10_000, false) // back-pressured
-	// The watermarks are equal, so Slowest returns the first split that is active.
-	s.Advance()
-	if id, _, _ := s.Slowest(); id != "a" {
+	if s.Advance(); s.combined.channels[1].state != active || s.combined.channels[2].state != active {
 		t.Fatal("idle while back-pressured")
 	}
 	s.Tick(10_100, true)
 	s.Advance()
-	if id, _, _ := s.Slowest(); id != "b" {
+	if s.combined.channels[1].state != idle || s.combined.channels[2].state != active {
 		t.Fatal("a was free to emit for a second, b was paused")
 	}
 	s.Resume("b")
@@ -357,8 +355,8 @@ func TestIdleSplitsAreNotAsked(t *testing.T) {
 	s.Release("b")
 	s.Release("a")
 	s.Release("c")
-	if n := rounds(3); n != 0 {
-		t.Errorf("asked %d times after all splits were released", n)
+	if n := rounds(3); n != 0 || len(s.busy) != 0 {
+		t.Errorf("asked %d times without splits, %d of which are busy", n, len(s.busy))
 	}
 }
 
@@ -450,12 +448,11 @@ func TestK17NoTimestampMovesNothing(t *testing.T) {
 }
 
 func TestOnBatchAllocatesNothing(t *testing.T) {
-	strategy := Bounded(ms, click.EventTime)
-	s := tracker(t, strategy)
+	s := tracker(t, Bounded(ms, click.EventTime))
 	vals, times := make([]click, 256), make([]int64, 256)
 	s.Add("other")
 	n := testing.AllocsPerRun(100, func() {
-		strategy.AssignAll(vals, times)
+		s.strategy.AssignAll(vals, times)
 		s.OnBatch("0", vals, times, 0)
 		s.Advance()
 	})
@@ -465,12 +462,11 @@ func TestOnBatchAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkBatch(b *testing.B) {
-	strategy := Bounded(ms, click.EventTime)
-	s := NewSplits(strategy)
+	s := NewSplits(Bounded(ms, click.EventTime))
 	vals, times := make([]click, 1024), make([]int64, 1024)
 	b.ReportAllocs()
 	for b.Loop() {
-		strategy.AssignAll(vals, times)
+		s.strategy.AssignAll(vals, times)
 		s.OnBatch("0", vals, times, 0)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/record")

@@ -3,6 +3,7 @@ package watermark
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -243,4 +244,21 @@ func toMillis(t time.Time) int64 {
 		return None
 	}
 	return t.UnixMilli()
+}
+
+// limit is the latest timestamp that may move the watermark at the given wall
+// clock.
+func (s *Strategy[T]) limit(wall int64) int64 {
+	if !s.limited {
+		return math.MaxInt64
+	}
+	return after(wall, s.maxAhead)
+}
+
+// after is t + d, at most the largest time; d is not negative.
+func after(t, d int64) int64 {
+	if t > math.MaxInt64-d {
+		return math.MaxInt64
+	}
+	return t + d
 }

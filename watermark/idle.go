@@ -1,10 +1,12 @@
-package eventtime
+package watermark
 
 import "time"
 
 // Confirm sets the function that Tick calls to learn whether a split has nothing to read; see
 // connector.CatchUpReporter for its contract. Without the function, or if it returns ok == false, a
 // split is quiet while it delivers no records.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
 	s.caughtUp = caughtUp
 }
@@ -14,6 +16,8 @@ func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool))
 // back-pressure or paused by alignment counts for no split. If a split delivered records between
 // two ticks, its quiet time starts at the second tick. If the function set by Confirm answers for a
 // split, the split's clock follows those answers instead of now and running.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Tick(now int64, running bool) {
 	passed := now - s.ticked
 	if !s.hasTicked || !running {
@@ -55,7 +59,7 @@ func (s *Splits[T]) wakeLagging() {
 }
 
 func (s *Splits[T]) tick(sp *split[T], passed int64) {
-	timeout := max(s.config.IdleTimeout, s.config.WallClockLag)
+	timeout := max(s.strategy.idle, s.strategy.wallLag)
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
@@ -90,8 +94,10 @@ func (sp *split[T]) confirm(at time.Time, timeout int64) {
 
 // FollowWallClock raises the watermarks of quiet splits if a wall-clock lag is configured. Call it
 // between Tick and Advance, with the wall clock in milliseconds.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) FollowWallClock(wall int64) {
-	lag := s.config.WallClockLag
+	lag := s.strategy.wallLag
 	if lag == 0 {
 		return
 	}
@@ -115,6 +121,8 @@ func (s *Splits[T]) FollowWallClock(wall int64) {
 // Advance. Unlike Watermark, this watermark falls when a split is added. The id is
 // "" if the subtask has no split. If no split is active, ok is false and the
 // watermark is the highest of the idle splits.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Slowest() (id string, watermark int64, ok bool) {
 	channels := s.combined.channels
 	if len(s.order) == 0 {

@@ -1,4 +1,4 @@
-package eventtime
+package watermark
 
 // Combiner computes the watermark of an operator from the watermarks of its input channels. Create
 // it with NewCombiner. It is not safe for concurrent use.
@@ -8,6 +8,8 @@ package eventtime
 // caught up. A channel that has ended no longer counts, and when all channels have ended the output
 // is End. While some channels are idle and none is active, the operator is idle and the output does
 // not advance.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Combiner struct {
 	channels []channel
 	output   int64
@@ -32,6 +34,8 @@ const (
 
 // Change describes how an event changed the output of a Combiner. The caller must forward the
 // changes in this order: active status, watermark, idle status.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Change struct {
 	// Advanced is true if Watermark has increased.
 	Advanced bool
@@ -41,6 +45,8 @@ type Change struct {
 
 // NewCombiner returns a combiner of n channels, all active and without a
 // watermark.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func NewCombiner(n int) *Combiner {
 	c := &Combiner{channels: make([]channel, n), output: None}
 	for i := range c.channels {
@@ -50,13 +56,19 @@ func NewCombiner(n int) *Combiner {
 }
 
 // Watermark returns the current output.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) Watermark() int64 { return c.output }
 
 // Idle reports whether no channel is active although some have not ended.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) Idle() bool { return c.idle }
 
 // Advance records that channel i has reached watermark. A watermark that does not exceed the
 // channel's previous watermark is ignored. Advance(i, End) is the same as Ended(i).
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) Advance(i int, watermark int64) Change {
 	if watermark == End {
 		return c.Ended(i)
@@ -73,6 +85,8 @@ func (c *Combiner) raise(i int, watermark int64) {
 }
 
 // SetIdle marks channel i as idle.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) SetIdle(i int) Change {
 	ch := &c.channels[i]
 	if ch.state != active {
@@ -83,6 +97,8 @@ func (c *Combiner) SetIdle(i int) Change {
 }
 
 // SetActive marks channel i as active again.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) SetActive(i int) Change {
 	ch := &c.channels[i]
 	if ch.state != idle {
@@ -93,6 +109,8 @@ func (c *Combiner) SetActive(i int) Change {
 }
 
 // Ended marks channel i as ended, whether it was active or idle.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (c *Combiner) Ended(i int) Change {
 	change := c.leave(i)
 	for _, ch := range c.channels {

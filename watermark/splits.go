@@ -1,4 +1,4 @@
-package eventtime
+package watermark
 
 import (
 	"slices"
@@ -14,8 +14,10 @@ import (
 // The rules are those of Combiner, with two exceptions. A new split holds back the output even if
 // it starts behind it. And the output never reaches End: a subtask without splits counts as one
 // quiet split until Unassigned is called.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Splits[T any] struct {
-	config   Config[T]
+	strategy Strategy[T]
 	combined Combiner
 	splits   map[string]*split[T]
 	order    []*split[T]
@@ -62,9 +64,11 @@ type split[T any] struct {
 }
 
 // NewSplits returns the tracker of a source subtask that has no split yet.
-func NewSplits[T any](c Config[T]) *Splits[T] {
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func NewSplits[T any](s Strategy[T]) *Splits[T] {
 	return &Splits[T]{
-		config:      c,
+		strategy:    s,
 		combined:    *NewCombiner(1),
 		splits:      map[string]*split[T]{},
 		placeholder: &split[T]{sawRecords: true},
@@ -75,11 +79,15 @@ func NewSplits[T any](c Config[T]) *Splits[T] {
 
 // Add registers a split, which holds back the output until its first record arrives. Adding a known
 // split has no effect.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Add(id string) { s.get(id) }
 
 // Unassigned records that no split is available for the subtask at present. A subtask without
 // splits then becomes idle immediately, regardless of the idle timeout. Until this call the subtask
 // holds back the output, because its first split may be about to arrive.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Unassigned() {
 	if len(s.order) == 0 {
 		s.combined.SetIdle(0)
@@ -88,17 +96,23 @@ func (s *Splits[T]) Unassigned() {
 
 // Waiting returns how long the subtask has held back the output without having a split, as counted
 // by Tick. It returns 0 if the subtask has a split or Unassigned was called.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Waiting() time.Duration {
-	if len(s.order) > 0 || s.config.NewGenerator == nil || s.combined.channels[0].state == idle {
+	if len(s.order) > 0 || s.strategy.generate == nil || s.combined.channels[0].state == idle {
 		return 0
 	}
 	return time.Duration(s.withoutSplits) * time.Millisecond
 }
 
 // Len returns the number of splits.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Len() int { return len(s.order) }
 
 // Release removes a split that is finished or was handed back.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Release(id string) {
 	sp := s.splits[id]
 	if sp == nil {
@@ -118,9 +132,13 @@ func (s *Splits[T]) Release(id string) {
 }
 
 // Pause stops the idle clock of a split that is deliberately not being read.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Pause(id string) { s.get(id).paused = true }
 
 // Resume ends a Pause.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Resume(id string) { s.get(id).paused = false }
 
 func (s *Splits[T]) get(id string) *split[T] {
@@ -145,8 +163,8 @@ func (s *Splits[T]) add(id string) *split[T] {
 	s.combined.channels[sp.channel] = channel{watermark: None}
 	s.combined.channels[0].state = gone
 	s.combined.recompute(false) // active, before the split's first record
-	if s.config.NewGenerator != nil {
-		sp.generator = s.config.NewGenerator()
+	if s.strategy.generate != nil {
+		sp.generator = s.strategy.generate()
 	}
 	s.splits[id] = sp
 	s.order, s.busy = append(s.order, sp), append(s.busy, sp)
@@ -154,6 +172,8 @@ func (s *Splits[T]) add(id string) *split[T] {
 }
 
 // Step is the result of OnBatch.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 type Step struct {
 	// Taken is the number of records consumed. The caller emits them and then passes the remaining
 	// records to OnBatch again.
@@ -168,6 +188,8 @@ type Step struct {
 
 // OnBatch receives records of a split, with their event times, before they are emitted. wall is the
 // wall clock in milliseconds.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step {
 	if len(vals) == 0 {
 		return Step{}
@@ -201,6 +223,8 @@ func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step
 
 // Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
 // whether or not they advanced the watermark.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Ahead() int64 { return s.ahead }
 
 // offer passes the records that may advance the watermark to the generator. It returns the highest
@@ -210,7 +234,7 @@ func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, ste
 	for _, t := range times {
 		lowest, highest = min(lowest, t), max(highest, t)
 	}
-	limit := s.config.latest(wall)
+	limit := s.strategy.limit(wall)
 	var cut bool
 	switch {
 	case sp.generator == nil:
@@ -255,12 +279,14 @@ func callGenerator[T any](g Generator[T], vals []T, times []int64) (taken int, f
 
 // Advance computes the output from the splits' generators and idle clocks, and returns the change
 // to forward.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Advance() Change {
 	for _, sp := range s.busy {
 		s.raise(sp)
 	}
 	s.combined.recompute(false)
-	if s.config.IdleTimeout > 0 {
+	if s.strategy.idle > 0 {
 		if len(s.order) == 0 {
 			s.idleIfQuiet(s.placeholder)
 		}
@@ -284,40 +310,18 @@ func (s *Splits[T]) raise(sp *split[T]) {
 
 // idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
 func (s *Splits[T]) idleIfQuiet(sp *split[T]) {
-	if !sp.sawRecords && sp.quiet >= s.config.IdleTimeout {
+	if !sp.sawRecords && sp.quiet >= s.strategy.idle {
 		s.combined.SetIdle(sp.channel)
 	}
 }
 
 // Watermark returns the output of the last Advance, or None before the first.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Watermark() int64 { return s.reported }
 
 // Idle reports whether the output is idle, that is, whether every split has been quiet for the idle
 // timeout.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Idle() bool { return s.reportedIdle }
-
-// Align calls change with the ids of the splits that have moved ahead of limit and of the splits
-// that are no longer ahead. It reports each transition once. A single split is never paused,
-// because the source as a whole is then ahead. After the call, OnBatch requests an Advance as soon
-// as a split passes limit.
-func (s *Splits[T]) Align(limit int64, change func(pause, resume []string) error) error {
-	s.limit = limit
-	var pause, resume []string
-	for _, sp := range s.order {
-		c := &s.combined.channels[sp.channel]
-		ahead := len(s.order) > 1 && c.state != idle && c.watermark > limit
-		switch {
-		case ahead && !sp.paused:
-			pause = append(pause, sp.id)
-		case !ahead && sp.paused:
-			resume = append(resume, sp.id)
-		default:
-			continue
-		}
-		sp.paused = ahead
-	}
-	if len(pause)+len(resume) == 0 {
-		return nil
-	}
-	return change(pause, resume)
-}

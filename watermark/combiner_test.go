@@ -1,4 +1,4 @@
-package eventtime
+package watermark
 
 import (
 	"math/rand/v2"
