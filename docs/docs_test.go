@@ -20,7 +20,7 @@ import (
 	"testing/fstest"
 )
 
-// pages returns the text of every page, those of the root included, by its
+// pages returns the text of every page, those of the root and of bench included, by its
 // path from this directory.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
@@ -28,6 +28,7 @@ func pages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	paths = append(paths, filepath.FromSlash("../bench/README.md"))
 	err = filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" {
 			paths = append(paths, path)

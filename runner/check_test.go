@@ -55,7 +55,7 @@ func TestCheckFindsRestoreRefusals(t *testing.T) {
 		t.Errorf("one whose output is committed: %d\n%s", code, said)
 	}
 	hashed := storedSnapshot(t, func(m *snapshot.Metadata) { m.KeyHash, m.Operators = "other", nil })
-	if code, said := run(hashed); code != exitFailed || !strings.Contains(said, `hashes keys by "other"`) {
+	if code, said := run(hashed); code != exitFailed || !strings.Contains(said, `hashes keys with "other"`) {
 		t.Errorf("another hash: %d\n%s", code, said)
 	}
 	lacking := storedSnapshot(t, func(m *snapshot.Metadata) {

@@ -234,7 +234,7 @@ func TestEvolutionRefused(t *testing.T) {
 	refuse[*int64, int64](t, "it is *int64 in the snapshot and int64 now")
 	refuse[v1, narrower](t, "field A is int64 in the snapshot and int32 now")
 	refuse[v1, nested](t, "field B.X is int32 in the snapshot and string now")
-	refuse[v1, renamed](t, "no field under the name of a stored one (A, B)", `alias=A`)
+	refuse[v1, renamed](t, "no field that matches a stored field (A, B)", `alias=A`)
 	refuse[v1, int64](t, "it is struct{A int64; B struct{X int32; Y []int32}} in the snapshot and int64 now")
 	refuse[map[string]int64, map[string]int32](t, "field [] is int64 in the snapshot and int32 now")
 }
@@ -455,7 +455,7 @@ func TestNotes(t *testing.T) {
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
 	equals(t, "notes", Notes("op", now.Fields(), old.keyedStates()), []string{
-		`operator "op": state "s": field NUMBER is new; if it was Number, name that in its tag: ` + "`avro:\"NUMBER,alias=Number\"`",
+		`operator "op": state "s": field NUMBER is new; if it was Number, add that alias to its tag: ` + "`avro:\"NUMBER,alias=Number\"`",
 		`operator "op": state "s": field Number is dropped`,
 	})
 }

@@ -170,7 +170,7 @@ func wantAmbiguous[Old, New any](t *testing.T) {
 	for _, option := range []Option{Migrate(zeroOf[Old, New]), Codec(c)} {
 		r := NewRegistry("op")
 		declareEvery[New](false, []Option{option})(r)
-		wants(t, r.Check(s.snapshot(t).states), "a guess could skip one or repeat it")
+		wants(t, r.Check(s.snapshot(t).states), "a guess could skip or repeat a migration")
 	}
 }
 

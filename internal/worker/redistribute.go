@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/rescale"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/state"
 )
 
 // restoreFor returns one subtask's share of a stored operator. It returns nil if the job starts
@@ -27,7 +27,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	for i, s := range op.Subtasks {
 		lists[i] = s.Lists
 	}
-	out.Lists = state.Redistribute(lists, parallelism)[subtask]
+	out.Lists = rescale.Redistribute(lists, parallelism)[subtask]
 	if r.sourcesKnown {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}

@@ -44,7 +44,7 @@ func TestRule03FinalSavepointIsGone(t *testing.T) {
 			}
 			gate.Open()
 			err = launch(t, dir, embedded.Options{}, build).result()
-			wantError(t, err, "the ledger names "+path, "it is gone", "put it back", "-s "+filepath.Join(dir, "test", "chk-1"), "--fresh")
+			wantError(t, err, "the ledger names "+path, "it is missing", "put it back", "-s "+filepath.Join(dir, "test", "chk-1"), "--fresh")
 			if !errors.Is(err, coord.ErrRefused) {
 				t.Errorf("got %v, want a refusal", err)
 			}

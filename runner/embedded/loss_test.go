@@ -121,7 +121,7 @@ func TestLostTransactions(t *testing.T) {
 
 			for range 2 { // a supervisor
 				err := launch(t, dir, embedded.Options{}, build).result()
-				wantError(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: exact", "--accept-loss 2")
+				wantError(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: this is exact", "--accept-loss 2")
 				if !errors.Is(err, coord.ErrRefused) {
 					t.Errorf("got %v", err)
 				}

@@ -111,7 +111,7 @@ func TestGoingBackThatDoesNotFitChangesNothing(t *testing.T) {
 		}, "a key type cannot change"},
 		"a sink that is gone": {func(j *stream.Job) {
 			stream.To(stream.Process(stream.KeyBy(scripted(j, "in", opened(), opened(), opened()), itself), "count", newCounter), "renamed", sink)
-		}, "the job has no such sink that commits any more"},
+		}, "the job no longer has a committing sink with that id"},
 		"a sink that has lost it": {func(j *stream.Job) {
 			stream.To(stream.Process(stream.KeyBy(scripted(j, "in", opened(), opened(), opened()), itself), "count", newCounter), "out", aborted{sink})
 		}, "1 lost, 0 of unknown outcome"},
@@ -161,7 +161,7 @@ func TestGoingBackThatFailsLaterSaysWhereTheJobStands(t *testing.T) {
 		in := scripted(j, "in", last, last, last)
 		stream.To(stream.Process(stream.KeyBy(in, itself), "count", newBroken), "out", sink)
 	}).result()
-	wantError(t, err, "no access", "the job stands at test/chk-1 (id 1, attempt 1) since this start", "no longer from test/chk-2", "There is no way back to that: test/chk-2 (id 2, attempt 1) is void: attempt 2 began from test/chk-1")
+	wantError(t, err, "no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in this attempt", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 2 restored the older snapshot test/chk-1")
 	r := launch(t, dir, embedded.Options{}, build)
 	if e := r.wait(embedded.Started); e.Checkpoint != 1 {
 		t.Errorf("the ordinary command began from %d", e.Checkpoint)
@@ -181,9 +181,9 @@ func TestWhereTheJobStandsIsSaidAfterRestarts(t *testing.T) {
 		stream.To(stream.Process(stream.KeyBy(in, itself), "count", newBroken), "out", sink)
 	}
 	o := embedded.Options{RestorePath: filepath.Join(dir, "test", "chk-1"), Rewind: true, Restart: checkpoint.FixedDelay{Attempts: 2, Delay: time.Millisecond}}
-	says := []string{"no access", "the job stands at test/chk-1 (id 1, attempt 1) since attempt 2", "no longer from test/chk-2", "There is no way back to that: test/chk-2 (id 2, attempt 1) is void: attempt 4 began from test/chk-1"}
+	says := []string{"no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in attempt 2", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 4 restored the older snapshot test/chk-1"}
 	wantError(t, launch(t, dir, o, fails).result(), says...)
-	says[3] = "attempt 5 began from test/chk-1"
+	says[3] = "attempt 5 restored the older snapshot test/chk-1"
 	wantError(t, launch(t, dir, embedded.Options{}, fails).result(), says...)
 
 	r := launch(t, dir, embedded.Options{}, build)
@@ -192,7 +192,7 @@ func TestWhereTheJobStandsIsSaidAfterRestarts(t *testing.T) {
 	r.kill()
 	err := launch(t, dir, embedded.Options{}, fails).result()
 	wantError(t, err, "no access")
-	if strings.Contains(err.Error(), "the job stands") {
+	if strings.Contains(err.Error(), "the restore point changed") {
 		t.Errorf("said of a job that has got further: %v", err)
 	}
 }

@@ -92,7 +92,7 @@ func TestCheck(t *testing.T) {
 	r.want(t, exitFailed, "pages cannot restore", `refused: operator "pages"`, `state "best" is stored as value of int64 and no longer declared`)
 	check("changed", more).want(t, exitFailed, `state "best" is stored as value of int64 and declared as value of string`)
 	check("renamed", dir).want(t, exitFailed, `holds state of operator "pages"`, `operator "site" is not in the snapshot`)
-	check("renamed", dir, "--", "-n").want(t, exitDone, "is dropped, as --allow-non-restored-state says")
+	check("renamed", dir, "--", "-n").want(t, exitDone, "is dropped because --allow-non-restored-state is set")
 	check("same", dir, "--", "-p", "8").want(t, exitFailed, "parallelism 8 is above the max parallelism 4")
 	r = check("same", more, "--output", "json")
 	var doc struct {

@@ -109,7 +109,7 @@ func TestCheckpointsFindsCorruption(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(d.root, "pages", "ledger")); err != nil {
 		t.Fatal(err)
 	}
-	weir(t, "", "checkpoints", d.root).want(t, exitDone, "A restart is refused:", "the ledger pages/ledger", "no start is on record that can have written it")
+	weir(t, "", "checkpoints", d.root).want(t, exitDone, "A restart is refused:", "the ledger pages/ledger", "the ledger records no attempt that could have written it")
 }
 
 func TestCheckpointsOfSeveralJobs(t *testing.T) {

@@ -247,17 +247,17 @@ func TestDispose(t *testing.T) {
 	last := take("stop", "test")
 	l.wantEnd(nil)
 	for _, more := range [][]string{{}, {"--checkpoint-dir", m.dir}} {
-		m.weir(append([]string{"savepoint", "--dispose", last}, more...)...).want(t, exitFailed, "is not deleted: the same command of job test resumes from it")
+		m.weir(append([]string{"savepoint", "--dispose", last}, more...)...).want(t, exitFailed, "is not deleted: a restart of job test resumes from it")
 	}
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(filepath.Dir(last), link); err != nil {
 		t.Fatal(err)
 	}
 	linked := filepath.Join(link, filepath.Base(last))
-	m.weir("savepoint", "--dispose", linked).want(t, exitFailed, linked+" is not deleted: the same command of job test resumes from it")
+	m.weir("savepoint", "--dispose", linked).want(t, exitFailed, linked+" is not deleted: a restart of job test resumes from it")
 	m.start(embedded.Options{})
 	for _, path := range []string{last, linked} {
-		m.weir("savepoint", "--dispose", path).want(t, exitFailed, "job test, which runs and has completed no checkpoint since it began from it, needs it to resume")
+		m.weir("savepoint", "--dispose", path).want(t, exitFailed, "the running job test was restored from it and has completed no checkpoint since, so a restart needs it")
 	}
 	wantDir(t, last)
 	take("checkpoint", "test")
@@ -280,7 +280,7 @@ func TestDisposeWithoutTheJob(t *testing.T) {
 	if err := os.WriteFile(m.dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m.weir("savepoint", "--dispose", last).want(t, exitFailed, "whether the job that wrote the savepoint would resume from it is not known", "--checkpoint-dir")
+	m.weir("savepoint", "--dispose", last).want(t, exitFailed, "cannot determine whether the job that wrote the savepoint would resume from it", "--checkpoint-dir")
 	if err := os.Remove(m.dir); err != nil {
 		t.Fatal(err)
 	}

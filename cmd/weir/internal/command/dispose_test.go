@@ -71,7 +71,7 @@ func TestRESTDisposalKeepsWhatAnotherJobNeeds(t *testing.T) {
 	}
 
 	// The job that wrote the savepoint is stopped.
-	refused("the same command of job test resumes from it")
+	refused("a restart of job test resumes from it")
 
 	// It needs the savepoint again once its ledger is repaired.
 	record := filepath.Join(m.dir, "test", "ledger", "0000000004")
@@ -79,7 +79,7 @@ func TestRESTDisposalKeepsWhatAnotherJobNeeds(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(record, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	refused("the same command of job test resumes from it")
+	refused("a restart of job test resumes from it")
 	if err := os.WriteFile(record, intact, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func TestRESTDisposalKeepsWhatAnotherJobNeeds(t *testing.T) {
 	if err := os.Rename(filepath.Join(m.dir, "test"), filepath.Join(shared, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	refused("the same command of job moved resumes from it")
+	refused("a restart of job moved resumes from it")
 	if err := os.RemoveAll(filepath.Join(shared, "moved")); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestRESTDisposalKeepsWhatAnotherJobNeeds(t *testing.T) {
 	o := in(t.TempDir())
 	o.RestorePath = path
 	reader := m.start(o)
-	refused("job test, which runs and has completed no checkpoint")
+	refused("the running job test was restored from it and has completed no checkpoint")
 
 	if _, err := reader.job.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)

@@ -107,7 +107,7 @@ func TestDisposeAtURLs(t *testing.T) {
 	stopped.want(t, exitDone)
 	l.wantEnd(nil)
 	path := strings.TrimSpace(stopped.out)
-	weir("savepoint", "--dispose", path+"?x=1", "--checkpoint-dir", "test://jobs/weir").want(t, exitFailed, path+" is not deleted: the same command of job test resumes from it")
+	weir("savepoint", "--dispose", path+"?x=1", "--checkpoint-dir", "test://jobs/weir").want(t, exitFailed, path+" is not deleted: a restart of job test resumes from it")
 
 	// It is also kept if the storage fails during the check.
 	r.Bucket("saved").(*storagetest.Faulty).Script(storagetest.Fault{Op: storagetest.List, Err: errors.New("no answer")})
@@ -115,9 +115,9 @@ func TestDisposeAtURLs(t *testing.T) {
 
 	o.RestorePath, o.Checkpoint.Dir = path+"/_metadata?x=1", "test://jobs/other"
 	l = m.start(o)
-	weir("savepoint", "--dispose", path).want(t, exitFailed, "job test, which runs and has completed no checkpoint since it began from it, needs it to resume")
+	weir("savepoint", "--dispose", path).want(t, exitFailed, "the running job test was restored from it and has completed no checkpoint since, so a restart needs it")
 	weir("checkpoint", "test").want(t, exitDone)
-	weir("savepoint", "--dispose", path).want(t, exitFailed, path+" is not deleted: the same command of job test resumes from it") // where it was before
+	weir("savepoint", "--dispose", path).want(t, exitFailed, path+" is not deleted: a restart of job test resumes from it") // where it was before
 	weir("savepoint", "--dispose", path, "--checkpoint-dir", "test://jobs/other").want(t, exitDone, "Deleted savepoint "+path+".")
 	weir("savepoint", "--dispose", path).want(t, exitFailed, "not a snapshot")
 	l.end()
