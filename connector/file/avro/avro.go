@@ -1,4 +1,4 @@
-// Package avro reads Avro object container files with package file.
+// Package avro provides a [file.Format] that reads Avro object container files.
 package avro
 
 import (
@@ -15,17 +15,19 @@ import (
 // batchMemory is the estimated memory, in bytes, at which a batch ends.
 const batchMemory = 32 << 20
 
-// Format reads the objects of Avro object container files as values of T, usually a
-// struct. At every depth, a field takes the column of its name or its tag avro:"name",
-// else of an alias (avro:",alias=old"), else of its json tag, else of its name without
-// regard to case and underscores. Other columns are skipped. A field without a column gets
-// its default (avro:",default=EUR") or its zero value, with a warning unless it has a
-// default or is a pointer. It is an error if no field matches, or if a value does not fit
-// its field. Null is the zero value. Blocks may be compressed with deflate, snappy,
-// zstandard, bzip2, xz or lz4.
+// Format returns a format that reads the objects of Avro object container files as values of T,
+// usually a struct.
 //
-// Large files are read in ranges. A value that cannot be decoded ends the
-// reading: what follows it in its block cannot be found.
+// At every depth, a field maps to the column named by its avro:"name" tag or by its own name, or
+// else by an alias (avro:",alias=old"), or else by its json tag, or else to a column whose name
+// differs only in case, underscores, hyphens and spaces. Other columns are skipped. A field without
+// a column gets its default (avro:",default=EUR") or its zero value, with a warning unless it has a
+// default or is a pointer. It is an error if no field matches, or if a value does not fit its
+// field. Null is read as the zero value. docs/files.md lists the conversions.
+//
+// Blocks may be compressed with deflate, snappy, zstandard, bzip2, xz or lz4. Large files are split
+// into ranges. A value that cannot be decoded always fails the job, because the later values of its
+// block cannot be located.
 func Format[T any]() file.Format[T] { return format[T]{} }
 
 type format[T any] struct{}
@@ -38,11 +40,11 @@ func (format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 		return nil, err
 	}
 	if h == nil {
-		return nothing[T]{}, nil
+		return emptyReader[T]{}, nil
 	}
 	r := &reader[T]{part: p, header: h}
 	if r.decoder, err = avroread.NewDecoder(h.schema, reflect.TypeFor[T]()); err != nil {
-		return nil, fmt.Errorf("its schema and %s: %w", reflect.TypeFor[T](), err)
+		return nil, fmt.Errorf("cannot read the file's schema into %s: %w", reflect.TypeFor[T](), err)
 	}
 	for _, warning := range r.decoder.Warnings {
 		p.Warn(warning)
@@ -56,26 +58,26 @@ func (format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 	return r, nil
 }
 
-// nothing is what a file of no byte holds.
-type nothing[T any] struct{}
+// emptyReader is the reader of a zero-length file.
+type emptyReader[T any] struct{}
 
-func (nothing[T]) Read(*splitreader.Batch[T], int) error { return io.EOF }
-func (nothing[T]) Close() error                          { return nil }
+func (emptyReader[T]) Read(*splitreader.Batch[T], int) error { return io.EOF }
+func (emptyReader[T]) Close() error                          { return nil }
 
-// reader reads the values of a part. A position is the offset of a block and
-// the number of values read of it.
+// reader reads the values of a part. A position consists of the offset of a block and the number of
+// values read from that block.
 type reader[T any] struct {
 	part    *file.Part
 	header  *header
 	decoder *avroread.Decoder
 	blocks  *blocks
-	skip    int64 // values of the first block that were read before
+	skip    int64 // number of values in the first block that were read before the restore
 
-	content []byte // of the current block
-	memory  int64  // of the values in the current batch
-	values  []byte // of the block at hand, those left
-	at      int64  // where the block begins
-	done    int64  // values read of it
+	content []byte // decompressed content of the current block
+	memory  int64  // estimated bytes of the values in the current batch
+	values  []byte // unread rest of content
+	at      int64  // file offset of the current block
+	done    int64  // number of values read from the current block
 	count   int64
 }
 
@@ -106,12 +108,12 @@ func (r *reader[T]) decode(v *T) error {
 	r.values = rest
 	r.memory += memory
 	if r.done++; r.done == r.count && len(rest) > 0 {
-		return fmt.Errorf("%d bytes behind the last value", len(rest))
+		return fmt.Errorf("%d bytes remain after the last value of the block", len(rest))
 	}
 	return nil
 }
 
-// next goes to the next block.
+// next loads the next block and skips the values that were read before the restore.
 func (r *reader[T]) next() error {
 	stored, count, err := r.blocks.next()
 	if err != nil {
@@ -119,16 +121,17 @@ func (r *reader[T]) next() error {
 	}
 	r.at, r.done, r.count = r.blocks.began, 0, count
 	if r.content, err = r.header.decompress(r.content, stored); err != nil {
-		return fmt.Errorf("block at offset %d: %w", r.at, cutShort(err))
+		return fmt.Errorf("block at offset %d: %w", r.at, unexpectedEOF(err))
 	}
 	r.values = r.content
-	// Values of no byte are possible, but not any number of them.
+	// A value can be encoded in zero bytes, so the count may exceed the size. The bound keeps a
+	// corrupt count from producing an almost endless stream of such values.
 	if count > int64(len(r.values))+4096 {
-		return fmt.Errorf("block at offset %d: %d values in %d bytes", r.at, count, len(r.values))
+		return fmt.Errorf("block at offset %d: invalid count of %d values in %d bytes", r.at, count, len(r.values))
 	}
 	skip := r.skip
 	if r.skip = 0; skip > count {
-		return fmt.Errorf("block at offset %d: it has %d values, and %d of them were read before", r.at, count, skip)
+		return fmt.Errorf("block at offset %d: the block has %d values, but the restored position is after value %d", r.at, count, skip)
 	}
 	for r.done < skip {
 		var v T
@@ -141,7 +144,7 @@ func (r *reader[T]) next() error {
 
 func (r *reader[T]) Close() error { return r.blocks.Close() }
 
-// header is what stands at the beginning of a file.
+// header holds the parsed header of a container file.
 type header struct {
 	schema     *avroread.Schema
 	decompress decompressor

@@ -98,14 +98,14 @@ func TestCodecs(t *testing.T) {
 		}
 	}
 	if got, err := read(t, source[visit](nil)); err != nil || len(got) != 0 {
-		t.Errorf("a file of no byte: %v, %v", got, err)
+		t.Errorf("an empty file: %v, %v", got, err)
 	}
 	if got, err := read(t, source[visit](container[visit](t, nil, 1))); err != nil || len(got) != 0 {
-		t.Errorf("a file of no value: %v, %v", got, err)
+		t.Errorf("a file without values: %v, %v", got, err)
 	}
 }
 
-// TestRanges cuts a file into ranges of every size.
+// TestRanges splits a file into ranges of many sizes.
 func TestRanges(t *testing.T) {
 	want := visits(40)
 	content := container(t, want, 3)
@@ -155,7 +155,7 @@ func TestNestedFieldsAreMatchedByName(t *testing.T) {
 	}
 }
 
-func TestDamagedFiles(t *testing.T) {
+func TestCorruptFiles(t *testing.T) {
 	content := container(t, visits(20), 5)
 	marker := content[len(content)-16:]
 	first := bytes.Index(content, marker) + 16
@@ -170,7 +170,7 @@ func TestDamagedFiles(t *testing.T) {
 	}{
 		"no Avro":     {[]byte("PAR1 something else"), []string{"not an Avro object container file"}},
 		"codec":       {bytes.Replace(container(t, visits(2), 5, ocf.WithCodec(ocf.SnappyCodec())), []byte("\x0csnappy"), []byte("\x0cslappy"), 1), []string{"slappy"}},
-		"marker":      {replace(len(content)-16, "damaged marker!!"), []string{"no marker"}},
+		"marker":      {replace(len(content)-16, "corrupt marker!!"), []string{"no sync marker"}},
 		"block size":  {replace(first+1, "\xfe\xff\xff\xff\x7f"), []string{fmt.Sprint("block at offset ", first)}},
 		"cut header":  {content[:20], []string{"header", "unexpected EOF"}},
 		"cut block":   {content[:len(content)-20], []string{"block at offset", "unexpected EOF"}},
@@ -183,7 +183,7 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			for _, p := range append(c.parts, "d/f.avro") {
 				if !strings.Contains(err.Error(), p) {
-					t.Errorf("%q does not say %q", err, p)
+					t.Errorf("%q does not contain %q", err, p)
 				}
 			}
 		})
@@ -201,7 +201,7 @@ func TestSource(t *testing.T) {
 	})
 }
 
-// FuzzContainer reads anything as a container file, in two ranges.
+// FuzzContainer reads arbitrary bytes as a container file, in two ranges.
 func FuzzContainer(f *testing.F) {
 	f.Add(container(f, visits(7), 3), uint16(100))
 	f.Add(container(f, visits(7), 3, ocf.WithCodec(ocf.SnappyCodec())), uint16(50))

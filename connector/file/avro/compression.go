@@ -23,7 +23,7 @@ import (
 // maxBlock limits the bytes of a block, both stored and decompressed.
 const maxBlock = 64 << 20
 
-var errLargeBlock = fmt.Errorf("it is larger than the limit of %d MiB; write the file with smaller blocks (the sync interval)", maxBlock>>20)
+var errLargeBlock = fmt.Errorf("the block is larger than the limit of %d MiB; write the file with smaller blocks (the sync interval)", maxBlock>>20)
 
 // decompressor returns the content of a stored block. It may use the memory of buf.
 type decompressor func(buf, stored []byte) ([]byte, error)
@@ -54,7 +54,7 @@ func newDecompressor(codec string) (decompressor, error) {
 	case "zstandard":
 		return newZstandard()
 	}
-	return nil, fmt.Errorf("its blocks are compressed with %s; write it with deflate, snappy, zstandard, bzip2, xz, lz4 or null", printable.Excerpt(codec))
+	return nil, fmt.Errorf("unsupported compression codec %s; write the file with deflate, snappy, zstandard, bzip2, xz, lz4 or null", printable.Excerpt(codec))
 }
 
 func readBlock(buf []byte, r io.Reader) ([]byte, error) {
@@ -87,12 +87,12 @@ func decompressSnappy(buf, stored []byte) ([]byte, error) {
 	}
 	buf, err := snappy.Decode(buf[:cap(buf)], stored[:end])
 	if err == nil && crc32.ChecksumIEEE(buf) != binary.BigEndian.Uint32(stored[end:]) {
-		err = errors.New("the checksum is wrong: the file is damaged")
+		err = errors.New("checksum mismatch: the file is corrupt")
 	}
 	return buf, err
 }
 
-// decompressLZ4 reads what fastavro writes: the size of the content, then an LZ4 block.
+// decompressLZ4 reads fastavro's format: the size of the content, followed by an LZ4 block.
 func decompressLZ4(buf, stored []byte) ([]byte, error) {
 	const prefix = 4
 	if len(stored) < prefix {
@@ -120,7 +120,7 @@ func decompressXZ(buf, stored []byte) ([]byte, error) {
 	}
 	buf, err = readBlock(buf, r)
 	if _, ok := errors.AsType[*lzma.ErrDictSize](err); ok {
-		err = fmt.Errorf("its xz dictionary is larger than the limit of %d MiB; write the file with one of the levels 0 to 9", maxDictionary>>20)
+		err = fmt.Errorf("the xz dictionary is larger than the limit of %d MiB; write the file with one of the levels 0 to 9", maxDictionary>>20)
 	}
 	return buf, err
 }

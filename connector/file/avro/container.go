@@ -15,20 +15,20 @@ import (
 var magic = []byte("Obj\x01")
 
 const (
-	// maxHeader limits the bytes of one value of a header. All together may have twice as many.
+	// maxHeader limits the bytes of one value in a header. The whole header may be twice as large.
 	maxHeader = 16 << 20
 	// maxEntries limits the entries of a header.
 	maxEntries = 100_000
 )
 
-// readHeader reads the header of a file, nil if the file has no byte at all.
+// readHeader reads the header of a file. It returns nil if the file is empty.
 func readHeader(p *file.Part) (*header, error) {
 	f, err := p.Open(0)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	in := &counted{r: bufio.NewReader(f)}
+	in := &countingReader{r: bufio.NewReader(f)}
 	start := make([]byte, len(magic))
 	switch n, err := io.ReadFull(in, start); {
 	case n == 0 && errors.Is(err, io.EOF):
@@ -36,16 +36,16 @@ func readHeader(p *file.Part) (*header, error) {
 	case err != nil && !errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, err
 	case !bytes.Equal(start, magic):
-		return nil, fmt.Errorf("it is not an Avro object container file: it begins with %q", start[:n])
+		return nil, fmt.Errorf("not an Avro object container file: the file begins with %q", start[:n])
 	}
 	h, err := parseHeader(in)
 	if err != nil {
-		return nil, fmt.Errorf("header of the Avro file: %w", cutShort(err))
+		return nil, fmt.Errorf("header of the Avro file: %w", unexpectedEOF(err))
 	}
 	return h, nil
 }
 
-func parseHeader(in *counted) (*header, error) {
+func parseHeader(in *countingReader) (*header, error) {
 	meta, err := parseMeta(in)
 	if err != nil {
 		return nil, err
@@ -64,8 +64,8 @@ func parseHeader(in *counted) (*header, error) {
 	return h, nil
 }
 
-// parseMeta reads a map of bytes.
-func parseMeta(in *counted) (map[string][]byte, error) {
+// parseMeta reads the header's metadata, which is an Avro map of bytes.
+func parseMeta(in *countingReader) (map[string][]byte, error) {
 	meta, entries := map[string][]byte{}, 0
 	for {
 		n, err := in.long()
@@ -90,25 +90,25 @@ func parseMeta(in *counted) (map[string][]byte, error) {
 				return nil, err
 			}
 			if entries++; in.n > 2*maxHeader || entries > maxEntries {
-				return nil, fmt.Errorf("it exceeds the limit of %d MiB or %d entries", 2*maxHeader>>20, maxEntries)
+				return nil, fmt.Errorf("the metadata exceeds the limit of %d MiB or %d entries", 2*maxHeader>>20, maxEntries)
 			}
 		}
 	}
 }
 
-// counted counts what is read.
-type counted struct {
+// countingReader counts the bytes that are read.
+type countingReader struct {
 	r *bufio.Reader
 	n int64
 }
 
-func (c *counted) Read(b []byte) (int, error) {
+func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.r.Read(b)
 	c.n += int64(n)
 	return n, err
 }
 
-func (c *counted) ReadByte() (byte, error) {
+func (c *countingReader) ReadByte() (byte, error) {
 	b, err := c.r.ReadByte()
 	if err == nil {
 		c.n++
@@ -116,22 +116,22 @@ func (c *counted) ReadByte() (byte, error) {
 	return b, err
 }
 
-func (c *counted) long() (int64, error) { return binary.ReadVarint(c) }
+func (c *countingReader) long() (int64, error) { return binary.ReadVarint(c) }
 
-func (c *counted) bytes() ([]byte, error) {
+func (c *countingReader) bytes() ([]byte, error) {
 	n, err := c.long()
 	if err != nil {
 		return nil, err
 	}
 	if n < 0 || n > maxHeader {
-		return nil, fmt.Errorf("a value has %d bytes, and the limit is %d MiB", n, maxHeader>>20)
+		return nil, fmt.Errorf("invalid value length %d: the limit is %d MiB", n, maxHeader>>20)
 	}
-	return c.take(nil, n)
+	return c.readN(nil, n)
 }
 
-// take reads n bytes over buf. Memory is taken as bytes come: a length may be
-// a lie.
-func (c *counted) take(buf []byte, n int64) ([]byte, error) {
+// readN reads n bytes, reusing buf. It allocates in steps as the bytes arrive, because n may come
+// from a corrupt file.
+func (c *countingReader) readN(buf []byte, n int64) ([]byte, error) {
 	const step = 1 << 20
 	buf = buf[:0]
 	for int64(len(buf)) < n {
@@ -149,25 +149,25 @@ func (c *counted) take(buf []byte, n int64) ([]byte, error) {
 	return buf, nil
 }
 
-// cutShort makes an end where more must come an unexpected one.
-func cutShort(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for places where more data must follow.
+func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// blocks reads the blocks of a part. A block belongs to the part in which the
-// marker before it begins.
+// blocks reads the blocks of a part. A block belongs to the part in which the preceding sync marker
+// begins.
 type blocks struct {
 	sync  [16]byte
 	to    int64
 	file  io.ReadCloser
-	in    *counted
-	base  int64 // of what in counts
+	in    *countingReader
+	base  int64 // file offset at which in started counting
 	buf   []byte
-	began int64 // where the block at hand begins
-	at    int64 // ... and the next
+	began int64 // file offset of the current block
+	at    int64 // file offset of the next block
 }
 
 func openBlocks(p *file.Part, h *header) (*blocks, error) {
@@ -184,7 +184,7 @@ func openBlocks(p *file.Part, h *header) (*blocks, error) {
 	if b.file, err = p.Open(b.at); err != nil {
 		return nil, err
 	}
-	b.base, b.in = b.at, &counted{r: bufio.NewReaderSize(b.file, 256<<10)}
+	b.base, b.in = b.at, &countingReader{r: bufio.NewReaderSize(b.file, 256<<10)}
 	if seeking {
 		if err := b.seek(); err != nil {
 			return nil, errors.Join(err, b.file.Close())
@@ -193,7 +193,7 @@ func openBlocks(p *file.Part, h *header) (*blocks, error) {
 	return b, nil
 }
 
-// seek goes behind the next marker, if one begins in the part.
+// seek moves past the next sync marker, if a marker begins in the part.
 func (b *blocks) seek() error {
 	for b.at < b.to {
 		ahead, err := b.in.r.Peek(b.in.r.Size())
@@ -224,8 +224,8 @@ func (b *blocks) discard(n int) error {
 	return err
 }
 
-// next returns the next block that holds something, as it is stored, and how
-// many values it has. The block is overwritten by the next call.
+// next returns the stored bytes and the number of values of the next non-empty block. The next call
+// overwrites the bytes.
 func (b *blocks) next() (stored []byte, count int64, err error) {
 	for count == 0 {
 		if b.at-int64(len(b.sync)) >= b.to {
@@ -239,29 +239,29 @@ func (b *blocks) next() (stored []byte, count int64, err error) {
 			stored, err = b.data()
 		}
 		if err == nil && count < 0 {
-			err = fmt.Errorf("%d values", count)
+			err = fmt.Errorf("invalid value count %d", count)
 		}
 		if err != nil {
-			return nil, 0, fmt.Errorf("block at offset %d: %w", b.began, cutShort(err))
+			return nil, 0, fmt.Errorf("block at offset %d: %w", b.began, unexpectedEOF(err))
 		}
 		b.at = b.base + b.in.n
 	}
 	return stored, count, nil
 }
 
-// data reads the bytes of a block and the marker behind them.
+// data reads the bytes of a block and the sync marker that follows them.
 func (b *blocks) data() ([]byte, error) {
 	size, err := b.in.long()
 	if err != nil {
 		return nil, err
 	}
 	if size < 0 {
-		return nil, fmt.Errorf("its size is %d: the file is damaged", size)
+		return nil, fmt.Errorf("invalid block size %d: the file is corrupt", size)
 	}
 	if size > maxBlock {
 		return nil, errLargeBlock
 	}
-	if b.buf, err = b.in.take(b.buf, size); err != nil {
+	if b.buf, err = b.in.readN(b.buf, size); err != nil {
 		return nil, err
 	}
 	var sync [16]byte
@@ -269,7 +269,7 @@ func (b *blocks) data() ([]byte, error) {
 		return nil, err
 	}
 	if sync != b.sync {
-		return nil, errors.New("no marker stands behind it: the file is damaged")
+		return nil, errors.New("no sync marker follows the block: the file is corrupt")
 	}
 	return b.buf, nil
 }

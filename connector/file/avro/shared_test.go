@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/avro/ocf"
 )
 
-// A record that a schema defines once may be read as several types, some of
-// which have fewer fields, and where it is defined may not be read at all.
+// A record type that a schema defines once may be read as several Go types, some with fewer fields.
+// The column that holds the definition may be skipped entirely.
 func TestSharedRecordIsReadAsSeveralTypes(t *testing.T) {
 	for name, namespace := range map[string]string{"no namespace": "", "a namespace": `"namespace":"org.example",`} {
 		t.Run(name, func(t *testing.T) { testSharedRecord(t, namespace) })
