@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// ConnectedHarness is a Harness of a part of a job with two inputs. What is said
-// of Push there holds for both; watermarks and the end are those of both inputs
+// ConnectedHarness is a Harness for a part of a job that has two inputs. Push and PushAt feed the
+// first input; PushSecond and PushSecondAt feed the second. Watermark and End apply to both inputs
 // together.
 type ConnectedHarness[A, B, Out any] struct {
 	*Harness[either[A, B], Out]
@@ -25,8 +25,9 @@ type either[A, B any] struct {
 	second bool
 }
 
-// NewConnected makes a harness of a part of a job that takes two streams: see New.
-// The option Timestamps may be given for the records of each.
+// NewConnected returns a harness for a part of a job that takes two streams; see New. Timestamps
+// may be passed once for each record type. If A and B are the same type, one function serves both
+// inputs.
 func NewConnected[A, B, Out any](t testing.TB, pipeline func(first stream.Stream[A], second stream.Stream[B]) stream.Stream[Out], opts ...Option) *ConnectedHarness[A, B, Out] {
 	t.Helper()
 	o, err := optionsOf(opts)
@@ -40,7 +41,7 @@ func NewConnected[A, B, Out any](t testing.TB, pipeline func(first stream.Stream
 	} else {
 		h.second = timestampsOf[B](&o)
 	}
-	if err := o.spent(types...); err != nil {
+	if err := o.checkUnusedTimestamps(types...); err != nil {
 		t.Fatal(err)
 	}
 	if pipeline == nil {
@@ -50,7 +51,7 @@ func NewConnected[A, B, Out any](t testing.TB, pipeline func(first stream.Stream
 	return h
 }
 
-// split divides the records of two inputs again, in the source's subtask.
+// split separates the records of the two inputs. It runs in the source's subtask.
 func split[A, B any](in stream.Stream[either[A, B]]) (stream.Stream[A], stream.Stream[B]) {
 	first := stream.FlatMap(in, func(v either[A, B], emit func(A)) {
 		if !v.second {
@@ -74,9 +75,9 @@ func CoProcess[K comparable, A, B, Out any, P stream.CoProcessor[K, A, B, Out]](
 	}, opts...)
 }
 
-// KeyedBroadcastProcess makes a harness of a function on a keyed stream and a
-// broadcast one, which is the second: stream.KeyedBroadcastProcess with the id
-// "process".
+// KeyedBroadcastProcess returns a harness for a function on a keyed stream and a broadcast stream.
+// It runs stream.KeyedBroadcastProcess with the id "process". Push feeds the keyed stream and
+// PushSecond the broadcast stream.
 func KeyedBroadcastProcess[K comparable, In, B, Out any, P stream.BroadcastProcessor[K, In, B, Out]](t testing.TB, key func(In) K, newP func(*state.Registry) P, opts ...Option) *ConnectedHarness[In, B, Out] {
 	t.Helper()
 	return NewConnected(t, func(in stream.Stream[In], second stream.Stream[B]) stream.Stream[Out] {
@@ -84,9 +85,9 @@ func KeyedBroadcastProcess[K comparable, In, B, Out any, P stream.BroadcastProce
 	}, opts...)
 }
 
-// BroadcastProcess makes a harness of a function on a stream without keys and a
-// broadcast one, which is the second: stream.BroadcastProcess with the id
-// "process".
+// BroadcastProcess returns a harness for a function on an unkeyed stream and a broadcast stream. It
+// runs stream.BroadcastProcess with the id "process". Push feeds the unkeyed stream and PushSecond
+// the broadcast stream.
 func BroadcastProcess[In, B, Out any, P stream.BroadcastProcessor[stream.NoKey, In, B, Out]](t testing.TB, newP func(*state.Registry) P, opts ...Option) *ConnectedHarness[In, B, Out] {
 	t.Helper()
 	return NewConnected(t, func(in stream.Stream[In], second stream.Stream[B]) stream.Stream[Out] {
@@ -94,7 +95,7 @@ func BroadcastProcess[In, B, Out any, P stream.BroadcastProcessor[stream.NoKey, 
 	}, opts...)
 }
 
-// Push hands in records of the first input: see Harness.Push.
+// Push sends records to the first input; see Harness.Push.
 func (h *ConnectedHarness[A, B, Out]) Push(vals ...A) {
 	h.core.t.Helper()
 	for _, v := range vals {
@@ -106,7 +107,7 @@ func (h *ConnectedHarness[A, B, Out]) Push(vals ...A) {
 	}
 }
 
-// PushAt is Push with an event time.
+// PushAt is like Push, but gives all records the event time at.
 func (h *ConnectedHarness[A, B, Out]) PushAt(at time.Time, vals ...A) {
 	h.core.t.Helper()
 	for _, v := range vals {
@@ -114,8 +115,8 @@ func (h *ConnectedHarness[A, B, Out]) PushAt(at time.Time, vals ...A) {
 	}
 }
 
-// PushSecond hands in records of the second input, in a broadcast function that is the
-// broadcast stream.
+// PushSecond sends records to the second input; see Harness.Push. For a broadcast function, the
+// second input is the broadcast stream.
 func (h *ConnectedHarness[A, B, Out]) PushSecond(vals ...B) {
 	h.core.t.Helper()
 	for _, v := range vals {
@@ -127,7 +128,7 @@ func (h *ConnectedHarness[A, B, Out]) PushSecond(vals ...B) {
 	}
 }
 
-// PushSecondAt is PushSecond with an event time.
+// PushSecondAt is like PushSecond, but gives all records the event time at.
 func (h *ConnectedHarness[A, B, Out]) PushSecondAt(at time.Time, vals ...B) {
 	h.core.t.Helper()
 	for _, v := range vals {
@@ -135,14 +136,14 @@ func (h *ConnectedHarness[A, B, Out]) PushSecondAt(at time.Time, vals ...B) {
 	}
 }
 
-// Restore is Harness.Restore.
+// Restore calls Harness.Restore and returns h.
 func (h *ConnectedHarness[A, B, Out]) Restore(from *Snapshot, opts ...SharedOption) *ConnectedHarness[A, B, Out] {
 	h.core.t.Helper()
 	h.Harness.Restore(from, opts...)
 	return h
 }
 
-// Rescale is Harness.Rescale.
+// Rescale calls Harness.Rescale and returns h.
 func (h *ConnectedHarness[A, B, Out]) Rescale(parallelism int) *ConnectedHarness[A, B, Out] {
 	h.core.t.Helper()
 	h.Harness.Rescale(parallelism)

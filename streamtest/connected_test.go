@@ -32,7 +32,7 @@ func (o order) who() string     { return o.Who }
 func (o order) time() time.Time { return o.At }
 func (p price) time() time.Time { return p.At }
 
-// till adds up what people owe. What has no price yet waits for it.
+// till sums each customer's debt. An order for an item without a price waits for the price.
 type till struct {
 	prices  state.Broadcast[string, int64]
 	owed    state.Value[int64]
@@ -280,8 +280,8 @@ func TestWrongUsesOfBroadcastState(t *testing.T) {
 		}, []string{`operator "process": broadcast state is declared by a function without a broadcast input`}},
 		{"timestamps of neither", func(t testing.TB) {
 			streamtest.BroadcastProcess(t, newEcho(nil), streamtest.Timestamps(order.time))
-		}, []string{"the option Timestamps is a func(streamtest_test.order) time.Time; the records are of type string and string"}},
+		}, []string{"the function passed to Timestamps is a func(streamtest_test.order) time.Time, but the records are of type string and string"}},
 	} {
-		t.Run(c.name, func(t *testing.T) { mustSay(t, failing(t, c.test), c.says...) })
+		t.Run(c.name, func(t *testing.T) { mustContain(t, failing(t, c.test), c.says...) })
 	}
 }

@@ -17,7 +17,7 @@ import (
 // inputID is the id of the source of a harness.
 const inputID = "test-input"
 
-// core is what harnesses of all types have.
+// core is the part of a harness that does not depend on its type parameters.
 type core struct {
 	t     testing.TB
 	job   *stream.Job
@@ -30,18 +30,19 @@ type core struct {
 
 	starts    int64
 	snapshots int64
-	// run is nil before the first step, and after the last.
+	// run is nil before the first step, and after a failure or Close.
 	run    *embedded.Stepped
 	trying int
-	// ending tells that the input has ended.
+	// ending is true once the input has ended.
 	ending bool
-	// busy tells that code under test may be running.
+	// busy is true while the code under test may be running.
 	busy   bool
 	failed bool
 	closed bool
 }
 
-// clock is the wall clock of a harness. That of the engine counts milliseconds.
+// clock is the virtual wall clock of a harness. The engine sees only millis; rest holds the
+// fraction of a millisecond.
 type clock struct {
 	millis int64
 	rest   time.Duration
@@ -51,7 +52,7 @@ func clockAt(t time.Time) clock {
 	return clock{t.UnixMilli(), time.Duration(t.Nanosecond()) % time.Millisecond}
 }
 
-// after is the clock d later.
+// after returns the clock advanced by d.
 func (c clock) after(d time.Duration) clock {
 	d += c.rest
 	return clock{c.millis + d.Milliseconds(), d % time.Millisecond}
@@ -65,13 +66,12 @@ func (c *core) build() {
 	if err != nil {
 		c.t.Fatalf("the pipeline cannot be built: %v", err)
 	}
-	c.graph = &graph.Graph{Job: g.Job, Nodes: beside(g.Nodes, c.outputs)}
+	c.graph = &graph.Graph{Job: g.Job, Nodes: chainSinks(g.Nodes, c.outputs)}
 }
 
-// beside puts sinks into the subtasks of the operators whose output they take,
-// each producer's into a sink of its own: a record is to tell the subtask that
-// emitted it.
-func beside(nodes []*graph.Node, sinks map[string]bool) []*graph.Node {
+// chainSinks replaces each output sink by one copy per producer and chains the copy to that
+// producer, so that Record.Subtask is the subtask that emitted the record.
+func chainSinks(nodes []*graph.Node, sinks map[string]bool) []*graph.Node {
 	var all []*graph.Node
 	for _, n := range nodes {
 		if !sinks[n.ID] {
@@ -93,29 +93,30 @@ func beside(nodes []*graph.Node, sinks map[string]bool) []*graph.Node {
 	return all
 }
 
-// running makes sure that the job runs, for a step that the test calls by name.
-func (c *core) running(step string) {
+// ensureRunning starts the job if necessary, and fails the test if the job cannot run. step names
+// the caller in messages.
+func (c *core) ensureRunning(step string) {
 	c.t.Helper()
-	c.idle(step)
+	c.checkIdle(step)
 	switch {
 	case c.closed:
 		c.t.Fatalf("%s after Close", step)
 	case c.failed:
-		c.t.Fatalf("%s: the job has failed; go on from an earlier snapshot with Restore", step)
+		c.t.Fatalf("%s: the job has failed; call Restore with an earlier snapshot to continue", step)
 	case c.run == nil:
 		c.start(c.opts.from)
 	}
 }
 
-// idle refuses a step from within another.
-func (c *core) idle(step string) {
+// checkIdle fails the test if step is called from inside another step.
+func (c *core) checkIdle(step string) {
 	c.t.Helper()
 	if c.busy {
-		c.t.Fatalf("%s is called by the code under test, while the harness runs it; the test itself is to call it, between two steps", step)
+		c.t.Fatalf("%s was called by the code under test while the harness was running it; call it from the test, between steps", step)
 	}
 }
 
-// work lets code under test run. An error is that of the job.
+// work calls do, which may run the code under test. An error from do fails the job.
 func (c *core) work(do func() error) {
 	c.t.Helper()
 	if err := c.guarded(do); err != nil {
@@ -129,7 +130,7 @@ func (c *core) guarded(do func() error) error {
 	return do()
 }
 
-// start opens the job, from a snapshot if there is one.
+// start starts an attempt, from the snapshot if it is not nil.
 func (c *core) start(from *Snapshot) {
 	c.t.Helper()
 	c.starts++
@@ -146,21 +147,21 @@ func (c *core) start(from *Snapshot) {
 	})
 	c.failed = false
 	if from == nil {
-		split, err := json.Marshal(channel{})
+		split, err := json.Marshal(feedSplit{})
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		c.run.Assign(inputID, 0, split)
 	}
-	c.settle()
+	c.runUntilIdle()
 }
 
-// endRounds bounds the work of a step when the input has ended. A timer that
-// sets itself again does so for ever then: event time is at its end.
+// endRounds limits the work of a step after the input has ended. Event time is then at its maximum,
+// so a timer that registers itself again would fire forever.
 const endRounds = 5
 
-// settle lets the job work until nothing is left to do.
-func (c *core) settle() {
+// runUntilIdle runs the job until it has no work left.
+func (c *core) runUntilIdle() {
 	c.t.Helper()
 	c.work(func() error {
 		if c.ending {
@@ -170,7 +171,7 @@ func (c *core) settle() {
 	})
 }
 
-// advance moves the clock, from timer to timer.
+// advance moves the clock to the given time, stopping at each processing-time timer.
 func (c *core) advance(to clock) {
 	c.t.Helper()
 	for {
@@ -181,17 +182,17 @@ func (c *core) advance(to clock) {
 		if at > c.clock.millis {
 			c.clock = clock{millis: at}
 		}
-		c.settle()
+		c.runUntilIdle()
 	}
 	c.clock = to
-	c.settle()
+	c.runUntilIdle()
 }
 
-// fail ends the job with its error: the test with it, unless it is tried.
+// fail stops the job because of err. Inside Try it passes err to Try; otherwise it fails the test.
 func (c *core) fail(err error) {
 	c.t.Helper()
 	if errors.Is(err, window.ErrNoTimestamp) {
-		err = fmt.Errorf("give the harness streamtest.Timestamps, or use PushAt: %w", err)
+		err = fmt.Errorf("pass streamtest.Timestamps to the harness, or use PushAt: %w", err)
 	}
 	c.stop()
 	c.failed = true
@@ -201,7 +202,7 @@ func (c *core) fail(err error) {
 	c.t.Fatalf("the job failed: %v", err)
 }
 
-// stop closes the job, if it runs.
+// stop closes the job if it is running.
 func (c *core) stop() {
 	c.t.Helper()
 	run := c.run
@@ -214,10 +215,10 @@ func (c *core) stop() {
 	}
 }
 
-// sum adds something up over all subtasks of all operators.
+// sum returns the sum of a value over all subtasks of all operators.
 func (c *core) sum(of func(embedded.Subtask) int64) (sum int64) {
 	c.t.Helper()
-	c.running("a look at counters")
+	c.ensureRunning("Late or Counter")
 	for _, n := range c.graph.Nodes {
 		for _, s := range c.run.Subtasks(n.ID) {
 			sum += of(s)
@@ -226,6 +227,6 @@ func (c *core) sum(of func(embedded.Subtask) int64) (sum int64) {
 	return sum
 }
 
-func text(millis int64) string {
+func formatMillis(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
 }

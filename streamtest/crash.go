@@ -5,66 +5,70 @@ import (
 	"math/rand/v2"
 )
 
-// Crash says where a start of a job crashes: its subtasks end where they stand,
-// with everything that lies behind the last completed checkpoint. The job then
-// starts again from there, in the next start of the run. Each start of a run
-// takes the next crash, and what follows the last one runs to the end.
+// Crash is a RunOption that injects a crash into one attempt of a job, that is, one run between
+// restarts. The subtasks stop abruptly, and all progress since the last completed checkpoint is
+// lost. The next attempt resumes from that checkpoint. The first attempt gets the first Crash among
+// the options, the second attempt the second, and so on. The attempt after the last crash runs to
+// completion.
+//
+// The test fails if the job finishes before it reaches a crash of AtRecord or AfterCheckpoint.
 type Crash struct {
 	record     int64
 	checkpoint int
 	random     bool
 	seed       uint64
-	// then is the parallelism after it, where it is set.
+	// then is the parallelism after the crash, or 0 to keep the parallelism.
 	then    int
 	thenSet bool
 }
 
-// AtRecord crashes when the sources of the start have emitted n records.
-// Checkpoints are taken on the way: see CheckpointEvery.
+// AtRecord returns a crash that happens when the attempt's sources have emitted n records. n must
+// be at least 1. Checkpoints are taken until then; see CheckpointEvery.
 func AtRecord(n int) Crash { return Crash{record: int64(n)} }
 
-// AfterCheckpoint crashes when the start has completed n checkpoints, before the
-// sources emit another record.
+// AfterCheckpoint returns a crash that happens when the attempt has completed n checkpoints, before
+// its sources emit another record. n must be at least 1.
 func AfterCheckpoint(n int) Crash { return Crash{checkpoint: n} }
 
-// AtRandom crashes at one of the records that are left for the start, or after a
-// checkpoint, drawn by the seed. If none are left it does not crash. The start
-// that follows has a parallelism from 1 to 4 drawn as well, unless Then says
-// otherwise. The log of the test tells what was drawn.
+// AtRandom returns a crash at a point that the seed determines: at one of the attempt's remaining
+// records, or after a checkpoint. If no records remain, there is no crash. Unless Then sets it, the
+// next attempt gets a random parallelism from 1 to 4. The choices are written to the test's log.
 func AtRandom(seed uint64) Crash { return Crash{random: true, seed: seed} }
 
-// Then gives the start after the crash, and those that follow, a parallelism.
-// Without it the parallelism stays.
+// Then returns a copy of c that sets the parallelism of all attempts after the crash. The
+// parallelism must be at least 1. Without Then it stays the same, except after AtRandom.
 func (c Crash) Then(parallelism int) Crash {
 	c.then, c.thenSet = parallelism, true
 	return c
 }
 
-func (c Crash) forRun(s *script) { s.crashes = append(s.crashes, c) }
+func (c Crash) forRun(s *runConfig) { s.crashes = append(s.crashes, c) }
 
+// String describes the crash for messages.
 func (c Crash) String() string {
 	switch {
 	case c.checkpoint > 0:
 		return fmt.Sprintf("the crash after checkpoint %d", c.checkpoint)
 	case c.random && c.record == 0:
-		return fmt.Sprintf("the crash at random, of seed %d,", c.seed)
+		return fmt.Sprintf("the random crash with seed %d", c.seed)
 	}
 	return fmt.Sprintf("the crash at record %d", c.record)
 }
 
-// check tells what is wrong with a crash.
+// check returns an error if the crash is invalid.
 func (c Crash) check() error {
 	switch {
 	case c.thenSet && c.then < 1:
-		return fmt.Errorf("Then(%d): an operator has 1 subtask or more", c.then)
+		return fmt.Errorf("Then(%d): the parallelism must be at least 1", c.then)
 	case !c.random && c.record < 1 && c.checkpoint < 1:
-		return fmt.Errorf("%v cannot be: records and checkpoints count from 1", c)
+		return fmt.Errorf("%v is invalid: records and checkpoints count from 1", c)
 	}
 	return nil
 }
 
-// draw settles a random crash, for a start that has so many records left and
-// takes a checkpoint every so many.
+// draw turns a random crash into a concrete crash, and returns other crashes unchanged. left is the
+// number of records that remain for the attempt, and every is the number of records between
+// checkpoints.
 func (c Crash) draw(left, every int64) Crash {
 	if !c.random || left < 1 {
 		return c
@@ -81,41 +85,41 @@ func (c Crash) draw(left, every int64) Crash {
 	return c
 }
 
-// script is how a run goes.
-type script struct {
-	// parallelism is that of the next start, 0 for that of the job's code.
+// runConfig is the configuration of Run and Survives.
+type runConfig struct {
+	// parallelism applies to the next attempt. 0 selects the parallelism that the job's code sets.
 	parallelism int
 	every       int64
 	crashes     []Crash
-	refusals
+	optionErrors
 }
 
-type runOption func(*script)
+type runOption func(*runConfig)
 
-func (o runOption) forRun(s *script) { o(s) }
+func (o runOption) forRun(s *runConfig) { o(s) }
 
-// CheckpointEvery takes a checkpoint whenever the sources of a start have
-// emitted n further records. The default is an eighth of all records.
+// CheckpointEvery makes a run with crashes take a checkpoint each time the attempt's sources have
+// emitted n more records. n must be at least 1. The default is an eighth of all records.
 func CheckpointEvery(n int) RunOption {
-	return runOption(func(s *script) {
+	return runOption(func(s *runConfig) {
 		if s.every = int64(n); n < 1 {
-			s.refuse("CheckpointEvery(%d): give a number of records above 0", n)
+			s.reject("CheckpointEvery(%d): the number of records must be at least 1", n)
 		}
 	})
 }
 
-func scriptOf(opts []RunOption) (script, error) {
-	var s script
+func runConfigOf(opts []RunOption) (runConfig, error) {
+	var s runConfig
 	for i, o := range opts {
 		if o == nil {
-			s.refuse("option %d is nil", i+1)
+			s.reject("option %d is nil", i+1)
 			continue
 		}
 		o.forRun(&s)
 	}
 	for _, c := range s.crashes {
 		if err := c.check(); err != nil {
-			s.refuse("%w", err)
+			s.reject("%w", err)
 		}
 	}
 	return s, s.err()

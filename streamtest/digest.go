@@ -7,17 +7,16 @@ import (
 	"reflect"
 )
 
-// digester makes numbers of values: equal ones for those that are the same, see
-// difference.
+// digester hashes values. Values between which difference finds no difference have equal hashes.
 type digester struct{ seed maphash.Seed }
 
 func newDigester() digester { return digester{maphash.MakeSeed()} }
 
-// depth is how far references are followed: records may be cyclic.
-const depth = 8
+// maxDigestDepth limits how many references are followed, because records may be cyclic.
+const maxDigestDepth = 8
 
-// digest takes a value that is addressable.
-func (d digester) digest(v reflect.Value) uint64 { return d.sum(v, depth) }
+// digest returns the hash of v, which must be addressable.
+func (d digester) digest(v reflect.Value) uint64 { return d.sum(v, maxDigestDepth) }
 
 func (d digester) sum(v reflect.Value, deep int) uint64 {
 	var h maphash.Hash
@@ -74,7 +73,7 @@ func (d digester) reference(h *maphash.Hash, v reflect.Value, deep int) {
 			d.write(h, v.Index(i), deep)
 		}
 	case reflect.Map:
-		var all uint64 // in no order
+		var all uint64 // A sum does not depend on the iteration order.
 		for at := v.MapRange(); at.Next(); {
 			all += d.sum(addressable(at.Key()), deep) ^ 3*d.sum(addressable(at.Value()), deep)
 		}

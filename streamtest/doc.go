@@ -1,55 +1,59 @@
-// Package streamtest tests functions and jobs of package stream.
+// Package streamtest tests functions and jobs written with package stream.
 //
-// # A function, or a part of a job, by hand
+// # Testing a function or a part of a job
 //
-// A Harness runs what a job applies to one of its streams:
+// A Harness runs the operators that a job applies to one of its streams, step by step:
 //
 //	h := streamtest.Process(t, Click.RequestID, newDedupe)
 //	h.Push(a, b, a)
 //	h.Expect(a, b)
 //
-// Process and ProcessUnkeyed take a function as stream.Process does, New takes
-// any part of a job. KeyedBroadcastProcess, BroadcastProcess and NewConnected are
-// the same for what has two inputs. What runs is the engine: its plan, its operators on the
-// heap backend, its routing by key group, the loop of its stages. Only the
-// goroutines are missing: everything happens on the goroutine of the test,
-// while a step runs, and when a step returns all that follows from it is in
-// the outputs. A test has the same outcome every time.
+// Process and ProcessUnkeyed take a function, as stream.Process does. New takes any part of a job.
+// CoProcess, KeyedBroadcastProcess, BroadcastProcess and NewConnected are their counterparts for
+// two inputs.
 //
-// The steps are Push and PushAt, Watermark, AdvanceClock, End, Snapshot,
-// Restore and Rescale. Both clocks are virtual and move only by a step: event
-// time by Watermark, the wall clock, which processing-time timers and times to
-// live go by, by AdvanceClock.
+// A harness runs the real engine: its planner, its operators on the heap backend, its routing by
+// key group and its stage loop. It only leaves out the goroutines. All work happens on the test's
+// goroutine during a step, and when the step returns, every record that it caused is in the
+// outputs. Tests are therefore deterministic.
 //
-// Outputs are taken: Take, TakeRecords and Expect of an Output see what was
-// emitted since the last of them. Side gives a side output. Late and Counter
-// count. What functions log is in the log of the test.
+// The steps are Push, PushAt, Watermark, AdvanceClock, End, Snapshot, Restore and Rescale. Both
+// clocks are virtual and move only in a step. Watermark advances event time. AdvanceClock advances
+// the wall clock, which drives processing-time timers and state TTL.
 //
-// State is looked at by name and key, with Value, List, Map, Aggregating and
-// Keys; that of subtasks by name, with OperatorList, UnionList, Broadcast, Raw and
-// KeyedRaw; timers with Timers. A look changes nothing: it runs no hook and renews
-// no time to live.
+// # Checking output and state
 //
-// A snapshot is taken by a barrier and has the format of checkpoints. Rescale
-// takes one and restores it, with every function made anew: what a function
-// keeps in a field instead of a state is then gone, and a test that goes on
-// finds out. From begins from the snapshot of another harness, for example of
-// the version of the job before. An input that had ended in a snapshot has ended
-// after a Restore, and EndInput does not run again.
+// Reading an Output consumes it: Take, TakeRecords and Expect see only the records emitted since
+// the previous call of any of them. Side returns a side output. Late and Counter return metrics.
+// Log output of functions goes to the test's log.
 //
-// # A whole job
+// Value, List, Map, Aggregating and Keys inspect keyed state. OperatorList, UnionList, Broadcast,
+// Raw and KeyedRaw inspect the state of subtasks. Timers inspects timers. An inspection has no side
+// effects: it calls no hook and refreshes no TTL.
 //
-// Run runs a job as it runs in earnest, on goroutines, in this process, with
-// checkpoints in memory, and returns what it emitted. Survives runs it again with
-// crashes, at AtRecord, AfterCheckpoint or AtRandom, perhaps with another
-// parallelism from there on, and compares the records.
+// # Snapshots
+//
+// A snapshot is taken with a barrier and has the same format as a checkpoint. Rescale takes a
+// snapshot and restores it, which creates every function again. Data that a function keeps in a
+// field instead of in state is then lost, so the following steps expose the mistake. From starts a
+// harness from the snapshot of another harness, for example of the previous version of the job. If
+// the input had ended in a snapshot, it has still ended after Restore, and EndInput does not run
+// again.
+//
+// # Testing a whole job
+//
+// Run runs a job as in production, on goroutines, but in this process and with checkpoints in
+// memory. It returns the records that the job emitted. Survives runs the job a second time with
+// injected crashes (AtRecord, AfterCheckpoint, AtRandom), optionally with a different parallelism
+// after each crash, and compares the records of the two runs.
 //
 // # Failures
 //
-// A wrong use, and an error or panic of the code under test, fails the test at
-// once, with the id of the operator, the key where there is one and, for a
-// panic, the stack. Try returns the error instead. A function may end the test
-// itself when it runs in a harness; it may not call the steps and looks of the
-// harness that runs it. Harnesses are closed when the test ends, and an error of
-// a function's Close fails it.
+// Misuse of this package fails the test immediately. So does an error or panic in the code under
+// test; the message gives the operator's id, the key if there is one, and the stack of a panic. Use
+// Harness.Try to receive that error instead.
+//
+// A function that runs in a harness may end the test itself, for example with t.Fatal. It must not
+// call steps or inspections of that harness. Harnesses are closed when the test ends, and an error
+// from a function's Close fails the test.
 package streamtest

@@ -13,7 +13,7 @@ import (
 
 func at(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
-// word is what the functions under test take.
+// word is the input type of the functions under test.
 type word string
 
 func (w word) self() string { return string(w) }
@@ -90,7 +90,7 @@ func (h *hoard) Process(_ *stream.Ctx[int64, string], v int64) error {
 	)
 }
 
-// alarms sets timers as its records say, and tells when they fire.
+// alarms sets a timer for each record, and emits a line when the timer fires.
 type alarms struct {
 	events, wall state.Timers
 }

@@ -13,21 +13,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Harness runs a part of a job by hand. Its methods fail the test with
-// t.Fatal, Expect with t.Error. They are called on the goroutine of the test,
-// and not by the code under test.
+// Harness runs a part of a job step by step. Its methods fail the test with t.Fatal, except Expect,
+// which uses t.Error. Call them only on the test's goroutine, and never from the code under test.
 type Harness[In, Out any] struct {
 	// Output is the main output.
 	*Output[Out]
-	core *core
-	feed *feed[In]
-	of   func(In) time.Time
-	out  stream.Stream[Out]
+	core      *core
+	feed      *feed[In]
+	timestamp func(In) time.Time
+	out       stream.Stream[Out]
 }
 
-// New makes a harness of a part of a job: pipeline is what the job applies to
-// the stream of its source. It runs once. Nothing else runs before the first
-// step; side outputs are asked for until then, by Side.
+// New returns a harness for a part of a job. pipeline receives the input stream, applies the
+// operators under test, and returns the output stream. New calls it once. The operators start with
+// the first step; call Side before that to capture side outputs. The harness is closed when the
+// test ends.
 func New[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) stream.Stream[Out], opts ...Option) *Harness[In, Out] {
 	t.Helper()
 	o, err := optionsOf(opts)
@@ -35,11 +35,11 @@ func New[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) stream.S
 		t.Fatal(err)
 	}
 	of := timestampsOf[In](&o)
-	if err := o.spent(reflect.TypeFor[In]()); err != nil {
+	if err := o.checkUnusedTimestamps(reflect.TypeFor[In]()); err != nil {
 		t.Fatal(err)
 	}
 	h := newHarness(t, pipeline, o)
-	h.of = of
+	h.timestamp = of
 	return h
 }
 
@@ -59,7 +59,7 @@ func newHarness[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) s
 	}
 	h.out = pipeline(stream.FromWith(h.core.job, inputID, h.feed, []stream.Option{stream.Parallelism(1)}, h.feed.strategy()))
 	if reflect.ValueOf(h.out).IsZero() {
-		t.Fatal("the pipeline returns a zero Stream; it is to return what it makes of its input")
+		t.Fatal("the pipeline returned a zero Stream; it must return the stream that it derives from its input")
 	}
 	output(h.core, h.out, "test-output", h.Output)
 	h.core.build()
@@ -67,20 +67,20 @@ func newHarness[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) s
 	return h
 }
 
-// output has a stream fill an output.
+// output adds a sink that collects the records of s in to.
 func output[T any](c *core, s stream.Stream[T], id string, to *Output[T]) {
 	stream.To(s, id, sink[T]{to})
 	c.outputs[id] = true
 }
 
-// resume has the input go on as it does from a snapshot.
+// resume resets the input to the state that it has after a restore of from.
 func (h *Harness[In, Out]) resume(from *Snapshot) {
 	h.feed.wm, h.feed.ended, h.core.ending = math.MinInt64, from.ended, from.ended
 	h.feed.records, h.feed.times = nil, nil
 }
 
-// Process makes a harness of a function on a keyed stream: stream.Process with
-// the id "process".
+// Process returns a harness for a function on a keyed stream. It runs stream.Process with the id
+// "process".
 func Process[K comparable, In, Out any, P stream.Processor[K, In, Out]](t testing.TB, key func(In) K, newP func(*state.Registry) P, opts ...Option) *Harness[In, Out] {
 	t.Helper()
 	return New(t, func(in stream.Stream[In]) stream.Stream[Out] {
@@ -88,7 +88,7 @@ func Process[K comparable, In, Out any, P stream.Processor[K, In, Out]](t testin
 	}, opts...)
 }
 
-// ProcessUnkeyed makes a harness of a function on a stream without keys:
+// ProcessUnkeyed returns a harness for a function on an unkeyed stream. It runs
 // stream.ProcessUnkeyed with the id "process".
 func ProcessUnkeyed[In, Out any, P stream.Processor[stream.NoKey, In, Out]](t testing.TB, newP func(*state.Registry) P, opts ...Option) *Harness[In, Out] {
 	t.Helper()
@@ -97,40 +97,40 @@ func ProcessUnkeyed[In, Out any, P stream.Processor[stream.NoKey, In, Out]](t te
 	}, opts...)
 }
 
-// Side returns a side output of the operator whose output is that of the
-// harness. It must be called before the first step: what nobody asked for is
-// dropped. The tags of other operators are reached within the pipeline, with
-// stream.SideOutput.
+// Side returns a side output of the operator that produces the harness's main output. Call it
+// before the first step, because side outputs without a consumer are dropped. To reach the side
+// outputs of other operators, use stream.SideOutput inside the pipeline.
 func Side[T, In, Out any](h *Harness[In, Out], tag stream.Tag[T]) *Output[T] {
 	h.core.t.Helper()
 	if h.core.starts > 0 {
-		h.core.t.Fatalf("side output %q is asked for after the first step, which has dropped its records; call Side right after New", tag.Name())
+		h.core.t.Fatalf("side output %q was requested after the first step, so its records have been dropped; call Side right after New", tag.Name())
 	}
 	o := &Output[T]{t: h.core.t, name: fmt.Sprintf("side output %q", tag.Name())}
 	s := stream.SideOutput(h.out, tag)
 	if _, err := h.core.job.Build(); err != nil {
-		h.core.t.Fatalf("Side asks the operator whose output the pipeline returns: %v\nThose of other operators are reached within the pipeline, by stream.SideOutput", err)
+		h.core.t.Fatalf("Side applies to the operator whose output the pipeline returns: %v\nFor the side outputs of other operators, use stream.SideOutput inside the pipeline", err)
 	}
 	output(h.core, s, fmt.Sprintf("test-side-%d", len(h.core.outputs)), o)
 	h.core.build()
 	return o
 }
 
-// Push hands in records, one after the other: when it returns all that they
-// made the job emit is in the outputs. Their event time is that of the option
-// Timestamps; without it they have none.
+// Push sends records to the input, one at a time. When it returns, all records that they caused are
+// in the outputs. The Timestamps option assigns their event times; without it they have none. Push
+// fails the test after End.
 func (h *Harness[In, Out]) Push(vals ...In) {
 	h.core.t.Helper()
 	for _, v := range vals {
 		var at time.Time
-		if h.of != nil {
-			at = h.of(v)
+		if h.timestamp != nil {
+			at = h.timestamp(v)
 		}
 		h.push(v, at)
 	}
 }
 
-// PushAt is Push with an event time, whatever Timestamps says.
+// PushAt is like Push, but gives all records the event time at, regardless of the Timestamps
+// option.
 func (h *Harness[In, Out]) PushAt(at time.Time, vals ...In) {
 	h.core.t.Helper()
 	for _, v := range vals {
@@ -140,63 +140,64 @@ func (h *Harness[In, Out]) PushAt(at time.Time, vals ...In) {
 
 func (h *Harness[In, Out]) push(v In, at time.Time) {
 	h.core.t.Helper()
-	h.core.running("Push")
+	h.core.ensureRunning("Push")
 	if h.feed.ended {
-		h.core.t.Fatal("Push after End: the input has ended, here or in the snapshot; push before, or go on from a snapshot taken before with Restore")
+		h.core.t.Fatal("Push after End: the input has ended, in this harness or in the restored snapshot; push before End, or Restore a snapshot taken before End")
 	}
 	h.feed.put(v, at)
-	h.core.settle()
+	h.core.runUntilIdle()
 }
 
-// Watermark says that no record at or before a time is to come: timers and
-// windows up to it fire. It never goes back.
+// Watermark advances event time to at, declaring that no more records with a time at or before it
+// will arrive. Timers and windows that are due by then fire. Watermark fails the test if at is
+// before the current watermark, or after End.
 func (h *Harness[In, Out]) Watermark(at time.Time) {
 	h.core.t.Helper()
-	h.core.running("Watermark")
+	h.core.ensureRunning("Watermark")
 	wm := at.UnixMilli()
 	switch {
 	case h.feed.ended:
-		h.core.t.Fatal("Watermark after End: event time is at its end")
+		h.core.t.Fatal("Watermark after End: event time is already at its maximum")
 	case wm < h.feed.wm:
-		h.core.t.Fatalf("Watermark(%s) goes back behind %s; event time never does", text(wm), text(h.feed.wm))
+		h.core.t.Fatalf("Watermark(%s) is before the current watermark %s; event time cannot go backward", formatMillis(wm), formatMillis(h.feed.wm))
 	}
 	h.feed.wm = wm
-	h.core.settle()
+	h.core.runUntilIdle()
 }
 
-// Now is the virtual wall clock, by which processing-time timers fire and
-// state with a time to live expires. It moves by AdvanceClock alone.
+// Now returns the time of the virtual wall clock, which drives processing-time timers and state
+// TTL. The clock does not run by itself; move it with AdvanceClock.
 func (h *Harness[In, Out]) Now() time.Time { return h.core.clock.time() }
 
-// AdvanceClock moves the wall clock on. Each processing-time timer on the way
-// fires at its own time: the function then finds the clock there. Functions see
-// whole milliseconds; what is less adds up.
+// AdvanceClock moves the wall clock forward by d, which must not be negative. The clock stops at
+// each processing-time timer on the way, so the function sees the timer's own time when it fires.
+// Functions see whole milliseconds; smaller remainders accumulate across calls.
 func (h *Harness[In, Out]) AdvanceClock(d time.Duration) {
 	h.core.t.Helper()
-	h.core.running("AdvanceClock")
+	h.core.ensureRunning("AdvanceClock")
 	if d < 0 {
-		h.core.t.Fatalf("AdvanceClock(%v): the wall clock of a harness never goes back", d)
+		h.core.t.Fatalf("AdvanceClock(%v): the duration is negative; the wall clock cannot go backward", d)
 	}
 	h.core.advance(h.core.clock.after(d))
 }
 
-// End ends the input: event time goes to its end, so that all event-time timers
-// and windows fire; then EndInput runs. Processing-time timers are dropped.
-// What has ended does not end again after a Restore.
+// End ends the input. Event time advances to its maximum, so all event-time timers and windows
+// fire, and then EndInput runs. Pending processing-time timers are dropped. Restoring a snapshot
+// taken after End does not run EndInput again.
 func (h *Harness[In, Out]) End() {
 	h.core.t.Helper()
-	h.core.running("End")
+	h.core.ensureRunning("End")
 	if h.feed.ended {
-		h.core.t.Fatal("End comes twice: the input has ended, here or in the snapshot")
+		h.core.t.Fatal("End was called twice: the input has already ended, in this harness or in the restored snapshot")
 	}
 	h.feed.ended, h.core.ending = true, true
-	h.core.settle()
+	h.core.runUntilIdle()
 }
 
-// Try runs steps that may fail and returns the error with which the job would
-// have ended: that of a function, with the id of its operator, or a panic with its
-// stack. The first error ends the steps. The harness can then only be Restored
-// from an earlier snapshot, or closed.
+// Try calls steps and returns the job's error instead of failing the test, or nil if the job did
+// not fail. The error is either a function's error with the id of its operator, or a panic with its
+// stack. The first error aborts steps. After an error, the only valid calls on the harness are
+// Restore, with an earlier snapshot, and Close.
 func (h *Harness[In, Out]) Try(steps func()) (err error) {
 	h.core.trying++
 	defer func() {
@@ -213,17 +214,16 @@ func (h *Harness[In, Out]) Try(steps func()) (err error) {
 	return nil
 }
 
-// Late is the number of records that came too late for their windows, since the
-// start or the last Restore.
+// Late returns the number of records that arrived too late for their windows since the harness
+// started or was last restored.
 func (h *Harness[In, Out]) Late() int64 {
 	h.core.t.Helper()
 	return h.core.sum(func(s embedded.Subtask) int64 { return s.Context.Metrics.Late.Load() })
 }
 
-// Counter is the value of a named counter, summed over operators and subtasks,
-// since the start or the last Restore. 0 if nothing was ever counted. The
-// engine itself counts processingTimersDropped, recordsInNoWindow and
-// valuesLeftOut.
+// Counter returns the value of a named counter, summed over all operators and subtasks, since the
+// harness started or was last restored. It returns 0 for an unknown name. The engine's own counters
+// are processingTimersDropped, recordsInNoWindow and valuesLeftOut.
 func (h *Harness[In, Out]) Counter(name string) (sum int64) {
 	h.core.t.Helper()
 	return h.core.sum(func(s embedded.Subtask) (n int64) {
@@ -236,15 +236,15 @@ func (h *Harness[In, Out]) Counter(name string) (sum int64) {
 	})
 }
 
-// Close ends the harness as a failure would: without EndInput, with Close of
-// the functions, whose errors fail the test. It is called at the end of the test;
-// further calls do nothing.
+// Close stops the harness as a failure would: it calls Close on the functions, but not EndInput. An
+// error from a function's Close fails the test. Close is called automatically when the test ends;
+// repeated calls do nothing.
 func (h *Harness[In, Out]) Close() {
 	h.core.t.Helper()
-	h.core.idle("Close")
+	h.core.checkIdle("Close")
 	h.core.closed = true
 	h.core.stop()
 }
 
-// failure is the error of a job, on its way to Try.
+// failure is the panic value that carries a job's error to Try.
 type failure struct{ error }

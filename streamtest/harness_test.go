@@ -108,7 +108,7 @@ func TestStateInAFieldIsLostAtARestore(t *testing.T) {
 		h.Push("a")
 		h.Expect("a 3")
 	})
-	mustSay(t, message, "the output differs from record 0 on", "got [a 1]", "want [a 3]")
+	mustContain(t, message, "the output first differs at record 0:", "got [a 1]", "want [a 3]")
 }
 
 func TestTimersFireAtTheirTimes(t *testing.T) {
@@ -152,7 +152,7 @@ func TestWindowsLatenessAndSideOutput(t *testing.T) {
 	h.Watermark(at(10))
 	h.Expect("a 10 2")
 	h.Rescale(3)
-	h.Push(alarm{Key: "a", At: at(8)}) // late still, by what the snapshot holds
+	h.Push(alarm{Key: "a", At: at(8)}) // The restored state still makes it late.
 	side.Expect(alarm{Key: "a", At: at(8)})
 	if h.Late() != 1 {
 		t.Errorf("%d late records are counted", h.Late())
@@ -251,8 +251,8 @@ func (s *site) Process(ctx *stream.Ctx[string, int], _ word) error {
 
 var sited = stream.NewTag[int]("sited")
 
-// A record tells the subtask of the function, whatever its parallelism.
-func TestRecordsTellTheirSubtask(t *testing.T) {
+// A record carries the subtask of the function that emitted it, at any parallelism.
+func TestRecordsCarryTheirSubtask(t *testing.T) {
 	newSite := func(*state.Registry) *site { return &site{} }
 	h := streamtest.New(t, func(in stream.Stream[word]) stream.Stream[int] {
 		one := stream.Process(stream.KeyBy(in, word.self), "three", newSite, stream.Parallelism(3))
@@ -281,7 +281,7 @@ func TestRecordsTellTheirSubtask(t *testing.T) {
 	}
 }
 
-func TestSideOutputsTellTheirSubtask(t *testing.T) {
+func TestSideOutputsCarryTheirSubtask(t *testing.T) {
 	h := streamtest.New(t, func(in stream.Stream[word]) stream.Stream[int] {
 		return stream.Process(stream.KeyBy(in, word.self), "three", func(*state.Registry) *site { return &site{} }, stream.Parallelism(3))
 	})
@@ -313,19 +313,19 @@ func (c *chatty) Close() error { return errors.New("the lid is stuck") }
 
 func newChatty(*state.Registry) *chatty { return &chatty{} }
 
-// What functions log is in the log of the test, and an error of Close fails it.
+// Log output of functions goes to the test's log, and an error from Close fails the test.
 func TestLogAndClose(t *testing.T) {
 	v := observe(t, func(t testing.TB) {
 		streamtest.ProcessUnkeyed(t, newChatty).Push("a")
 	})
-	mustSay(t, strings.Join(v.messages, "\n"), `closing the job: operator "process", subtask 0: the lid is stuck`)
-	mustSay(t, v.logged.String(), "level=DEBUG msg=met operator=process subtask=0 word=a\n")
+	mustContain(t, strings.Join(v.messages, "\n"), `closing the job: operator "process", subtask 0: the lid is stuck`)
+	mustContain(t, v.logged.String(), "level=DEBUG msg=met operator=process subtask=0 word=a\n")
 	v = observe(t, func(t testing.TB) {
 		streamtest.Run(t, func(job *stream.Job) stream.Stream[word] {
 			return stream.ProcessUnkeyed(stream.FromSlice(job, "words", words(1)), "chatty", newChatty)
 		})
 	})
-	mustSay(t, v.logged.String(), "level=DEBUG msg=met operator=chatty subtask=0 word=word-0\n", "the lid is stuck")
+	mustContain(t, v.logged.String(), "level=DEBUG msg=met operator=chatty subtask=0 word=word-0\n", "the lid is stuck")
 	if strings.Contains(v.logged.String(), "level=INFO") {
 		t.Errorf("the engine talks:\n%s", &v.logged)
 	}
@@ -349,7 +349,7 @@ func TestATimerWithoutEnd(t *testing.T) {
 		h.Watermark(at(6_000_000)) // a hundred thousand are no matter
 		h.End()
 	})
-	mustSay(t, message, "does not come to rest", "5 rounds", `of operator "process", key a.`, "smaller steps")
+	mustContain(t, message, "does not come to rest", "5 rounds", `of operator "process", key a.`, "smaller steps")
 }
 
 // faulty fails in the way its records name.
@@ -376,12 +376,12 @@ func TestErrorsOfFunctions(t *testing.T) {
 		h.Push("error")
 		t.Error("the test goes on")
 	})
-	mustSay(t, message, "the job failed", `operator "process", subtask 0: key error: broken`)
+	mustContain(t, message, "the job failed", `operator "process", subtask 0: key error: broken`)
 
 	message = failing(t, func(t testing.TB) {
 		streamtest.Process(t, word.self, newFaulty).Push("panic")
 	})
-	mustSay(t, message, "the job failed", `stage process, subtask 0, operator "process", key panic: panic: out of paper`, "(*faulty).Process", "harness_test.go")
+	mustContain(t, message, "the job failed", `stage process, subtask 0, operator "process", key panic: panic: out of paper`, "(*faulty).Process", "harness_test.go")
 
 	h := streamtest.Process(t, word.self, newFaulty)
 	h.Push("fine")
@@ -393,7 +393,7 @@ func TestErrorsOfFunctions(t *testing.T) {
 	if !errors.Is(err, errBroken) {
 		t.Errorf("the error is %v", err)
 	}
-	mustSay(t, failing(t, func(tb testing.TB) {
+	mustContain(t, failing(t, func(tb testing.TB) {
 		h := streamtest.Process(tb, word.self, newFaulty)
 		_ = h.Try(func() { h.Push("error") })
 		h.Push("more")

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// feed is the source of a harness. It emits what is put into it, by one reader
-// on the goroutine of the harness.
+// feed is the source of a harness. Its single reader runs on the test's goroutine and emits the
+// records added with put.
 type feed[T any] struct {
 	records []T
 	times   []int64
@@ -18,25 +18,25 @@ type feed[T any] struct {
 	ended   bool
 }
 
-// channel is the one split of a feed.
-type channel struct{}
+// feedSplit is the only split of a feed.
+type feedSplit struct{}
 
 // SplitID implements connector.Split.
-func (channel) SplitID() string { return "records" }
+func (feedSplit) SplitID() string { return "records" }
 
 func (f *feed[T]) Bounded() bool                          { return true }
-func (f *feed[T]) SplitCodec() codec.Codec[channel]       { return codec.JSON[channel]() }
+func (f *feed[T]) SplitCodec() codec.Codec[feedSplit]     { return codec.JSON[feedSplit]() }
 func (f *feed[T]) EnumeratorCodec() codec.Codec[struct{}] { return codec.JSON[struct{}]() }
 
-func (f *feed[T]) NewEnumerator(connector.EnumeratorContext[channel], *struct{}) (connector.Enumerator[channel, struct{}], error) {
+func (f *feed[T]) NewEnumerator(connector.EnumeratorContext[feedSplit], *struct{}) (connector.Enumerator[feedSplit, struct{}], error) {
 	return nil, errors.New("streamtest: the input of a harness cannot be the source of a job")
 }
 
-func (f *feed[T]) NewReader(connector.ReaderContext) (connector.Reader[T, channel], error) {
+func (f *feed[T]) NewReader(connector.ReaderContext) (connector.Reader[T, feedSplit], error) {
 	return &feedReader[T]{feed: f}, nil
 }
 
-// strategy forwards the watermark that the test sets.
+// strategy returns a watermark strategy that forwards the watermark set by the test.
 func (f *feed[T]) strategy() watermark.Strategy[T] {
 	return watermark.Custom(func() watermark.Generator[T] { return testWatermark[T]{f} }, nil)
 }
@@ -46,7 +46,7 @@ type testWatermark[T any] struct{ feed *feed[T] }
 func (w testWatermark[T]) OnBatch(vals []T, _ []int64) (int, bool) { return len(vals), false }
 func (w testWatermark[T]) Current() int64                          { return w.feed.wm }
 
-// put adds a record; the zero Time is none.
+// put adds a record. The zero Time means that it has no event time.
 func (f *feed[T]) put(v T, at time.Time) {
 	millis := connector.NoTimestamp
 	if !at.IsZero() {
@@ -57,7 +57,7 @@ func (f *feed[T]) put(v T, at time.Time) {
 
 type feedReader[T any] struct {
 	feed   *feed[T]
-	splits []channel
+	splits []feedSplit
 }
 
 func (r *feedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
@@ -68,7 +68,7 @@ func (r *feedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error)
 		}
 		return connector.Nothing, nil
 	}
-	out.SetSplit(channel{}.SplitID())
+	out.SetSplit(feedSplit{}.SplitID())
 	for i, v := range f.records {
 		out.EmitAt(v, f.times[i])
 	}
@@ -76,9 +76,9 @@ func (r *feedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error)
 	return connector.More, nil
 }
 
-func (r *feedReader[T]) AddSplits(s []channel) error { r.splits = append(r.splits, s...); return nil }
+func (r *feedReader[T]) AddSplits(s []feedSplit) error { r.splits = append(r.splits, s...); return nil }
 
-func (r *feedReader[T]) Snapshot(int64) ([]channel, error) { return r.splits, nil }
+func (r *feedReader[T]) Snapshot(int64) ([]feedSplit, error) { return r.splits, nil }
 
 func (r *feedReader[T]) Start() error                    { return nil }
 func (r *feedReader[T]) NoMoreSplits() error             { return nil }

@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// logger writes to the log of a test: what operators log, and warnings of the
-// engine.
+// logger returns a logger that writes to the test's log. It passes on everything that operators
+// log, and the warnings and errors of the engine.
 func logger(t testing.TB) *slog.Logger {
 	text := slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: withoutTime})
-	return slog.New(reticent{Handler: text})
+	return slog.New(quietHandler{Handler: text})
 }
 
-// withoutTime drops the time, which no clock of a test tells.
+// withoutTime drops the time attribute, because the real time is unrelated to the test's virtual
+// clocks.
 func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey && len(groups) == 0 {
 		return slog.Attr{}
@@ -23,19 +24,19 @@ func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// reticent is a handler that leaves out what the engine says by the way.
-type reticent struct {
+// quietHandler is a slog.Handler that drops the engine's records below the warning level.
+type quietHandler struct {
 	slog.Handler
-	// operator tells that it is an operator that speaks.
+	// operator is true for the logger of an operator, whose records are all kept.
 	operator bool
 }
 
-func (r reticent) Enabled(_ context.Context, l slog.Level) bool {
+func (r quietHandler) Enabled(_ context.Context, l slog.Level) bool {
 	return r.operator || l >= slog.LevelWarn
 }
 
-// Handle leaves out what a crash cuts short.
-func (r reticent) Handle(ctx context.Context, record slog.Record) error {
+// Handle drops the engine's records about errors that a cancellation or an injected crash caused.
+func (r quietHandler) Handle(ctx context.Context, record slog.Record) error {
 	cut := false
 	record.Attrs(func(a slog.Attr) bool {
 		err, ok := a.Value.Any().(error)
@@ -48,11 +49,11 @@ func (r reticent) Handle(ctx context.Context, record slog.Record) error {
 	return r.Handler.Handle(ctx, record)
 }
 
-func (r reticent) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (r quietHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	operator := slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "operator" })
-	return reticent{r.Handler.WithAttrs(attrs), r.operator || operator}
+	return quietHandler{r.Handler.WithAttrs(attrs), r.operator || operator}
 }
 
-func (r reticent) WithGroup(name string) slog.Handler {
-	return reticent{r.Handler.WithGroup(name), r.operator}
+func (r quietHandler) WithGroup(name string) slog.Handler {
+	return quietHandler{r.Handler.WithGroup(name), r.operator}
 }

@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// verdicts is a testing.TB that keeps what it is told.
+// verdicts is a testing.TB that records failures and log output.
 type verdicts struct {
 	testing.TB
 	mu       sync.Mutex
@@ -57,7 +57,7 @@ func (v *verdicts) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// failing runs a test and returns what it fails with.
+// failing runs a test and returns its failure message.
 func failing(t *testing.T, test func(t testing.TB)) string {
 	t.Helper()
 	messages := strings.Join(observe(t, test).messages, "\n")
@@ -67,7 +67,7 @@ func failing(t *testing.T, test func(t testing.TB)) string {
 	return messages
 }
 
-// logs runs a test that passes and returns what it logs.
+// logs runs a passing test and returns its log output.
 func logs(t *testing.T, test func(t testing.TB)) string {
 	t.Helper()
 	v := observe(t, test)
@@ -93,8 +93,8 @@ func observe(t *testing.T, test func(t testing.TB)) *verdicts {
 	return v
 }
 
-// mustSay checks a message for all its parts.
-func mustSay(t *testing.T, message string, parts ...string) {
+// mustContain checks a message for all its parts.
+func mustContain(t *testing.T, message string, parts ...string) {
 	t.Helper()
 	if message == "" {
 		t.Errorf("nothing fails; a message with %q is wanted", parts)

@@ -9,35 +9,38 @@ import (
 	"time"
 )
 
-// Option sets something of a harness.
+// Option configures a Harness.
 type Option interface{ forHarness(*options) }
 
-// RunOption sets something of a run of a whole job.
-type RunOption interface{ forRun(*script) }
+// RunOption configures Run or Survives. Every Crash is a RunOption.
+type RunOption interface{ forRun(*runConfig) }
 
-// SharedOption is both.
+// SharedOption is an option that is valid both for a Harness and for Run and Survives.
 type SharedOption interface {
 	Option
 	RunOption
 }
 
-// options are those of a harness.
+// options is the configuration of a harness.
 type options struct {
 	parallelism, maxParallelism int
-	// start is nil where none was given.
+	// start is the time given with StartAt, or nil.
 	start *time.Time
 	from  *Snapshot
-	// timestamps are each a func(In) time.Time, of different types.
+	// timestamps holds the func(In) time.Time of each Timestamps option. In may differ between
+	// them.
 	timestamps []any
-	refusals
+	optionErrors
 }
 
-// refusals are what is wrong with options.
-type refusals []error
+// optionErrors collects the errors of invalid options.
+type optionErrors []error
 
-func (r *refusals) refuse(format string, args ...any) { *r = append(*r, fmt.Errorf(format, args...)) }
+func (r *optionErrors) reject(format string, args ...any) {
+	*r = append(*r, fmt.Errorf(format, args...))
+}
 
-func (r refusals) err() error { return errors.Join(r...) }
+func (r optionErrors) err() error { return errors.Join(r...) }
 
 type option func(*options)
 
@@ -45,48 +48,49 @@ func (o option) forHarness(to *options) { o(to) }
 
 type parallelism int
 
-func (p parallelism) forHarness(o *options) { o.parallelism = p.checked(&o.refusals) }
-func (p parallelism) forRun(s *script)      { s.parallelism = p.checked(&s.refusals) }
+func (p parallelism) forHarness(o *options) { o.parallelism = p.checked(&o.optionErrors) }
+func (p parallelism) forRun(s *runConfig)   { s.parallelism = p.checked(&s.optionErrors) }
 
-func (p parallelism) checked(r *refusals) int {
+func (p parallelism) checked(r *optionErrors) int {
 	if p < 1 {
-		r.refuse("Parallelism(%d): an operator has 1 subtask or more", p)
+		r.reject("Parallelism(%d): the parallelism must be at least 1", p)
 	}
 	return int(p)
 }
 
-// Parallelism is the number of subtasks of every operator that sets none.
-// The default is that of the job's code, or 1.
+// Parallelism sets the number of subtasks of every operator that does not set its own. n must be at
+// least 1. The default is 1 for a harness. For Run and Survives it is the parallelism that the
+// job's code sets, or 1.
 func Parallelism(n int) SharedOption { return parallelism(n) }
 
-// MaxParallelism is the number of key groups. The default is that of a job:
-// 128, or more for a large parallelism.
+// MaxParallelism sets the number of key groups. n must be at least 1. The default is the same as
+// for a job: 128, or more for a large parallelism.
 func MaxParallelism(n int) Option {
 	return option(func(o *options) {
 		if o.maxParallelism = n; n < 1 {
-			o.refuse("MaxParallelism(%d): there is 1 key group or more", n)
+			o.reject("MaxParallelism(%d): the number of key groups must be at least 1", n)
 		}
 	})
 }
 
-// StartAt is where the virtual clock begins. The default is the Unix epoch; with
-// From, where the clock of the snapshot stood.
+// StartAt sets the initial time of the virtual wall clock. The default is the Unix epoch or, with
+// From, the time at which the snapshot was taken.
 func StartAt(t time.Time) Option { return option(func(o *options) { o.start = &t }) }
 
-// Timestamps gives the records of Push their event time, as the watermark
-// strategy of the job's source would. The zero Time means that a record has
-// none.
+// Timestamps sets the function that assigns event times to the records passed to Push, as the
+// watermark strategy of the job's source would. The function returns the zero Time for a record
+// without an event time. In must be the input type of the harness.
 func Timestamps[In any](of func(In) time.Time) Option {
 	return option(func(o *options) { o.timestamps = append(o.timestamps, of) })
 }
 
-// From begins from the snapshot of another harness: one of an earlier version
-// of the pipeline, for example. The wall clock goes on from the snapshot's. If
-// the input had ended there, it has ended.
+// From starts the harness from a snapshot of another harness, for example of an earlier version of
+// the pipeline. The wall clock resumes from the time of the snapshot. If End was called before the
+// snapshot was taken, the input of the new harness has ended too.
 func From(s *Snapshot) Option {
 	return option(func(o *options) {
 		if o.from = s; s == nil {
-			o.refuse("From(nil): take a Snapshot first")
+			o.reject("From(nil): the snapshot is nil; take one with Harness.Snapshot first")
 		}
 	})
 }
@@ -99,23 +103,23 @@ func optionsOf(opts []Option) (options, error) {
 	return o, o.err()
 }
 
-// apply applies the option with an index.
+// apply applies opt. i is its position in the argument list, for error messages.
 func (o *options) apply(i int, opt Option) {
 	if opt == nil {
-		o.refuse("option %d is nil", i+1)
+		o.reject("option %d is nil", i+1)
 		return
 	}
 	opt.forHarness(o)
 }
 
-// timestampsOf returns the function given by Timestamps for a type of records,
-// nil if none was.
+// timestampsOf removes the Timestamps options for records of type In from o. It returns the
+// function of the last such option, or nil.
 func timestampsOf[In any](o *options) func(In) time.Time {
 	var of func(In) time.Time
 	o.timestamps = slices.DeleteFunc(o.timestamps, func(given any) bool {
 		f, ok := given.(func(In) time.Time)
 		if ok && f == nil {
-			o.refuse("the function of the option Timestamps is nil")
+			o.reject("the function passed to Timestamps is nil")
 		}
 		if ok {
 			of = f
@@ -125,10 +129,11 @@ func timestampsOf[In any](o *options) func(In) time.Time {
 	return of
 }
 
-// spent makes sure that no Timestamps are left, which are for other types.
-func (o *options) spent(types ...reflect.Type) error {
+// checkUnusedTimestamps rejects the Timestamps options that timestampsOf has not consumed, because
+// they match none of the input types. It returns all option errors.
+func (o *options) checkUnusedTimestamps(types ...reflect.Type) error {
 	for _, given := range o.timestamps {
-		o.refuse("the option Timestamps is a %T; the records are of type %v", given, joined(types))
+		o.reject("the function passed to Timestamps is a %T, but the records are of type %v", given, joined(types))
 	}
 	return o.err()
 }

@@ -9,26 +9,26 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// Record is a record that was emitted.
+// Record is an emitted value with its metadata.
 type Record[T any] struct {
 	Value T
-	// Time is the event time, the zero Time if the record has none.
+	// Time is the event time, or the zero Time if the record has none.
 	Time time.Time
-	// Subtask is the subtask that emitted it.
+	// Subtask is the index of the subtask that emitted the record.
 	Subtask int
 }
 
-// Output holds what was emitted and not yet taken, in the order of emission:
-// by subtask where a step emits in several. Restoring a harness leaves it as
-// it is.
+// Output holds the records that were emitted and not yet taken, in emission order. If several
+// subtasks emit during one step, the records are ordered by subtask. Restoring a harness does not
+// change its outputs.
 type Output[T any] struct {
 	t       testing.TB
 	name    string
 	records []Record[T]
 }
 
-// Take returns the values emitted since the last Take, TakeRecords or Expect,
-// nil if there are none.
+// Take removes and returns the values emitted since the last call of Take, TakeRecords or Expect.
+// It returns nil if there are none.
 func (o *Output[T]) Take() []T {
 	var vals []T
 	for _, r := range o.TakeRecords() {
@@ -37,17 +37,17 @@ func (o *Output[T]) Take() []T {
 	return vals
 }
 
-// TakeRecords is Take with times and subtasks.
+// TakeRecords is like Take, but also returns each value's event time and subtask.
 func (o *Output[T]) TakeRecords() []Record[T] {
 	r := o.records
 	o.records = nil
 	return r
 }
 
-// Expect takes what was emitted, as Take does, and fails the test unless it is
-// want, in this order. Records are compared by reflect.DeepEqual, except that
-// times are compared as instants, whatever their zones, and NaN is the same as
-// NaN. Without arguments it expects that nothing was emitted.
+// Expect takes the emitted values, as Take does, and fails the test with t.Error unless they equal
+// want, in the same order. Values are compared as by reflect.DeepEqual, except that times are
+// compared as instants, regardless of their zones, and NaN equals NaN. Without arguments, Expect
+// checks that nothing was emitted.
 func (o *Output[T]) Expect(want ...T) {
 	o.t.Helper()
 	got := o.Take()
@@ -60,10 +60,10 @@ func (o *Output[T]) Expect(want ...T) {
 			}
 			form = verb(got[i:i+1], want[i:i+1])
 			if part != "" {
-				where = ", in its " + part
+				where = ", in " + part
 			}
 		}
-		o.t.Errorf("%s differs from record %d on%s:\n got %s\nwant %s", o.name, i, where, list(form, got), list(form, want))
+		o.t.Errorf("%s first differs at record %d%s:\n got %s\nwant %s", o.name, i, where, list(form, got), list(form, want))
 		return
 	}
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// errCrash ends a start that crashes.
-var errCrash = errors.New("crash of the test")
+// errCrash is the error with which an injected crash ends an attempt.
+var errCrash = errors.New("crash injected by the test")
 
-// pace lets the sources of one start emit as many records as the test allows,
-// one at a time over all subtasks, and then crash or wait for more.
+// pace controls the sources of one attempt. They emit one record at a time across all subtasks, up
+// to the number that release has allowed, and then wait or crash.
 type pace struct {
-	// reached gets a value when all that is allowed has been emitted.
+	// reached receives a value when the sources have emitted all allowed records.
 	reached chan struct{}
 
 	mu               sync.Mutex
 	emitted, allowed int64
-	// crashAt is after how many records the start crashes, 0 for never.
+	// crashAt is the number of records after which the attempt crashes, or 0 for never.
 	crashAt int64
 	crashed bool
 	wakes   []func()
@@ -35,14 +35,14 @@ func (p *pace) release(n int64) {
 	defer p.mu.Unlock()
 	p.allowed = p.emitted + n
 	select {
-	case <-p.reached: // several subtasks wait
+	case <-p.reached: // Discard a stale signal: every waiting subtask sends one.
 	default:
 	}
 	p.wake()
 }
 
-// sofar is how many records have been emitted.
-func (p *pace) sofar() int64 {
+// emittedCount returns the number of records emitted so far.
+func (p *pace) emittedCount() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.emitted
@@ -62,22 +62,22 @@ func (p *pace) wake() {
 	}
 }
 
-// verdict tells the crash of the test from the end and the failure of a job.
-func verdict(err error) (crashed bool, _ error) {
+// classifyExit distinguishes an injected crash from the success or the real failure of a job.
+func classifyExit(err error) (crashed bool, _ error) {
 	if errors.Is(err, errCrash) {
 		return true, nil
 	}
 	return false, err
 }
 
-// pacedBody is the body of a source that follows a pace.
-type pacedBody struct {
+// pacedFactory wraps the operator factory of a source so that a pace controls the source.
+type pacedFactory struct {
 	stage.SourceFactory
 	pace *pace
 }
 
-// NewOperator implements stage.Body.
-func (b pacedBody) NewOperator() stage.Operator {
+// NewOperator returns the wrapped factory's source, controlled by the pace.
+func (b pacedFactory) NewOperator() stage.Operator {
 	return &pacedSource{Source: b.SourceFactory.NewOperator().(stage.Source), pace: b.pace}
 }
 
@@ -97,7 +97,7 @@ func (s *pacedSource) Open(c *stage.Context) error {
 	return s.Source.Open(c)
 }
 
-// Poll implements stage.Source. Subtasks poll one after the other.
+// Poll implements stage.Source. Only one subtask polls at a time.
 func (s *pacedSource) Poll() (connector.Status, bool, error) {
 	p := s.pace
 	p.mu.Lock()

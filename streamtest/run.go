@@ -18,51 +18,55 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Run runs a whole job to its end, on the engine that runs it in earnest, and
-// returns the records of the stream that build returns, as an exactly-once sink
-// publishes them: in no fixed order between keys. With crashes among the options the job
-// crashes and starts again, each time from the last checkpoint, which is in
-// memory. build runs for every start. It makes the job's sources, which must be
-// bounded and able to go back, as stream.FromSlice is; what it sets about
-// checkpoints and restarts does not count. An error of the job fails the test.
+// Run runs a whole job to completion on the production engine and returns the records of the stream
+// that build returns, as an exactly-once sink would publish them. The order between keys is not
+// defined. If the job fails, the test fails.
+//
+// If opts contain crashes, Run first runs the job without them to count its records. It then runs
+// the job with the crashes, restarts it from the last in-memory checkpoint after each crash, and
+// returns the records of that run.
+//
+// build is called once per attempt. It must create the job's sources, which must be bounded and
+// replayable, like stream.FromSlice. Checkpoint and restart settings that build makes are ignored.
 func Run[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], opts ...RunOption) []T {
 	t.Helper()
-	s, err := scriptOf(opts)
+	s, err := runConfigOf(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, records := straight(t, build, s)
+	got, records := runWithoutCrashes(t, build, s)
 	if len(s.crashes) > 0 {
-		got = crashing(t, build, s, records)
+		got = runWithCrashes(t, build, s, records)
 	}
 	return got
 }
 
-// Survives runs a job straight and once more with the crashes among the
-// options, at least one, and fails the test unless both emit the same records, in
-// whatever order, compared as by Output.Expect. It returns those of the straight run.
+// Survives runs a job twice, first without crashes and then with the crashes in opts, of which
+// there must be at least one. It fails the test unless both runs emit the same records, in any
+// order. Records are compared as by Output.Expect. Survives returns the records of the run without
+// crashes. See Run for the requirements on build.
 func Survives[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], opts ...RunOption) []T {
 	t.Helper()
-	s, err := scriptOf(opts)
+	s, err := runConfigOf(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(s.crashes) == 0 {
-		t.Fatal("Survives needs a crash: AtRecord, AfterCheckpoint or AtRandom")
+		t.Fatal("Survives needs a crash: pass AtRecord, AfterCheckpoint or AtRandom")
 	}
-	want, records := straight(t, build, s)
-	got := crashing(t, build, s, records)
+	want, records := runWithoutCrashes(t, build, s)
+	got := runWithCrashes(t, build, s, records)
 	if lost, extra := compare(want, got); len(lost)+len(extra) > 0 {
 		form := verb(head(lost), head(extra))
-		t.Errorf("with crashes the job emits other records than without: %s lost, %s too many\nlost %s\ntoo many %s",
+		t.Errorf("the job emits different records with crashes than without: %s lost, %s extra\nlost %s\nextra %s",
 			count(lost), count(extra), list(form, head(lost)), list(form, head(extra)))
 	}
 	return want
 }
 
-// straight runs a job once and returns what it emits, and how many records its
-// sources do.
-func straight[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s script) ([]T, int64) {
+// runWithoutCrashes runs a job once. It returns the job's output and the number of records that its
+// sources emitted.
+func runWithoutCrashes[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s runConfig) ([]T, int64) {
 	t.Helper()
 	out := collect.NewExactlyOnce[T]()
 	job := makeJob(t, build, out, s.parallelism, mem.New(), nil)
@@ -72,8 +76,9 @@ func straight[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s s
 	return out.Values(), job.Status().RecordsIn
 }
 
-// crashing runs a job by a script; its sources emit so many records.
-func crashing[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s script, records int64) []T {
+// runWithCrashes runs a job with the crashes of s and returns its output. records is the number of
+// records that the sources emit in a run without crashes.
+func runWithCrashes[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s runConfig, records int64) []T {
 	t.Helper()
 	out, blobs := collect.NewExactlyOnce[T](), mem.New()
 	if s.every == 0 {
@@ -88,33 +93,33 @@ func crashing[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s s
 		job := makeJob(t, build, out, s.parallelism, blobs, p)
 		covered, crashed, err := drive(t.Context(), job, p, s.every, crash)
 		if err != nil {
-			t.Fatalf("start %d: the job failed: %v", i+1, err)
+			t.Fatalf("attempt %d: the job failed: %v", i+1, err)
 		}
 		if !crashed {
-			unreached(t, s.crashes[min(i, len(s.crashes)):], i+1, p.emitted)
+			reportUnreached(t, s.crashes[min(i, len(s.crashes)):], i+1, p.emitted)
 			return out.Values()
 		}
 		left -= covered
 		if crash.then > 0 {
 			s.parallelism = crash.then
 		}
-		t.Logf("start %d: %v has come; the next one begins behind record %d of %d%s", i+1, crash, records-left, records, with(s.parallelism))
+		t.Logf("attempt %d: injected %v; the next attempt resumes after record %d of %d%s", i+1, crash, records-left, records, parallelismSuffix(s.parallelism))
 	}
 }
 
-func with(parallelism int) string {
+func parallelismSuffix(parallelism int) string {
 	if parallelism == 0 {
 		return ""
 	}
 	return fmt.Sprintf(", with parallelism %d", parallelism)
 }
 
-// unreached fails the test for crashes that have not come in the last start,
-// unless they are drawn.
-func unreached(t testing.TB, crashes []Crash, start int, emitted int64) {
+// reportUnreached reports the crashes that had not happened when the job finished. A random crash
+// is only logged; any other crash fails the test.
+func reportUnreached(t testing.TB, crashes []Crash, start int, emitted int64) {
 	t.Helper()
 	for _, c := range crashes {
-		text := fmt.Sprintf("%v of start %d was not reached: its sources emitted %d records to their end", c, start, emitted)
+		text := fmt.Sprintf("%v of attempt %d was not reached: the sources ended after %d records", c, start, emitted)
 		if !c.random {
 			t.Fatal(text)
 		}
@@ -122,7 +127,7 @@ func unreached(t testing.TB, crashes []Crash, start int, emitted int64) {
 	}
 }
 
-// makeJob builds a job that writes to out; p, unless nil, paces its sources.
+// makeJob builds a job that writes to out. If p is not nil, it paces the job's sources.
 func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], parallelism int, blobs storage.Blobs, p *pace) *embedded.Job {
 	t.Helper()
 	if build == nil {
@@ -131,7 +136,7 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 	j := stream.NewJob("test")
 	s := build(j)
 	if reflect.ValueOf(s).IsZero() {
-		t.Fatal("the build function returns a zero Stream; it is to return the stream that is looked at")
+		t.Fatal("the build function returned a zero Stream; it must return the stream whose records the test checks")
 	}
 	stream.To(s, "test-output", out)
 	g, err := j.Build()
@@ -139,7 +144,7 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 		t.Fatalf("the job cannot be built: %v", err)
 	}
 	for _, n := range g.Nodes {
-		if err := prepare(n, p); err != nil {
+		if err := paceSource(n, p); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -147,7 +152,7 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 	if parallelism == 0 {
 		parallelism = code.Parallelism
 	}
-	const never = 24 * time.Hour // checkpoints are asked for
+	const never = 24 * time.Hour // drive triggers all checkpoints.
 	job, err := embedded.New(g, embedded.Options{
 		Parallelism: parallelism, MaxParallelism: code.MaxParallelism, Storage: blobs,
 		Checkpoint: checkpoint.Options{Interval: never}, Restart: checkpoint.None{},
@@ -160,23 +165,24 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 	return job
 }
 
-// prepare makes a source follow the pace.
-func prepare(n *graph.Node, p *pace) error {
+// paceSource checks that a source is bounded and, if p is not nil, puts it under the control of p.
+// It ignores other nodes.
+func paceSource(n *graph.Node, p *pace) error {
 	source, ok := n.Body.(stage.SourceFactory)
 	if !ok {
 		return nil
 	}
 	if !source.Bounded() {
-		return fmt.Errorf("source %q never ends; a run takes sources that do, as stream.FromSlice", n.ID)
+		return fmt.Errorf("source %q is unbounded; Run and Survives need bounded sources, such as stream.FromSlice", n.ID)
 	}
 	if p != nil {
-		n.Body = pacedBody{source, p}
+		n.Body = pacedFactory{source, p}
 	}
 	return nil
 }
 
-// drive runs a start of a job, taking checkpoints, until it has crashed or
-// finished. The last checkpoint covers so many records of this start.
+// drive runs one attempt and triggers its checkpoints until the attempt crashes or finishes.
+// covered is the number of this attempt's source records that its last checkpoint includes.
 func drive(ctx context.Context, job *embedded.Job, p *pace, every int64, crash Crash) (covered int64, crashed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -186,7 +192,7 @@ func drive(ctx context.Context, job *embedded.Job, p *pace, every int64, crash C
 		p.release(every)
 		select {
 		case err = <-done:
-			crashed, err = verdict(err)
+			crashed, err = classifyExit(err)
 			return covered, crashed, err
 		case <-p.reached:
 		}
@@ -194,16 +200,16 @@ func drive(ctx context.Context, job *embedded.Job, p *pace, every int64, crash C
 			cancel()
 			return covered, false, errors.Join(err, <-done)
 		}
-		covered = p.sofar()
+		covered = p.emittedCount()
 		if taken == crash.checkpoint {
 			p.crash()
-			crashed, err = verdict(<-done)
+			crashed, err = classifyExit(<-done)
 			return covered, crashed, err
 		}
 	}
 }
 
-// head is what is shown of many records.
+// head returns the first ten values, to keep failure messages short.
 func head[T any](vals []T) []T { return vals[:min(len(vals), 10)] }
 
 func count[T any](vals []T) string {

@@ -67,9 +67,9 @@ func TestWhatDoesNotSurvive(t *testing.T) {
 	message := failing(t, func(t testing.TB) {
 		streamtest.Survives(t, counting(70, newForgetful), streamtest.AtRecord(40))
 	})
-	mustSay(t, message, "with crashes the job emits other records than without", "32 records lost, 32 records too many", "lost [word-0 6,", "word-6 1")
+	mustContain(t, message, "the job emits different records with crashes than without", "32 records lost, 32 records extra", "lost [word-0 6,", "word-6 1")
 
-	// What a start leaves out is lost, what it makes up is too many.
+	// Records that an attempt omits are reported as lost, and additional records as extra.
 	starts := 0
 	message = failing(t, func(t testing.TB) {
 		streamtest.Survives(t, func(job *stream.Job) stream.Stream[int] {
@@ -81,7 +81,7 @@ func TestWhatDoesNotSurvive(t *testing.T) {
 			return stream.Map(stream.FromSlice(job, "numbers", []int{1, 2, 3, 4}), func(v int) int { return v + off })
 		}, streamtest.AfterCheckpoint(1), streamtest.CheckpointEvery(2))
 	})
-	mustSay(t, message, "2 records lost, 2 records too many", "lost [3, 4]", "too many [13, 14]")
+	mustContain(t, message, "2 records lost, 2 records extra", "lost [3, 4]", "extra [13, 14]")
 }
 
 func TestWindowsSurviveCrashes(t *testing.T) {
@@ -111,16 +111,16 @@ func TestRecordsWithPointersSurvive(t *testing.T) {
 }
 
 // Differences that no text of a record shows are found.
-func TestRecordsThatLookAlikeAreToldApart(t *testing.T) {
+func TestRecordsThatPrintAlikeAreDistinguished(t *testing.T) {
 	for _, c := range []struct {
 		before, after closed
 		says          []string
 	}{
-		{closed{Tags: []string{"a", "b"}}, closed{Tags: []string{"a b"}}, []string{`lost [streamtest_test.closed{Tags:[]string{"a", "b"}`, `too many [streamtest_test.closed{Tags:[]string{"a b"}`}},
+		{closed{Tags: []string{"a", "b"}}, closed{Tags: []string{"a b"}}, []string{`lost [streamtest_test.closed{Tags:[]string{"a", "b"}`, `extra [streamtest_test.closed{Tags:[]string{"a b"}`}},
 		{closed{n: 1}, closed{n: 2}, []string{"n:1}", "n:2}"}},
 	} {
 		starts := 0
-		mustSay(t, failing(t, func(t testing.TB) {
+		mustContain(t, failing(t, func(t testing.TB) {
 			streamtest.Survives(t, func(job *stream.Job) stream.Stream[closed] {
 				starts++
 				out := c.before
@@ -129,7 +129,7 @@ func TestRecordsThatLookAlikeAreToldApart(t *testing.T) {
 				}
 				return stream.Map(stream.FromSlice(job, "numbers", []int{1, 2}), func(int) closed { return out })
 			}, streamtest.AfterCheckpoint(1), streamtest.CheckpointEvery(1))
-		}), append(c.says, "1 record lost, 1 record too many")...)
+		}), append(c.says, "1 record lost, 1 record extra")...)
 	}
 }
 
@@ -143,20 +143,20 @@ func TestWrongRuns(t *testing.T) {
 			[]string{"Survives needs a crash"}},
 		{"a crash behind the end", func(t testing.TB) {
 			streamtest.Survives(t, counting(70, newTally), streamtest.AtRecord(20), streamtest.AtRecord(71))
-		}, []string{"the crash at record 71 of start 2 was not reached: its sources emitted", "to their end"}},
+		}, []string{"the crash at record 71 of attempt 2 was not reached: the sources ended after", " records"}},
 		{"a crash behind the last checkpoint", func(t testing.TB) {
 			streamtest.Run(t, counting(70, newTally), streamtest.AfterCheckpoint(8), streamtest.CheckpointEvery(10))
-		}, []string{"the crash after checkpoint 8 of start 1 was not reached"}},
+		}, []string{"the crash after checkpoint 8 of attempt 1 was not reached"}},
 		{"record 0", func(t testing.TB) { streamtest.Run(t, counting(7, newTally), streamtest.AtRecord(0)) },
-			[]string{"the crash at record 0 cannot be", "count from 1"}},
+			[]string{"the crash at record 0 is invalid", "count from 1"}},
 		{"parallelism below 0", func(t testing.TB) {
 			streamtest.Run(t, counting(7, newTally), streamtest.AtRecord(1).Then(-2))
-		}, []string{"Then(-2): an operator has 1 subtask or more"}},
+		}, []string{"Then(-2): the parallelism must be at least 1"}},
 		{"parallelism of none", func(t testing.TB) {
 			streamtest.Run(t, counting(7, newTally), streamtest.AtRandom(1).Then(0))
-		}, []string{"Then(0): an operator has 1 subtask or more"}},
+		}, []string{"Then(0): the parallelism must be at least 1"}},
 		{"parallelism of a run of none", func(t testing.TB) { streamtest.Run(t, counting(7, newTally), streamtest.Parallelism(0)) },
-			[]string{"Parallelism(0): an operator has 1 subtask or more"}},
+			[]string{"Parallelism(0): the parallelism must be at least 1"}},
 		{"checkpoints at every 0", func(t testing.TB) {
 			streamtest.Run(t, counting(7, newTally), streamtest.CheckpointEvery(0))
 		}, []string{"CheckpointEvery(0)"}},
@@ -164,12 +164,12 @@ func TestWrongRuns(t *testing.T) {
 		{"nil build", func(t testing.TB) { streamtest.Run[int](t, nil) }, []string{"the build function is nil"}},
 		{"zero stream", func(t testing.TB) {
 			streamtest.Run(t, func(*stream.Job) (none stream.Stream[int]) { return none })
-		}, []string{"the build function returns a zero Stream"}},
+		}, []string{"the build function returned a zero Stream"}},
 		{"a source without end", func(t testing.TB) {
 			streamtest.Run(t, func(job *stream.Job) stream.Stream[int64] {
 				return stream.From(job, "numbers", datagen.Source(-1, func(i int64) int64 { return i }))
 			})
-		}, []string{`source "numbers" never ends`}},
+		}, []string{`source "numbers" is unbounded`}},
 		{"build error", func(t testing.TB) {
 			streamtest.Run(t, func(job *stream.Job) stream.Stream[int] { return stream.FromSlice(job, "no id!", []int{1}) })
 		}, []string{"the job cannot be built", "no id!"}},
@@ -190,14 +190,14 @@ func TestWrongRuns(t *testing.T) {
 					return w
 				})
 			}, streamtest.AtRecord(10))
-		}, []string{"start 2: the job failed", "panic: out of paper", "run_test.go"}},
+		}, []string{"attempt 2: the job failed", "panic: out of paper", "run_test.go"}},
 	} {
-		t.Run(c.name, func(t *testing.T) { mustSay(t, failing(t, c.test), c.says...) })
+		t.Run(c.name, func(t *testing.T) { mustContain(t, failing(t, c.test), c.says...) })
 	}
 }
 
-// Random crashes are drawn from what is left, and come.
-func TestRandomCrashesCome(t *testing.T) {
+// Random crashes are drawn from the remaining records, so they are always reached.
+func TestRandomCrashesHappen(t *testing.T) {
 	for seed := range uint64(40) {
 		starts := 0
 		logged := logs(t, func(t testing.TB) {
@@ -206,14 +206,14 @@ func TestRandomCrashesCome(t *testing.T) {
 				return stream.FromSlice(job, "numbers", make([]int, 100))
 			}, streamtest.AtRandom(seed), streamtest.AtRandom(seed+1000), streamtest.AtRandom(seed+2000))
 		})
-		none := strings.Contains(logged, "behind record 100 of 100") && strings.Contains(logged, "was not reached")
+		none := strings.Contains(logged, "after record 100 of 100") && strings.Contains(logged, "was not reached")
 		if starts != 5 && !none { // nothing was left for the last
 			t.Errorf("seed %d: %d starts, want the straight one and four; logged:\n%s", seed, starts, logged)
 		}
 	}
 }
 
-func TestTheLogTellsWhichCrashesCame(t *testing.T) {
+func TestInjectedCrashesAreLogged(t *testing.T) {
 	logged := logs(t, func(t testing.TB) {
 		streamtest.Run(t, counting(70, newTally), streamtest.CheckpointEvery(10), streamtest.AtRecord(25).Then(3), streamtest.AfterCheckpoint(2),
 			streamtest.AfterCheckpoint(3), streamtest.AtRandom(5))
@@ -221,14 +221,14 @@ func TestTheLogTellsWhichCrashesCame(t *testing.T) {
 	if strings.Contains(logged, "level=") {
 		t.Errorf("the engine talks of the crashes:\n%s", logged)
 	}
-	mustSay(t, logged,
-		"start 1: the crash at record 25 has come; the next one begins behind record 20 of 70, with parallelism 3",
-		"start 2: the crash after checkpoint 2 has come; the next one begins behind record 40 of 70, with parallelism 3",
-		"start 3: the crash after checkpoint 3 has come; the next one begins behind record 70 of 70",
-		"the crash at random, of seed 5, of start 4 was not reached: its sources emitted 0 records")
+	mustContain(t, logged,
+		"attempt 1: injected the crash at record 25; the next attempt resumes after record 20 of 70, with parallelism 3",
+		"attempt 2: injected the crash after checkpoint 2; the next attempt resumes after record 40 of 70, with parallelism 3",
+		"attempt 3: injected the crash after checkpoint 3; the next attempt resumes after record 70 of 70",
+		"the random crash with seed 5 of attempt 4 was not reached: the sources ended after 0 records")
 }
 
-func TestACrashSaysWhere(t *testing.T) {
+func TestCrashString(t *testing.T) {
 	got := fmt.Sprint(streamtest.AtRecord(3), ", ", streamtest.AfterCheckpoint(2).Then(4))
 	if want := "the crash at record 3, the crash after checkpoint 2"; strings.TrimSpace(got) != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -250,7 +250,7 @@ func (w *where) Process(ctx *stream.Ctx[string, string], _ word) error {
 	return nil
 }
 
-func TestCrashesComeWhereTheyAreAskedFor(t *testing.T) {
+func TestCrashesHappenAtTheRequestedPoints(t *testing.T) {
 	inCode := func(job *stream.Job) stream.Stream[string] {
 		job.Parallelism(3)
 		return counting(6, newWhere)(job)

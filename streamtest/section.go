@@ -22,10 +22,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// State is looked at in the form of snapshots: the operator's state is frozen,
-// as at a barrier, and what is asked for is restored into a store of its own.
-// So a look changes nothing, whatever the kind of state, and sees what a
-// restored job would.
+// Inspections read state through the snapshot format. They freeze the operator's state, as a
+// barrier does, and restore the requested entry into a temporary store. An inspection therefore
+// changes nothing, for any kind of state, and sees exactly what a restored job would see.
 
 // registryOf returns the declarations of a node's user function, or nil if it has none.
 func registryOf(n *graph.Node) *state.Registry {
@@ -38,7 +37,7 @@ func registryOf(n *graph.Node) *state.Registry {
 // field finds a keyed state by its name, or by "operator/name".
 func (c *core) field(step, name string) (*graph.Node, *entry.Field) {
 	c.t.Helper()
-	c.running(step)
+	c.ensureRunning(step)
 	var op *graph.Node
 	var field *entry.Field
 	var all, hits []string
@@ -57,19 +56,20 @@ func (c *core) field(step, name string) (*graph.Node, *entry.Field) {
 	}
 	switch {
 	case len(hits) > 1:
-		c.t.Fatalf("several operators declare a state %q: name one of %s", name, strings.Join(hits, ", "))
+		c.t.Fatalf("several operators declare a state %q: use one of %s", name, strings.Join(hits, ", "))
 	case len(all) == 0:
 		c.t.Fatalf("there is no state %q: no operator declares keyed state", name)
 	case len(hits) == 0:
-		c.t.Fatalf("there is no state %q; declared are %s", name, strings.Join(all, ", "))
+		c.t.Fatalf("there is no state %q; the declared states are %s", name, strings.Join(all, ", "))
 	}
 	return op, field
 }
 
-// keyed finds the keyed operator, of which there must be one unless it is named.
+// keyed returns the keyed operator with the id name[0]. If name is empty, the pipeline must have
+// exactly one keyed operator.
 func (c *core) keyed(step string, name []string) *graph.Node {
 	c.t.Helper()
-	c.running(step)
+	c.ensureRunning(step)
 	var op *graph.Node
 	var ids []string
 	for _, n := range c.graph.Nodes {
@@ -84,15 +84,15 @@ func (c *core) keyed(step string, name []string) *graph.Node {
 	case len(ids) == 0:
 		c.t.Fatalf("%s: no operator is keyed", step)
 	case op == nil:
-		c.t.Fatalf("%s: there is no keyed operator %q; there are %s", step, name[0], strings.Join(ids, ", "))
+		c.t.Fatalf("%s: there is no keyed operator %q; the keyed operators are %s", step, name[0], strings.Join(ids, ", "))
 	case len(ids) > 1 && len(name) == 0:
-		c.t.Fatalf("%s: several operators are keyed: name one of %s", step, strings.Join(ids, ", "))
+		c.t.Fatalf("%s: several operators are keyed: pass one of %s", step, strings.Join(ids, ", "))
 	}
 	return op
 }
 
-// frozen shows what an operator's subtask would put into a snapshot, and gives
-// it up again. No hook of the function runs, but its codecs do.
+// frozen freezes a subtask's state, passes it to read, and releases it. It calls the function's
+// codecs, but none of its hooks.
 func (c *core) frozen(s embedded.Subtask, read func(stage.Part) error) {
 	c.t.Helper()
 	c.work(func() (err error) {
@@ -102,7 +102,7 @@ func (c *core) frozen(s embedded.Subtask, read func(stage.Part) error) {
 				part.Keyed.Release()
 			}
 			if p := recover(); p != nil {
-				err = fmt.Errorf("a look into operator %q: panic: %v\n%s", s.Context.Operator, p, debug.Stack())
+				err = fmt.Errorf("inspecting the state of operator %q: panic: %v\n%s", s.Context.Operator, p, debug.Stack())
 			}
 		}()
 		if part, err = s.Operator.Snapshot(&stage.Barrier{}); err != nil {
@@ -112,13 +112,13 @@ func (c *core) frozen(s embedded.Subtask, read func(stage.Part) error) {
 	})
 }
 
-// section is the values of one state in one key group.
+// section holds the encoded values of one state in one key group.
 type section struct {
 	state snapshot.State
 	data  []byte
 }
 
-// sections is a stage.SectionWriter that keeps those of one state.
+// sections is a stage.SectionWriter that keeps the sections of one state.
 type sections struct {
 	name string
 	kept []section
@@ -132,7 +132,7 @@ func (s *sections) Section(st snapshot.State, _ int, data []byte) error {
 	return nil
 }
 
-// allGroups stands for every key group of a subtask.
+// allGroups selects every key group of a subtask.
 const allGroups = -1
 
 // sections returns the sections of a state in a key group of a subtask.
@@ -157,11 +157,12 @@ func (c *core) sections(s embedded.Subtask, name string, group int) []section {
 	return found.kept
 }
 
-// stored is an entry of a section: its encoded key, and all of it.
-type stored struct{ key, entry []byte }
+// sectionEntry is one entry of a section. key is the encoded key, and entry is the whole encoded
+// entry, including the key.
+type sectionEntry struct{ key, entry []byte }
 
-// next takes the first entry off the data of a section.
-func (c *core) next(data []byte, key codec.Format, st snapshot.State) (stored, []byte) {
+// next returns the first entry of a section's data, and the remaining data.
+func (c *core) next(data []byte, key codec.Format, st snapshot.State) (sectionEntry, []byte) {
 	c.t.Helper()
 	k, rest, err := snapshot.Item(data, key.Size)
 	if err == nil {
@@ -170,10 +171,11 @@ func (c *core) next(data []byte, key codec.Format, st snapshot.State) (stored, [
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return stored{k, data[:len(data)-len(rest)]}, rest
+	return sectionEntry{k, data[:len(data)-len(rest)]}, rest
 }
 
-// keyEncoding is that of keys of type K, which must be those of the operator.
+// keyEncoding returns the encoding of keys of type K. It fails the test if the operator's keys have
+// a different format.
 func keyEncoding[K comparable](c *core, op *graph.Node) keygroup.Encoding[K] {
 	c.t.Helper()
 	encoding, err := keygroup.NewEncoding[K]()
@@ -186,13 +188,13 @@ func keyEncoding[K comparable](c *core, op *graph.Node) keygroup.Encoding[K] {
 		return nil
 	})
 	if is != encoding.Format() {
-		c.t.Fatalf("the keys of operator %q are of %s; the test asks by a key of type %v", op.ID, is.ID, reflect.TypeFor[K]())
+		c.t.Fatalf("the keys of operator %q have the format %s; the test passed a key of type %v", op.ID, is.ID, reflect.TypeFor[K]())
 	}
 	return encoding
 }
 
-// sighting is where the state of a key lies.
-type sighting[K comparable] struct {
+// keyState identifies one state of one key and holds its encoded content.
+type keyState[K comparable] struct {
 	c        *core
 	operator string
 	field    *entry.Field
@@ -200,26 +202,25 @@ type sighting[K comparable] struct {
 	hash     uint32
 	group    int
 	max      int
-	// state and data are its section with the one entry; no data if the key has
-	// no such state.
+	// section contains only the key's entry. Its data is nil if the key has no value in this state.
 	section
 }
 
-// find looks a key's state up by the name of the state.
-func find[K comparable](c *core, step, name string, key K) sighting[K] {
+// find returns a key's entry in the state with the given name.
+func find[K comparable](c *core, step, name string, key K) keyState[K] {
 	c.t.Helper()
 	op, field := c.field(step, name)
 	return locate(c, op, field, key)
 }
 
-func locate[K comparable](c *core, op *graph.Node, field *entry.Field, key K) sighting[K] {
+func locate[K comparable](c *core, op *graph.Node, field *entry.Field, key K) keyState[K] {
 	c.t.Helper()
 	encoding := keyEncoding[K](c, op)
 	hasher, err := keygroup.NewHasher[K]()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	s := sighting[K]{c: c, operator: op.ID, field: field, key: key, hash: hasher.Hash(key)}
+	s := keyState[K]{c: c, operator: op.ID, field: field, key: key, hash: hasher.Hash(key)}
 	subtasks := c.run.Subtasks(op.ID)
 	s.max = subtasks[0].Context.MaxParallelism
 	s.group = keygroup.Group(s.hash, s.max)
@@ -227,7 +228,7 @@ func locate[K comparable](c *core, op *graph.Node, field *entry.Field, key K) si
 	wanted := encoding.Append(nil, key)
 	for _, found := range c.sections(owner, field.Name, s.group) {
 		for data := found.data; len(data) > 0; {
-			var e stored
+			var e sectionEntry
 			if e, data = c.next(data, encoding.Format(), found.state); bytes.Equal(e.key, wanted) {
 				s.section = section{found.state, e.entry}
 			}
@@ -236,12 +237,13 @@ func locate[K comparable](c *core, op *graph.Node, field *entry.Field, key K) si
 	return s
 }
 
-// types are the Go types that a test names.
+// types returns its arguments as a slice.
 func types(named ...reflect.Type) []reflect.Type { return named }
 
-// look reads a state by a handle that the test declares for it, of the types
-// that it names.
-func look[K comparable, H any](s sighting[K], opts []state.Option, named []reflect.Type, declare func(*state.Registry, []state.Option) H, read func(H) error) {
+// inspect declares a handle for the state, checks that its kind and formats match the operator's
+// declaration, and passes the handle to read. read is not called if the key has no live value.
+// named lists the Go types that the test asked for, for the failure message.
+func inspect[K comparable, H any](s keyState[K], opts []state.Option, named []reflect.Type, declare func(*state.Registry, []state.Option) H, read func(H) error) {
 	s.c.t.Helper()
 	if s.field.Lifetime > 0 {
 		opts = append(slices.Clip(opts), state.TTL(time.Duration(s.field.Lifetime)*time.Millisecond))
@@ -251,8 +253,8 @@ func look[K comparable, H any](s sighting[K], opts []state.Option, named []refle
 	if err := asked.Err(); err != nil {
 		s.c.t.Fatal(err)
 	}
-	if want, is := form(asked.Fields()[0]), form(s.field); want != is {
-		s.c.t.Fatalf("state %q of operator %q is a %s; the test asks for a %s%s", s.field.Name, s.operator, is, want, otherwise(want, named))
+	if want, is := describeState(asked.Fields()[0]), describeState(s.field); want != is {
+		s.c.t.Fatalf("state %q of operator %q is declared as %s; the test asks for %s%s", s.field.Name, s.operator, is, want, goTypeHint(want, named))
 	}
 	if s.data == nil {
 		return
@@ -268,8 +270,8 @@ func look[K comparable, H any](s sighting[K], opts []state.Option, named []refle
 	})
 }
 
-// form says what a state is.
-func form(f *entry.Field) string {
+// describeState returns the kind and the formats of a state in human-readable form.
+func describeState(f *entry.Field) string {
 	name := func(f codec.Format) string { return strings.TrimSpace(f.ID + " " + f.Schema) }
 	text := string(f.Kind)
 	if f.Detail != "" {
@@ -281,9 +283,9 @@ func form(f *entry.Field) string {
 	return fmt.Sprintf("%s of %s", text, name(f.Format))
 }
 
-// otherwise names the Go types that a form calls by the names of their formats:
-// int is stored as int64.
-func otherwise(form string, named []reflect.Type) string {
+// goTypeHint returns a message suffix that names the Go types, or "" if form already names them
+// all. The names can differ: for example, int is stored as int64.
+func goTypeHint(form string, named []reflect.Type) string {
 	words := strings.Fields(form)
 	if !slices.ContainsFunc(named, func(t reflect.Type) bool { return !slices.Contains(words, t.String()) }) {
 		return ""
@@ -292,11 +294,11 @@ func otherwise(form string, named []reflect.Type) string {
 	for i, t := range named {
 		names[i] = t.String()
 	}
-	return " (of Go's " + strings.Join(names, " to ") + ")"
+	return " (Go type " + strings.Join(names, " to ") + ")"
 }
 
-// open restores the one entry into a store of its own.
-func (s sighting[K]) open(fields []*entry.Field, cur *entry.Cursor, read func(*heap.Store[K]) error) {
+// open restores the key's entry into a temporary store and passes the store to read.
+func (s keyState[K]) open(fields []*entry.Field, cur *entry.Cursor, read func(*heap.Store[K]) error) {
 	s.c.t.Helper()
 	pool := memory.NewPool(0)
 	store, err := heap.New[K](heap.Options{

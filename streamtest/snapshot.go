@@ -2,20 +2,20 @@ package streamtest
 
 import "github.com/weirstream/weir/runner/embedded"
 
-// Snapshot is a snapshot of a harness, in memory and in the format of
-// checkpoints.
+// Snapshot is a snapshot of a harness. It is held in memory and has the same format as a
+// checkpoint. Pass it to Harness.Restore or From.
 type Snapshot struct {
 	stored embedded.StoredSnapshot
-	// ended tells that the input had ended.
+	// ended is true if the input had ended when the snapshot was taken.
 	ended bool
 	clock clock
 }
 
-// Snapshot takes a snapshot, by a barrier that goes through all operators. The
-// harness goes on; the snapshot stays as it is.
+// Snapshot takes a snapshot by sending a barrier through all operators. The harness keeps running,
+// and later steps do not change the snapshot.
 func (h *Harness[In, Out]) Snapshot() *Snapshot {
 	h.core.t.Helper()
-	h.core.running("Snapshot")
+	h.core.ensureRunning("Snapshot")
 	h.core.snapshots++
 	var stored *embedded.StoredSnapshot
 	h.core.work(func() (err error) {
@@ -25,19 +25,21 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 	return &Snapshot{stored: *stored, ended: h.feed.ended, clock: h.core.clock}
 }
 
-// Restore ends the job as a failure would and starts it again from a snapshot:
-// all functions are made anew, and everything they hold outside of state is
-// gone. The parallelism may be another one. Event time begins anew, as in a job
-// whose sources begin to read again; the wall clock goes on, and is not before
-// that of the snapshot. What was emitted stays in the outputs. It returns h.
+// Restore stops the job as a failure would, restarts it from a snapshot, and returns h. All
+// functions are created again, so they lose everything that they hold outside of state. Pass
+// Parallelism to restore with a different parallelism.
+//
+// The watermark is reset, as in a job whose sources restart. The wall clock keeps its time, or
+// moves forward to the time of the snapshot if that is later. Records that were already emitted
+// stay in the outputs.
 func (h *Harness[In, Out]) Restore(from *Snapshot, opts ...SharedOption) *Harness[In, Out] {
 	h.core.t.Helper()
-	h.core.idle("Restore")
+	h.core.checkIdle("Restore")
 	switch {
 	case h.core.closed:
 		h.core.t.Fatal("Restore after Close")
 	case from == nil:
-		h.core.t.Fatal("Restore from nil; take a Snapshot first")
+		h.core.t.Fatal("Restore from nil: take a snapshot with Harness.Snapshot first")
 	}
 	for i, o := range opts {
 		h.core.opts.apply(i, o)
@@ -54,11 +56,11 @@ func (h *Harness[In, Out]) Restore(from *Snapshot, opts ...SharedOption) *Harnes
 	return h
 }
 
-// Rescale takes a snapshot and restores it with another parallelism.
+// Rescale takes a snapshot, restores it with the given parallelism, and returns h. See Restore.
 func (h *Harness[In, Out]) Rescale(parallelism int) *Harness[In, Out] {
 	h.core.t.Helper()
 	if parallelism < 1 {
-		h.core.t.Fatalf("Rescale(%d): an operator has 1 subtask or more", parallelism)
+		h.core.t.Fatalf("Rescale(%d): the parallelism must be at least 1", parallelism)
 	}
 	return h.Restore(h.Snapshot(), Parallelism(parallelism))
 }

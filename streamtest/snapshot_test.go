@@ -42,10 +42,10 @@ func TestAnotherVersionBeginsFromASnapshot(t *testing.T) {
 		}, streamtest.From(s))
 		h.Push("a")
 	})
-	mustSay(t, message, "the job failed", `operator "process"`, `state "n" is stored as value of int64 and declared as value of string`)
+	mustContain(t, message, "the job failed", `operator "process"`, `state "n" is stored as value of int64 and declared as value of string`)
 }
 
-func TestEventTimeBeginsAnewAtARestore(t *testing.T) {
+func TestRestoreResetsEventTime(t *testing.T) {
 	h := streamtest.Process(t, alarm.key, newAlarms)
 	h.Push(alarm{"a", at(20), false})
 	h.Watermark(at(10))
@@ -67,11 +67,11 @@ func TestASnapshotAfterTheEnd(t *testing.T) {
 	h.Expect("a 20 event", "end")
 	for _, parallelism := range []int{3, 1, 2} {
 		h.Rescale(parallelism)
-		h.Expect() // the end lies before the snapshot
+		h.Expect() // The input ended before the snapshot.
 	}
 }
 
-// The end is in a snapshot, whoever begins from it.
+// A snapshot records the end of the input, also for another harness that starts from it.
 func TestFromASnapshotAfterTheEnd(t *testing.T) {
 	old := streamtest.Process(t, alarm.key, newAlarms)
 	old.Push(alarm{"a", at(20), false})
@@ -82,7 +82,7 @@ func TestFromASnapshotAfterTheEnd(t *testing.T) {
 		"Watermark": func(h *streamtest.Harness[alarm, string]) { h.Watermark(at(1)) },
 		"End":       func(h *streamtest.Harness[alarm, string]) { h.End() },
 	} {
-		mustSay(t, failing(t, func(t testing.TB) {
+		mustContain(t, failing(t, func(t testing.TB) {
 			do(streamtest.Process(t, alarm.key, newAlarms, streamtest.From(s)))
 		}), step)
 	}
@@ -91,7 +91,7 @@ func TestFromASnapshotAfterTheEnd(t *testing.T) {
 	h.Expect()
 }
 
-func TestTheClockGoesOnFromASnapshot(t *testing.T) {
+func TestTheClockResumesFromASnapshot(t *testing.T) {
 	kept := func(r *state.Registry) *dedupe { return newDedupe(r) } // for 24 hours
 	id := Click.RequestID
 	old := streamtest.Process(t, id, kept, streamtest.StartAt(at(1000)))

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Records are the same if reflect.DeepEqual says so, but times are compared as
-// instants, and NaN is the same as NaN.
+// Records are compared as by reflect.DeepEqual, except that times are compared as instants and NaN
+// equals NaN.
 
-// difference tells whether two records differ, and in which part: "" for all of
-// it.
+// difference reports whether two records differ. part is the path to the first differing field or
+// element, or "" if the records differ at the top level.
 func difference[T any](a, b T) (part string, differ bool) {
 	c := comparison{visited: map[visit]bool{}}
 	return c.differ(reflect.ValueOf(&a).Elem(), reflect.ValueOf(&b).Elem())
@@ -23,16 +23,16 @@ func same[T any](a, b T) bool {
 	return !differ
 }
 
-// comparison is one under way.
+// comparison is the state of one comparison in progress.
 type comparison struct{ visited map[visit]bool }
 
-// visit is a pair that is compared already: records may be cyclic.
+// visit is a pair of references that the comparison has already reached. Records may be cyclic.
 type visit struct {
 	a, b uintptr
 	t    reflect.Type
 }
 
-// seen notes a pair and tells whether it need not be compared.
+// seen records a pair of references and reports whether it was recorded before.
 func (c comparison) seen(a, b reflect.Value) bool {
 	v := visit{a.Pointer(), b.Pointer(), a.Type()}
 	if c.visited[v] {
@@ -42,7 +42,7 @@ func (c comparison) seen(a, b reflect.Value) bool {
 	return false
 }
 
-// differ compares two values that are addressable.
+// differ compares two addressable values.
 func (c comparison) differ(a, b reflect.Value) (part string, differ bool) {
 	if a.Type() != b.Type() {
 		return "", true
@@ -75,7 +75,7 @@ func (c comparison) differ(a, b reflect.Value) (part string, differ bool) {
 	return "", !a.Equal(b)
 }
 
-// reference compares what two values refer to.
+// reference compares the values to which a and b refer. Neither may be nil.
 func (c comparison) reference(a, b reflect.Value) (part string, differ bool) {
 	switch a.Kind() {
 	case reflect.Func:
@@ -108,19 +108,19 @@ func (c comparison) elements(a, b reflect.Value) (part string, differ bool) {
 	return "", false
 }
 
-// entries compares maps of one length.
+// entries compares two maps of equal length.
 func (c comparison) entries(a, b reflect.Value) (part string, differ bool) {
 	for _, k := range a.MapKeys() {
 		have := b.MapIndex(k)
 		if !have.IsValid() {
-			have = c.keyed(b, k)
+			have = c.findKey(b, k)
 		}
 		if !have.IsValid() {
 			return fmt.Sprintf("[%v]", k), true
 		}
 		mine := a.MapIndex(k)
 		if !mine.IsValid() { // NaN
-			mine = c.keyed(a, k)
+			mine = c.findKey(a, k)
 		}
 		if part, differ := c.differ(addressable(mine), addressable(have)); differ {
 			return fmt.Sprintf("[%v]%s", k, part), true
@@ -129,9 +129,9 @@ func (c comparison) entries(a, b reflect.Value) (part string, differ bool) {
 	return "", false
 }
 
-// keyed finds the value of a key that is the same and not equal, as a time in
-// another zone, or NaN.
-func (c comparison) keyed(m, key reflect.Value) reflect.Value {
+// findKey returns the value of a map key that matches key although == does not hold, such as a time
+// in another zone or NaN. It returns the zero Value if no key matches.
+func (c comparison) findKey(m, key reflect.Value) reflect.Value {
 	for at := m.MapRange(); at.Next(); {
 		if _, differ := c.differ(addressable(key), addressable(at.Key())); !differ {
 			return at.Value()
@@ -144,7 +144,7 @@ func sameFloat(x, y float64) bool { return x == y || x != x && y != y }
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// instant returns the time that v is, if it is one.
+// instant converts v to a time.Time, if its type allows that.
 func instant(v reflect.Value) (time.Time, bool) {
 	if v.Kind() != reflect.Struct || !v.CanConvert(timeType) {
 		return time.Time{}, false
@@ -152,15 +152,15 @@ func instant(v reflect.Value) (time.Time, bool) {
 	return v.Convert(timeType).Interface().(time.Time), true
 }
 
-// addressable copies a value to where it has an address.
+// addressable returns an addressable copy of v.
 func addressable(v reflect.Value) reflect.Value {
 	p := reflect.New(v.Type()).Elem()
 	p.Set(v)
 	return p
 }
 
-// field returns a field of an addressable struct, an unexported one as if it
-// were exported: its times are to be compared, too.
+// field returns field i of an addressable struct. It makes unexported fields readable, so that
+// times in them can be compared as instants too.
 func field(v reflect.Value, i int) reflect.Value {
 	f := v.Field(i)
 	if f.CanInterface() {
@@ -169,8 +169,8 @@ func field(v reflect.Value, i int) reflect.Value {
 	return reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
 }
 
-// compare tells which records are in one and not in the other, each as often as
-// it is missing.
+// compare compares two multisets of records. It returns the records that are only in want and the
+// records that are only in got, each as often as it is unmatched.
 func compare[T any](want, got []T) (lost, extra []T) {
 	d := newDigester()
 	left := map[uint64][]int{}
@@ -205,7 +205,7 @@ const (
 	goSyntax = "%#v"
 )
 
-// verb is how to print records so that those of a and b can be told apart.
+// verb returns a formatting verb that makes the records of a distinguishable from the records of b.
 func verb[T any](a, b []T) string {
 	texts := map[string]bool{}
 	for _, v := range a {
@@ -217,7 +217,7 @@ func verb[T any](a, b []T) string {
 	return plain
 }
 
-// list prints records one by line, unless they are few and short.
+// list formats records on one line if they are short, and otherwise one per line.
 func list[T any](verb string, vals []T) string {
 	const long = 80
 	texts := make([]string, len(vals))

@@ -101,7 +101,7 @@ func TestDifference(t *testing.T) {
 	}
 }
 
-// What reflect.DeepEqual tells apart in flat values, digests do.
+// Flat values that differ according to reflect.DeepEqual have different digests.
 func TestDigestsDiffer(t *testing.T) {
 	d := newDigester()
 	seen := map[uint64]any{}

@@ -21,7 +21,7 @@ func long(v int64) string {
 	return fmt.Sprintf("a text that is far too long for a slot in line: %d", v)
 }
 
-func TestEveryKindOfStateCanBeLookedAt(t *testing.T) {
+func TestEveryKindOfStateCanBeInspected(t *testing.T) {
 	h := streamtest.Process(t, func(v int64) int64 { return v % 10 }, newHoard, streamtest.Parallelism(2))
 	h.Push(3, 13, 4, 23)
 	same := func(what string, got, want any) {
@@ -30,7 +30,7 @@ func TestEveryKindOfStateCanBeLookedAt(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", what, got, want)
 		}
 	}
-	for range 2 { // a look changes nothing
+	for range 2 { // An inspection changes nothing.
 		last, ok := streamtest.Value[point](h, "last", int64(3))
 		same("value", []any{last, ok}, []any{point{23, -23}, true})
 		tags, _ := streamtest.Value[[]string](h, "tags", int64(3))
@@ -57,7 +57,7 @@ func TestEveryKindOfStateCanBeLookedAt(t *testing.T) {
 	same("no aggregate", ok, false)
 }
 
-func TestALookSeesWhatHasExpired(t *testing.T) {
+func TestInspectionHidesExpiredValues(t *testing.T) {
 	h := streamtest.Process(t, func(v int64) int64 { return max(v, -v) }, newHoard)
 	held := func(name string) bool {
 		_, ok := streamtest.Value[int64](h, name, int64(7))
@@ -79,7 +79,7 @@ func TestALookSeesWhatHasExpired(t *testing.T) {
 	}
 }
 
-// passer keeps what it passes on, in an operator list.
+// passer forwards its records and keeps them in an operator list.
 type passer struct{ l state.OperatorList[int64] }
 
 func newPasser(r *state.Registry) *passer { return &passer{state.OperatorListIn[int64](r, "passed")} }
@@ -90,8 +90,8 @@ func (p *passer) Process(ctx *stream.Ctx[stream.NoKey, int64], v int64) error {
 	return nil
 }
 
-// Looks leave nothing behind: the harness tells at the end.
-func TestALookAtAListBesideKeyedState(t *testing.T) {
+// Inspections must not leak memory, which the harness checks when it closes.
+func TestInspectOperatorListBesideKeyedState(t *testing.T) {
 	h := streamtest.New(t, func(in stream.Stream[int64]) stream.Stream[string] {
 		passed := stream.ProcessUnkeyed(in, "passer", newPasser)
 		return stream.Process(stream.KeyBy(passed, identity), "hoard", newHoard)
@@ -282,10 +282,10 @@ func (f *fragileList) Process(_ *stream.Ctx[stream.NoKey, int64], v int64) error
 	return nil
 }
 
-// A codec that fails in a look fails the test like one that fails in a snapshot.
-func TestALookWithABrokenCodec(t *testing.T) {
+// A codec that fails during an inspection fails the test, as it would during a snapshot.
+func TestInspectionWithABrokenCodec(t *testing.T) {
 	for _, panics := range []bool{false, true} {
-		mustSay(t, failing(t, func(t testing.TB) {
+		mustContain(t, failing(t, func(t testing.TB) {
 			h := streamtest.ProcessUnkeyed(t, func(r *state.Registry) *fragileList {
 				return &fragileList{state.OperatorListIn[fragile](r, "l", state.Codec(fragileCodec{panics}))}
 			})
@@ -295,7 +295,7 @@ func TestALookWithABrokenCodec(t *testing.T) {
 	}
 }
 
-func TestWrongLooks(t *testing.T) {
+func TestInvalidInspections(t *testing.T) {
 	hoarder := func(t testing.TB) *streamtest.Harness[int64, string] {
 		h := streamtest.Process(t, identity, newHoard)
 		h.Push(1)
@@ -317,33 +317,33 @@ func TestWrongLooks(t *testing.T) {
 			streamtest.Value[int64](streamtest.Process(t, word.self, newForgetful), "n", "a")
 		}, []string{`there is no state "n": no operator declares keyed state`}},
 		{"wrong type", func(t testing.TB) { streamtest.Value[string](hoarder(t), "sum", int64(1)) },
-			[]string{`state "sum" of operator "process" is a reducing of int64; the test asks for a reducing of string`}},
+			[]string{`state "sum" of operator "process" is declared as reducing of int64; the test asks for reducing of string`}},
 		{"wrong type of an absent value", func(t testing.TB) { streamtest.Value[string](hoarder(t), "brief", int64(5)) },
-			[]string{`is a value of int64; the test asks for a value of string`}},
+			[]string{`is declared as value of int64; the test asks for value of string`}},
 		{"int is stored as int64", func(t testing.TB) { streamtest.Value[int](hoarder(t), "named", int64(1)) },
-			[]string{`is a value of json; the test asks for a value of int64 (of Go's int)`}},
+			[]string{`is declared as value of json; the test asks for value of int64 (Go type int)`}},
 		{"map of int", func(t testing.TB) { streamtest.Map[int, bool](hoarder(t), "seen", int64(1)) },
-			[]string{`is a map of int64 to string; the test asks for a map of int64 to bool (of Go's int to bool)`}},
+			[]string{`is declared as map of int64 to string; the test asks for map of int64 to bool (Go type int to bool)`}},
 		{"wrong kind", func(t testing.TB) { streamtest.List[string](hoarder(t), "seen", int64(1)) },
-			[]string{`is a map of int64 to string; the test asks for a list of string`}},
+			[]string{`is declared as map of int64 to string; the test asks for list of string`}},
 		{"wrong map key", func(t testing.TB) { streamtest.Map[string, string](hoarder(t), "seen", int64(1)) },
-			[]string{`is a map of int64 to string; the test asks for a map of string to string`}},
+			[]string{`is declared as map of int64 to string; the test asks for map of string to string`}},
 		{"wrong aggregator", func(t testing.TB) {
 			streamtest.Aggregating(hoarder(t), "mean", int64(1), agg.SumFloat(identity))
-		}, []string{`is a aggregating avg`, `the test asks for a aggregating sum-float`}},
+		}, []string{`is declared as aggregating avg`, `the test asks for aggregating sum-float`}},
 		{"wrong key", func(t testing.TB) { streamtest.Value[int64](hoarder(t), "sum", "1") },
-			[]string{`the keys of operator "process" are of int64; the test asks by a key of type string`}},
+			[]string{`the keys of operator "process" have the format int64; the test passed a key of type string`}},
 		{"wrong key type of Keys", func(t testing.TB) { streamtest.Keys[int32](hoarder(t), "sum") },
-			[]string{`are of int64; the test asks by a key of type int32`}},
+			[]string{`have the format int64; the test passed a key of type int32`}},
 		{"codec left out", func(t testing.TB) { streamtest.Value[point](hoarder(t), "named", int64(1)) },
-			[]string{`is a value of json; the test asks for a value of struct`}},
+			[]string{`is declared as value of json; the test asks for value of struct`}},
 		{"ambiguous", func(t testing.TB) { streamtest.Value[int64](streamtest.New(t, twins), "n", "a") },
-			[]string{`several operators declare a state "n": name one of one/n, two/n`}},
+			[]string{`several operators declare a state "n": use one of one/n, two/n`}},
 		{"ambiguous timers", func(t testing.TB) { streamtest.Timers(streamtest.New(t, twins), stream.EventTime, "a") },
-			[]string{"Timers: several operators are keyed: name one of one, two"}},
+			[]string{"Timers: several operators are keyed: pass one of one, two"}},
 		{"timers of nobody", func(t testing.TB) {
 			streamtest.Timers(streamtest.New(t, twins), stream.EventTime, "a", "three")
-		}, []string{`there is no keyed operator "three"; there are one, two`}},
+		}, []string{`there is no keyed operator "three"; the keyed operators are one, two`}},
 		{"timers without keys", func(t testing.TB) {
 			var calls []string
 			streamtest.Timers(streamtest.ProcessUnkeyed(t, newBuffer(&calls)), stream.EventTime, "a")
@@ -355,7 +355,7 @@ func TestWrongLooks(t *testing.T) {
 		}, []string{`no operator declares a raw state "groups"`}},
 		{"no such raw state of key groups", func(t testing.TB) {
 			streamtest.KeyedRaw(streamtest.Process(t, func(w string) int { return len(w) }, newHistogram), "total")
-		}, []string{`no operator declares a raw state of key groups "total"`}},
+		}, []string{`no operator declares a keyed raw state "total"`}},
 		{"raw state without keys", func(t testing.TB) {
 			streamtest.ProcessUnkeyed(t, func(r *state.Registry) *passer { state.KeyedRawIn(r, "groups"); return newPasser(r) })
 		}, []string{`operator "process": keyed state or timers are declared on a stream without keys`}},
@@ -364,6 +364,6 @@ func TestWrongLooks(t *testing.T) {
 			streamtest.OperatorList[int64](streamtest.ProcessUnkeyed(t, newBuffer(&calls)), "stored")
 		}, []string{`operator state "stored" of operator "process" holds elements of string; the test asks for int64`}},
 	} {
-		t.Run(c.name, func(t *testing.T) { mustSay(t, failing(t, c.test), c.says...) })
+		t.Run(c.name, func(t *testing.T) { mustContain(t, failing(t, c.test), c.says...) })
 	}
 }

@@ -13,11 +13,12 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// OperatorList returns the elements of an operator list, subtask by subtask,
-// nil if there are none; name and options are as for Value. It shows what lies
-// in the list: of a function that fills it in its hook Snapshot, what the last
-// snapshot stored, or a Restore brought back. Take a Snapshot first to see what
-// the function holds now.
+// OperatorList returns the elements of an operator list state in subtask order, or nil if there are
+// none. See Value for name and opts.
+//
+// It returns the current content of the list and calls no hook. If the function fills the list in
+// its Snapshot hook, that is the content of the last snapshot or restore. Call Harness.Snapshot
+// first to see the function's current data.
 func OperatorList[T any](h Any, name string, opts ...state.Option) (elements []T) {
 	c := h.inner()
 	c.t.Helper()
@@ -29,9 +30,8 @@ func OperatorList[T any](h Any, name string, opts ...state.Option) (elements []T
 	return elements
 }
 
-// UnionList returns the elements of a union list, subtask by subtask: that is
-// what each subtask would be given by a Restore. It is as OperatorList
-// otherwise.
+// UnionList returns the elements of a union list state in subtask order, which is the list that
+// every subtask would receive from a Restore. In all other respects it behaves like OperatorList.
 func UnionList[T any](h Any, name string, opts ...state.Option) (elements []T) {
 	c := h.inner()
 	c.t.Helper()
@@ -43,15 +43,16 @@ func UnionList[T any](h Any, name string, opts ...state.Option) (elements []T) {
 	return elements
 }
 
-// operatorState is what a subtask holds of an operator state, and the registry
-// in which a look declares it.
+// operatorState is one subtask's part of an operator state, together with the registry in which an
+// inspection declares its own handle for that state.
 type operatorState struct {
 	snapshot.ListState
 	operator string
 	asked    *state.Registry
 }
 
-// load fills what the look has declared.
+// load restores the state into the handle that the inspection has declared. holds is the Go type
+// that the test asked for.
 func (s operatorState) load(c *core, holds reflect.Type) {
 	c.t.Helper()
 	err := s.asked.Err()
@@ -66,11 +67,11 @@ func (s operatorState) load(c *core, holds reflect.Type) {
 	}
 }
 
-// operatorStates returns what the subtasks hold of the operator state of a name
-// and kind, which there must be.
+// operatorStates returns each subtask's part of the operator state with the given name and kind. It
+// fails the test if there is no such state.
 func (c *core) operatorStates(step, noun, name string, kind snapshot.ListKind) []operatorState {
 	c.t.Helper()
-	c.running(step)
+	c.ensureRunning(step)
 	var found []operatorState
 	for _, n := range c.graph.Nodes {
 		if n.Role != graph.Operator {
@@ -100,10 +101,9 @@ func (c *core) lists(s embedded.Subtask) (lists []snapshot.ListState) {
 	return lists
 }
 
-// Broadcast returns the entries of a broadcast state, nil if there are none; name
-// and options are as for Value. All subtasks must hold the same: the test fails
-// if they do not, which they only do if the function does not write the same in
-// each.
+// Broadcast returns the entries of a broadcast state, or nil if there are none. See Value for name
+// and opts. It fails the test if the subtasks hold different entries, which happens only if the
+// function does not make the same writes in every subtask.
 func Broadcast[K comparable, V any](h Any, name string, opts ...state.Option) (entries map[K]V) {
 	c := h.inner()
 	c.t.Helper()
@@ -118,7 +118,7 @@ func Broadcast[K comparable, V any](h Any, name string, opts ...state.Option) (e
 			continue
 		}
 		if s.operator != first.operator {
-			c.t.Fatalf("several operators declare a broadcast state %q: name one of %s/%s, %s/%s", name, first.operator, name, s.operator, name)
+			c.t.Fatalf("several operators declare a broadcast state %q: use one of %s/%s, %s/%s", name, first.operator, name, s.operator, name)
 		}
 		if part, differ := difference(holds, entries); differ {
 			c.t.Errorf("broadcast state %q of operator %q is not the same in all subtasks%s: subtask %d holds\n%v, subtask 0\n%v", s.Name, s.operator, part, i, holds, entries)
@@ -130,8 +130,8 @@ func Broadcast[K comparable, V any](h Any, name string, opts ...state.Option) (e
 	return entries
 }
 
-// Raw returns the parts of a raw state, subtask by subtask, nil if there are none.
-// It is as OperatorList otherwise.
+// Raw returns the parts of a raw state in subtask order, or nil if there are none. In all other
+// respects it behaves like OperatorList.
 func Raw(h Any, name string) (parts [][]byte) {
 	c := h.inner()
 	c.t.Helper()
@@ -141,12 +141,12 @@ func Raw(h Any, name string) (parts [][]byte) {
 	return parts
 }
 
-// KeyedRaw returns the bytes of a raw state of key groups, those that are not
-// empty by their group, nil if there are none. It is as OperatorList otherwise.
+// KeyedRaw returns the non-empty contents of a keyed raw state, indexed by key group, or nil if
+// there are none. In all other respects it behaves like OperatorList.
 func KeyedRaw(h Any, name string) map[int][]byte {
 	c := h.inner()
 	c.t.Helper()
-	c.running("KeyedRaw")
+	c.ensureRunning("KeyedRaw")
 	found := groupBytes{name: name}
 	declared := false
 	for _, n := range c.graph.Nodes {
@@ -165,7 +165,7 @@ func KeyedRaw(h Any, name string) map[int][]byte {
 		}
 	}
 	if !declared {
-		c.t.Fatalf("no operator declares a raw state of key groups %q", name)
+		c.t.Fatalf("no operator declares a keyed raw state %q", name)
 	}
 	return found.bytes
 }
