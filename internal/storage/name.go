@@ -7,13 +7,12 @@ import (
 	"strings"
 )
 
-// ErrName says that a name cannot be that of a blob.
+// ErrName means that a string is not a valid blob name.
 var ErrName = errors.New("storage: invalid name")
 
-// CheckName returns an error that wraps ErrName unless name is a relative,
-// slash-separated path in plain form: no empty element, no "." or "..", no
-// leading or trailing slash. Elements that begin with a dot are kept for the
-// storage's own files.
+// CheckName returns an error that wraps ErrName unless name is a clean, relative, slash-separated
+// path: no empty element, no "." or "..", no leading or trailing slash, no NUL and no backslash.
+// Elements that begin with a dot are reserved for the storage's own files.
 func CheckName(name string) error {
 	var reason string
 	switch {
@@ -24,7 +23,7 @@ func CheckName(name string) error {
 	case strings.HasPrefix(name, ".") || strings.Contains(name, "/."):
 		reason = "no element may begin with a dot"
 	case strings.ContainsAny(name, "\x00\\"):
-		reason = "it holds a NUL or a backslash"
+		reason = "it contains a NUL or a backslash"
 	default:
 		return nil
 	}

@@ -13,10 +13,9 @@ import (
 // probeCallers is how many calls of PutIfAbsent a probe sends at once.
 const probeCallers = 8
 
-// Probe finds out whether a storage keeps what PutIfAbsent promises: there are
-// servers that ignore the condition of a write, or do not look at it and write
-// in one step. It writes below dir and leaves nothing there. An error that
-// wraps ErrFatal says that the storage must not be used.
+// Probe checks that a storage implements PutIfAbsent atomically. Some servers ignore the condition
+// of a write, or check it and write in two separate steps. Probe writes a blob below dir and
+// deletes it again. If the error wraps ErrFatal, the storage must not be used.
 func Probe(ctx context.Context, b Blobs, dir string) error {
 	name := path.Join(dir, "probe-"+rand.Text())
 	won, err := race(ctx, b, name)
@@ -29,25 +28,25 @@ func Probe(ctx context.Context, b Blobs, dir string) error {
 		err = probeAgain(ctx, b, name, won[0])
 	}
 	if failed := cleanUp(ctx, b, name, err == nil); failed != nil && err == nil {
-		err = fmt.Errorf("a trial delete in %s: checkpoints that are no longer needed have to be deleted: %w", b, failed)
+		err = fmt.Errorf("a trial delete in %s failed, and the job must be able to delete old checkpoints: %w", b, failed)
 	}
 	return err
 }
 
-// cleanUp deletes what a probe has written, also when it was cancelled. It does
-// not hold up the news that the storage fails: a client may try a deletion for
-// long before it gives up.
+// cleanUp deletes the probe's blob, even if ctx is canceled. If the probe has failed, it uses a
+// short timeout, so that the client's retries do not delay the report of the failure.
 func cleanUp(ctx context.Context, b Blobs, name string, works bool) error {
-	patience := 30 * time.Second
+	timeout := 30 * time.Second
 	if !works {
-		patience = 3 * time.Second
+		timeout = 3 * time.Second
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	return b.Delete(ctx, name)
 }
 
-// race returns the calls that claim to have written.
+// race calls PutIfAbsent concurrently for one name and returns the indexes of the calls that
+// succeeded.
 func race(ctx context.Context, b Blobs, name string) (won []int, err error) {
 	errs := make([]error, probeCallers)
 	var wg sync.WaitGroup
@@ -65,7 +64,7 @@ func race(ctx context.Context, b Blobs, name string) (won []int, err error) {
 		}
 	}
 	if len(failures) > 0 {
-		return nil, failures[0] // mostly all are the same
+		return nil, failures[0] // The errors are usually all the same.
 	}
 	return won, nil
 }
@@ -74,7 +73,8 @@ const lastProbeContent = "again"
 
 func probeContent(i int) []byte { return fmt.Appendf(nil, "probe %d", i) }
 
-// probeAgain writes the name once more.
+// probeAgain checks that a further PutIfAbsent fails and that the blob still has the winner's
+// content.
 func probeAgain(ctx context.Context, b Blobs, name string, winner int) error {
 	switch err := b.PutIfAbsent(ctx, name, []byte(lastProbeContent)); {
 	case err == nil:
@@ -91,7 +91,7 @@ func probeAgain(ctx context.Context, b Blobs, name string, winner int) error {
 	case !wasProbed(string(data)):
 		return altered(b, probeContent(winner), data)
 	}
-	return notAtomic(b, "a write that was refused replaced the blob all the same")
+	return notAtomic(b, "a rejected write still replaced the blob")
 }
 
 // wasProbed reports whether one of the probe's writes had the content.
@@ -104,7 +104,7 @@ func wasProbed(content string) bool {
 	return content == lastProbeContent
 }
 
-// altered reports a storage that returns bytes which nobody has written.
+// altered returns the error for a storage that returns bytes which the probe never wrote.
 func altered(b Blobs, wrote, read []byte) error {
 	advice := "check the server, and any proxy in front of it"
 	if a, ok := b.(interface{ AlteredAdvice() string }); ok && a.AlteredAdvice() != "" {
@@ -114,6 +114,6 @@ func altered(b Blobs, wrote, read []byte) error {
 }
 
 func notAtomic(b Blobs, how string) error {
-	return fmt.Errorf("%s does not support atomic conditional writes: %s. The ledger, and with it exactly-once, rests on them: "+
-		"use a storage that has them (docs/storage.md names some), or a newer version of this one: %w", b, how, ErrFatal)
+	return fmt.Errorf("%s does not support atomic conditional writes: %s. The ledger and the exactly-once guarantee depend on them: "+
+		"use a storage that supports them (docs/storage.md lists some), or a newer version of this server: %w", b, how, ErrFatal)
 }

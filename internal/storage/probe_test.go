@@ -98,7 +98,7 @@ func TestProbeOfAStorageThatFails(t *testing.T) {
 
 // That a storage does not answer is told although it cannot be cleaned up
 // either, and cancelling the trial ends it.
-func TestProbeOfAStorageThatIsAway(t *testing.T) {
+func TestProbeOfAnUnavailableStorage(t *testing.T) {
 	refused := errors.New("connection refused")
 	for name, c := range map[string]struct {
 		faults []storagetest.Fault
@@ -127,7 +127,7 @@ func TestProbeOfAStorageThatIsAway(t *testing.T) {
 	}
 }
 
-func TestUnreached(t *testing.T) {
+func TestIsUnreachable(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -1,8 +1,3 @@
-// Package storage holds checkpoints and the ledger as named blobs.
-//
-// Names are slash-separated paths relative to the root of the storage, for
-// example "page-latency/chk-7/_metadata". Every implementation passes the
-// acceptance suite of internal/storage/storagetest.
 package storage
 
 import (
@@ -18,9 +13,9 @@ var (
 	ErrFatal    = storage.ErrFatal
 )
 
-// ErrUnsynced says that the disk does not take what a file of this machine holds:
-// whatever it reads as, that may be lost, and to sync it again tells nothing.
-var ErrUnsynced = errors.New("the disk has not taken it")
+// ErrUnsynced means that syncing a local file failed. Its content may be lost even if it still
+// reads correctly, and a later successful sync proves nothing.
+var ErrUnsynced = errors.New("the file could not be synced to disk")
 
 // Blobs is a flat namespace of immutable blobs.
 type Blobs = storage.Blobs
@@ -28,12 +23,12 @@ type Blobs = storage.Blobs
 // Dated is implemented by Blobs that know when each blob was written.
 type Dated = storage.Dated
 
-// Scheme is a kind of storage that URLs name.
+// Scheme opens the storages of one kind by URL.
 type Scheme = storage.Scheme
 
-// Locator is implemented by Blobs whose name does not tell where they are.
+// Locator is implemented by Blobs whose String does not identify their server.
 type Locator interface {
-	// Endpoint is the server or account, without secrets.
+	// Endpoint returns the server or account, without secrets.
 	Endpoint() string
 }
 
@@ -45,8 +40,9 @@ type Permissions interface {
 	SetWorldReadable(bool)
 }
 
-// Identity tells the storage from all others: it stands in the ledger, so that
-// a directory that was copied elsewhere is found out.
+// Identity returns a string that distinguishes the storage from all others. It is stored in the
+// ledger, so that recovery can detect a directory that was copied from elsewhere. Its format must
+// not change.
 func Identity(b Blobs) string {
 	if p, ok := b.(Locator); ok && p.Endpoint() != "" {
 		return b.String() + " at " + p.Endpoint()

@@ -1,11 +1,10 @@
-// Package azure keeps checkpoints and savepoints in Azure Blob Storage:
+// Package azure stores checkpoints and savepoints in Azure Blob Storage:
 //
 //	runner.Main("page-latency", build, runner.WithStorage(azure.Storage()))
 //
-// A URL is azblob://CONTAINER/PATH. AZURE_STORAGE_ACCOUNT names the account.
-// Credentials are AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN,
-// AZURE_STORAGE_CONNECTION_STRING, or what Azure's own tools use: the variables
-// AZURE_CLIENT_ID and the like, a managed identity, or the login of az.
+// URLs have the form azblob://CONTAINER/PATH. AZURE_STORAGE_ACCOUNT names the account. Credentials
+// come from AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, AZURE_STORAGE_CONNECTION_STRING, or Azure's
+// default credential chain: AZURE_CLIENT_ID and related variables, a managed identity, or az login.
 package azure
 
 import (
@@ -31,14 +30,13 @@ import (
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
 
-// Storage serves azblob://CONTAINER/PATH. The options come last and may change
-// everything about the client.
+// Storage returns the scheme for azblob://CONTAINER/PATH URLs. The options are applied last and can
+// override any client setting.
 //
-// Parameters of a URL are storage_account, domain, protocol and localemu (true
-// for an emulator on this machine); they come before AZURE_STORAGE_ACCOUNT,
-// AZURE_STORAGE_DOMAIN, AZURE_STORAGE_PROTOCOL and
-// AZURE_STORAGE_IS_LOCAL_EMULATOR. There is none for credentials: URLs are
-// logged.
+// The URL parameters are storage_account, domain, protocol and localemu (true for an emulator on
+// this machine). They take precedence over AZURE_STORAGE_ACCOUNT, AZURE_STORAGE_DOMAIN,
+// AZURE_STORAGE_PROTOCOL and AZURE_STORAGE_IS_LOCAL_EMULATOR. There is no parameter for
+// credentials, because URLs are logged.
 func Storage(options ...func(*container.ClientOptions)) storage.Scheme { return scheme{options} }
 
 type scheme struct {
@@ -48,7 +46,7 @@ type scheme struct {
 // Schemes implements storage.Scheme.
 func (scheme) Schemes() []string { return []string{"azblob"} }
 
-// Open implements storage.Scheme. It sends nothing.
+// Open implements storage.Scheme. It sends no request.
 func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	account := azureblob.NewDefaultServiceURLOptions()
 	if err := override(account, u.Query()); err != nil {
@@ -64,14 +62,15 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 		return nil, err
 	}
 	return bucket.New(bucket.Config{
-		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: place(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
+		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: accountEndpoint(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
 		Directories: directories,
 		Reach:       "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
 	}), nil
 }
 
-// place is the account, by its server.
-func place(containerURL, container string) string {
+// accountEndpoint returns the host and path of the account that holds the container. The result is
+// part of the storage's identity in the ledger.
+func accountEndpoint(containerURL, container string) string {
 	u, err := url.Parse(containerURL)
 	if err != nil {
 		return ""
@@ -79,8 +78,9 @@ func place(containerURL, container string) string {
 	return strings.TrimSuffix(u.Host+strings.TrimSuffix(u.Path, "/"+container), "/")
 }
 
-// isOfAccount tells whether a connection string, which leads to a place, may be of an
-// account. One with a signature and a domain of its own does not tell.
+// isOfAccount reports whether a connection string with the given endpoint can belong to the
+// account. A string with a shared access signature and a custom domain does not reveal its account,
+// and is accepted.
 func isOfAccount(connection, place, account string) bool {
 	for setting := range strings.SplitSeq(connection, ";") {
 		if name, ok := strings.CutPrefix(setting, "AccountName="); ok {
@@ -103,11 +103,11 @@ func override(o *azureblob.ServiceURLOptions, params url.Values) error {
 		case "localemu":
 			local, err := strconv.ParseBool(value)
 			if err != nil {
-				return fmt.Errorf("localemu %q: it is true or false", value)
+				return fmt.Errorf("localemu %q is invalid: use true or false", value)
 			}
 			o.IsLocalEmulator = local
 		default:
-			return fmt.Errorf("unknown parameter %q: there are storage_account, domain, protocol and localemu", name)
+			return fmt.Errorf("unknown parameter %q: the parameters are storage_account, domain, protocol and localemu", name)
 		}
 	}
 	return nil
@@ -125,7 +125,7 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 		o.Transport = blobs.WatchedHTTP(o.Transport.Do)
 	}
 	if account.AccountName == "" {
-		return nil, fmt.Errorf("the storage account is not known: set AZURE_STORAGE_ACCOUNT, or add ?storage_account=NAME to the URL: %w", storage.ErrFatal)
+		return nil, fmt.Errorf("the storage account is not set: set AZURE_STORAGE_ACCOUNT, or add ?storage_account=NAME to the URL: %w", storage.ErrFatal)
 	}
 	key, connection := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_CONNECTION_STRING")
 	if connection == "" {
@@ -136,8 +136,8 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 		if err != nil {
 			return nil, fmt.Errorf("AZURE_STORAGE_CONNECTION_STRING: %w: %w", storage.ErrFatal, err)
 		}
-		if at := place(client.URL(), name); !isOfAccount(connection, at, account.AccountName) {
-			return nil, fmt.Errorf("AZURE_STORAGE_CONNECTION_STRING leads to %s and not to the account %s: give credentials of that one: %w", at, account.AccountName, storage.ErrFatal)
+		if at := accountEndpoint(client.URL(), name); !isOfAccount(connection, at, account.AccountName) {
+			return nil, fmt.Errorf("AZURE_STORAGE_CONNECTION_STRING points to %s, not to the account %s: provide credentials for that account: %w", at, account.AccountName, storage.ErrFatal)
 		}
 		return client, nil
 	}
@@ -148,11 +148,11 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 	where, err := url.JoinPath(string(service), name)
 	switch {
 	case err != nil:
-		return nil, errors.New("the address of the account is no URL: correct AZURE_STORAGE_DOMAIN") // the error may hold the token
+		return nil, errors.New("the address of the account is not a valid URL: correct AZURE_STORAGE_DOMAIN") // the error may hold the token
 	case key != "":
 		shared, err := container.NewSharedKeyCredential(account.AccountName, key)
 		if err != nil {
-			return nil, fmt.Errorf("AZURE_STORAGE_KEY is no key: %w: %w", storage.ErrFatal, err)
+			return nil, fmt.Errorf("AZURE_STORAGE_KEY is not a valid key: %w: %w", storage.ErrFatal, err)
 		}
 		return container.NewClientWithSharedKeyCredential(where, shared, o)
 	case account.SASToken != "":
@@ -167,12 +167,12 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 
 const (
 	noCredentials = "there are no credentials: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, log in with az login, or run where an identity provides them"
-	noPlainLogin  = "there is no key, and a login is not sent over http: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or use https"
-	noContainer   = "the container does not exist: make it, or correct the name"
+	noPlainLogin  = "no key is set, and login tokens are not sent over http: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or use https"
+	noContainer   = "the container does not exist: create it, or correct the name"
 	accessDenied  = "access is denied: correct AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or give the identity the role Storage Blob Data Contributor"
 )
 
-// classify tells what an error of the client means.
+// classify implements bucket.Config.Classify.
 func classify(err error) (kind bucket.Kind, advice string) {
 	var response *azcore.ResponseError
 	if !errors.As(err, &response) {
@@ -182,7 +182,7 @@ func classify(err error) (kind bucket.Kind, advice string) {
 		if strings.Contains(err.Error(), "not permitted for non-TLS") {
 			return bucket.Fatal, noPlainLogin
 		}
-		return bucket.Passing, ""
+		return bucket.Transient, ""
 	}
 	switch bloberror.Code(response.ErrorCode) {
 	case bloberror.ContainerNotFound:
@@ -203,5 +203,5 @@ func classify(err error) (kind bucket.Kind, advice string) {
 	case response.StatusCode == http.StatusForbidden && response.ErrorCode == "":
 		return bucket.Fatal, accessDenied
 	}
-	return bucket.Passing, ""
+	return bucket.Transient, ""
 }

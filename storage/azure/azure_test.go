@@ -34,7 +34,7 @@ func newEmulator(t *testing.T) *emulator {
 	return e
 }
 
-// clean takes away what a developer may have set.
+// clean clears the Azure variables of the developer's environment.
 func clean(t *testing.T) {
 	for _, name := range []string{"ACCOUNT", "KEY", "DOMAIN", "PROTOCOL", "IS_LOCAL_EMULATOR", "SAS_TOKEN", "CONNECTION_STRING"} {
 		t.Setenv("AZURE_STORAGE_"+name, "")
@@ -95,7 +95,7 @@ func TestRealBadUse(t *testing.T) {
 	where := e.container(t)
 	for what, c := range map[string]struct{ where, key, want string }{
 		"key":       {where, "d3Jvbmc=", "AZURE_STORAGE_KEY"},
-		"container": {"azblob://no-such-container", "dGVzdGtleQ==", "make it"},
+		"container": {"azblob://no-such-container", "dGVzdGtleQ==", "create it"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			t.Setenv("AZURE_STORAGE_KEY", c.key)
@@ -129,7 +129,7 @@ func TestBadURL(t *testing.T) {
 	}
 }
 
-// What no server is needed for to know it: it is told with what to set.
+// Configuration errors that need no server name the setting to correct.
 func TestNoServer(t *testing.T) {
 	const away = "?protocol=http&domain=127.0.0.1:1&localemu=true&storage_account=acc"
 	for what, c := range map[string]struct {
@@ -164,7 +164,7 @@ func TestNoServer(t *testing.T) {
 	}
 }
 
-// What was opened for a while, as by a source, leaves no connection behind.
+// A storage that is opened temporarily, for example by a source, leaks no connection.
 func TestCloseEndsConnections(t *testing.T) {
 	clean(t)
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "account")
@@ -177,7 +177,7 @@ func TestCloseEndsConnections(t *testing.T) {
 	})
 }
 
-func TestPlace(t *testing.T) {
+func TestAccountEndpoint(t *testing.T) {
 	clean(t)
 	t.Setenv("AZURE_STORAGE_KEY", "dGVzdGtleQ==")
 	for query, want := range map[string]string{

@@ -1,10 +1,10 @@
-// Package gcs keeps checkpoints and savepoints in Google Cloud Storage:
+// Package gcs stores checkpoints and savepoints in Google Cloud Storage:
 //
 //	runner.Main("page-latency", build, runner.WithStorage(gcs.Storage()))
 //
-// A URL is gs://BUCKET/PATH. Credentials are Google's application default
-// credentials: GOOGLE_APPLICATION_CREDENTIALS, what gcloud has logged in, or
-// the service account of the machine or container.
+// URLs have the form gs://BUCKET/PATH. The package uses Google's application default credentials:
+// GOOGLE_APPLICATION_CREDENTIALS, the gcloud login, or the service account of the machine or
+// container.
 package gcs
 
 import (
@@ -33,9 +33,9 @@ import (
 // attempts bounds how often a request is sent.
 const attempts = 5
 
-// Storage serves gs://BUCKET/PATH. The options are the client's, for example
-// for credentials of one's own. With STORAGE_EMULATOR_HOST=HOST:PORT it uses an
-// emulator.
+// Storage returns the scheme for gs://BUCKET/PATH URLs. The options are passed to the client, for
+// example to supply credentials. If STORAGE_EMULATOR_HOST=HOST:PORT is set, the client connects to
+// that emulator and the options are ignored.
 func Storage(options ...option.ClientOption) storage.Scheme { return scheme{options} }
 
 type scheme struct{ options []option.ClientOption }
@@ -50,7 +50,7 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 
 func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOption) (storage.Blobs, error) {
 	for name := range u.Query() {
-		return nil, fmt.Errorf("unknown parameter %q: gs:// takes none", name)
+		return nil, fmt.Errorf("unknown parameter %q: gs:// URLs take no parameters", name)
 	}
 	emulator := os.Getenv("STORAGE_EMULATOR_HOST")
 	conns := &idleconn.Dialer{}
@@ -58,41 +58,41 @@ func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOptio
 	if err != nil {
 		return nil, err
 	}
-	// All that is done here may be done twice.
-	client.SetRetry(append(retry, gcloud.WithPolicy(gcloud.RetryAlways), gcloud.WithMaxAttempts(attempts), gcloud.WithErrorFunc(mayPass))...)
+	// All requests of this storage are safe to repeat.
+	client.SetRetry(append(retry, gcloud.WithPolicy(gcloud.RetryAlways), gcloud.WithMaxAttempts(attempts), gcloud.WithErrorFunc(shouldRetry))...)
 	b, err := gcsblob.OpenBucket(ctx, nil, u.Host, &gcsblob.Options{Client: client})
 	if err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "gs://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: emulator, Classify: classify, Closers: []io.Closer{client, conns},
-		Reach: "the way to storage.googleapis.com, or STORAGE_EMULATOR_HOST",
+		Reach: "the network route to storage.googleapis.com, or STORAGE_EMULATOR_HOST",
 	}), nil
 }
 
-// client gives up where the server stays silent.
+// client returns a client whose requests time out if the server stops responding.
 func (s scheme) client(ctx context.Context, emulator string, conns *idleconn.Dialer) (*gcloud.Client, error) {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	conns.Configure(base)
 	if emulator != "" {
-		return gcloud.NewClient(ctx, option.WithHTTPClient(&http.Client{Transport: bounded{blobs.WatchedHTTP(base.RoundTrip)}}))
+		return gcloud.NewClient(ctx, option.WithHTTPClient(&http.Client{Transport: retryLimiter{blobs.WatchedHTTP(base.RoundTrip)}}))
 	}
-	// A context of the caller's would end the renewal of tokens.
+	// Token renewal must continue after the caller's context has ended.
 	authenticated, err := transport.NewTransport(context.WithoutCancel(ctx), base,
 		append([]option.ClientOption{option.WithScopes(gcloud.ScopeReadWrite)}, s.options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", noCredentials, storage.ErrFatal, err)
 	}
-	return gcloud.NewClient(ctx, append(s.options[:len(s.options):len(s.options)], option.WithHTTPClient(&http.Client{Transport: bounded{blobs.WatchedHTTP(authenticated.RoundTrip)}}))...)
+	return gcloud.NewClient(ctx, append(s.options[:len(s.options):len(s.options)], option.WithHTTPClient(&http.Client{Transport: retryLimiter{blobs.WatchedHTTP(authenticated.RoundTrip)}}))...)
 }
 
 const (
 	noCredentials = "there are no credentials: set GOOGLE_APPLICATION_CREDENTIALS, log in with gcloud auth application-default login, or run where a service account provides them"
-	noBucket      = "the bucket does not exist: make it, or correct the name"
-	accessDenied  = "access is denied: the account needs storage.objects.create, get, list and delete on the bucket, as the role Storage Object User has them"
+	noBucket      = "the bucket does not exist: create it, or correct the name"
+	accessDenied  = "access is denied: the account needs storage.objects.create, get, list and delete on the bucket, for example through the role Storage Object User"
 )
 
-// classify tells what an error of the client means.
+// classify implements bucket.Config.Classify.
 func classify(err error) (kind bucket.Kind, advice string) {
 	var api *googleapi.Error
 	var token *oauth2.RetrieveError
@@ -106,7 +106,7 @@ func classify(err error) (kind bucket.Kind, advice string) {
 	case errors.Is(err, gcloud.ErrObjectNotExist):
 		return bucket.NotFound, ""
 	}
-	return bucket.Passing, ""
+	return bucket.Transient, ""
 }
 
 func classifyStatus(status int, text string) (kind bucket.Kind, advice string) {
@@ -125,5 +125,5 @@ func classifyStatus(status int, text string) (kind bucket.Kind, advice string) {
 	case http.StatusForbidden:
 		return bucket.Fatal, accessDenied
 	}
-	return bucket.Passing, ""
+	return bucket.Transient, ""
 }

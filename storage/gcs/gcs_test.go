@@ -81,7 +81,7 @@ func TestJob(t *testing.T) {
 
 func TestFileSource(t *testing.T) { jobtest.ReadFiles(t, Storage(), newServer(t).bucket()+"/logs") }
 
-// What was opened for a while, as by a source, leaves no connection behind.
+// A storage that is opened temporarily, for example by a source, leaks no connection.
 func TestCloseEndsConnections(t *testing.T) {
 	s := newServer(t)
 	storagetest.EndsConnections(t, s.fake.HTTPHandler(), func(server string) storage.Blobs {
@@ -138,7 +138,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 	}
 }
 
-// What the server answers to those who may not, or ask for what is not there.
+// Responses for missing permissions and missing buckets become errors with advice.
 func TestBadUse(t *testing.T) {
 	for _, c := range []struct {
 		status     int
@@ -147,7 +147,7 @@ func TestBadUse(t *testing.T) {
 	}{
 		{403, "does not have storage.objects.create access", "storage.objects.create", true},
 		{401, "Invalid Credentials", "GOOGLE_APPLICATION_CREDENTIALS", true},
-		{404, "The specified bucket does not exist.", "make it", true},
+		{404, "The specified bucket does not exist.", "create it", true},
 		{400, "bad request", "gs://bucket/weir", false},
 	} {
 		front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

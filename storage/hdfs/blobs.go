@@ -21,26 +21,26 @@ import (
 )
 
 const (
-	// tempPrefix marks what is under construction. Names of blobs have no
-	// element that begins with a dot.
+	// tempPrefix marks files and directories that are still being written. It cannot collide with a
+	// blob name, in which no element begins with a dot.
 	tempPrefix = ".tmp-"
-	// contentName is the file that holds the content of a blob that
-	// PutIfAbsent wrote, in a directory of the blob's name: the rename of a
-	// directory fails where another one is that is not empty, the one of a file
-	// replaces a file. So it alone tells, in one step, that a name is taken.
+	// contentName is the file that holds the content of a blob written by PutIfAbsent, inside a
+	// directory with the blob's name. Renaming a file replaces an existing file, but renaming a
+	// directory fails if the target is a non-empty directory. Only the latter detects atomically
+	// that a name is taken.
 	contentName = ".blob"
-	// makes is how often a file is made in a directory that another process
-	// removes for being empty.
-	makes = 100
-	// replicates is how long the last block of a file may take to be stored.
-	replicates = time.Minute
+	// maxCreateTries limits the tries to create a file whose directory another process keeps
+	// removing because it is empty.
+	maxCreateTries = 100
+	// replicationTimeout limits the wait for the replication of a file's last block.
+	replicationTimeout = time.Minute
 )
 
 // blobs is a storage below a directory.
 type blobs struct {
-	name, root, place string
-	options           hdfs.ClientOptions
-	// fileMode and dirMode are the permissions of what is created.
+	name, root, cluster string
+	options             hdfs.ClientOptions
+	// fileMode and dirMode are the permissions of new files and directories.
 	fileMode, dirMode fs.FileMode
 
 	mu     sync.Mutex
@@ -58,7 +58,7 @@ func newBlobs(u *url.URL, o hdfs.ClientOptions) (*blobs, error) {
 	root := path.Clean("/" + u.Path)
 	for _, part := range strings.Split(root, "/") {
 		if strings.Contains(part, ":") {
-			return nil, fmt.Errorf("%s: HDFS takes no colon in a path", where.String())
+			return nil, fmt.Errorf("%s: HDFS does not allow a colon in a path", where.String())
 		}
 	}
 	b := &blobs{name: where.String(), root: root, options: o}
@@ -83,10 +83,10 @@ func (b *blobs) watch(ctx context.Context, operation string) (context.Context, *
 // String returns the URL.
 func (b *blobs) String() string { return b.name }
 
-// Endpoint returns the cluster, if the URL names none.
-func (b *blobs) Endpoint() string { return b.place }
+// Endpoint returns the default cluster if the URL has no host, and otherwise "".
+func (b *blobs) Endpoint() string { return b.cluster }
 
-// Close ends the connection.
+// Close closes the connection.
 func (b *blobs) Close() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -98,7 +98,7 @@ func (b *blobs) Close() error {
 	return c.Close()
 }
 
-// connect returns the client; ctx must not have ended.
+// connect returns the client and connects it on first use. It fails if ctx has ended.
 func (b *blobs) connect(ctx context.Context) (*hdfs.Client, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -108,25 +108,25 @@ func (b *blobs) connect(ctx context.Context) (*hdfs.Client, error) {
 	if b.client == nil {
 		c, err := hdfs.NewClient(b.options)
 		if err != nil {
-			return nil, b.unreached(err)
+			return nil, b.unreachable(err)
 		}
-		// The client remembers them without a lock.
+		// The client caches the defaults without a lock, so fetch them before the client is shared.
 		if _, err := c.ServerDefaults(); err != nil {
-			_ = c.Close() // mostly that is closed already
-			return nil, b.unreached(err)
+			_ = c.Close() // The connection is usually closed already.
+			return nil, b.unreachable(err)
 		}
 		b.client = c
 	}
 	return b.client, nil
 }
 
-// unreached says what to do where no NameNode answers as one would.
-func (b *blobs) unreached(err error) error {
-	return fmt.Errorf("no NameNode answers at %s: it is down, or correct the address: it is that of its RPC, as in fs.defaultFS, and not of its web page: %w",
+// unreachable adds advice to the error of a failed connection to the NameNodes.
+func (b *blobs) unreachable(err error) error {
+	return fmt.Errorf("no NameNode answers at %s: check that it is running and that this is its RPC address, as in fs.defaultFS, not the address of its web UI: %w",
 		strings.Join(b.options.Addresses, ", "), err)
 }
 
-// HDFS takes no colon in the name of a file.
+// HDFS does not allow a colon in a file name.
 var (
 	escaper   = strings.NewReplacer("%", "%25", ":", "%3A")
 	unescaper = strings.NewReplacer("%25", "%", "%3A", ":")
@@ -146,8 +146,8 @@ func (b *blobs) open(ctx context.Context, name string) (c *hdfs.Client, file str
 
 func (b *blobs) path(name string) string { return path.Join(b.root, escaper.Replace(name)) }
 
-// failed says what failed, and what the error means. It is the one place that
-// decides.
+// failed wraps err with the operation, the path and any advice. It is the only function that maps
+// client errors to ErrNotFound and ErrFatal.
 func (b *blobs) failed(what, name string, err error) error {
 	where := b.name
 	if name != "" {
@@ -157,16 +157,16 @@ func (b *blobs) failed(what, name string, err error) error {
 	case notFound(err):
 		return fmt.Errorf("%s: %w", where, storage.ErrNotFound)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%s %s: access is denied to user %s: have the directory made over to that user (hdfs dfs -chown), or name another one (hdfs://USER@…, HADOOP_USER_NAME): %w: %w",
+		return fmt.Errorf("%s %s: access is denied to user %s: make that user the owner of the directory (hdfs dfs -chown), or connect as another user (hdfs://USER@…, HADOOP_USER_NAME): %w: %w",
 			what, where, b.options.User, storage.ErrFatal, err)
 	case strings.Contains(err.Error(), "kerberos enabled"):
-		return fmt.Errorf("%s %s: the cluster wants Kerberos: pass hdfs.Storage an option that sets KerberosClient: %w: %w", what, where, storage.ErrFatal, err)
+		return fmt.Errorf("%s %s: the cluster requires Kerberos: pass hdfs.Storage an option that sets KerberosClient: %w: %w", what, where, storage.ErrFatal, err)
 	}
 	return fmt.Errorf("%s %s: %w", what, where, storage.WrapUnexpectedEOF(err))
 }
 
-// notFound reports whether there is no file of a name, for example because
-// there is one where a directory would be.
+// notFound reports whether err means that a file does not exist. That includes a path whose parent
+// is a file.
 func notFound(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || strings.Contains(fmt.Sprint(err), "ParentNotDirectoryException") || strings.Contains(fmt.Sprint(err), "is not a directory")
 }
@@ -181,13 +181,13 @@ func (b *blobs) Put(ctx context.Context, name string, write func(io.Writer) erro
 	}
 	err = b.put(ctx, c, final, watch.Producer(write))
 	if err != nil {
-		b.removeEmpty(c, path.Dir(final)) // made for nothing
+		b.removeEmpty(c, path.Dir(final)) // The directory may have been created only for this blob.
 		return b.failedWrite(name, err)
 	}
 	return nil
 }
 
-// failedWrite is failed for an operation that looks for nothing.
+// failedWrite is like failed, but never returns ErrNotFound, which has no meaning for a write.
 func (b *blobs) failedWrite(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) || !notFound(err) {
 		return b.failed("write", name, err)
@@ -198,7 +198,7 @@ func (b *blobs) failedWrite(name string, err error) error {
 func (b *blobs) put(ctx context.Context, c *hdfs.Client, final string, write func(io.Writer) error) error {
 	temp := path.Join(path.Dir(final), newTemp())
 	if err := b.writeFile(ctx, c, temp, write); err != nil {
-		_ = c.Remove(temp) // else RemoveStale does
+		_ = c.Remove(temp) // If this fails, RemoveStale removes the file later.
 		return err
 	}
 	err := c.Rename(temp, final)
@@ -221,7 +221,7 @@ func isDir(c *hdfs.Client, name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// writeFile makes a file, and its directory.
+// writeFile creates and writes a file, creating its directory if needed.
 func (b *blobs) writeFile(ctx context.Context, c *hdfs.Client, name string, write func(io.Writer) error) error {
 	f, err := b.create(c, name)
 	if err != nil {
@@ -233,14 +233,14 @@ func (b *blobs) writeFile(ctx context.Context, c *hdfs.Client, name string, writ
 		err = ctx.Err()
 	}
 	if err != nil {
-		_ = f.Close() // its lease ends with it
+		_ = f.Close() // Closing releases the lease.
 		return err
 	}
 	return closeFile(ctx, f)
 }
 
-// create makes a file. Whoever removes the directory, because it is empty, may
-// come in between.
+// create creates a file and its directory. It retries if a concurrent Delete removes the still
+// empty directory between the two steps.
 func (b *blobs) create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
 	defaults, err := c.ServerDefaults()
 	if err != nil {
@@ -252,7 +252,7 @@ func (b *blobs) create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
 			return nil, err
 		}
 		f, err := c.CreateFile(name, defaults.Replication, defaults.BlockSize, b.fileMode)
-		if err == nil || !errors.Is(err, fs.ErrNotExist) || attempt == makes {
+		if err == nil || !errors.Is(err, fs.ErrNotExist) || attempt == maxCreateTries {
 			return f, err
 		}
 	}
@@ -260,7 +260,7 @@ func (b *blobs) create(c *hdfs.Client, name string) (*hdfs.FileWriter, error) {
 
 // closeFile closes a file, which may take until its last block is replicated.
 func closeFile(ctx context.Context, f *hdfs.FileWriter) error {
-	ctx, cancel := context.WithTimeout(ctx, replicates)
+	ctx, cancel := context.WithTimeout(ctx, replicationTimeout)
 	defer cancel()
 	for delay := backoff.New(5*time.Millisecond, time.Second); ; {
 		err := f.Close()
@@ -276,7 +276,7 @@ func closeFile(ctx context.Context, f *hdfs.FileWriter) error {
 	}
 }
 
-// cancelWriter ends with its context.
+// cancelWriter is a writer that fails once its context has ended.
 type cancelWriter struct {
 	ctx context.Context
 	w   io.Writer
@@ -284,7 +284,7 @@ type cancelWriter struct {
 
 func (w *cancelWriter) Write(p []byte) (int, error) {
 	if err := w.ctx.Err(); err != nil || len(p) == 0 {
-		return 0, err // the client would begin a block that never fills
+		return 0, err // An empty write would make the client start a block that it never fills.
 	}
 	return w.w.Write(p)
 }
@@ -306,7 +306,7 @@ func (b *blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 		if err = c.Rename(temp, final); err == nil {
 			return nil
 		}
-		err = b.taken(c, temp, final, data, err)
+		err = b.resolveFailedRename(c, temp, final, data, err)
 	}
 	_ = c.RemoveAll(temp)
 	switch {
@@ -319,9 +319,10 @@ func (b *blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 	return b.failedWrite(name, err)
 }
 
-// taken tells what the failure of a rename means. The answer to one that was
-// done may have been lost: then what was to be renamed is there no more.
-func (b *blobs) taken(c *hdfs.Client, temp, final string, data []byte, failure error) error {
+// resolveFailedRename returns the result of a PutIfAbsent whose rename reported a failure. The
+// rename may have succeeded and only its response been lost. In that case temp is gone and final
+// holds data, and the result is nil.
+func (b *blobs) resolveFailedRename(c *hdfs.Client, temp, final string, data []byte, failure error) error {
 	info, err := contentOf(c, final)
 	switch {
 	case notFound(err):

@@ -1,10 +1,10 @@
-// Package hdfs keeps checkpoints and savepoints in the Hadoop file system:
+// Package hdfs stores checkpoints and savepoints in the Hadoop file system:
 //
 //	runner.Main("page-latency", build, runner.WithStorage(hdfs.Storage()))
 //
-// A URL is hdfs://[USER@]NAMENODE[:PORT]/PATH, or hdfs:///PATH for the file
-// system of the configuration in HADOOP_CONF_DIR. The name of a cluster with
-// several NameNodes, as that configuration has it, stands for all of them.
+// URLs have the form hdfs://[USER@]NAMENODE[:PORT]/PATH, or hdfs:///PATH for the default file
+// system of the configuration in HADOOP_CONF_DIR. NAMENODE may be the name of a high-availability
+// cluster in that configuration, which selects all of its NameNodes.
 package hdfs
 
 import (
@@ -24,12 +24,12 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// defaultPort is that of a NameNode whose URL names none.
+// defaultPort is the NameNode port for URLs without a port.
 const defaultPort = "8020"
 
-// Storage serves hdfs:// URLs. The options come last and may change everything
-// about the client: one that sets KerberosClient logs in to a cluster with
-// Kerberos.
+// Storage returns the scheme for hdfs:// URLs. The options are applied last and can override any
+// client setting. To log in to a cluster that uses Kerberos, pass an option that sets
+// KerberosClient.
 func Storage(options ...func(*hdfs.ClientOptions)) storage.Scheme { return scheme{options} }
 
 type scheme struct {
@@ -39,14 +39,14 @@ type scheme struct {
 // Schemes implements storage.Scheme.
 func (scheme) Schemes() []string { return []string{"hdfs"} }
 
-// Open implements storage.Scheme. It sends nothing.
+// Open implements storage.Scheme. It sends no request.
 func (s scheme) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
 	for name := range u.Query() {
-		return nil, fmt.Errorf("unknown parameter %q: hdfs:// takes none, settings come from HADOOP_CONF_DIR", name)
+		return nil, fmt.Errorf("unknown parameter %q: hdfs:// URLs take no parameters; settings come from HADOOP_CONF_DIR", name)
 	}
 	conf, err := hadoopconf.LoadFromEnvironment()
 	if err != nil {
-		return nil, fmt.Errorf("read the configuration of Hadoop (HADOOP_CONF_DIR): %w", err)
+		return nil, fmt.Errorf("read the Hadoop configuration (HADOOP_CONF_DIR): %w", err)
 	}
 	o, err := clientOptions(u, conf)
 	if err != nil {
@@ -60,7 +60,7 @@ func (s scheme) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
 		return nil, err
 	}
 	if u.Host == "" {
-		b.place = defaultCluster(conf)
+		b.cluster = defaultCluster(conf)
 	}
 	return b, nil
 }
@@ -78,15 +78,15 @@ func clientOptions(u *url.URL, conf hadoopconf.HadoopConf) (hdfs.ClientOptions, 
 	o := hdfs.ClientOptionsFromConf(conf)
 	o.NamenodeDialFunc, o.DatanodeDialFunc = idleconn.Dial(idleconn.Timeout), idleconn.Dial(idleconn.Timeout)
 	if o.Addresses = nameNodes(u, conf); len(o.Addresses) == 0 {
-		return o, fmt.Errorf("%s names no NameNode, and there is no configuration that does: write hdfs://NAMENODE:PORT/PATH, or set HADOOP_CONF_DIR: %w", u, storage.ErrFatal)
+		return o, fmt.Errorf("%s names no NameNode, and no Hadoop configuration provides one: write hdfs://NAMENODE:PORT/PATH, or set HADOOP_CONF_DIR: %w", u, storage.ErrFatal)
 	}
 	var err error
 	o.User, err = userOf(u)
 	return o, err
 }
 
-// nameNodes are the addresses of the one cluster that a URL means. The client
-// would take those of all clusters in the configuration.
+// nameNodes returns the NameNode addresses of the cluster that u refers to. By default the client
+// would use the addresses of all clusters in the configuration.
 func nameNodes(u *url.URL, conf hadoopconf.HadoopConf) (addresses []string) {
 	if u.Host == "" {
 		if u = (&url.URL{Host: defaultCluster(conf)}); u.Host == "" {
@@ -105,7 +105,7 @@ func nameNodes(u *url.URL, conf hadoopconf.HadoopConf) (addresses []string) {
 	return addresses
 }
 
-// userOf is the user as whom to act, as Hadoop's own client chooses it.
+// userOf returns the HDFS user name, chosen as Hadoop's own client chooses it.
 func userOf(u *url.URL) (string, error) {
 	if name := u.User.Username(); name != "" {
 		return name, nil
@@ -115,7 +115,7 @@ func userOf(u *url.URL) (string, error) {
 	}
 	me, err := user.Current()
 	if err != nil {
-		return "", fmt.Errorf("who runs this is not known: set HADOOP_USER_NAME: %w", err)
+		return "", fmt.Errorf("cannot determine the current user: set HADOOP_USER_NAME: %w", err)
 	}
 	return me.Username, nil
 }

@@ -40,7 +40,7 @@ func TestWhereAURLLeads(t *testing.T) {
 	}
 }
 
-func TestWhoActs(t *testing.T) {
+func TestUserName(t *testing.T) {
 	t.Setenv("HADOOP_CONF_DIR", "")
 	t.Setenv("HADOOP_HOME", "")
 	t.Setenv("HADOOP_USER_NAME", "weir")

@@ -24,8 +24,9 @@ type contentFile struct {
 	written time.Time
 }
 
-// find returns the path of a name to read. Names with a percent sign may be
-// those of others, as Hive's "day=1%2F3": they did not escape it.
+// find returns the path from which to read a name. If the name contains a percent sign and its
+// escaped path does not exist, the percent sign is left unescaped: other programs, such as Hive
+// with "day=1%2F3", do not escape it.
 func (b *blobs) find(c *hdfs.Client, name string) string {
 	own := b.path(name)
 	if strings.Contains(name, "%") {
@@ -71,9 +72,9 @@ func (b *blobs) Get(ctx context.Context, name string) ([]byte, error) {
 // GetRange implements storage.Blobs.
 func (b *blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
 	return b.read(ctx, name, func(size int64) (int64, int64, error) {
-		// Checked before the allocation: n may come from a damaged file.
+		// Check before allocating: n may come from a corrupt file.
 		if off < 0 || n < 0 || off > size || n > size-off {
-			return 0, 0, fmt.Errorf("%d bytes at %d of %d: %w", n, off, size, storage.ErrPastEnd)
+			return 0, 0, fmt.Errorf("%d bytes at offset %d of a %d-byte blob: %w", n, off, size, storage.ErrPastEnd)
 		}
 		return off, n, nil
 	})
@@ -152,7 +153,7 @@ func (b *blobs) list(ctx context.Context, prefix, skip string, fn func(name stri
 	if err != nil {
 		return b.failed("list", dir, err)
 	}
-	watch.Stop() // The time that fn takes is the caller's.
+	watch.Stop() // Time spent in fn is not a stall of the storage.
 	var blobs []entry
 	for _, e := range found {
 		name := strings.TrimPrefix(strings.TrimPrefix(e.path, b.root), "/")
@@ -173,7 +174,7 @@ func (b *blobs) list(ctx context.Context, prefix, skip string, fn func(name stri
 	return nil
 }
 
-// entry is a file.
+// entry is a file, or a temporary directory, found by walk.
 type entry struct {
 	path    string
 	size    int64
@@ -181,8 +182,8 @@ type entry struct {
 	temp    bool
 }
 
-// walk tells of the files below a directory, and of what is under
-// construction, as a whole. What is removed meanwhile is passed over.
+// walk calls fn for each file below dir. It reports a temporary directory as one entry and does not
+// enter it. Files that are removed concurrently are skipped.
 func walk(ctx context.Context, c *hdfs.Client, dir string, fn func(entry)) error {
 	return walkExcept(ctx, c, dir, "", fn)
 }
@@ -213,7 +214,7 @@ func walkExcept(ctx context.Context, c *hdfs.Client, dir, skip string, fn func(e
 	return nil
 }
 
-// readDir lists a directory; what is none is empty.
+// readDir lists a directory. It returns no entries if dir is missing or is a file.
 func readDir(c *hdfs.Client, dir string) ([]os.FileInfo, error) {
 	d, err := c.Open(dir)
 	if err == nil {
@@ -232,7 +233,7 @@ func readDir(c *hdfs.Client, dir string) ([]os.FileInfo, error) {
 	return nil, err
 }
 
-// Delete implements storage.Blobs. Directories that become empty go, too.
+// Delete implements storage.Blobs. It also removes directories that become empty.
 func (b *blobs) Delete(ctx context.Context, name string) error {
 	ctx, watch := b.watch(ctx, storage.Deleting)
 	defer watch.Stop()
@@ -261,8 +262,8 @@ func (b *blobs) delete(c *hdfs.Client, file string) error {
 	return nil
 }
 
-// removeEmpty removes a directory and its parents below the root as far as
-// they are empty. Writers make them anew if they need to.
+// removeEmpty removes dir and then its parents below the root, as long as they are empty. Writers
+// create them again when needed.
 func (b *blobs) removeEmpty(c *hdfs.Client, dir string) {
 	// Remove fails for a directory that is not empty, but removes a file.
 	for dir != b.root && strings.HasPrefix(dir, b.root) && isDir(c, dir) && c.Remove(dir) == nil {
@@ -270,8 +271,8 @@ func (b *blobs) removeEmpty(c *hdfs.Client, dir string) {
 	}
 }
 
-// RemoveStale removes what processes that are gone left under construction: all
-// below prefix that was last written before the given time.
+// RemoveStale removes the temporary files and directories below prefix that were last written
+// before the given time, which crashed processes have left behind. It returns their number.
 func (b *blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
 	ctx, watch := b.watch(ctx, storage.Deleting)
 	defer watch.Stop()

@@ -61,7 +61,7 @@ func TestRealJob(t *testing.T) {
 
 func TestRealFileSource(t *testing.T) { jobtest.ReadFiles(t, Storage(), newReal(t).below()) }
 
-// Files that others wrote are read under the names that a listing tells.
+// Files written by other programs can be read under the names that List returns.
 func TestRealForeignNames(t *testing.T) {
 	b := open(t, newReal(t).below())
 	c, err := b.connect(t.Context())

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
 
-// fatal are the codes of errors that somebody has to mend, with what to do.
+// fatal maps the codes of errors that retrying cannot fix to advice for the user.
 var fatal = map[string]string{
-	"NoSuchBucket":                       "the bucket does not exist: make it, or correct the name",
+	"NoSuchBucket":                       "the bucket does not exist: create it, or correct the name",
 	"PermanentRedirect":                  otherRegion,
 	"AuthorizationHeaderMalformed":       otherRegion,
 	"IllegalLocationConstraintException": otherRegion,
@@ -24,14 +24,14 @@ var fatal = map[string]string{
 	"AccessDenied":                       accessDenied,
 	"Forbidden":                          accessDenied,
 	"AllAccessDisabled":                  accessDenied,
-	"AccountProblem":                     "the account may not use S3 at present",
-	"InvalidBucketName":                  "this is no name of a bucket",
+	"AccountProblem":                     "the account is currently not allowed to use S3",
+	"InvalidBucketName":                  "the bucket name is invalid",
 	"KMS.NotFoundException":              "the KMS key does not exist in the region of the bucket: correct ?kmskeyid=",
 	"KMS.DisabledException":              "the KMS key is disabled: enable it, or correct ?kmskeyid=",
-	"NotImplemented":                     "the server does not support a request that is needed (docs/storage.md)",
+	"NotImplemented":                     "the server does not support a required request (docs/storage.md)",
 }
 
-const unknownKey = "the access key is not known there: correct AWS_ACCESS_KEY_ID or the profile"
+const unknownKey = "the server does not know the access key: correct AWS_ACCESS_KEY_ID or the profile"
 
 const otherRegion = "the bucket is in another region: set AWS_REGION, or add ?region=REGION to the URL"
 
@@ -40,7 +40,7 @@ const noCredentials = "there are no credentials: set AWS_ACCESS_KEY_ID and AWS_S
 const accessDenied = "access is denied: the credentials need s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload, " +
 	"s3:ListBucket and s3:ListBucketMultipartUploads on the bucket; if its policy demands encryption, add ?ssetype= or ?kmskeyid= to the URL"
 
-// classify tells what an error of the client means.
+// classify implements bucket.Config.Classify.
 func classify(err error) (kind bucket.Kind, advice string) {
 	if advice := checksumAdvice(err); advice != "" {
 		return bucket.Fatal, advice
@@ -67,9 +67,9 @@ func classify(err error) (kind bucket.Kind, advice string) {
 		if strings.Contains(err.Error(), "get credentials") {
 			return bucket.NoCredentials, noCredentials
 		}
-		return bucket.Passing, ""
+		return bucket.Transient, ""
 	}
-	bare := api == nil || api.ErrorCode() == "" // as of a HEAD, which has no body to tell more
+	bare := api == nil || api.ErrorCode() == "" // For example, the response to a HEAD has no body with an error code.
 	switch status := response.HTTPStatusCode(); {
 	case status == http.StatusPreconditionFailed:
 		return bucket.Exists, ""
@@ -80,5 +80,5 @@ func classify(err error) (kind bucket.Kind, advice string) {
 	case (status == http.StatusForbidden || status == http.StatusUnauthorized) && bare:
 		return bucket.Fatal, accessDenied
 	}
-	return bucket.Passing, ""
+	return bucket.Transient, ""
 }

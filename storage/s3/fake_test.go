@@ -122,7 +122,7 @@ func TestJobWhoseStorageFails(t *testing.T) {
 	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: withKey(), Dir: below(s.bucket(t), "/weir"), Large: 1 << 20}, away, back)
 }
 
-// What was opened for a while, as by a source, leaves no connection behind.
+// A storage that is opened temporarily, for example by a source, leaks no connection.
 func TestCloseEndsConnections(t *testing.T) {
 	storagetest.EndsConnections(t, newServer(t).Config.Handler, func(server string) storage.Blobs {
 		return open(t, "s3://bucket?endpoint="+server)
@@ -131,7 +131,7 @@ func TestCloseEndsConnections(t *testing.T) {
 
 // A connection that breaks off is a failure that may pass: not an empty listing,
 // and not a blob that is cut off.
-func TestConnectionsThatBreakOff(t *testing.T) {
+func TestInterruptedConnections(t *testing.T) {
 	s := newServer(t)
 	b := openWith(t, once(), s.bucket(t))
 	if err := b.PutIfAbsent(t.Context(), "a", []byte("content")); err != nil {
@@ -166,14 +166,14 @@ func TestConnectionsThatBreakOff(t *testing.T) {
 	}
 }
 
-// An address that leads nowhere is told, with what to correct.
+// The error for a wrong address names the setting to correct.
 func TestNoServer(t *testing.T) {
 	s, other := newServer(t), httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
 	for where, want := range map[string]string{
 		"s3://bucket?endpoint=http://127.0.0.1:1":                              "AWS_ENDPOINT_URL",
 		"s3://bucket?endpoint=" + strings.Replace(s.URL, "http:", "https:", 1): "AWS_ENDPOINT_URL",
-		"s3://bucket?endpoint=" + other.URL:                                    "there is no such place",
+		"s3://bucket?endpoint=" + other.URL:                                    "the server does not have this location",
 	} {
 		err := openWith(t, once(), where).PutIfAbsent(t.Context(), "a", nil)
 		if err == nil || errors.Is(err, storage.ErrFatal) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "endpoint") {
@@ -213,7 +213,7 @@ func TestParameters(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := c.Options()
-		if got := fmt.Sprint(o.Region, " ", o.UsePathStyle, " ", place(o.BaseEndpoint)); got != want {
+		if got := fmt.Sprint(o.Region, " ", o.UsePathStyle, " ", endpointHost(o.BaseEndpoint)); got != want {
 			t.Errorf("%q: %q, want %q", query, got, want)
 		}
 	}
@@ -222,7 +222,7 @@ func TestParameters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o := c.Options(); !o.UsePathStyle || place(o.BaseEndpoint) != "env:9000" {
+	if o := c.Options(); !o.UsePathStyle || endpointHost(o.BaseEndpoint) != "env:9000" {
 		t.Errorf("the endpoint of the environment is not used: %v, path style %t", o.BaseEndpoint, o.UsePathStyle)
 	}
 }

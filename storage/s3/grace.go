@@ -8,9 +8,8 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// grace is how long the beginning and the giving up of an upload in parts go
-// on when the upload was cancelled: otherwise parts stay behind, which cost
-// money and nobody sees.
+// grace is how long the requests that create and abort a multipart upload may continue after the
+// upload is canceled. Without it, invisible parts would stay in the bucket and be billed.
 const grace = 5 * time.Second
 
 func withGrace(stack *middleware.Stack) error {
@@ -26,7 +25,7 @@ func withGrace(stack *middleware.Stack) error {
 		}), middleware.After)
 }
 
-// outlive returns a context that ends some time after ctx.
+// outlive returns a context that ends d after ctx ends.
 func outlive(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {

@@ -112,7 +112,7 @@ func TestRealOutageInMidUpload(t *testing.T) {
 	if _, err := b.Get(t.Context(), "test/chk-1/large"); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("what was cut off shows: %v", err)
 	}
-	// What the outage cut off has not ended, and is removed when it is old.
+	// The upload that the outage interrupted is unfinished, and is removed once it is old enough.
 	stale := b.(interface {
 		RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error)
 	})
@@ -143,7 +143,7 @@ func TestRealBadUse(t *testing.T) {
 	}{
 		"secret": {key("test", "wrong"), where, "AWS_SECRET_ACCESS_KEY"},
 		"key":    {key("nobody", "testsecret"), where, "AWS_ACCESS_KEY_ID"},
-		"bucket": {key("test", "testsecret"), "s3://no-such-bucket?endpoint=" + r.url(), "make it"},
+		"bucket": {key("test", "testsecret"), "s3://no-such-bucket?endpoint=" + r.url(), "create it"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			b := openWith(t, c.scheme, c.where)

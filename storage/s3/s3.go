@@ -1,12 +1,12 @@
-// Package s3 keeps checkpoints and savepoints in Amazon S3 and in servers that
-// speak its protocol and support conditional writes:
+// Package s3 stores checkpoints and savepoints in Amazon S3, or in an S3-compatible server that
+// supports conditional writes:
 //
 //	runner.Main("page-latency", build, runner.WithStorage(s3.Storage()))
 //
-// A URL is s3://BUCKET/PATH. Credentials and region come from where the AWS
-// tools have them: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION,
-// ~/.aws, or the role of the machine or container. For another server set
-// AWS_ENDPOINT_URL, or the parameter endpoint: s3://BUCKET/PATH?endpoint=https://minio.example:9000.
+// URLs have the form s3://BUCKET/PATH. Credentials and region come from the usual AWS sources:
+// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, ~/.aws, or the role of the machine or
+// container. For another server, set AWS_ENDPOINT_URL or the endpoint parameter:
+// s3://BUCKET/PATH?endpoint=https://minio.example:9000.
 package s3
 
 import (
@@ -33,16 +33,15 @@ import (
 	"github.com/weirstream/weir/storage/internal/bucket"
 )
 
-// Storage serves s3://BUCKET/PATH. The options come last and may change
-// everything about the client, for example its credentials.
+// Storage returns the scheme for s3://BUCKET/PATH URLs. The options are applied last and can
+// override any client setting, for example the credentials.
 //
-// Parameters of a URL are region, endpoint, use_path_style (true by default
-// where there is an endpoint), profile, role (an ARN to assume, with
-// role_session_name, role_external_id, role_duration and
-// web_identity_token_file), anonymous, dualstack, fips,
-// request_checksum_calculation, response_checksum_validation, and for server-side
-// encryption ssetype (AES256, aws:kms or aws:kms:dsse) and kmskeyid. There is none
-// for credentials: URLs are logged. AWS_CA_BUNDLE names the certificates to trust.
+// The URL parameters are region, endpoint, use_path_style (true by default if an endpoint is set),
+// profile, role (an ARN to assume, with role_session_name, role_external_id, role_duration and
+// web_identity_token_file), anonymous, dualstack, fips, request_checksum_calculation,
+// response_checksum_validation, and for server-side encryption ssetype (AES256, aws:kms or
+// aws:kms:dsse) and kmskeyid. There is no parameter for credentials, because URLs are logged.
+// AWS_CA_BUNDLE names the certificates to trust.
 func Storage(options ...func(*s3.Options)) storage.Scheme { return scheme{options} }
 
 type scheme struct{ options []func(*s3.Options) }
@@ -50,7 +49,7 @@ type scheme struct{ options []func(*s3.Options) }
 // Schemes implements storage.Scheme.
 func (scheme) Schemes() []string { return []string{"s3"} }
 
-// Open implements storage.Scheme. It sends nothing.
+// Open implements storage.Scheme. It sends no request.
 func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	conns := &idleconn.Dialer{}
 	params := u.Query()
@@ -69,13 +68,14 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 		return nil, err
 	}
 	return bucket.New(bucket.Config{
-		Bucket: b, Name: "s3://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: place(o.BaseEndpoint),
+		Bucket: b, Name: "s3://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: endpointHost(o.BaseEndpoint),
 		Altered: noChecksums, Classify: classify, Stale: stale(client, u.Host), Closers: []io.Closer{conns}, Reach: "the endpoint (?endpoint=, AWS_ENDPOINT_URL) or the region (?region=, AWS_REGION), or trust its certificate (AWS_CA_BUNDLE)",
 	}), nil
 }
 
-// place is the server, "" for Amazon's: there the names of buckets are unique.
-func place(endpoint *string) string {
+// endpointHost returns the host of a custom endpoint. It returns "" for Amazon S3, where bucket
+// names are globally unique.
+func endpointHost(endpoint *string) string {
 	if endpoint == nil {
 		return ""
 	}
@@ -86,8 +86,9 @@ func place(endpoint *string) string {
 	return u.Host
 }
 
-// conflicts are codes of requests that met another one, the last of them
-// versitygw's, where a write met the removal of an empty directory.
+// conflicts are the error codes of requests that collided with a concurrent request and should be
+// retried. versitygw returns the last code when a write races with the removal of an empty
+// directory.
 var conflicts = []string{"ConditionalRequestConflict", "OperationAborted", "ExistingObjectIsDirectory"}
 
 const defaultRegion = "us-east-1"
@@ -95,13 +96,13 @@ const defaultRegion = "us-east-1"
 func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.Dialer) (*s3.Client, error) {
 	endpoint := params.Get("endpoint")
 	if e, err := url.Parse(endpoint); endpoint != "" && (err != nil || e.Host == "" || e.Scheme != "http" && e.Scheme != "https" || e.User != nil) {
-		return nil, fmt.Errorf("endpoint %q: it is written as in https://minio.example:9000, without credentials", redact.URL(endpoint))
+		return nil, fmt.Errorf("endpoint %q is invalid: use the form https://minio.example:9000, without credentials", redact.URL(endpoint))
 	}
 	var pathStyle *bool
 	if text := params.Get("use_path_style"); text != "" {
 		style, err := strconv.ParseBool(text)
 		if err != nil {
-			return nil, fmt.Errorf("use_path_style %q: it is true or false", text)
+			return nil, fmt.Errorf("use_path_style %q is invalid: use true or false", text)
 		}
 		pathStyle = &style
 	}
@@ -109,7 +110,7 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 	params.Del("use_path_style")
 	cfg, err := cloudaws.V2ConfigFromURLParams(ctx, params)
 	if err != nil {
-		return nil, fmt.Errorf("the parameters of the URL and the configuration of AWS (AWS_PROFILE, ~/.aws): %w", err)
+		return nil, fmt.Errorf("load the URL parameters and the AWS configuration (AWS_PROFILE, ~/.aws): %w", err)
 	}
 	cfg.HTTPClient, cfg.Logger = httpClient(cfg.HTTPClient, conns), logging.Nop{}
 	own := func(o *s3.Options) {
@@ -129,7 +130,7 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 			o.UsePathStyle = *pathStyle
 		}
 		if o.Region == "" && o.BaseEndpoint != nil {
-			o.Region = defaultRegion // such servers mostly take any
+			o.Region = defaultRegion // Most S3-compatible servers accept any region.
 		}
 	}
 	watch := func(o *s3.Options) {
@@ -144,8 +145,8 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 	return client, nil
 }
 
-// httpClient gives up where a server stays silent. It builds on the client of the
-// AWS configuration, which holds the certificates of AWS_CA_BUNDLE or ca_bundle.
+// httpClient returns a client whose requests time out if the server stops responding. It builds on
+// the client of the AWS configuration, which holds the certificates of AWS_CA_BUNDLE or ca_bundle.
 func httpClient(configured aws.HTTPClient, conns *idleconn.Dialer) *awshttp.BuildableClient {
 	client, ok := configured.(*awshttp.BuildableClient)
 	if !ok {
@@ -154,7 +155,7 @@ func httpClient(configured aws.HTTPClient, conns *idleconn.Dialer) *awshttp.Buil
 	return client.WithTransportOptions(conns.Configure)
 }
 
-// stale returns the function that aborts uploads in parts that never ended.
+// stale returns the function that aborts unfinished multipart uploads.
 func stale(client *s3.Client, bucket string) func(ctx context.Context, prefix string, before time.Time) (int, error) {
 	return func(ctx context.Context, prefix string, before time.Time) (int, error) {
 		aborted := 0

@@ -11,17 +11,17 @@ import (
 	"testing"
 )
 
-func TestErrorsSayWhatToDo(t *testing.T) {
+func TestErrorsGiveARemedy(t *testing.T) {
 	dir := t.TempDir()
 	for cause, want := range map[error]string{
-		syscall.ENOSPC: "make room",
+		syscall.ENOSPC: "free some space",
 		syscall.EDQUOT: "quota",
 		syscall.EROFS:  "mounted read-only",
 		syscall.EACCES: "may not write to " + dir + ":",
 		fs.ErrExist:    "",
 		syscall.EIO:    "",
 	} {
-		err := advised(filepath.Join(dir, "not", "there"), fmt.Errorf("write: %w", cause))
+		err := withAdvice(filepath.Join(dir, "not", "there"), fmt.Errorf("write: %w", cause))
 		if !errors.Is(err, cause) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v; want it to tell of %q", cause, err, want)
 		}

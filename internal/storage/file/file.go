@@ -1,12 +1,13 @@
-// Package file keeps blobs as files below a directory of a local or network
-// file system.
+// Package file stores blobs as files below a directory of a local or network file system.
 //
-// What a method has acknowledged survives a loss of power: a blob is written
-// to a temporary file beside its final place, synced, moved into place, and
-// then the directory is synced, and each parent in which a directory was made. A
-// crash therefore leaves whole blobs and stray temporary files, never part of
-// a blob under its name. Windows cannot sync a directory, so there a loss of power
-// can undo the most recent writes and deletions.
+// A write that has returned successfully survives a power loss. The blob is written to a temporary
+// file in its final directory, synced, and moved to its name. Then the directory is synced, as is
+// the parent of every new directory. A crash therefore leaves complete blobs and stray temporary
+// files, but never a partial blob under its name. RemoveStale deletes the stray files. Windows
+// cannot sync a directory, so there a power loss can undo the most recent writes and deletions.
+//
+// LockDir keeps two processes from using the same directory. Link and Adopt share files with local
+// state through hard links, without copying them.
 package file
 
 import (
@@ -28,8 +29,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// tempPrefix marks files under construction. Names of blobs cannot begin with
-// a dot, so they never meet.
+// tempPrefix marks files that are still being written. It cannot collide with a blob name, which
+// never begins with a dot.
 const tempPrefix = ".tmp-"
 
 // ownTempPrefix marks the temporary files of this process. Modification times are too
@@ -48,8 +49,7 @@ type Blobs struct {
 
 var _ storage.Dated = (*Blobs)(nil)
 
-// New returns the storage below dir. The directory is made at the first
-// write.
+// New returns the storage below dir. The first write creates the directory.
 func New(dir string) *Blobs {
 	return &Blobs{dir: filepath.Clean(dir), sys: hostSystem(), denied: otherUsers}
 }
@@ -73,9 +73,8 @@ func (b *Blobs) Put(ctx context.Context, name string, write func(io.Writer) erro
 	return b.put(ctx, name, write, os.Rename)
 }
 
-// PutIfAbsent implements storage.Blobs. The file system must support hard
-// links: link(2) is the one call that fails when the name is taken and yet never
-// shows part of a file.
+// PutIfAbsent implements storage.Blobs. The file system must support hard links, because link(2) is
+// the only call that both fails if the name is taken and never exposes a partial file.
 func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	write := func(w io.Writer) error {
 		_, err := w.Write(data)
@@ -104,15 +103,15 @@ func sameFile(x, y string) bool {
 	return xerr == nil && yerr == nil && os.SameFile(xi, yi)
 }
 
-// put writes a temporary file and moves it to its name by publish.
+// put writes a temporary file and calls publish to give it its final name.
 func (b *Blobs) put(ctx context.Context, name string, write func(io.Writer) error, publish func(temp, final string) error) error {
 	final, err := b.path(ctx, name)
 	if err != nil {
 		return err
 	}
 	if err := b.writeAndPublish(ctx, final, write, publish); err != nil {
-		b.removeEmpty(filepath.Dir(final)) // made for nothing, as on a full disk
-		return fmt.Errorf("write %s: %w", final, advised(filepath.Dir(final), err))
+		b.removeEmpty(filepath.Dir(final)) // The directory may have been created only for this blob, for example on a full disk.
+		return fmt.Errorf("write %s: %w", final, withAdvice(filepath.Dir(final), err))
 	}
 	return nil
 }
@@ -126,7 +125,7 @@ func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io
 	if err != nil {
 		return err
 	}
-	defer os.Remove(temp) // gone after a rename, left over otherwise
+	defer os.Remove(temp) // A rename has already removed it; a link or a failure has not.
 	err = write(f)
 	killpoint.Tear("file.torn", final, f)
 	if err == nil {
@@ -135,8 +134,8 @@ func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io
 	return b.closeAndPublish(ctx, f, err, final, publish)
 }
 
-// closeAndPublish closes a temporary file that is synced and moves it to its name. err
-// is that of writing or syncing it.
+// closeAndPublish closes a synced temporary file and gives it its final name. err is the error from
+// writing or syncing the file; if it is not nil, the file is only closed.
 func (b *Blobs) closeAndPublish(ctx context.Context, f *os.File, err error, final string, publish func(temp, final string) error) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
@@ -152,8 +151,8 @@ func (b *Blobs) closeAndPublish(ctx context.Context, f *os.File, err error, fina
 	return b.sys.syncDir(filepath.Dir(final))
 }
 
-// makeTemp makes a temporary file in dir, and dir itself. A Delete elsewhere
-// may remove an empty directory just made, hence the repetition.
+// makeTemp creates dir and a temporary file in it. It retries because a concurrent Delete may
+// remove the new directory while it is still empty.
 func (b *Blobs) makeTemp(dir string, create func(temp string) error) (string, error) {
 	for attempt := 0; ; attempt++ {
 		if err := b.makeDir(dir); err != nil {
@@ -170,8 +169,8 @@ func (b *Blobs) makeTemp(dir string, create func(temp string) error) (string, er
 	}
 }
 
-// makeDir makes dir and its parents, durably. A directory that another writer
-// made is synced, too: that writer may not have come so far yet.
+// makeDir creates dir and its parents durably. It also syncs a directory that another writer has
+// created, because that writer may not have synced it yet.
 func (b *Blobs) makeDir(dir string) error {
 	info, err := os.Stat(dir)
 	exists := err == nil && info.IsDir()
@@ -188,19 +187,19 @@ func (b *Blobs) makeDir(dir string) error {
 	err = os.Mkdir(dir, 0o777&^b.denied)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil // the parent was removed again; createTemp comes back
+		return nil // The parent was removed concurrently; makeTemp retries.
 	case err != nil && !errors.Is(err, fs.ErrExist):
 		return err
 	}
 	if err := b.sys.syncDir(parent); err != nil && !(exists && errors.Is(err, fs.ErrPermission)) {
-		return err // a root given by the user may lie in a directory closed to us
+		return err // The exception is for a root whose parent this user cannot read.
 	}
 	b.durable.Store(dir, nil)
 	return nil
 }
 
-// outside reports whether dir lies above root: such a directory, if it exists,
-// was not made here.
+// outside reports whether dir, which is on the path to or below root, is above root. If such a
+// directory exists, this storage need not sync it.
 func outside(root, dir string) bool { return len(dir) < len(root) }
 
 // Get implements storage.Blobs.
@@ -234,9 +233,9 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	if info.IsDir() {
 		return nil, fmt.Errorf("%s: %w", file, storage.ErrNotFound)
 	}
-	// Checked before the allocation: n may come from a damaged file.
+	// Check before allocating: n may come from a corrupt file.
 	if size := info.Size(); off < 0 || n < 0 || off > size || n > size-off {
-		return nil, fmt.Errorf("read %d bytes at %d of %s, which has %d: %w", n, off, file, size, io.ErrUnexpectedEOF)
+		return nil, fmt.Errorf("read %d bytes at offset %d of %s, which has %d bytes: %w", n, off, file, size, io.ErrUnexpectedEOF)
 	}
 	data := make([]byte, n)
 	if _, err := io.ReadFull(io.NewSectionReader(f, off, n), data); err != nil {
@@ -245,7 +244,8 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	return data, nil
 }
 
-// notFound adds storage.ErrNotFound where err says that there is no such file.
+// notFound returns storage.ErrNotFound if err means that the file does not exist, and otherwise
+// err.
 func notFound(file string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOTDIR) {
 		return fmt.Errorf("%s: %w", file, storage.ErrNotFound)
@@ -338,7 +338,7 @@ func (b *Blobs) listEntry(ctx context.Context, dir string, e fs.DirEntry, fn fun
 	return fn(name, info.Size(), info.ModTime())
 }
 
-// Delete implements storage.Blobs. Directories that become empty go, too.
+// Delete implements storage.Blobs. It also removes directories that become empty.
 func (b *Blobs) Delete(ctx context.Context, name string) error {
 	file, err := b.path(ctx, name)
 	if err != nil {
@@ -354,9 +354,8 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 	return b.sys.syncDir(b.removeEmpty(filepath.Dir(file)))
 }
 
-// removeEmpty removes dir and its parents below the root as far as they are
-// empty, and returns the first that stays. Writers make it anew if they need
-// to.
+// removeEmpty removes dir and then its parents below the root, as long as they are empty. It
+// returns the first directory that remains. Writers create the directories again when needed.
 func (b *Blobs) removeEmpty(dir string) string {
 	for dir != b.dir && syscall.Rmdir(dir) == nil { // fails unless empty, and spares symbolic links
 		b.durable.Delete(dir)
@@ -365,10 +364,10 @@ func (b *Blobs) removeEmpty(dir string) string {
 	return dir
 }
 
-// RemoveStale deletes temporary files that a crashed process left behind: all
-// below prefix that were last written before the given time. It must lie so
-// far back that no write under way is hit. Directories that become empty go,
-// too. It returns how many files were deleted.
+// RemoveStale deletes the temporary files below prefix that were last written before the given
+// time, which crashed processes have left behind. The time must be early enough to exclude writes
+// in progress in other processes. Directories that become empty are removed too. RemoveStale
+// returns the number of deleted files.
 func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
 	return b.RemoveStaleExcept(ctx, prefix, "", before)
 }

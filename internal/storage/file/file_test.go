@@ -292,7 +292,7 @@ func TestFailedPutLeavesNoDirectory(t *testing.T) {
 	}
 }
 
-// What is adopted is a blob like others, and stays when the file is removed.
+// An adopted file is an ordinary blob, and remains when the original is removed.
 func TestAdopt(t *testing.T) {
 	root := t.TempDir()
 	b, from := file.New(filepath.Join(root, "blobs")), filepath.Join(root, "table")
@@ -350,7 +350,7 @@ func TestFailedAdoptLeavesNoDirectory(t *testing.T) {
 	}
 }
 
-// The user may keep a job's directory elsewhere, behind a link.
+// A job's directory may be a symbolic link.
 func TestDeleteSparesLinkedDirectory(t *testing.T) {
 	root, elsewhere := t.TempDir(), t.TempDir()
 	link := filepath.Join(root, "job")

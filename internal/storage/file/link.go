@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Link makes a blob known under a path on the same file system, outside of the
-// storage, where it stays when the blob is deleted. Nobody may write to it.
+// Link creates a hard link to a blob at path, which must be on the same file system and outside the
+// storage. The link remains when the blob is deleted. The caller must not write to it.
 func (b *Blobs) Link(ctx context.Context, name, path string) error {
 	from, err := b.path(ctx, name)
 	if err != nil {
@@ -19,11 +19,11 @@ func (b *Blobs) Link(ctx context.Context, name, path string) error {
 	return os.Link(from, path)
 }
 
-// Adopt makes a file at a path outside of the storage a blob as well, by a link:
-// as durable as one that Put writes, which takes twice the room and the time. Nobody may
-// write to the file any more; it may be removed. It fails where the path is on another
-// file system, or that has no links, and with storage.ErrUnsynced where the file itself is
-// not to be relied on.
+// Adopt turns the file at path, outside the storage, into a blob by a hard link. The blob is as
+// durable as with Put, but needs no copy. Afterward the caller may remove the file but must not
+// write to it. Adopt fails if path is on another file system or the file system has no hard links.
+// If syncing the file fails, the error wraps storage.ErrUnsynced and the file's content cannot be
+// trusted.
 func (b *Blobs) Adopt(ctx context.Context, name, path string) error {
 	final, err := b.path(ctx, name)
 	if err != nil {
@@ -44,10 +44,10 @@ func (b *Blobs) Adopt(ctx context.Context, name, path string) error {
 		}
 		err = b.closeAndPublish(ctx, f, err, final, os.Rename)
 	}
-	_ = os.Remove(temp) // gone after a rename, but for one of a file to itself
+	_ = os.Remove(temp) // A rename has removed it, unless both names were links to the same file.
 	if err != nil {
 		b.removeEmpty(filepath.Dir(final))
-		return fmt.Errorf("write %s: %w", final, advised(filepath.Dir(final), err))
+		return fmt.Errorf("write %s: %w", final, withAdvice(filepath.Dir(final), err))
 	}
 	return nil
 }

@@ -16,13 +16,13 @@ import (
 // the lock is released: the lock is held by a process, not by the file.
 const LockName = ".lock"
 
-// LockedError says that another process, or another part of this one, holds
-// the lock of a directory.
+// LockedError reports that another process, or another part of this process, holds the lock of a
+// directory.
 type LockedError struct {
 	// Dir is the directory.
 	Dir string
-	// Holder names the holder, "host build-7, pid 4711", as it wrote it down
-	// itself; "" if it could not be read.
+	// Holder identifies the holder as recorded in the lock file, for example "host build-7, pid
+	// 4711". It is "" if the file could not be read.
 	Holder string
 }
 
@@ -34,11 +34,10 @@ func (e *LockedError) Error() string {
 	return fmt.Sprintf("%s is in use by another process (%s); stop it first, or use another directory", e.Dir, holder)
 }
 
-// LockDir takes the lock of a directory below the root, "" for the root
-// itself, and makes the directory if needed. It does not wait: a lock that is
-// held gives a *LockedError. The lock ends with unlock or with the process,
-// however that ends. Where the operating system has no such locks the error
-// wraps errors.ErrUnsupported.
+// LockDir locks a directory below the root, or the root itself if name is "", and creates the
+// directory if needed. It does not wait: if the lock is held, it returns a *LockedError. The lock
+// is released by unlock or when the process ends for any reason. If the operating system has no
+// file locks, the error wraps errors.ErrUnsupported.
 func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 	if name != "" {
 		if err := storage.CheckName(name); err != nil {
@@ -47,21 +46,21 @@ func (b *Blobs) LockDir(name string) (unlock func() error, err error) {
 	}
 	dir := filepath.Join(b.dir, filepath.FromSlash(name))
 	if err := b.makeDir(dir); err != nil {
-		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
+		return nil, fmt.Errorf("lock %s: %w", dir, withAdvice(dir, err))
 	}
 	f, err := os.OpenFile(filepath.Join(dir, LockName), os.O_RDWR|os.O_CREATE, 0o666&^b.denied)
 	if err != nil {
-		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
+		return nil, fmt.Errorf("lock %s: %w", dir, withAdvice(dir, err))
 	}
 	if err := b.lock(f); err != nil {
 		defer f.Close()
 		if errors.Is(err, errHeld) {
 			return nil, &LockedError{Dir: dir, Holder: readHolder(f)}
 		}
-		return nil, fmt.Errorf("lock %s: %w", dir, advised(dir, err))
+		return nil, fmt.Errorf("lock %s: %w", dir, withAdvice(dir, err))
 	}
 	if err := writeHolder(f); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, advised(dir, err)), f.Close())
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, withAdvice(dir, err)), f.Close())
 	}
 	return func() error {
 		return errors.Join(f.Truncate(0), f.Close()) // closing releases the lock
@@ -78,9 +77,8 @@ func (b *Blobs) lock(f *os.File) error {
 	return err
 }
 
-// Holder reports whether the lock of a directory below the root is held, and
-// by whom, as LockedError names it. Where there are no such locks, or no lock
-// file, it is not.
+// Holder reports whether the lock of a directory below the root is held, and returns the holder as
+// in LockedError. held is false if there is no lock file or the system has no file locks.
 func (b *Blobs) Holder(name string) (holder string, held bool, err error) {
 	f, err := os.Open(filepath.Join(b.dir, filepath.FromSlash(name), LockName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -101,7 +99,7 @@ func (b *Blobs) Holder(name string) (holder string, held bool, err error) {
 	}
 }
 
-var errHeld = errors.New("held by another")
+var errHeld = errors.New("the lock is held by another process")
 
 func writeHolder(f *os.File) error {
 	host, err := os.Hostname()

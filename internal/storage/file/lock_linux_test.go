@@ -10,7 +10,7 @@ import (
 )
 
 // An empty lock file can be created on a full disk. The steps after that fail.
-func TestLockErrorsSayWhatToDo(t *testing.T) {
+func TestLockErrorsGiveARemedy(t *testing.T) {
 	t.Parallel()
 	refuseWrites := func(f *os.File, _ lockMode) error {
 		fd, err := unix.MemfdCreate("lock", unix.MFD_ALLOW_SEALING|unix.MFD_CLOEXEC)
@@ -24,7 +24,7 @@ func TestLockErrorsSayWhatToDo(t *testing.T) {
 		return unix.Dup3(fd, int(f.Fd()), unix.O_CLOEXEC)
 	}
 	for want, tryLock := range map[string]func(*os.File, lockMode) error{
-		"make room":        func(*os.File, lockMode) error { return syscall.ENOSPC },
+		"free some space":  func(*os.File, lockMode) error { return syscall.ENOSPC },
 		"may not write to": refuseWrites,
 	} {
 		b := New(t.TempDir())

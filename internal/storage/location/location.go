@@ -1,5 +1,6 @@
-// Package location is about the places of storages as users name them: by a
-// directory, or by a URL.
+// Package location parses and opens storage locations as users write them: a directory or a URL.
+// Normalize, Join and Split work on the text alone. An Opener maps locations to storages, using the
+// schemes that the job has registered.
 package location
 
 import (
@@ -14,14 +15,15 @@ import (
 
 const fileScheme = "file://"
 
-// IsURL reports whether where is a URL of a storage and no directory.
+// IsURL reports whether where is a storage URL rather than a directory. A file:// URL counts as a
+// directory.
 func IsURL(where string) bool {
 	scheme, _, ok := strings.Cut(where, "://")
 	return ok && scheme != "file" && scheme != "" && !strings.ContainsAny(scheme, "/.")
 }
 
-// Normalize brings where into the form in which the ledger has it: directories are
-// absolute, URLs have no slash at the end unless nothing stands before it.
+// Normalize returns where in the form that the ledger stores. A directory becomes absolute. A URL
+// gets a clean path without a trailing slash, except for the root of a URL without a host.
 func Normalize(where string) (string, error) {
 	if IsURL(where) {
 		u, err := parse(where)
@@ -33,24 +35,24 @@ func Normalize(where string) (string, error) {
 	return filepath.Abs(strings.TrimPrefix(where, fileScheme))
 }
 
-// parse parses a URL of a storage. A password in it would be seen in logs.
+// parse parses a storage URL. It rejects a password, which would appear in logs.
 func parse(where string) (*url.URL, error) {
-	u, err := url.Parse(where) // hdfs:///weir is on the file system that is configured
+	u, err := url.Parse(where) // hdfs:///weir has no host: it refers to the configured default file system.
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%q is no URL of a storage: it is written as in s3://bucket/weir", shown(where))
+		return nil, fmt.Errorf("%q is not a valid storage URL: use the form s3://bucket/weir", forMessage(where))
 	case u.Host == "" && u.Scheme != "hdfs" || u.Opaque != "" || u.Fragment != "":
-		return nil, fmt.Errorf("%s is no URL of a storage: it is written as in s3://bucket/weir", shown(where))
+		return nil, fmt.Errorf("%s is not a valid storage URL: use the form s3://bucket/weir", forMessage(where))
 	}
 	if _, set := u.User.Password(); set {
-		return nil, fmt.Errorf("%s holds a password: leave it out, credentials come from where the storage usually has them", shown(where))
+		return nil, fmt.Errorf("%s contains a password: remove it, and supply credentials in the usual way for that storage", forMessage(where))
 	}
 	setPath(u, path.Clean("/"+u.Path))
 	return u, nil
 }
 
-// setPath leaves out the slash of an empty path, but where no host stands before
-// it: what is joined to that would become the host.
+// setPath sets the path of u and drops a lone slash. A URL without a host keeps the slash, because
+// a name joined to it would otherwise become the host.
 func setPath(u *url.URL, p string) {
 	if p == "/" && u.Host != "" {
 		p = ""
@@ -58,17 +60,16 @@ func setPath(u *url.URL, p string) {
 	u.Path, u.RawPath = p, ""
 }
 
-// shown returns a URL for a message. Secrets go first: a password may contain a
-// question mark.
-func shown(where string) string { return withoutQuery(redact.URL(where)) }
+// forMessage returns a URL without secrets and parameters. It redacts first, because a password may
+// contain a question mark.
+func forMessage(where string) string { return withoutQuery(redact.URL(where)) }
 
 func withoutQuery(where string) string {
 	where, _, _ = strings.Cut(where, "?")
 	return where
 }
 
-// Join puts names below a directory or URL; the parameters of the latter stay
-// out.
+// Join appends path elements to a directory or URL. It drops the URL's parameters.
 func Join(base string, names ...string) string {
 	if !IsURL(base) {
 		return path.Join(append([]string{base}, names...)...)
@@ -78,8 +79,8 @@ func Join(base string, names ...string) string {
 	return scheme + "://" + path.Join(append([]string{rest}, names...)...)
 }
 
-// Split divides a directory or URL, as Settle returns it, into its parent and
-// its name there; the parameters of a URL go with the parent.
+// Split splits a normalized directory or URL into its parent and its last element. A URL's
+// parameters stay with the parent.
 func Split(where string) (parent, name string, err error) {
 	if !IsURL(where) {
 		return filepath.Dir(where), filepath.Base(where), nil
@@ -89,7 +90,7 @@ func Split(where string) (parent, name string, err error) {
 		return "", "", err
 	}
 	if u.Path == "" || u.Path == "/" {
-		return "", "", fmt.Errorf("%s names a whole storage: add the name of a directory in it", shown(where))
+		return "", "", fmt.Errorf("%s is the root of a storage: add the name of a directory in it", forMessage(where))
 	}
 	name = path.Base(u.Path)
 	setPath(u, path.Dir(u.Path))

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/storagetest"
 )
 
-func TestSettle(t *testing.T) {
+func TestNormalize(t *testing.T) {
 	here, err := filepath.Abs(".")
 	if err != nil {
 		t.Fatal(err)

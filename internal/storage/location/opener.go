@@ -16,8 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
-// Opener opens storages by the places that users name, each once. Its methods
-// may be called from any goroutine.
+// Opener opens storages by location, and opens each URL only once. It is safe for concurrent use.
 type Opener struct {
 	// WorldReadable is passed to the storages that implement storage.Permissions.
 	// Set it before the first call of Open.
@@ -26,14 +25,14 @@ type Opener struct {
 	schemes map[string]storage.Scheme
 
 	mu sync.Mutex
-	// params are those of each bucket, by scheme and host: who copies the path
-	// of a snapshot from a message leaves them out.
+	// params holds the URL parameters of each bucket, by scheme and host. They are the default for
+	// other URLs in the bucket, because a snapshot path copied from a message has no parameters.
 	params map[string]string
 	opened map[string]storage.Blobs
 }
 
-// NewOpener returns an opener of directories and of what schemes serve. Of two
-// that serve one scheme the last one does.
+// NewOpener returns an Opener for directories and for the given schemes. If two of them serve the
+// same URL scheme, the last one wins.
 func NewOpener(schemes ...storage.Scheme) *Opener {
 	o := &Opener{schemes: map[string]storage.Scheme{}, params: map[string]string{}, opened: map[string]storage.Blobs{}}
 	for _, s := range schemes {
@@ -44,8 +43,8 @@ func NewOpener(schemes ...storage.Scheme) *Opener {
 	return o
 }
 
-// Check is Settle, but refuses URLs that nothing here serves. What it accepts
-// sets the parameters of URLs in the same bucket that have none.
+// Check is like Normalize, but rejects a URL whose scheme is not registered. The first parameters
+// that it sees for a bucket become the default for that bucket's URLs without parameters.
 func (o *Opener) Check(where string) (string, error) {
 	if !IsURL(where) {
 		return Normalize(where)
@@ -65,7 +64,7 @@ func (o *Opener) Check(where string) (string, error) {
 	return u.String(), nil
 }
 
-// Serves reports whether where is a directory, or a URL with a storage here.
+// Serves reports whether where is a directory or a URL with a registered scheme.
 func (o *Opener) Serves(where string) bool {
 	scheme, _, _ := strings.Cut(where, "://")
 	return !IsURL(where) || o.schemes[strings.ToLower(scheme)] != nil
@@ -73,7 +72,7 @@ func (o *Opener) Serves(where string) bool {
 
 func bucket(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
-// packages are the storages that Weir has, by scheme.
+// packages maps URL schemes to Weir's packages below storage/.
 var packages = map[string]string{"s3": "s3", "gs": "gcs", "azblob": "azure", "hdfs": "hdfs"}
 
 // Known reports whether Weir has a storage for a scheme, linked in or not.
@@ -85,7 +84,7 @@ func (o *Opener) unknown(scheme string) error {
 	}
 	known := slices.Sorted(maps.Keys(o.schemes))
 	if len(known) == 0 {
-		return fmt.Errorf("no storage for %s:// is linked in: use a directory, or pass one that serves it to runner.WithStorage", scheme)
+		return fmt.Errorf("no storage for %s:// is linked in: use a directory, or pass a storage for that scheme to runner.WithStorage", scheme)
 	}
 	return fmt.Errorf("no storage for %s:// is linked in, only for %s:// and directories", scheme, strings.Join(known, "://, "))
 }
@@ -114,7 +113,7 @@ func (o *Opener) Open(ctx context.Context, where string) (storage.Blobs, error) 
 	}
 	b, err := o.schemes[u.Scheme].Open(ctx, u)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", shown(where), redact.Error(err))
+		return nil, fmt.Errorf("open %s: %w", forMessage(where), redact.Error(err))
 	}
 	o.opened[key] = o.permit(b)
 	return b, nil
@@ -127,7 +126,7 @@ func (o *Opener) permit(b storage.Blobs) storage.Blobs {
 	return b
 }
 
-// Close closes what was opened. The opener can be used again.
+// Close closes all opened storages. The Opener remains usable.
 func (o *Opener) Close() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -22,7 +22,7 @@ type Blobs struct {
 	blobs map[string]blob
 }
 
-// blob is never written to.
+// blob is immutable.
 type blob struct {
 	data    []byte
 	written time.Time
@@ -82,7 +82,7 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	}
 	size := int64(len(found.data))
 	if off < 0 || n < 0 || off > size || n > size-off {
-		return nil, fmt.Errorf("read %d bytes at %d of %s in memory, which has %d: %w",
+		return nil, fmt.Errorf("read %d bytes at offset %d of %s in memory, which has %d bytes: %w",
 			n, off, name, size, io.ErrUnexpectedEOF)
 	}
 	return bytes.Clone(found.data[off : off+n]), nil

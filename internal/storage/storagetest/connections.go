@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// EndsConnections tests that Close of a storage ends its connections to a
-// server, which may answer anything. open opens it at the server's URL.
+// EndsConnections tests that closing a storage closes its connections. The server's responses do
+// not matter. open returns a storage on the server at url.
 func EndsConnections(t *testing.T, server http.Handler, open func(url string) storage.Blobs) {
 	t.Helper()
 	type change struct {
@@ -30,7 +30,8 @@ func EndsConnections(t *testing.T, server http.Handler, open func(url string) st
 	if err := b.(io.Closer).Close(); err != nil {
 		t.Fatal(err)
 	}
-	// Less than what a client keeps idle connections for.
+	// The timeout is shorter than the clients' idle timeout, which would close the connections
+	// anyway.
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	opened := map[net.Conn]bool{}

@@ -9,11 +9,11 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// dated tests a storage that is a storage.Dated, as all here are.
+// dated tests the methods of storage.Dated, which all of Weir's storages implement.
 func dated(t *testing.T, b storage.Blobs) {
 	d, ok := b.(storage.Dated)
 	if !ok {
-		t.Fatalf("%T does not tell when blobs were written", b)
+		t.Fatalf("%T does not implement storage.Dated", b)
 	}
 	must(t, d.Put(t.Context(), "logs/a", write("12345")))
 	must(t, d.PutIfAbsent(t.Context(), "logs/b/c", []byte("123")))
@@ -24,7 +24,7 @@ func dated(t *testing.T, b storage.Blobs) {
 
 	must(t, d.Put(t.Context(), "logs/a", write("1234567")))
 	if again := wantDated(t, d, "logs", "logs/a", "logs/b/c"); again["logs/a"].Before(first["logs/a"]) || !again["logs/b/c"].Equal(first["logs/b/c"]) {
-		t.Errorf("written at %v, and then, when one was written again, at %v", first, again)
+		t.Errorf("modification times were %v, and %v after logs/a was rewritten", first, again)
 	}
 	for _, name := range []string{"nothing", "logs", "logs/a/below"} {
 		_, _, err := d.Stat(t.Context(), name)
@@ -47,7 +47,7 @@ func wantDated(t *testing.T, d storage.Dated, prefix string, want ...string) map
 		names, times[name] = append(names, name), written
 		n, at, err := d.Stat(t.Context(), name)
 		if err != nil || n != size || !at.Equal(written) || at.IsZero() {
-			t.Errorf("%s is listed with %d bytes of %v, and has %d of %v: %v", name, size, written, n, at, err)
+			t.Errorf("%s: the listing has size %d and time %v, Stat has size %d and time %v: %v", name, size, written, n, at, err)
 		}
 		return nil
 	}))

@@ -35,7 +35,8 @@ type Fault struct {
 	Name string
 	// Skip is how many matching calls succeed first.
 	Skip int
-	// Times is how many calls then fail; 0 is one, negative all.
+	// Times is the number of calls that then fail. 0 means one call, and a negative value means all
+	// calls.
 	Times int
 	// Err is the cause that the caller sees.
 	Err error
@@ -44,13 +45,13 @@ type Fault struct {
 	After bool
 	// Partial is how many bytes a Put accepts before the writer fails.
 	Partial int64
-	// Wait, if set, holds the call up until it is closed, or the call is
-	// cancelled; without Err the call goes on then.
+	// Wait, if set, blocks the call until the channel is closed or the call is canceled. If Err is
+	// nil, the call then proceeds normally.
 	Wait <-chan struct{}
 }
 
-// Faulty is a storage that fails as scripted and otherwise passes everything
-// on. All methods may be called from any goroutine.
+// Faulty wraps a storage and injects scripted faults. It forwards all other calls. It is safe for
+// concurrent use.
 type Faulty struct {
 	storage.Blobs
 
@@ -62,12 +63,12 @@ type Faulty struct {
 
 var _ storage.Dated = (*Faulty)(nil)
 
-// NewFaulty returns a storage in front of b that does not fail yet.
+// NewFaulty returns a wrapper of b without any faults.
 func NewFaulty(b storage.Blobs) *Faulty {
 	return &Faulty{Blobs: b, room: -1, calls: map[Op]int{}}
 }
 
-// Script adds faults. Of several that match a call the first one counts.
+// Script adds faults. If several match a call, the first one applies.
 func (f *Faulty) Script(faults ...Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -79,20 +80,20 @@ func (f *Faulty) Script(faults ...Fault) {
 	}
 }
 
-// FullAfter makes every write fail with "no space left on device" once n more
-// bytes have been written; negative takes the limit away.
+// FullAfter makes every write fail with "no space left on device" once n more bytes have been
+// written. A negative n removes the limit.
 func (f *Faulty) FullAfter(n int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.room = n
 }
 
-// Vanish removes a blob behind the back of whoever put it.
+// Vanish deletes a blob directly, bypassing faults and call counts.
 func (f *Faulty) Vanish(name string) error {
 	return f.Blobs.Delete(context.Background(), name)
 }
 
-// Corrupt replaces the content of a blob by what edit makes of it.
+// Corrupt replaces the content of a blob with the result of edit.
 func (f *Faulty) Corrupt(name string, edit func([]byte) []byte) error {
 	ctx := context.Background()
 	data, err := f.Blobs.Get(ctx, name)
@@ -112,7 +113,7 @@ func (f *Faulty) Calls(op Op) int {
 	return f.calls[op]
 }
 
-// next counts a call and returns the fault that hits it, nil if none.
+// next counts a call and returns the fault that applies to it, or nil.
 func (f *Faulty) next(op Op, name string) *Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -145,7 +146,7 @@ func matches(pattern, name string) bool {
 	return ok && err == nil
 }
 
-// hold waits as a fault says.
+// hold blocks until f.Wait is closed, if it is set. f may be nil.
 func (f *Fault) hold(ctx context.Context) error {
 	if f == nil || f.Wait == nil {
 		return nil
@@ -158,7 +159,7 @@ func (f *Fault) hold(ctx context.Context) error {
 	}
 }
 
-// call runs do unless a fault comes first.
+// call runs do, subject to the fault that applies to the call.
 func (f *Faulty) call(ctx context.Context, op Op, name string, do func() error) error {
 	fault := f.next(op, name)
 	if err := fault.hold(ctx); err != nil {
@@ -175,7 +176,7 @@ func (f *Faulty) call(ctx context.Context, op Op, name string, do func() error) 
 	return fault.Err
 }
 
-// take claims room on the disk for up to n bytes and returns how many fit.
+// take reserves up to n bytes of the simulated disk and returns the number reserved.
 func (f *Faulty) take(n int) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -272,12 +273,12 @@ func (f *Faulty) List(ctx context.Context, prefix string, fn func(name string, s
 	return f.call(ctx, List, prefix, func() error { return f.Blobs.List(ctx, prefix, fn) })
 }
 
-// ListDated implements storage.Dated, if the storage behind does. It is a List.
+// ListDated implements storage.Dated, as the wrapped storage must too. It counts as a List.
 func (f *Faulty) ListDated(ctx context.Context, prefix string, fn func(name string, size int64, written time.Time) error) error {
 	return f.call(ctx, List, prefix, func() error { return f.Blobs.(storage.Dated).ListDated(ctx, prefix, fn) })
 }
 
-// Stat implements storage.Dated, if the storage behind does.
+// Stat implements storage.Dated, as the wrapped storage must too.
 func (f *Faulty) Stat(ctx context.Context, name string) (size int64, written time.Time, err error) {
 	err = f.call(ctx, Stat, name, func() error {
 		size, written, err = f.Blobs.(storage.Dated).Stat(ctx, name)

@@ -15,7 +15,7 @@ import (
 
 // Scheme serves URLs with storages in memory: test://bucket/path.
 type Scheme struct {
-	// Wrap, if set, comes between each bucket and who opens it.
+	// Wrap, if set, wraps each bucket when it is created.
 	Wrap func(storage.Blobs) storage.Blobs
 	// Err, if set, is what Open returns.
 	Err error
@@ -41,7 +41,7 @@ func (s *Scheme) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
 	return &rooted{s.bucketLocked(u.Host), s, "test://" + u.Host + u.Path, strings.TrimPrefix(u.Path, "/")}, nil
 }
 
-// Bucket returns what lies in a bucket.
+// Bucket returns the storage that holds a bucket's blobs.
 func (s *Scheme) Bucket(name string) storage.Blobs {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,8 +63,8 @@ func (s *Scheme) bucketLocked(name string) storage.Blobs {
 	return b
 }
 
-// Opened returns how many storages are open, and the parameters of all that
-// were opened.
+// Opened returns the number of storages that are currently open, and the URL query of every
+// successful call of Open.
 func (s *Scheme) Opened() (now int, queries []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,7 +131,7 @@ func (r *rooted) Stat(ctx context.Context, name string) (int64, time.Time, error
 	return r.dated().Stat(ctx, r.full(name))
 }
 
-// dated is the bucket, which Wrap must have left one that tells times.
+// dated returns the bucket as a storage.Dated. It panics if Wrap has hidden that interface.
 func (r *rooted) dated() storage.Dated { return r.Blobs.(storage.Dated) }
 
 func (r *rooted) Delete(ctx context.Context, name string) error {

@@ -21,23 +21,23 @@ type Server struct {
 	names   atomic.Int32
 }
 
-// NewServer is the server that scripts/NAME/NAME.sh started in the directory
-// that an environment variable names; without it the test is skipped.
+// NewServer returns the server that scripts/NAME/NAME.sh started in the directory named by the
+// environment variable. It skips the test if the variable is not set.
 func NewServer(t *testing.T, name, variable string) *Server {
 	t.Helper()
 	script, dir := filepath.Join("scripts", name, name+".sh"), os.Getenv(variable)
 	if dir == "" {
-		t.Skipf("%s names no directory of a server: start one with %s start DIR, and set %[1]s=DIR", variable, script)
+		t.Skipf("%s is not set: start a server with %s start DIR, and set %[1]s=DIR", variable, script)
 	}
 	port, err := os.ReadFile(filepath.Join(dir, "port"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Server{Address: "127.0.0.1:" + strings.TrimSpace(string(port)), dir: dir, script: above(t, script)}
+	return &Server{Address: "127.0.0.1:" + strings.TrimSpace(string(port)), dir: dir, script: findUpward(t, script)}
 }
 
-// above finds a file of the project from the directory of a test.
-func above(t *testing.T, name string) string {
+// findUpward finds a file of the project by searching the test's directory and its ancestors.
+func findUpward(t *testing.T, name string) string {
 	t.Helper()
 	for range 8 {
 		if _, err := os.Stat(name); err == nil {
@@ -49,12 +49,12 @@ func above(t *testing.T, name string) string {
 	return ""
 }
 
-// Unused is a name that nothing on the server has.
+// Unused returns a name that is not yet used on the server.
 func (s *Server) Unused() string {
 	return fmt.Sprintf("t%d-%d", time.Now().UnixNano(), s.names.Add(1))
 }
 
-// Run runs a command of the script, with the arguments behind the directory.
+// Run runs a command of the script, passing the server's directory and then args.
 func (s *Server) Run(t *testing.T, command string, args ...string) {
 	t.Helper()
 	args = append([]string{command, s.dir}, args...)

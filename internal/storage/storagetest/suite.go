@@ -135,7 +135,7 @@ func putAllOrNothing(t *testing.T, b storage.Blobs) {
 			if name == "old" {
 				wantBlob(t, b, "old", "old") // nothing shows before the end
 			} else if _, err := b.Get(t.Context(), name); !errors.Is(err, storage.ErrNotFound) {
-				t.Errorf("%s shows while it is written: %v", name, err)
+				t.Errorf("%s is visible while it is being written: %v", name, err)
 			}
 			return broken
 		})
@@ -179,7 +179,7 @@ func putIfAbsentOneWinner(t *testing.T, b storage.Blobs) {
 			}
 		}
 		if winner < 0 {
-			t.Fatalf("%s: nobody succeeded", name)
+			t.Fatalf("%s: no caller succeeded", name)
 		}
 		wantBlob(t, b, name, string(rune('0'+winner)))
 	}

@@ -1,5 +1,6 @@
-// Package bucket keeps blobs in the buckets of gocloud.dev/blob: it is what
-// the storages for S3, Google Cloud Storage and Azure have in common.
+// Package bucket implements storage.Blobs on a gocloud.dev/blob bucket. It is the shared part of
+// the storages for S3, Google Cloud Storage and Azure, which supply the client and the
+// classification of its errors in a Config.
 package bucket
 
 import (
@@ -21,69 +22,67 @@ import (
 )
 
 const (
-	// partSize times the 10,000 parts that S3 allows is the largest blob,
-	// 160 GB; times concurrency it is the memory of a writer.
+	// partSize is the size of an upload part. S3 allows 10,000 parts, so the largest blob is 160
+	// GB. A writer uses partSize times concurrency bytes of memory.
 	partSize    = 16 << 20
 	concurrency = 3
-	// smallPart is enough for what PutIfAbsent writes, and the least that S3
-	// takes.
+	// smallPart is the part size for PutIfAbsent, which writes small blobs. It is the minimum that
+	// S3 accepts.
 	smallPart = 5 << 20
-	// conflicts is how often a conditional write is repeated that met another.
-	conflicts = 10
-	// reads is how often a read is begun that broke off.
-	reads = 3
-	// nonceKey is metadata of what PutIfAbsent has written.
+	// maxConflictTries limits the tries of a conditional write that collides with concurrent
+	// writes.
+	maxConflictTries = 10
+	// maxReadTries limits the tries of a read whose response is interrupted.
+	maxReadTries = 3
+	// nonceKey is the metadata key by which PutIfAbsent recognizes its own blob.
 	nonceKey    = "weir-put"
 	contentType = "application/octet-stream"
-	// reading is the operation that may find nothing.
+	// reading names the only operation that may return ErrNotFound.
 	reading = "read"
 )
 
-// Kind is what an error means.
+// Kind is the class of a client error.
 type Kind int
 
 const (
-	// Passing may be gone the next time.
-	Passing Kind = iota
-	// NotFound says that there is no such blob; a missing bucket is Fatal.
+	// Transient means that a retry may succeed.
+	Transient Kind = iota
+	// NotFound means that the blob does not exist. A missing bucket is Fatal.
 	NotFound
-	// Exists says that a conditional write found a blob.
+	// Exists means that a conditional write found an existing blob.
 	Exists
-	// Conflict says that a conditional write met another one, which may have
-	// failed.
+	// Conflict means that a conditional write collided with a concurrent write, which may itself
+	// have failed.
 	Conflict
-	// Fatal goes on until somebody does something.
+	// Fatal means that retrying cannot help.
 	Fatal
-	// NoCredentials says that none could be had. It is fatal as long as nothing
-	// has succeeded, and then passes: they are renewed.
+	// NoCredentials means that the client could not obtain credentials. It is fatal until a request
+	// has succeeded. After that it is transient, because credentials are renewed.
 	NoCredentials
 )
 
-// Config is what Blobs are made of.
+// Config describes a bucket and the behavior of its service.
 type Config struct {
 	// Bucket is closed by Close.
 	Bucket *blob.Bucket
-	// Name is the URL without parameters, Path the part of it that goes before
-	// all names, without slashes at its ends.
+	// Name is the URL without parameters. Path is its path without leading and trailing slashes,
+	// and is the prefix of all keys.
 	Name, Path string
-	// Endpoint tells the server or account, if Name does not.
+	// Endpoint identifies the server or account if Name does not.
 	Endpoint string
-	// Classify tells what an error means, and of a fatal one what to do. It is
-	// the one place that decides.
+	// Classify returns the kind of a client error and, for a fatal error, advice for the user.
 	Classify func(error) (kind Kind, advice string)
-	// Reach says what tells the client where the server is, for when it cannot
-	// be reached.
+	// Reach names the settings that select the server, for the message about an unreachable server.
 	Reach string
-	// Stale aborts uploads to keys with the prefix that began before the given
-	// time and never ended. May be nil.
+	// Stale aborts the unfinished uploads to keys with the prefix that began before the given time,
+	// and returns their number. It may be nil.
 	Stale func(ctx context.Context, prefix string, before time.Time) (int, error)
 	// Altered is the advice for a server that returns other bytes than were written.
 	// May be empty.
 	Altered string
 	// Directories is nil if the service never has directories.
 	Directories *Directories
-	// Closers are closed by Close, too, in order: the last is what has the
-	// connections.
+	// Closers are closed in order, after Bucket. The owner of the connections comes last.
 	Closers []io.Closer
 }
 
@@ -107,7 +106,7 @@ func New(c Config) *Blobs { return &Blobs{Config: c} }
 // String returns the URL.
 func (b *Blobs) String() string { return b.Name }
 
-// Endpoint implements storage.Placed.
+// Endpoint implements storage.Locator.
 func (b *Blobs) Endpoint() string { return b.Config.Endpoint }
 
 // AlteredAdvice returns Config.Altered, for storage.Probe.
@@ -116,7 +115,7 @@ func (b *Blobs) AlteredAdvice() string { return b.Altered }
 // address names the server in warnings.
 func (b *Blobs) address() string { return cmp.Or(b.Config.Endpoint, b.Name) }
 
-// errDirectory is the result of reading a directory, which is no blob.
+// errDirectory is the result of reading a directory as a blob.
 var errDirectory = errors.New("it is a directory")
 
 // classify is Classify for the errors of this package too.
@@ -168,7 +167,8 @@ func (b *Blobs) below(name string) string {
 	return b.Path + "/" + name
 }
 
-// failed says what failed, and what the error means.
+// failed wraps err with the operation, the URL and any advice, and maps it to the errors of package
+// storage.
 func (b *Blobs) failed(ctx context.Context, what, name string, err error) error {
 	if name != "" {
 		name = "/" + name
@@ -185,8 +185,8 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 	switch kind {
 	case NotFound:
 		if what != reading {
-			// The bucket, or nothing that the client knows.
-			return fmt.Errorf("%s %s: there is no such place on the server: correct the bucket, or %s: %w", what, where, b.Reach, err)
+			// The bucket is missing, or the client does not recognize the response.
+			return fmt.Errorf("%s %s: the server does not have this location: correct the bucket, or %s: %w", what, where, b.Reach, err)
 		}
 		return fmt.Errorf("%s: %w", where, storage.ErrNotFound)
 	case Exists:
@@ -195,13 +195,13 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 		return fmt.Errorf("%s %s: %s: %w: %w", what, where, advice, storage.ErrFatal, err)
 	}
 	if storage.IsUnreachable(err) {
-		return fmt.Errorf("%s %s: the server cannot be reached: it is down, or correct %s: %w", what, where, b.Reach, err)
+		return fmt.Errorf("%s %s: the server cannot be reached: check that it is running, or correct %s: %w", what, where, b.Reach, err)
 	}
 	return fmt.Errorf("%s %s: %w", what, where, err)
 }
 
-// Put implements storage.Blobs. Large blobs go up in parts while they are
-// written; what fails leaves nothing.
+// Put implements storage.Blobs. A large blob is uploaded in parts while it is written. A failed
+// upload leaves no blob.
 func (b *Blobs) Put(ctx context.Context, name string, write func(io.Writer) error) error {
 	key, err := b.key(ctx, name)
 	if err != nil {
@@ -228,8 +228,8 @@ func (b *Blobs) put(ctx context.Context, key string, write func(io.Writer) error
 		err = ctx.Err()
 	}
 	if err != nil {
-		cancel()      // Close gives up what was written
-		_ = w.Close() // its error only repeats that
+		cancel()      // After this, Close aborts the upload.
+		_ = w.Close() // The error only reports the cancellation.
 		return err
 	}
 	if err = w.Close(); err == nil {
@@ -238,8 +238,8 @@ func (b *Blobs) put(ctx context.Context, key string, write func(io.Writer) error
 	return err
 }
 
-// PutIfAbsent implements storage.Blobs. Clients repeat a request whose answer
-// was lost, and find their own blob there: it is known by its metadata.
+// PutIfAbsent implements storage.Blobs. A client retries a request whose response was lost, and
+// then finds its own blob. A random nonce in the blob's metadata identifies that case.
 func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	key, err := b.key(ctx, name)
 	if err != nil {
@@ -259,8 +259,8 @@ func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 		kind, _ := b.Classify(err)
 		switch {
 		case kind == Exists && ctx.Err() == nil:
-			return b.taken(ctx, key, name, nonce)
-		case kind != Conflict || attempt == conflicts:
+			return b.checkOwnBlob(ctx, key, name, nonce)
+		case kind != Conflict || attempt == maxConflictTries:
 			return b.failed(ctx, "write", name, err)
 		}
 		watch.Failed(err)
@@ -271,14 +271,15 @@ func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 	}
 }
 
-// taken finds out whether it is the blob itself that stands under its name.
-func (b *Blobs) taken(ctx context.Context, key, name, nonce string) error {
+// checkOwnBlob returns nil if the existing blob carries the nonce, which means that this call of
+// PutIfAbsent wrote it. Otherwise it returns ErrExists, or the error of the request.
+func (b *Blobs) checkOwnBlob(ctx context.Context, key, name, nonce string) error {
 	a, err := b.Bucket.Attributes(ctx, key)
 	if err != nil {
 		if kind, _ := b.Classify(err); kind != NotFound {
 			return b.failed(ctx, "write", name, err)
 		}
-		// deleted since
+		// The blob has been deleted in the meantime.
 	} else if a.Metadata[nonceKey] == nonce {
 		return nil
 	}
@@ -300,8 +301,8 @@ func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-// read reads n bytes at off, to the end if n is negative. What breaks off is
-// read again: clients repeat requests, but not what comes after the first byte.
+// read reads n bytes at off, or to the end if n is negative. It retries an interrupted read,
+// because clients retry a request only until its response begins.
 func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		r, err := b.Bucket.NewRangeReader(ctx, key, off, n, nil)
@@ -311,10 +312,10 @@ func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, err
 		if b.Directories != nil && b.Directories.Opened(r) {
 			return nil, errors.Join(errDirectory, r.Close())
 		}
-		// Checked before the allocation: n may come from a damaged file.
+		// Check before allocating: n may come from a corrupt file.
 		size := r.Size()
 		if off > size || n > size-off {
-			return nil, errors.Join(shortOf(off, n, size), r.Close())
+			return nil, errors.Join(pastEnd(off, n, size), r.Close())
 		}
 		length := n
 		if n < 0 {
@@ -323,15 +324,15 @@ func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, err
 		data := make([]byte, length)
 		_, err = io.ReadFull(r, data)
 		b.worked.Store(true)
-		if err = errors.Join(err, r.Close()); err == nil || attempt == reads || ctx.Err() != nil {
+		if err = errors.Join(err, r.Close()); err == nil || attempt == maxReadTries || ctx.Err() != nil {
 			return data, err
 		}
 		storage.WatchOf(ctx).Failed(err)
 	}
 }
 
-func shortOf(off, n, size int64) error {
-	return fmt.Errorf("%d bytes at %d of %d: %w", n, off, size, storage.ErrPastEnd)
+func pastEnd(off, n, size int64) error {
+	return fmt.Errorf("%d bytes at offset %d of a %d-byte blob: %w", n, off, size, storage.ErrPastEnd)
 }
 
 // GetRange implements storage.Blobs.
@@ -348,13 +349,14 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 			return data, nil
 		}
 	}
-	// A range beyond the end is told in many ways, and an empty one is none.
+	// Services report a range past the end in different ways, and an empty range cannot be
+	// requested, so decide by the blob's size.
 	a, failed := b.attributes(ctx, key)
 	switch {
 	case failed != nil:
 		err = failed
 	case off < 0 || n < 0 || off > a.Size || n > a.Size-off:
-		err = shortOf(off, n, a.Size)
+		err = pastEnd(off, n, a.Size)
 	}
 	if err != nil {
 		return nil, b.failed(ctx, reading, name, err)
@@ -367,7 +369,8 @@ func (b *Blobs) List(ctx context.Context, prefix string, fn func(name string, si
 	return b.ListDated(ctx, prefix, func(name string, size int64, _ time.Time) error { return fn(name, size) })
 }
 
-// ListDated implements storage.Dated. Not every server lists in order.
+// ListDated implements storage.Dated. It reads and sorts the whole listing first, because not every
+// server lists in order.
 func (b *Blobs) ListDated(ctx context.Context, prefix string, fn func(name string, size int64, written time.Time) error) error {
 	dir := strings.TrimSuffix(prefix, "/")
 	if dir != "" {
@@ -418,8 +421,8 @@ func (b *Blobs) Stat(ctx context.Context, name string) (size int64, written time
 	return a.Size, toSecond(a.ModTime), nil
 }
 
-// toSecond is as much of a time as all answers of a server tell: what it lists
-// may be more exact than the header of a single blob.
+// toSecond truncates t to the precision that all responses share. A listing may be more precise
+// than the header of a single blob.
 func toSecond(t time.Time) time.Time { return t.Truncate(time.Second) }
 
 func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
@@ -439,7 +442,7 @@ func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
 		}
 		name := strings.TrimPrefix(o.Key, b.below(""))
 		if o.IsDir || storage.CheckName(name) != nil {
-			continue // none of ours, as the marker of a directory
+			continue // This is not a blob of the storage, but for example a directory marker.
 		}
 		all = append(all, entry{name, o.Size, toSecond(o.ModTime), b.Directories != nil && b.Directories.Listed(o)})
 	}
@@ -460,7 +463,7 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 	case err == nil:
 		b.namespace.CompareAndSwap(unknownNamespace, namespace)
 	case b.Directories != nil && b.Directories.NotEmpty(err):
-		return nil // A directory is no blob.
+		return nil // A directory is not a blob.
 	case b.kindOf(err) != NotFound:
 		return b.failed(ctx, "delete", name, err)
 	}
@@ -470,8 +473,8 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
-// RemoveStale aborts uploads below prefix that began before the given time and
-// never ended, or deletes empty directories of that age, and returns how many.
+// RemoveStale aborts the unfinished uploads below prefix that began before the given time or, on a
+// service with directories, deletes the empty directories of that age. It returns their number.
 func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
 	ctx, watch := storage.StartWatch(ctx, storage.Deleting, b.address())
 	defer watch.Stop()

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// noPartIsSeen reads blobs while PutIfAbsent writes them, and lists them.
+// noPartIsSeen checks that Get and List never see a partial blob during PutIfAbsent.
 func noPartIsSeen(t *testing.T, b storage.Blobs) {
 	const names = 20
 	content := func(i int) []byte { return bytes.Repeat([]byte{byte('a' + i)}, 3000) }
@@ -77,7 +77,7 @@ func noPartIsSeen(t *testing.T, b storage.Blobs) {
 	}
 }
 
-// oddNames are names that mean something to somebody on their way.
+// oddNames tests names with characters that are special in URLs, XML, shells or file systems.
 func oddNames(t *testing.T, b storage.Blobs) {
 	names := []string{
 		"a+b/c d", "a%2Fb", "a%25b", "50%", "a:b/c:d", "a?b=c&d#e", "a~b", "a@b=c", "[x]{y}(z)", "it's \"so\"<&>", "*", "a;b,c|d", "$HOME`x`",
@@ -139,7 +139,7 @@ func listMany(t *testing.T, b storage.Blobs) {
 // largeSize is more than twice what any storage sends in one part.
 const largeSize = 40 << 20
 
-// writeLarge writes n bytes that differ from place to place.
+// writeLarge writes n bytes whose values depend on their offset.
 func writeLarge(w io.Writer, n int) error {
 	const step = 1 << 20
 	for at := 0; at < n; at += step {
@@ -165,7 +165,7 @@ func large(t *testing.T, b storage.Blobs) {
 		got, err := b.GetRange(t.Context(), "job/chk-1/large", int64(off), 128)
 		must(t, err)
 		if !bytes.Equal(got, largePart(off, 128)) {
-			t.Errorf("128 bytes at %d are others", off)
+			t.Errorf("the 128 bytes at offset %d differ from the written bytes", off)
 		}
 	}
 	got, err := b.Get(t.Context(), "job/chk-1/large")
@@ -177,7 +177,7 @@ func large(t *testing.T, b storage.Blobs) {
 	}
 }
 
-// largeFails breaks a write off when parts of it are stored.
+// largeFails fails a write after some of its parts have been uploaded.
 func largeFails(t *testing.T, b storage.Blobs) {
 	broken := errors.New("broken")
 	err := b.Put(t.Context(), "job/chk-1/large", func(w io.Writer) error {
@@ -198,7 +198,7 @@ func largeCancelled(t *testing.T, b storage.Blobs) {
 	wantList(t, b, "")
 }
 
-// faults puts a storage that fails in front.
+// faults tests the storage wrapped in a Faulty.
 func faults(t *testing.T, b storage.Blobs) {
 	f := NewFaulty(b)
 	broken := errors.New("reset by peer")
@@ -207,7 +207,7 @@ func faults(t *testing.T, b storage.Blobs) {
 		wantErr(t, f.Put(t.Context(), "a", write(strings.Repeat("x", 1000))), broken)
 		wantList(t, b, "")
 	}
-	// The answer is lost, not the blob: to repeat it is safe.
+	// The response is lost but the blob is written. A retry must not replace it.
 	f.Script(Fault{Op: PutIfAbsent, Err: broken, After: true})
 	wantErr(t, f.PutIfAbsent(t.Context(), "b", []byte("1")), broken)
 	wantErr(t, f.PutIfAbsent(t.Context(), "b", []byte("2")), storage.ErrExists)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-func TestBrokenOff(t *testing.T) {
+func TestWrapUnexpectedEOF(t *testing.T) {
 	for _, end := range []error{io.EOF, io.ErrUnexpectedEOF} {
 		err := storage.WrapUnexpectedEOF(fmt.Errorf("%w: %w", storage.ErrFatal, &url.Error{Op: "Get", URL: "http://host", Err: end}))
 		var request *url.Error

@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// IsUnreachable reports whether a request came to no server that the client can
-// talk to: it may be down, or its address may be wrong.
+// IsUnreachable reports whether a request failed before it reached a usable server: in the DNS
+// lookup, the connection or the TLS handshake. The server may be down, or its address may be wrong.
 func IsUnreachable(err error) bool {
 	var lookup *net.DNSError
 	var op *net.OpError
