@@ -1,11 +1,11 @@
-// Package alignment holds back the sources of a job that are ahead in event
-// time, so that what joins them need not keep what is between (Flink's
-// watermark alignment, FLIP-182 and FLIP-217).
+// Package alignment pauses the sources of a job that are ahead in event time, so that downstream
+// operators need not buffer the difference. It corresponds to Flink's watermark alignment (FLIP-182
+// and FLIP-217).
 //
-// The sources' subtasks are members of named groups. Each reports its watermark
-// now and then; the least of the others, plus a member's drift, is how far that
-// member may be. Its own does not count: it would hold the member back until it
-// is reported again. Nor do idle members, and those that have ended.
+// Source subtasks join named groups and report their watermarks periodically. A member's limit is
+// the lowest watermark of the other members plus its allowed drift. Its own watermark is excluded,
+// because it would pause the member until its next report. Idle members and members that have left
+// are excluded too.
 package alignment
 
 import (
@@ -14,33 +14,33 @@ import (
 	"sync/atomic"
 )
 
-// Groups are the groups of one attempt. It is safe for concurrent use.
+// Groups holds the alignment groups of one attempt. It is safe for concurrent use.
 type Groups struct {
 	mu     sync.Mutex
 	groups map[string]*group
 }
 
-// group has one lock: a member takes it once an interval.
+// group is one alignment group. A single lock suffices, because each member takes it only once per
+// report interval.
 type group struct {
 	mu      sync.Mutex
 	members map[*Member]int64
 }
 
-// Member is a subtask of a source. One goroutine uses it.
+// Member is a source subtask in a group. It is not safe for concurrent use.
 type Member struct {
 	group *group
 	drift int64
 	wake  func()
-	// others is the least watermark of the others.
+	// others is the lowest watermark of the other members.
 	others atomic.Int64
 }
 
-// notYet is the watermark of a member before its first.
+// notYet is the watermark of a member before its first report.
 const notYet = math.MinInt64
 
-// Join adds a member to a group, whose watermark is not known yet: that holds
-// back the others. drift is in milliseconds. wake is called, from any goroutine,
-// when Limit has risen.
+// Join adds a member to the named group. Until its first report, the member holds back the others.
+// drift is in milliseconds. wake is called, from any goroutine, when Limit has risen.
 func (g *Groups) Join(name string, drift int64, wake func()) *Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -55,7 +55,7 @@ func (g *Groups) Join(name string, drift int64, wake func()) *Member {
 	return m
 }
 
-// Report tells the member's watermark, and whether it is idle.
+// Report sets the member's watermark and whether it is idle.
 func (m *Member) Report(watermark int64, idle bool) {
 	if idle {
 		watermark = math.MaxInt64
@@ -68,10 +68,10 @@ func (m *Member) Leave() {
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
 	delete(m.group.members, m)
-	m.group.settle()
+	m.group.updateLimits()
 }
 
-// Limit is the watermark up to which the member may read on.
+// Limit returns the watermark up to which the member may read.
 func (m *Member) Limit() int64 {
 	others := m.others.Load()
 	if others > math.MaxInt64-m.drift {
@@ -84,12 +84,12 @@ func (m *Member) set(watermark int64) {
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
 	m.group.members[m] = watermark
-	m.group.settle()
+	m.group.updateLimits()
 }
 
-// settle finds the least watermark for each member, and wakes those for which it
-// has risen.
-func (g *group) settle() {
+// updateLimits computes, for each member, the lowest watermark of the others, and wakes the members
+// for which it has risen. The caller holds g.mu.
+func (g *group) updateLimits() {
 	least, second := int64(math.MaxInt64), int64(math.MaxInt64)
 	var last *Member
 	for m, w := range g.members {

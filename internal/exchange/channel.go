@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// Bound is how many elements a channel holds before it has no room. With
-	// full batches it is a few milliseconds of work.
+	// Bound is the number of elements at which a channel has no room. With full batches it is a few
+	// milliseconds of work.
 	Bound = 8
-	// Overdraft is how many elements it takes beyond that. A stage reads
-	// nothing while an output has no room, so only what a single record or
-	// timer emits gets here.
+	// Overdraft is the number of elements that a channel accepts beyond Bound. A stage reads no
+	// input while an output has no room, so only the output of a single record or timer uses the
+	// overdraft.
 	Overdraft = 64
 	// overdraftRecords keeps the overdraft from shrinking with the batches of a
 	// slow consumer.
@@ -42,22 +42,21 @@ type Channel struct {
 	refused bool
 	// throttled is the next result of Throttled.
 	throttled bool
-	// relief is closed when a producer that waits for the overdraft to shrink
-	// may go on; nil if none waits.
+	// relief is closed when a producer that is blocked in Push may continue. It is nil if no
+	// producer is blocked.
 	relief chan struct{}
 }
 
-// New makes a channel. producer is woken when there is room again, consumer
-// when there is something to read. intake is that of the consumer, and abort
-// ends a wait of Push.
+// New returns a channel. It wakes producer when there is room again, and consumer when there is
+// something to read. intake belongs to the consumer. Closing abort unblocks Push.
 func New(producer, consumer *stage.Waker, intake *stage.Intake, abort <-chan struct{}) *Channel {
 	intake.AddQueue()
 	return &Channel{producer: producer, consumer: consumer, intake: intake, abort: abort, ring: make([]stage.Element, 2*Bound)}
 }
 
-// Push implements stage.Channel. Data beyond the overdraft waits until the
-// channel has room or the attempt is aborted, when it is dropped; control
-// elements never wait.
+// Push implements stage.Channel. If the overdraft is exhausted, pushing data blocks until the
+// channel has room. If the attempt is aborted first, the data is dropped. Control elements never
+// block.
 func (c *Channel) Push(e stage.Element) {
 	c.mu.Lock()
 	for e.Kind == stage.Data && c.n >= Bound+Overdraft && c.records >= overdraftRecords {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// add appends the parts of a t at offset off and returns its name.
+// add appends the parts of a value of type t at offset off, and returns the type's description.
 func (l *Layout) add(t reflect.Type, off uintptr) (string, error) {
 	switch kind := t.Kind(); kind {
 	case reflect.Bool:
@@ -44,7 +44,7 @@ func (l *Layout) addArray(t reflect.Type, off uintptr) (string, error) {
 		return "", err
 	}
 	if elem.Size() == 1 && elem.Kind() != reflect.Bool && elem.Kind() < reflect.Array {
-		l.put(part{raw, off, t.Size(), 1}) // bytes, of which there may be many
+		l.put(part{raw, off, t.Size(), 1}) // One part covers a byte array of any length.
 	} else {
 		for i := range t.Len() {
 			if _, err := l.add(elem, off+uintptr(i)*elem.Size()); err != nil {
@@ -59,7 +59,7 @@ func (l *Layout) addStruct(t reflect.Type, off uintptr) (string, error) {
 	var fields []string
 	for i := range t.NumField() {
 		f := t.Field(i)
-		if f.Name == "_" && f.Type.Kind() < reflect.Array { // a number: padding
+		if f.Name == "_" && f.Type.Kind() < reflect.Array { // A blank numeric field is padding.
 			continue
 		}
 		name, err := l.add(f.Type, off+f.Offset)
@@ -71,7 +71,7 @@ func (l *Layout) addStruct(t reflect.Type, off uintptr) (string, error) {
 	return "struct{" + strings.Join(fields, "; ") + "}", nil
 }
 
-// put appends a part; neighbours that are copied alike become one.
+// put appends a part. It merges adjacent raw parts that can be copied together.
 func (l *Layout) put(p part) {
 	l.size += p.encoded()
 	if p.size == 0 {

@@ -1,6 +1,3 @@
-// Package fixed turns values without pointers into little-endian bytes and
-// back: the fields in order, without padding, equal on every architecture. A
-// layout is compiled once per type; nothing is reflected on per value.
 package fixed
 
 import (
@@ -12,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// Layout is the encoded form of a type. It is immutable.
+// Layout describes the encoding of a type. It is immutable.
 type Layout struct {
 	name  string
 	parts []part
@@ -25,8 +22,8 @@ type Layout struct {
 type partKind uint8
 
 const (
-	// raw bytes are equal in memory and encoded, but for the byte order of
-	// numbers of width bytes each.
+	// raw parts have the same bytes in memory and in the encoding, except for the byte order of
+	// each number of width bytes.
 	raw partKind = iota
 	// signed and unsigned are an int and a uint of 4 bytes, encoded as 8.
 	signed
@@ -41,7 +38,7 @@ type part struct {
 
 var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
-// Of returns the layout of t, or an error that says where t holds pointers.
+// Of returns the layout of t, or an error that names the field in which t holds pointers.
 func Of(t reflect.Type) (*Layout, error) {
 	l := &Layout{}
 	name, err := l.add(t, 0)
@@ -54,15 +51,15 @@ func Of(t reflect.Type) (*Layout, error) {
 	return l, nil
 }
 
-// String describes the form, to be compared with that of a snapshot: "int64",
-// "struct{Sum float64; N int64}".
+// String describes the layout, for example "int64" or "struct{Sum float64; N int64}". The
+// description is stored in snapshots and compared on restore.
 func (l *Layout) String() string { return l.name }
 
-// Size is the number of encoded bytes, never 0: a type without content is
-// encoded as one zero.
+// Size returns the number of encoded bytes. It is never 0: an empty type is encoded as one zero
+// byte.
 func (l *Layout) Size() int { return l.size }
 
-// Plain reports whether the form in memory is the encoded form.
+// Plain reports whether the encoding equals the representation in memory.
 func (l *Layout) Plain() bool { return l.plain }
 
 // Append appends the encoded form of the value at v.
@@ -91,14 +88,14 @@ func (l *Layout) Append(dst []byte, v unsafe.Pointer) []byte {
 	return dst
 }
 
-// Load decodes a value from exactly src into v.
+// Load decodes src, which must have exactly Size bytes, into the value at v.
 func (l *Layout) Load(v unsafe.Pointer, src []byte) error {
 	if len(src) != l.size {
-		return fmt.Errorf("%d bytes where %s takes %d", len(src), l.name, l.size)
+		return fmt.Errorf("got %d bytes, but %s takes %d", len(src), l.name, l.size)
 	}
 	for _, at := range l.bools {
 		if src[at] > 1 {
-			return fmt.Errorf("%s: byte %d is %#x, which is no bool", l.name, at, src[at])
+			return fmt.Errorf("%s: byte %d is %#x, which is not a valid bool", l.name, at, src[at])
 		}
 	}
 	for i := range l.parts {

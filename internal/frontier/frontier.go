@@ -29,7 +29,7 @@ import (
 	"time"
 )
 
-// none is the watermark before the first record, and unlimited is no bound.
+// none is the watermark before the first record, and unlimited means that there is no bound.
 const none, unlimited = math.MinInt64, math.MaxInt64
 
 // Report is the event time of one subtask.
@@ -60,7 +60,7 @@ type Frontier struct {
 	wanted bool
 	// started is true once the enumerator has had the chance to call Discovers.
 	started, discovers bool
-	// epoch counts the restarts of subtasks. A round of an earlier epoch is void.
+	// epoch counts the restarts of subtasks. Done ignores a round from an earlier epoch.
 	epoch int64
 
 	// reached is the highest value that the minimum over all splits has had, and

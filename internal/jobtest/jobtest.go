@@ -1,5 +1,6 @@
-// Package jobtest runs whole jobs in tests: scripted sources whose records and
-// watermarks come in an exact order, and runs on the embedded host.
+// Package jobtest runs whole jobs in Weir's own tests. It has scripted sources that emit records
+// and watermarks in an exact order, helpers that run a job on the embedded host, and shared
+// scenarios for storages and connectors.
 package jobtest
 
 import (
@@ -22,25 +23,23 @@ type Item[T any] struct {
 	gate *Gate
 }
 
-// R is the record v with event time at.
+// R returns an item for the record v with the event time at.
 func R[T any](v T, at int64) Item[T] { return Item[T]{V: v, At: at} }
 
-// WM is the watermark at.
+// WM returns an item for the watermark at.
 func WM[T any](at int64) Item[T] { return Item[T]{At: at, wm: true} }
 
-// Script is a source that emits the items in order, the watermarks among them
-// before the next record. It is read by one subtask, whatever the
-// parallelism.
+// Script adds a source that emits the items in order; each watermark is emitted before the next
+// record. One subtask reads it, regardless of the job's parallelism.
 func Script[T any](j *stream.Job, id string, items ...Item[T]) stream.Stream[T] {
 	return read(j, id, 0, [][]Item[T]{items}, stream.Parallelism(1))
 }
 
-// backendVariable, if it is lsm, has the jobs that do not name a backend keep
-// next to no state in memory and the rest on disk.
+// backendVariable is an environment variable. If it is "lsm", jobs that do not choose a backend use
+// the LSM backend with almost no memory.
 const backendVariable = "WEIR_TEST_STATE_BACKEND"
 
-// Job builds a job and makes it runnable; options of the job set in code are
-// taken over.
+// Job builds a runnable job. Settings that o leaves unset are taken from the job's code.
 func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Job {
 	t.Helper()
 	j := stream.NewJob("test")
@@ -75,7 +74,7 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 	return job
 }
 
-// Run runs a job to its end, without restarts unless o says so.
+// Run runs a job to completion. It does not restart the job unless o.Restart is set.
 func Run(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Job {
 	t.Helper()
 	if o.Restart == nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// SameInBatch runs a job in both runtime modes, which must give the same
-// results, in any order, and some.
+// SameInBatch runs a job in streaming mode and in batch mode. Both must produce the same non-empty
+// results, in any order.
 func SameInBatch[T any](t *testing.T, build func(*stream.Job) stream.Stream[T]) {
 	t.Helper()
 	results := func(m stream.RuntimeMode) (texts []string) {

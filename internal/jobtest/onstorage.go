@@ -18,21 +18,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Place is a storage for a job to live on.
+// Place describes the storage on which a test job runs.
 type Place struct {
 	Scheme storage.Scheme
-	// Dir and Other are URLs, of different buckets where there are such, with
-	// nothing below them.
+	// Dir and Other are URLs of empty locations, in different buckets if the storage has buckets.
 	Dir, Other string
-	// Large is how many bytes of state the job has; 0 is next to none.
+	// Large is the size of the job's state in bytes. With 0 the state is minimal.
 	Large int
 }
 
-// rounds is how often the records of a job come.
+// rounds is the number of records per key.
 const rounds = 6
 
-// residents are the keys of a job on a Place.
-func residents() []string {
+// jobKeys returns the keys of a storageJob.
+func jobKeys() []string {
 	keys := make([]string, 20)
 	for i := range keys {
 		keys[i] = fmt.Sprint("k", i)
@@ -40,8 +39,8 @@ func residents() []string {
 	return keys
 }
 
-// life is one job on a Place, started again and again.
-type life struct {
+// storageJob is one job on a Place, over all its runs.
+type storageJob struct {
 	*testing.T
 	Place
 	gates []*Gate
@@ -50,26 +49,26 @@ type life struct {
 	where string
 }
 
-func newLife(t *testing.T, p Place) *life {
-	l := &life{T: t, Place: p, out: collect.NewExactlyOnce[string](), where: p.Dir}
+func newStorageJob(t *testing.T, p Place) *storageJob {
+	l := &storageJob{T: t, Place: p, out: collect.NewExactlyOnce[string](), where: p.Dir}
 	for range rounds {
 		l.gates = append(l.gates, NewGate())
 	}
 	return l
 }
 
-// build is a job that counts the keys; before each round there is a gate.
-func (l *life) build(j *stream.Job) {
+// build defines a job that counts the records of each key. A gate follows each round.
+func (l *storageJob) build(j *stream.Job) {
 	var items []Item[string]
 	for i, g := range l.gates {
-		for _, k := range residents() {
+		for _, k := range jobKeys() {
 			items = append(items, R(k, int64(i+1)))
 		}
 		items = append(items, Hold[string](g))
 	}
 	s := Splits(j, "in", 0, items)
 	stream.To(stream.Process(stream.KeyBy(s, func(s string) string { return s }), "count", func(r *state.Registry) *tally {
-		return &tally{n: state.ValueIn[int64](r, "n"), load: state.ValueIn[string](r, "load"), size: l.Large / len(residents())}
+		return &tally{n: state.ValueIn[int64](r, "n"), load: state.ValueIn[string](r, "load"), size: l.Large / len(jobKeys())}
 	}), "out", l.out)
 }
 
@@ -87,7 +86,7 @@ func (f *tally) Process(c *stream.Ctx[string, string], _ string) error {
 	}
 	c.Emit(fmt.Sprintf("%s=%d", c.Key(), n+1))
 	if f.size > 0 {
-		// What compresses well would be small again.
+		// Random data keeps its size when it is compressed.
 		if err := f.load.Set(noise(f.size, uint64(n)+uint64(c.Key()[len(c.Key())-1]))); err != nil {
 			return err
 		}
@@ -107,11 +106,11 @@ func noise(n int, seed uint64) string {
 	return string(b)
 }
 
-// counts are the outputs of the first n rounds.
+// counts returns the expected output of the first n rounds.
 func counts(n int) []string {
 	var all []string
 	for i := range n {
-		for _, k := range residents() {
+		for _, k := range jobKeys() {
 			all = append(all, fmt.Sprintf("%s=%d", k, i+1))
 		}
 	}
@@ -119,12 +118,12 @@ func counts(n int) []string {
 	return all
 }
 
-// wantOutput waits for the output of the first n rounds, and wants no more.
-func (l *life) wantOutput(rounds int) {
+// wantOutput waits for the output of the first rounds and checks that there is no other output.
+func (l *storageJob) wantOutput(rounds int) {
 	l.Helper()
 	ctx, cancel := context.WithTimeout(l.Context(), time.Minute)
 	defer cancel()
-	if err := l.out.Wait(ctx, rounds*len(residents())); err != nil {
+	if err := l.out.Wait(ctx, rounds*len(jobKeys())); err != nil {
 		l.Error(err)
 	}
 	if got := slices.Sorted(slices.Values(l.out.Values())); !slices.Equal(got, counts(rounds)) {
@@ -132,9 +131,9 @@ func (l *life) wantOutput(rounds int) {
 	}
 }
 
-// incarnation is a run of the job.
-type incarnation struct {
-	*life
+// jobRun is one run of a storageJob.
+type jobRun struct {
+	*storageJob
 	job    *embedded.Job
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -142,9 +141,9 @@ type incarnation struct {
 	events chan embedded.Event
 }
 
-func (l *life) start(o embedded.Options) *incarnation {
+func (l *storageJob) start(o embedded.Options) *jobRun {
 	l.Helper()
-	i := &incarnation{life: l, done: make(chan error, 1), events: make(chan embedded.Event, 10000)}
+	i := &jobRun{storageJob: l, done: make(chan error, 1), events: make(chan embedded.Event, 10000)}
 	i.ctx, i.cancel = context.WithTimeout(l.Context(), 2*time.Minute)
 	o.Checkpoint.Dir, o.Schemes = l.where, []storage.Scheme{l.Scheme}
 	if o.Checkpoint.Interval == 0 {
@@ -161,7 +160,7 @@ func (l *life) start(o embedded.Options) *incarnation {
 }
 
 // wait returns the next event of a kind.
-func (i *incarnation) wait(kind embedded.EventKind) embedded.Event {
+func (i *jobRun) wait(kind embedded.EventKind) embedded.Event {
 	i.Helper()
 	for {
 		select {
@@ -176,7 +175,7 @@ func (i *incarnation) wait(kind embedded.EventKind) embedded.Event {
 }
 
 // reach waits until the records before a gate are read.
-func (i *incarnation) reach(g *Gate) {
+func (i *jobRun) reach(g *Gate) {
 	i.Helper()
 	select {
 	case <-g.Reached():
@@ -186,7 +185,7 @@ func (i *incarnation) reach(g *Gate) {
 }
 
 // kill ends the run at once, without a last snapshot.
-func (i *incarnation) kill() {
+func (i *jobRun) kill() {
 	i.Helper()
 	i.cancel()
 	if err := <-i.done; !errors.Is(err, context.Canceled) {
@@ -195,7 +194,7 @@ func (i *incarnation) kill() {
 }
 
 // end waits until the job has finished.
-func (i *incarnation) end() {
+func (i *jobRun) end() {
 	i.Helper()
 	defer i.cancel()
 	if err := <-i.done; err != nil {
@@ -204,7 +203,7 @@ func (i *incarnation) end() {
 }
 
 // list returns the names below a URL.
-func (l *life) list(where, below string) []string {
+func (l *storageJob) list(where, below string) []string {
 	l.Helper()
 	o := location.NewOpener(l.Scheme)
 	b, err := o.Open(l.Context(), where)
@@ -222,10 +221,10 @@ func (l *life) list(where, below string) []string {
 	return names
 }
 
-// OnStorage runs a job on a storage: it is killed and started again, takes a
-// savepoint to another place, and goes on from it there, exactly once.
+// OnStorage tests a job on a storage. The job is killed and restarted, takes a savepoint to
+// p.Other, and resumes from it there. The output must be exactly-once.
 func OnStorage(t *testing.T, p Place) {
-	l := newLife(t, p)
+	l := newStorageJob(t, p)
 	for round, g := range l.gates[:3] {
 		i := l.start(embedded.Options{})
 		i.reach(g)
@@ -247,7 +246,7 @@ func OnStorage(t *testing.T, p Place) {
 	l.wantOutput(4)
 	l.wantRetained()
 	if !strings.HasPrefix(path, withoutParams(p.Other)+"/savepoint-test-") {
-		t.Errorf("the savepoint lies in %s, want a directory below %s", path, p.Other)
+		t.Errorf("the savepoint is stored in %s, want a directory below %s", path, p.Other)
 	}
 	for _, g := range l.gates {
 		g.Open()
@@ -265,16 +264,16 @@ func OnStorage(t *testing.T, p Place) {
 	}
 	for _, name := range l.list(p.Other, "") {
 		if !strings.HasPrefix(name, "jobs/") {
-			t.Errorf("%s is left of the savepoint", name)
+			t.Errorf("%s remains after the savepoint was disposed of", name)
 		}
 	}
 }
 
 func withoutParams(where string) string { return location.Join(where) }
 
-// wantRetained checks that checkpoints that nobody needs are deleted. The
-// newest may have been killed while an older one was being deleted.
-func (l *life) wantRetained() {
+// wantRetained checks that old checkpoints are deleted. It allows some extra checkpoints, because
+// the job may have been killed during a deletion.
+func (l *storageJob) wantRetained() {
 	l.Helper()
 	complete := map[string]bool{}
 	for _, name := range l.list(l.Dir, "test") {
@@ -282,7 +281,7 @@ func (l *life) wantRetained() {
 			complete[dir] = true
 		}
 		if strings.Contains(name, "probe-") {
-			l.Errorf("%s is left of a trial", name)
+			l.Errorf("the storage probe left %s behind", name)
 		}
 	}
 	if n := len(complete); n < 2 || n > 4 {
@@ -290,10 +289,11 @@ func (l *life) wantRetained() {
 	}
 }
 
-// OnFailingStorage runs a job on a storage that is taken away and comes back:
-// checkpoints fail, the job goes on, and the next one succeeds.
+// OnFailingStorage tests a job whose storage becomes unavailable when away is called and available
+// again when back is called. Checkpoints must fail in between without a restart of the job, and
+// then succeed again.
 func OnFailingStorage(t *testing.T, p Place, away, back func()) {
-	l := newLife(t, p)
+	l := newStorageJob(t, p)
 	i := l.start(embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited, Timeout: time.Minute}})
 	i.reach(l.gates[0])
 	i.wait(embedded.CheckpointCompleted)
@@ -304,7 +304,7 @@ func OnFailingStorage(t *testing.T, p Place, away, back func()) {
 	}
 	t.Log(failed.Err)
 	l.gates[0].Open()
-	i.reach(l.gates[1]) // it goes on without checkpoints
+	i.reach(l.gates[1]) // The job continues without checkpoints.
 	back()
 	i.wait(embedded.CheckpointCompleted)
 	if n := i.job.Status().Restarts; n != 0 {

@@ -20,13 +20,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// regionFailures is how often a subtask fails, at most.
+// regionFailures is the maximum number of failures injected into one job.
 const regionFailures = 12
 
-// RegionsFail runs jobs that read a source at parallelism 3 while checkpoints
-// are taken. Their subtasks fail at random records, and start again alone. What
-// state holds must be that of each wanted record once, and none may be missing
-// in what is written.
+// RegionsFail tests a source under region failover. It runs jobs that read the source at
+// parallelism 3 while taking checkpoints. Subtasks fail at random records and restart individually.
+// The state must count each record of want exactly once, and the output must contain each at least
+// once.
 func RegionsFail[S connector.Split, E any](t *testing.T, source func() connector.Source[string, S, E], want []string) {
 	t.Helper()
 	restarts := 0
@@ -41,7 +41,7 @@ func RegionsFail[S connector.Split, E any](t *testing.T, source func() connector
 func regionsFail[S connector.Split, E any](t *testing.T, seed uint64, source connector.Source[string, S, E], want []string) int {
 	t.Helper()
 	out := collect.New[string]()
-	w := &wrecker{rnd: rand.New(rand.NewPCG(seed, 0)), every: len(want) / 4}
+	w := &failureInjector{rnd: rand.New(rand.NewPCG(seed, 0)), every: len(want) / 4}
 	w.next()
 	var failed error
 	o := embedded.Options{
@@ -59,7 +59,7 @@ func regionsFail[S connector.Split, E any](t *testing.T, seed uint64, source con
 	job := Job(t, o, func(j *stream.Job) {
 		limited := ratelimit.Limit(source, ratelimit.PerCheckpoint(max(1, len(want)/30)))
 		s := stream.From(j, "in", limited)
-		stream.To(stream.TryMap(stream.ProcessUnkeyed(s, "account", newAccount), w.pass), "out", out)
+		stream.To(stream.TryMap(stream.ProcessUnkeyed(s, "account", newRecordCounter), w.pass), "out", out)
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -67,7 +67,7 @@ func regionsFail[S connector.Split, E any](t *testing.T, seed uint64, source con
 		t.Fatalf("seed %d: %v", seed, err)
 	}
 	if failed != nil {
-		t.Errorf("seed %d: all failed: %v", seed, failed)
+		t.Errorf("seed %d: the whole job failed: %v", seed, failed)
 	}
 	total := 0
 	written := slices.DeleteFunc(out.Values(), func(v string) bool {
@@ -81,13 +81,13 @@ func regionsFail[S connector.Split, E any](t *testing.T, seed uint64, source con
 	}
 	slices.Sort(written)
 	if written = slices.Compact(written); !slices.Equal(written, slices.Sorted(slices.Values(want))) {
-		t.Errorf("seed %d: written are %q, want %q", seed, written, want)
+		t.Errorf("seed %d: the output is %q, want %q", seed, written, want)
 	}
 	return job.Status().Restarts
 }
 
-// wrecker fails after a random number of records, again and again.
-type wrecker struct {
+// failureInjector repeatedly fails after a random number of records.
+type failureInjector struct {
 	mu       sync.Mutex
 	rnd      *rand.Rand
 	every    int
@@ -95,9 +95,9 @@ type wrecker struct {
 	failures int
 }
 
-func (w *wrecker) next() { w.left = 1 + w.rnd.IntN(w.every) }
+func (w *failureInjector) next() { w.left = 1 + w.rnd.IntN(w.every) }
 
-func (w *wrecker) pass(v string) (string, error) {
+func (w *failureInjector) pass(v string) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.left--; w.left > 0 || w.failures == regionFailures || strings.HasPrefix(v, totalPrefix) {
@@ -110,13 +110,15 @@ func (w *wrecker) pass(v string) (string, error) {
 
 const totalPrefix = "total "
 
-// account counts in operator state what its subtask has processed, and emits that
-// at the end.
-type account struct{ seen state.OperatorList[int] }
+// recordCounter counts its subtask's records in operator state, and emits the count at the end of
+// the input.
+type recordCounter struct{ seen state.OperatorList[int] }
 
-func newAccount(r *state.Registry) *account { return &account{state.OperatorListIn[int](r, "seen")} }
+func newRecordCounter(r *state.Registry) *recordCounter {
+	return &recordCounter{state.OperatorListIn[int](r, "seen")}
+}
 
-func (f *account) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
+func (f *recordCounter) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
 	n := 1
 	for old := range f.seen.All() {
 		n += old
@@ -126,7 +128,7 @@ func (f *account) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
 	return nil
 }
 
-func (f *account) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
+func (f *recordCounter) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 	for n := range f.seen.All() {
 		c.Emit(fmt.Sprint(totalPrefix, n))
 	}

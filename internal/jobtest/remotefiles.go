@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// ReadFiles has a job read files that lie below a URL, plain ones in ranges and
-// compressed ones, each line once through failures.
+// ReadFiles tests that a job reads each line of the files below a URL exactly once, despite
+// failures. It uses plain files, which are read in ranges, and compressed files.
 func ReadFiles(t *testing.T, s storage.Scheme, where string) {
 	const files, lines, failures = 4, 60_000, 3
 	want := putFiles(t, s, where, files, lines)
@@ -34,7 +34,7 @@ func ReadFiles(t *testing.T, s storage.Scheme, where string) {
 		read := stream.From(job, "lines", file.Source("in/*/*", file.Lines(), file.In(file.Remote(s, where)), file.SplitSize(300_000)))
 		stream.To(stream.TryMap(read, func(line string) (string, error) {
 			if seen.Add(1)%(files*lines/(failures+1)) == 0 && failed.Add(1) <= failures {
-				return "", errors.New("now and then")
+				return "", errors.New("injected failure")
 			}
 			return line, nil
 		}), "out", out)

@@ -12,37 +12,37 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Gate holds a split where it stands until it is opened. It outlasts the
-// attempts of a job: a gate once open stays open.
+// Gate pauses a split until the gate is opened. It outlives the attempts of a job: once opened, it
+// stays open.
 type Gate struct {
 	reached, opened   chan struct{}
 	onReach, onOpened sync.Once
 }
 
-// NewGate makes a closed gate.
+// NewGate returns a closed gate.
 func NewGate() *Gate {
 	return &Gate{reached: make(chan struct{}), opened: make(chan struct{})}
 }
 
-// Open lets the split go on.
+// Open lets the split continue.
 func (g *Gate) Open() { g.onOpened.Do(func() { close(g.opened) }) }
 
 // Wait blocks until the gate is open.
 func (g *Gate) Wait() { <-g.opened }
 
-// Reached is closed once a source has emitted everything before the gate: a
-// checkpoint triggered then covers it.
+// Reached returns a channel that is closed once the source has emitted everything before the gate.
+// A checkpoint triggered after that covers those records.
 func (g *Gate) Reached() <-chan struct{} { return g.reached }
 
 func (g *Gate) reach() { g.onReach.Do(func() { close(g.reached) }) }
 
-// Hold is a step that waits for a gate. A script that ends in a gate that is
-// never opened is one whose input does not end.
+// Hold returns an item that waits for a gate. If a script ends with a gate that is never opened,
+// its input never ends.
 func Hold[T any](g *Gate) Item[T] { return Item[T]{gate: g} }
 
-// Splits is a source of several splits, each with a script of its own, dealt
-// out to the subtasks in turn. A split that brings nothing for idle (0 for
-// never) does not hold back event time.
+// Splits adds a source with one split per script. The splits are distributed round-robin over the
+// subtasks. A split that emits nothing for the duration idle stops holding back event time; 0
+// disables that.
 func Splits[T any](j *stream.Job, id string, idle time.Duration, splits ...[]Item[T]) stream.Stream[T] {
 	return read(j, id, idle, splits)
 }
@@ -69,7 +69,7 @@ func strategy[T any](idle time.Duration) watermark.Strategy[Item[T]] {
 // scripts is the source behind Splits.
 type scripts[T any] struct{ items [][]Item[T] }
 
-// position is a split: the script and the step that comes next.
+// position is a split: the index of a script and of its next item.
 type position struct{ Script, Next int }
 
 // SplitID implements connector.Split.
@@ -80,7 +80,7 @@ func (s *scripts[T]) SplitCodec() codec.Codec[position]      { return codec.JSON
 func (s *scripts[T]) EnumeratorCodec() codec.Codec[assigned] { return codec.JSON[assigned]() }
 
 func (s *scripts[T]) NewEnumerator(ctx connector.EnumeratorContext[position], restored *assigned) (connector.Enumerator[position, assigned], error) {
-	d := &dealer{ctx: ctx, done: make(assigned, len(s.items))}
+	d := &scriptEnumerator{ctx: ctx, done: make(assigned, len(s.items))}
 	if restored != nil {
 		copy(d.done, *restored)
 	}
@@ -91,18 +91,18 @@ func (s *scripts[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[It
 	return &scriptReader[T]{ctx: ctx, items: s.items, stop: make(chan struct{}), watched: map[*Gate]bool{}}, nil
 }
 
-// assigned tells for each script whether it was given to a reader.
+// assigned records for each script whether it was assigned to a reader.
 type assigned []bool
 
-// dealer is the enumerator.
-type dealer struct {
+// scriptEnumerator assigns the scripts to the readers.
+type scriptEnumerator struct {
 	ctx  connector.EnumeratorContext[position]
 	done assigned
 }
 
-// AddReader gives a reader all of its splits at once: one that came later
-// might be behind event time already.
-func (d *dealer) AddReader(subtask int) error {
+// AddReader assigns all of a reader's splits at once, because the watermark could pass the records
+// of a split that arrived later.
+func (d *scriptEnumerator) AddReader(subtask int) error {
 	var mine []position
 	for i := subtask; i < len(d.done); i += d.ctx.Parallelism() {
 		if !d.done[i] {
@@ -119,21 +119,23 @@ func (d *dealer) AddReader(subtask int) error {
 }
 
 // AddSplitsBack keeps the splits for the reader's next registration.
-func (d *dealer) AddSplitsBack(splits []position, _ int) error {
+func (d *scriptEnumerator) AddSplitsBack(splits []position, _ int) error {
 	for _, p := range splits {
 		d.done[p.Script] = false
 	}
 	return nil
 }
 
-func (d *dealer) Start() error                         { return nil }
-func (d *dealer) HandleSplitRequest(int, string) error { return nil }
-func (d *dealer) HandleSourceEvent(int, any) error     { return nil }
-func (d *dealer) Snapshot(int64) (assigned, error)     { return append(assigned(nil), d.done...), nil }
-func (d *dealer) CheckpointComplete(int64) error       { return nil }
-func (d *dealer) Close() error                         { return nil }
+func (d *scriptEnumerator) Start() error                         { return nil }
+func (d *scriptEnumerator) HandleSplitRequest(int, string) error { return nil }
+func (d *scriptEnumerator) HandleSourceEvent(int, any) error     { return nil }
+func (d *scriptEnumerator) Snapshot(int64) (assigned, error) {
+	return append(assigned(nil), d.done...), nil
+}
+func (d *scriptEnumerator) CheckpointComplete(int64) error { return nil }
+func (d *scriptEnumerator) Close() error                   { return nil }
 
-// scriptReader reads the scripts of one subtask, a run of one after the other.
+// scriptReader reads the scripts of one subtask. It switches to the next script on each poll.
 type scriptReader[T any] struct {
 	ctx     connector.ReaderContext
 	items   [][]Item[T]
@@ -192,7 +194,7 @@ func (r *scriptReader[T]) Poll(out *connector.Output[Item[T]]) (connector.Status
 	return connector.Nothing, nil
 }
 
-// emit does the next step of a split and reports false at a closed gate.
+// emit processes the next item of a split. It returns false at a closed gate.
 func (r *scriptReader[T]) emit(s *position, out *connector.Output[Item[T]]) bool {
 	item := r.items[s.Script][s.Next]
 	if item.gate == nil {

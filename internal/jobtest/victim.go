@@ -25,7 +25,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A process that is to be killed is told by its environment where to work.
+// These environment variables give the victim process its checkpoint URL and its output directory.
 const (
 	victimDir = "WEIR_VICTIM_DIR"
 	victimOut = "WEIR_VICTIM_OUT"
@@ -37,8 +37,8 @@ const (
 	victimRate    = 4000 // records a second
 )
 
-// Victim is the test, to be called TestVictim, that Killed runs in processes of
-// its own. In the ordinary run it does nothing.
+// Victim is the body of a test that must be named TestVictim. Killed runs that test in child
+// processes. In a normal test run it does nothing.
 func Victim(t *testing.T, s storage.Scheme) {
 	dir, out := os.Getenv(victimDir), os.Getenv(victimOut)
 	if dir == "" {
@@ -58,9 +58,9 @@ func Victim(t *testing.T, s storage.Scheme) {
 	}
 }
 
-// Killed kills processes of TestVictim, with their checkpoints at the URL dir,
-// at random moments, and lets the last one come to its end: the output must be
-// there exactly once.
+// Killed runs TestVictim in a child process, with checkpoints at the URL dir. It kills and restarts
+// the process at random moments, up to the given number of times, and lets the last process finish.
+// The output must contain each record exactly once.
 func Killed(t *testing.T, dir string, times int) {
 	out := t.TempDir()
 	for _, sub := range []string{"open", "ready", "done"} {
@@ -123,11 +123,12 @@ func wantOnce(t *testing.T, out string) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
-		t.Errorf("%d records came out, %d different ones, want %d, each once", len(got), len(slices.Compact(got)), len(want))
+		t.Errorf("got %d records, %d of them distinct; want %d, each once", len(got), len(slices.Compact(got)), len(want))
 	}
 }
 
-// files are a sink with transactions: a file each, which is moved on.
+// files is a transactional sink. Each transaction is a file that moves from the directory "open"
+// through "ready" to "done".
 type files struct{ dir string }
 
 func (f files) HandleCodec() codec.Codec[string] { return codec.JSON[string]() }
@@ -156,7 +157,7 @@ func (p *participant) Begin(_ context.Context, name twophase.Name) (txn string, 
 
 func (p *participant) Write(_ string, vals []string, _ []int64) error {
 	for _, v := range vals {
-		fmt.Fprintln(p.w, v) // Flush tells
+		fmt.Fprintln(p.w, v) // Flush reports write errors.
 	}
 	return nil
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Encoding is the canonical encoding of keys of type K: two keys are the same
-// key exactly if their encodings are equal. Numbers and bool are little-endian
-// of fixed width (int and uint take 8 bytes), strings and byte arrays are
-// their bytes, structs and other arrays are their parts in order, each string
-// among them after its length as a uvarint. All NaN are one key, and so are
-// -0 and +0.
+// Encoding is the canonical encoding of keys of type K: two keys are equal exactly if their
+// encodings are equal. Numbers and bools are little-endian and of fixed width (int and uint take 8
+// bytes). Strings and byte arrays are their bytes. Structs and other arrays are their parts in
+// order, and each string among the parts is prefixed with its length as a uvarint. All NaNs are one
+// key, and so are -0 and +0.
 //
-// An Encoding is immutable and may be used from any goroutine.
+// An Encoding is immutable and safe for concurrent use.
 type Encoding[K comparable] struct{ plan *plan }
 
 // NewEncoding returns the encoding of K, or an error if K holds anything that
@@ -27,9 +26,9 @@ func NewEncoding[K comparable]() (Encoding[K], error) {
 	return Encoding[K]{p}, err
 }
 
-// Format names the encoding: "int64", "string", "bytes16",
-// "struct{int64;string}". Types of equal id encode equally; the schema of a struct
-// has the names of its fields, too: see SameKeys.
+// Format returns the format that snapshots store for the encoding. Its ID is, for example, "int64",
+// "string", "bytes16" or "struct{int64;string}". Types with the same ID have the same encoding. For
+// a struct, the schema also holds the field names; see SameKeys.
 func (e Encoding[K]) Format() codec.Format {
 	f := codec.Format{ID: e.plan.id, Version: 1, Schema: e.plan.names}
 	if !e.plan.varies {
@@ -61,7 +60,7 @@ func (e Encoding[K]) Decode(src []byte) (K, error) {
 	}
 	rest, err := e.plan.decode(p, src)
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%d bytes too many", len(rest))
+		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}
 	if err != nil {
 		var zero K
@@ -120,14 +119,14 @@ func (p *plan) decode(base unsafe.Pointer, src []byte) ([]byte, error) {
 		case opString:
 			length, k := binary.Uvarint(src)
 			if k <= 0 || length > uint64(len(src)-k) {
-				return nil, fmt.Errorf("a string goes beyond the end")
+				return nil, fmt.Errorf("a string has an invalid length or is truncated")
 			}
 			*(*string)(at) = string(src[k : k+int(length)])
 			src = src[k+int(length):]
 			continue
 		}
 		if uintptr(len(src)) < n {
-			return nil, fmt.Errorf("%d bytes where %d are needed", len(src), n)
+			return nil, fmt.Errorf("truncated: %d bytes remain, but %d are needed", len(src), n)
 		}
 		if err := s.load(at, src[:n]); err != nil {
 			return nil, err
@@ -144,19 +143,19 @@ func (s *step) load(at unsafe.Pointer, src []byte) error {
 		copy(unsafe.Slice((*byte)(at), s.size), src)
 	case opBool:
 		if src[0] > 1 {
-			return fmt.Errorf("byte %#x is no bool", src[0])
+			return fmt.Errorf("byte %#x is not a valid bool", src[0])
 		}
 		*(*bool)(at) = src[0] == 1
 	case opWord:
 		v := int64(binary.LittleEndian.Uint64(src))
 		if int64(int(v)) != v {
-			return fmt.Errorf("%d does not fit into an int here", v)
+			return fmt.Errorf("%d does not fit into an int on this architecture", v)
 		}
 		*(*int)(at) = int(v)
 	case opUWord:
 		v := binary.LittleEndian.Uint64(src)
 		if uint64(uint(v)) != v {
-			return fmt.Errorf("%d does not fit into a uint here", v)
+			return fmt.Errorf("%d does not fit into a uint on this architecture", v)
 		}
 		*(*uint)(at) = uint(v)
 	case opFloat32:
@@ -180,7 +179,7 @@ func loadNumber(at unsafe.Pointer, src []byte) {
 	}
 }
 
-// canonical32 and canonical64 give all NaN, and both zeros, one form.
+// canonical32 and canonical64 map all NaNs to one bit pattern, and -0 to +0.
 func canonical32(f float32) uint32 {
 	switch {
 	case f != f:

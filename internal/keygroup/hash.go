@@ -12,64 +12,64 @@ import (
 // half of the unseeded XXH3-64 over the canonical encoding of the key.
 const HashName = "xxh3-32/v1"
 
-// way is how a Hasher reads a key.
-type way uint8
+// hashMode selects how a Hasher reads a key.
+type hashMode uint8
 
 const (
-	wayString way = iota
-	way8
-	way4
-	wayFloat64
-	wayMemory // the key's memory is its encoding
-	wayEncode
+	modeString hashMode = iota
+	mode8
+	mode4
+	modeFloat64
+	modeMemory // the key's memory is its encoding
+	modeEncode
 )
 
 // Hasher hashes keys of type K. It is immutable and may be used from any
 // goroutine.
 type Hasher[K comparable] struct {
 	plan *plan
-	way  way
+	mode hashMode
 }
 
-// NewHasher returns the hasher of K; the error is that of NewEncoding.
+// NewHasher returns the hasher of K. It fails for the same types as NewEncoding.
 func NewHasher[K comparable]() (Hasher[K], error) {
 	t := reflect.TypeFor[K]()
 	p, err := newPlan(t)
 	if err != nil {
 		return Hasher[K]{}, err
 	}
-	return Hasher[K]{p, wayOf(p, t)}, nil
+	return Hasher[K]{p, modeOf(p, t)}, nil
 }
 
-func wayOf(p *plan, t reflect.Type) way {
+func modeOf(p *plan, t reflect.Type) hashMode {
 	switch {
 	case p.text:
-		return wayString
+		return modeString
 	case t.Kind() == reflect.Float64:
-		return wayFloat64
+		return modeFloat64
 	case p.canonical && t.Size() == 8:
-		return way8
+		return mode8
 	case p.canonical && t.Size() == 4:
-		return way4
+		return mode4
 	case p.canonical:
-		return wayMemory
+		return modeMemory
 	}
-	return wayEncode
+	return modeEncode
 }
 
 // Hash returns the hash of k.
 func (h Hasher[K]) Hash(k K) uint32 {
 	p := unsafe.Pointer(&k)
-	switch h.way {
-	case wayString:
+	switch h.mode {
+	case modeString:
 		return uint32(xxh3.HashString(*(*string)(p)))
-	case way8:
+	case mode8:
 		return hash8(load8(p))
-	case way4:
+	case mode4:
 		return hash4(load4(p))
-	case wayFloat64:
+	case modeFloat64:
 		return hash8(canonical64(*(*float64)(p)))
-	case wayMemory:
+	case modeMemory:
 		return uint32(xxh3.Hash(unsafe.Slice((*byte)(p), unsafe.Sizeof(k))))
 	}
 	return h.encoded(p)
@@ -82,16 +82,16 @@ func (h Hasher[K]) HashAll(keys []K, out []uint32) {
 	}
 	out = out[:len(keys)]
 	p := unsafe.Pointer(unsafe.SliceData(keys))
-	switch h.way {
-	case wayString:
+	switch h.mode {
+	case modeString:
 		for i, s := range unsafe.Slice((*string)(p), len(keys)) {
 			out[i] = uint32(xxh3.HashString(s))
 		}
-	case way8:
+	case mode8:
 		for i := range out {
 			out[i] = hash8(load8(unsafe.Add(p, i*8)))
 		}
-	case way4:
+	case mode4:
 		for i := range out {
 			out[i] = hash4(load4(unsafe.Add(p, i*4)))
 		}
@@ -146,5 +146,5 @@ func shortMix(h, n uint64) uint64 {
 	return h ^ h>>28
 }
 
-// HashEncoded is the hash of a key of which the canonical encoding is given.
+// HashEncoded returns the hash of a key, given its canonical encoding.
 func HashEncoded(encoded []byte) uint32 { return uint32(xxh3.Hash(encoded)) }

@@ -1,10 +1,3 @@
-// Package keygroup divides the keys of an operator into key groups, the unit
-// in which keyed state is distributed over subtasks and redistributed when
-// the parallelism changes.
-//
-// From the 32-bit hash of a key on, group and subtask are computed exactly as
-// in Apache Flink. The hash itself is Weir's own (HashName). Every constant
-// here is frozen: changing one makes existing snapshots unreadable.
 package keygroup
 
 import (
@@ -19,14 +12,14 @@ const (
 	minDefault = 128
 )
 
-// Range is a run of key groups, both ends inclusive. It is empty if Last is
-// below First.
+// Range is a contiguous range of key groups, both ends inclusive. It is empty if Last is less than
+// First.
 type Range struct{ First, Last int }
 
-// Len is the number of groups in r.
+// Len returns the number of groups in r.
 func (r Range) Len() int { return max(0, r.Last-r.First+1) }
 
-// Contains reports whether group lies in r.
+// Contains reports whether group is in r.
 func (r Range) Contains(group int) bool { return r.First <= group && group <= r.Last }
 
 // Intersect returns the groups that are in both r and s; the result may be empty.
@@ -34,7 +27,7 @@ func (r Range) Intersect(s Range) Range {
 	return Range{max(r.First, s.First), min(r.Last, s.Last)}
 }
 
-// String is "first-last", or "none" for an empty range.
+// String returns "first-last", or "none" for an empty range.
 func (r Range) String() string {
 	if r.Len() == 0 {
 		return "none"

@@ -10,28 +10,29 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// named is the name of the encoding of a key type with the names of fields:
-// "struct{From string; To string}". They are no part of the encoding.
-func named(t reflect.Type) string {
+// schemaOf returns the id of a key type's encoding with the field names added: "struct{From string;
+// To string}". The names do not affect the encoding.
+func schemaOf(t reflect.Type) string {
 	switch {
 	case t.Kind() == reflect.Array && t.Elem().Kind() != reflect.Uint8:
-		return fmt.Sprintf("[%d]%s", t.Len(), named(t.Elem()))
+		return fmt.Sprintf("[%d]%s", t.Len(), schemaOf(t.Elem()))
 	case t.Kind() == reflect.Struct:
 		var fields []string
 		for i := range t.NumField() {
 			if f := t.Field(i); f.Name != "_" {
-				fields = append(fields, f.Name+" "+named(f.Type))
+				fields = append(fields, f.Name+" "+schemaOf(f.Type))
 			}
 		}
 		return "struct{" + strings.Join(fields, "; ") + "}"
 	}
-	id, _ := new(plan).add(t, 0) // which newPlan has accepted
+	id, _ := new(plan).add(t, 0) // newPlan has already accepted the type.
 	return id
 }
 
-// SameKeys tells whether keys stored in a format mean the same in another one.
-// A field may have got another name, but not the place of another: it would
-// be taken for that. Versions that stored no names cannot tell.
+// SameKeys reports whether keys stored in one format have the same meaning in the wanted format. A
+// field may be renamed, but not moved to the position of another field, whose values it would
+// silently receive. If the stored format has no field names, as in older snapshots, only its id and
+// version are compared.
 func SameKeys(stored, wanted codec.Format) bool {
 	if stored.ID != wanted.ID || stored.Version != wanted.Version {
 		return false
@@ -60,7 +61,7 @@ func SameKeys(stored, wanted codec.Format) bool {
 	return true
 }
 
-// fieldNames are the words of a named form that a space follows.
+// fieldNames extracts the field names from a result of schemaOf.
 func fieldNames(named string) (names []string) {
 	word := func(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 	for part := range strings.SplitSeq(named, "{") {

@@ -8,10 +8,9 @@ import (
 	"reflect"
 )
 
-// Order is the natural order of keys of a type, by their encodings: numbers by
-// value, NaN before all others, false before true, strings and byte arrays
-// by their bytes, arrays and structs by their parts from the first on. The zero Order is that of
-// the encodings' bytes.
+// Order compares encoded keys in the natural order of their type: numbers by value with NaN first,
+// false before true, strings and byte arrays bytewise, and arrays and structs lexicographically by
+// their parts. The zero Order compares the encodings bytewise.
 type Order struct{ parts []part }
 
 // part is a part of an encoded key.
@@ -28,7 +27,7 @@ const (
 	signedPart
 	floatPart
 	bytesPart
-	// stringPart has its length in front.
+	// stringPart is prefixed with its length.
 	stringPart
 )
 
@@ -72,11 +71,11 @@ func appendParts(parts []part, t reflect.Type) []part {
 	return parts
 }
 
-// Exact tells that no two keys have the same rank.
+// Exact reports whether distinct keys always have distinct ranks.
 func (o Order) Exact() bool { return len(o.parts) == 1 && o.parts[0].kind < bytesPart }
 
-// Rank returns a number that is smaller than that of another key only if the key
-// comes before the other.
+// Rank returns a sort prefix of an encoded key. If Rank(a) < Rank(b), a comes before b. Equal ranks
+// need Compare, unless the order is Exact.
 func (o Order) Rank(key []byte) uint64 {
 	if len(o.parts) == 0 {
 		return prefix(key)
@@ -86,7 +85,7 @@ func (o Order) Rank(key []byte) uint64 {
 	return p.rank(head)
 }
 
-// Compare returns -1, 0 or 1 as key a comes before b, is b, or comes after b.
+// Compare returns -1 if the encoded key a comes before b, 0 if they are equal, and 1 otherwise.
 func (o Order) Compare(a, b []byte) int {
 	if len(o.parts) == 0 {
 		return bytes.Compare(a, b)
@@ -108,7 +107,8 @@ func (o Order) Compare(a, b []byte) int {
 	return 0
 }
 
-// cut takes a part off an encoded key. What is cut short is what there is.
+// cut splits this part off the front of an encoded key. For a truncated key it returns the bytes
+// that are present.
 func (p part) cut(key []byte) (head, rest []byte) {
 	n := p.size
 	if p.kind == stringPart {
@@ -123,7 +123,8 @@ func (p part) cut(key []byte) (head, rest []byte) {
 	return key[:n], key[n:]
 }
 
-// rank returns a number that orders the values of a part, or what they begin with.
+// rank returns a number that orders the values of a part. For strings and byte arrays it covers
+// only the first 8 bytes.
 func (p part) rank(value []byte) uint64 {
 	if p.kind >= bytesPart {
 		return prefix(value)
@@ -142,7 +143,7 @@ func (p part) rank(value []byte) uint64 {
 	return v
 }
 
-// SignedRank is the rank of an integer.
+// SignedRank returns the rank of a signed integer.
 func SignedRank(v int64) uint64 { return uint64(v) ^ 1<<63 }
 
 func floatRank(f float64) uint64 {
@@ -156,7 +157,7 @@ func floatRank(f float64) uint64 {
 	return b | 1<<63
 }
 
-// prefix is the first 8 bytes as a number; zeros stand for those missing.
+// prefix returns the first 8 bytes as a big-endian number, padded with zeros.
 func prefix(b []byte) uint64 {
 	var w [8]byte
 	copy(w[:], b)

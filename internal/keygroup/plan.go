@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// op is what a step of a plan does with a part of a key.
+// op is the operation with which a step encodes a part of a key.
 type op uint8
 
 const (
@@ -32,18 +32,18 @@ type step struct {
 	size uintptr
 }
 
-// plan is the canonical encoding of a key type, settled once per type.
+// plan is the canonical encoding of a key type, compiled once per type.
 type plan struct {
 	id string
 	// names is the id with the names of fields, "" if there are none.
 	names string
 	steps []step
-	// fixed is the number of encoded bytes, valid unless varies.
+	// fixed is the number of encoded bytes. It is valid only if varies is false.
 	fixed  int
 	varies bool
-	// canonical says that the key in memory is its own encoding.
+	// canonical is true if the key's memory equals its encoding.
 	canonical bool
-	// text says that the key is a string; alone it has no length in front.
+	// text is true if the whole key is a string, which is encoded without a length prefix.
 	text bool
 }
 
@@ -59,7 +59,7 @@ func newPlan(t reflect.Type) (*plan, error) {
 		return nil, fmt.Errorf("%v cannot be a key: %w; use numbers, strings, byte arrays or structs of those", t, err)
 	}
 	p.id = id
-	if names := named(t); names != id {
+	if names := schemaOf(t); names != id {
 		p.names = names
 	}
 	p.text = t.Kind() == reflect.String
@@ -145,8 +145,8 @@ func (p *plan) word(o op, off, size uintptr) {
 	p.put(step{o, off, size}, 8)
 }
 
-// put appends a step of n encoded bytes; neighbours that are canonical in
-// memory become one copy.
+// put appends a step of n encoded bytes. It merges adjacent steps that are canonical in memory into
+// one copy.
 func (p *plan) put(s step, n int) {
 	p.fixed += n
 	if s.op == opNumber && (littleEndian || s.size == 1) {

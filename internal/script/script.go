@@ -1,5 +1,5 @@
-// Package script runs tests that are written as scripts: lines that a test
-// carries out, with what came of each below it.
+// Package script runs data-driven tests. A script is a text file of commands, each followed by its
+// expected output.
 package script
 
 import (
@@ -11,15 +11,15 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write what comes of each line of a script into testdata instead of comparing")
+var rewrite = flag.Bool("rewrite", false, "write the output of each script command into testdata instead of comparing it")
 
-// Printf writes what comes of a line.
+// Printf writes output of the current command.
 type Printf func(format string, args ...any)
 
-// Run runs the scripts in a directory of testdata, each as a subtest. What comes
-// of a line stands below it, indented; -rewrite renews that. Lines that are
-// empty or begin with # are for the reader. A script is run by what begin
-// returns for it, which is given the words of each line.
+// Run runs each script in testdata/dir as a subtest. The expected output of a command follows it on
+// indented lines; the flag -rewrite updates that output. Empty lines and lines that begin with #
+// are comments. begin is called once per script and returns the function that executes a command,
+// given its words.
 func Run(t *testing.T, dir string, begin func(*testing.T, Printf) func(words []string)) {
 	t.Helper()
 	scripts, err := filepath.Glob(filepath.Join("testdata", dir, "*.txt"))
@@ -51,7 +51,7 @@ func run(t *testing.T, script string, begin func(*testing.T, Printf) func(words 
 	})
 	for line := range strings.SplitSeq(strings.TrimRight(script, "\n"), "\n") {
 		if strings.HasPrefix(line, " ") {
-			continue // what came of it last time
+			continue // Skip the expected output.
 		}
 		fmt.Fprintln(&out, line)
 		if line != "" && !strings.HasPrefix(line, "#") {
