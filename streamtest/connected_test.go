@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// order is an item that somebody ordered, and price what an item costs; a
-// price below 0 withdraws it.
+// order is an ordered item, and price is the price of an item. A negative price withdraws the
+// item's price.
 type (
 	order struct {
 		Who, Item string

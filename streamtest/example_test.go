@@ -65,12 +65,12 @@ func ExampleProcess() {
 	h.AdvanceClock(24 * time.Hour) // the time to live
 	h.Push(a)
 	h.Expect(a)
-	h.Close() // in a test this is done at its end
+	h.Close() // A real test closes the harness automatically.
 	// Output:
 }
 
-// Any part of a job is tested as the job has it: here windows, with a side
-// output of what comes too late.
+// A harness can test any part of a job. This example tests a window with a side output for late
+// records.
 func ExampleNew() {
 	late := stream.NewTag[Click]("late")
 	visits := func(clicks stream.Stream[Click]) stream.Stream[string] {
@@ -97,7 +97,7 @@ func ExampleNew() {
 	// [home 1]
 }
 
-// State and timers can be looked at, and must survive a restart.
+// A test can inspect state and timers, and check that they survive a restart.
 func ExampleHarness_Rescale() {
 	h := streamtest.Process(t, Click.RequestID, newDedupe)
 	h.Push(Click{ID: "a"})

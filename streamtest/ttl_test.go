@@ -34,8 +34,8 @@ type mention struct{ Key, Text string }
 
 func (m mention) key() string { return m.Key }
 
-// Elements and entries expire one by one by the test's clock, also across a
-// snapshot that another parallelism goes on from.
+// Elements and entries expire individually by the test's clock, also after a restore with another
+// parallelism.
 func TestTimeToLiveFollowsTheClock(t *testing.T) {
 	h := streamtest.Process(t, mention.key, newLately)
 	h.Push(mention{"a", "p"}, mention{"b", "p"})

@@ -33,8 +33,7 @@ type (
 	}
 )
 
-// A key's fields may have other names, but not change places: all state would lie
-// under other keys.
+// A key's fields may be renamed but not reordered: all state would then belong to other keys.
 func TestFieldsOfKeysDoNotChangePlaces(t *testing.T) {
 	stored := formatOf[route](t)
 	if want := (codec.Format{ID: "struct{string;string}", Version: 1, Schema: "struct{From string; To string}"}); stored != want {
