@@ -1,9 +1,9 @@
-// Command bootstrap is a job that begins with state from elsewhere: balances of
-// accounts, kept in a CSV file until now.
+// Command bootstrap starts a job with state imported from another system: account balances in a CSV
+// file.
 //
-//	go run ./examples/bootstrap seed balances.csv DIR    write a savepoint of them
-//	go run ./examples/bootstrap run -s DIR               start the job from it
-//	go run ./examples/bootstrap repair DIR OTHER         correct one, in a copy
+//	go run ./examples/bootstrap seed FILE DIR      write the balances in FILE to a savepoint in DIR
+//	go run ./examples/bootstrap run -s DIR         start the job from that savepoint
+//	go run ./examples/bootstrap repair DIR COPY    correct one balance in a copy of the savepoint
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 
 const job = "accounts"
 
-// payment moves cents into an account, or out of it.
+// payment adds cents to an account. A negative amount is a withdrawal.
 type payment struct {
 	Account string
 	Cents   int64
@@ -46,7 +46,7 @@ func (l *ledger) Process(ctx *stream.Ctx[string, string], p payment) error {
 	return l.balance.Set(balance)
 }
 
-// accounts tells the new balance of an account after each payment.
+// accounts emits an account's new balance after each payment.
 func accounts(j *stream.Job) stream.Stream[string] {
 	payments := stream.FromSlice(j, "payments", []payment{{"alice", 250}, {"bob", -100}, {"carol", 1000}})
 	byAccount := stream.KeyBy(payments, func(p payment) string { return p.Account })
@@ -73,7 +73,7 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// seed writes a savepoint with the balances in a CSV file.
+// seed reads balances from a CSV file and writes them to a savepoint in dir.
 func seed(file, dir string) error {
 	in, err := os.Open(file)
 	if err != nil {
@@ -108,7 +108,7 @@ func seed(file, dir string) error {
 	return w.Write(context.Background(), dir)
 }
 
-// repair writes a copy of a savepoint in which bob's balance is not negative.
+// repair writes a copy of a savepoint in which bob's balance is set to zero if it was negative.
 func repair(from, to string) error {
 	ctx := context.Background()
 	s, err := savepoint.Open(ctx, from)

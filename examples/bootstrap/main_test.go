@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// run is what a job says that begins from a savepoint.
+// run restores the job from a savepoint and returns its sorted output.
 func run(t *testing.T, from string) []string {
 	t.Helper()
 	out := collect.New[string]()
@@ -26,7 +26,7 @@ func run(t *testing.T, from string) []string {
 	return got
 }
 
-func TestTheJobGoesOnFromTheFile(t *testing.T) {
+func TestJobResumesFromImportedBalances(t *testing.T) {
 	dir := t.TempDir()
 	seeded, repaired := filepath.Join(dir, "seeded"), filepath.Join(dir, "repaired")
 	if err := seed("testdata/balances.csv", seeded); err != nil {
@@ -58,6 +58,6 @@ func TestTheJobGoesOnFromTheFile(t *testing.T) {
 	}
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	jobtest.SameInBatch(t, accounts)
 }

@@ -1,11 +1,10 @@
-// Command buffering keeps records in operator state, which belongs to a
-// subtask and not to a key: it collects three and emits them together. What is
-// collected survives stops and failures.
+// Command buffering shows operator state, which belongs to a subtask instead of a key. The job
+// buffers events and emits them in groups of three. The buffer survives stops and failures.
 //
 //	go run ./examples/buffering run --checkpoint-dir /tmp/buffering
 //
-// With --threshold it is an alarm: it emits the last --count values that were
-// above the threshold.
+// With --threshold the job acts as an alarm: it emits a group whenever --count events have exceeded
+// the threshold.
 package main
 
 import (
@@ -21,7 +20,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// options are the flags of the job.
+// options holds the job's flags.
 type options struct {
 	events    int
 	rate      float64
@@ -31,9 +30,9 @@ type options struct {
 
 func (o *options) define(f *flag.FlagSet) {
 	f.IntVar(&o.events, "events", 9, "number of events to read")
-	f.Float64Var(&o.rate, "rate", 0, "events per second; 0 is as fast as possible")
-	f.IntVar(&o.count, "count", 3, "how many events are emitted together")
-	f.IntVar(&o.threshold, "threshold", 0, "only collect events whose number is above this")
+	f.Float64Var(&o.rate, "rate", 0, "events per second; 0 means unlimited")
+	f.IntVar(&o.count, "count", 3, "number of events per group")
+	f.IntVar(&o.threshold, "threshold", 0, "buffer only events whose number is above this value")
 }
 
 // interval is the time between checkpoints.
@@ -44,7 +43,7 @@ type event int
 
 func (e event) String() string { return fmt.Sprintf("event%d", int(e)) }
 
-// group is what is emitted together.
+// group is a list of events that are emitted together.
 type group []event
 
 func (g group) String() string {
@@ -55,8 +54,7 @@ func (g group) String() string {
 	return "[" + strings.Join(s, ",") + "]"
 }
 
-// collector buffers in a field and writes the buffer into operator state when
-// a snapshot is taken.
+// collector buffers events in a field and copies the buffer to operator state for each snapshot.
 type collector struct {
 	count, threshold int
 	buffer           []event
@@ -70,7 +68,7 @@ func (o *options) newCollector(r *state.Registry) *collector {
 	}
 }
 
-// Initialize takes over what a snapshot held.
+// Initialize restores the buffer from operator state.
 func (c *collector) Initialize(rt *stream.Runtime) error {
 	if rt.IsRestored() {
 		c.buffer = c.stored.Get()
@@ -90,7 +88,7 @@ func (c *collector) Process(ctx *stream.Ctx[stream.NoKey, group], e event) error
 	return nil
 }
 
-// Snapshot is called before each snapshot.
+// Snapshot copies the buffer to operator state. Weir calls it before each snapshot.
 func (c *collector) Snapshot() error {
 	c.stored.Update(c.buffer)
 	return nil

@@ -55,7 +55,7 @@ func TestAlarmAfterValuesAboveAThreshold(t *testing.T) {
 	check(t, run(t, options{events: 9, count: 2, threshold: 5}, e), "[event6,event7]", "[event8,event9]")
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	o := options{events: 9, count: 3}
 	jobtest.SameInBatch(t, o.groups)
 }

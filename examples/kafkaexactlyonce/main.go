@@ -1,5 +1,4 @@
-// Command kafkaexactlyonce copies a Kafka topic to another, each record once,
-// whatever fails in between.
+// Command kafkaexactlyonce copies one Kafka topic to another with exactly-once delivery.
 //
 //	go run ./examples/kafkaexactlyonce run --bootstrap-servers localhost:9092 --checkpoint-dir /tmp/kafkaexactlyonce
 package main
@@ -17,7 +16,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// options are the flags of the job.
+// options holds the job's flags.
 type options struct {
 	servers       string
 	input, output string
@@ -25,14 +24,14 @@ type options struct {
 }
 
 func (o *options) define(f *flag.FlagSet) {
-	f.StringVar(&o.servers, "bootstrap-servers", "localhost:9092", "Kafka brokers, HOST:PORT, separated by commas")
+	f.StringVar(&o.servers, "bootstrap-servers", "localhost:9092", "comma-separated Kafka brokers, each HOST:PORT")
 	f.StringVar(&o.input, "input-topic", "input-topic", "topic to read")
 	f.StringVar(&o.output, "output-topic", "output-topic", "topic to write")
-	f.DurationVar(&o.restartDelay, "restart-delay", time.Second, "pause before each of the 3 restarts")
+	f.DurationVar(&o.restartDelay, "restart-delay", time.Second, "delay before each of the 3 restarts")
 }
 
-// process fails on a poison record. The record is read again after each
-// restart and fails again, until the attempts are used up.
+// process adds a prefix to a value, and fails on a poison record. The job reads that record again
+// after each restart, so it fails until the restart strategy allows no more attempts.
 func process(value string) (string, error) {
 	if strings.Contains(value, "error_trigger") {
 		return "", fmt.Errorf("poison record %q", value)

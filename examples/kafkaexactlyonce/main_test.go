@@ -35,8 +35,8 @@ func TestRealPoisonRecord(t *testing.T) {
 	testPoison(t, servers)
 }
 
-// testPoison checks that all that a completed checkpoint covers is in the
-// output once, and nothing later.
+// testPoison checks that the output contains every record covered by a completed checkpoint exactly
+// once, and no later record.
 func testPoison(t *testing.T, servers string) {
 	name := fmt.Sprintf("poison-%d", time.Now().UnixNano())
 	o := options{servers: servers, input: name + "-in", output: name + "-out", restartDelay: time.Millisecond}
@@ -64,7 +64,7 @@ func testPoison(t *testing.T, servers string) {
 		produce(ctx, t, client, o.input, fmt.Sprintf("record %d", i))
 		want = append(want, fmt.Sprintf("Processed: record %d", i))
 	}
-	// What can be read is committed, and so covered by a completed checkpoint.
+	// A visible record is committed, and therefore covered by a completed checkpoint.
 	if got := read(ctx, t, servers, o.output, len(want)); !slices.Equal(got, want) {
 		t.Fatalf("before the poison: got %q", got)
 	}
@@ -78,7 +78,7 @@ func testPoison(t *testing.T, servers string) {
 	if failures != 4 {
 		t.Errorf("%d failures, want the first and 3 more attempts", failures)
 	}
-	produce(ctx, t, client, o.output, "end") // behind everything that is there
+	produce(ctx, t, client, o.output, "end") // marks the end of the output
 	if got := read(ctx, t, servers, o.output, len(want)+1); !slices.Equal(got, append(want, "end")) {
 		t.Errorf("after the failure: got %q", got)
 	}

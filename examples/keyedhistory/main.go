@@ -1,5 +1,5 @@
-// Command keyedhistory keeps a list per key: every record emits the whole
-// history of its key so far.
+// Command keyedhistory shows keyed list state. For every record, the job emits the history of that
+// record's key.
 //
 //	go run ./examples/keyedhistory run
 package main
@@ -21,7 +21,7 @@ type reading struct {
 
 func (r reading) String() string { return fmt.Sprintf("(%s,%d)", r.User, r.Value) }
 
-// history is what one user has sent so far.
+// history holds the readings that one user has sent so far.
 type history []reading
 
 func (h history) String() string {
@@ -32,14 +32,14 @@ func (h history) String() string {
 	return "[" + strings.Join(s, ",") + "]"
 }
 
-// remember appends each record to its key's list and emits the list.
-type remember struct{ seen state.List[int] }
+// recorder appends each record to its key's list and emits the list.
+type recorder struct{ seen state.List[int] }
 
-func newRemember(r *state.Registry) *remember {
-	return &remember{seen: state.ListIn[int](r, "seen")}
+func newRecorder(r *state.Registry) *recorder {
+	return &recorder{seen: state.ListIn[int](r, "seen")}
 }
 
-func (f *remember) Process(ctx *stream.Ctx[string, history], r reading) error {
+func (f *recorder) Process(ctx *stream.Ctx[string, history], r reading) error {
 	if err := f.seen.Add(r.Value); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func histories(job *stream.Job) stream.Stream[history] {
 		{"userA", 30}, {"userB", 35}, {"userC", 25},
 	})
 	byUser := stream.KeyBy(readings, func(r reading) string { return r.User })
-	return stream.Process(byUser, "history", newRemember)
+	return stream.Process(byUser, "history", newRecorder)
 }
 
 func build(job *stream.Job) { stream.Print(histories(job), "history") }

@@ -33,6 +33,6 @@ func TestEveryRecordEmitsTheHistoryOfItsKey(t *testing.T) {
 	}
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	jobtest.SameInBatch(t, histories)
 }

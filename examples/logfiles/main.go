@@ -1,10 +1,12 @@
-// Command logfiles counts the lines of log files by level and minute. It reads
-// whatever lies in a directory, plain files and compressed ones:
+// Command logfiles counts log lines by level and minute. It reads the plain and compressed files in
+// a directory:
 //
 //	go run ./examples/logfiles run
 //	go run ./examples/logfiles run --input /var/log/myapp --watch 10s --checkpoint-dir /tmp/logfiles
 //
-// A line is a time, a level and a text: 2026-03-01T12:00:03Z ERROR disk is full
+// Each line consists of a time, a level and a message:
+//
+//	2026-03-01T12:00:03Z ERROR disk is full
 package main
 
 import (
@@ -23,7 +25,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// options are the flags of the job.
+// options holds the job's flags.
 type options struct {
 	input string
 	watch time.Duration
@@ -31,17 +33,17 @@ type options struct {
 
 func (o *options) define(f *flag.FlagSet) {
 	f.StringVar(&o.input, "input", "examples/logfiles/testdata/logs", "directory, file or pattern to read")
-	f.DurationVar(&o.watch, "watch", 0, "look for new files this often; 0 reads what is there and ends")
+	f.DurationVar(&o.watch, "watch", 0, "interval between scans for new files; 0 reads the existing files and exits")
 }
 
-// entry is a line of a log.
+// entry is a parsed log line.
 type entry struct {
 	At    time.Time
 	Level string
 	Text  string
 }
 
-// lineCodec is how an entry is written.
+// lineCodec converts between an entry and its log line.
 type lineCodec struct{}
 
 func (lineCodec) Format() codec.Format { return codec.Format{ID: "logline", Version: 1} }
@@ -54,13 +56,13 @@ func (lineCodec) Decode(src []byte) (entry, error) {
 	at, rest, ok := bytes.Cut(src, []byte(" "))
 	level, text, _ := bytes.Cut(rest, []byte(" "))
 	if !ok || len(level) == 0 {
-		return entry{}, fmt.Errorf("%.40q is not a time, a level and a text", src)
+		return entry{}, fmt.Errorf("invalid log line %.40q: want a time, a level and a message", src)
 	}
 	t, err := time.Parse(time.RFC3339Nano, string(at))
 	return entry{t, string(level), string(text)}, err
 }
 
-// count is how many lines of a level came in a minute.
+// count is the number of lines with one level in one minute.
 type count struct {
 	Minute time.Time
 	Level  string
@@ -71,20 +73,20 @@ func (c count) String() string {
 	return fmt.Sprintf("%s %-5s %d", c.Minute.UTC().Format("15:04"), c.Level, c.Lines)
 }
 
-// source reads the files, and leaves out lines that are no entries, counted.
+// source returns the file source. It skips and counts lines that cannot be parsed.
 func (o *options) source() *file.Files[entry] {
 	opts := []file.Option{file.SkipUndecodable()}
 	if o.watch > 0 {
-		// Files that are still being written wait.
+		// QuietFor postpones files that are still being written.
 		opts = append(opts, file.Watch(o.watch), file.QuietFor(o.watch))
 	}
 	return file.Source(o.input, file.LinesOf[entry](lineCodec{}), opts...)
 }
 
-// times says when entries happened. Files that are read once may come in any
-// order: event time stands still until all are read. New files bring it
-// forward, and what is more than five minutes behind them is late.
-func (o *options) times() watermark.Strategy[entry] {
+// watermarks returns the event-time strategy. Without --watch, files are read in any order, so the
+// watermark does not advance until the input ends. With --watch, new entries advance the watermark,
+// which trails them by five minutes.
+func (o *options) watermarks() watermark.Strategy[entry] {
 	if o.watch > 0 {
 		return watermark.Bounded(5*time.Minute, func(e entry) time.Time { return e.At })
 	}
@@ -96,7 +98,7 @@ func (o *options) counts(job *stream.Job) stream.Stream[count] {
 	if o.watch > 0 {
 		job.Checkpoints(checkpoint.Options{Interval: time.Second})
 	}
-	entries := stream.From(job, "logs", o.source(), o.times())
+	entries := stream.From(job, "logs", o.source(), o.watermarks())
 	byLevel := stream.KeyBy(entries, func(e entry) string { return e.Level })
 	return stream.Aggregate(byLevel, "per-minute", window.Tumbling(time.Minute), agg.Count[entry](),
 		func(level string, w window.Span, n int64) count { return count{w.StartTime(), level, n} })

@@ -28,7 +28,7 @@ func TestLinesAreCountedByLevelAndMinute(t *testing.T) {
 	}
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	o := options{input: "testdata/logs"}
 	jobtest.SameInBatch(t, o.counts)
 }

@@ -1,8 +1,8 @@
-// Command orderprices joins orders with prices by broadcast state: every subtask
-// knows all prices, and the orders are divided by customer. An order whose item
-// has no price yet waits for it.
+// Command orderprices uses broadcast state to join orders with prices. Every subtask holds all
+// prices, and orders are partitioned by customer. An order whose item has no price yet waits in
+// keyed state until the price arrives.
 //
-//	go run ./examples/orderprices run
+//	go run ./examples/orderprices run --checkpoint-dir /tmp/orderprices
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// options are the flags of the job.
+// options holds the job's flags.
 type options struct {
 	orders int
 	rate   float64
@@ -25,7 +25,7 @@ type options struct {
 
 func (o *options) define(f *flag.FlagSet) {
 	f.IntVar(&o.orders, "orders", 8, "number of orders")
-	f.Float64Var(&o.rate, "rate", 0, "orders per second; 0 is as fast as possible")
+	f.Float64Var(&o.rate, "rate", 0, "orders per second; 0 means unlimited")
 }
 
 var (
@@ -40,7 +40,7 @@ type order struct {
 
 func (o order) customer() string { return o.Customer }
 
-// price is what an item costs from now on.
+// price sets the current price of an item.
 type price struct {
 	Item  string
 	Cents int64
@@ -56,7 +56,7 @@ func (b bill) String() string {
 	return fmt.Sprintf("%s pays %d for order %d, %s", b.Customer, b.cents, b.Number, b.Item)
 }
 
-// pricing holds all prices in each subtask, and the orders that wait per customer.
+// pricing keeps all prices in broadcast state and each customer's waiting orders in keyed state.
 type pricing struct {
 	prices  state.Broadcast[string, int64]
 	waiting state.List[order]
@@ -69,7 +69,8 @@ func newPricing(r *state.Registry) *pricing {
 	}
 }
 
-// Process reads prices; it cannot write them.
+// Process bills an order, or stores the order if its price is unknown. Broadcast state is read-only
+// here.
 func (p *pricing) Process(ctx *stream.Ctx[string, bill], o order) error {
 	cents, known, err := p.prices.Get(o.Item)
 	if err != nil {
@@ -82,8 +83,8 @@ func (p *pricing) Process(ctx *stream.Ctx[string, bill], o order) error {
 	return nil
 }
 
-// ProcessBroadcast runs in every subtask for every price, and so they all hold
-// the same. Then each goes through its own customers.
+// ProcessBroadcast stores a price and bills the orders of this subtask's customers that were
+// waiting for it. It runs in every subtask for every price, so all subtasks hold the same prices.
 func (p *pricing) ProcessBroadcast(ctx *stream.Ctx[string, bill], v price) error {
 	if err := p.prices.Put(v.Item, v.Cents); err != nil {
 		return err

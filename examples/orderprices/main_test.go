@@ -27,7 +27,7 @@ func TestAnOrderWaitsForItsPrice(t *testing.T) {
 	}
 }
 
-// However orders and prices mix, each order has one bill.
+// Each order gets exactly one bill, however orders and prices interleave.
 func TestBillsSurviveCrashesAtAnyParallelism(t *testing.T) {
 	o := options{orders: 500}
 	bills := streamtest.Survives(t, o.build, streamtest.AtRecord(100).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(3).Then(4))
@@ -36,7 +36,7 @@ func TestBillsSurviveCrashesAtAnyParallelism(t *testing.T) {
 	}
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	o := options{orders: 20}
 	jobtest.SameInBatch(t, o.build)
 }

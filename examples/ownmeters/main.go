@@ -1,7 +1,6 @@
-// Command ownmeters keeps the elements of a union list, each in one subtask:
-// every subtask sees all readings and adds up those of its own meters. At a
-// restore each is given the meters of all and keeps its own, whatever the
-// parallelism is then.
+// Command ownmeters shows union list state. Every subtask receives all readings and sums the
+// readings of the meters that it owns. On restore, every subtask receives the totals of all meters
+// and keeps only the meters that it owns at the new parallelism.
 //
 //	go run ./examples/ownmeters run --checkpoint-dir /tmp/ownmeters
 package main
@@ -20,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// options are the flags of the job.
+// options holds the job's flags.
 type options struct {
 	readings int
 	meters   int
@@ -29,21 +28,21 @@ type options struct {
 
 func (o *options) define(f *flag.FlagSet) {
 	f.IntVar(&o.readings, "readings", 12, "number of readings")
-	f.IntVar(&o.meters, "meters", 4, "number of meters they come from, in turn")
-	f.Float64Var(&o.rate, "rate", 0, "readings per second; 0 is as fast as possible")
+	f.IntVar(&o.meters, "meters", 4, "number of meters; readings are assigned to them round-robin")
+	f.Float64Var(&o.rate, "rate", 0, "readings per second; 0 means unlimited")
 }
 
-// reading is what one meter counted.
+// reading is one measurement of a meter.
 type reading struct{ Meter, Count int }
 
-// meter is what a meter has counted so far.
+// meter is the running total of a meter.
 type meter struct{ Number, Total int }
 
 func (m meter) String() string { return fmt.Sprintf("meter %d has counted %d", m.Number, m.Total) }
 
 // totals adds up the readings of the subtask's own meters.
 type totals struct {
-	mine   func(number int) bool
+	owns   func(number int) bool
 	own    map[int]int
 	stored state.UnionList[meter]
 }
@@ -52,11 +51,12 @@ func newTotals(r *state.Registry) *totals {
 	return &totals{own: map[int]int{}, stored: state.UnionListIn[meter](r, "meters")}
 }
 
-// Initialize takes its own meters out of those of all subtasks.
+// Initialize selects this subtask's meters from the union list, which holds the meters of all
+// subtasks after a restore.
 func (t *totals) Initialize(rt *stream.Runtime) error {
-	t.mine = func(number int) bool { return number%rt.Parallelism() == rt.Subtask() }
+	t.owns = func(number int) bool { return number%rt.Parallelism() == rt.Subtask() }
 	for m := range t.stored.All() {
-		if t.mine(m.Number) {
+		if t.owns(m.Number) {
 			t.own[m.Number] = m.Total
 		}
 	}
@@ -64,7 +64,7 @@ func (t *totals) Initialize(rt *stream.Runtime) error {
 }
 
 func (t *totals) Process(ctx *stream.Ctx[stream.NoKey, meter], r reading) error {
-	if !t.mine(r.Meter) {
+	if !t.owns(r.Meter) {
 		return nil
 	}
 	t.own[r.Meter] += r.Count
@@ -72,7 +72,7 @@ func (t *totals) Process(ctx *stream.Ctx[stream.NoKey, meter], r reading) error 
 	return nil
 }
 
-// Snapshot stores the subtask's own meters and no others: the list would grow
+// Snapshot stores only this subtask's meters. If it kept the other meters too, the list would grow
 // with every restore.
 func (t *totals) Snapshot() error {
 	t.stored.Clear()

@@ -40,7 +40,7 @@ func TestEachSubtaskKeepsItsOwnMeters(t *testing.T) {
 	h.Expect(meter{2, 13})
 }
 
-func TestBatchGivesTheSame(t *testing.T) {
+func TestBatchModeGivesSameOutput(t *testing.T) {
 	o := options{readings: 12, meters: 4}
 	jobtest.SameInBatch(t, o.build)
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// broker is the Kafka that the quickstart runs against, with its topics.
+// broker is the Kafka cluster that the quickstart uses, with the topics of the run.
 type broker struct {
 	servers string
-	fake    *kfake.Cluster // nil if the broker is a real one
+	fake    *kfake.Cluster // nil with --bootstrap-servers
 	topics  topics
 }
 
-// topics are the names of the topics of one run.
+// topics holds the topic names of one run.
 type topics struct{ clicks, results, late string }
 
 func newTopics(run string) topics {
@@ -29,8 +29,8 @@ func newTopics(run string) topics {
 	}
 }
 
-// openBroker starts a broker inside this process, on a port of the loopback
-// interface, unless servers names a real one, and creates the topics.
+// openBroker creates the topics on the cluster at servers. If servers is empty, it first starts an
+// in-process broker on a loopback port.
 func openBroker(ctx context.Context, servers string) (*broker, error) {
 	b := &broker{servers: servers, topics: newTopics(time.Now().UTC().Format("20060102-150405.000"))}
 	if servers == "" {
@@ -66,20 +66,20 @@ func (b *broker) createTopics(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
-	// The results bear the time of their windows, which is long ago: a broker
-	// that deletes old records would delete them at once.
+	// The results carry the timestamps of their windows, which are far in the past. With time-based
+	// retention the broker would delete them at once.
 	forever := map[string]*string{"retention.ms": kadm.StringPtr("-1")}
 	created, err := kadm.NewClient(cl).CreateTopics(ctx, partitions, -1, forever, b.topics.clicks, b.topics.results, b.topics.late)
 	if err == nil {
 		err = created.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("creating topics at %s: %w; check that Kafka runs there", b.servers, err)
+		return fmt.Errorf("creating topics at %s: %w; check that Kafka is running at that address", b.servers, err)
 	}
 	return nil
 }
 
-// deleteTopics removes the topics from a real broker.
+// deleteTopics deletes the topics from an external cluster.
 func (b *broker) deleteTopics(ctx context.Context) error {
 	if b.fake != nil {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// openTestBroker starts an in-process broker for the time of a test.
+// openTestBroker starts an in-process broker for the duration of a test.
 func openTestBroker(t *testing.T) *broker {
 	b, err := openBroker(t.Context(), "")
 	if err != nil {
@@ -19,8 +19,8 @@ func openTestBroker(t *testing.T) *broker {
 	return b
 }
 
-// transaction writes results to a topic in a transaction and ends it, unless
-// commit is nil.
+// transaction writes results in a transaction. It commits or aborts the transaction according to
+// commit, or leaves it open if commit is nil.
 func transaction(t *testing.T, b *broker, id string, commit *bool, results ...result) {
 	t.Helper()
 	cl, err := b.client(kgo.TransactionalID(id), kgo.DefaultProduceTopic(b.topics.results))

@@ -15,7 +15,7 @@ import (
 	"syscall"
 )
 
-// event is a line that the job writes of itself with --output json.
+// event is a line that the job prints with --output json.
 type event struct {
 	Event      string `json:"event"`
 	RecordsIn  int64  `json:"records_in"`
@@ -23,44 +23,44 @@ type event struct {
 	Error      string `json:"error"`
 }
 
-// history is what has happened to the job, over all its processes.
+// history summarizes the job's events across all its processes.
 type history struct {
 	starts, kills int
-	// failures are errors that the job went on from inside its process.
+	// failures counts the errors after which the job restarted within its process.
 	failures    int
 	checkpoints int
-	// last is the newest checkpoint, sinceFailure those after the last
-	// failure, sinceStart those after the last start of the process.
+	// last is the id of the newest checkpoint. sinceFailure and sinceStart count the checkpoints
+	// since the last failure and since the current process started.
 	last, sinceFailure, sinceStart int64
-	// before is what earlier processes read, as far as they told, and now
-	// what this one has read.
-	before, now int64
+	// readEarlier is the number of records that earlier processes reported reading, and readCurrent
+	// the number that the current process has read.
+	readEarlier, readCurrent int64
 }
 
-func (h *history) records() int64 { return h.before + h.now }
+func (h *history) records() int64 { return h.readEarlier + h.readCurrent }
 
-// restarts counts both those inside the process and those of the process.
+// restarts returns the number of restarts within a process plus the number of process restarts.
 func (h *history) restarts() int { return h.failures + max(0, h.starts-1) }
 
-// child runs the job as a process of its own and follows it.
+// child runs the job as a child process and tracks its events.
 type child struct {
 	args    []string
 	logFile string
-	// fail ends the run when the process ends by itself.
+	// fail aborts the run if the process exits unexpectedly.
 	fail context.CancelCauseFunc
-	say  func(format string, args ...any)
+	logf func(format string, args ...any)
 
 	process *exec.Cmd
-	ended   chan struct{} // closed when the process is gone and heard out
+	ended   chan struct{} // closed when the process has exited and its output is read
 
-	mu      sync.Mutex
-	history history
-	wanted  bool          // the end of the process is wanted
-	changed chan struct{} // closed and replaced at each change
+	mu           sync.Mutex
+	history      history
+	exitExpected bool          // the driver is stopping the process
+	changed      chan struct{} // closed and replaced on every update
 }
 
-// newChild prepares the command: this program in its other role.
-func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, say func(string, ...any)) *child {
+// newChild prepares the command line that runs this executable as the job.
+func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, logf func(string, ...any)) *child {
 	return &child{
 		args: []string{
 			"job", "run", "--output", "json", "--log-level", "info",
@@ -71,16 +71,16 @@ func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, 
 			"--error-file", filepath.Join(work, "error-raised"),
 		},
 		logFile: filepath.Join(work, "job.log"),
-		fail:    fail, say: say,
+		fail:    fail, logf: logf,
 		changed: make(chan struct{}),
 	}
 }
 
-// start starts the command, the same each time.
+// start starts the job's process. The command line is the same every time.
 func (c *child) start() error {
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this program: %w", err)
+		return fmt.Errorf("locating the quickstart executable: %w", err)
 	}
 	log, err := os.OpenFile(c.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -99,35 +99,35 @@ func (c *child) start() error {
 	c.process, c.ended = cmd, make(chan struct{})
 	c.update(func(h *history) {
 		h.starts++
-		h.before, h.now, h.sinceStart = h.records(), 0, 0
-		c.wanted = false
+		h.readEarlier, h.readCurrent, h.sinceStart = h.records(), 0, 0
+		c.exitExpected = false
 	})
 	go c.follow(cmd, stdout, c.ended)
 	return nil
 }
 
-// follow hears the process out and sees it end.
+// follow handles the process's events until the process exits, and then closes ended.
 func (c *child) follow(cmd *exec.Cmd, stdout io.Reader, ended chan<- struct{}) {
 	defer close(ended)
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		var e event
-		// A kill may cut the last line.
+		// A kill can truncate the last line.
 		if json.Unmarshal(lines.Bytes(), &e) == nil {
-			c.heard(e)
+			c.handleEvent(e)
 		}
 	}
 	err := cmd.Wait()
 	c.mu.Lock()
-	wanted := c.wanted
+	expected := c.exitExpected
 	c.mu.Unlock()
-	if !wanted {
-		c.fail(fmt.Errorf("the job ended by itself (%s); the end of its log:\n%s", describe(err), tail(c.logFile)))
+	if !expected {
+		c.fail(fmt.Errorf("the job exited unexpectedly (%s); last lines of its log:\n%s", describe(err), tail(c.logFile)))
 	}
 }
 
-func (c *child) heard(e event) {
+func (c *child) handleEvent(e event) {
 	c.update(func(h *history) {
-		h.now = max(h.now, e.RecordsIn)
+		h.readCurrent = max(h.readCurrent, e.RecordsIn)
 		switch e.Event {
 		case "checkpoint":
 			h.checkpoints++
@@ -135,14 +135,14 @@ func (c *child) heard(e event) {
 			h.sinceStart++
 			h.last = e.Checkpoint
 		case "failed":
-			c.say("job        failed: %s", firstLine(e.Error))
+			c.logf("job        failed: %s", firstLine(e.Error))
 		case "restarting":
 			h.failures++
 			h.sinceFailure = 0
-			c.say("job        restarts inside its process")
+			c.logf("job        restarting within its process")
 		case "started":
 			if e.Checkpoint > 0 {
-				c.say("job        restored from checkpoint %d", e.Checkpoint)
+				c.logf("job        restored from checkpoint %d", e.Checkpoint)
 			}
 		}
 	})
@@ -156,17 +156,17 @@ func (c *child) update(change func(*history)) {
 	c.changed = make(chan struct{})
 }
 
-func (c *child) now() history {
+func (c *child) currentHistory() history {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.history
 }
 
-// await blocks until the history is as wanted.
-func (c *child) await(ctx context.Context, wanted func(*history) bool) error {
+// await blocks until done returns true or ctx is canceled.
+func (c *child) await(ctx context.Context, done func(*history) bool) error {
 	for {
 		c.mu.Lock()
-		ok, changed := wanted(&c.history), c.changed
+		ok, changed := done(&c.history), c.changed
 		c.mu.Unlock()
 		if ok {
 			return nil
@@ -179,9 +179,9 @@ func (c *child) await(ctx context.Context, wanted func(*history) bool) error {
 	}
 }
 
-// kill ends the process as a crash does: it gets no chance to do anything.
+// kill simulates a crash: it sends SIGKILL, so the process cannot clean up.
 func (c *child) kill() error {
-	c.end()
+	c.expectExit()
 	if err := c.process.Process.Kill(); err != nil {
 		return fmt.Errorf("killing the job: %w", err)
 	}
@@ -190,9 +190,10 @@ func (c *child) kill() error {
 	return nil
 }
 
-// suspend asks the job for a final snapshot and waits for its end.
+// suspend sends SIGTERM, which makes the job take a final snapshot, and waits for the process to
+// exit.
 func (c *child) suspend(ctx context.Context) error {
-	c.end()
+	c.expectExit()
 	if err := c.process.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("suspending the job: %w", err)
 	}
@@ -202,21 +203,21 @@ func (c *child) suspend(ctx context.Context) error {
 		return errors.Join(context.Cause(ctx), c.kill())
 	}
 	if code := c.process.ProcessState.ExitCode(); code != 0 {
-		return fmt.Errorf("the job was to be suspended and ended with code %d; the end of its log:\n%s", code, tail(c.logFile))
+		return fmt.Errorf("suspending the job: it exited with code %d; last lines of its log:\n%s", code, tail(c.logFile))
 	}
 	return nil
 }
 
-// end notes that the end of the process is wanted.
-func (c *child) end() { c.update(func(*history) { c.wanted = true }) }
+// expectExit records that the driver is about to stop the process.
+func (c *child) expectExit() { c.update(func(*history) { c.exitExpected = true }) }
 
-// stop kills what still runs.
+// stop kills the process if it is still running.
 func (c *child) stop() {
 	if c.process == nil {
 		return
 	}
-	c.end()
-	// It may have ended already.
+	c.expectExit()
+	// Kill fails if the process has already exited.
 	_ = c.process.Process.Kill()
 	<-c.ended
 }
@@ -233,7 +234,7 @@ func firstLine(s string) string {
 	return line
 }
 
-// tail is the last part of a file.
+// tail returns the last lines of a file, or the text of the read error.
 func tail(path string) string {
 	const lines = 20
 	data, err := os.ReadFile(path)

@@ -6,34 +6,33 @@ import (
 	"time"
 )
 
-// click is one view of a page, as it stands in the input topic.
+// click is one page view, as stored in the input topic.
 type click struct {
 	ID      string  `json:"id"`
 	Page    string  `json:"page"`
 	Latency float64 `json:"latency_ms"`
 	// At is the event time in milliseconds since the epoch.
 	At int64 `json:"at"`
-	// Marked is set in the record at which the job raises its error.
+	// Marked is true for the click at which the job injects its error.
 	Marked bool `json:"marked,omitempty"`
 }
 
-// RequestID identifies the click; a client that repeats a request keeps it.
+// RequestID returns the id of the request. Duplicates have the same id.
 func (c click) RequestID() string { return c.ID }
 
-// PageName is the page that was viewed.
+// PageName returns the page that was viewed.
 func (c click) PageName() string { return c.Page }
 
-// LatencyMS is how long the page took, in milliseconds.
+// LatencyMS returns the page's latency in milliseconds.
 func (c click) LatencyMS() float64 { return c.Latency }
 
-// EventTime is when the page was viewed.
+// EventTime returns the time of the page view.
 func (c click) EventTime() time.Time { return time.UnixMilli(c.At) }
 
-// result is what the job computes for a page and a window.
+// result is the job's output for one page and window.
 type result struct {
 	Page string `json:"page"`
-	// Start and End bound the window, End excluded, in milliseconds since the
-	// epoch.
+	// Start (inclusive) and End (exclusive) bound the window, in milliseconds since the epoch.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	// Count is the number of distinct requests.
@@ -43,8 +42,9 @@ type result struct {
 	P99 float64 `json:"p99_ms"`
 }
 
-// sent is a click as the generator keeps it: small, for there are millions.
-type sent struct {
+// packedClick is the generator's compact form of a click, because the driver keeps millions in
+// memory.
+type packedClick struct {
 	at        int64
 	request   uint32
 	latency   int32 // hundredths of a millisecond
@@ -53,17 +53,16 @@ type sent struct {
 	marked    bool
 }
 
-func (s sent) id() string         { return fmt.Sprintf("req-%08d", s.request) }
-func (s sent) pageName() string   { return fmt.Sprintf("/page/%02d", s.page) }
-func (s sent) latencyMS() float64 { return float64(s.latency) / 100 }
+func (s packedClick) id() string         { return fmt.Sprintf("req-%08d", s.request) }
+func (s packedClick) pageName() string   { return fmt.Sprintf("/page/%02d", s.page) }
+func (s packedClick) latencyMS() float64 { return float64(s.latency) / 100 }
 
-func (s sent) click() click {
+func (s packedClick) click() click {
 	return click{ID: s.id(), Page: s.pageName(), Latency: s.latencyMS(), At: s.at, Marked: s.marked}
 }
 
-// append appends the record's JSON. Duplicates of a request have the same
-// bytes.
-func (s sent) append(dst []byte) []byte {
+// append appends the click's JSON to dst. Duplicates of a request encode to the same bytes.
+func (s packedClick) append(dst []byte) []byte {
 	dst = append(dst, `{"id":"`...)
 	dst = append(dst, s.id()...)
 	dst = append(dst, `","page":"`...)

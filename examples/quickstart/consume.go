@@ -9,20 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// output is what has been read of the output topics, record by record.
+// output holds the records read from the output topics.
 type output struct {
 	results []result
 	late    []click
 }
 
-// consumer reads the output topics from their beginning, and only what is
-// committed.
+// consumer reads the committed records of the output topics from the beginning.
 type consumer struct {
 	client *kgo.Client
 	topics topics
 	read   output
-	// next is the offset behind what was read, markers of transactions
-	// included.
+	// next is the next offset to read, by topic and partition. Transaction markers advance it too.
 	next map[string]map[int32]int64
 }
 
@@ -42,7 +40,7 @@ func (b *broker) consumer() (*consumer, error) {
 	}, nil
 }
 
-// until reads on until enough says so.
+// until polls until enough returns true.
 func (c *consumer) until(ctx context.Context, enough func(*output) bool) error {
 	for !enough(&c.read) {
 		if err := c.poll(ctx); err != nil {
@@ -52,8 +50,8 @@ func (c *consumer) until(ctx context.Context, enough func(*output) bool) error {
 	return nil
 }
 
-// toEnd reads everything there is. It fails if a transaction is open, for that
-// could still become output, or hides it.
+// toEnd reads to the end of both topics. It fails if a transaction is open, because that
+// transaction could still be committed and hides the records after it.
 func (c *consumer) toEnd(ctx context.Context) error {
 	adm := kadm.NewClient(c.client)
 	stable, err := adm.ListCommittedOffsets(ctx, c.topics.results, c.topics.late)
@@ -67,7 +65,7 @@ func (c *consumer) toEnd(ctx context.Context) error {
 	for topic, ps := range ends {
 		for p, end := range ps {
 			if s, _ := stable.Lookup(topic, p); s.Offset < end.Offset {
-				return fmt.Errorf("a transaction is open in %s, partition %d: the last stable offset is %d, the end %d", topic, p, s.Offset, end.Offset)
+				return fmt.Errorf("a transaction is open in %s, partition %d: the last stable offset is %d, but the end offset is %d", topic, p, s.Offset, end.Offset)
 			}
 		}
 	}
@@ -115,7 +113,7 @@ func (c *consumer) decode(r *kgo.Record) (err error) {
 		c.read.results, err = appendJSON(c.read.results, r.Value)
 	}
 	if err != nil {
-		return fmt.Errorf("record %q of %s: %w", r.Value, r.Topic, err)
+		return fmt.Errorf("decoding record %q of topic %s: %w", r.Value, r.Topic, err)
 	}
 	return nil
 }

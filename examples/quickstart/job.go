@@ -22,36 +22,37 @@ import (
 const (
 	windowSize  = time.Minute
 	windowSlide = 10 * time.Second
-	// remember is how long a request id is known; repetitions come within it.
-	remember = time.Hour
+	// dedupeTTL is how long the job remembers a request id. All duplicates arrive within this time.
+	dedupeTTL = time.Hour
 	// sketchError is the relative error of the percentiles.
 	sketchError = 0.01
 
 	checkpointInterval = 500 * time.Millisecond
 )
 
-// job is the stream job: latency percentiles for each page over the last
-// minute, every ten seconds.
+// job holds the flags of the streaming job. Every ten seconds, the job computes each page's latency
+// percentiles over the last minute.
 type job struct {
 	servers               string
 	clicks, results, late string
-	// errorFile remembers that the error was raised, across restarts.
+	// errorFile is created when the error is injected, so that the error happens only once across
+	// restarts.
 	errorFile string
 }
 
 func (j *job) define(f *flag.FlagSet) {
-	f.StringVar(&j.servers, "bootstrap-servers", "localhost:9092", "Kafka brokers, HOST:PORT, separated by commas")
+	f.StringVar(&j.servers, "bootstrap-servers", "localhost:9092", "comma-separated Kafka brokers, each HOST:PORT")
 	f.StringVar(&j.clicks, "clicks", "clicks", "topic to read clicks from")
-	f.StringVar(&j.results, "results", "latency", "topic for results")
-	f.StringVar(&j.late, "late", "late-clicks", "topic for clicks that are late for all their windows")
-	f.StringVar(&j.errorFile, "error-file", "", "raise an error at the marked click, once, and remember it in this file; empty for no error")
+	f.StringVar(&j.results, "results", "latency", "topic to write results to")
+	f.StringVar(&j.late, "late", "late-clicks", "topic for clicks that arrive after all their windows have closed")
+	f.StringVar(&j.errorFile, "error-file", "", "fail at the marked click unless this file exists, and create the file; empty means never fail")
 }
 
-// dedupe lets the first record of each request pass.
+// dedupe emits only the first record of each request.
 type dedupe struct{ seen state.Value[bool] }
 
 func newDedupe(r *state.Registry) *dedupe {
-	return &dedupe{seen: state.ValueIn[bool](r, "seen", state.TTL(remember))}
+	return &dedupe{seen: state.ValueIn[bool](r, "seen", state.TTL(dedupeTTL))}
 }
 
 func (d *dedupe) Process(ctx *stream.Ctx[string, click], c click) error {
@@ -63,10 +64,10 @@ func (d *dedupe) Process(ctx *stream.Ctx[string, click], c click) error {
 	return d.seen.Set(true)
 }
 
-// errMarked is the error that the quickstart provokes.
-var errMarked = errors.New("the click is marked to fail once")
+// errMarked is the error that the quickstart injects.
+var errMarked = errors.New("injected error at the marked click")
 
-// failOnce raises an error at the marked click, the first time it is seen.
+// failOnce returns errMarked the first time it sees the marked click.
 func (j *job) failOnce(c click) (click, error) {
 	if !c.Marked || j.errorFile == "" {
 		return c, nil
@@ -76,13 +77,12 @@ func (j *job) failOnce(c click) (click, error) {
 		return c, nil
 	}
 	if err != nil {
-		return c, fmt.Errorf("remembering the error: %w", err)
+		return c, fmt.Errorf("creating the error file: %w", err)
 	}
 	return c, errors.Join(errMarked, f.Close())
 }
 
-// summary is what is computed of the clicks in a window: their number, and
-// the percentiles of their latency.
+// summary is the aggregate of a window: the number of clicks and their latency percentiles.
 type summary = agg.Both[int64, []float64]
 
 func latencies() agg.Aggregator[click, []byte, summary] {

@@ -1,15 +1,13 @@
-// Command quickstart shows what Weir is for, in one run: a job reads clicks
-// from Kafka, drops repeated requests, computes latency percentiles for each
-// page over sliding windows of event time and writes them to Kafka, exactly
-// once, while one of its operators fails and its process is killed.
+// Command quickstart demonstrates exactly-once processing. A job reads clicks from Kafka, drops
+// duplicate requests, computes latency percentiles per page over sliding event-time windows, and
+// writes the results to Kafka. During the run an operator fails and the job's process is killed.
 //
 //	go run ./examples/quickstart
 //
-// The command is two programs. Without a first argument "job" it is the
-// director: it starts a Kafka broker inside its process, produces the clicks,
-// runs the job as a child process, has it fail and crash, and compares the
-// output with a computation of its own. "quickstart job" is the job, a program
-// like any other: see job.go, and try "quickstart job graph".
+// The command contains two programs. By default it runs the driver, which starts an in-process
+// Kafka broker, produces the clicks, runs the job as a child process, injects the failures, and
+// compares the output with an independent computation. With the first argument "job" it runs the
+// job, an ordinary runner.Main program: see job.go, and try "quickstart job graph".
 package main
 
 import (
@@ -25,7 +23,7 @@ import (
 	"time"
 )
 
-// options are the flags of the director.
+// options holds the driver's flags.
 type options struct {
 	records     int
 	seed        uint64
@@ -37,13 +35,13 @@ type options struct {
 }
 
 func (o *options) define(f *flag.FlagSet) {
-	f.IntVar(&o.records, "records", 1_000_000, "clicks to produce, at least 1000")
-	f.Uint64Var(&o.seed, "seed", 1, "seed of the clicks and of the moment of the kill")
-	f.StringVar(&o.servers, "bootstrap-servers", "", "use this Kafka, HOST:PORT, instead of one inside the process")
-	f.IntVar(&o.parallelism, "parallelism", 2, "subtasks of each operator")
-	f.BoolVar(&o.json, "json", false, "write the verdict as one JSON object, as the last line of standard output")
-	f.BoolVar(&o.keep, "keep", false, "keep the directory with checkpoints and log, and the topics of a real Kafka")
-	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "give up after this time")
+	f.IntVar(&o.records, "records", 1_000_000, "number of clicks to produce, at least 1000")
+	f.Uint64Var(&o.seed, "seed", 1, "random seed for the clicks and for the time of the kill")
+	f.StringVar(&o.servers, "bootstrap-servers", "", "use the Kafka cluster at HOST:PORT instead of an in-process broker")
+	f.IntVar(&o.parallelism, "parallelism", 2, "number of subtasks per operator")
+	f.BoolVar(&o.json, "json", false, "print the verdict as a JSON object on the last line of standard output")
+	f.BoolVar(&o.keep, "keep", false, "keep the checkpoints, the job's log and, with --bootstrap-servers, the topics")
+	f.DurationVar(&o.timeout, "timeout", 5*time.Minute, "abort the run after this time")
 }
 
 func (o *options) check() error {
@@ -71,7 +69,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	r, err := direct(ctx, &o, os.Stdout)
+	r, err := drive(ctx, &o, os.Stdout)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "quickstart:", err)
 		os.Exit(1)
@@ -81,10 +79,10 @@ func main() {
 	}
 }
 
-// direct does one run, writes its report and returns it.
-func direct(ctx context.Context, o *options, out io.Writer) (*report, error) {
+// drive runs the scenario once, writes the report to out and returns the report.
+func drive(ctx context.Context, o *options, out io.Writer) (*report, error) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("not done after %v", o.timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("timed out after %v (see --timeout)", o.timeout))
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -93,27 +91,27 @@ func direct(ctx context.Context, o *options, out io.Writer) (*report, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &scenario{options: o, say: newSay(out, began)}
+	s := &scenario{options: o, logf: newLogf(out, began)}
 	if s.broker, err = openBroker(ctx, o.servers); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(work))
 	}
 	defer s.broker.close()
-	s.say("broker     %s", s.broker.describe())
+	s.logf("broker     %s", s.broker.describe())
 
-	s.child = newChild(s.broker, o, work, fail, s.say)
+	s.child = newChild(s.broker, o, work, fail, s.logf)
 	got, err := s.prepareAndRun(ctx)
 	s.child.stop()
 	if err != nil {
-		return nil, fmt.Errorf("%w\n(checkpoints and log are in %s)", err, work)
+		return nil, fmt.Errorf("%w\n(the checkpoints and the job's log are in %s)", err, work)
 	}
-	r := newReport(newVerdict(s.want, got.results, got.late), s.child.now(), len(s.traffic.clicks)+len(s.traffic.closing)+len(s.traffic.late), time.Since(began))
+	r := newReport(newVerdict(s.want, got.results, got.late), s.child.currentHistory(), len(s.traffic.clicks)+len(s.traffic.closing)+len(s.traffic.late), time.Since(began))
 	return r, errors.Join(r.write(out, o.json), s.cleanUp(work, r.exact()))
 }
 
 func (s *scenario) prepareAndRun(ctx context.Context) (_ *output, err error) {
 	s.traffic = newTraffic(s.options.records, s.options.seed)
 	s.want = newReference(s.traffic)
-	s.say("clicks     %s from seed %d, %s results and late records expected", thousands(len(s.traffic.clicks)), s.options.seed, thousands(s.want.size()))
+	s.logf("input      %s clicks from seed %d; expecting %s output records", thousands(len(s.traffic.clicks)), s.options.seed, thousands(s.want.size()))
 	if s.producer, err = s.broker.producer(); err != nil {
 		return nil, err
 	}
@@ -121,10 +119,11 @@ func (s *scenario) prepareAndRun(ctx context.Context) (_ *output, err error) {
 	return s.run(ctx)
 }
 
-// cleanUp removes what a run leaves behind, unless somebody may want to look.
+// cleanUp deletes the work directory and the topics, unless --keep is set or the output was not
+// exact.
 func (s *scenario) cleanUp(work string, exact bool) error {
 	if s.options.keep || !exact {
-		s.say("kept       checkpoints and log in %s", filepath.Clean(work))
+		s.logf("cleanup    kept the checkpoints and the job's log in %s", filepath.Clean(work))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// TestMain lets the test binary be the job, too: the director starts its own
-// executable.
+// TestMain lets the test binary act as the job, because the driver starts its own executable.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "job" {
 		main()
@@ -30,7 +29,7 @@ func checkRun(t *testing.T, records, parallelism int) {
 	}
 	var out bytes.Buffer
 	o := &options{records: records, seed: 42, parallelism: parallelism, json: true, timeout: 2 * time.Minute}
-	r, err := direct(t.Context(), o, &out)
+	r, err := drive(t.Context(), o, &out)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}

@@ -9,8 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// producer writes clicks to the input topic, each to its partition and in
-// order.
+// producer writes clicks to the input topic, in order and to their assigned partitions.
 type producer struct{ client *kgo.Client }
 
 func (b *broker) producer() (*producer, error) {
@@ -27,8 +26,8 @@ func (b *broker) producer() (*producer, error) {
 	return &producer{cl}, nil
 }
 
-// produce writes the clicks and returns when the broker has them all.
-func (p *producer) produce(ctx context.Context, cs []sent) error {
+// produce writes the clicks and returns when the broker has acknowledged all of them.
+func (p *producer) produce(ctx context.Context, cs []packedClick) error {
 	var (
 		once  sync.Once
 		first error

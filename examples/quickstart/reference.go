@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// pageWindow names a result: a page and the start of a window.
+// pageWindow identifies a result by its page and window start.
 type pageWindow struct {
 	page  string
 	start int64
 }
 
-// answer is what is right for a page and a window.
+// answer is the expected result for a page and window.
 type answer struct {
 	count    int64
 	p75, p99 bounds
 }
 
-// bounds are the smallest and the largest value that is right.
+// bounds is an inclusive range of acceptable values.
 type bounds struct{ low, high float64 }
 
-func (b bounds) hold(v float64) bool { return b.low <= v && v <= b.high }
+func (b bounds) contains(v float64) bool { return b.low <= v && v <= b.high }
 
-// reference is the whole output that the job must produce.
+// reference is the complete output that the job must produce.
 type reference struct {
 	windows map[pageWindow]answer
 	late    map[string]click
@@ -30,11 +30,10 @@ type reference struct {
 
 func (r *reference) size() int { return len(r.windows) + len(r.late) }
 
-// newReference computes the output from what is sent: by sorting, in memory,
-// with nothing of the stream processor.
+// newReference computes the expected output in memory by sorting the input. It does not use Weir.
 func newReference(t *traffic) *reference {
 	r := &reference{windows: map[pageWindow]answer{}, late: map[string]click{}}
-	byPage := make([][]sent, pages)
+	byPage := make([][]packedClick, pages)
 	for _, c := range distinct(t.clicks) {
 		byPage[c.page] = append(byPage[c.page], c)
 	}
@@ -48,9 +47,9 @@ func newReference(t *traffic) *reference {
 }
 
 // distinct keeps the first record of each request.
-func distinct(cs []sent) []sent {
+func distinct(cs []packedClick) []packedClick {
 	seen := make(map[uint32]bool, len(cs))
-	var first []sent
+	var first []packedClick
 	for _, c := range cs {
 		if !seen[c.request] {
 			seen[c.request] = true
@@ -61,11 +60,11 @@ func distinct(cs []sent) []sent {
 }
 
 // addPage adds the windows of one page.
-func (r *reference) addPage(cs []sent) {
+func (r *reference) addPage(cs []packedClick) {
 	if len(cs) == 0 {
 		return
 	}
-	slices.SortFunc(cs, func(a, b sent) int { return int(a.at - b.at) })
+	slices.SortFunc(cs, func(a, b packedClick) int { return int(a.at - b.at) })
 	size, slide := windowSize.Milliseconds(), windowSlide.Milliseconds()
 	from, to := 0, 0
 	first := cs[0].at - cs[0].at%slide - size + slide
@@ -82,7 +81,7 @@ func (r *reference) addPage(cs []sent) {
 	}
 }
 
-func newAnswer(cs []sent) answer {
+func newAnswer(cs []packedClick) answer {
 	latencies := make([]float64, len(cs))
 	for i, c := range cs {
 		latencies[i] = c.latencyMS()
@@ -95,9 +94,9 @@ func newAnswer(cs []sent) answer {
 	}
 }
 
-// percentile bounds what may be reported for the quantile q of sorted values:
-// the exact one, interpolated between the two closest ranks, give or take the
-// relative error of the sketch. The last factor is for rounding.
+// percentile returns the acceptable range for quantile q of the sorted values. The range is the
+// exact quantile, interpolated between the two closest ranks, plus or minus the sketch's relative
+// error and a margin for rounding.
 func percentile(sorted []float64, q float64) bounds {
 	const rounding = 1e-9
 	rank := q * float64(len(sorted)-1)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// report is the outcome of a run. Its JSON form is what --json writes.
+// report is the outcome of a run. The --json flag prints it as JSON.
 type report struct {
 	*verdict
 	Restarts    int     `json:"restarts"`
@@ -31,8 +31,8 @@ func newReport(v *verdict, h history, produced int, took time.Duration) *report 
 	}
 }
 
-// replayed is how many records were read more than once. What a killed process
-// had read since it last told is not in it.
+// replayed returns a lower bound for the number of records that were read again. It misses the
+// records that a killed process read after its last progress event.
 func (r *report) replayed() int { return max(0, int(r.history.records())-r.produced) }
 
 func (r *report) write(w io.Writer, asJSON bool) error {
@@ -51,17 +51,17 @@ func (r *report) writeTable(w io.Writer) error {
 		fmt.Fprintf(t, "  %s\t%9s\t%s\n", name, thousands(n), note)
 	}
 	fmt.Fprintln(t)
-	row("errors in an operator", r.history.failures, "recovered from inside the process")
-	row("kills", r.Kills, "SIGKILL, and the same command again")
+	row("operator errors", r.history.failures, "the job restarted within its process")
+	row("kills", r.Kills, "SIGKILL, followed by the same command")
 	row("restarts", r.Restarts, "")
 	row("checkpoints", r.Checkpoints, "completed")
-	row("records replayed", r.replayed(), "at least: read again after a restart")
+	row("records replayed", r.replayed(), "read again after a restart (lower bound)")
 	fmt.Fprintln(t)
-	row("expected", r.Expected, "results of a page and a window, and late records")
-	row("got", r.Got, fmt.Sprintf("%s of them late records", thousands(r.Late)))
+	row("expected", r.Expected, "window results and late records")
+	row("got", r.Got, fmt.Sprintf("including %s late records", thousands(r.Late)))
 	row("lost", r.Lost, "")
 	row("duplicated", r.Duplicated, "")
-	row("wrong", r.Wrong, "count not exact, a percentile off by more than 1 %, or not expected at all")
+	row("wrong", r.Wrong, "wrong count, percentile off by more than 1 %, or unexpected record")
 	fmt.Fprintln(t)
 	word := "EXACT"
 	if !r.exact() {
@@ -71,9 +71,9 @@ func (r *report) writeTable(w io.Writer) error {
 	return t.Flush()
 }
 
-// newSay returns a function that writes a line of progress, with the seconds
-// since the start in front. It may be called by several goroutines.
-func newSay(w io.Writer, began time.Time) func(string, ...any) {
+// newLogf returns a function that prints a progress line, prefixed with the seconds since began.
+// The function is safe for concurrent use.
+func newLogf(w io.Writer, began time.Time) func(string, ...any) {
 	var mu sync.Mutex
 	return func(format string, args ...any) {
 		mu.Lock()
@@ -82,7 +82,7 @@ func newSay(w io.Writer, began time.Time) func(string, ...any) {
 	}
 }
 
-// thousands is n with commas: 1,234,567.
+// thousands formats n with commas, as in 1,234,567.
 func thousands(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// scenario is one run: it feeds the job, has it fail and crash, and reads
-// what it wrote.
+// scenario is one run of the quickstart. It produces the input, makes the job fail and crash, and
+// reads the output.
 type scenario struct {
 	options  *options
 	broker   *broker
@@ -16,54 +16,56 @@ type scenario struct {
 	want     *reference
 	producer *producer
 	child    *child
-	say      func(format string, args ...any)
+	logf     func(format string, args ...any)
 }
 
-// run goes through the acts.
+// run executes the steps in order and returns the job's complete output.
 func (s *scenario) run(ctx context.Context) (*output, error) {
-	for _, act := range []func(context.Context) error{
-		s.firstCheckpoint, s.failure, s.crash, s.remainder, s.results, s.late, s.suspend,
+	for _, step := range []func(context.Context) error{
+		s.firstCheckpoint, s.injectError, s.crash, s.produceRest, s.awaitResults, s.produceLate, s.suspend,
 	} {
-		if err := act(ctx); err != nil {
+		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return s.readAll(ctx)
 }
 
-// produce writes a part of the clicks, given in percent of all.
+// produce writes the clicks in the range [from, to), given in percent of all clicks.
 func (s *scenario) produce(ctx context.Context, from, to int) error {
 	n := len(s.traffic.clicks)
 	cs := s.traffic.clicks[n*from/100 : n*to/100]
 	if err := s.producer.produce(ctx, cs); err != nil {
 		return err
 	}
-	s.say("producer   %s clicks more, %d %% of the input", thousands(len(cs)), to)
+	s.logf("producer   sent %s clicks, %d %% of the input so far", thousands(len(cs)), to)
 	return nil
 }
 
-// firstCheckpoint starts the job and lets it come to something to recover from.
+// firstCheckpoint starts the job and waits until the job has read records and completed a
+// checkpoint.
 func (s *scenario) firstCheckpoint(ctx context.Context) error {
 	if err := s.child.start(); err != nil {
 		return err
 	}
-	s.say("job        started as process %d, parallelism %d", s.child.process.Process.Pid, s.options.parallelism)
+	s.logf("job        started as process %d, parallelism %d", s.child.process.Process.Pid, s.options.parallelism)
 	if err := s.produce(ctx, 0, 25); err != nil {
 		return err
 	}
-	return s.child.await(ctx, func(h *history) bool { return h.checkpoints > 0 && h.now > 0 })
+	return s.child.await(ctx, func(h *history) bool { return h.checkpoints > 0 && h.readCurrent > 0 })
 }
 
-// failure lets the job run into the marked record. It recovers in its process.
-func (s *scenario) failure(ctx context.Context) error {
+// injectError produces the part of the input that contains the marked click, and waits until the
+// job has restarted in its process and completed another checkpoint.
+func (s *scenario) injectError(ctx context.Context) error {
 	if err := s.produce(ctx, 25, 50); err != nil {
 		return err
 	}
 	return s.child.await(ctx, func(h *history) bool { return h.failures > 0 && h.sinceFailure > 0 })
 }
 
-// crash kills the job while clicks are pouring in, after a random part of two
-// checkpoint intervals, and starts the same command again.
+// crash kills the job while clicks are being produced, after a random delay of up to two checkpoint
+// intervals. It then runs the same command again.
 func (s *scenario) crash(ctx context.Context) error {
 	produced := make(chan error, 1)
 	go func() { produced <- s.produce(ctx, 50, 90) }()
@@ -77,34 +79,34 @@ func (s *scenario) crash(ctx context.Context) error {
 	if err := s.child.kill(); err != nil {
 		return err
 	}
-	h := s.child.now()
-	s.say("kill       SIGKILL to process %d, %s records read, last checkpoint %d", s.child.process.Process.Pid, thousands(int(h.now)), h.last)
+	h := s.child.currentHistory()
+	s.logf("kill       sent SIGKILL to process %d after %s records; the last checkpoint is %d", s.child.process.Process.Pid, thousands(int(h.readCurrent)), h.last)
 	if err := s.child.start(); err != nil {
 		return err
 	}
-	s.say("job        the same command again, as process %d", s.child.process.Process.Pid)
+	s.logf("job        started again with the same command, as process %d", s.child.process.Process.Pid)
 	return <-produced
 }
 
-// remainder produces what was held back so that the crash falls within the
-// input, and the records that close the windows.
-func (s *scenario) remainder(ctx context.Context) error {
+// produceRest produces the clicks that were held back so that the crash happens before the end of
+// the input, and then the records that close the windows.
+func (s *scenario) produceRest(ctx context.Context) error {
 	if err := s.produce(ctx, 90, 100); err != nil {
 		return err
 	}
 	return s.producer.produce(ctx, s.traffic.closing)
 }
 
-// results waits until there is a result for every page and window.
-func (s *scenario) results(ctx context.Context) error {
+// awaitResults waits until there is a result for every page and window.
+func (s *scenario) awaitResults(ctx context.Context) error {
 	if err := s.awaitOutput(ctx, func(o *output) bool { return s.complete(o.results) }); err != nil {
 		return err
 	}
-	s.say("results    there is one for each of %s pages and windows", thousands(len(s.want.windows)))
+	s.logf("results    received all %s window results", thousands(len(s.want.windows)))
 	return nil
 }
 
-// complete reports whether results has all that is wanted, at least once.
+// complete reports whether results contains every expected page and window at least once.
 func (s *scenario) complete(results []result) bool {
 	if len(results) < len(s.want.windows) {
 		return false
@@ -119,16 +121,17 @@ func (s *scenario) complete(results []result) bool {
 	return len(seen) == len(s.want.windows)
 }
 
-// late produces records whose windows are all closed, and waits for them.
-func (s *scenario) late(ctx context.Context) error {
+// produceLate produces records whose windows are all closed, and waits until they appear in the
+// produceLate topic.
+func (s *scenario) produceLate(ctx context.Context) error {
 	if err := s.producer.produce(ctx, s.traffic.late); err != nil {
 		return err
 	}
-	s.say("producer   %d records that are late for all their windows", len(s.traffic.late))
+	s.logf("producer   sent %d late records, for windows that are already closed", len(s.traffic.late))
 	return s.awaitOutput(ctx, func(o *output) bool { return len(o.late) >= len(s.want.late) })
 }
 
-// awaitOutput reads committed output until there is enough.
+// awaitOutput reads committed output until enough returns true.
 func (s *scenario) awaitOutput(ctx context.Context, enough func(*output) bool) error {
 	c, err := s.broker.consumer()
 	if err != nil {
@@ -136,7 +139,7 @@ func (s *scenario) awaitOutput(ctx context.Context, enough func(*output) bool) e
 	}
 	defer c.close()
 	if err := c.until(ctx, enough); err != nil {
-		return fmt.Errorf("waiting for output, %d results and %d late records so far: %w", len(c.read.results), len(c.read.late), err)
+		return fmt.Errorf("waiting for output (%d results and %d late records so far): %w", len(c.read.results), len(c.read.late), err)
 	}
 	return nil
 }
@@ -145,11 +148,11 @@ func (s *scenario) suspend(ctx context.Context) error {
 	if err := s.child.suspend(ctx); err != nil {
 		return err
 	}
-	s.say("job        suspended with a final snapshot")
+	s.logf("job        suspended with a final snapshot")
 	return nil
 }
 
-// readAll reads the output topics once more, from end to end.
+// readAll reads the output topics again, from beginning to end.
 func (s *scenario) readAll(ctx context.Context) (*output, error) {
 	c, err := s.broker.consumer()
 	if err != nil {

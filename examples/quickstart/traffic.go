@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// The shape of the traffic. Times are event time: a million records pass in
-// seconds and tell of twenty minutes.
+// Parameters of the generated traffic. Durations are in event time: the input covers twenty minutes
+// but is produced in seconds.
 const (
 	partitions = 4
 	pages      = 20
 	span       = 20 * time.Minute
-	// disorder bounds how far a record lies behind the newest of its
-	// partition. The job's watermark allows for as much.
+	// disorder is the maximum time by which a record trails the newest record of its partition. The
+	// job's watermark strategy uses the same bound.
 	disorder = 5 * time.Second
-	// duplicates is the share of records that repeat an earlier one.
+	// duplicates is the fraction of records that repeat an earlier record.
 	duplicates = 0.05
 	maxLate    = 200
 )
@@ -23,18 +23,18 @@ const (
 // epoch is the event time of the first click.
 var epoch = time.Date(2026, time.March, 14, 9, 0, 0, 0, time.UTC).UnixMilli()
 
-// traffic is everything that goes into the input topic.
+// traffic holds all records of the input topic.
 type traffic struct {
-	// clicks in the order in which they are produced, duplicates among them.
-	clicks []sent
-	// closing is one record for each partition, far enough ahead to close all
-	// windows of clicks.
-	closing []sent
-	// late are for windows that are closed by then, with duplicates.
-	late []sent
+	// clicks holds the clicks, including duplicates, in the order in which they are produced.
+	clicks []packedClick
+	// closing holds one record per partition, far enough ahead in event time to close all windows
+	// that contain clicks.
+	closing []packedClick
+	// late holds records, including duplicates, for windows that closing has closed.
+	late []packedClick
 }
 
-// generator draws traffic from a seed.
+// generator generates pseudo-random traffic from a seed.
 type generator struct {
 	rand *rand.Rand
 	next uint32
@@ -42,7 +42,7 @@ type generator struct {
 	step float64
 }
 
-// newTraffic makes the traffic of a seed; the same arguments make the same.
+// newTraffic generates the traffic for a seed. The result is deterministic.
 func newTraffic(records int, seed uint64) *traffic {
 	g := &generator{
 		rand: rand.New(rand.NewPCG(seed, 0x7765_6972)),
@@ -55,9 +55,9 @@ func newTraffic(records int, seed uint64) *traffic {
 	return t
 }
 
-func (g *generator) clicks(n int) []sent {
-	cs := make([]sent, 0, n)
-	// The error comes after a quarter and before the half of the input.
+func (g *generator) clicks(n int) []packedClick {
+	cs := make([]packedClick, 0, n)
+	// The click that triggers the error is in the second quarter of the input.
 	marked := n/4 + g.rand.IntN(max(1, n/4))
 	for i := range n {
 		now := epoch + int64(float64(i)*g.step)
@@ -72,8 +72,9 @@ func (g *generator) clicks(n int) []sent {
 	return cs
 }
 
-// repeat sometimes picks an earlier click that is not out of bounds yet.
-func (g *generator) repeat(cs []sent, now int64) (c sent, ok bool) {
+// repeat randomly decides whether the next record is a duplicate. If so, it returns an earlier
+// click that is still within the disorder bound.
+func (g *generator) repeat(cs []packedClick, now int64) (c packedClick, ok bool) {
 	if len(cs) == 0 || g.rand.Float64() >= duplicates {
 		return c, false
 	}
@@ -88,11 +89,11 @@ func (g *generator) repeat(cs []sent, now int64) (c sent, ok bool) {
 	return c, false
 }
 
-// click makes a new click: some pages are more popular, some slower, and
-// latencies have a long tail.
-func (g *generator) click(at int64) sent {
+// click generates a new click. Pages differ in popularity and typical latency, and latencies have a
+// long tail.
+func (g *generator) click(at int64) packedClick {
 	page := uint8(pages * math.Pow(g.rand.Float64(), 1.5))
-	c := sent{at: at, request: g.next, page: min(page, pages-1)}
+	c := packedClick{at: at, request: g.next, page: min(page, pages-1)}
 	c.latency = g.latency(c.page)
 	g.next++
 	return c
@@ -103,9 +104,9 @@ func (g *generator) latency(page uint8) int32 {
 	return int32(100*typical*math.Exp(0.6*g.rand.NormFloat64())) + 1
 }
 
-func (g *generator) closing() []sent {
+func (g *generator) closing() []packedClick {
 	at := epoch + (span + windowSize + windowSlide + 2*disorder).Milliseconds()
-	cs := make([]sent, partitions)
+	cs := make([]packedClick, partitions)
 	for p := range cs {
 		cs[p] = g.click(at)
 		cs[p].partition = uint8(p)
@@ -113,10 +114,10 @@ func (g *generator) closing() []sent {
 	return cs
 }
 
-// late makes n requests at the time and for the page of clicks, so that the
-// results of all their windows are known to exist, and repeats some of them.
-func (g *generator) late(clicks []sent, n int) []sent {
-	cs := make([]sent, 0, n+n/8)
+// late generates n new requests and duplicates some of them. Each request copies the time and page
+// of an existing click, so all its windows are known to have a result.
+func (g *generator) late(clicks []packedClick, n int) []packedClick {
+	cs := make([]packedClick, 0, n+n/8)
 	for i := range n {
 		c := clicks[g.rand.IntN(len(clicks))]
 		c.request, c.latency, c.marked = g.next, g.latency(c.page), false

@@ -58,7 +58,7 @@ func TestDisorderStaysWithinItsBound(t *testing.T) {
 func TestOneRequestIsMarkedInTheSecondQuarter(t *testing.T) {
 	for seed := range uint64(50) {
 		clicks := newTraffic(1000, seed).clicks
-		at := slices.IndexFunc(clicks, func(c sent) bool { return c.marked })
+		at := slices.IndexFunc(clicks, func(c packedClick) bool { return c.marked })
 		if at < 250 || at >= 500 {
 			t.Fatalf("seed %d: record %d is the first that is marked, want one from 250 to 499", seed, at)
 		}
@@ -70,7 +70,7 @@ func TestOneRequestIsMarkedInTheSecondQuarter(t *testing.T) {
 	}
 }
 
-func TestClosingAndLateRecordsLieOutsideAllWindows(t *testing.T) {
+func TestClosingAndLateRecordsAreOutsideAllWindows(t *testing.T) {
 	tr := newTraffic(1000, 5)
 	size, slide := windowSize.Milliseconds(), windowSlide.Milliseconds()
 	lastEnd := int64(0)

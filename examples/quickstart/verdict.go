@@ -2,25 +2,24 @@ package main
 
 import "fmt"
 
-// verdict is how the output compares with the reference. Results and late
-// records count alike in Expected, Got, Lost, Duplicated and Wrong.
+// verdict is the result of comparing the output with the reference. Expected, Got, Lost, Duplicated
+// and Wrong count both window results and late records.
 type verdict struct {
-	// Expected is how many records there should be, Got how many there are.
+	// Expected is the number of records in the reference, and Got the number in the output.
 	Expected int `json:"expected"`
 	Got      int `json:"got"`
-	// Lost are those that are not there at all, Duplicated the copies beyond
-	// the first.
+	// Lost counts the missing records, and Duplicated the extra copies.
 	Lost       int `json:"lost"`
 	Duplicated int `json:"duplicated"`
-	// Wrong are those whose content is not right, or that should not be there.
+	// Wrong counts the records that have incorrect content or are not expected.
 	Wrong int `json:"wrong"`
-	// Late is how many of the late records are in the topic for them.
+	// Late counts the expected late records that are in the late topic.
 	Late int `json:"late"`
 
 	examples []string
 }
 
-// exact reports whether the output is what it must be.
+// exact reports whether the output matches the reference.
 func (v *verdict) exact() bool {
 	return v.Lost == 0 && v.Duplicated == 0 && v.Wrong == 0 && v.Got == v.Expected
 }
@@ -40,7 +39,7 @@ func (v *verdict) checkResults(want *reference, results []result) {
 		a, known := want.windows[key]
 		switch {
 		case !known:
-			v.wrong("no such page and window: %+v", r)
+			v.wrong("unexpected page and window: %+v", r)
 		case seen[key]:
 			v.duplicated("result %+v", r)
 		default:
@@ -50,7 +49,7 @@ func (v *verdict) checkResults(want *reference, results []result) {
 	}
 	for key, a := range want.windows {
 		if !seen[key] {
-			v.lost("result of %s from %d, %d requests", key.page, key.start, a.count)
+			v.lost("result for %s in the window starting at %d, with %d requests", key.page, key.start, a.count)
 		}
 	}
 }
@@ -60,11 +59,11 @@ func (v *verdict) checkResult(r result, a answer) {
 	case r.End-r.Start != windowSize.Milliseconds():
 		v.wrong("window is not %v long: %+v", windowSize, r)
 	case r.Count != a.count:
-		v.wrong("%d distinct requests, not: %+v", a.count, r)
-	case !a.p75.hold(r.P75):
-		v.wrong("p75 is from %g to %g, not: %+v", a.p75.low, a.p75.high, r)
-	case !a.p99.hold(r.P99):
-		v.wrong("p99 is from %g to %g, not: %+v", a.p99.low, a.p99.high, r)
+		v.wrong("want a count of %d, got %+v", a.count, r)
+	case !a.p75.contains(r.P75):
+		v.wrong("want p75 between %g and %g, got %+v", a.p75.low, a.p75.high, r)
+	case !a.p99.contains(r.P99):
+		v.wrong("want p99 between %g and %g, got %+v", a.p99.low, a.p99.high, r)
 	}
 }
 
@@ -74,13 +73,13 @@ func (v *verdict) checkLate(want *reference, late []click) {
 		wanted, known := want.late[c.ID]
 		switch {
 		case !known:
-			v.wrong("not a late record: %+v", c)
+			v.wrong("unexpected record in the late topic: %+v", c)
 		case seen[c.ID]:
 			v.duplicated("late record %+v", c)
 		default:
 			v.Late++
 			if c != wanted {
-				v.wrong("late record was %+v, not: %+v", wanted, c)
+				v.wrong("want late record %+v, got %+v", wanted, c)
 			}
 		}
 		seen[c.ID] = true
@@ -107,7 +106,7 @@ func (v *verdict) wrong(format string, args ...any) {
 	v.example("wrong: "+format, args)
 }
 
-// example keeps the first few findings, for the report.
+// example keeps the first few mismatches for the report.
 func (v *verdict) example(format string, args []any) {
 	const enough = 10
 	if len(v.examples) < enough {

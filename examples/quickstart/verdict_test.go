@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// pageAt is a click of page 1 with a latency, seconds after the epoch.
-func pageAt(request uint32, seconds int64, latency int32) sent {
-	return sent{at: epoch + 1000*seconds, request: request, latency: latency * 100, page: 1}
+// pageAt returns a click on page 1, the given number of seconds after epoch.
+func pageAt(request uint32, seconds int64, latency int32) packedClick {
+	return packedClick{at: epoch + 1000*seconds, request: request, latency: latency * 100, page: 1}
 }
 
 func TestReferenceOfAFewClicks(t *testing.T) {
 	tr := &traffic{
-		clicks: []sent{
+		clicks: []packedClick{
 			pageAt(1, 0, 10), pageAt(2, 9, 20), pageAt(2, 9, 20), pageAt(3, 10, 40), pageAt(4, 65, 80),
 		},
-		late: []sent{pageAt(9, 1, 5), pageAt(9, 1, 5)},
+		late: []packedClick{pageAt(9, 1, 5), pageAt(9, 1, 5)},
 	}
 	want := newReference(tr)
 	counts := map[int64]int64{
@@ -31,17 +31,17 @@ func TestReferenceOfAFewClicks(t *testing.T) {
 	if len(want.windows) != len(counts) || len(want.late) != 1 || want.size() != len(counts)+1 {
 		t.Errorf("%d windows and %d late records, want %d and 1", len(want.windows), len(want.late), len(counts))
 	}
-	// Of 10, 20, 40 the 75th percentile is half way from 20 to 40.
+	// The 75th percentile of 10, 20 and 40 is halfway between 20 and 40.
 	p75 := want.windows[pageWindow{"/page/01", epoch}].p75
 	for v, ok := range map[float64]bool{29.5: false, 29.8: true, 30: true, 30.2: true, 30.5: false} {
-		if p75.hold(v) != ok {
+		if p75.contains(v) != ok {
 			t.Errorf("%g for a percentile of 30 is accepted: %v, want %v", v, !ok, ok)
 		}
 	}
 }
 
-// right is the output that the reference wants.
-func right(want *reference) (results []result, late []click) {
+// correctOutput returns an output that matches the reference.
+func correctOutput(want *reference) (results []result, late []click) {
 	for key, a := range want.windows {
 		results = append(results, result{
 			Page: key.page, Start: key.start, End: key.start + windowSize.Milliseconds(), Count: a.count,
@@ -96,7 +96,7 @@ func TestVerdictFindsEveryFault(t *testing.T) {
 		}, verdict{Expected: size, Got: size + 1, Wrong: 1, Late: lateSize}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			results, late := c.fault(right(want))
+			results, late := c.fault(correctOutput(want))
 			got := newVerdict(want, results, late)
 			if c.want.Lost+c.want.Duplicated+c.want.Wrong != len(got.examples) {
 				t.Errorf("the report names %q", got.examples)
