@@ -1,23 +1,24 @@
 #!/usr/bin/env bash
-# Measures Weir beside Apache Flink on the same machine, job by job, each pair
-# in one go, and prints a table of rates in millions of records per second, and
-# for Kafka jobs of CPU time per record, that of the broker apart.
+# Runs each job on Weir and on Apache Flink, back to back on the same machine, and
+# prints a table of rates in millions of records per second. For Kafka jobs it also
+# prints the CPU time per record, with the broker's share listed separately.
 #
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
-#                                   Kafka jobs, "state" is lsm beside RocksDB
+#                                   Kafka jobs, "state" compares lsm with RocksDB
 #
 # state runs the keyed job with values of 100 bytes, both processes limited to
 # LIMIT bytes (default 4 GiB, the page cache included) by a control group where
 # one can be made. STATES are the numbers of keys (default "10000000 80000000":
-# 1 and 8 GB), each of which is written first and then updated, uniform and hot,
-# the first also with a checkpoint every second; UPDATES is how often.
+# 1 and 8 GB), which are written once and then updated with the uniform and the hot
+# distribution. The first size also runs with a checkpoint every second. UPDATES is the
+# number of updates.
 #
-# PAIRS is how often each pair is run (default 1; the table has every run).
+# PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
 # Flink and, for Kafka jobs, of a broker, which both systems then share (KAFKA:
-# HOST:PORT of one that runs already; KAFKA_PORT: where to start one, default
-# 19392). Rates on a shared machine drift: believe the ratios, and run it more
-# than once.
+# HOST:PORT of a running broker; KAFKA_PORT: the port for a new broker, default
+# 19392). Rates on a shared machine drift: rely on the ratios, and run the script
+# more than once.
 set -euo pipefail
 cd "$(dirname "$0")"
 bin=$(mktemp -d)
@@ -41,14 +42,14 @@ workload() {
     tumbling)     echo 30000000 1000000 ;;
     sliding)      echo 6000000 1000 ;;
     kafka-*)      echo "${KAFKA_RECORDS:-5000000}" 10000 ;;
-    *) echo "no job $1" >&2; exit 2 ;;
+    *) echo "unknown job $1" >&2; exit 2 ;;
   esac
 }
 
 json() { sed -n "s/.*\"$1\":\([0-9.e+-]*\).*/\1/p"; }  # NAME
 anchor() { sed -n "s/.*$1=\([0-9.]*\).*/\1/p" | tail -1; } # NAME
 
-# start_kafka starts a broker, unless there is one, and loads it once.
+# start_kafka starts a broker, unless one is running, and loads the input topic once.
 start_kafka() { # RECORDS KEYS
   [ -z "${loaded:-}" ] || return 0
   if [ -z "${KAFKA:-}" ]; then
@@ -59,7 +60,7 @@ start_kafka() { # RECORDS KEYS
   loaded=yes
 }
 
-# broker_ms is the CPU time that the broker has used, if it is ours.
+# broker_ms prints the broker's CPU time, or 0 if this script did not start the broker.
 broker_ms() {
   [ -n "$broker" ] || { echo 0; return; }
   awk -v hz="$(getconf CLK_TCK)" '{ sub(/.*\) /, ""); printf "%.0f\n", ($12 + $13) * 1000 / hz }' "/proc/$(cat "$broker"/node-1/pid)/stat"
@@ -81,16 +82,16 @@ kafka_pair() { # JOB RECORDS KEYS
 pair() { # JOB RECORDS KEYS
   local flink weir
   flink=$(./flink/run.sh "$1" "$2" "$3" 2 2>/dev/null | anchor rate)
-  # Weir needs more records for a steady window of some seconds.
+  # Weir needs more records for several seconds of steady state.
   weir=$("$bin/rate" -job "$1" -records "$(($2 * ${SCALE:-2}))" -keys "$3" -parallelism 2 -json | tail -1 | json records_per_second)
   awk -v j="$1" -v k="$3" -v f="$flink" -v w="$weir" \
     'BEGIN { printf "| %s | %d | %.2f | %.2f | %.1f× | | |\n", j, k, f/1e6, w/1e6, w/f }'
 }
 
-# peak is the memory that limited.sh has told of, in MB with page cache.
+# peak prints the peak memory that limited.sh reported, in MB including the page cache.
 peak() { sed -n 's/.*peak \([0-9]*\) bytes.*/\1/p' "$bin/log" | awk '{ printf "%d", $1 / 1048576 }'; }
 
-# state_pair runs lsm beside RocksDB. Flink gets a quarter of the limit as heap
+# state_pair compares lsm with RocksDB. Flink gets a quarter of the limit as heap
 # and half of it for RocksDB; the JVM needs the rest. Weir gets half, too.
 state_pair() { # KEYS DIST CHECKPOINT_MS
   local limit=${LIMIT:-4294967296} n=${UPDATES:-6000000} flink weir fp wp every=() m=$((1 << 20))

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Runs a command in a control group that limits its memory, page cache included,
-# and tells on standard error how much it had and how much of that was resident.
+# and reports its peak memory use on standard error.
 #
 #   limited.sh BYTES COMMAND...
 #
-# Where no control group can be made it says so and runs the command without:
-# then only what the command itself is told limits it.
+# If no control group can be created, the script prints a warning and runs the command
+# anyway. Only the command's own memory options limit it then.
 set -euo pipefail
 limit=$1
 shift
 
-# make_group makes a group beside or below this process's own and prints it.
+# make_group creates a sibling or child of this process's control group and prints its path.
 make_group() {
   local own base
   own=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
@@ -34,12 +34,12 @@ make_group() {
 
 group=$(make_group || true)
 if [ -z "$group" ]; then
-  echo "limited.sh: no control group can be made here; running without a limit of $limit bytes" >&2
+  echo "limited.sh: cannot create a control group; running without a limit of $limit bytes" >&2
   exec "$@"
 fi
 trap 'rmdir "$group" 2>/dev/null || true' EXIT
 status=0
-# The command runs beside the shell, which could not pass on a signal otherwise.
+# The command runs in the background so that the shell can forward signals to it.
 GROUP=$group bash -c 'echo $$ > "$GROUP/cgroup.procs"; exec "$@"' - "$@" &
 child=$!
 trap 'kill "$child" 2>/dev/null' TERM INT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Runs every fuzz test for a while, on each processor one:
-# scripts/fuzz.sh [HOW LONG, default 20000x]
+# Runs every fuzz test briefly, one test per processor at a time:
 #
-# 20000x is that many inputs. 10s is a time, at whose end Go before 1.27 now and
-# then fails with "context deadline exceeded" (golang/go#75804).
+#   scripts/fuzz.sh [FUZZTIME]
+#
+# FUZZTIME is a number of inputs (default 20000x) or a duration such as 10s. With a duration,
+# Go before 1.27 sometimes fails with "context deadline exceeded" (golang/go#75804).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export fuzztime=${1:-20000x}
@@ -18,8 +19,8 @@ packages() {
   done
 }
 
-# fuzz runs the tests of a package, from one binary: to link it takes longer
-# than what each of them has here. An input that fails is in its testdata.
+# fuzz runs a package's fuzz tests from one binary, because linking takes longer than a
+# test. A failing input is saved in the package's testdata.
 fuzz() { # DIR
   local test=$bin/${1//\//_} name said
   go test -c -fuzz . -o "$test" "$1" > /dev/null || exit 255 # ends xargs

@@ -1,13 +1,13 @@
-# What the scripts of servers for tests have in common; it is sourced. DIR is
-# absolute, as full prints it.
+# Functions shared by the scripts that run test servers. This file is sourced. DIR is
+# an absolute path, as printed by the function full.
 
-usage() { # [MISTAKE]
+usage() { # [MESSAGE]
   [ -z "${1:-}" ] || printf '%s\n\n' "$1" >&2
   sed -n '2,/^set /{ /^# \{0,1\}/s///p; }' "$0" >&2
   exit 2
 }
 
-fail() { echo "$1" >&2; exit 1; } # MISTAKE
+fail() { echo "$1" >&2; exit 1; } # MESSAGE
 
 full() { (cd "$1" && pwd -P); } # DIR
 
@@ -15,14 +15,14 @@ check_port() { # PORT
   [[ $1 =~ ^[1-9][0-9]{0,4}$ ]] || usage "port $1: it must be a number"
 }
 
-# check_free fails if something listens at a port: it would be taken for the
-# server.
+# check_free fails if the port is in use, because that listener would be mistaken for
+# the server.
 check_free() { # PORT
-  ! (exec 3<> "/dev/tcp/127.0.0.1/$1") 2>/dev/null || fail "port $1 is in use: name another one"
+  ! (exec 3<> "/dev/tcp/127.0.0.1/$1") 2>/dev/null || fail "port $1 is in use: choose another port"
 }
 
-# running prints the process id in a file, if the command line of that process
-# matches a pattern: it may be another process by now.
+# running prints the process id stored in FILE if that process's command line matches
+# PATTERN. The id may have been reused by another process.
 running() { # FILE PATTERN
   local pid command
   [ -f "$1" ] || return 1
@@ -37,8 +37,7 @@ running() { # FILE PATTERN
   echo "$pid"
 }
 
-# await_end waits until a process that was told to end has, and kills it if it
-# does not.
+# await_end waits for a signaled process to exit, and kills it after SECONDS.
 await_end() { # FILE PATTERN SECONDS
   local pid
   for _ in $(seq $(($3 * 20))); do
@@ -48,10 +47,10 @@ await_end() { # FILE PATTERN SECONDS
   kill -9 "$pid" 2>/dev/null || true
 }
 
-# single is the command line of a server of one process that keeps DIR/data and
-# answers HTTP at DIR/port. It defines install, pattern (of its command line,
-# for DIR), serve (replaces the shell by the server), url (for PORT), and
-# default_port.
+# single implements the commands for a single-process HTTP server that keeps its data in
+# DIR/data and its port number in DIR/port. The calling script defines default_port and
+# the functions install, pattern (matches the server's command line for DIR), serve
+# (replaces the shell with the server) and url (prints the address for PORT).
 single() { # ARGUMENT...
   local command=${1:-}
   [ $# -eq 0 ] || shift
@@ -77,18 +76,18 @@ start_single() { # DIR [PORT]
   local port=${2:-$default_port}
   check_port "$port"
   install
-  [ ! -e "$1/data" ] || fail "$1 has a server already: name another folder, remove it, or restart it"
+  [ ! -e "$1/data" ] || fail "$1 already has a server: use another directory, remove it, or restart it"
   check_free "$port"
   mkdir -p "$1/data"
   dir=$(full "$1")
   echo "$port" > "$dir/port"
-  trap 'stop_single "$dir"; rm -rf "$dir/data" "$dir/port"' EXIT # nothing stays behind if it does not start
+  trap 'stop_single "$dir"; rm -rf "$dir/data" "$dir/port"' EXIT # clean up if the server fails to start
   launch_single "$dir"
   trap - EXIT
 }
 
 restart_single() { # DIR
-  ! running "$1/pid" "$(pattern "$1")" > /dev/null || fail "the server in $1 runs already: stop it first"
+  ! running "$1/pid" "$(pattern "$1")" > /dev/null || fail "the server in $1 is already running: stop it first"
   check_free "$(cat "$1/port")"
   dir=$1
   trap 'stop_single "$dir"' EXIT
@@ -103,7 +102,7 @@ launch_single() { # DIR
   echo $! > "$1/pid"
   for _ in $(seq 1200); do
     ! curl -s -o /dev/null "http://127.0.0.1:$port/" || { url "$port"; return; }
-    kill -0 "$(cat "$1/pid")" 2>/dev/null || fail "the server ended; see $1/log"
+    kill -0 "$(cat "$1/pid")" 2>/dev/null || fail "the server exited; see $1/log"
     sleep 0.05
   done
   fail "the server did not start within 60 s; see $1/log"

@@ -1,11 +1,11 @@
-// Command align runs a job with a fast and a slow source, with and without a
-// watermark alignment, and says how far the fast one gets ahead of the slow one
-// in event time, and what the alignment costs the slow one:
+// Command align runs a job with a fast and a slow source, with and without watermark alignment. It
+// reports how far the fast source gets ahead in event time, and how alignment affects the slow
+// source's throughput:
 //
 //	go run ./align -drift 1m
 //
-// Both read as fast as they can; a record of the fast one moves event time on by
-// ten times as much.
+// Both sources read at full speed, but a record of the fast source advances event time ten times as
+// far.
 package main
 
 import (
@@ -31,9 +31,9 @@ const ahead = 10
 
 func main() {
 	drift := flag.Duration("drift", time.Minute, "how far the fast source may be ahead")
-	records := flag.Int64("records", 200_000_000, "of the slow source")
-	perSecond := flag.Int64("density", 100_000, "records of the slow source in a second of event time")
-	pairs := flag.Int("pairs", 5, "how often the job runs with the alignment, and without")
+	records := flag.Int64("records", 200_000_000, "number of records of the slow source")
+	perSecond := flag.Int64("density", 100_000, "records of the slow source per second of event time")
+	pairs := flag.Int("pairs", 5, "number of pairs of runs, one with alignment and one without")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -44,7 +44,7 @@ func main() {
 }
 
 func compare(ctx context.Context, records, perSecond int64, drift time.Duration, pairs int) error {
-	var lead [2]time.Duration // the greatest: free, aligned
+	var lead [2]time.Duration // maximum lead without and with alignment
 	var rates [2][]float64
 	var ratios []float64
 	for pair := range pairs + 1 {
@@ -54,7 +54,7 @@ func compare(ctx context.Context, records, perSecond int64, drift time.Duration,
 			if err := r.run(ctx, drift, aligned == 1); err != nil {
 				return err
 			}
-			if pair > 0 { // the first one warms up
+			if pair > 0 { // the first pair is warm-up
 				lead[aligned] = max(lead[aligned], time.Duration(r.lead.Load())*time.Millisecond)
 				rates[aligned] = append(rates[aligned], float64(records)/r.took.Seconds()/1e6)
 			}
@@ -64,7 +64,7 @@ func compare(ctx context.Context, records, perSecond int64, drift time.Duration,
 		}
 	}
 	fmt.Printf("the fast source was up to %v ahead with a drift of %v, %v without alignment\n", lead[1], drift, lead[0])
-	fmt.Printf("the slow source read %.1f M records/s with it, %.1f without, ratio %.2f (%.2f to %.2f in %d pairs)\n",
+	fmt.Printf("the slow source read %.1f M records/s with alignment, %.1f without, ratio %.2f (%.2f to %.2f in %d pairs)\n",
 		median(rates[1]), median(rates[0]), median(ratios), slices.Min(ratios), slices.Max(ratios), pairs)
 	return nil
 }
@@ -94,7 +94,7 @@ func (r *race) run(ctx context.Context, drift time.Duration, aligned bool) error
 
 func identity(i int64) int64 { return i }
 
-// median returns the middle one, of an even number the greater.
+// median returns the middle value, or the greater of the two middle values.
 func median(of []float64) float64 {
 	sorted := slices.Sorted(slices.Values(of))
 	return sorted[len(sorted)/2]

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// race watches the two sources by the times that they ask for.
+// race tracks the progress of the two sources through their timestamp functions.
 type race struct {
 	records, perSecond int64
 
-	begin time.Time // of the slow source
+	begin time.Time // time of the slow source's first record
 	took  time.Duration
-	// at is the event time of the slow source, lead how far the fast one was
-	// ahead at most, in milliseconds.
+	// at is the slow source's event time, and lead the fast source's maximum lead, both in
+	// milliseconds.
 	at, lead atomic.Int64
 }
 
@@ -20,13 +20,13 @@ func newRace(records, perSecond int64) *race {
 	return &race{records: records, perSecond: perSecond}
 }
 
-// look is how many records pass between two looks at the race.
-const look = 256
+// sampleEvery is the number of records between two samples of a source's event time.
+const sampleEvery = 256
 
 // slow returns the event time of record i of the slow source.
 func (r *race) slow(i int64) int64 {
 	t := i * 1000 / r.perSecond
-	if i%look == 0 {
+	if i%sampleEvery == 0 {
 		r.at.Store(t)
 	}
 	switch i {
@@ -41,7 +41,7 @@ func (r *race) slow(i int64) int64 {
 // fast returns the event time of record i of the fast source.
 func (r *race) fast(i int64) int64 {
 	t := i * 1000 * ahead / r.perSecond
-	if i%look == 0 {
+	if i%sampleEvery == 0 {
 		r.lead.Store(max(r.lead.Load(), t-r.at.Load()))
 	}
 	return t

@@ -1,8 +1,8 @@
-// Package dist draws the keys of records.
+// Package dist generates record keys with uniform or skewed distributions.
 package dist
 
-// Hot maps each distribution to how many of 1,024 records are of the first
-// hundredth of the keys.
+// Hot maps a distribution's name to the number of records in 1,024 that are directed to the hot
+// keys, which are the first 1 % of the keys.
 var Hot = map[string]uint64{"uniform": 0, "hot": 922, "fixed": 1024}
 
 // Mix64 is the finalizer of SplitMix64.
@@ -12,7 +12,7 @@ func Mix64(z uint64) uint64 {
 	return z ^ z>>31
 }
 
-// Key makes a key below keys of a hash; hot is a number of Hot.
+// Key maps a hash to a key in [0, keys). hot is a value of Hot.
 func Key(hash, hot, keys uint64) int64 {
 	if hash&1023 < hot {
 		return int64((hash >> 10) % max(1, keys/100))
@@ -20,6 +20,6 @@ func Key(hash, hot, keys uint64) int64 {
 	return int64(hash % keys)
 }
 
-// Scattered takes the numbers below keys to one another, so that those that
-// follow one another are far apart: keys has no prime factor of that size.
+// Scattered permutes [0, keys) so that consecutive numbers end up far apart. The multiplier is a
+// prime, and keys must not be a multiple of it.
 func Scattered(i, keys uint64) int64 { return int64(i * 2654435761 % keys) }

@@ -2,8 +2,8 @@ package dist
 
 import "testing"
 
-// As many records as a distribution says are of the first hundredth, and all
-// keys come.
+// Each distribution directs its stated fraction of the records to the hot keys, and generates every
+// key of its range.
 func TestKey(t *testing.T) {
 	const keys, n = 1000, 1_000_000
 	for name, want := range map[string]float64{"uniform": 0.01, "hot": 0.90 + 0.1*0.01, "fixed": 1} {

@@ -1,9 +1,9 @@
-// Command expire inserts ever new ids with a short time to live, at full
-// speed, and watches that memory and probe lengths stay flat:
+// Command expire inserts unique ids with a short TTL at full speed, and checks that memory use and
+// probe lengths stay flat:
 //
 //	go run ./expire -duration 5m
 //
-// It ends with exit code 1 if either grew after the first fifth of the time.
+// It exits with code 1 if either grew after the first fifth of the run.
 package main
 
 import (
@@ -68,7 +68,7 @@ func newDedupe(ttl time.Duration) (*dedupe, error) {
 	return d, err
 }
 
-// insert looks up a batch of ids never seen before and marks them seen.
+// insert looks up a batch of new ids and marks them as seen.
 func (d *dedupe) insert() error {
 	for i := range d.ids {
 		d.next++
@@ -86,7 +86,7 @@ func (d *dedupe) insert() error {
 		d.store.Seek(i)
 		dup, err := d.seen.Get()
 		if err == nil && dup {
-			err = fmt.Errorf("id %s was never seen, but is said to be", d.ids[i])
+			err = fmt.Errorf("id %s is new, but the state reports it as seen", d.ids[i])
 		}
 		if err == nil {
 			err = d.seen.Set(true)
@@ -99,7 +99,7 @@ func (d *dedupe) insert() error {
 	return nil
 }
 
-// sample is what is watched.
+// sample holds the values that must stay flat.
 type sample struct {
 	reserved  int64
 	meanProbe float64
@@ -111,7 +111,7 @@ func run(duration, ttl time.Duration) error {
 		return err
 	}
 	begin := time.Now()
-	var settled, last sample
+	var baseline, last sample
 	fmt.Println("seconds  M inserts/s      keys  memory MB  probe mean  probe max")
 	for report, before := begin, uint64(0); time.Since(begin) < duration; {
 		for range 64 {
@@ -122,19 +122,19 @@ func run(duration, ttl time.Duration) error {
 		if now := time.Now(); now.Sub(report) >= duration/30 {
 			s := d.store.Stats()
 			last = sample{d.pool.Reserved(), s.MeanProbe}
-			if settled.reserved == 0 && now.Sub(begin) >= duration/5 {
-				settled = last
+			if baseline.reserved == 0 && now.Sub(begin) >= duration/5 {
+				baseline = last
 			}
 			fmt.Printf("%7.0f  %11.2f  %8d  %9d  %10.2f  %9d\n", now.Sub(begin).Seconds(),
 				float64(d.next-before)/now.Sub(report).Seconds()/1e6, s.Keys, last.reserved>>20, s.MeanProbe, s.MaxProbe)
 			report, before = time.Now(), d.next
 		}
 	}
-	if last.reserved > settled.reserved*11/10 {
-		return fmt.Errorf("memory grew from %d to %d bytes", settled.reserved, last.reserved)
+	if last.reserved > baseline.reserved*11/10 {
+		return fmt.Errorf("memory grew from %d to %d bytes", baseline.reserved, last.reserved)
 	}
-	if last.meanProbe > 1.5*settled.meanProbe+0.5 {
-		return fmt.Errorf("the mean probe grew from %.2f to %.2f", settled.meanProbe, last.meanProbe)
+	if last.meanProbe > 1.5*baseline.meanProbe+0.5 {
+		return fmt.Errorf("the mean probe length grew from %.2f to %.2f", baseline.meanProbe, last.meanProbe)
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
-// Command idlesplits runs a job whose source has many splits of which nothing
-// comes, and says what each costs in memory and all of them in CPU time:
+// Command idlesplits runs a job whose source has many idle splits. It reports the memory per split
+// and the CPU time of all splits together:
 //
 //	go run ./idlesplits -splits 10000 -duration 20s
 //
-// The splits are held by the SplitReader kit, each with a watermark generator of
-// its own, and have brought one record; after a second they are idle.
+// The source uses package splitreader. Each split has its own watermark generator, delivers one
+// record, and becomes idle a second later.
 package main
 
 import (
@@ -41,7 +41,7 @@ func main() {
 	os.Exit(1)
 }
 
-// cost is what a job takes once its splits are idle.
+// cost is a job's resource use after its splits have become idle.
 type cost struct {
 	heap int64
 	cpu  float64 // share of a core
@@ -72,7 +72,7 @@ func measure(splits int, d time.Duration) (cost, error) {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	time.Sleep(3 * time.Second) // the splits fall idle
+	time.Sleep(3 * time.Second) // wait until the splits are idle
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)

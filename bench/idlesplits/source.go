@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// source has splits that bring a record each, and then nothing, for ever.
+// source has splits that each deliver one record and then stay empty.
 type source struct{ splits int }
 
 type split struct{ Number, Next int64 }

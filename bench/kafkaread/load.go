@@ -18,11 +18,11 @@ var codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "snappy": kgo.SnappyCompression(), "zstd": kgo.ZstdCompression(),
 }
 
-// load fills a topic with n records of a size, unless it holds them.
+// load fills a topic with n records of the given size, unless the topic already holds them.
 func load(ctx context.Context, servers, topic, compression string, size int, n int64) error {
 	codec, ok := codecs[compression]
 	if !ok {
-		return fmt.Errorf("-compression %s: it is none, lz4, snappy or zstd", compression)
+		return fmt.Errorf("invalid -compression %s: want none, lz4, snappy or zstd", compression)
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(servers), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(20*time.Millisecond), kgo.ProducerBatchMaxBytes(256<<10), kgo.MaxBufferedRecords(100_000))

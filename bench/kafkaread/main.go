@@ -1,10 +1,10 @@
-// Command kafkaread compares what a record costs that Weir's Kafka source reads
-// with what it costs a bare franz-go consumer with the same options and pools:
+// Command kafkaread compares the cost per record of Weir's Kafka source with that of a bare
+// franz-go consumer that has the same options and pools:
 //
 //	go run ./kafkaread -bootstrap-servers localhost:9092
 //
-// Both read the same topic in turns, in one process, and the cost is the CPU
-// time of the process, client and garbage collection included.
+// The two readers alternate on the same topic in one process. The cost is the CPU time of the
+// process, including the client and garbage collection.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 	"time"
 )
 
-// setup is what is compared.
+// setup holds the parameters of a comparison.
 type setup struct {
 	servers, compression string
 	pairs                int
@@ -32,11 +32,11 @@ type setup struct {
 
 func main() {
 	var s setup
-	flag.StringVar(&s.servers, "bootstrap-servers", "localhost:9092", "a broker")
-	flag.StringVar(&s.compression, "compression", "none", "of the topics: none, lz4, snappy or zstd")
-	flag.IntVar(&s.pairs, "pairs", 5, "how often each of the two reads each topic")
-	flag.StringVar(&s.profiles, "profiles", "", "write a CPU profile of every read to this directory; pprof adds up those it is given together")
-	sizes := flag.String("sizes", "1000,100", "bytes in a value, one topic for each")
+	flag.StringVar(&s.servers, "bootstrap-servers", "localhost:9092", "the broker's HOST:PORT")
+	flag.StringVar(&s.compression, "compression", "none", "compression of the topics: none, lz4, snappy or zstd")
+	flag.IntVar(&s.pairs, "pairs", 5, "number of times that each reader reads each topic")
+	flag.StringVar(&s.profiles, "profiles", "", "write a CPU profile of every read to this directory; pprof can merge them")
+	sizes := flag.String("sizes", "1000,100", "comma-separated value sizes in bytes; each size gets its own topic")
 	volume := flag.Int64("bytes", 1_000_000_000, "bytes of values in each topic")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -44,7 +44,7 @@ func main() {
 	for _, text := range strings.Split(*sizes, ",") {
 		size, err := strconv.Atoi(text)
 		if err != nil || size <= 0 {
-			err = fmt.Errorf("-sizes %s: they must be positive numbers", *sizes)
+			err = fmt.Errorf("invalid -sizes %s: want positive numbers", *sizes)
 		} else {
 			err = s.compare(ctx, size, *volume/int64(size))
 		}
@@ -55,7 +55,7 @@ func main() {
 	}
 }
 
-// reader reads a topic of n records to its end and returns how many came.
+// reader reads a topic of n records to its end and returns the number of records read.
 type reader struct {
 	name string
 	read func(ctx context.Context, servers, topic string, n int64) (int64, error)
@@ -63,7 +63,7 @@ type reader struct {
 
 var readers = []reader{{"bare", readBare}, {"weir", readWeir}}
 
-// compare has both read n records of a size, in turns, and prints the medians.
+// compare lets the readers alternately read n records of the given size, and prints the medians.
 func (s *setup) compare(ctx context.Context, size int, n int64) error {
 	topic := fmt.Sprintf("kafkaread-%s-%d-%d", s.compression, size, n)
 	if err := load(ctx, s.servers, topic, s.compression, size, n); err != nil {
@@ -79,7 +79,7 @@ func (s *setup) compare(ctx context.Context, size int, n int64) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", r.name, err)
 			}
-			if pair > 0 { // the first one warms up
+			if pair > 0 { // the first pair is warm-up
 				costs[r.name] = append(costs[r.name], c)
 			}
 		}
@@ -94,7 +94,7 @@ func (s *setup) compare(ctx context.Context, size int, n int64) error {
 
 // cost returns the CPU time per record of one read, in microseconds.
 func (s *setup) cost(ctx context.Context, r reader, topic string, size, pair int, n int64) (float64, error) {
-	runtime.GC() // nobody pays for what the other one left
+	runtime.GC() // do not charge this reader for the previous reader's garbage
 	if s.profiles != "" {
 		f, err := os.Create(filepath.Join(s.profiles, fmt.Sprintf("%s-%d-%d.prof", r.name, size, pair)))
 		if err != nil {
@@ -110,12 +110,12 @@ func (s *setup) cost(ctx context.Context, r reader, topic string, size, pair int
 	got, err := r.read(ctx, s.servers, topic, n)
 	used := cpuTime() - before
 	if err == nil && got != n {
-		err = fmt.Errorf("%d records came of %s, not %d", got, topic, n)
+		err = fmt.Errorf("read %d records from %s, want %d", got, topic, n)
 	}
 	return float64(used.Nanoseconds()) / 1e3 / float64(n), err
 }
 
-// median returns the middle one, of an even number the greater.
+// median returns the middle value, or the greater of the two middle values.
 func median(of []float64) float64 {
 	sorted := slices.Sorted(slices.Values(of))
 	return sorted[len(sorted)/2]

@@ -34,8 +34,7 @@ func readWeir(ctx context.Context, servers, topic string, _ int64) (int64, error
 	return job.Status().RecordsIn, err
 }
 
-// readBare polls and gives each record back, with the options and pools that
-// Weir's source gives its client.
+// readBare polls and recycles each record, with the client options and pools of Weir's source.
 func readBare(ctx context.Context, servers, topic string, n int64) (int64, error) {
 	offsets := map[int32]kgo.Offset{}
 	for p := range int32(partitions) {
@@ -64,7 +63,7 @@ func readBare(ctx context.Context, servers, topic string, n int64) (int64, error
 	return got, nil
 }
 
-// recordPool and bytePool do what those of Weir's source do.
+// recordPool and bytePool mirror the pools of Weir's source.
 type recordPool struct{ pool sync.Pool }
 
 func (p *recordPool) GetRecords(n int) []kgo.Record {

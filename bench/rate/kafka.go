@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Visit is a record of the Kafka workload; Row is what the jobs write.
+// Visit is an input record of the Kafka jobs, and Row is an output record.
 type (
 	Visit struct {
 		Key string `json:"key"`
@@ -53,8 +53,8 @@ type kafkaFlags struct {
 }
 
 func (k *kafkaFlags) declare() {
-	flag.StringVar(&k.servers, "bootstrap-servers", "localhost:9092", "Kafka jobs: a broker")
-	flag.Int64Var(&k.rate, "rate", 0, "kafka-copy and kafka-window: measure latency, at so many records a second")
+	flag.StringVar(&k.servers, "bootstrap-servers", "localhost:9092", "Kafka jobs: the broker's HOST:PORT")
+	flag.Int64Var(&k.rate, "rate", 0, "kafka-copy and kafka-window: measure latency at this many records per second")
 	flag.StringVar(&k.delivery, "delivery", "exactly-once", "kafka-copy and kafka-window: exactly-once or at-least-once")
 	flag.DurationVar(&k.window, "window", 10*time.Second, "kafka-window: length of windows")
 }
@@ -63,13 +63,13 @@ func (k *kafkaFlags) declare() {
 type kafkaJob struct {
 	flags
 	in, out string
-	stamped bool // the values are times, and are copied as they are
+	stamped bool // the values are timestamps and are copied unchanged
 	source  []kafka.SourceOption
 	sink    []kafka.SinkOption
 }
 
-// defaultInterval is the time between checkpoints of Kafka jobs. Where latency
-// is measured it does not divide usual windows: they would all end at the same
+// defaultInterval returns the checkpoint interval of the Kafka jobs. For latency runs the interval
+// does not divide common window sizes, because every window would otherwise end at the same
 // distance from a checkpoint.
 func defaultInterval(rate int64) time.Duration {
 	if rate > 0 {
@@ -94,7 +94,7 @@ func runKafka(ctx context.Context, f flags) (err error) {
 	} else if err := checkLoad(ctx, f.kafka.servers, k.in, f.records); err != nil {
 		return err
 	}
-	if writes(f.job) {
+	if hasOutputTopic(f.job) {
 		made = append(made, k.out)
 	}
 	defer func() { err = errors.Join(err, deleteTopics(ctx, f.kafka.servers, made)) }()
@@ -114,7 +114,7 @@ func runKafka(ctx context.Context, f flags) (err error) {
 }
 
 func newKafkaJob(f flags, in, out string) *kafkaJob {
-	brokers, hooks := kafka.Brokers(f.kafka.servers), kafka.Client(kgo.WithHooks(f.trouble))
+	brokers, hooks := kafka.Brokers(f.kafka.servers), kafka.Client(kgo.WithHooks(f.monitor))
 	k := &kafkaJob{flags: f, in: in, out: out, source: []kafka.SourceOption{brokers, hooks}, sink: []kafka.SinkOption{brokers, hooks}}
 	if f.kafka.delivery == "exactly-once" {
 		k.sink = append(k.sink, kafka.ExactlyOnce(k.out), kafka.TransactionTimeout(10*time.Minute))
@@ -122,7 +122,7 @@ func newKafkaJob(f flags, in, out string) *kafkaJob {
 	return k
 }
 
-// throughput runs the job to the end of what is loaded.
+// throughput runs the job to the end of the loaded topic.
 func (k *kafkaJob) throughput(ctx context.Context) (result, error) {
 	k.source = append(k.source, kafka.Until(kafka.Latest()))
 	j := stream.NewJob("rate-" + k.job)
@@ -133,7 +133,7 @@ func (k *kafkaJob) throughput(ctx context.Context) (result, error) {
 	return r, err
 }
 
-// build makes the graph of the job.
+// build defines the job's graph.
 func (k *kafkaJob) build(j *stream.Job) error {
 	j.Parallelism(k.parallelism)
 	var wm []watermark.Strategy[Visit]
@@ -155,7 +155,7 @@ func (k *kafkaJob) build(j *stream.Job) error {
 		k.write(stream.Aggregate(stream.KeyBy(s, visitKey), "sum", window.Tumbling(k.kafka.window), sum,
 			func(key string, w window.Span, v int64) Row { return Row{key, w.End, v} }))
 	default:
-		return fmt.Errorf("no job %q", k.job)
+		return fmt.Errorf("unknown job %q", k.job)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func createTopic(ctx context.Context, servers, topic string) error {
 		return err
 	}
 	defer cl.Close()
-	unlimited := kadm.StringPtr("-1") // what is loaded stays until somebody deletes it
+	unlimited := kadm.StringPtr("-1") // keep the records until the topic is deleted
 	keep := map[string]*string{"retention.ms": unlimited, "retention.bytes": unlimited}
 	_, err = kadm.NewClient(cl).CreateTopic(ctx, partitions, 1, keep, topic)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -179,7 +179,7 @@ func createTopic(ctx context.Context, servers, topic string) error {
 	return nil
 }
 
-// deleteTopics deletes what a run made, also of one that was interrupted.
+// deleteTopics deletes the topics of a run, even if ctx is canceled.
 func deleteTopics(ctx context.Context, servers string, topics []string) error {
 	if len(topics) == 0 {
 		return nil
@@ -214,13 +214,13 @@ func checkLoad(ctx context.Context, servers, topic string, n int64) error {
 	return loadError(topic, n, there, err)
 }
 
-// loadError says what to do about a topic that should hold n records.
+// loadError returns an error with a remedy if a topic does not hold the expected n records.
 func loadError(topic string, n, there int64, err error) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return fmt.Errorf("no topic %s: run -job kafka-load with the same -records and -keys", topic)
 	case err != nil:
-		return fmt.Errorf("look into %s: %w", topic, err)
+		return fmt.Errorf("count the records of %s: %w", topic, err)
 	case there != n:
 		return fmt.Errorf("%s holds %d records, not %d: run -job kafka-load with the same -records and -keys", topic, there, n)
 	}
@@ -268,8 +268,7 @@ func load(ctx context.Context, servers, topic string, n, keys int64) error {
 	return nil
 }
 
-// firstFailure returns a promise, and a channel that gets the first error that
-// the promise is told.
+// firstFailure returns a produce callback and a channel that receives the callback's first error.
 func firstFailure() (promise func(*kgo.Record, error), failed <-chan error) {
 	first := make(chan error, 1)
 	return func(_ *kgo.Record, err error) {
@@ -282,7 +281,7 @@ func firstFailure() (promise func(*kgo.Record, error), failed <-chan error) {
 	}, first
 }
 
-// recordsIn returns how many records a topic holds: not those that were deleted.
+// recordsIn returns the number of records in a topic, excluding deleted records.
 func recordsIn(ctx context.Context, cl *kgo.Client, topic string) (int64, error) {
 	adm := kadm.NewClient(cl)
 	ends, err := sumOffsets(adm.ListEndOffsets(ctx, topic))
@@ -301,12 +300,12 @@ func sumOffsets(listed kadm.ListedOffsets, err error) (sum int64, _ error) {
 	return sum, err
 }
 
-// userKey is the key of the i-th record.
+// userKey returns the key of record i.
 func userKey(i, keys int64) string {
 	return "user-" + strconv.FormatUint(dist.Mix64(uint64(i))%uint64(keys), 10)
 }
 
-// visitJSON is a record of about 85 bytes.
+// visitJSON returns a record of about 85 bytes.
 func visitJSON(key string, ts, val, i int64) []byte {
 	b := make([]byte, 0, 96)
 	b = append(b, `{"key":"`...)

@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// warmUp is left out of the latencies.
+	// warmUp is the initial period that is excluded from the latencies.
 	warmUp = 3 * time.Second
-	// silence is how long nothing must come, beyond the time between
-	// checkpoints, before nothing more is expected.
+	// silence, added to the checkpoint interval, is the time without results after which no more
+	// results are expected.
 	silence = 10 * time.Second
-	// enoughForP999 are the samples from which the slowest thousandth is told.
+	// enoughForP999 is the minimum number of samples for reporting p99.9.
 	enoughForP999 = 1000
 )
 
@@ -33,21 +33,21 @@ type latencyResult struct {
 	Rate     int64   `json:"rate"`
 	Produced float64 `json:"produced_per_second"`
 	Samples  int     `json:"samples"`
-	// Windows is how many windows the samples are of.
+	// Windows is the number of windows that contributed samples.
 	Windows int     `json:"windows,omitempty"`
 	P50     float64 `json:"p50_ms"`
 	P99     float64 `json:"p99_ms"`
 	P999    float64 `json:"p999_ms,omitempty"` // 0: too few samples
 	Max     float64 `json:"max_ms"`
-	// Warnings were printed: the run was disturbed.
+	// Warnings counts the warnings during the run. Any warning makes the figures unreliable.
 	Warnings int64 `json:"warnings,omitempty"`
 }
 
-// latency runs the job on a topic that is being written, at a rate, and
-// measures from the time when a record was due to the time when its result is
-// there: at-least-once when it is acknowledged, exactly-once when a consumer
-// that reads committed records has it. That of a window counts from the record
-// that lets the watermark of the last partition pass its end.
+// latency runs the job while a producer writes to its input at a fixed rate. A latency begins at
+// the time for which a record was scheduled. It ends when the broker acknowledges the result
+// (at-least-once) or when a read_committed consumer receives the result (exactly-once). A window's
+// latency begins with the record that moves the last partition's watermark past the end of the
+// window.
 func (k *kafkaJob) latency(ctx context.Context) error {
 	l := &latencies{passed: map[int64]time.Time{}, ended: map[int64]bool{}, windows: k.job == "kafka-window", window: k.kafka.window.Milliseconds()}
 	if k.kafka.delivery == "at-least-once" {
@@ -58,7 +58,7 @@ func (k *kafkaJob) latency(ctx context.Context) error {
 		return err
 	}
 	defer profiled()
-	run, stop := k.trouble.bound(ctx)
+	run, stop := k.monitor.withBrokerTimeout(ctx)
 	defer stop(nil)
 	var wg sync.WaitGroup
 	part := func(f func(context.Context) error) {
@@ -86,12 +86,12 @@ func (k *kafkaJob) latency(ctx context.Context) error {
 	if err := context.Cause(run); !errors.Is(err, errDone) {
 		return err
 	}
-	return l.show(latencyResult{Job: k.job, Delivery: k.kafka.delivery, Rate: k.kafka.rate, Produced: produced, Warnings: k.trouble.warnings.Load()}, k.json)
+	return l.show(latencyResult{Job: k.job, Delivery: k.kafka.delivery, Rate: k.kafka.rate, Produced: produced, Warnings: k.monitor.warnings.Load()}, k.json)
 }
 
 var errDone = errors.New("done")
 
-// live is the job itself.
+// live returns a function that runs the job.
 func (k *kafkaJob) live(l *latencies) func(context.Context) error {
 	return func(ctx context.Context) error {
 		j := stream.NewJob("rate-" + k.job)
@@ -108,11 +108,11 @@ func (k *kafkaJob) live(l *latencies) func(context.Context) error {
 	}
 }
 
-// feed writes the records when they are due, each stamped with that time, in
-// microseconds, and returns how many a second it managed.
+// feed produces the records on schedule, each stamped with its scheduled time in microseconds. It
+// returns the achieved rate in records per second.
 func (k *kafkaJob) feed(ctx context.Context, l *latencies) (float64, error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(k.kafka.servers), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
-		kgo.RecordDeliveryTimeout(patience), kgo.WithHooks(k.trouble))
+		kgo.RecordDeliveryTimeout(brokerTimeout), kgo.WithHooks(k.monitor))
 	if err != nil {
 		return 0, err
 	}
@@ -145,7 +145,7 @@ func (k *kafkaJob) feed(ctx context.Context, l *latencies) (float64, error) {
 	return float64(k.records) / time.Since(start).Seconds(), err
 }
 
-// consume reads what is committed.
+// consume reads committed results and records their latencies.
 func consume(ctx context.Context, servers, topic string, l *latencies) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(servers), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500*time.Millisecond))
@@ -174,28 +174,29 @@ func consume(ctx context.Context, servers, topic string, l *latencies) error {
 	}
 }
 
-// acknowledged is told of every record that the sink's client is done with.
+// acknowledged is a client hook that records the latency of each result that the broker
+// acknowledges.
 type acknowledged struct{ l *latencies }
 
 func (a acknowledged) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
 	if err == nil {
-		_ = a.l.arrive(r.Value, time.Now()) // what the job wrote itself
+		_ = a.l.arrive(r.Value, time.Now()) // the job's own output always decodes
 	}
 }
 
-// latencies collects what was measured.
+// latencies collects the latency samples.
 type latencies struct {
 	windows bool
 	window  int64 // milliseconds
 
-	mu     sync.Mutex
-	from   time.Time // earlier ones are warm-up
-	end    int64     // of the next window that ends, milliseconds
-	passed map[int64]time.Time
-	ended  map[int64]bool // windows that are measured
-	last   time.Time      // something came
-	came   int64          // results, those of the warm-up included
-	all    []time.Duration
+	mu       sync.Mutex
+	from     time.Time // earlier samples are warm-up
+	end      int64     // end of the next window to close, in milliseconds
+	passed   map[int64]time.Time
+	ended    map[int64]bool // windows that contributed samples
+	last     time.Time      // arrival time of the latest result
+	received int64          // number of results, including warm-up
+	all      []time.Duration
 }
 
 var rows = codec.JSON[Row]()
@@ -207,8 +208,9 @@ func (l *latencies) begin(start time.Time) {
 	l.end = (start.UnixMilli()/l.window + 1) * l.window
 }
 
-// pass notes the windows that a record due at a time lets end, once the other
-// partitions have their next one, which is due at last.
+// pass records the start of the latency for each window that the record scheduled for at closes.
+// The window closes only when every partition has such a record, which is the case at the time
+// last.
 func (l *latencies) pass(at, last time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -218,7 +220,7 @@ func (l *latencies) pass(at, last time.Time) {
 	}
 }
 
-// arrive measures a row.
+// arrive records the latency of a result.
 func (l *latencies) arrive(value []byte, now time.Time) error {
 	r, err := rows.Decode(value)
 	if err != nil {
@@ -227,12 +229,12 @@ func (l *latencies) arrive(value []byte, now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last = now
-	l.came++
+	l.received++
 	since := time.UnixMicro(r.Sum)
 	if l.windows {
 		var ok bool
 		if since, ok = l.passed[r.End]; !ok {
-			return fmt.Errorf("window %d ended before its time", r.End)
+			return fmt.Errorf("the result of window %d arrived before the record that closes the window", r.End)
 		}
 	}
 	if !since.Before(l.from) {
@@ -244,25 +246,26 @@ func (l *latencies) arrive(value []byte, now time.Time) error {
 	return nil
 }
 
-// isComplete says whether every one of n records has its result; how many
-// results windows have is not known.
+// isComplete reports whether all n records have a result. It is always false for windows, whose
+// number of results is unknown.
 func (l *latencies) isComplete(n int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.windows && l.came >= n
+	return !l.windows && l.received >= n
 }
 
-// complete fails if results are missing: those would have been the slowest.
+// complete fails if results are missing, because the missing results would have been the slowest.
 func (l *latencies) complete(n int64) error {
 	if l.windows || l.isComplete(n) {
 		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Errorf("only %d results of %d records came", l.came, n)
+	return fmt.Errorf("received only %d results of %d records", l.received, n)
 }
 
-// awaitQuiet waits until all results of n records came, or nothing for a time.
+// awaitQuiet waits until all n results have arrived, or until no result has arrived for the
+// duration quiet.
 func (l *latencies) awaitQuiet(ctx context.Context, n int64, quiet time.Duration) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -296,12 +299,12 @@ func (l *latencies) show(r latencyResult, asJSON bool) error {
 	return nil
 }
 
-// sum fills in what was measured.
+// sum returns r with the sample counts and percentiles filled in.
 func (l *latencies) sum(r latencyResult) (latencyResult, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.all) == 0 {
-		return r, errors.New("no result came after the warm-up: more records are needed")
+		return r, errors.New("no result arrived after the warm-up: increase -records")
 	}
 	slices.Sort(l.all)
 	at := func(q float64) float64 {
@@ -323,7 +326,7 @@ func (r latencyResult) String() string {
 	if r.Windows > 0 {
 		s += fmt.Sprintf(" of %d windows", r.Windows)
 	}
-	if w := warned(r.Warnings); w != "" {
+	if w := warningNote(r.Warnings); w != "" {
 		s += "\n  " + w
 	}
 	return s

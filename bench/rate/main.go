@@ -1,14 +1,14 @@
-// Command rate measures a job, run through the public API on the embedded
-// runner:
+// Command rate measures the throughput of a job that is built with the public API and run on the
+// embedded runner:
 //
 //	go run ./rate -job keyed -records 40000000 -keys 1000000 -parallelism 2 -json
 //	go run ./rate -job kafka-load -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
 //	go run ./rate -job kafka-copy -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
 //	go run ./rate -job kafka-copy -rate 100000 -records 3000000 -bootstrap-servers localhost:9092
 //
-// The rate of a synthetic job is steady: the first third of the records,
-// warm-up, is left out. That of a Kafka job is the whole job's. With -rate a
-// Kafka job is measured for latency instead.
+// For a synthetic job it reports the steady-state rate, which excludes the first third of the
+// records as warm-up. For a Kafka job it reports the rate of the whole run. With -rate it measures
+// a Kafka job's latency instead.
 package main
 
 import (
@@ -46,25 +46,25 @@ type flags struct {
 	interval                   time.Duration
 	batch, json                bool
 	kafka                      kafkaFlags
-	// given are the names of the flags on the command line.
+	// given holds the names of the flags that were set on the command line.
 	given   []string
-	trouble *trouble
+	monitor *monitor
 }
 
 func main() {
-	f := flags{trouble: newTrouble(os.Stderr)}
+	f := flags{monitor: newMonitor(os.Stderr)}
 	flag.StringVar(&f.job, "job", "keyed", "source, chain, keyed, keyed-string, dedupe, mapstate, timers, tumbling, sliding, kafka-load, kafka-read, kafka-copy or kafka-window")
 	flag.Int64Var(&f.records, "records", 40_000_000, "number of records")
 	flag.Int64Var(&f.keys, "keys", 1_000_000, "number of keys")
-	flag.Int64Var(&f.perMilli, "per-ms", 1000, "records for each millisecond of event time; fewer make a longer history")
+	flag.Int64Var(&f.perMilli, "per-ms", 1000, "records per millisecond of event time; lower values cover a longer time span")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator")
-	flag.StringVar(&f.dist, "dist", "uniform", "uniform; hot: 90 % of the records on 1 % of the keys; or fixed: all of them")
-	flag.BoolVar(&f.fill, "fill", false, "first write each key once: -records are the updates behind that, and the rate is theirs")
-	flag.IntVar(&f.valueBytes, "value-bytes", 8, "size of the value in the state of keyed: 8 or 100")
-	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints; 0 is none, and with Kafka jobs 1s, or 970ms with -rate")
-	flag.StringVar(&f.dir, "checkpoint-dir", "", "where checkpoints go (default: a temporary directory)")
-	flag.StringVar(&f.backend, "backend", "heap", "where state lives: heap or lsm")
-	flag.Func("memory", "memory of the lsm backend, in `bytes` or as 2GB (default: 40 % of what there is)", func(s string) (err error) {
+	flag.StringVar(&f.dist, "dist", "uniform", "key distribution: uniform, hot (90 % of the records on 1 % of the keys) or fixed (all records on 1 % of the keys)")
+	flag.BoolVar(&f.fill, "fill", false, "write each key once first; -records and the rate then count only the updates that follow")
+	flag.IntVar(&f.valueBytes, "value-bytes", 8, "size of the keyed job's state value: 8 or 100")
+	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints (default: none; for Kafka jobs 1s, or 970ms with -rate)")
+	flag.StringVar(&f.dir, "checkpoint-dir", "", "checkpoint directory (default: a temporary directory)")
+	flag.StringVar(&f.backend, "backend", "heap", "state backend: heap or lsm")
+	flag.Func("memory", "memory of the lsm backend, in `bytes` or with a unit, such as 2GB (default: 40 % of the available memory)", func(s string) (err error) {
 		f.memory, err = config.ParseSize(s)
 		return err
 	})
@@ -86,8 +86,8 @@ func main() {
 	}
 }
 
-// untilSignal returns a context that ends with SIGINT or SIGTERM, so that what
-// the run made is removed; a second one ends the process.
+// untilSignal returns a context that SIGINT or SIGTERM cancels, so that the run can clean up. A
+// second signal terminates the process.
 func untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
@@ -111,9 +111,9 @@ type result struct {
 	AllocsPerRecord  float64            `json:"allocs_per_record"`
 	Checkpoints      []checkpointResult `json:"checkpoints"`
 	BatchGapP999US   float64            `json:"batch_gap_p999_us"`
-	// FillPerSecond is the rate at which keys were written first, with -fill.
+	// FillPerSecond is the rate of the initial writes of -fill.
 	FillPerSecond float64 `json:"fill_per_second,omitempty"`
-	// Warnings were printed: the run was disturbed.
+	// Warnings counts the warnings during the run. Any warning makes the figures unreliable.
 	Warnings int64 `json:"warnings,omitempty"`
 
 	begin time.Time
@@ -140,8 +140,8 @@ func run(ctx context.Context, f flags) error {
 	return show(r, f.json)
 }
 
-// measure runs a job that reads n records and returns what it cost; the rate
-// is that of the whole job.
+// measure runs a job that reads n records, and returns the measurements and the end time. The rate
+// covers the whole run.
 func measure(ctx context.Context, f flags, j *stream.Job, n int64) (result, time.Time, error) {
 	job, checkpoints, cleanup, err := prepare(f, j)
 	if err != nil {
@@ -156,15 +156,15 @@ func measure(ctx context.Context, f flags, j *stream.Job, n int64) (result, time
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	cpu, begin := cpuTime(), time.Now()
-	ctx, giveUp := f.trouble.bound(ctx)
-	defer giveUp(nil)
+	ctx, abort := f.monitor.withBrokerTimeout(ctx)
+	defer abort(nil)
 	if err := job.Run(ctx); err != nil {
 		return result{}, time.Time{}, cmp.Or(context.Cause(ctx), err)
 	}
 	end := time.Now()
 	cpu = cpuTime() - cpu
 	runtime.ReadMemStats(&after)
-	if err := readAll(job.Status().RecordsIn, n); err != nil {
+	if err := checkRecordCount(job.Status().RecordsIn, n); err != nil {
 		return result{}, time.Time{}, err
 	}
 	return result{
@@ -175,42 +175,42 @@ func measure(ctx context.Context, f flags, j *stream.Job, n int64) (result, time
 		AllocsPerRecord:  float64(after.Mallocs-before.Mallocs) / float64(n),
 		Checkpoints:      checkpoints(),
 		BatchGapP999US:   float64(job.BatchGap(0.999).Nanoseconds()) / 1e3,
-		Warnings:         f.trouble.warnings.Load(),
+		Warnings:         f.monitor.warnings.Load(),
 	}, end, nil
 }
 
-// readAll fails unless a job has read what the figures are divided by.
-func readAll(read, n int64) error {
+// checkRecordCount fails unless the job read exactly the n records that the figures are divided by.
+func checkRecordCount(read, n int64) error {
 	if read != n {
-		return fmt.Errorf("the job read %d records, not %d: its figures would mean nothing", read, n)
+		return fmt.Errorf("the job read %d records, not %d, so its figures are invalid", read, n)
 	}
 	return nil
 }
 
-// unused fails if a directory holds checkpoints of an earlier run of the job,
-// which would go on where that one ended.
-func unused(dir, job string) error {
+// checkDirUnused fails if dir holds checkpoints of an earlier run, because the job would resume
+// from them.
+func checkDirUnused(dir, job string) error {
 	if dir == "" {
 		return nil
 	}
 	before := filepath.Join(dir, job)
 	switch _, err := os.Stat(before); {
 	case err == nil:
-		return fmt.Errorf("%s holds checkpoints of an earlier run, from which this one would go on: remove it, or name another -checkpoint-dir", before)
+		return fmt.Errorf("%s holds checkpoints of an earlier run, from which this run would resume: remove it, or use another -checkpoint-dir", before)
 	case !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("look into -checkpoint-dir: %w", err)
+		return fmt.Errorf("check -checkpoint-dir: %w", err)
 	}
 	return nil
 }
 
-// prepare makes what runs a job, a function that returns the checkpoints seen
-// so far, and one that cleans up.
+// prepare returns the runnable job, a function that lists the checkpoints completed so far, and a
+// cleanup function.
 func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, func(), error) {
 	g, err := j.Build()
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if err := unused(f.dir, g.Job); err != nil {
+	if err := checkDirUnused(f.dir, g.Job); err != nil {
 		return nil, nil, nil, err
 	}
 	o, checkpoints, cleanup, err := options(f)
@@ -225,8 +225,7 @@ func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, 
 	return job, checkpoints, cleanup, nil
 }
 
-// profile starts a CPU profile into a file, if one is named, and returns what
-// ends it.
+// profile starts a CPU profile unless file is empty, and returns a function that stops the profile.
 func profile(file string) (func(), error) {
 	if file == "" {
 		return func() {}, nil
@@ -241,12 +240,12 @@ func profile(file string) (func(), error) {
 	return func() { pprof.StopCPUProfile(); p.Close() }, nil
 }
 
-// options returns the options of the run, a function that returns the
-// checkpoints seen, and one that removes the temporary directory.
+// options returns the runner's options, a function that lists the completed checkpoints, and a
+// function that removes the temporary directory.
 func options(f flags) (embedded.Options, func() []checkpointResult, func(), error) {
 	var mu sync.Mutex
 	seen := []checkpointResult{}
-	o := embedded.Options{Parallelism: f.parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMMemory: f.memory, Logger: f.trouble.log}
+	o := embedded.Options{Parallelism: f.parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMMemory: f.memory, Logger: f.monitor.log}
 	if f.batch {
 		o.RuntimeMode = stream.Batch
 	}
@@ -272,7 +271,7 @@ func options(f flags) (embedded.Options, func() []checkpointResult, func(), erro
 			}
 			dir, cleanup = tmp, func() { os.RemoveAll(tmp) }
 		}
-		// Shorter than the transactions of Kafka jobs may take.
+		// The timeout is shorter than the transaction timeout of the Kafka jobs.
 		o.Checkpoint = checkpoint.Options{Interval: f.interval, Dir: dir, Timeout: 5 * time.Minute}
 	}
 	return o, list, cleanup, nil
@@ -290,7 +289,7 @@ func show(r result, asJSON bool) error {
 	for _, c := range r.Checkpoints {
 		fmt.Printf("  checkpoint %d: %.0f ms, encoding %.0f ms, barrier at most %.0f µs, %d bytes\n", c.ID, c.DurationMS, c.EncodingMS, c.BarrierMaxUS, c.Bytes)
 	}
-	if w := warned(r.Warnings); w != "" {
+	if w := warningNote(r.Warnings); w != "" {
 		fmt.Println(" ", w)
 	}
 	return nil

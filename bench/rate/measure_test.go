@@ -93,7 +93,7 @@ func TestTopicsKeepWhatTheyHold(t *testing.T) {
 	}
 }
 
-// A rate is of records that were read, whatever was asked for.
+// A run fails if the job read fewer records than the rate is computed from.
 func TestFiguresAreOfWhatWasRead(t *testing.T) {
 	f, _ := loadedBroker(t)
 	f.job = "kafka-read"
@@ -110,7 +110,7 @@ func TestFiguresAreOfWhatWasRead(t *testing.T) {
 	}
 }
 
-func TestOthersCheckpointsAreNotGoneOnFrom(t *testing.T) {
+func TestEarlierCheckpointsAreRefused(t *testing.T) {
 	f := validFlags("chain")
 	f.records, f.parallelism, f.backend, f.interval, f.dir = 3000, 2, "heap", time.Minute, t.TempDir()
 	w := &workload{job: f.job, n: f.records, keys: 10, perMilli: 1000, parallelism: f.parallelism}

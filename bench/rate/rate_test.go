@@ -14,7 +14,7 @@ import (
 )
 
 func validFlags(job string) flags {
-	return flags{trouble: newTrouble(io.Discard), job: job, dist: "uniform", records: 3, keys: 1, perMilli: 1000, parallelism: 1, valueBytes: 8,
+	return flags{monitor: newMonitor(io.Discard), job: job, dist: "uniform", records: 3, keys: 1, perMilli: 1000, parallelism: 1, valueBytes: 8,
 		kafka: kafkaFlags{delivery: "exactly-once", window: time.Second}}
 }
 
@@ -37,7 +37,7 @@ func TestValidate(t *testing.T) {
 		{name: "negative rate", job: "kafka-copy", change: func(f *flags) { f.kafka.rate = -1 }, want: "-rate must not be negative"},
 		{name: "rate of a synthetic job", job: "keyed", change: func(f *flags) { f.kafka.rate = 1 }, want: "not of keyed"},
 		{name: "rate of a job without output", job: "kafka-read", change: func(f *flags) { f.kafka.rate = 1 }, want: "not of kafka-read"},
-		{name: "unknown Kafka job", job: "kafka-other", want: `no job "kafka-other"`},
+		{name: "unknown Kafka job", job: "kafka-other", want: `unknown job "kafka-other"`},
 		{name: "2 records a subtask", job: "keyed", change: func(f *flags) { f.records, f.parallelism = 5, 2 }, want: "-records 5"},
 		{name: "3 records a subtask", job: "keyed", change: func(f *flags) { f.records, f.parallelism = 6, 2 }},
 		{name: "a record of Kafka", job: "kafka-read", change: func(f *flags) { f.records, f.parallelism = 1, 2 }},

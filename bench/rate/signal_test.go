@@ -26,7 +26,7 @@ func TestSignalsEndTheRun(t *testing.T) {
 	}
 }
 
-// What a run has made goes, however it ends.
+// An interrupted run removes its topics and its directory.
 func TestInterruptedRunsLeaveNothing(t *testing.T) {
 	f, _ := loadedBroker(t)
 	temp := t.TempDir()
@@ -54,8 +54,7 @@ func TestInterruptedRunsLeaveNothing(t *testing.T) {
 	}
 }
 
-// topics lists the topics of a broker by a client that has not kept what it
-// was told before.
+// topics lists a broker's topics with a new client, which has no cached metadata.
 func topics(t *testing.T, servers string) []string {
 	t.Helper()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(servers))

@@ -2,8 +2,7 @@ package main
 
 import "testing"
 
-// With -fill one record for each key comes before the updates, which then are
-// as many as -records says.
+// With -fill, one record per key precedes the -records updates.
 func TestFill(t *testing.T) {
 	w := &workload{n: 40, keys: 1000, perMilli: 1000, parallelism: 2, fill: true}
 	if got := w.share(); got != 520 {

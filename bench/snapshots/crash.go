@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// Roles of child processes, and what they print.
+// The roles of child processes, and the line that a child prints when it is ready.
 const (
 	roleFill   = "fill"
 	roleResume = "resume"
 	ready      = "ready"
 )
 
-// crash has a process fill state and take a checkpoint, kills it, and measures
-// how long it takes until one that is started then has processed a record.
+// crash lets a child process fill the state and take a checkpoint, and kills it. It then measures
+// the time until a new process has processed a record.
 func crash(ctx context.Context, f flags) error {
 	first, err := spawn(ctx, f, roleFill)
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *process) awaitReady() error {
 	return errors.New("the process ended before it was ready")
 }
 
-// kill ends the process as a crash does.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
@@ -102,7 +102,7 @@ func child(ctx context.Context, f flags) error {
 	case roleResume:
 		err = r.awaitFirst()
 	default:
-		err = fmt.Errorf("no role %q", f.role)
+		err = fmt.Errorf("unknown role %q", f.role)
 	}
 	if err == nil {
 		fmt.Println(ready)

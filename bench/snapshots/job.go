@@ -21,28 +21,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// control decides what the source makes. It is shared by all its subtasks, and
-// goes on after a restore: the source itself forgets nothing that matters, for
-// any key may come at any time.
+// control decides which keys the source generates. All source subtasks share it, and it outlives a
+// restore. The source's own position does not matter, because any key may come at any time.
 type control struct {
 	keys int64
-	// made counts records.
+	// made counts the generated records.
 	made atomic.Int64
-	// set is how many keys are updated, base the first of them.
+	// set is the number of keys that are being updated, and base is the first of those keys.
 	set, base atomic.Int64
-	// drawn lets updates be of drawn keys instead, as hot says: one of dist.Hot.
+	// drawn selects random keys instead of the set, with the skew in hot, a value of dist.Hot.
 	drawn atomic.Bool
 	hot   atomic.Uint64
-	// script, unless nil, tells the keys instead.
+	// script, if not nil, supplies the keys instead.
 	script atomic.Pointer[script]
-	// limit is that of all records, with a rate.
+	// limit is the rate limit across all subtasks, used with -rate.
 	limit *ratelimit.Rate
-	// processed is closed when the first record is.
+	// processed is closed when the first record has been processed.
 	mu        sync.Mutex
 	processed chan struct{}
 }
 
-// unlimited is a rate that nothing reaches.
+// unlimited is a rate that no job reaches.
 const unlimited = 1e12
 
 func newControl(keys int64) *control {
@@ -51,8 +50,8 @@ func newControl(keys int64) *control {
 	return c
 }
 
-// key is that of the next record: first each once, then those of the set in
-// turn, or drawn ones. Keys that follow one another are far apart.
+// key returns the key of the next record. It returns each key once, and then cycles through the set
+// or draws random keys. Consecutive keys are far apart.
 func (c *control) key(int64) int64 {
 	n := c.made.Add(1) - 1
 	if s := c.script.Load(); s != nil {
@@ -68,7 +67,7 @@ func (c *control) key(int64) int64 {
 	return dist.Scattered(uint64(n), uint64(c.keys))
 }
 
-// first tells of a record that is processed.
+// first signals that a record has been processed.
 func (c *control) first() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,17 +77,17 @@ func (c *control) first() {
 	}
 }
 
-// narrow counts in a value of 8 bytes, wide in one of 100.
+// narrow keeps a count in an 8-byte value, and wide in a 100-byte value.
 type narrow struct {
-	n    state.Value[int64]
-	c    *control
-	told bool
+	n        state.Value[int64]
+	c        *control
+	signaled bool
 }
 
 type wide struct {
-	v    state.Value[value]
-	c    *control
-	told bool
+	v        state.Value[value]
+	c        *control
+	signaled bool
 }
 
 type value struct {
@@ -110,8 +109,8 @@ func (w *narrow) Process(_ *stream.Ctx[int64, int64], _ int64) error {
 	if err != nil {
 		return err
 	}
-	if !w.told {
-		w.told = true
+	if !w.signaled {
+		w.signaled = true
 		w.c.first()
 	}
 	return w.n.Set(n + 1)
@@ -122,15 +121,15 @@ func (w *wide) Process(_ *stream.Ctx[int64, int64], key int64) error {
 	if err != nil {
 		return err
 	}
-	if !w.told {
-		w.told = true
+	if !w.signaled {
+		w.signaled = true
 		w.c.first()
 	}
 	v.count(key)
 	return w.v.Set(v)
 }
 
-// running is a job that runs.
+// running is a running job.
 type running struct {
 	job    *embedded.Job
 	dir    string
@@ -138,13 +137,13 @@ type running struct {
 	ended  chan struct{}
 	err    error
 	first  chan struct{}
-	// seen are the files that were there at the last look.
+	// seen holds the files that earlier scans found.
 	seen map[fileID]bool
 }
 
-var errEnough = errors.New("all is measured")
+var errFinished = errors.New("measurement finished")
 
-// source makes the records, as fast as they are taken unless there is a rate.
+// source generates records at full speed, or at the limit set by -rate.
 func (f flags) source(j *stream.Job, c *control) stream.Stream[int64] {
 	keys := datagen.Source(-1, c.key)
 	if f.rate > 0 {
@@ -172,7 +171,7 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 	}
 	o := embedded.Options{
 		Parallelism: parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMDir: f.localDir, Logger: f.log, RestorePath: f.from,
-		// Checkpoints are asked for.
+		// The benchmark triggers the checkpoints itself.
 		Checkpoint: checkpoint.Options{Interval: 1000 * time.Hour, Timeout: time.Hour, Dir: f.dir},
 	}
 	if f.backend == string(embedded.LSM) {
@@ -181,7 +180,7 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 		o.HeapMemory = f.memory
 	}
 	r := &running{dir: f.dir, ended: make(chan struct{}), first: make(chan struct{}), seen: map[fileID]bool{}}
-	if _, err := r.written(); err != nil { // what is there was written before
+	if _, err := r.written(); err != nil { // exclude the existing files from later measurements
 		return nil, err
 	}
 	if r.job, err = embedded.New(g, o); err != nil {
@@ -191,24 +190,25 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 	c.processed = r.first
 	c.mu.Unlock()
 	ctx, cancel := context.WithCancelCause(ctx)
-	r.cancel = func() { cancel(errEnough) }
+	r.cancel = func() { cancel(errFinished) }
 	go func() {
 		defer close(r.ended)
-		if err := r.job.Run(ctx); !errors.Is(err, errEnough) {
+		if err := r.job.Run(ctx); !errors.Is(err, errFinished) {
 			r.err = err
 		}
 	}()
 	return r, nil
 }
 
-// stop ends the job, as a crash would: its last checkpoint stays.
+// stop cancels the job without a final snapshot. The last checkpoint remains.
 func (r *running) stop() error {
 	r.cancel()
 	<-r.ended
 	return r.err
 }
 
-// await waits until n more records are made, and a few that push them on.
+// await waits until the source has generated n more records, plus a margin that pushes them through
+// the job.
 func (r *running) await(c *control, n int64) error {
 	return r.awaitMade(c, c.made.Load()+n+10_000)
 }
@@ -220,15 +220,15 @@ func (r *running) awaitMade(c *control, n int64) error {
 		select {
 		case <-tick.C:
 		case <-r.ended:
-			return r.hasEnded()
+			return r.endedError()
 		}
 	}
 	return nil
 }
 
-// hasEnded is the error of a job that should run.
-func (r *running) hasEnded() error {
-	return errors.Join(errors.New("the job has ended"), r.err)
+// endedError returns the error for a job that ended unexpectedly.
+func (r *running) endedError() error {
+	return errors.Join(errors.New("the job ended unexpectedly"), r.err)
 }
 
 func (r *running) awaitFirst() error {
@@ -236,16 +236,16 @@ func (r *running) awaitFirst() error {
 	case <-r.first:
 		return nil
 	case <-r.ended:
-		return r.hasEnded()
+		return r.endedError()
 	}
 }
 
-// checkpoints takes those of the percentages.
+// checkpoints measures a checkpoint for each percentage in -changed.
 func (r *running) checkpoints(ctx context.Context, f flags, c *control) error {
 	if f.sorted {
 		return r.sortedCheckpoints(ctx, f, c)
 	}
-	changing := f.keys // since the last checkpoint keys up to here have changed
+	changing := f.keys // number of keys that changed since the last checkpoint
 	for _, percent := range f.changed {
 		set := max(f.keys*int64(percent)/100, 1)
 		c.set.Store(set)
@@ -276,7 +276,7 @@ func (r *running) checkpointAfter(ctx context.Context, f flags, c *control, m me
 	return r.checkpoint(ctx, f, c, m)
 }
 
-// checkpoint takes a checkpoint and shows what it cost.
+// checkpoint takes a checkpoint and prints its cost.
 func (r *running) checkpoint(ctx context.Context, f flags, c *control, m measurement) error {
 	begin, made := time.Now(), c.made.Load()
 	if _, err := r.job.Checkpoint(ctx); err != nil {
@@ -292,15 +292,14 @@ func (r *running) checkpoint(ctx context.Context, f flags, c *control, m measure
 	return nil
 }
 
-// fileID tells files apart, also where one has two names or a number is used
-// again.
+// fileID identifies a file, even if the file has two hard links or its inode number is reused.
 type fileID struct {
 	inode    uint64
 	size     int64
 	modified int64
 }
 
-// written is how much is in files that were not there at the last look.
+// written returns the total size of the files that are new since the previous call.
 func (r *running) written() (n int64, err error) {
 	err = filepath.WalkDir(r.dir, func(_ string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {

@@ -1,14 +1,13 @@
-// Command snapshots measures what checkpoints of a large state cost, and how
-// soon a job goes on from one:
+// Command snapshots measures the cost of checkpoints of large state and the time to restore them:
 //
 //	go run ./snapshots -backend lsm -memory 2000000000 -keys 100000000
 //	go run ./snapshots -backend heap -keys 10000000 -value-bytes 8 -changed 1 -restore "" -crash
 //
-// It writes each key once and takes a checkpoint. Then, for each percentage, it
-// updates that part of the keys over and over, and takes checkpoints between
-// which each of them has changed. With -updates it measures how many a second each
-// distribution of keys has. Then it restores the last checkpoint at each
-// parallelism. With -crash a process of its own is killed and started again.
+// It writes each key once and takes a checkpoint. For each percentage in -changed, it then updates
+// that fraction of the keys repeatedly, and takes a checkpoint when each of those keys has changed.
+// With -updates it measures the update rate for each key distribution. Finally it restores the last
+// checkpoint at each parallelism in -restore. With -crash it instead kills a child process and
+// measures the restart.
 package main
 
 import (
@@ -38,19 +37,20 @@ type flags struct {
 	parallelism        int
 	changed, restore   []int
 	moving, sorted     bool
-	crash, goOn        bool
-	// generated says that the state comes from a savepoint, from is its path for that start.
+	crash, resume      bool
+	// generated is true if the state comes from a generated savepoint. from is the savepoint's path
+	// during the run that restores it.
 	generated bool
 	from      string
-	// updates are the distributions of which the rate is measured, during is how
-	// long, interval that of checkpoints meanwhile.
+	// updates lists the key distributions to measure. during is the length of each measurement, and
+	// interval the checkpoint interval in it.
 	updates          []string
 	during, interval time.Duration
-	// rate is how many records a second come meanwhile, 0 for as many as are taken.
+	// rate limits the records per second during -updates. Zero means unlimited.
 	rate          float64
 	dir, localDir string
 	json          bool
-	// role is that of a child process, "" for the command itself.
+	// role is the role of a child process, or "" in the parent.
 	role string
 	log  *slog.Logger
 }
@@ -58,28 +58,28 @@ type flags struct {
 func main() {
 	f := flags{log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	changed := flag.String("changed", "1,10,100", "percentages of the keys that change from one checkpoint to the next")
-	updates := flag.String("updates", "", "distributions of keys to measure updates of, after the percentages: uniform; hot, 90 % on 1 % of the keys; fixed, all on them")
-	flag.DurationVar(&f.during, "during", 30*time.Second, "how long each of -updates is measured, after half as long to warm up")
-	flag.Int64Var(&f.warm, "warm", 0, "uniform updates before the first of -updates: as many as fit into memory, so that evictions are measured, too")
-	flag.Float64Var(&f.rate, "rate", 0, "records a second that come during -updates (default: as many as the job takes)")
-	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "measure each of -updates once more, with checkpoints this far apart")
+	updates := flag.String("updates", "", "key distributions whose update rate is measured after -changed: uniform, hot (90 % of the records on 1 % of the keys), fixed (all records on 1 %)")
+	flag.DurationVar(&f.during, "during", 30*time.Second, "length of each -updates measurement; a warm-up of half that length precedes it")
+	flag.Int64Var(&f.warm, "warm", 0, "number of uniform updates before -updates; use enough to fill the memory, so that evictions are measured")
+	flag.Float64Var(&f.rate, "rate", 0, "records per second during -updates (default: unlimited)")
+	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "repeat each -updates measurement with checkpoints at this interval")
 	restore := flag.String("restore", "3,1", "parallelisms to restore at, one after the other")
-	flag.StringVar(&f.backend, "backend", "lsm", "where state lives: heap or lsm")
-	flag.Func("memory", "memory of the backend, in `bytes` or as 2GB (default: the backend's)", func(s string) (err error) {
+	flag.StringVar(&f.backend, "backend", "lsm", "state backend: heap or lsm")
+	flag.Func("memory", "memory of the backend, in `bytes` or with a unit, such as 2GB (default: the backend's default)", func(s string) (err error) {
 		f.memory, err = config.ParseSize(s)
 		return err
 	})
 	flag.Int64Var(&f.keys, "keys", 10_000_000, "number of keys")
 	flag.IntVar(&f.valueBytes, "value-bytes", 100, "size of the values: 8 or 100")
-	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator at first")
-	flag.BoolVar(&f.moving, "moving", false, "change other keys before each checkpoint, instead of the same; those changed during the one before count, too")
-	flag.BoolVar(&f.sorted, "sorted", false, "change each key of a percentage once, in the order of their rows: spares random reads, and less is merged meanwhile")
-	flag.BoolVar(&f.crash, "crash", false, "kill a process with that state and start it again")
-	flag.BoolVar(&f.goOn, "continue", false, "begin with the state that an earlier run with the same keys left in -checkpoint-dir, instead of writing it")
-	flag.BoolVar(&f.generated, "savepoint", false, "generate a canonical savepoint of the state and restore it, instead of writing keys in random order: many times as fast, and needs the room twice")
-	flag.StringVar(&f.dir, "checkpoint-dir", "", "where checkpoints go (default: a temporary directory)")
+	flag.IntVar(&f.parallelism, "parallelism", 2, "initial number of subtasks per operator")
+	flag.BoolVar(&f.moving, "moving", false, "change different keys before each checkpoint; keys changed during the previous checkpoint count too")
+	flag.BoolVar(&f.sorted, "sorted", false, "update each key of a -changed percentage once, in storage order, which avoids random reads and reduces compaction")
+	flag.BoolVar(&f.crash, "crash", false, "kill a child process that holds the state, and measure its restart")
+	flag.BoolVar(&f.resume, "continue", false, "resume from the state that an earlier run with the same keys left in -checkpoint-dir")
+	flag.BoolVar(&f.generated, "savepoint", false, "restore a generated canonical savepoint instead of writing keys in random order; much faster, but needs twice the disk space")
+	flag.StringVar(&f.dir, "checkpoint-dir", "", "checkpoint directory (default: a temporary directory)")
 	flag.StringVar(&f.localDir, "local-dir", "", "local directory of the lsm backend (default: the backend's)")
-	flag.BoolVar(&f.json, "json", false, "print one JSON object a line")
+	flag.BoolVar(&f.json, "json", false, "print one JSON object per line")
 	flag.StringVar(&f.role, "role", "", "used by -crash for its child processes")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -94,7 +94,7 @@ func main() {
 	}
 }
 
-// complete checks the flags and reads the lists.
+// complete validates the flags and parses the lists.
 func (f *flags) complete(changed, restore, updates string, extra []string) (err error) {
 	if f.changed, err = numbers(changed, 100); err != nil {
 		return fmt.Errorf("-changed: %w", err)
@@ -104,27 +104,27 @@ func (f *flags) complete(changed, restore, updates string, extra []string) (err 
 	}
 	for name := range strings.FieldsFuncSeq(updates, func(r rune) bool { return r == ',' || r == ' ' }) {
 		if _, known := dist.Hot[name]; !known {
-			return fmt.Errorf("-updates: no distribution %q: it is uniform, hot or fixed", name)
+			return fmt.Errorf("-updates: unknown distribution %q: want uniform, hot or fixed", name)
 		}
 		f.updates = append(f.updates, name)
 	}
 	switch {
 	case len(extra) > 0:
-		return fmt.Errorf("unknown arguments %q: everything is a flag", extra)
+		return fmt.Errorf("unexpected arguments %q: this command takes only flags", extra)
 	case f.keys < 100 || f.parallelism < 1:
 		return errors.New("-keys must be at least 100, -parallelism at least 1")
-	case f.goOn && (f.dir == "" || f.crash):
-		return errors.New("-continue needs the -checkpoint-dir of an earlier run, and does not go with -crash")
-	case f.generated && (f.goOn || f.crash || f.valueBytes != 100 || f.keys > 1<<32):
-		return errors.New("-savepoint is for at most 2^32 keys with values of 100 bytes, and goes with neither -continue nor -crash")
+	case f.resume && (f.dir == "" || f.crash):
+		return errors.New("-continue needs the -checkpoint-dir of an earlier run and cannot be combined with -crash")
+	case f.generated && (f.resume || f.crash || f.valueBytes != 100 || f.keys > 1<<32):
+		return errors.New("-savepoint needs at most 2^32 keys with values of 100 bytes and cannot be combined with -continue or -crash")
 	case f.sorted && (f.moving || f.keys > 1<<32):
-		return errors.New("-sorted is for at most 2^32 keys, and does not go with -moving")
+		return errors.New("-sorted needs at most 2^32 keys and cannot be combined with -moving")
 	case f.during <= 0 || f.interval < 0 || f.rate < 0 || f.warm < 0:
-		return errors.New("-during must be positive, -checkpoint-interval, -rate and -warm not negative")
+		return errors.New("-during must be positive, and -checkpoint-interval, -rate and -warm must not be negative")
 	case f.valueBytes != 8 && f.valueBytes != 100:
-		return fmt.Errorf("-value-bytes %d: it is 8 or 100", f.valueBytes)
+		return fmt.Errorf("invalid -value-bytes %d: want 8 or 100", f.valueBytes)
 	case f.backend != string(embedded.Heap) && f.backend != string(embedded.LSM):
-		return fmt.Errorf("-backend %q: it is heap or lsm", f.backend)
+		return fmt.Errorf("invalid -backend %q: want heap or lsm", f.backend)
 	}
 	return nil
 }
@@ -136,28 +136,28 @@ func numbers(list string, most int) (out []int, err error) {
 		}
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil || n < 1 || n > most {
-			return nil, fmt.Errorf("%q: it is a list of numbers from 1 to %d", list, most)
+			return nil, fmt.Errorf("invalid list %q: want numbers from 1 to %d", list, most)
 		}
 		out = append(out, n)
 	}
 	return out, nil
 }
 
-// measurement is a line of the result.
+// measurement is one line of output.
 type measurement struct {
-	// What was done: fill, updates, checkpoint, restore or crash.
+	// What names the measured step: fill, updates, checkpoint, restore or crash.
 	What string `json:"what"`
-	// Changed is the percentage of keys that changed since the checkpoint before.
+	// Changed is the percentage of keys that changed since the previous checkpoint.
 	Changed int `json:"changed_percent,omitempty"`
-	// Parallelism is that of a restore.
+	// Parallelism is the parallelism of a restore.
 	Parallelism int     `json:"parallelism,omitempty"`
 	Seconds     float64 `json:"seconds"`
-	// Written is what a checkpoint wrote to its directory.
+	// Written is the number of bytes that a checkpoint wrote.
 	Written int64 `json:"written_bytes,omitempty"`
-	// PerSecond are updates a second, before the checkpoint and during it.
+	// PerSecond and During are the updates per second before and during the checkpoint.
 	PerSecond float64 `json:"updates_per_second,omitempty"`
 	During    float64 `json:"updates_per_second_during,omitempty"`
-	// Checkpoints is how many were taken, and Mean and Longest how long they took.
+	// Checkpoints is the number of checkpoints. Mean and Longest are their durations in seconds.
 	Checkpoints int     `json:"checkpoints,omitempty"`
 	Mean        float64 `json:"checkpoint_seconds_mean,omitempty"`
 	Longest     float64 `json:"checkpoint_seconds_longest,omitempty"`
@@ -191,7 +191,7 @@ func (m measurement) String() string {
 func (f *flags) show(m measurement) {
 	m.PeakRSS = peakRSS()
 	if f.json {
-		b, _ := json.Marshal(m) // numbers and texts only
+		b, _ := json.Marshal(m) // numbers and strings only
 		fmt.Println(string(b))
 		return
 	}
@@ -206,8 +206,8 @@ func run(ctx context.Context, f flags) error {
 		}
 		defer os.RemoveAll(tmp)
 		f.dir = tmp
-	} else if entries, err := os.ReadDir(f.dir); f.role == "" && err == nil && len(entries) > 0 != f.goOn {
-		return fmt.Errorf("-checkpoint-dir %s: with -continue there must be checkpoints of an earlier run, and without it none", f.dir)
+	} else if entries, err := os.ReadDir(f.dir); f.role == "" && err == nil && len(entries) > 0 != f.resume {
+		return fmt.Errorf("-checkpoint-dir %s must hold checkpoints of an earlier run with -continue, and must be empty otherwise", f.dir)
 	}
 	switch {
 	case f.role != "":
@@ -218,24 +218,25 @@ func run(ctx context.Context, f flags) error {
 	return measure(ctx, f)
 }
 
-// measure runs the job at one parallelism after the other.
+// measure takes the checkpoint and update measurements, and then restores the job at each
+// parallelism.
 func measure(ctx context.Context, f flags) error {
 	c := newControl(f.keys)
-	if f.goOn || f.generated {
+	if f.resume || f.generated {
 		c.made.Store(f.keys)
 	}
 	if f.generated {
 		if err := fillFromSavepoint(ctx, f, c); err != nil {
 			return err
 		}
-		f.goOn = true
+		f.resume = true
 	}
 	begin := time.Now()
 	r, err := start(ctx, f, c, f.parallelism)
 	if err != nil {
 		return err
 	}
-	if f.goOn {
+	if f.resume {
 		err = r.restored(f, f.parallelism, begin)
 	} else {
 		err = r.fill(ctx, f, c, begin)
@@ -249,7 +250,7 @@ func measure(ctx context.Context, f flags) error {
 	if err = errors.Join(err, r.stop()); err != nil {
 		return err
 	}
-	c.set.Store(1) // so that what is written after a restore is what that has moved
+	c.set.Store(1) // update one key only, so that the next checkpoint shows the data that the restore moved
 	for _, p := range f.restore {
 		if err := restore(ctx, f, c, p); err != nil {
 			return err
@@ -258,7 +259,7 @@ func measure(ctx context.Context, f flags) error {
 	return nil
 }
 
-// restore starts the job, takes a checkpoint and ends it.
+// restore restores the job, takes a checkpoint and stops the job.
 func restore(ctx context.Context, f flags, c *control, parallelism int) error {
 	begin := time.Now()
 	r, err := start(ctx, f, c, parallelism)
@@ -271,7 +272,7 @@ func restore(ctx context.Context, f flags, c *control, parallelism int) error {
 	return errors.Join(err, r.stop())
 }
 
-// fillFromSavepoint leaves a checkpoint of all keys.
+// fillFromSavepoint generates a savepoint with all keys, restores it and takes a checkpoint.
 func fillFromSavepoint(ctx context.Context, f flags, c *control) error {
 	dir, err := os.MkdirTemp("", "weir-savepoint-")
 	if err != nil {
@@ -287,7 +288,7 @@ func fillFromSavepoint(ctx context.Context, f flags, c *control) error {
 	return restore(ctx, f, c, f.parallelism)
 }
 
-// restored waits until the job that was started at begin has processed a record.
+// restored waits until the job has processed a record and prints the time since begin.
 func (r *running) restored(f flags, parallelism int, begin time.Time) error {
 	err := r.awaitFirst()
 	if err == nil {

@@ -16,8 +16,8 @@ import (
 
 const savepointName = "savepoint"
 
-// writeSavepoint writes a canonical savepoint below dir in which each key has been
-// counted once. Package savepoint would have all of it in memory.
+// writeSavepoint writes a canonical savepoint under dir in which each key has a count of one. It
+// does not use package savepoint, which would hold all state in memory.
 func writeSavepoint(ctx context.Context, dir string, keys int64) error {
 	reg := state.NewRegistry("count")
 	state.ValueIn[value](reg, "count")

@@ -40,7 +40,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// Each key is written once, and then those of the set, each as often.
+// Each key is written once, and then all keys of the set are updated equally often.
 func TestKeysOfASet(t *testing.T) {
 	c := newControl(1000)
 	seen := map[int64]int{}
@@ -107,7 +107,7 @@ func TestSortedUpdates(t *testing.T) {
 	}
 }
 
-// The whole of it with few keys, on both backends.
+// A complete run with few keys, on both backends.
 func TestMeasure(t *testing.T) {
 	for _, backend := range []string{"heap", "lsm"} {
 		f := flags{backend: backend, keys: 2000, valueBytes: 100, parallelism: 2, changed: []int{1, 100}, restore: []int{3, 1},

@@ -12,18 +12,18 @@ import (
 
 const (
 	groups = 128
-	// sortedTogether is of how many key groups the keys are in memory at a time.
+	// sortedTogether is the number of key groups whose keys are in memory at a time.
 	sortedTogether = 16
 )
 
-// row is the hash and the encoding of a key below 2^32, which is their order in a
-// key group.
+// row packs the hash and the encoding of a key below 2^32, so that rows sort in the order of keys
+// within a key group.
 type row uint64
 
 func (r row) key() int64 { return int64(bits.ReverseBytes32(uint32(r))) }
 
-// sortRows fills lists with the rows of the keys below keys, in order. listOf tells the
-// list of a key group; those for which there is none are left out.
+// sortRows fills lists with the sorted rows of the keys in [0, keys). listOf returns the list index
+// for a key group. Key groups with an index out of range are skipped.
 func sortRows(lists *[sortedTogether][]row, hashOf func(int64) uint32, keys int64, listOf func(group int) int) {
 	for i := range lists {
 		lists[i] = lists[i][:0]
@@ -39,7 +39,8 @@ func sortRows(lists *[sortedTogether][]row, hashOf func(int64) uint32, keys int6
 	}
 }
 
-// script is keys that the source makes once each. Key 0 follows them.
+// script is a list of keys that the source generates once each. After that the source repeats key
+// 0.
 type script struct {
 	keys []uint32
 	made atomic.Int64
@@ -52,8 +53,8 @@ func (s *script) next() int64 {
 	return 0
 }
 
-// scriptOf takes keys from the lower and the upper half of the key groups in turn, so
-// that two subtasks have work.
+// scriptOf alternates between keys of the lower and the upper half of the key groups, so that two
+// subtasks have work.
 func scriptOf(lists *[sortedTogether][]row) *script {
 	s := &script{}
 	for i, lower := range lists[:sortedTogether/2] {
@@ -95,7 +96,8 @@ func (r *running) sortedCheckpoint(ctx context.Context, f flags, c *control, per
 	return r.checkpoint(ctx, f, c, measurement{What: "checkpoint", Changed: percent, PerSecond: float64(set) / time.Since(begin).Seconds()})
 }
 
-// sortedCheckpoints takes those of the percentages, behind one with all that came before.
+// sortedCheckpoints measures a checkpoint for each percentage in -changed, after one checkpoint
+// that covers all earlier changes.
 func (r *running) sortedCheckpoints(ctx context.Context, f flags, c *control) error {
 	c.script.Store(&script{})
 	defer c.script.Store(nil)

@@ -8,9 +8,8 @@ import (
 	"github.com/weirstream/weir/bench/dist"
 )
 
-// updates measures how many updates a second each distribution of keys has, and
-// with an interval the same while checkpoints are taken. Before each
-// measurement the job runs for half as long, to warm up.
+// updates measures the update rate for each key distribution. With -checkpoint-interval it repeats
+// each measurement with checkpoints. A warm-up of half the length precedes each measurement.
 func (r *running) updates(ctx context.Context, f flags, c *control) error {
 	c.drawn.Store(true)
 	defer c.drawn.Store(false)
@@ -21,7 +20,7 @@ func (r *running) updates(ctx context.Context, f flags, c *control) error {
 		if err := c.limit.Set(f.rate); err != nil {
 			return err
 		}
-		defer func() { _ = c.limit.Set(unlimited) }() // which is valid
+		defer func() { _ = c.limit.Set(unlimited) }() // cannot fail: the rate is valid
 	}
 	for _, name := range f.updates {
 		c.hot.Store(dist.Hot[name])
@@ -36,8 +35,8 @@ func (r *running) updates(ctx context.Context, f flags, c *control) error {
 	return nil
 }
 
-// measureUpdates takes checkpoints whose beginnings are an interval apart, or
-// one after the other where they take longer.
+// measureUpdates measures one distribution. Checkpoints start one interval apart, or back to back
+// if they take longer.
 func (r *running) measureUpdates(ctx context.Context, f flags, c *control, name string, interval time.Duration) error {
 	if _, err := r.takeFor(ctx, f.during/2, interval); err != nil {
 		return err
@@ -56,8 +55,8 @@ func (r *running) measureUpdates(ctx context.Context, f flags, c *control, name 
 	return nil
 }
 
-// takeFor takes checkpoints for d, or none without an interval, and returns how
-// many, how long they took and what they wrote.
+// takeFor takes checkpoints for the duration d, or only waits if interval is 0. It returns their
+// number, durations and bytes written.
 func (r *running) takeFor(ctx context.Context, d, interval time.Duration) (m measurement, err error) {
 	end := time.NewTimer(d)
 	defer end.Stop()
@@ -72,7 +71,7 @@ func (r *running) takeFor(ctx context.Context, d, interval time.Duration) (m mea
 		case <-end.C:
 			return m, nil
 		case <-r.ended:
-			return m, r.hasEnded()
+			return m, r.endedError()
 		case <-tick:
 			begin := time.Now()
 			if _, err := r.job.Checkpoint(ctx); err != nil {
@@ -82,7 +81,7 @@ func (r *running) takeFor(ctx context.Context, d, interval time.Duration) (m mea
 			m.Checkpoints++
 			m.Mean += (took - m.Mean) / float64(m.Checkpoints)
 			m.Longest = max(m.Longest, took)
-			written, err := r.written() // now, as files may be gone with the next one
+			written, err := r.written() // scan now, because the next checkpoint may delete files
 			if err != nil {
 				return m, err
 			}

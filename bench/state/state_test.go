@@ -1,5 +1,5 @@
-// Package state benchmarks keyed state without a job around it: what a
-// snapshot costs, and for how long a barrier holds up a stage.
+// Package state benchmarks keyed state outside a job: the cost of a snapshot, and how long a
+// barrier blocks a stage.
 package state
 
 import (
@@ -131,8 +131,8 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.ReportMetric(float64(size)/keys, "bytes/key")
 }
 
-// BenchmarkBarrier takes 100 barriers at a million keys, each while all keys
-// are updated and encoded beside, and reports the longest.
+// BenchmarkBarrier takes 100 barriers with a million keys, each while all keys are updated and
+// encoded concurrently, and reports the longest barrier.
 func BenchmarkBarrier(b *testing.B) {
 	c := newCounter(b)
 	b.ResetTimer()

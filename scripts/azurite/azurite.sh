@@ -3,13 +3,13 @@
 #
 #   azurite.sh install             fetches it with npm, once
 #   azurite.sh start DIR [PORT]    starts it on DIR and prints its address
-#   azurite.sh stop DIR            stops it; the data stay
-#   azurite.sh restart DIR         starts it again where it listened before
+#   azurite.sh stop DIR            stops it and keeps the data
+#   azurite.sh restart DIR         restarts it on the same port
 #
 # Account weirtest, key dGVzdGtleQ==. Needs Node.js and npm. AZURITE_DIST is where it
 # is kept (default: ${XDG_CACHE_HOME:-$HOME/.cache}/weir/azurite).
 set -euo pipefail
-version=3.35.0 # newer ones need Node.js 22
+version=3.35.0 # newer versions need Node.js 22
 dist=${AZURITE_DIST:-${XDG_CACHE_HOME:-$HOME/.cache}/weir/azurite}
 default_port=19650
 . "$(dirname "$0")/../server.sh"

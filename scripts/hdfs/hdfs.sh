@@ -3,10 +3,9 @@
 #
 #   hdfs.sh install             fetches Hadoop with Maven, once
 #   hdfs.sh start DIR [PORT]    formats DIR, starts both there and prints the
-#                               address of the NameNode; it takes PORT to PORT + 4
-#   hdfs.sh stop DIR [PART]     stops both, or namenode or datanode; the data stay
-#   hdfs.sh restart DIR PART    starts namenode or datanode again, which was
-#                               stopped
+#                               address of the NameNode; it uses PORT to PORT + 4
+#   hdfs.sh stop DIR [PART]     stops both, or namenode or datanode; keeps the data
+#   hdfs.sh restart DIR PART    restarts a stopped namenode or datanode
 #
 # Needs Java 17 or newer and Maven. HDFS_DIST is where Hadoop is kept (default:
 # ${XDG_CACHE_HOME:-$HOME/.cache}/weir/hdfs).
@@ -78,17 +77,17 @@ launch() { # DIR PART
   echo $! > "$1/$2.pid"
 }
 
-# pid_of prints the process id of a part that runs.
+# pid_of prints the process id of a running part.
 pid_of() { running "$1/$2.pid" "*-Dhadoop.log.dir=$1 *"; } # DIR PART
 
-# await waits until the NameNode has its DataNode and takes writes.
+# await waits until the NameNode has its DataNode and accepts writes.
 await() { # DIR
   local port state=''
   port=$(($(cat "$1/port") + 1))
   for _ in $(seq 600); do
     state=$(curl -sf "http://127.0.0.1:$port/jmx?qry=Hadoop:service=NameNode,name=FSNamesystemState" || true)
     [[ $state != *'"NumLiveDataNodes" : 1,'* || $state != *'"FSState" : "Operational"'* ]] || return 0
-    for part in namenode datanode; do pid_of "$1" "$part" > /dev/null || fail "the $part ended; see $1/$part.log"; done
+    for part in namenode datanode; do pid_of "$1" "$part" > /dev/null || fail "the $part exited; see $1/$part.log"; done
     sleep 0.2
   done
   fail "no DataNode within 120 s; see the logs in $1"
@@ -98,12 +97,12 @@ start() { # DIR [PORT]
   local port=${2:-19600}
   check_port "$port"
   install
-  [ ! -e "$1/name" ] || fail "$1 has a file system already: name another folder, or remove it"
+  [ ! -e "$1/name" ] || fail "$1 already has a file system: use another directory, or remove it"
   for i in 0 1 2 3 4; do check_free $((port + i)); done
   mkdir -p "$1"
   dir=$(full "$1")
   configure "$dir" "$port"
-  trap 'stop "$dir"; rm -rf "$dir/name" "$dir/blocks" "$dir/port"' EXIT # nothing stays behind if one does not start
+  trap 'stop "$dir"; rm -rf "$dir/name" "$dir/blocks" "$dir/port"' EXIT # clean up if a part fails to start
   (java_hdfs "$dir" "$(class_of namenode)" -format -nonInteractive > "$dir/format.log" 2>&1) || { cat "$dir/format.log" >&2; exit 1; }
   launch "$dir" namenode
   launch "$dir" datanode
@@ -135,7 +134,7 @@ case $command in
     [ $# -eq 2 ] || usage "restart: $# arguments"
     [ -f "$1/port" ] || fail "$1 has no file system"
     dir=$(full "$1")
-    ! pid_of "$dir" "$2" > /dev/null || fail "the $2 in $1 runs already: stop it first"
+    ! pid_of "$dir" "$2" > /dev/null || fail "the $2 in $1 is already running: stop it first"
     part=$2
     trap 'stop "$dir" "$part"' EXIT
     launch "$dir" "$part"

@@ -10,7 +10,7 @@
 #                                   controller one above; secure: see below
 #   kafka.sh stop DIR [N]           stops all brokers that run there, or one
 #   kafka.sh kill DIR N             kills broker N with SIGKILL
-#   kafka.sh restart DIR N          starts broker N again, which has ended
+#   kafka.sh restart DIR N          restarts broker N after it has exited
 #
 # With three brokers or more, topics are replicated three times and two
 # replicas must be in sync. Needs Java 17 or newer and Maven. KAFKA_DIST is
@@ -35,13 +35,13 @@ select_kafka3() {
   maven=(-f pom-3.xml "-Dkafka.version=$version")
 }
 
-usage() { # [MISTAKE]
+usage() { # [MESSAGE]
   [ -z "${1:-}" ] || printf '%s\n\n' "$1" >&2
   sed -n '2,/^set /{ /^# \{0,1\}/s///p; }' "$0" >&2
   exit 2
 }
 
-fail() { echo "$1" >&2; exit 1; } # MISTAKE
+fail() { echo "$1" >&2; exit 1; } # MESSAGE
 
 is_number() { [[ $1 =~ ^[1-9][0-9]{0,4}$ ]]; } # TEXT
 
@@ -125,7 +125,7 @@ CONF
   done
 }
 
-# certify makes an authority, and certificates of brokers and clients.
+# certify creates a certificate authority and the broker and client certificates.
 certify() { # DIR
   local name new=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
   mkdir -p "$1/tls"
@@ -137,7 +137,7 @@ certify() { # DIR
       openssl req "${new[@]}" -subj "/CN=$name" -keyout "$name.pem" -out "$name.csr"
       openssl x509 -req -in "$name.csr" -CA ca.pem -CAkey ca.key -CAcreateserial -days 30 -extfile names >> "$name.pem"
     done
-  ) 2> "$1/tls/log" || { cat "$1/tls/log" >&2; fail "there are no certificates: is openssl installed?"; }
+  ) 2> "$1/tls/log" || { cat "$1/tls/log" >&2; fail "creating the certificates failed: is openssl installed?"; }
 }
 
 format() { # DIR N ID [OPTION...]
@@ -150,14 +150,14 @@ format() { # DIR N ID [OPTION...]
 launch() { # DIR N
   local node
   node=$(node_dir "$1" "$2")
-  : > "$node/out.log" # await must not read that of the last run
+  : > "$node/out.log" # await must not read the previous run's log
   nohup java -Xms128m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile="$node/log4j2.yaml" \
     -Dlog4j.configuration="file:$node/log4j.properties" -cp "$(cat "$node/dist")/lib/*" kafka.Kafka "$node/server.properties" >> "$node/out.log" 2>&1 &
   echo $! > "$node/pid"
 }
 
-# pid_of prints the process id of a broker that runs. That in its file may be
-# another process by now.
+# pid_of prints the process id of a running broker. The id in the pid file may have been
+# reused by another process.
 pid_of() { # DIR N
   local node pid command
   node=$(node_dir "$1" "$2")
@@ -177,20 +177,20 @@ await() { # DIR N
   node=$(node_dir "$1" "$2")
   for _ in $(seq 900); do
     grep -q 'Kafka Server started' "$node/out.log" && return
-    kill -0 "$(cat "$node/pid")" 2>/dev/null || fail "broker $2 ended; see $node/out.log"
+    kill -0 "$(cat "$node/pid")" 2>/dev/null || fail "broker $2 exited; see $node/out.log"
     sleep 0.1
   done
   fail "broker $2 did not start within 90 s; see $node/out.log"
 }
 
-# make_room prepares DIR. What a start that failed has left there goes; the file
-# "starting" tells it.
+# make_room prepares DIR. It removes the remains of a failed start, which the file
+# "starting" marks.
 make_room() { # DIR
   local n
   [ -e "$(node_dir "$1" 1)" ] || return 0
-  [ -e "$1/starting" ] || fail "$1 has brokers already: name another folder, or remove it"
+  [ -e "$1/starting" ] || fail "$1 already has brokers: use another directory, or remove it"
   for n in $(nodes_in "$1"); do
-    ! pid_of "$1" "$n" > /dev/null || fail "broker $n of a start that did not come to its end runs in $1: stop it first"
+    ! pid_of "$1" "$n" > /dev/null || fail "broker $n of an incomplete start is running in $1: stop it first"
   done
   rm -rf "$1"/node-*
 }
@@ -216,7 +216,7 @@ start() { # DIR [PORT] [v1|v2|kafka3] [NODES] [secure]
   dir=$(full "$1")
   make_room "$dir"
   touch "$dir/starting"
-  trap 'stop "$dir"' EXIT # none stays behind if one does not start
+  trap 'stop "$dir"' EXIT # stop all brokers if one fails to start
   id=$(head -c16 /dev/urandom | base64 | tr '+/' 'ab' | cut -c1-22)
   if [ -n "$secure" ]; then
     certify "$dir"
@@ -256,7 +256,7 @@ stop() { # DIR [N]
   for n in ${2:-$(nodes_in "$1")}; do gone "$1" "$n" || kill_node "$1" "$n"; done
 }
 
-# gone waits until a broker has ended, 20 s at most, and forgets its process id.
+# gone waits up to 20 s for a broker to exit, and then discards its process id.
 gone() { # DIR N
   for _ in $(seq 200); do
     pid_of "$1" "$2" > /dev/null || { rm -f "$(node_dir "$1" "$2")/pid"; return 0; }
@@ -267,14 +267,14 @@ gone() { # DIR N
 
 kill_node() { # DIR N
   local pid
-  pid=$(pid_of "$1" "$2") || fail "broker $2 in $1 does not run"
+  pid=$(pid_of "$1" "$2") || fail "broker $2 in $1 is not running"
   kill -9 "$pid" 2>/dev/null || true
-  gone "$1" "$2" || fail "broker $2 in $1, process $pid, outlives SIGKILL"
+  gone "$1" "$2" || fail "broker $2 in $1, process $pid, is still running after SIGKILL"
 }
 
 restart() { # DIR N
   local pid
-  if pid=$(pid_of "$1" "$2"); then fail "broker $2 in $1 runs already, as process $pid: stop it first"; fi
+  if pid=$(pid_of "$1" "$2"); then fail "broker $2 in $1 is already running as process $pid: stop it first"; fi
   dir=$1 node=$2
   trap 'stop "$dir" "$node"' EXIT
   launch "$1" "$2"

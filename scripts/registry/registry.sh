@@ -3,8 +3,8 @@
 #
 #   registry.sh install             fetches it with Maven, once
 #   registry.sh start DIR [PORT]    starts it on DIR and prints its address
-#   registry.sh stop DIR            stops it; the data stay
-#   registry.sh restart DIR         starts it again where it listened before
+#   registry.sh stop DIR            stops it and keeps the data
+#   registry.sh restart DIR         restarts it on the same port
 #
 # Needs Maven, and Java 21 or newer: on PATH, in JAVA_HOME or in /usr/lib/jvm. If
 # there is none, install fetches one with micromamba. REGISTRY_DIST is where all of
@@ -27,7 +27,7 @@ find_java() {
 
 install() {
   find_java > /dev/null || micromamba create -y -q -p "$dist/jdk" -c conda-forge 'openjdk>=21' >&2 ||
-    fail "there is no Java 21 or newer: install one, or micromamba, which fetches it"
+    fail "Java 21 or newer was not found: install it, or install micromamba so that this script can fetch it"
   [ -f "$dist/complete-$version" ] && return
   mkdir -p "$dist"
   mvn -q -B -ntp dependency:copy -Dartifact="io.apicurio:apicurio-registry-app:$version:tar.gz:all" -DoutputDirectory="$dist" >&2
@@ -42,7 +42,7 @@ url() { echo "http://127.0.0.1:$1/apis/ccompat/v7"; } # PORT
 
 serve() { # DIR PORT
   local java
-  java=$(find_java) || fail "there is no Java 21 or newer"
+  java=$(find_java) || fail "Java 21 or newer was not found"
   cd "$dist"
   exec nohup "$java" -Xmx384m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
     -Dquarkus.http.host=127.0.0.1 -Dquarkus.http.port="$2" -Dquarkus.management.host=127.0.0.1 -Dquarkus.management.port=0 \

@@ -3,8 +3,8 @@
 #
 #   s3.sh install             builds the server, once
 #   s3.sh start DIR [PORT]    starts it on DIR and prints its address
-#   s3.sh stop DIR            stops it; the data stay
-#   s3.sh restart DIR         starts it again where it listened before
+#   s3.sh stop DIR            stops it and keeps the data
+#   s3.sh restart DIR         restarts it on the same port
 #
 # Region us-east-1, access key test, secret key testsecret, path-style
 # addresses. S3_DIST is where the server is kept (default:

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestUnreachableBrokersAreTold(t *testing.T) {
-	var told strings.Builder
-	tr := newTrouble(&told)
-	ctx, stop := tr.bound(t.Context())
+func TestUnreachableBrokersAreReported(t *testing.T) {
+	var logged strings.Builder
+	tr := newMonitor(&logged)
+	ctx, stop := tr.withBrokerTimeout(t.Context())
 	defer stop(nil)
 	start, refused := time.Now(), errors.New("refused")
 	for _, step := range []struct {
@@ -43,13 +43,13 @@ func TestUnreachableBrokersAreTold(t *testing.T) {
 	if err := context.Cause(ctx); !errors.Is(err, refused) || !strings.Contains(err.Error(), "no broker has answered for 1m0s") || !strings.Contains(err.Error(), "host:1") {
 		t.Errorf("the run ends with %v", err)
 	}
-	if !strings.Contains(told.String(), "broker=host:1 error=refused") {
-		t.Errorf("told %q", told.String())
+	if !strings.Contains(logged.String(), "broker=host:1 error=refused") {
+		t.Errorf("logged %q", logged.String())
 	}
 }
 
-func TestClientsReportToTrouble(t *testing.T) {
-	tr := newTrouble(new(strings.Builder))
+func TestClientsReportToMonitor(t *testing.T) {
+	tr := newMonitor(new(strings.Builder))
 	cl, err := kgo.NewClient(kgo.SeedBrokers("127.0.0.1:1"), kgo.WithHooks(tr), kgo.RequestRetries(0))
 	if err != nil {
 		t.Fatal(err)
@@ -68,12 +68,12 @@ func TestClientsReportToTrouble(t *testing.T) {
 	}
 }
 
-func TestFiguresTellOfWarnings(t *testing.T) {
-	tr := newTrouble(new(strings.Builder))
+func TestFiguresMentionWarnings(t *testing.T) {
+	tr := newMonitor(new(strings.Builder))
 	tr.log.With("operator", "in").WithGroup("g").Warn("slow")
 	tr.log.Info("not a warning")
 	r, err := measured(t, false, 5).sum(latencyResult{Warnings: tr.warnings.Load()})
-	if err != nil || !strings.HasSuffix(r.String(), "1 warnings, on standard error: the figures are not those of an undisturbed run") {
+	if err != nil || !strings.HasSuffix(r.String(), "1 warnings on standard error: the run was disturbed, so the figures are unreliable") {
 		t.Errorf("%v, %v", r, err)
 	}
 	if r.Warnings = 0; strings.Contains(r.String(), "warnings") {
