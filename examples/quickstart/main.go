@@ -7,7 +7,7 @@
 // The command contains two programs. By default it runs the driver, which starts an in-process
 // Kafka broker, produces the clicks, runs the job as a child process, injects the failures, and
 // compares the output with an independent computation. With the first argument "job" it runs the
-// job, an ordinary runner.Main program: see job.go, and try "quickstart job graph".
+// job, an ordinary runner.Main program: see job.go, and try "quickstart job help run".
 package main
 
 import (
