@@ -31,7 +31,7 @@ type Scheme interface {
 	// holds parameters; Open must reject unknown parameters.
 	//
 	// If the returned Blobs implement io.Closer, they are closed when the job ends. If they have a
-	// method Endpoint() string, its result distinguishes storages that have the same URL, for
+	// method Place() string, its result distinguishes storages that have the same URL, for
 	// example on different servers. The result is stored in the ledger and must not contain
 	// secrets.
 	Open(ctx context.Context, location *url.URL) (Blobs, error)

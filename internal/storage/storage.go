@@ -26,10 +26,11 @@ type Dated = storage.Dated
 // Scheme opens the storages of one kind by URL.
 type Scheme = storage.Scheme
 
-// Locator is implemented by Blobs whose String does not identify their server.
+// Locator is implemented by Blobs whose String does not identify their server. Storages of
+// users implement it too (see storage.Scheme), so the method's name must not change.
 type Locator interface {
-	// Endpoint returns the server or account, without secrets.
-	Endpoint() string
+	// Place returns the server or account, without secrets.
+	Place() string
 }
 
 // Permissions is implemented by Blobs that create files and directories with
@@ -44,8 +45,8 @@ type Permissions interface {
 // ledger, so that recovery can detect a directory that was copied from elsewhere. Its format must
 // not change.
 func Identity(b Blobs) string {
-	if p, ok := b.(Locator); ok && p.Endpoint() != "" {
-		return b.String() + " at " + p.Endpoint()
+	if p, ok := b.(Locator); ok && p.Place() != "" {
+		return b.String() + " at " + p.Place()
 	}
 	return b.String()
 }

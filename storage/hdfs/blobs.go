@@ -83,8 +83,8 @@ func (b *blobs) watch(ctx context.Context, operation string) (context.Context, *
 // String returns the URL.
 func (b *blobs) String() string { return b.name }
 
-// Endpoint returns the default cluster if the URL has no host, and otherwise "".
-func (b *blobs) Endpoint() string { return b.cluster }
+// Place returns the default cluster if the URL has no host, and otherwise "".
+func (b *blobs) Place() string { return b.cluster }
 
 // Close closes the connection.
 func (b *blobs) Close() error {
@@ -162,7 +162,7 @@ func (b *blobs) failed(what, name string, err error) error {
 	case strings.Contains(err.Error(), "kerberos enabled"):
 		return fmt.Errorf("%s %s: the cluster requires Kerberos: pass hdfs.Storage an option that sets KerberosClient: %w: %w", what, where, storage.ErrFatal, err)
 	}
-	return fmt.Errorf("%s %s: %w", what, where, storage.WrapUnexpectedEOF(err))
+	return fmt.Errorf("%s %s: %w", what, where, storage.HideEOF(err))
 }
 
 // notFound reports whether err means that a file does not exist. That includes a path whose parent
@@ -192,7 +192,7 @@ func (b *blobs) failedWrite(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) || !notFound(err) {
 		return b.failed("write", name, err)
 	}
-	return fmt.Errorf("write %s/%s: %w", b.name, name, storage.WrapUnexpectedEOF(err))
+	return fmt.Errorf("write %s/%s: %w", b.name, name, storage.HideEOF(err))
 }
 
 func (b *blobs) put(ctx context.Context, c *hdfs.Client, final string, write func(io.Writer) error) error {

@@ -56,7 +56,7 @@ func TestRealSuite(t *testing.T) {
 
 func TestRealJob(t *testing.T) {
 	r := newReal(t)
-	jobtest.OnStorage(t, jobtest.Place{Scheme: Storage(), Dir: r.below(), Other: r.below()})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: r.below(), Other: r.below()})
 }
 
 func TestRealFileSource(t *testing.T) { jobtest.ReadFiles(t, Storage(), newReal(t).below()) }
@@ -103,7 +103,7 @@ func TestRealOutage(t *testing.T) {
 			away := func() { r.Run(t, "stop", part) }
 			back := func() { r.Run(t, "restart", part) }
 			where := r.below()
-			jobtest.OnFailingStorage(t, jobtest.Place{Scheme: Storage(), Dir: where, Large: 8 << 20}, away, back)
+			jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: where, Large: 8 << 20}, away, back)
 			b := open(t, where)
 			if _, err := b.RemoveStale(t.Context(), "test", time.Now().Add(time.Hour)); err != nil {
 				t.Error(err)

@@ -106,8 +106,8 @@ func New(c Config) *Blobs { return &Blobs{Config: c} }
 // String returns the URL.
 func (b *Blobs) String() string { return b.Name }
 
-// Endpoint implements storage.Locator.
-func (b *Blobs) Endpoint() string { return b.Config.Endpoint }
+// Place implements storage.Locator.
+func (b *Blobs) Place() string { return b.Config.Endpoint }
 
 // AlteredAdvice returns Config.Altered, for storage.Probe.
 func (b *Blobs) AlteredAdvice() string { return b.Altered }
@@ -178,7 +178,7 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 		return fmt.Errorf("%s %s: %w", what, where, err)
 	}
 	kind, advice := b.classify(err)
-	err = redact.Error(storage.WrapUnexpectedEOF(err)) // The URL of a request may hold a signature.
+	err = redact.Error(storage.HideEOF(err)) // The URL of a request may hold a signature.
 	if kind == NoCredentials && !b.worked.Load() {
 		kind = Fatal
 	}

@@ -27,9 +27,9 @@ func (p slowRequestWarner) begin() (end func() bool) {
 	}).Stop
 }
 
-func (p slowRequestWarner) Endpoint() string {
+func (p slowRequestWarner) Place() string {
 	if placed, ok := p.Blobs.(storage.Locator); ok {
-		return placed.Endpoint()
+		return placed.Place()
 	}
 	return ""
 }
