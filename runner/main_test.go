@@ -112,6 +112,7 @@ func TestUsage(t *testing.T) {
 		{"", []string{"test-job run [flags]"}},
 		{"start", []string{`unknown command "start"`, "Try: test-job help"}},
 		{"-p 4", []string{"flag -p must come after the command; write: test-job run -p 4"}},
+		{"-p 4 graph", []string{"write: test-job graph -p 4"}},
 		{"run --paralellism 4", []string{"unknown flag -paralellism", "Try: test-job help run"}},
 		{"run extra", []string{`unexpected argument "extra"`}},
 		{"run -p", []string{"flag needs an argument: -p"}},

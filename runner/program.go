@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/printable"
@@ -61,9 +62,18 @@ func (p *program) run(args []string) int {
 		return p.help(rest)
 	}
 	if strings.HasPrefix(command, "-") {
-		return p.misuse("", "flag %s must come after the command; write: %s run %s", command, p.name, strings.Join(args, " "))
+		return p.misuse("", "flag %s must come after the command; write: %s %s", command, p.name, strings.Join(commandFirst(args), " "))
 	}
 	return p.misuse("", "unknown command %q; commands are run, graph, check, version and help", command)
+}
+
+// commandFirst moves the command to the front of args, or adds "run" if args have no command.
+func commandFirst(args []string) []string {
+	i := slices.IndexFunc(args, func(arg string) bool { return arg == "run" || arg == "graph" || arg == "check" })
+	if i < 0 {
+		return slices.Concat([]string{"run"}, args)
+	}
+	return slices.Concat(args[i:i+1], args[:i], args[i+1:])
 }
 
 func (p *program) help(args []string) int {
