@@ -166,5 +166,5 @@ func droppedFields(stored, wanted Format, t reflect.Type) (n int, ok bool) {
 	if _, err = schema.Convert(from, to, nil); err != nil {
 		return 0, false
 	}
-	return schema.Differ(from, to).Dropped(), true
+	return schema.Compare(from, to).Dropped(), true
 }

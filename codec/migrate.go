@@ -70,7 +70,7 @@ func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 	if err != nil {
 		return []*schema.Difference{nil}
 	}
-	return []*schema.Difference{schema.Differ(from, to)}
+	return []*schema.Difference{schema.Compare(from, to)}
 }
 
 // Differences implements differences for a migrating codec. It is exported for package state, whose

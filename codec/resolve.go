@@ -80,7 +80,7 @@ func parseSchemas(stored, wanted Format, t reflect.Type) (from, to *schema.Schem
 	if to, err = schema.Parse(wanted.ID, wanted.Version, wanted.Schema, wanted.Size); err != nil {
 		return nil, nil, err
 	}
-	return from, to.For(t), nil
+	return from, to.Annotate(t), nil
 }
 
 // withDecoder is a codec whose Decode is replaced.

@@ -100,7 +100,7 @@ func (j *job) logOptions(log *slog.Logger) {
 	var set, defaults []any
 	for _, v := range j.values.Values() {
 		if v.Origin.Layer == config.Default {
-			defaults = append(defaults, slog.String(v.Key, v.Shown()))
+			defaults = append(defaults, slog.String(v.Key, v.Display()))
 			continue
 		}
 		set = append(set, slog.String(v.Key, fmt.Sprintf("%s (%s)", redact.URL(v.Text), v.Origin)))

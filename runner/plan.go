@@ -47,7 +47,7 @@ func writeValues(w io.Writer, values []config.Value) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "\noption\tvalue\tfrom\n")
 	for _, v := range values {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", v.Key, redact.URL(v.Shown()), v.Origin)
+		fmt.Fprintf(t, "%s\t%s\t%s\n", v.Key, redact.URL(v.Display()), v.Origin)
 	}
 	return t.Flush()
 }

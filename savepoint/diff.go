@@ -82,7 +82,7 @@ func (d *differ) operator(a, b *snapshot.Operator) error {
 			return err
 		}
 	}
-	if a.KeyFormat != nil && b.KeyFormat != nil && !keygroup.SameKeys(*a.KeyFormat, *b.KeyFormat) {
+	if a.KeyFormat != nil && b.KeyFormat != nil && !keygroup.CompatibleKeys(*a.KeyFormat, *b.KeyFormat) {
 		comparable = false
 		if err := d.visit(Difference{Operator: a.ID, What: "schema", Before: a.KeyFormat.Describe(), After: b.KeyFormat.Describe()}); err != nil {
 			return err

@@ -22,7 +22,7 @@ func (e *UnreadableError) Error() string {
 // checkReadable returns an *UnreadableError if this version cannot read the operator's keyed state.
 func checkReadable(op *snapshot.Operator) error {
 	for _, sub := range op.Subtasks {
-		if sub.Native != nil && !lsm.Reads(sub.Native.Format) {
+		if sub.Native != nil && !lsm.SupportsFormat(sub.Native.Format) {
 			return &UnreadableError{op.ID, sub.Native.Format}
 		}
 	}

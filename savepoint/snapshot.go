@@ -196,7 +196,7 @@ func (s *Snapshot) subtaskLocations(ctx context.Context, op *snapshot.Operator, 
 	switch {
 	case sub.Native != nil:
 		return s.databaseLocations(op, sub)
-	case len(sub.Increments) > 0:
+	case len(sub.Deltas) > 0:
 		return s.chainLocations(ctx, op, sub)
 	case sub.File == "":
 		return nil, nil

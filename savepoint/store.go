@@ -88,7 +88,7 @@ func declaredStates[K comparable, S any](d *declared[S], op *snapshot.Operator) 
 	if err != nil {
 		return nil, fmt.Errorf("operator %q: %w", op.ID, err)
 	}
-	if op.KeyFormat != nil && !keygroup.SameKeys(*op.KeyFormat, key) {
+	if op.KeyFormat != nil && !keygroup.CompatibleKeys(*op.KeyFormat, key) {
 		return nil, fmt.Errorf("operator %q: %w: its keys are stored as %s, not as %s", op.ID, state.ErrIncompatible, op.KeyFormat.Describe(), key.Describe())
 	}
 	var mine []snapshot.State

@@ -360,7 +360,7 @@ func TestReadingTakesConstantMemory(t *testing.T) {
 				must(t, err)
 				_, err = sc.Item(h.State.Format.Size)
 				must(t, err)
-				most = max(most, sc.Held())
+				most = max(most, sc.BufferedBytes())
 			}
 		}
 	}

@@ -299,7 +299,7 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			sub.Lists = slices.DeleteFunc(lists, func(l snapshot.ListState) bool { return p.dropped[l.Name] })
 		}
 		if p.write == nil && (len(sub.DataFiles()) == 0 || len(p.op.States) == 0) {
-			sub.File, sub.Increments, sub.Native = "", nil, nil
+			sub.File, sub.Deltas, sub.Native = "", nil, nil
 			continue
 		}
 		// The name is random because, of two writers to one directory, the loser deletes its files.
@@ -318,7 +318,7 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 		if err != nil {
 			return err
 		}
-		sub.File, sub.Increments, sub.Native = f.Name, nil, nil
+		sub.File, sub.Deltas, sub.Native = f.Name, nil, nil
 	}
 	if len(p.op.States) == 0 {
 		p.op.KeyFormat, p.op.MaxParallelism = nil, 0

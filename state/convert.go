@@ -83,7 +83,7 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 	if !from.Known() || !to.Known() {
 		return conversion{}, f.noConversion()
 	}
-	conv, err := schema.Convert(from, to.For(reflect.TypeFor[T]()), f.freshBytes())
+	conv, err := schema.Convert(from, to.Annotate(reflect.TypeFor[T]()), f.freshBytes())
 	if err != nil {
 		return conversion{}, err
 	}
@@ -184,7 +184,7 @@ var errMapKey = errors.New("the keys of a map cannot change their type")
 // sameKeys reports whether map keys have the same encoding in both formats. The type name in the
 // schema may differ.
 func sameKeys(stored, wanted codec.Format) bool {
-	if keygroup.SameKeys(stored, wanted) {
+	if keygroup.CompatibleKeys(stored, wanted) {
 		return true
 	}
 	if stored.ID != wanted.ID || stored.Version != wanted.Version {

@@ -149,7 +149,7 @@ func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 	if err != nil {
 		return nil
 	}
-	return schema.Differ(from, to.For(t))
+	return schema.Compare(from, to.Annotate(t))
 }
 
 // ofAccumulators is the same chain for accumulators, which store enumerations by number.

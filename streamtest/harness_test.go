@@ -349,7 +349,7 @@ func TestATimerWithoutEnd(t *testing.T) {
 		h.Watermark(at(6_000_000)) // a hundred thousand are no matter
 		h.End()
 	})
-	mustContain(t, message, "does not come to rest", "5 rounds", `of operator "process", key a.`, "smaller steps")
+	mustContain(t, message, "does not become idle", "5 rounds", `in operator "process", key a.`, "smaller steps")
 }
 
 // faulty fails in the way its records name.

@@ -229,7 +229,7 @@ func TestRemoteMisuse(t *testing.T) {
 		{Source("logs", Lines(), In(Remote(nil, "s3://bucket"))), "the storage is nil"},
 		{Source("logs", Lines(), In(Remote(&b.Scheme, "/bucket"))), "is not a storage URL"},
 		{Source("logs", Lines(), In(Remote(&b.Scheme, "s3://bucket"))), "serves test://, not s3://"},
-		{Source("logs", Lines(), In(Remote(&b.Scheme, "test://me:secret@bucket"))), "holds a password"},
+		{Source("logs", Lines(), In(Remote(&b.Scheme, "test://me:secret@bucket"))), "contains a password"},
 		{Source("logs", Lines(), In(Remote(undated{}, "s3://bucket"))), "storage.Dated"},
 		{Source("/logs", Lines(), b.at("")), "paths are relative to test://bucket"},
 		{Source("../logs", Lines(), b.at("/x")), "paths are relative to test://bucket/x"},

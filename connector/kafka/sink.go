@@ -135,7 +135,8 @@ func AtLeastOnce() SinkOption {
 
 // ExactlyOnce makes the sink write in transactions, one per subtask and checkpoint, and commit them
 // when the checkpoint is complete. The job must have checkpoints. Consumers must use the
-// read_committed isolation level, and see a record after up to two checkpoint intervals.
+// read_committed isolation level, and see a record after up to one checkpoint interval plus the
+// duration of the checkpoint.
 //
 // The transactional ids begin with prefix, unescaped, which must not be empty. The prefix serves
 // only ACLs and operators: Weir keeps the ids of different jobs distinct by itself.

@@ -119,7 +119,7 @@ func (m *meter) check(src []byte) (int64, error) {
 	if w.value(m.root, 0); w.cost > maxMemory {
 		return 0, errTooLarge
 	}
-	if w.damaged {
+	if w.corrupt {
 		return 0, errors.New("a block of an array or map does not have its stated size")
 	}
 	return w.cost, nil
@@ -133,9 +133,9 @@ type walk struct {
 	*meter
 	src  []byte
 	cost int64
-	// damaged is true if the size of a block is wrong. The decoder would skip by that size,
+	// corrupt is true if the size of a block is wrong. The decoder would skip by that size,
 	// and so read other values than the walk.
-	damaged bool
+	corrupt bool
 }
 
 func (w *walk) long() (int64, bool) {
@@ -202,7 +202,7 @@ func (w *walk) blocks(n *node, depth int) bool {
 			size, sized := w.long()
 			before := len(w.src)
 			ok = sized && w.items(n, -count, depth) && int64(before-len(w.src)) == size
-			w.damaged = !ok
+			w.corrupt = !ok
 		}
 		if !ok {
 			return false

@@ -251,8 +251,8 @@ func (o InspectOptions) recovery() *recovery {
 // checks only if t reports a refusal or corruption, which such a deletion may have caused. A
 // deletion removes _metadata first.
 func (s *recovery) deletedDuringScan(ctx context.Context, t *Timeline) (map[string]bool, error) {
-	damaged := func(s TimelineSnapshot) bool { return s.Corruption != "" }
-	if t.Next.Step != IsRefused && !slices.ContainsFunc(t.Snapshots, damaged) {
+	isCorrupt := func(s TimelineSnapshot) bool { return s.Corruption != "" }
+	if t.Next.Step != IsRefused && !slices.ContainsFunc(t.Snapshots, isCorrupt) {
 		return nil, nil
 	}
 	dirs, err := directories(ctx, s.Blobs, s.Job)
@@ -273,18 +273,18 @@ func (s *recovery) timeline(ctx context.Context) (*Timeline, error) {
 	if broken != nil && !Fatal(broken) {
 		return nil, broken
 	}
-	damage := ""
+	corruption := ""
 	if broken != nil {
 		// A start does not read the records that the summary covers.
 		if summarized := newLedger(s.Blobs, s.Job); summarized.load(ctx) == nil {
-			s.ledger, damage, broken = summarized, broken.Error(), nil
+			s.ledger, corruption, broken = summarized, broken.Error(), nil
 		}
 	}
 	if err := s.scan(ctx); err != nil {
 		return nil, err
 	}
 	t := &Timeline{
-		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(), LedgerCorruption: damage,
+		Job: s.Job, Directory: location.Join(s.Blobs.String(), s.Job), Lineage: s.view.lineage(), LedgerCorruption: corruption,
 		Attempts: []TimelineAttempt{}, Snapshots: []TimelineSnapshot{}, Unfinished: []UnfinishedSnapshot{}, Losses: []AcceptedLoss{},
 	}
 	if name := s.view.writtenAs(); name != s.Job {

@@ -13,7 +13,7 @@ func verifyAll(ctx context.Context, s *recovery) (func(context.Context, origin) 
 	if err := s.scan(ctx); err != nil {
 		return nil, err
 	}
-	damaged := map[Ref]error{}
+	failures := map[Ref]error{}
 	for i := range s.view.found {
 		f := &s.view.found[i]
 		if f.meta == nil {
@@ -23,12 +23,12 @@ func verifyAll(ctx context.Context, s *recovery) (func(context.Context, origin) 
 		if err != nil && !corrupt(err) {
 			return nil, err
 		}
-		damaged[f.ref] = err
+		failures[f.ref] = err
 	}
 	return func(ctx context.Context, o origin) error {
 		if o.ref.External {
 			return verify(ctx, o)
 		}
-		return damaged[o.ref]
+		return failures[o.ref]
 	}, nil
 }

@@ -71,15 +71,15 @@ func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) 
 }
 
 // alternatives describes what a start without -s would do, and which other snapshots -s accepts.
-// refused is the refused snapshot, or nil if its _metadata is unreadable. damage is its corruption,
+// refused is the refused snapshot, or nil if its _metadata is unreadable. corruption is its error,
 // or nil if it is intact.
-func (s *recovery) alternatives(ctx context.Context, refused *found, damage error) string {
+func (s *recovery) alternatives(ctx context.Context, refused *found, corruption error) string {
 	var choices []string
 	look := *s
 	look.req, look.Logger = RestoreRequest{}, slog.New(slog.DiscardHandler)
 	look.verify = func(_ context.Context, o origin) error { // data files were not read
 		if refused != nil && o.ref.same(refused.ref) {
-			return damage
+			return corruption
 		}
 		return nil
 	}

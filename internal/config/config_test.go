@@ -120,8 +120,8 @@ func TestDefaults(t *testing.T) {
 	if s.IsSet(CheckpointInterval) || Get[string](s, RestartType) != RestartNone {
 		t.Errorf("without an interval: %+v", s.Value(RestartType))
 	}
-	if v := s.Value(Parallelism); v.Shown() != "(number of CPUs)" || v.Origin.String() != "default" {
-		t.Errorf("parallelism shows as %s from %s", v.Shown(), v.Origin)
+	if v := s.Value(Parallelism); v.Display() != "(number of CPUs)" || v.Origin.String() != "default" {
+		t.Errorf("parallelism shows as %s from %s", v.Display(), v.Origin)
 	}
 }
 

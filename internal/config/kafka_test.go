@@ -69,7 +69,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	if v.Text != "***" {
 		t.Errorf("the password is shown as %q", v.Text)
 	}
-	shown := []string{v.Shown(), fmt.Sprintf("%+v %v", k, err)}
+	shown := []string{v.Display(), fmt.Sprintf("%+v %v", k, err)}
 	for _, file := range []string{
 		"kafka.bootstrap.servers: me:hunter2@a:9092",
 		"kafka.sasl.password=hunter2", // The syntax of a Java properties file.

@@ -19,8 +19,8 @@ type Value struct {
 	parsed any
 }
 
-// Shown returns the value for display. For an unset option it returns DefaultText in parentheses.
-func (v Value) Shown() string {
+// Display returns the value for display. For an unset option it returns DefaultText in parentheses.
+func (v Value) Display() string {
 	if v.Text == "" && v.DefaultText != "" {
 		return "(" + v.DefaultText + ")"
 	}

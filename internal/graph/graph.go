@@ -1,6 +1,6 @@
 package graph
 
-// Partition says how records are distributed over the subtasks of the
+// Partition selects how records are distributed over the subtasks of the
 // consumer.
 type Partition string
 

@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Place describes the storage on which a test job runs.
-type Place struct {
+// StorageSetup describes the storage on which a test job runs.
+type StorageSetup struct {
 	Scheme storage.Scheme
 	// Dir and Other are URLs of empty locations, in different buckets if the storage has buckets.
 	Dir, Other string
@@ -42,15 +42,15 @@ func jobKeys() []string {
 // storageJob is one job on a Place, over all its runs.
 type storageJob struct {
 	*testing.T
-	Place
+	StorageSetup
 	gates []*Gate
 	out   *collect.Sink[string]
 	// where is Place.Dir unless the job has moved.
 	where string
 }
 
-func newStorageJob(t *testing.T, p Place) *storageJob {
-	l := &storageJob{T: t, Place: p, out: collect.NewExactlyOnce[string](), where: p.Dir}
+func newStorageJob(t *testing.T, p StorageSetup) *storageJob {
+	l := &storageJob{T: t, StorageSetup: p, out: collect.NewExactlyOnce[string](), where: p.Dir}
 	for range rounds {
 		l.gates = append(l.gates, NewGate())
 	}
@@ -223,7 +223,7 @@ func (l *storageJob) list(where, below string) []string {
 
 // OnStorage tests a job on a storage. The job is killed and restarted, takes a savepoint to
 // p.Other, and resumes from it there. The output must be exactly-once.
-func OnStorage(t *testing.T, p Place) {
+func OnStorage(t *testing.T, p StorageSetup) {
 	l := newStorageJob(t, p)
 	for round, g := range l.gates[:3] {
 		i := l.start(embedded.Options{})
@@ -292,7 +292,7 @@ func (l *storageJob) wantRetained() {
 // OnFailingStorage tests a job whose storage becomes unavailable when away is called and available
 // again when back is called. Checkpoints must fail in between without a restart of the job, and
 // then succeed again.
-func OnFailingStorage(t *testing.T, p Place, away, back func()) {
+func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	l := newStorageJob(t, p)
 	i := l.start(embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited, Timeout: time.Minute}})
 	i.reach(l.gates[0])

@@ -28,7 +28,7 @@ func NewEncoding[K comparable]() (Encoding[K], error) {
 
 // Format returns the format that snapshots store for the encoding. Its ID is, for example, "int64",
 // "string", "bytes16" or "struct{int64;string}". Types with the same ID have the same encoding. For
-// a struct, the schema also holds the field names; see SameKeys.
+// a struct, the schema also holds the field names; see CompatibleKeys.
 func (e Encoding[K]) Format() codec.Format {
 	f := codec.Format{ID: e.plan.id, Version: 1, Schema: e.plan.names}
 	if !e.plan.varies {

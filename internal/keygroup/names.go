@@ -29,11 +29,11 @@ func schemaOf(t reflect.Type) string {
 	return id
 }
 
-// SameKeys reports whether keys stored in one format have the same meaning in the wanted format. A
+// CompatibleKeys reports whether keys stored in one format have the same meaning in the wanted format. A
 // field may be renamed, but not moved to the position of another field, whose values it would
 // silently receive. If the stored format has no field names, as in older snapshots, only its id and
 // version are compared.
-func SameKeys(stored, wanted codec.Format) bool {
+func CompatibleKeys(stored, wanted codec.Format) bool {
 	if stored.ID != wanted.ID || stored.Version != wanted.Version {
 		return false
 	}

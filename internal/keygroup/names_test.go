@@ -61,7 +61,7 @@ func TestFieldsOfKeysDoNotChangePlaces(t *testing.T) {
 		"arrays without fields": {formatOf[[2]int64](t), formatOf[[2]int64](t), true},
 		"another version":       {codec.Format{ID: stored.ID, Version: 2}, stored, false},
 	} {
-		if got := SameKeys(c.stored, c.wanted); got != c.same {
+		if got := CompatibleKeys(c.stored, c.wanted); got != c.same {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

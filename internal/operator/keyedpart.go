@@ -61,9 +61,9 @@ func (p keyedPart) EncodeGroup(group int, w stage.SectionWriter) error {
 	return p.encodeRaw(group, w)
 }
 
-// EncodeChanges implements heap.ChainPart. Raw state is always written in full.
-func (p keyedPart) EncodeChanges(since uint32, group int, w stage.SectionWriter) error {
-	if err := p.Frozen.EncodeChanges(since, group, w); err != nil {
+// EncodeDelta implements heap.ChainPart. Raw state is always written in full.
+func (p keyedPart) EncodeDelta(since uint32, group int, w stage.SectionWriter) error {
+	if err := p.Frozen.EncodeDelta(since, group, w); err != nil {
 		return err
 	}
 	return p.encodeRaw(group, w)

@@ -68,7 +68,7 @@ func checkKeyed[K comparable](s States, operator string, key *codec.Format, stor
 	if key == nil {
 		key = &codec.Format{}
 	}
-	if !keygroup.SameKeys(*key, want) {
+	if !keygroup.CompatibleKeys(*key, want) {
 		return fmt.Errorf("operator %q: %w: it is stored with keys of type %s, but the job has keys of type %s: a key type cannot change; use another operator id or start with --fresh",
 			operator, state.ErrIncompatible, key.Describe(), want.Describe())
 	}

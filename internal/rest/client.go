@@ -188,7 +188,7 @@ func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err
 			return state, nil
 		case failure != nil:
 			return state, failure
-		case job.State.Over():
+		case job.State.Ended():
 			return job.State, nil
 		}
 		state = job.State

@@ -18,8 +18,8 @@ const (
 	Failed       JobState = "FAILED"
 )
 
-// Over reports whether the job has ended.
-func (s JobState) Over() bool {
+// Ended reports whether the job has ended.
+func (s JobState) Ended() bool {
 	return s == Finished || s == Suspended || s == Canceled || s == Failed
 }
 

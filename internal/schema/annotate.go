@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// For annotates s with information that only the Go type has: field aliases from avro tags, fields
+// Annotate annotates s with information that only the Go type has: field aliases from avro tags, fields
 // promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
 // modifies s and returns it.
-func (s *Schema) For(t reflect.Type) *Schema {
+func (s *Schema) Annotate(t reflect.Type) *Schema {
 	a := &annotator{avro: s.avro, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
 	return s

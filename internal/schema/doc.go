@@ -20,7 +20,7 @@
 //
 // Call Parse or ParseFixed for both formats, and Schema.For on the wanted schema to add
 // the aliases and integer ranges of its Go type. Then call Convert once, and
-// Conversion.Append for each value. For a type with migrations, first call Differ for
+// Conversion.Append for each value. For a type with migrations, first call Compare for
 // each version, and Nearest to find the version that stored the value.
 //
 // In the code, w is the stored (writer's) node and r is the wanted (reader's) node, as in

@@ -29,9 +29,9 @@ func (d *Difference) Former() *Difference {
 	return d
 }
 
-// Differ compares two schemas. It returns nil if no conversion exists, unless both are structs with
+// Compare compares two schemas. It returns nil if no conversion exists, unless both are structs with
 // no field in common.
-func Differ(stored, wanted *Schema) *Difference {
+func Compare(stored, wanted *Schema) *Difference {
 	conv, err := Convert(stored, wanted, nil)
 	if err != nil {
 		if w, r := stored.Root.unboxed(), wanted.Root.unboxed(); w.Kind == Record && r.Kind == Record {

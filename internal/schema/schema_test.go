@@ -90,7 +90,7 @@ func TestConvertAcrossEncodings(t *testing.T) {
 	v := first{-5, part{-128, [2]uint16{1, 65535}}, true, -0.25, [3]byte{1, 2, 3}, nothing{}, 1 << 63}
 	want := second{U: 1 << 63, F: -0.25, P: grown{[2]uint32{1, 65535}, -128, false}, Raw: [3]byte{1, 2, 3}, M: -5, Set: 7}
 	for _, avro := range [][2]bool{{false, false}, {false, true}, {true, false}, {true, true}} {
-		conv, err := schema.Convert(form[first](t, avro[0]), form[second](t, avro[1]).For(reflect.TypeFor[second]()), nil)
+		conv, err := schema.Convert(form[first](t, avro[0]), form[second](t, avro[1]).Annotate(reflect.TypeFor[second]()), nil)
 		check(t, err)
 		got, err := conv.Append([]byte("x"), encode(t, avro[0], v))
 		check(t, err)
@@ -151,7 +151,7 @@ func TestNumberOutOfRange(t *testing.T) {
 }
 
 func TestSame(t *testing.T) {
-	conv, err := schema.Convert(form[first](t, true), form[first](t, true).For(reflect.TypeFor[first]()), nil)
+	conv, err := schema.Convert(form[first](t, true), form[first](t, true).Annotate(reflect.TypeFor[first]()), nil)
 	check(t, err)
 	if !conv.Same || len(conv.Notes) > 0 {
 		t.Errorf("%+v", conv)
@@ -257,7 +257,7 @@ func TestRandomNumbers(t *testing.T) {
 		B int32
 		A int64
 	}
-	conv, err := schema.Convert(form[narrow](t, false), form[wide](t, true).For(reflect.TypeFor[wide]()), nil)
+	conv, err := schema.Convert(form[narrow](t, false), form[wide](t, true).Annotate(reflect.TypeFor[wide]()), nil)
 	check(t, err)
 	for range 1000 {
 		v := narrow{int8(r.Uint32()), uint16(r.Uint32()), int32(r.Uint32()), r.Uint32(), r.Float32()}

@@ -62,7 +62,7 @@ func putChain(t testing.TB, blobs storage.Blobs, files ...map[int][]section) []F
 		check(t, blobs.Put(t.Context(), f.Name, func(w io.Writer) (err error) {
 			fw := NewFileWriter(w, S2)
 			if i > 0 {
-				fw = NewChangesWriter(w, S2)
+				fw = NewDeltaWriter(w, S2)
 			}
 			for _, g := range sortedKeys(groups) {
 				check(t, fw.BeginGroup(g))

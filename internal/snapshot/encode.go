@@ -41,7 +41,7 @@ func (m *Metadata) version() int {
 		return 3
 	}
 	for _, op := range m.Operators {
-		if slices.ContainsFunc(op.Subtasks, func(s Subtask) bool { return len(s.Increments) > 0 || s.Native != nil }) {
+		if slices.ContainsFunc(op.Subtasks, func(s Subtask) bool { return len(s.Deltas) > 0 || s.Native != nil }) {
 			return 3
 		}
 	}

@@ -53,8 +53,8 @@ func fileName(s string) string {
 	return fmt.Sprintf("%s_%08x", clean[:min(len(clean), longest)], checksum([]byte(s)))
 }
 
-// Found is a snapshot directory of a job. The snapshot may be incomplete.
-type Found struct {
+// DirInfo is a snapshot directory of a job. The snapshot may be incomplete.
+type DirInfo struct {
 	// Dir is relative to the storage.
 	Dir string
 	ID  int64
@@ -67,15 +67,15 @@ type Found struct {
 
 // List returns the snapshots of a job: the directories that have _metadata,
 // in ascending order of ids. It does not read them.
-func List(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error) {
+func List(ctx context.Context, blobs storage.Blobs, job string) ([]DirInfo, error) {
 	dirs, err := Dirs(ctx, blobs, job)
-	return slices.DeleteFunc(dirs, func(f Found) bool { return !f.Complete }), err
+	return slices.DeleteFunc(dirs, func(f DirInfo) bool { return !f.Complete }), err
 }
 
 // Dirs is like List, but also returns the directories without _metadata that failed or unfinished
 // snapshots have left. Their ids must not be reused.
-func Dirs(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error) {
-	var dirs []Found
+func Dirs(ctx context.Context, blobs storage.Blobs, job string) ([]DirInfo, error) {
+	var dirs []DirInfo
 	err := blobs.List(ctx, job, func(name string, _ int64) error {
 		element, rest, below := strings.Cut(strings.TrimPrefix(name, job+"/"), "/")
 		f, ok := parseDir(job, element)
@@ -93,25 +93,25 @@ func Dirs(ctx context.Context, blobs storage.Blobs, job string) ([]Found, error)
 	if err != nil {
 		return nil, fmt.Errorf("list the snapshots of %s in %s: %w", job, blobs, err)
 	}
-	slices.SortFunc(dirs, func(x, y Found) int {
+	slices.SortFunc(dirs, func(x, y DirInfo) int {
 		return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(x.Dir, y.Dir))
 	})
 	return dirs, nil
 }
 
 // parseDir parses the name of a snapshot directory, and reports whether element is such a name.
-func parseDir(job, element string) (Found, bool) {
-	f := Found{Dir: path.Join(job, element), Kind: Checkpoint}
+func parseDir(job, element string) (DirInfo, bool) {
+	f := DirInfo{Dir: path.Join(job, element), Kind: Checkpoint}
 	digits, ok := strings.CutPrefix(element, checkpointPrefix)
 	if !ok {
 		f.Kind = Savepoint
 		if digits, ok = strings.CutPrefix(element, savepointPrefix+job+"-"); !ok {
-			return Found{}, false
+			return DirInfo{}, false
 		}
 	}
 	id, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil || id < 0 || strconv.FormatInt(id, 10) != digits {
-		return Found{}, false
+		return DirInfo{}, false
 	}
 	f.ID = id
 	return f, true

@@ -114,9 +114,9 @@ type Subtask struct {
 	Index int `json:"index"`
 	// File is the data file with the operator's keyed state, "" if none.
 	File string `json:"file,omitempty"`
-	// Increments lists the deltas that apply on top of File, oldest first. For the keys that a
+	// Deltas lists the deltas that apply on top of File, oldest first. For the keys that a
 	// delta lists as changed, it replaces the entries of all earlier files.
-	Increments []string `json:"increments,omitempty"`
+	Deltas []string `json:"increments,omitempty"`
 	// Native is the keyed state in a backend's own format. It is used instead of File.
 	Native *Native `json:"native,omitempty"`
 	// Lists holds the subtask's operator (non-keyed) state.

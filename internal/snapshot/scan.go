@@ -325,5 +325,5 @@ func (f *FileReader) CheckGroup(ctx context.Context, g int) (total uint64, opera
 	return total, operators, nil
 }
 
-// Held returns the capacity of the scanner's buffers in bytes.
-func (s *Scanner) Held() int { return cap(s.raw) + cap(s.stored) }
+// BufferedBytes returns the capacity of the scanner's buffers in bytes.
+func (s *Scanner) BufferedBytes() int { return cap(s.raw) + cap(s.stored) }

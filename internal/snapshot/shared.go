@@ -73,7 +73,7 @@ func (m *Metadata) check() error {
 
 func (s *Subtask) check(files map[string]bool) error {
 	switch {
-	case s.File == "" && len(s.Increments) > 0:
+	case s.File == "" && len(s.Deltas) > 0:
 		return malformed("it lists deltas (increments) but no base file")
 	case s.File != "" && s.Native != nil:
 		return malformed("it lists both a data file and backend files")
@@ -104,7 +104,7 @@ func (s *Subtask) check(files map[string]bool) error {
 func (s *Subtask) DataFiles() []string {
 	var names []string
 	if s.File != "" {
-		names = append([]string{s.File}, s.Increments...)
+		names = append([]string{s.File}, s.Deltas...)
 	}
 	if s.Native != nil {
 		for _, f := range s.Native.Files {

@@ -53,7 +53,7 @@ func TestDecodeRefusesFiles(t *testing.T) {
 		"twice":          func(m *Metadata) { m.Files[1].Name = m.Files[0].Name },
 		"not listed":     func(m *Metadata) { m.Operators[1].Subtasks[0].File = "other" },
 		"increment not listed": func(m *Metadata) {
-			m.Operators[1].Subtasks[0].Increments = []string{"other"}
+			m.Operators[1].Subtasks[0].Deltas = []string{"other"}
 		},
 		"increments alone": func(m *Metadata) { m.Operators[1].Subtasks[0].File = "" },
 		"file and native": func(m *Metadata) {

@@ -66,7 +66,7 @@ func sampleMetadata3(large int) *Metadata {
 	base, delta := SharedName("3f9c", 2, "dedupe", 0, 1), SharedName("3f9c", 3, "dedupe", 0, 4)
 	sst := SharedName("3f9c", 3, "counts", 0, 1)
 	op := &m.Operators[1]
-	op.Subtasks[0].File, op.Subtasks[0].Increments = base, []string{delta}
+	op.Subtasks[0].File, op.Subtasks[0].Deltas = base, []string{delta}
 	m.Operators = append(m.Operators, Operator{
 		ID: "counts", Kind: "process", Parallelism: 1, MaxParallelism: 128, KeyFormat: &keyFormat, States: []State{countState},
 		Subtasks: []Subtask{{Native: &Native{Format: "pebble/1", Files: []NativeFile{{Local: "000005.sst", File: sst}}}}},
@@ -234,13 +234,13 @@ func TestListFindsCompleteSnapshotsOnly(t *testing.T) {
 	}
 	found, err := List(t.Context(), blobs, "job")
 	check(t, err)
-	want := []Found{{"job/chk-9", 9, Checkpoint, true}, {"job/chk-10", 10, Checkpoint, true}, {"job/savepoint-job-10", 10, Savepoint, true}}
+	want := []DirInfo{{"job/chk-9", 9, Checkpoint, true}, {"job/chk-10", 10, Checkpoint, true}, {"job/savepoint-job-10", 10, Savepoint, true}}
 	if !reflect.DeepEqual(found, want) {
 		t.Errorf("found %v, want %v", found, want)
 	}
 	all, err := Dirs(t.Context(), blobs, "job")
 	check(t, err)
-	if len(all) != 5 || all[0] != (Found{"job/chk-7", 7, Checkpoint, false}) || all[4] != (Found{"job/chk-11", 11, Checkpoint, false}) {
+	if len(all) != 5 || all[0] != (DirInfo{"job/chk-7", 7, Checkpoint, false}) || all[4] != (DirInfo{"job/chk-11", 11, Checkpoint, false}) {
 		t.Errorf("directories %v", all)
 	}
 }

@@ -169,8 +169,8 @@ func (u *Upload) Put(ctx context.Context, write func(io.Writer) error) (File, er
 	return u.PutAs(ctx, u.newName(u.share), write)
 }
 
-// PutOwn is like Put, but the file belongs only to this snapshot and is stored in its directory.
-func (u *Upload) PutOwn(ctx context.Context, write func(io.Writer) error) (File, error) {
+// PutExclusive is like Put, but the file belongs only to this snapshot and is stored in its directory.
+func (u *Upload) PutExclusive(ctx context.Context, write func(io.Writer) error) (File, error) {
 	return u.PutAs(ctx, u.newName(false), write)
 }
 

@@ -236,10 +236,10 @@ type groupIndex struct {
 // NewFileWriter starts a data file with full state in w.
 func NewFileWriter(w io.Writer, c Compression) *FileWriter { return newFileWriter(w, c, baseVersion) }
 
-// NewChangesWriter starts a delta in w (see Chain). In each key group in which an operator's state
+// NewDeltaWriter starts a delta in w (see Chain). In each key group in which an operator's state
 // has changed, the operator's first section must be of kind ChangedKeys or AllKeys. Other key
 // groups may be omitted. Sections of kind RawKind are read only from the last file of a chain.
-func NewChangesWriter(w io.Writer, c Compression) *FileWriter {
+func NewDeltaWriter(w io.Writer, c Compression) *FileWriter {
 	return newFileWriter(w, c, changesVersion)
 }
 

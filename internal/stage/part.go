@@ -44,7 +44,7 @@ type KeyedPart interface {
 }
 
 // StoringPart is a KeyedPart that can store itself in its own files. Store follows FlushDirty, off
-// the stage's goroutine. It writes through up, and sets either File and Increments or Native of
+// the stage's goroutine. It writes through up, and sets either File and Deltas or Native of
 // sub. If it returns false, the caller encodes the part instead.
 //
 // Store is called for checkpoints, whose files later checkpoints may share, and for savepoints with

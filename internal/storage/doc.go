@@ -13,7 +13,7 @@
 //
 // A remote implementation calls [StartWatch] at the beginning of each operation
 // and [Watch.Stop] at its end, so that retries and stalls become warnings of the
-// job. It passes its client's errors through [WrapUnexpectedEOF], so that a
+// job. It passes its client's errors through [HideEOF], so that a
 // broken connection is not mistaken for a truncated blob.
 //
 // The subpackages file and mem implement storages, and location opens a storage

@@ -10,11 +10,11 @@ import (
 // which readers conclude that the blob is truncated.
 var ErrPastEnd = fmt.Errorf("past the end: %w", io.ErrUnexpectedEOF)
 
-// WrapUnexpectedEOF hides io.EOF and io.ErrUnexpectedEOF in a client's error from errors.Is.
+// HideEOF hides io.EOF and io.ErrUnexpectedEOF in a client's error from errors.Is.
 // Clients return them when a connection ends early, and a caller would mistake them for the normal
 // end of a listing or file, or for a truncated blob. ErrPastEnd and all other errors are returned
 // unchanged.
-func WrapUnexpectedEOF(err error) error {
+func HideEOF(err error) error {
 	if errors.Is(err, ErrPastEnd) || !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
 	}

@@ -12,16 +12,16 @@ import (
 
 func TestWrapUnexpectedEOF(t *testing.T) {
 	for _, end := range []error{io.EOF, io.ErrUnexpectedEOF} {
-		err := storage.WrapUnexpectedEOF(fmt.Errorf("%w: %w", storage.ErrFatal, &url.Error{Op: "Get", URL: "http://host", Err: end}))
+		err := storage.HideEOF(fmt.Errorf("%w: %w", storage.ErrFatal, &url.Error{Op: "Get", URL: "http://host", Err: end}))
 		var request *url.Error
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || !errors.Is(err, storage.ErrFatal) || !errors.As(err, &request) {
 			t.Errorf("%v is an end, or not what it was", err)
 		}
 	}
-	if err := storage.WrapUnexpectedEOF(storage.ErrPastEnd); !errors.Is(err, io.ErrUnexpectedEOF) {
+	if err := storage.HideEOF(storage.ErrPastEnd); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("%v: reading past the end is no longer told", err)
 	}
-	if err := storage.WrapUnexpectedEOF(nil); err != nil {
+	if err := storage.HideEOF(nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -322,7 +322,7 @@ func TestBadSourceKind(t *testing.T) {
 		stream.To(stream.FromSlice(j, "in", []string{"a"}), "out", out)
 	})
 	t.Log(err)
-	wantError(t, err, `"in"`, "another id", "--fresh")
+	wantError(t, err, `"in"`, "a new id", "--fresh")
 }
 
 func TestBadMaxParallelism(t *testing.T) {

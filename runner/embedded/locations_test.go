@@ -19,7 +19,7 @@ import (
 func TestJobOnAURL(t *testing.T) {
 	t.Parallel()
 	s := &storagetest.Scheme{}
-	jobtest.OnStorage(t, jobtest.Place{Scheme: s, Dir: "test://bucket/weir?region=here", Other: "test://other"})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: s, Dir: "test://bucket/weir?region=here", Other: "test://other"})
 	if n, _ := s.Opened(); n != 0 {
 		t.Errorf("%d storages are left open", n)
 	}
@@ -35,7 +35,7 @@ func TestJobOnAURLThatFails(t *testing.T) {
 	s.Bucket("bucket")
 	away := func() { faulty.FullAfter(100) }
 	back := func() { faulty.FullAfter(-1) }
-	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: s, Dir: "test://bucket/weir", Large: 1 << 16}, away, back)
+	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: s, Dir: "test://bucket/weir", Large: 1 << 16}, away, back)
 }
 
 // unconditional ignores what PutIfAbsent is asked for.

@@ -228,7 +228,7 @@ func TestStateOutgrowsMemory(t *testing.T) {
 	for i, id := range ids {
 		for _, op := range meta(t, dir, id).Operators {
 			for _, sub := range op.Subtasks {
-				if n := len(sub.Increments); i < 2 && (sub.Native != nil || n > i) || i == 2 && op.KeyFormat != nil && sub.Native == nil {
+				if n := len(sub.Deltas); i < 2 && (sub.Native != nil || n > i) || i == 2 && op.KeyFormat != nil && sub.Native == nil {
 					t.Errorf("checkpoint %d of operator %s: files of the database %v, changes %d", id, op.ID, sub.Native, n)
 				}
 			}

@@ -76,7 +76,7 @@ func TestRealSuite(t *testing.T) {
 
 func TestRealJob(t *testing.T) {
 	e := newEmulator(t)
-	jobtest.OnStorage(t, jobtest.Place{Scheme: Storage(), Dir: e.container(t) + "/weir", Other: e.container(t)})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: e.container(t) + "/weir", Other: e.container(t)})
 }
 
 func TestRealFileSource(t *testing.T) {
@@ -87,7 +87,7 @@ func TestRealOutage(t *testing.T) {
 	e := newEmulator(t)
 	fewRetries := Storage(func(o *container.ClientOptions) { o.Retry = policy.RetryOptions{MaxRetries: 1} })
 	away, back := func() { e.Run(t, "stop") }, func() { e.Run(t, "restart") }
-	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: fewRetries, Dir: e.container(t) + "/weir", Large: 24 << 20}, away, back)
+	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: fewRetries, Dir: e.container(t) + "/weir", Large: 24 << 20}, away, back)
 }
 
 func TestRealBadUse(t *testing.T) {

@@ -76,7 +76,7 @@ func TestSuite(t *testing.T) {
 
 func TestJob(t *testing.T) {
 	s := newServer(t)
-	jobtest.OnStorage(t, jobtest.Place{Scheme: Storage(), Dir: s.bucket() + "/weir", Other: s.bucket()})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: s.bucket() + "/weir", Other: s.bucket()})
 }
 
 func TestFileSource(t *testing.T) { jobtest.ReadFiles(t, Storage(), newServer(t).bucket()+"/logs") }
@@ -93,7 +93,7 @@ func TestCloseEndsConnections(t *testing.T) {
 func TestJobWhoseStorageFails(t *testing.T) {
 	s := newServer(t)
 	away, back := func() { s.down.Store(true) }, func() { s.down.Store(false) }
-	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: Storage(), Dir: s.bucket() + "/weir", Large: 1 << 20}, away, back)
+	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: s.bucket() + "/weir", Large: 1 << 20}, away, back)
 }
 
 // Nothing is tried without an end, and nothing given up at the first failure.

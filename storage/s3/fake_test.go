@@ -109,7 +109,7 @@ func TestSuiteBelowAPath(t *testing.T) {
 
 func TestJob(t *testing.T) {
 	s := newServer(t)
-	jobtest.OnStorage(t, jobtest.Place{Scheme: withKey(), Dir: below(s.bucket(t), "/weir"), Other: s.bucket(t)})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: withKey(), Dir: below(s.bucket(t), "/weir"), Other: s.bucket(t)})
 }
 
 func TestFileSource(t *testing.T) {
@@ -119,7 +119,7 @@ func TestFileSource(t *testing.T) {
 func TestJobWhoseStorageFails(t *testing.T) {
 	s := newServer(t)
 	away, back := func() { s.down.Store(true) }, func() { s.down.Store(false) }
-	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: withKey(), Dir: below(s.bucket(t), "/weir"), Large: 1 << 20}, away, back)
+	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: withKey(), Dir: below(s.bucket(t), "/weir"), Large: 1 << 20}, away, back)
 }
 
 // A storage that is opened temporarily, for example by a source, leaks no connection.

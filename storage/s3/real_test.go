@@ -75,7 +75,7 @@ func TestRealSuite(t *testing.T) {
 
 func TestRealJob(t *testing.T) {
 	r := newReal(t)
-	jobtest.OnStorage(t, jobtest.Place{Scheme: withKey(), Dir: below(r.bucket(t), "/weir"), Other: r.bucket(t)})
+	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: withKey(), Dir: below(r.bucket(t), "/weir"), Other: r.bucket(t)})
 }
 
 func TestRealFileSource(t *testing.T) {
@@ -87,7 +87,7 @@ func TestRealOutage(t *testing.T) {
 	r := newReal(t)
 	away := func() { r.Run(t, "stop") }
 	back := func() { r.Run(t, "restart") }
-	jobtest.OnFailingStorage(t, jobtest.Place{Scheme: withKey(), Dir: below(r.bucket(t), "/weir"), Large: 24 << 20}, away, back)
+	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: withKey(), Dir: below(r.bucket(t), "/weir"), Large: 24 << 20}, away, back)
 }
 
 // The server is stopped when parts of a blob are stored.

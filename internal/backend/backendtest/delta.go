@@ -21,9 +21,9 @@ import (
 // HeapIncremental is Heap with delta snapshots.
 var HeapIncremental = Backend{Name: "heap, incremental", Prepare: func(_ testing.TB, o *heap.Options) { o.Incremental = true }}
 
-// RunIncrements runs the part of the suite that covers delta snapshots. It writes random chains of
+// RunDeltas runs the part of the suite that covers delta snapshots. It writes random chains of
 // deltas and restores each at a random parallelism.
-func RunIncrements(t *testing.T, b Backend, o Options) {
+func RunDeltas(t *testing.T, b Backend, o Options) {
 	t.Run("int64", func(t *testing.T) {
 		deltas(t, b, o, func(r *rand.Rand) int64 { return r.Int64N(600) - 300 })
 	})
@@ -105,7 +105,7 @@ func (r *deltaRun[K]) write() {
 		modelSnapshot: &modelSnapshot[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}}
 	since := uint32(0)
 	for _, old := range slices.Backward(r.chains) {
-		if f.KnowsChanges(old.number) && r.rng.IntN(8) > 0 {
+		if f.CanEncodeDelta(old.number) && r.rng.IntN(8) > 0 {
 			c.files, since = slices.Clone(old.files), old.number
 			break
 		}
@@ -132,7 +132,7 @@ func (r *deltaRun[K]) write() {
 func encodeFile(w io.Writer, f *heap.Frozen, key codec.Format, since uint32, whole int) (file snapshot.File, err error) {
 	out := snapshot.NewFileWriter(w, snapshot.S2)
 	if since != 0 {
-		out = snapshot.NewChangesWriter(w, snapshot.S2)
+		out = snapshot.NewDeltaWriter(w, snapshot.S2)
 	}
 	for g := f.Groups().First; g <= f.Groups().Last && err == nil; g++ {
 		op := out.Operator("op", key)
@@ -143,7 +143,7 @@ func encodeFile(w io.Writer, f *heap.Frozen, key codec.Format, since uint32, who
 		case g == whole:
 			err = errors.Join(err, op.Section(snapshot.State{Kind: snapshot.AllKeys}, 0, nil), f.EncodeGroup(g, op))
 		default:
-			err = errors.Join(err, f.EncodeChanges(since, g, op))
+			err = errors.Join(err, f.EncodeDelta(since, g, op))
 		}
 		err = errors.Join(err, out.EndGroup())
 	}

@@ -7,5 +7,5 @@
 // at the end of a test.
 //
 // A backend's test describes the backend with a Backend and calls Run. If the backend writes
-// deltas, the test also calls RunIncrements.
+// deltas, the test also calls RunDeltas.
 package backendtest

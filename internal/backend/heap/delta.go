@@ -172,16 +172,16 @@ func (c *core) endInterval() (removed []*removals, floor uint32) {
 // the state that the store started with.
 func (f *Frozen) Number() uint32 { return f.seq }
 
-// KnowsChanges reports whether EncodeChanges can write a delta against the store's earlier snapshot
+// CanEncodeDelta reports whether EncodeDelta can write a delta against the store's earlier snapshot
 // since.
-func (f *Frozen) KnowsChanges(since uint32) bool {
+func (f *Frozen) CanEncodeDelta(since uint32) bool {
 	return f.removed != nil && since >= f.floor && since < f.seq
 }
 
 // Unchanged reports whether the state is known not to have changed since the earlier snapshot
 // since.
 func (f *Frozen) Unchanged(since uint32) bool {
-	return f.KnowsChanges(since) && f.touched < since
+	return f.CanEncodeDelta(since) && f.touched < since
 }
 
 // Completed promises that no later snapshot will need a delta against a snapshot older than number.
@@ -196,11 +196,11 @@ func (f *Frozen) Completed(number uint32) {
 // Bytes estimates the size of the state in memory. It is 0 without delta tracking.
 func (f *Frozen) Bytes() int64 { return f.bytes }
 
-// EncodeChanges writes the delta of key group g against the earlier snapshot since. It writes a
+// EncodeDelta writes the delta of key group g against the earlier snapshot since. It writes a
 // section of kind snapshot.ChangedKeys with all keys that may have changed, ordered by (hash,
 // encoded key), and then the state of those keys as EncodeGroup does. It fails unless
-// KnowsChanges(since). Each key group can be encoded only once.
-func (f *Frozen) EncodeChanges(since uint32, g int, w GroupWriter) error {
+// CanEncodeDelta(since). Each key group can be encoded only once.
+func (f *Frozen) EncodeDelta(since uint32, g int, w GroupWriter) error {
 	if err := f.encodeChanges(since, g, w); err != nil {
 		return fmt.Errorf("delta of operator %q, key group %d: %w", f.core.operator, g, err)
 	}
@@ -212,7 +212,7 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 	switch {
 	case err != nil:
 		return err
-	case !f.KnowsChanges(since):
+	case !f.CanEncodeDelta(since):
 		return fmt.Errorf("the changes between snapshots %d and %d were not tracked", since, f.seq)
 	}
 	s := f.scratch

@@ -61,10 +61,10 @@ type ChainPart interface {
 	KeyFormat() codec.Format
 	Groups() keygroup.Range
 	Number() uint32
-	KnowsChanges(since uint32) bool
+	CanEncodeDelta(since uint32) bool
 	Unchanged(since uint32) bool
 	EncodeGroup(g int, w GroupWriter) error
-	EncodeChanges(since uint32, g int, w GroupWriter) error
+	EncodeDelta(since uint32, g int, w GroupWriter) error
 	Completed(number uint32)
 	Bytes() int64
 	Release()
@@ -92,7 +92,7 @@ func (c *Chain) Store(ctx context.Context, p ChainPart, up *snapshot.Upload, sub
 			up.Refer(f)
 		}
 	}
-	sub.File, sub.Increments = next.files[0], next.files[1:]
+	sub.File, sub.Deltas = next.files[0], next.files[1:]
 	c.mu.Lock()
 	c.links = append(c.links, next)
 	c.mu.Unlock()
@@ -133,7 +133,7 @@ func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 		l.base = min(all, p.Bytes())
 		l.changes = all - l.base
 	}
-	return l.number < p.Number() && p.KnowsChanges(l.number)
+	return l.number < p.Number() && p.CanEncodeDelta(l.number)
 }
 
 // write writes the delta that follows the link, or a new base. l may be nil.
@@ -213,7 +213,7 @@ type chainWriter struct {
 func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
 	w := snapshot.NewFileWriter(to, snapshot.S2)
 	if c.since != 0 {
-		w = snapshot.NewChangesWriter(to, snapshot.S2)
+		w = snapshot.NewDeltaWriter(to, snapshot.S2)
 	}
 	groups := c.part.Groups()
 	for g := groups.First; g <= groups.Last && err == nil; g++ {
@@ -240,7 +240,7 @@ func (c *chainWriter) group(w *snapshot.FileWriter, g int) error {
 			err = c.part.EncodeGroup(g, to)
 		}
 	default:
-		err = c.part.EncodeChanges(c.since, g, to)
+		err = c.part.EncodeDelta(c.since, g, to)
 	}
 	if err != nil {
 		return fmt.Errorf("key group %d: %w", g, err)

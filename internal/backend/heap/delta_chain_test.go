@@ -348,7 +348,7 @@ func TestDroppedTimersAreChanges(t *testing.T) {
 		t.Error("nothing has changed, it says")
 	}
 	c := &collector{}
-	if err := f.EncodeChanges(before.Number(), 0, c); err != nil {
+	if err := f.EncodeDelta(before.Number(), 0, c); err != nil {
 		t.Fatal(err)
 	}
 	if len(c.sections) != 2 || c.sections[0].st.Kind != snapshot.ChangedKeys || c.sections[0].count != 3 || c.sections[1].st.Name != "n" || c.sections[1].count != 3 {

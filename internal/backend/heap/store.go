@@ -46,7 +46,7 @@ type Options struct {
 	// starts only when the state outgrows its memory.
 	AlwaysFlush bool
 	// Incremental allows a snapshot to be encoded as a delta against an earlier snapshot
-	// (Frozen.EncodeChanges). With a tier, this holds only while the state fits in memory. It costs
+	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
 	// 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
 }

@@ -109,7 +109,7 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 		return err
 	}
 	if !file.Immutable && file.Sum.Size == 0 { // small, and not worth a link
-		s, err := up.PutOwn(ctx, write)
+		s, err := up.PutExclusive(ctx, write)
 		return s.Name, err
 	}
 	if s, ok := stored.usable(up, file.Name); ok {

@@ -13,8 +13,8 @@ const (
 	formatVersion  = pebble.FormatValueSeparation
 )
 
-// Reads reports whether this version can read databases of the given format.
-func Reads(format string) bool { return format == plainFormat || format == overlaidFormat }
+// SupportsFormat reports whether this version can read databases of the given format.
+func SupportsFormat(format string) bool { return format == plainFormat || format == overlaidFormat }
 
 // options returns the Pebble options of the database in dir.
 func (d *Disk) options(name, dir string, h *health) *pebble.Options {

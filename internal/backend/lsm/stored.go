@@ -41,7 +41,7 @@ type StoredFile struct {
 // error wraps snapshot.ErrNewer for an unknown format and snapshot.ErrMalformed for an invalid list
 // of files.
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
-	if !Reads(n.Format) {
+	if !SupportsFormat(n.Format) {
 		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, overlaidFormat)
 	}
 	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups}

@@ -126,5 +126,5 @@ func TestS18SameProgramOnEveryBackend(t *testing.T) {
 
 // While all state is in memory, snapshots are those of the heap.
 func TestIncrementsInMemory(t *testing.T) {
-	backendtest.RunIncrements(t, both("ample at last", 64<<20), backendtest.Options{Seeds: *seeds, Steps: 150})
+	backendtest.RunDeltas(t, both("ample at last", 64<<20), backendtest.Options{Seeds: *seeds, Steps: 150})
 }

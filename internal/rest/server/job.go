@@ -34,7 +34,7 @@ func (s *Server) state(st embedded.Status) rest.JobState {
 	state := states[st.State]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.canceled && !state.Over() {
+	if s.canceled && !state.Ended() {
 		return rest.Canceling
 	}
 	return state
@@ -100,7 +100,7 @@ func (s *Server) jobsOverview(*http.Request) (any, error) {
 func (s *Server) times(st embedded.Status, state rest.JobState) (end, duration int64) {
 	until := s.Now()
 	end = rest.None
-	if state.Over() {
+	if state.Ended() {
 		until, end = st.Changed, millis(st.Changed)
 	}
 	if st.Started.IsZero() {
@@ -278,7 +278,7 @@ func (s *Server) cancel(r *http.Request) (any, error) {
 }
 
 func (s *Server) requireNotEnded() error {
-	if state := s.state(s.Job.Status()); state.Over() {
+	if state := s.state(s.Job.Status()); state.Ended() {
 		return httpErrorf(http.StatusConflict, "the job has already ended: it is %s", state)
 	}
 	return nil

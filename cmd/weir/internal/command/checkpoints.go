@@ -55,8 +55,8 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 			writeTimeline(p.Stdout, t)
 		}
 	}
-	if damaged := corruptPaths(lines); err == nil && verify && len(damaged) > 0 {
-		err = fmt.Errorf("corrupt: %s", strings.Join(damaged, ", "))
+	if corrupt := corruptPaths(lines); err == nil && verify && len(corrupt) > 0 {
+		err = fmt.Errorf("corrupt: %s", strings.Join(corrupt, ", "))
 	}
 	return err
 }
@@ -77,8 +77,8 @@ func corruptPaths(lines []*checkpoint.Timeline) (paths []string) {
 var attemptEndWording = strings.NewReplacer(
 	"runs, or ended without a word", "running or crashed, or ended without a record",
 	"ended without a word before", "crashed or ended without a record, before",
-	"has chosen nothing yet, was refused, or died before", "recovering, refused, or crashed during recovery",
-	"chose nothing, was refused, or died before", "refused or crashed during recovery, before",
+	"has chosen nothing yet, was refused, or died before", "recovering, or did not run (refused, already finished, or crashed)",
+	"chose nothing, was refused, or died before", "did not run (refused, already finished, or crashed), before",
 	" came", "",
 	"failed, and was restarted in the process as", "failed, restarted in the same process as",
 	"was ending: its final snapshot", "was stopping: its final snapshot",

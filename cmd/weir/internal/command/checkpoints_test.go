@@ -103,7 +103,7 @@ func TestCheckpointsFindsCorruption(t *testing.T) {
 	d.damage("pages/chk-5/count-0-a2")
 	weir(t, "", "checkpoints", d.root).wantNot(t, "corrupt")
 	weir(t, "", "checkpoints", d.root, "--verify").want(t, exitFailed,
-		"A restart is refused:", "chk-5/count-0-a2", "go back to pages/chk-4", "weir: corrupt: pages/chk-5")
+		"A restart is refused:", "chk-5/count-0-a2", "roll back to pages/chk-4", "weir: corrupt: pages/chk-5")
 	d.damage("pages/ledger/0000000003")
 	weir(t, "", "checkpoints", d.root).want(t, exitDone, "A restart is refused: ledger record pages/ledger/0000000003", "checksum mismatch")
 	if err := os.RemoveAll(filepath.Join(d.root, "pages", "ledger")); err != nil {

@@ -92,5 +92,5 @@ func TestEntriesThatAreGone(t *testing.T) {
 	}
 	// Each corruption is reported once, and the other snapshots are still read.
 	r := weir(t, "", "verify", "/none/such", dir, savedPages(t, 1, nil))
-	r.want(t, exitFailed, "corrupt, in 1 places", ": intact.", "/none/such does not exist", "corrupt: "+dir)
+	r.want(t, exitFailed, "corrupt, in 1 place.", ": intact.", "/none/such does not exist", "corrupt: "+dir)
 }

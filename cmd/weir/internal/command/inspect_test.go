@@ -91,7 +91,7 @@ func steady(text, dir string) string {
 	text = strings.ReplaceAll(text, dir, "/var/lib/saved")
 	text = regexp.MustCompile(`lineage [a-z0-9]+`).ReplaceAllString(text, "lineage LINEAGE")
 	text = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ, \S+ after`).ReplaceAllString(text, "TIME, DURATION after")
-	return regexp.MustCompile(`1 data files, \S+ \S+`).ReplaceAllString(text, "1 data files, SIZE")
+	return regexp.MustCompile(`1 data file,, \S+ \S+`).ReplaceAllString(text, "1 data file,, SIZE")
 }
 
 func TestInspectText(t *testing.T) {
@@ -237,7 +237,7 @@ func TestInspectOfARealJob(t *testing.T) {
 
 func TestVerify(t *testing.T) {
 	dir := savedPages(t, 50, nil)
-	weir(t, "", "verify", dir).want(t, exitDone, dir+": intact. 1 data files", "250 entries")
+	weir(t, "", "verify", dir).want(t, exitDone, dir+": intact. 1 data file,", "250 entries")
 	files, err := filepath.Glob(filepath.Join(dir, "pages-0-a1-*"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%v, %v", files, err)

@@ -131,7 +131,7 @@ func TestCheckAtURLs(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv(jobVariable, "same")
-	weir(t, "", "check", program, "-s", "test://b/none").want(t, exitFailed, "no storage for test:// is linked in: use a directory, or pass one")
+	weir(t, "", "check", program, "-s", "test://b/none").want(t, exitFailed, "no storage for test:// is linked in: use a directory, or pass a storage for that scheme")
 }
 
 func TestURLsWithoutStorage(t *testing.T) {
