@@ -160,3 +160,16 @@ func TestSteppedTakesAndRestoresSnapshots(t *testing.T) {
 		t.Errorf("%d records, the last %d; want %d and %d", len(got), got[len(got)-1], 2*fan, 3*fan)
 	}
 }
+
+func TestSteppedRefusesSplitsForAnUnknownSource(t *testing.T) {
+	t.Parallel()
+	s := stepped(t, SteppedOptions{Attempt: 1, Blobs: mem.New()}, func(j *stream.Job) {
+		stream.To(stream.FromSlice(j, "source", []int{1}), "out", connector.Discard[int]())
+	})
+	defer func() {
+		if p, _ := recover().(string); !strings.Contains(p, `no stage "typo"`) {
+			t.Errorf("recovered %q", p)
+		}
+	}()
+	s.Assign("typo", 0, split(t, 1))
+}

@@ -63,7 +63,14 @@ func (w *wiring) clone() *wiring {
 	return &c
 }
 
-func (w *wiring) task(id stage.TaskID) *worker.Subtask { return w.tasks[w.index[id]] }
+// task returns a subtask of the plan. It panics if the plan has no such subtask.
+func (w *wiring) task(id stage.TaskID) *worker.Subtask {
+	i, ok := w.index[id]
+	if !ok {
+		panic(fmt.Sprintf("the job has no stage %q with a subtask %d", id.Stage, id.Subtask))
+	}
+	return w.tasks[i]
+}
 
 // links returns the master's links to the given subtasks.
 func (w *wiring) links(ids []stage.TaskID) master.Links {
