@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -160,4 +161,21 @@ func TestCoProcessRefusesBroadcastState(t *testing.T) {
 	}), "out")
 	_, err := j.Build()
 	wantError(t, err, "coprocess_test.go", "without a broadcast input")
+}
+
+func TestGraphOfCoProcessMarksTheSecondInput(t *testing.T) {
+	j := stream.NewJob("test")
+	stream.Print(balances(j, nil, nil), "out")
+	g, err := j.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := g.Plan(2, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	if err := plan.WriteText(&text); err != nil || !strings.Contains(text.String(), "← invoices (hash)\n   ← payments (hash, second input)\n") {
+		t.Errorf("error %v, graph:\n%s", err, &text)
+	}
 }

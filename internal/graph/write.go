@@ -99,13 +99,21 @@ func (p *Plan) WriteText(w io.Writer) error {
 	for _, s := range p.Stages {
 		fmt.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
 		for _, e := range s.Inputs {
-			fmt.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.Partition)
+			fmt.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.describe())
 		}
 		fmt.Fprintf(&b, "   %s\n", describe(s.Head()))
 		writeTree(&b, s, s.Head(), "   ")
 	}
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// describe returns the partition of the edge, and marks the second input of an operator.
+func (e CrossEdge) describe() string {
+	if e.Edge.Second {
+		return string(e.Partition) + ", second input"
+	}
+	return string(e.Partition)
 }
 
 // writeTree writes what n feeds, chained operators first.
@@ -179,7 +187,7 @@ func (p *Plan) WriteMermaid(w io.Writer) error {
 			writeMermaidEdge(&b, ids[n.Inputs[0].From], ids[n], n.Inputs[0].Tag)
 		}
 		for _, e := range s.Inputs {
-			writeMermaidEdge(&b, ids[e.Producer], ids[e.Consumer], prefix(e.Edge.Tag)+string(e.Partition))
+			writeMermaidEdge(&b, ids[e.Producer], ids[e.Consumer], prefix(e.Edge.Tag)+e.describe())
 		}
 	}
 	_, err := w.Write(b.Bytes())
