@@ -91,7 +91,7 @@ func steady(text, dir string) string {
 	text = strings.ReplaceAll(text, dir, "/var/lib/saved")
 	text = regexp.MustCompile(`lineage [a-z0-9]+`).ReplaceAllString(text, "lineage LINEAGE")
 	text = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ, \S+ after`).ReplaceAllString(text, "TIME, DURATION after")
-	return regexp.MustCompile(`1 data file,, \S+ \S+`).ReplaceAllString(text, "1 data file,, SIZE")
+	return regexp.MustCompile(`1 data file, \S+ \S+`).ReplaceAllString(text, "1 data file, SIZE")
 }
 
 func TestInspectText(t *testing.T) {
