@@ -239,8 +239,7 @@ var (
 func TestMessagesExist(t *testing.T) {
 	program := source(t)
 	all := pages(t)
-	_, ofCheckpoints, _ := strings.Cut(all["checkpoints.md"], "## Errors")
-	rows := row.FindAllStringSubmatch(all["errors.md"]+ofCheckpoints, -1)
+	rows := row.FindAllStringSubmatch(all["errors.md"], -1)
 	if len(rows) < 40 {
 		t.Errorf("only %d messages were found", len(rows))
 	}
