@@ -33,7 +33,7 @@ func numbers(n int64) *datagen.Sequence[int] {
 	return datagen.Source(n, func(i int64) int { return int(i) })
 }
 
-// more gives a source's subtask a split without saying that no other follows.
+// more assigns a split to a source's subtask without signaling that no more splits follow.
 func more(t *testing.T, s *Stepped, source string, part datagen.Split) {
 	t.Helper()
 	b, err := datagen.FromSlice([]int{}).SplitCodec().Append(nil, part)
@@ -43,7 +43,7 @@ func more(t *testing.T, s *Stepped, source string, part datagen.Split) {
 	s.wiring.task(stage.TaskID{Stage: source}).PostEvent(stage.SourceEvent{Splits: [][]byte{b}})
 }
 
-// pass lets the job work until it rests, some intervals of an alignment on.
+// pass lets the job run until it is idle, for several alignment intervals.
 func pass(t *testing.T, s *Stepped) {
 	t.Helper()
 	for range 3 {
@@ -54,9 +54,9 @@ func pass(t *testing.T, s *Stepped) {
 	}
 }
 
-// A fast source waits for a slow one: what is read of it, and what would lie in a
-// join's state, stays within the drift and a batch, also where watermarks are made
-// at intervals in which all of it could be read. Checkpoints pass meanwhile.
+// A fast source waits for a slow source. The records read from it, which a join would keep in
+// state, stay within the maximum drift plus one batch. This holds even if the whole input could be
+// read within one watermark interval. Checkpoints still complete.
 func TestAlignmentBoundsAFastSource(t *testing.T) {
 	t.Parallel()
 	periodic := watermark.Monotonous(func(i int) time.Time { return time.UnixMilli(int64(i)) })
@@ -109,21 +109,21 @@ func testAlignmentBounds(t *testing.T, strategy watermark.Strategy[int]) {
 	}
 }
 
-// tardy is a sink that takes a minute to open, and then notes how many records
-// another one has.
-type tardy struct {
+// slowOpenSink takes a minute to open, and then notes how many records another sink has received.
+type slowOpenSink struct {
 	*collect.Sink[int]
 	other *collect.Sink[int]
 	noted *int
 }
 
-func (s tardy) NewWriter(ctx connector.SinkContext) (connector.Writer[int, collect.Committable], error) {
-	time.Sleep(time.Minute) //nolint:forbidigo // the virtual clock moves when the other rests
+func (s slowOpenSink) NewWriter(ctx connector.SinkContext) (connector.Writer[int, collect.Committable], error) {
+	time.Sleep(time.Minute) //nolint:forbidigo // the virtual clock moves when the other source is idle
 	*s.noted = len(s.other.Values())
 	return s.Sink.NewWriter(ctx)
 }
 
-// A source is waited for also while what is chained to it opens, which comes first.
+// Alignment also waits for a source while its chained operators open, which happens before the
+// source opens.
 func TestAlignmentWaitsForASourceThatOpens(t *testing.T) {
 	t.Parallel()
 	const n = 20_000
@@ -132,7 +132,7 @@ func TestAlignmentWaitsForASourceThatOpens(t *testing.T) {
 		fast, before := collect.New[int](), -1
 		j := stream.NewJob("tardy")
 		stream.To(stream.From(j, "fast", numbers(n), strategy), "fast-out", fast)
-		stream.To(stream.From(j, "slow", numbers(n), strategy), "slow-out", tardy{collect.New[int](), fast, &before})
+		stream.To(stream.From(j, "slow", numbers(n), strategy), "slow-out", slowOpenSink{collect.New[int](), fast, &before})
 		g, err := j.Build()
 		if err != nil {
 			t.Fatal(err)
@@ -145,12 +145,12 @@ func TestAlignmentWaitsForASourceThatOpens(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := len(fast.Values()); before < 1 || before > 1024 || got != n {
-			t.Errorf("%d records of the other source before it was open, %d in the end, want 1 to 1024 and %d", before, got, n)
+			t.Errorf("%d records of the other source before the sink was open, %d in the end, want 1 to 1024 and %d", before, got, n)
 		}
 	})
 }
 
-// Of two splits of one subtask the one that is ahead is paused.
+// If a subtask has two splits, the split that is ahead is paused.
 func TestAlignmentPausesSplits(t *testing.T) {
 	t.Parallel()
 	const n, drift, batch = 20_000, 1000, 1024
@@ -181,7 +181,7 @@ func TestAlignmentPausesSplits(t *testing.T) {
 				if i < n {
 					fast = at(i)
 				} else if slow = at(i); slow == n-1 {
-					break // it has ended: the other may go on
+					break // this split has ended, so the other may continue
 				}
 				most = max(most, fast-slow)
 			}
@@ -199,19 +199,19 @@ func TestAlignmentPausesSplits(t *testing.T) {
 	}
 }
 
-// stubborn is a source whose readers cannot pause splits.
-type stubborn struct{ *datagen.Sequence[int] }
+// unpausableSource is a source whose readers cannot pause splits.
+type unpausableSource struct{ *datagen.Sequence[int] }
 
-type stubbornReader struct {
+type unpausableReader struct {
 	connector.Reader[int, datagen.Split]
 }
 
-func (s stubborn) NewReader(ctx connector.ReaderContext) (connector.Reader[int, datagen.Split], error) {
+func (s unpausableSource) NewReader(ctx connector.ReaderContext) (connector.Reader[int, datagen.Split], error) {
 	r, err := s.Sequence.NewReader(ctx)
-	return stubbornReader{r}, err
+	return unpausableReader{r}, err
 }
 
-func (stubbornReader) PauseSplits([]string, []string) error { return errors.ErrUnsupported }
+func (unpausableReader) PauseSplits([]string, []string) error { return errors.ErrUnsupported }
 
 func TestBadAlignmentOfSplitsThatCannotBePaused(t *testing.T) {
 	t.Parallel()
@@ -219,7 +219,7 @@ func TestBadAlignmentOfSplitsThatCannotBePaused(t *testing.T) {
 	run := func(t *testing.T, strategy watermark.Strategy[int]) (err error) {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepped(t, SteppedOptions{Attempt: 1, Blobs: mem.New(), Rounds: 1000}, func(j *stream.Job) {
-				stream.To(stream.From(j, "in", stubborn{numbers(2 * n)}, strategy), "out", connector.Discard[int]())
+				stream.To(stream.From(j, "in", unpausableSource{numbers(2 * n)}, strategy), "out", connector.Discard[int]())
 			})
 			more(t, s, "in", datagen.Split{To: n, Step: 1})
 			more(t, s, "in", datagen.Split{Number: 1, From: n, Next: n, To: 2 * n, Step: 1})
@@ -243,25 +243,25 @@ func TestBadAlignmentOfSplitsThatCannotBePaused(t *testing.T) {
 	}
 }
 
-// watchful is a source whose reader tells which of its splits are paused.
-type watchful struct {
+// pauseRecorder is a source whose reader records which of its splits are paused.
+type pauseRecorder struct {
 	*datagen.Sequence[int]
-	reader *watchfulReader
+	reader *pauseRecorderReader
 }
 
-type watchfulReader struct {
+type pauseRecorderReader struct {
 	connector.Reader[int, datagen.Split]
 	paused map[string]bool
 	added  []int // how many were paused when splits were added
 }
 
-func (w watchful) NewReader(ctx connector.ReaderContext) (connector.Reader[int, datagen.Split], error) {
+func (w pauseRecorder) NewReader(ctx connector.ReaderContext) (connector.Reader[int, datagen.Split], error) {
 	r, err := w.Sequence.NewReader(ctx)
 	w.reader.Reader = r
 	return w.reader, err
 }
 
-func (r *watchfulReader) PauseSplits(pause, resume []string) error {
+func (r *pauseRecorderReader) PauseSplits(pause, resume []string) error {
 	for _, id := range pause {
 		r.paused[id] = true
 	}
@@ -271,21 +271,21 @@ func (r *watchfulReader) PauseSplits(pause, resume []string) error {
 	return r.Reader.PauseSplits(pause, resume)
 }
 
-func (r *watchfulReader) AddSplits(splits []datagen.Split) error {
+func (r *pauseRecorderReader) AddSplits(splits []datagen.Split) error {
 	r.added = append(r.added, len(r.paused))
 	return r.Reader.AddSplits(splits)
 }
 
-// A reader may not be able to pause a split beside one that comes later. So it is
-// asked again.
+// A reader may be unable to keep a split paused when another split is added, so the engine asks it
+// again.
 func TestAlignmentWithANewSplit(t *testing.T) {
 	t.Parallel()
 	const n = 5000
 	synctest.Test(t, func(t *testing.T) {
-		r := &watchfulReader{paused: map[string]bool{}}
+		r := &pauseRecorderReader{paused: map[string]bool{}}
 		s := stepped(t, SteppedOptions{Attempt: 1, Blobs: mem.New(), Rounds: 1000}, func(j *stream.Job) {
 			strategy := clocked(millis).Align("both", time.Second)
-			stream.To(stream.From(j, "in", watchful{numbers(3 * n), r}, strategy), "out", connector.Discard[int]())
+			stream.To(stream.From(j, "in", pauseRecorder{numbers(3 * n), r}, strategy), "out", connector.Discard[int]())
 			stream.To(stream.From(j, "slow", numbers(n), strategy), "slow-out", connector.Discard[int]())
 		})
 		more(t, s, "slow", datagen.Split{To: 5, Step: 1})
@@ -298,7 +298,7 @@ func TestAlignmentWithANewSplit(t *testing.T) {
 			}
 		}
 		if !slices.Equal(r.added, []int{0, 0, 0}) {
-			t.Errorf("as splits were added so many were paused: %v", r.added)
+			t.Errorf("paused splits at each addition of splits: %v", r.added)
 		}
 	})
 }

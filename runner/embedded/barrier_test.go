@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// sum adds numbers up, over all records: their key is one.
+// sum adds up all records, which share one key.
 type sum struct{ total state.Value[int64] }
 
 func newSum(r *state.Registry) *sum { return &sum{total: state.ValueIn[int64](r, "total")} }
@@ -50,7 +50,7 @@ func stall(s stream.Stream[string], reached, release *jobtest.Gate) stream.Strea
 	}, stream.ID("stall"))
 }
 
-func TestC16RecordBehindTheBarrier(t *testing.T) {
+func TestC16RecordAfterTheBarrier(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		mode checkpoint.Mode
@@ -74,7 +74,7 @@ func TestC16RecordBehindTheBarrier(t *testing.T) {
 				_, err := r.job.TakeCheckpoint(r.ctx)
 				id <- err
 			}()
-			// a passes its barrier, and 2 is behind it.
+			// Source a emits its barrier, followed by the record 2.
 			r.passed(t, "a")
 			afterOne.Open()
 			r.reach(afterTwo)
@@ -129,7 +129,7 @@ func TestC18ChannelEndsDuringAlignment(t *testing.T) {
 	}
 }
 
-// slowDisk holds up writes of files whose name has a part, until released.
+// slowDisk blocks writes of files whose name contains a given string, until it is released.
 type slowDisk struct {
 	storage.Blobs
 	mu      sync.Mutex
@@ -178,7 +178,7 @@ func TestC01AcknowledgementAfterExpiry(t *testing.T) {
 	r.end()
 	want(t, "counts", out.Values(), counted(1, 2, keys...)...)
 	if left := blobs(t, disk, "test/chk-1/"); len(left) > 0 {
-		t.Errorf("%v is left of an expired checkpoint", left)
+		t.Errorf("an expired checkpoint left %v behind", left)
 	}
 }
 
@@ -237,14 +237,14 @@ func TestR05StopsAreHarmless(t *testing.T) {
 		t.Errorf("the job is %s, want suspended", s)
 	}
 
-	// Cancelled while it waits to restart, it ends at once.
+	// A job that is cancelled while it waits to restart ends at once.
 	r = launch(t, t.TempDir(), embedded.Options{Restart: checkpoint.FixedDelay{Attempts: 1, Delay: time.Hour}}, func(j *stream.Job) {
 		stream.To(failOnce(jobtest.Script(j, "in", records("a")...), "a"), "out", out)
 	})
 	r.wait(embedded.Failed)
 	r.kill()
 
-	// Suspended while it waits, it takes its final snapshot once it runs.
+	// A job that is suspended while it waits takes its final snapshot once it runs.
 	end := jobtest.NewGate()
 	r = launch(t, t.TempDir(), embedded.Options{Restart: checkpoint.FixedDelay{Attempts: 1, Delay: ms}}, func(j *stream.Job) {
 		stream.To(failOnce(jobtest.Script(j, "in", script(records("a"), hold(end))...), "a"), "out", out)

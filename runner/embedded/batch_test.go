@@ -38,7 +38,7 @@ func (f *clocks) Process(c *stream.Ctx[string, string], v string) error {
 	if err := f.event.SetMillis(c.Millis() + 10); err != nil {
 		return err
 	}
-	return f.wall.Set(start.Add(-time.Hour)) // long since due
+	return f.wall.Set(start.Add(-time.Hour)) // already overdue
 }
 
 func (f *clocks) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
@@ -50,12 +50,12 @@ func (f *clocks) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 		return nil
 	}
 	c.Emit(fmt.Sprintf("%s: wall clock, an hour before %t", c.Key(), at.Equal(c.ProcessingTime().Add(-time.Hour))))
-	return f.wall.Set(at.Add(time.Minute)) // for ever, if time passed
+	return f.wall.Set(at.Add(time.Minute)) // would repeat forever if time passed
 }
 
-// In batch mode nothing fires before the end, then what is due by event time in
-// its order, then what the wall clock would fire; a wall-clock timer that sets
-// the next one comes to an end.
+// In batch mode no timer fires before the end of the input. Then the event-time timers fire in
+// order, followed by the wall-clock timers. A wall-clock timer that keeps setting another timer
+// still terminates.
 func TestBatchTimersFireAtTheEnd(t *testing.T) {
 	t.Parallel()
 	out := collect.New[string]()
@@ -75,7 +75,7 @@ func TestBatchTimersFireAtTheEnd(t *testing.T) {
 	}
 }
 
-// shuffled is n events of ten keys over an hour, far out of order.
+// shuffled returns n events of ten keys over an hour, far out of order.
 func shuffled(n int64) *datagen.Sequence[int64] {
 	return datagen.Source(n, func(i int64) int64 { return i * 7919 % n })
 }
@@ -111,7 +111,7 @@ func TestBatchHasNoLateRecords(t *testing.T) {
 	}
 }
 
-func TestBatchNeedsAnEnd(t *testing.T) {
+func TestBatchNeedsBoundedSources(t *testing.T) {
 	t.Parallel()
 	build := func(j *stream.Job) {
 		for _, id := range []string{"a", "b"} {
@@ -137,8 +137,8 @@ func TestBatchNeedsAnEnd(t *testing.T) {
 	}
 }
 
-// A batch job with a directory takes checkpoints by itself: it goes on after a
-// failure, and its exactly-once sinks commit on the way.
+// A batch job with a checkpoint directory takes checkpoints automatically. It resumes after a
+// failure, and its exactly-once sinks commit while it runs.
 func TestBatchCommitsInChunks(t *testing.T) {
 	t.Parallel()
 	dir, out, gate := t.TempDir(), collect.NewExactlyOnce[int](), jobtest.NewGate()
@@ -168,7 +168,7 @@ func TestBatchCommitsInChunks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := out.Values(); !slices.Equal(got, []int{1, 2}) {
-		t.Errorf("committed on the way: %v, want 1 and 2", got)
+		t.Errorf("committed while running: %v, want 1 and 2", got)
 	}
 	r.kill()
 	gate.Open()
@@ -206,8 +206,8 @@ func TestModeChanges(t *testing.T) {
 	}
 }
 
-// lingering emits each key when its timer fires. That of the key "last" is set
-// again and again, until it may fire.
+// lingering emits each key when its timer fires. The timer of the key "last" is set repeatedly
+// until the test lets it fire.
 type lingering struct {
 	timers state.Timers
 	came   func()
@@ -225,8 +225,8 @@ func (l *lingering) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 	return nil
 }
 
-// Most results of a batch come when its input has ended. Checkpoints go on while
-// they do, so that a transaction need not hold all of them.
+// A batch job emits most results after its input has ended. Checkpoints continue during that time,
+// so that one transaction need not hold all results.
 func TestBatchCommitsWhileItFires(t *testing.T) {
 	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()

@@ -36,7 +36,7 @@ func (f *matcher) Initialize(r *stream.Runtime) error {
 	for rule := range f.rules.All() {
 		rules = append(rules, rule)
 	}
-	slices.Sort(rules) // they come by way of two subtasks
+	slices.Sort(rules) // the rules arrive through two subtasks
 	f.given.note(r, rules)
 	return nil
 }
@@ -105,8 +105,8 @@ func TestBroadcastStateIsRestoredEverywhere(t *testing.T) {
 	}
 }
 
-// The lower event time of both inputs is that of the function; at the end of
-// both it is over.
+// The function's event time is the minimum of both inputs. Event time ends when both inputs have
+// ended.
 func TestEventTimeOfABroadcastFunction(t *testing.T) {
 	t.Parallel()
 	out := collect.New[string]()
@@ -119,7 +119,7 @@ func TestEventTimeOfABroadcastFunction(t *testing.T) {
 	}
 	r := launch(t, t.TempDir(), embedded.Options{}, build)
 	r.reach(gates...)
-	r.checkpoint() // behind all that lies before the gates
+	r.checkpoint() // covers all records before the gates
 	want(t, "timers at 20", out.Values(), "k at 10")
 	gates[0].Open()
 	gates[1].Open()

@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// TestChaos runs each shape through kills at random moments, restarts at
-// random parallelism, failing records and failing storage, with checkpoints
-// as fast as they come: what is committed is that of a straight run.
+// TestChaos runs each job shape with kills at random moments, restarts at random parallelism,
+// failing records, failing storage and back-to-back checkpoints. The committed output must equal
+// that of an undisturbed run.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	for _, s := range shapes {
@@ -56,9 +56,8 @@ func (s shape) chaos(t *testing.T, w *writer, scripts [][]jobtest.Item[string], 
 			g.Open()
 		}
 		r.completed(random.IntN(4))
-		// A suspend may find the storage failing, which the next start makes
-		// good; a job that is cancelled may fail at the same moment. The last
-		// gates open, it may have come to its end, too.
+		// A suspend may hit a storage failure, which the next recovery repairs. A cancelled job may
+		// fail at the same moment. Once the last gates are open, the job may also have finished.
 		suspend := random.IntN(3) == 0
 		if suspend {
 			r.job.Suspend()

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// informed is a source that notes what its contexts say, and measures.
+// informed is a source that records the values of its contexts and reports metrics.
 type informed struct {
 	*datagen.Sequence[int64]
 
@@ -94,7 +94,7 @@ func TestContextsOfASource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 4 { // of two readers, and of their requests
+	for range 4 { // events from two readers and their requests
 		if got := <-src.hosts; got != host {
 			t.Errorf("host %q, want %q", got, host)
 		}
@@ -125,8 +125,8 @@ func TestContextsOfASource(t *testing.T) {
 	}
 }
 
-// divided is a source whose reader reads its split as two of its own, the first
-// of which brings nothing for a while.
+// divided is a source whose reader divides its split into two. The first of them produces nothing
+// for a while.
 type divided struct{ *datagen.Sequence[int64] }
 
 func (s divided) NewReader(ctx connector.ReaderContext) (connector.Reader[int64, datagen.Split], error) {
@@ -187,8 +187,8 @@ func (watcher) Process(c *stream.Ctx[stream.NoKey, seen], v int64) error {
 	return nil
 }
 
-// A split that a reader opens holds back event time from then on, not only
-// from its first record; finished, it does not, and its values go.
+// A split that a reader opens holds back event time immediately, not only from its first record. A
+// finished split no longer does, and its metric values are removed.
 func TestSplitsOfAReader(t *testing.T) {
 	t.Parallel()
 	at := func(v int64) time.Time { return time.UnixMilli(v) }
@@ -203,7 +203,7 @@ func TestSplitsOfAReader(t *testing.T) {
 	}
 	want := []seen{{1000, math.MinInt64}, {100, math.MinInt64}, {2000, 1000}}
 	if got := out.Values(); !slices.Equal(got, want) {
-		t.Errorf("records with the watermark they met: %v, want %v", got, want)
+		t.Errorf("records and their watermarks: %v, want %v", got, want)
 	}
 	gauges := []embedded.Gauge{{Name: "last", Split: "fast", Value: 2000}}
 	if got := r.job.Status().Operators[0].Gauges; !slices.Equal(got, gauges) {

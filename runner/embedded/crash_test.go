@@ -65,8 +65,8 @@ func (c *crashJob) run(t *testing.T, blobs storage.Blobs, s *steps, parallelism 
 	return c.startWith(t, steppedBlobs{blobs, s}, steppedSink{c.out, s}, s.troubled, parallelism, func(*embedded.Job, context.CancelFunc) {})
 }
 
-// startWith runs the job, with a checkpoint, and every other time a savepoint,
-// whenever the gates of a stage are reached. While troubled these may fail.
+// startWith runs the job. Whenever the gates of a stage are reached it takes a checkpoint, and
+// every other time a savepoint. These snapshots may fail while troubled returns true.
 func (c *crashJob) startWith(t *testing.T, blobs storage.Blobs, out steppedSink, troubled func() bool, parallelism int, made func(*embedded.Job, context.CancelFunc)) error {
 	dir := t.TempDir()
 	o := embedded.Options{
@@ -87,13 +87,13 @@ func (c *crashJob) startWith(t *testing.T, blobs storage.Blobs, out steppedSink,
 					return
 				}
 			}
-			// Refused by a job that is at its end, or dead.
+			// A job that is finishing or dead refuses the request.
 			_, err := job.Checkpoint(ctx)
 			if err == nil && i%4 == 2 {
 				_, err = job.Savepoint(ctx, filepath.Join(dir, "savepoints"))
 			}
 			if err != nil && ctx.Err() == nil && !troubled() && !tooLate(err) {
-				t.Errorf("a snapshot of a living job: %v", err)
+				t.Errorf("a snapshot of a running job: %v", err)
 			}
 			c.gates[i].Open()
 			c.gates[i+1].Open()

@@ -29,8 +29,8 @@ func tumbling(out *collect.Sink[string], items []jobtest.Item[string]) func(*str
 	}
 }
 
-// A drained job has fired its windows and published them, and has finished.
-// Started from the savepoint all the same it reads on where it was.
+// A drained job has fired its windows, published the results and finished. If it is started from
+// the savepoint anyway, it resumes reading at the same position.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
@@ -61,7 +61,7 @@ func TestDrain(t *testing.T) {
 	want(t, "of the rest", out.Values(), "a@0=2", "a@10=1", "a@10=1")
 }
 
-// A drain whose savepoint fails has not happened: the windows go on filling.
+// A drain whose savepoint fails has no effect: the windows keep accumulating.
 func TestDrainFails(t *testing.T) {
 	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
@@ -83,8 +83,8 @@ func TestDrainFails(t *testing.T) {
 	want(t, "output", out.Values(), "a@0=3")
 }
 
-// History tells of checkpoints and savepoints, those that failed too, and of
-// the snapshot that the job began from.
+// History lists checkpoints and savepoints, including failed ones, and the snapshot that the job
+// was restored from.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	dir, gate, keys := t.TempDir(), jobtest.NewGate(), numbered("k", 5)

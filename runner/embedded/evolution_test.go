@@ -80,8 +80,8 @@ func (f *totaller[T]) Process(c *stream.Ctx[string, string], _ string) error {
 	return err
 }
 
-// A job restores what an older version of it stored: within a backend, into the
-// other one, and with another parallelism.
+// A job restores state that an older version of the job stored: in the same backend, in the other
+// backend, and at another parallelism.
 func TestEvolutionOfAJob(t *testing.T) {
 	t.Parallel()
 	lsm := embedded.Options{StateBackend: embedded.LSM, LSMMemory: 1000, LSMDir: t.TempDir()}
@@ -121,8 +121,7 @@ func totalJob[T adder[T]](out *collect.Sink[string], items []jobtest.Item[string
 	}
 }
 
-// The windows of an older version go on with wider accumulators, or with those
-// that a migration makes of theirs.
+// The windows of an older version resume with wider accumulators, or with migrated accumulators.
 func TestEvolutionOfWindows(t *testing.T) {
 	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
@@ -150,7 +149,7 @@ func (plusCounter[N]) Add(n *N, _ string) error     { *n++; return nil }
 func (plusCounter[N]) Merge(n, o *N) error          { *n += *o; return nil }
 func (c plusCounter[N]) Result(n *N) (string, bool) { return fmt.Sprint(*n + c.more - c.lost()), true }
 
-// lost is what the test takes off, so that the result shows each part.
+// lost returns the amount that Result subtracts, so that the result shows each contribution.
 func (c plusCounter[N]) lost() N {
 	if c.more == 0 {
 		return 0
@@ -166,7 +165,7 @@ func plusJob[N int32 | int64 | float64](out *collect.Sink[string], items []jobte
 	}
 }
 
-// All that is wrong with all operators is said at once.
+// One error reports all incompatibilities of all operators.
 func TestEvolutionRefusedAtOnce(t *testing.T) {
 	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()

@@ -12,8 +12,8 @@ import (
 
 var errNotRunning = errors.New("the job has no running attempt")
 
-// trigger asks the running attempt for a snapshot and waits for it. Of an
-// attempt that is starting it waits until it runs.
+// trigger requests a snapshot from the running attempt and waits for it. If the attempt is still
+// starting, trigger first waits until it runs.
 func (j *Job) trigger(ctx context.Context, r coord.Request) (coord.Result, error) {
 	a, starting := j.currentAttempt()
 	for starting && ctx.Err() == nil {
@@ -35,7 +35,7 @@ func (j *Job) currentAttempt() (a *attempt, starting bool) {
 	return j.current, false
 }
 
-// SetClock replaces the wall clock of the tasks. It comes before Run.
+// SetClock replaces the wall clock of the tasks. Call it before Run.
 func (j *Job) SetClock(now func() int64) { j.now = now }
 
 // TakeCheckpoint takes a checkpoint and returns its id.

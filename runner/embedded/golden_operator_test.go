@@ -31,8 +31,8 @@ func (k kinds) job(gate *jobtest.Gate) func(*stream.Job) {
 	}
 }
 
-// TestGoldenOperatorStateRestores: version 2 of _metadata, which is that of
-// snapshots with these kinds of state and without shared files.
+// TestGoldenOperatorStateRestores covers version 2 of _metadata, which is used for snapshots with
+// these kinds of state and without shared files.
 func TestGoldenOperatorStateRestores(t *testing.T) {
 	t.Parallel()
 	const stored = "testdata/golden/metadata2-operator-state"

@@ -19,18 +19,17 @@ import (
 
 var writeGolden = flag.Bool("write-golden", false, "write the snapshots of the present format versions where there are none")
 
-// golden is where the snapshots of the present versions lie. They are written
-// once, with -write-golden, and never again.
+// golden is the directory of the snapshots in the current format versions. They are written once,
+// with -write-golden, and never again.
 var golden = fmt.Sprintf("testdata/golden/data%d-metadata%d", snapshot.Version, snapshot.MetadataVersion)
 
-// goldenItems are the records of the job: those before the snapshot and one
-// after.
+// goldenItems returns the job's records: those before the snapshot and one after it.
 func goldenItems(gate *jobtest.Gate) []jobtest.Item[string] {
 	return script(records("a", "b", "a"), hold(gate), records("a"))
 }
 
-// goldenIncrements are the same with a checkpoint before, from which that of the
-// job goes on.
+// goldenIncrements returns the same records with an earlier checkpoint, on which the job's
+// incremental checkpoint is based.
 func goldenIncrements(first, second *jobtest.Gate) []jobtest.Item[string] {
 	return script(records("a"), hold(first), records("b", "a"), hold(second), records("a"))
 }
@@ -42,8 +41,8 @@ func goldenOptions(t *testing.T, backend string) embedded.Options {
 	return embedded.Options{StateBackend: embedded.LSM, LSMMemory: 1000, LSMDir: t.TempDir()}
 }
 
-// A job restores what each version has stored, in either backend, as the type
-// that it was stored as and as a later one.
+// A job restores the snapshot of each format version, in either backend, both as the stored type
+// and as a later version of that type.
 func TestGoldenSnapshotsRestore(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"heap", "lsm"} {
@@ -67,8 +66,8 @@ func TestGoldenSnapshotsRestore(t *testing.T) {
 	}
 }
 
-// TestGoldenIncrementsRestore: the same of a checkpoint that refers to what an
-// earlier one has stored.
+// TestGoldenIncrementsRestore checks the same for a checkpoint that refers to files of an earlier
+// checkpoint.
 func TestGoldenIncrementsRestore(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"heap", "lsm"} {
@@ -103,8 +102,8 @@ func TestGoldenIncrementsRestore(t *testing.T) {
 	}
 }
 
-// TestGoldenOverlayRestores: the same of the form pebble/2, in which the key that has
-// changed twice lies in the overlay.
+// TestGoldenOverlayRestores checks the same for the format pebble/2, in which the key that changed
+// twice is stored in the overlay.
 func TestGoldenOverlayRestores(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/golden/pebble2-overlay"
@@ -112,7 +111,7 @@ func TestGoldenOverlayRestores(t *testing.T) {
 		writeIncrements(t, dir, "lsm")
 	}
 	if b, err := os.ReadFile(dir + "/chk-2/_metadata"); err != nil || !bytes.Contains(b, []byte(`"pebble/2"`)) {
-		t.Fatalf("%s is not of that form; error %v", dir, err)
+		t.Fatalf("%s does not have that format; error %v", dir, err)
 	}
 	for _, into := range []string{"heap", "lsm"} {
 		restoreGoldens(t, dir, into, goldenIncrements(opened(), opened()))
@@ -139,8 +138,8 @@ func writeSnapshot(t *testing.T, to, backend string) {
 	keepSnapshot(t, dir, "chk-1", to)
 }
 
-// writeIncrements has a sink that leaves nothing to be committed: there is no
-// mark that it was.
+// writeIncrements uses a sink without committables, because the golden snapshot has no commit
+// marker.
 func writeIncrements(t *testing.T, to, backend string) {
 	dir, gates := t.TempDir(), []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
 	r := launch(t, dir, goldenOptions(t, backend), totalJob(collect.New[string](), goldenIncrements(gates[0], gates[1]), newTotaller[totalV1]()))
@@ -153,8 +152,7 @@ func writeIncrements(t *testing.T, to, backend string) {
 	keepSnapshot(t, dir, "chk-2", to)
 }
 
-// keepSnapshot copies a checkpoint of the one job in a directory, with what it
-// may share.
+// keepSnapshot copies a checkpoint of the only job in a directory, with any shared files.
 func keepSnapshot(t *testing.T, dir, name, to string) {
 	jobs, err := filepath.Glob(filepath.Join(dir, "*", name))
 	if err != nil || len(jobs) != 1 {
@@ -169,8 +167,7 @@ func keepSnapshot(t *testing.T, dir, name, to string) {
 	}
 }
 
-// restoreGoldens restores a snapshot as the type that it was stored as and as a
-// later one.
+// restoreGoldens restores a snapshot as the stored type and as a later version of that type.
 func restoreGoldens(t *testing.T, stored, into string, items []jobtest.Item[string]) {
 	t.Helper()
 	restoreGolden(t, stored, into, items, newTotaller[totalV1](),

@@ -36,7 +36,7 @@ var onDisk = flag.Bool("lsm", false, "keep the state of the jobs on local disk, 
 
 const ms = time.Millisecond
 
-// never is a checkpoint interval that does not come: the test triggers.
+// never is a checkpoint interval that never elapses, so the test triggers all checkpoints.
 const never = 10_000 * time.Hour
 
 // run is a job in progress.
@@ -53,8 +53,8 @@ type run struct {
 	read   int
 }
 
-// launch starts a job with checkpoints in dir, taken by the test, and without
-// restarts unless o says so.
+// launch starts a job with checkpoints in dir. The test triggers the checkpoints, and the job does
+// not restart unless o enables restarts.
 func launch(t *testing.T, dir string, o embedded.Options, build func(*stream.Job)) *run {
 	t.Helper()
 	return launchAt(t, dir, o, nil, build)
@@ -108,7 +108,7 @@ func (r *run) wait(kind embedded.EventKind) embedded.Event {
 		select {
 		case <-more:
 		case err := <-r.done:
-			r.t.Fatalf("the job ended with %v before it was %q; events: %v", err, kind, r.kinds())
+			r.t.Fatalf("the job ended with %v before the event %q; events: %v", err, kind, r.kinds())
 		case <-r.ctx.Done():
 			r.t.Fatalf("no event %q; events: %v", kind, r.kinds())
 		}
@@ -256,8 +256,8 @@ func failOnce(s stream.Stream[string], at string) stream.Stream[string] {
 	}, stream.ID("fail-once"))
 }
 
-// passed waits until a source's task has handed on the barrier that is under
-// way: it has then spent time on it.
+// passed waits until a source's task has emitted the barrier of the snapshot in progress, which
+// shows as time spent on barriers.
 func (r *run) passed(t *testing.T, stage string) {
 	t.Helper()
 	for r.job.BarriersPassed(stage) == 0 {

@@ -37,6 +37,6 @@ func TestMemoryOfHeap(t *testing.T) {
 	}
 	o = Options{StateBackend: LSM, LSMMemory: 9 * gb}
 	if err := o.resolveBackend(8 * gb); err == nil || !strings.Contains(err.Error(), "state.backend.lsm.memory is 9663676416 bytes, but the memory limit of this process is 8589934592 bytes") {
-		t.Errorf("lsm with more than there is: %v", err)
+		t.Errorf("lsm with more memory than is available: %v", err)
 	}
 }

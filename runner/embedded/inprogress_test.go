@@ -1,6 +1,6 @@
 package embedded
 
-// SnapshotsInProgress is how many snapshots have been triggered and have not ended.
+// SnapshotsInProgress returns the number of snapshots that have been triggered and have not ended.
 func (j *Job) SnapshotsInProgress() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()

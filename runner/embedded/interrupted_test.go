@@ -102,7 +102,8 @@ func TestInterruptedSuspendReportsTheCause(t *testing.T) {
 	})
 }
 
-// The files go although a blocked task keeps the attempt from ending, which is logged.
+// The files are deleted even though a blocked task keeps the attempt from ending. The blocked task
+// is logged.
 func TestCheckpointThatTimesOutFailsTheJobAndLeavesNoFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

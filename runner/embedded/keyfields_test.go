@@ -43,9 +43,9 @@ func tripsJob[K, M comparable](out *collect.Sink[string], items []jobtest.Item[s
 	}
 }
 
-// Fields of a key that have exchanged their places are refused: its state would
-// be found under another one.
-func TestAKeyWhoseFieldsChangePlacesIsRefused(t *testing.T) {
+// A key type whose fields were reordered is rejected, because its state would be found under
+// another key.
+func TestKeyWithReorderedFieldsIsRefused(t *testing.T) {
 	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
 	items := script(records("a", "a"), hold(gate), records("a"))

@@ -18,8 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// stalled is a storage whose n-th operation takes until act has been called,
-// or its context ends.
+// stalled is a storage whose n-th operation blocks until act has been called or its context ends.
 type stalled struct {
 	storage.Blobs
 	at    int64

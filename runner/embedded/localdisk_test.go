@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/jobtest"
 )
 
-// A local disk that fails during a snapshot fails the attempt, however many
-// failed checkpoints are tolerated: what should be there is nowhere for sure.
+// A local disk failure during a snapshot fails the attempt, however many failed checkpoints are
+// tolerated, because the state on that disk may be lost.
 func TestALostLocalDiskFailsTheAttempt(t *testing.T) {
 	t.Parallel()
 	o := lsm(t)
@@ -22,7 +22,7 @@ func TestALostLocalDiskFailsTheAttempt(t *testing.T) {
 	gate := jobtest.NewGate()
 	r := launch(t, t.TempDir(), o, countJob(collect.New[string](), script(records(numbered("k", 300)...), batchEnd, records(numbered("l", 300)...), hold(gate))))
 	r.reach(gate)
-	r.checkpoint() // all is open
+	r.checkpoint() // all databases are open now
 	left, err := filepath.Glob(filepath.Join(o.LSMDir, "*"))
 	if err != nil || len(left) != 1 {
 		t.Fatalf("local directories: %v, %v", left, err)

@@ -38,7 +38,7 @@ func TestJobOnAURLThatFails(t *testing.T) {
 	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: s, Dir: "test://bucket/weir", Large: 1 << 16}, away, back)
 }
 
-// unconditional ignores what PutIfAbsent is asked for.
+// unconditional is a storage whose PutIfAbsent ignores the condition.
 type unconditional struct{ storage.Blobs }
 
 func (b unconditional) PutIfAbsent(ctx context.Context, name string, data []byte) error {
@@ -56,7 +56,7 @@ func TestBadURLWithoutAtomicWrites(t *testing.T) {
 	wantError(t, err, "test://bucket/weir", `"test"`, "atomic conditional writes", "exactly-once")
 }
 
-// What somebody has to mend ends the job; what may pass is tried again.
+// An error that needs an operator's action ends the job. An error that may be transient is retried.
 func TestBadURLThatIsNotUsable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

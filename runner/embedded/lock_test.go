@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// heldLock is a lock that is held for some tries, then gives last.
+// heldLock is a lock that is held for several tries and then returns last.
 type heldLock struct {
 	tries, held int
 	last        error
@@ -29,7 +29,7 @@ func (l *heldLock) LockDir(string) (func() error, error) {
 	return func() error { return nil }, l.last
 }
 
-// lockJob is a job to lock with, what it logs and what it tells.
+// lockJob returns a job for lock tests, with its log and its events.
 func lockJob(standby bool) (j *Job, log *bytes.Buffer, events *[]EventKind) {
 	log, events = &bytes.Buffer{}, new([]EventKind)
 	j = &Job{
@@ -114,7 +114,7 @@ func TestWithoutLocks(t *testing.T) {
 	}
 }
 
-func TestStandbyThatCannotBe(t *testing.T) {
+func TestStandbyPreconditions(t *testing.T) {
 	t.Parallel()
 	dir := checkpoint.Options{Dir: t.TempDir()}
 	for name, test := range map[string]struct {

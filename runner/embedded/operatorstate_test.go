@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// given is what the subtasks of a function were given at a restore.
+// given records the state that each subtask of a function received at a restore.
 type given struct {
 	mu   sync.Mutex
 	held map[int]string
@@ -45,7 +45,7 @@ func (g *given) want(t *testing.T, what string, want ...string) {
 	clear(g.held)
 }
 
-// claimer keeps one letter of its own in a union list, by its index.
+// claimer keeps one letter, chosen by its subtask index, in a union list.
 type claimer struct {
 	letters state.UnionList[string]
 	given   *given
@@ -92,8 +92,8 @@ func TestO03UnionListDoesNotGrow(t *testing.T) {
 	g.want(t, "restore at 2, when subtask 0 alone had kept anything", "a", "a")
 }
 
-// shards gets every record in every subtask, which keeps those of its share of
-// the keys in a union list, and emits them at the end.
+// shards receives every record in every subtask. Each subtask keeps the records of its share of the
+// keys in a union list, and emits them at the end.
 type shards struct {
 	kept state.UnionList[string]
 	mine func(v string) bool
@@ -122,13 +122,13 @@ func (f *shards) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 	return nil
 }
 
-// pass passes records on; what it declares is what counts.
+// pass forwards records. Only its state declarations matter.
 type pass struct{}
 
 func (pass) Process(c *stream.Ctx[string, string], v string) error      { c.Emit(v); return nil }
 func (pass) ProcessBroadcast(*stream.Ctx[string, string], string) error { return nil }
 
-// A state that is stored as another kind is refused before anything is begun.
+// A state that is stored as another kind is rejected before the job starts.
 func TestOperatorStateOfAnotherKindIsRefused(t *testing.T) {
 	t.Parallel()
 	kinds := []struct {
@@ -163,7 +163,7 @@ func TestOperatorStateOfAnotherKindIsRefused(t *testing.T) {
 			err := launch(t, dir, embedded.Options{Parallelism: 2}, build(is.declare)).result()
 			wantError(t, err, `operator "pass"`, `state "x" is stored as `+was.form+" and declared as "+is.form)
 			if !errors.Is(err, state.ErrIncompatible) {
-				t.Errorf("%v is no ErrIncompatible", err)
+				t.Errorf("%v is not ErrIncompatible", err)
 			}
 		}
 	}

@@ -23,10 +23,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// bomb panics the first time that code passes the place it lies at.
+// bomb panics the first time that execution reaches its place.
 type bomb struct {
 	place string
-	// twice lets the first pass go by.
+	// skip is the number of passes before the panic.
 	skip atomic.Int32
 	gone atomic.Bool
 }
@@ -37,7 +37,7 @@ func (b *bomb) at(place string) {
 	}
 }
 
-// mined is a function, a state type and a sink full of places for a bomb.
+// mined is a function, a state type and a sink with many places at which a bomb can panic.
 type mined struct {
 	b *bomb
 	n state.Value[minedCount]
@@ -171,9 +171,8 @@ func (b *syncBuffer) String() string {
 	return b.buf.String()
 }
 
-// TestPanics has a panic in every place where code of the user runs: the
-// process lives, the job restarts, the output is exact, and no state memory
-// is lost.
+// TestPanics panics in every place where user code runs. The process survives, the job restarts,
+// the output is exact, and no state memory leaks.
 func TestPanics(t *testing.T) {
 	t.Parallel()
 	places := []string{
@@ -213,7 +212,7 @@ func panicAt(t *testing.T, b *bomb) {
 	})
 	r.end()
 	if strings.Contains(log.String(), "state memory was not given back") {
-		t.Errorf("state memory is lost:\n%s", log.String())
+		t.Errorf("state memory leaked:\n%s", log.String())
 	}
 	var all []string
 	for n := range 6 {
@@ -230,7 +229,8 @@ func panicAt(t *testing.T, b *bomb) {
 		wantError(t, r.events[failed].Err, "panic: bomb at "+b.place)
 		return
 	}
-	// Some may come when the job has ended, as the notices of its last checkpoint do.
+	// Some panics may happen after the job has ended, such as in the notifications of its last
+	// checkpoint.
 	if !slices.Contains([]string{
 		"call", "handle", "EnumeratorComplete", "EnumeratorClose", "ReaderComplete", "ReaderClose", "Close", "Committed", "CommitterClose", "WriterClose",
 	}, b.place) {

@@ -21,12 +21,11 @@ import (
 
 var powerCuts = flag.Int("powercuts", 20, "random runs of TestPowerCuts")
 
-// A job with increments loses power again and again, at any step of an upload,
-// a publication or a deletion, and with any part of what was not synced; or some
-// steps fail, and it goes on where it can.
-// Whatever is published then is whole, the next process goes on from it at
-// another parallelism, and in the end all counts are right and no file is left
-// that no snapshot needs.
+// A job with incremental checkpoints repeatedly loses power, at any step of an upload, a
+// publication or a deletion, and loses any part of the unsynced data. Alternatively, some steps
+// fail and the job continues where it can. Every published snapshot must be complete, and the next
+// process resumes from it at another parallelism. In the end all counts are correct and no
+// unreferenced file remains.
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(*powerCuts) {
@@ -55,17 +54,17 @@ func TestPowerCuts(t *testing.T) {
 				if p.isOff() {
 					fs = p.found
 				}
-				wholeSnapshots(t, fs)
+				wantCompleteSnapshots(t, fs)
 				if p.isOff() || err != nil && p.flaky > 0 {
 					continue
 				}
-				finished := err != nil && strings.Contains(err.Error(), "already finished") // by the life before
+				finished := err != nil && strings.Contains(err.Error(), "already finished") // by the previous process
 				if err != nil && !finished {
 					t.Fatal(err)
 				}
 				wantValues(t, out, want)
-				if !finished && p.flaky == 0 { // else there may be files for the next attempt to find
-					nothingLeft(t, p)
+				if !finished && p.flaky == 0 { // otherwise files may remain for the next attempt to clean up
+					wantNoUnreferencedFiles(t, p)
 				}
 				return
 			}
@@ -73,8 +72,8 @@ func TestPowerCuts(t *testing.T) {
 	}
 }
 
-// live runs the job to its end, or to that of the power, with a checkpoint after
-// each round of its splits. It returns the output of all lives together.
+// live runs the job until it finishes or loses power, with a checkpoint after each round of its
+// splits. It returns the combined output of all runs.
 func live(t *testing.T, p *powered, o embedded.Options, out *collect.Sink[string]) (want []string, err error) {
 	const rounds, each = 5, 96
 	var splits [][]jobtest.Item[string]
@@ -137,8 +136,8 @@ func wantValues(t *testing.T, out *collect.Sink[string], vals []string) {
 	want(t, "counts", out.Values(), vals...)
 }
 
-// wholeSnapshots reads all that is published on a disk.
-func wholeSnapshots(t *testing.T, fs *vfs.MemFS) {
+// wantCompleteSnapshots reads every published snapshot on a disk to check that it is complete.
+func wantCompleteSnapshots(t *testing.T, fs *vfs.MemFS) {
 	t.Helper()
 	p := newPowered(fs, nil, -1)
 	for dir := range published(t, p) {
@@ -147,12 +146,12 @@ func wholeSnapshots(t *testing.T, fs *vfs.MemFS) {
 			err = snapshot.Verify(t.Context(), p, dir, m)
 		}
 		if err != nil {
-			t.Errorf("published, and not whole: %v", err)
+			t.Errorf("a published snapshot is incomplete: %v", err)
 		}
 	}
 }
 
-// published are the directories of checkpoints, and whether they are published.
+// published returns the checkpoint directories, and whether each is published.
 func published(t *testing.T, p *powered) map[string]bool {
 	t.Helper()
 	dirs := map[string]bool{}
@@ -168,8 +167,8 @@ func published(t *testing.T, p *powered) map[string]bool {
 	return dirs
 }
 
-// nothingLeft fails if there is a file of state that no snapshot lists.
-func nothingLeft(t *testing.T, p *powered) {
+// wantNoUnreferencedFiles fails if there is a file of state that no snapshot lists.
+func wantNoUnreferencedFiles(t *testing.T, p *powered) {
 	t.Helper()
 	var used []string
 	for dir := range published(t, p) {
@@ -182,7 +181,7 @@ func nothingLeft(t *testing.T, p *powered) {
 		}
 	}
 	if len(used) == 0 {
-		t.Error("no snapshot is there")
+		t.Error("no snapshot exists")
 	}
 	err := p.List(t.Context(), "test", func(name string, _ int64) error {
 		if !strings.HasPrefix(name, "test/ledger/") && !strings.HasPrefix(path.Base(name), "_") && !slices.Contains(used, name) {

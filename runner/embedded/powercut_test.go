@@ -19,20 +19,19 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// powered is a storage of files, made as that of package file, on a disk that
-// loses power after a number of steps: what was not synced is then there or
-// not, and nothing works any more.
+// powered is a file storage, built like that of package file, on a disk that loses power after a
+// number of steps. Unsynced data may then be lost, and every operation fails.
 type powered struct {
 	mu    sync.Mutex
 	fs    *vfs.MemFS
 	rng   *rand.Rand
 	temps int
-	// left are the steps until the power goes, negative for never; steps counts
-	// all.
+	// left is the number of steps until the power fails, or negative for never. steps counts all
+	// steps.
 	left, steps int
-	// flaky is the part of the steps, in percent, that fail, done or not.
+	// flaky is the percentage of steps that fail, with or without taking effect.
 	flaky int
-	// found is the disk as the next process finds it; off is closed then.
+	// found is the disk as the next process finds it. off is closed when the power fails.
 	found *vfs.MemFS
 	off   chan struct{}
 }
@@ -45,14 +44,14 @@ func newPowered(fs *vfs.MemFS, rng *rand.Rand, left int) *powered {
 
 func (p *powered) String() string { return "memory:" }
 
-// isOff tells whether the power is gone.
+// isOff reports whether the power has failed.
 func (p *powered) isOff() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.found != nil
 }
 
-// step lets one change of the disk happen, and after it, perhaps, the end.
+// step performs one change of the disk, after which the power may fail.
 func (p *powered) step(change func() error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -227,7 +226,7 @@ func (p *powered) walk(dir string, sizes map[string]int64) error {
 		name = path.Join(dir, name)
 		info, serr := p.fs.Stat(name)
 		switch {
-		case errors.Is(serr, os.ErrNotExist): // removed since
+		case errors.Is(serr, os.ErrNotExist): // removed in the meantime
 		case serr != nil:
 			return serr
 		case info.IsDir():

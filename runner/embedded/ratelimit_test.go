@@ -68,8 +68,7 @@ func (lateness) Process(c *stream.Ctx[stream.NoKey, bool], v stamped) error {
 	return nil
 }
 
-// A source that its limit holds back is not idle: event time waits for it, as
-// long as it takes.
+// A source that is throttled by its rate limit is not idle: event time waits for it indefinitely.
 func TestLimitedSourceIsNotIdle(t *testing.T) {
 	t.Parallel()
 	out := collect.New[bool]()

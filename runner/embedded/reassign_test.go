@@ -16,18 +16,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// ramps is a source of splits of rampLength records each, whose enumerator
-// deals all of them out again after a restore: the same number to each reader.
+// ramps is a source of splits with rampLength records each. After a restore its enumerator
+// redistributes all splits evenly among the readers.
 type ramps struct {
 	splits int
 	// stop is where readers stop in each split.
 	stop    int
-	stopped chan struct{} // closed when all have
+	stopped chan struct{} // closed when all readers have stopped
 
 	mu   sync.Mutex
 	at   int
-	back []int         // the former subtasks whose splits came back
-	had  map[int][]int // the splits that came to each reader in this attempt
+	back []int         // the former subtasks whose splits were returned
+	had  map[int][]int // the splits assigned to each reader in this attempt
 }
 
 const rampLength = 10
@@ -60,7 +60,7 @@ func (s *ramps) NewReader(ctx connector.ReaderContext) (connector.Reader[string,
 	if s.had == nil {
 		s.had = map[int][]int{}
 	}
-	s.had[ctx.Subtask()] = nil // also that of a reader that gets none
+	s.had[ctx.Subtask()] = nil // also for a reader that gets no split
 	return &rampReader{source: s, subtask: ctx.Subtask()}, nil
 }
 
@@ -169,8 +169,8 @@ func (r *rampReader) PauseSplits(_, _ []string) error { return nil }
 func (r *rampReader) Close() error                    { return nil }
 func (r *rampReader) Snapshot(int64) ([]ramp, error)  { return slices.Clone(r.splits), nil }
 
-// Splits that are half read when the job stops are reassigned, evenly, and
-// read on from where they were.
+// Splits that are half read when the job stops are reassigned evenly, and resume at their
+// positions.
 func TestReassignOnRecovery(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -213,8 +213,8 @@ func TestReassignOnRecovery(t *testing.T) {
 	}
 }
 
-// F01 for a source that deals its splits out again: with and without a
-// checkpoint before the failure, and failing again after the restore.
+// Case F01 for a source that redistributes its splits: with and without a checkpoint before the
+// failure, and with another failure after the restore.
 func TestF01ReassignedSplits(t *testing.T) {
 	t.Parallel()
 	all := (&ramps{splits: 4}).records()

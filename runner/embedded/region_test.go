@@ -59,23 +59,23 @@ func (b *breaking) pass(v string) (string, error) {
 	return v, nil
 }
 
-// One of two readers fails: it starts again from the checkpoint, and what it was
-// assigned since comes back, once. The other one goes on as if nothing was.
-func TestRegionStartsAgainAlone(t *testing.T) {
+// One of two readers fails. It restarts from the checkpoint, and the splits assigned to it since
+// then are returned once. The other reader is unaffected.
+func TestRegionRestartsAlone(t *testing.T) {
 	t.Parallel()
 	for _, reassign := range []bool{false, true} {
-		t.Run(fmt.Sprint("reassign ", reassign), func(t *testing.T) { regionStartsAgainAlone(t, reassign) })
+		t.Run(fmt.Sprint("reassign ", reassign), func(t *testing.T) { regionRestartsAlone(t, reassign) })
 	}
 }
 
-func regionStartsAgainAlone(t *testing.T, reassign bool) {
+func regionRestartsAlone(t *testing.T, reassign bool) {
 	var phase atomic.Int64 // how far splits are read
 	src := &hands{splits: 6, length: 4, reassign: reassign}
 	src.hold = func(split, n int) bool {
 		switch phase.Load() {
-		case 0: // two splits, one for each, to their middle
+		case 0: // each reader reads one split to its middle
 			return n >= 2
-		case 1: // those of subtask 1 stay there, the other one reads three more
+		case 1: // split 1 stays there, and the other reader reads three more splits
 			return split == 1 && n >= 2 || split == 4 && n >= 3
 		}
 		return false
@@ -84,7 +84,7 @@ func regionStartsAgainAlone(t *testing.T, reassign bool) {
 	fail.armed.Store(true)
 	out := collect.New[string]()
 	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: soon, WatermarkInterval: ms}, func(j *stream.Job) {
-		// Splits 0 and 1 are asked for by whoever comes first.
+		// Splits 0 and 1 go to the readers in the order of their requests.
 		in := stream.From[string, hand, []hand](j, "in", src)
 		stream.To(stream.TryMap(stream.ProcessUnkeyed(in, "tally", newTally), fail.pass), "out", out)
 	})
@@ -104,7 +104,7 @@ func regionStartsAgainAlone(t *testing.T, reassign bool) {
 	if e := r.wait(embedded.RegionRestarted); e.Checkpoint != id || e.Attempt != 1 {
 		t.Errorf("restarted from %d in attempt %d, want %d in 1", e.Checkpoint, e.Attempt, id)
 	}
-	r.checkpoint() // of both, while they are held up
+	r.checkpoint() // covers both readers while they are blocked
 	phase.Store(2)
 	r.end()
 	if s := r.job.Status(); s.Attempt != 0 && s.Attempt != 1 || s.Restarts != 1 {
@@ -113,7 +113,7 @@ func regionStartsAgainAlone(t *testing.T, reassign bool) {
 	wantHands(t, src, out, at, reassign)
 }
 
-// wantHands looks at what came out of the splits, of which at says who had 0 and 1.
+// wantHands checks the output of the splits. at gives the subtasks that read splits 0 and 1.
 func wantHands(t *testing.T, src *hands, out *collect.Sink[string], at map[string]int, reassign bool) {
 	t.Helper()
 	held := 0 // split of the reader that failed
@@ -135,7 +135,7 @@ func wantHands(t *testing.T, src *hands, out *collect.Sink[string], at map[strin
 		}
 		times[v]++
 	}
-	// The state is that of each record once.
+	// The state counts each record once.
 	if total != src.splits*src.length {
 		t.Errorf("the subtasks have counted %d records, want %d", total, src.splits*src.length)
 	}
@@ -143,7 +143,7 @@ func wantHands(t *testing.T, src *hands, out *collect.Sink[string], at map[strin
 		most := 1
 		switch {
 		case v == fmt.Sprint(held, "-2"), v == fmt.Sprint(held, "-3"), v[0] == '2', v[0] == '3', v == "4-0", v == "4-1":
-			most = 2 // since the checkpoint; what was not passed on yet comes once
+			most = 2 // replayed since the checkpoint; records not yet forwarded appear once
 		}
 		if times[v] == 0 || times[v] > most {
 			t.Errorf("%s came %d times, want at most %d", v, times[v], most)
@@ -151,9 +151,9 @@ func wantHands(t *testing.T, src *hands, out *collect.Sink[string], at map[strin
 	}
 }
 
-// Without a completed checkpoint a region begins where the attempt did: here,
-// from nothing, or from a snapshot of another parallelism.
-func TestRegionBeginsWhereTheAttemptDid(t *testing.T) {
+// Without a completed checkpoint, a region restarts from where the attempt started: with empty
+// state, or from a snapshot of another parallelism.
+func TestRegionRestartsFromTheStartOfTheAttempt(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
@@ -195,15 +195,14 @@ func keyCount(s stream.Stream[string], id string) stream.Stream[string] {
 	return stream.Process(stream.KeyBy(s, func(v string) string { return id + v[strings.Index(v, "-"):] }), id, newCounter)
 }
 
-// Two pipelines of one job, with keyed state, of which one fails again and again
-// while checkpoints are taken: its state is that of each record once, and the
-// other one does not notice.
+// A job has two pipelines with keyed state. One pipeline fails repeatedly while checkpoints are
+// taken. Its state counts each record once, and the other pipeline is unaffected.
 func TestRegionsFailUnderLoad(t *testing.T) {
 	t.Parallel()
 	const rounds, atOnce, splits, length = 8, 200, 40, 50
 	var countdown atomic.Int64
 	broken, sound := &hands{splits: splits, length: length}, &hands{splits: splits, length: length}
-	var brokenMay, soundMay atomic.Int64 // still read so many records
+	var brokenMay, soundMay atomic.Int64 // how many more records each pipeline may read
 	quota := func(n *atomic.Int64) func(int, int) bool {
 		return func(int, int) bool { return n.Add(-1) < 0 && n.Add(1) <= 0 }
 	}
@@ -259,8 +258,8 @@ func TestRegionsFailUnderLoad(t *testing.T) {
 	}
 }
 
-// What a region that started again has come to is in the next checkpoint, from
-// which the whole job goes on.
+// The next checkpoint includes the progress of a restarted region, and the whole job resumes from
+// that checkpoint.
 func TestRegionInTheNextCheckpoint(t *testing.T) {
 	t.Parallel()
 	var phase atomic.Int64
@@ -326,8 +325,8 @@ func (f *stuck) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
 	return err
 }
 
-// A checkpoint that the region has no part in is given up, and does not count
-// as a failure that is tolerable or not; the next one is whole.
+// A checkpoint that the failed region did not take part in is aborted, and does not count toward
+// the tolerable failures. The next checkpoint is complete.
 func TestRegionFailsDuringACheckpoint(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
@@ -342,7 +341,7 @@ func TestRegionFailsDuringACheckpoint(t *testing.T) {
 	select {
 	case <-f.arrived:
 	case <-r.ctx.Done():
-		t.Fatal("it does not get stuck")
+		t.Fatal("the snapshot did not block")
 	}
 	taken := make(chan error, 1)
 	go func() {
@@ -364,9 +363,9 @@ func TestRegionFailsDuringACheckpoint(t *testing.T) {
 	}
 }
 
-// Where a region may not start again alone the attempt fails: with an
-// exactly-once sink, if the strategy is full, or if there is one region only.
-func TestWholeJobStartsAgain(t *testing.T) {
+// If a region may not restart alone, the attempt fails: with an exactly-once sink, with the
+// failover strategy full, or if there is only one region.
+func TestWholeJobRestarts(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		o    embedded.Options
@@ -444,7 +443,7 @@ func TestEndWhileARegionIsDown(t *testing.T) {
 				}()
 				r.kill()
 				if err := <-answer; err == nil {
-					t.Error("a savepoint without a region")
+					t.Error("a savepoint succeeded while a region was down")
 				}
 			}
 		})

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// mishaps are what goes wrong at random, in the functions of a job.
+// mishaps injects random failures into the functions of a job.
 type mishaps struct {
 	mu     sync.Mutex
 	random *rand.Rand
@@ -36,8 +36,8 @@ func (m *mishaps) oneIn(n int) error {
 	return errMishap
 }
 
-// frail keeps in operator state what its subtask has processed, and emits that at
-// the end, with the number of the attempt. It fails, also when it begins.
+// frail keeps the records that its subtask has processed in operator state, and emits them at the
+// end with the attempt number. It fails at random, also when it opens.
 type frail struct {
 	seen    state.OperatorList[string]
 	mishaps *mishaps
@@ -61,8 +61,8 @@ func (f *frail) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 	return nil
 }
 
-// Regions fail at random, also several at once and again when they begin, while
-// the job is checkpointed, saved, suspended, killed and rescaled: state has each
+// Regions fail at random, also several at once and while they restart. Meanwhile the job takes
+// checkpoints and savepoints, and is suspended, killed and rescaled. The state must hold each
 // record once.
 func TestRegionChaos(t *testing.T) {
 	t.Parallel()
@@ -147,14 +147,14 @@ func regionChaos(t *testing.T, seed uint64) {
 	}
 }
 
-// wantListed wants each record in the state of one subtask. What an attempt emits
-// at the end comes again if it was killed before the next checkpoint.
+// wantListed checks that each record is in the state of exactly one subtask. An attempt's final
+// output is repeated if the attempt was killed before the next checkpoint.
 func wantListed(t *testing.T, listed, want []string) {
 	t.Helper()
 	times, found := map[string]int{}, map[string]bool{}
 	for _, v := range listed {
 		if times[v]++; times[v] == 2 {
-			t.Errorf("in attempt and record %q the state has the record twice", v)
+			t.Errorf("the state holds a record twice (attempt and record: %q)", v)
 		}
 		_, record, _ := strings.Cut(v, " ")
 		found[record] = true

@@ -10,20 +10,20 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// hands is a source whose enumerator hands out splits one by one to readers that
-// ask, and ends with an error if it is not in order what comes back.
+// hands is a source whose enumerator assigns splits one by one on request. It fails if the returned
+// splits are not valid.
 type hands struct {
 	splits, length int
 	reassign       bool
-	// hold, if not nil, tells which records are not read yet.
+	// hold, if not nil, reports whether a record must not be read yet.
 	hold func(split, n int) bool
 
 	mu      sync.Mutex
-	readers map[int]int // made, by subtask
+	readers map[int]int // number of readers created, by subtask
 	back    []string    // "split from subtask", without an order of splits
 }
 
-// hand is a split: its number and the record that comes next.
+// hand is a split: its number and the position of its next record.
 type hand struct{ N, Next int }
 
 func (h hand) SplitID() string { return strconv.Itoa(h.N) }
@@ -42,7 +42,7 @@ func (s *hands) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[
 		if restored == nil {
 			e.waiting = append(e.waiting, hand{N: n})
 		} else if !slices.ContainsFunc(e.waiting, func(h hand) bool { return h.N == n }) {
-			e.of[n] = -1 // a reader's, of the snapshot
+			e.of[n] = -1 // owned by a reader in the snapshot
 		}
 	}
 	return e, nil
@@ -72,7 +72,7 @@ type handsEnumerator struct {
 	source  *hands
 	ctx     connector.EnumeratorContext[hand]
 	waiting []hand
-	of      map[int]int // who has a split
+	of      map[int]int // the subtask that owns each split
 }
 
 func (e *handsEnumerator) AddSplitsBack(splits []hand, subtask int) error {
@@ -137,7 +137,7 @@ func (r *handsReader) Poll(out *connector.Output[string]) (connector.Status, err
 		return r.source.hold == nil || !r.source.hold(h.N, h.Next)
 	})
 	if at < 0 {
-		return connector.Nothing, nil // looked at again at the next tick of watermarks
+		return connector.Nothing, nil // polled again at the next watermark tick
 	}
 	h := &r.splits[at]
 	out.SetSplit(h.SplitID())

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+// A job that is suspended and resumed at other parallelisms keeps its counts by key.
 func TestO05KeyedStateFollowsItsKeys(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ from, to int }{{2, 3}, {3, 2}, {2, 128}} {
@@ -35,6 +36,8 @@ func TestO05KeyedStateFollowsItsKeys(t *testing.T) {
 	}
 }
 
+// owner emits the key of each timer with the subtask that runs it, and a value that only its
+// key has.
 type owner struct {
 	name    state.Value[string]
 	timers  state.Timers
@@ -121,6 +124,7 @@ func (f *lastTimer) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 	return nil
 }
 
+// deleter deletes its timer at the record "b-…".
 type deleter struct{ timers state.Timers }
 
 func (f *deleter) Process(c *stream.Ctx[string, string], v string) error {
@@ -152,6 +156,8 @@ func TestT06DeletedTimersStayDeleted(t *testing.T) {
 	want(t, "calls", out.Values(), "b")
 }
 
+// windowJob counts per key and window of 10 ms. Late records go to late, and results go to fired at
+// once.
 func windowJob(out, late, fired *collect.Sink[string], splits ...[]jobtest.Item[string]) func(*stream.Job) {
 	return func(j *stream.Job) {
 		tag := stream.NewTag[string]("late")
@@ -296,6 +302,7 @@ func TestO11FewKeysManySubtasks(t *testing.T) {
 	}
 }
 
+// Case M10 after a restore: the split that lags holds back event time from the beginning.
 func TestM10SecondSplitHoldsTimeAfterARestore(t *testing.T) {
 	t.Parallel()
 	dir, ahead, behind, end := t.TempDir(), jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
@@ -311,7 +318,7 @@ func TestM10SecondSplitHoldsTimeAfterARestore(t *testing.T) {
 	r.suspend()
 	ahead.Open()
 	r = launch(t, dir, embedded.Options{}, build)
-	r.reach(end) // split 0 is at its end, split 1 has brought nothing
+	r.reach(end) // split 0 has ended, and split 1 has produced nothing
 	behind.Open()
 	end.Open()
 	r.end()

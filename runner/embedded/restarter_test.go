@@ -8,8 +8,8 @@ import (
 	coord "github.com/weirstream/weir/internal/checkpoint"
 )
 
-// An attempt that has run for long, while regions of it failed again and again,
-// has not gone well: the back-off does not begin from scratch.
+// A long attempt whose regions failed repeatedly does not count as healthy, so the back-off is not
+// reset.
 func TestRegionsCountForTheBackOff(t *testing.T) {
 	t.Parallel()
 	j := &Job{restarter: coord.NewRestarter(checkpoint.ExponentialDelay{
@@ -19,7 +19,7 @@ func TestRegionsCountForTheBackOff(t *testing.T) {
 	if _, ok := j.restartAfter(long); !ok {
 		t.Fatal("no restart")
 	}
-	j.restarted() // of a region
+	j.restarted() // a region restart
 	if d, ok := j.restartAfter(long); ok {
 		t.Errorf("a second restart, after %v, where one is allowed", d)
 	}

@@ -23,11 +23,11 @@ func TestRule01KilledAtEveryStep(t *testing.T) {
 			c, blobs := newCrashJob(3), mem.New()
 			first := killedAt(n, after)
 			err := c.run(t, blobs, first, 2)
-			if !first.stood() && err != nil {
-				t.Fatalf("a run that nobody kills: %v", err)
+			if !first.hasHalted() && err != nil {
+				t.Fatalf("an undisturbed run: %v", err)
 			}
 			c.finish(t, blobs, 3, first.String())
-			if !first.stood() {
+			if !first.hasHalted() {
 				seen = first.names
 				break
 			}
@@ -36,8 +36,8 @@ func TestRule01KilledAtEveryStep(t *testing.T) {
 	wantEveryStep(t, seen)
 }
 
-// TestRule01PausedAtEveryStep pauses a process at each of its steps, has another
-// one run the job to its end, and lets the first one go on.
+// TestRule01PausedAtEveryStep pauses a process at each of its steps, lets another process run the
+// job to its end, and then resumes the first process.
 func TestRule01PausedAtEveryStep(t *testing.T) {
 	t.Parallel()
 	for _, after := range []bool{false, true} {
@@ -45,21 +45,20 @@ func TestRule01PausedAtEveryStep(t *testing.T) {
 			c, blobs := newCrashJob(3), mem.New()
 			zombie := pausedAt(n, after)
 			ended := c.launch(t, blobs, zombie, 2)
-			stands := wait(zombie, ended)
+			halted := wait(zombie, ended)
 			c.finish(t, blobs, 3, zombie.String())
-			close(zombie.goOn)
+			close(zombie.resume)
 			<-ended
 			c.checkOutput(t, "after the zombie, which stood at "+zombie.String())
-			if !stands {
+			if !halted {
 				break
 			}
 		}
 	}
 }
 
-// TestRule01TwoZombies pauses a process at a step, pauses or kills another one
-// at one of its own, and lets them go on in either order, sometimes while a
-// third one runs.
+// TestRule01TwoZombies pauses a process at a step, pauses or kills a second process at one of its
+// steps, and resumes them in either order, sometimes while a third process runs.
 func TestRule01TwoZombies(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(150) {
@@ -81,10 +80,10 @@ func TestRule01TwoZombies(t *testing.T) {
 		when := fmt.Sprintf("seed %d, zombies at %v and %v", seed, first, second)
 
 		zombies := []func(){
-			func() { close(first.goOn); <-firstEnded },
+			func() { close(first.resume); <-firstEnded },
 			func() {
 				if !killed {
-					close(second.goOn)
+					close(second.resume)
 				}
 				<-secondEnded
 			},
@@ -101,15 +100,15 @@ func TestRule01TwoZombies(t *testing.T) {
 			<-third
 		}
 		if err := c.run(t, blobs, unlimited(), 2); err != nil && !errors.Is(err, coord.ErrFinished) {
-			t.Fatalf("%s: the last start: %v", when, err)
+			t.Fatalf("%s: the last run: %v", when, err)
 		}
 		c.checkOutput(t, when)
 	}
 }
 
-// TestRule01KilledAgainAndAgain kills several processes in a row, each at a
+// TestRule01KilledRepeatedly kills several processes in a row, each at a
 // random step.
-func TestRule01KilledAgainAndAgain(t *testing.T) {
+func TestRule01KilledRepeatedly(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 3))
@@ -117,7 +116,7 @@ func TestRule01KilledAgainAndAgain(t *testing.T) {
 		for range 1 + r.IntN(6) {
 			s := killedAt(1+r.IntN(60), r.IntN(2) == 0)
 			err := c.run(t, blobs, s, 1+r.IntN(3))
-			if err != nil && !s.stood() && !errors.Is(err, coord.ErrFinished) {
+			if err != nil && !s.hasHalted() && !errors.Is(err, coord.ErrFinished) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}
@@ -125,7 +124,7 @@ func TestRule01KilledAgainAndAgain(t *testing.T) {
 	}
 }
 
-// launch runs the job in a process beside the test.
+// launch runs the job in a simulated process, concurrently with the test.
 func (c *crashJob) launch(t *testing.T, blobs storage.Blobs, s *steps, parallelism int) chan error {
 	s.contested = true
 	ended := make(chan error, 2)
@@ -133,10 +132,10 @@ func (c *crashJob) launch(t *testing.T, blobs storage.Blobs, s *steps, paralleli
 	return ended
 }
 
-// wait waits until a process stands, or has ended before that.
-func wait(s *steps, ended chan error) (stands bool) {
+// wait waits until a process has halted or ended.
+func wait(s *steps, ended chan error) (halted bool) {
 	select {
-	case <-s.stands:
+	case <-s.halted:
 		return true
 	case err := <-ended:
 		ended <- err
@@ -149,23 +148,22 @@ func (c *crashJob) finish(t *testing.T, blobs storage.Blobs, parallelism int, wh
 	t.Helper()
 	c.openAll()
 	if err := c.run(t, blobs, unlimited(), parallelism); err != nil && !errors.Is(err, coord.ErrFinished) {
-		t.Fatalf("%s: the start after it: %v", when, err)
+		t.Fatalf("%s: the following run: %v", when, err)
 	}
 	c.check(t, when)
 }
 
-// wantEveryStep checks that the steps of a run are those that the rules speak
-// of.
+// wantEveryStep checks that the runs covered the steps that the rules refer to.
 func wantEveryStep(t *testing.T, names []string) {
 	t.Helper()
 	for _, step := range []string{
-		`list test/ledger/`, `create test/ledger/0000000001`, `list test/`, `create test/ledger/0000000002`, // claim, look, restored
+		`list test/ledger/`, `create test/ledger/0000000001`, `list test/`, `create test/ledger/0000000002`, // claim, scan, restored
 		`list open transactions`, `abort open transactions`, `open a writer`,
 		`flush`, `pre-commit`, `put test/chk-\d+/.*`, `create test/chk-\d+/_metadata`, `get test/ledger/0000000003`, // still the newest claim?
 		`commit .*`, `delete test/chk-\d+/.*`, `create .*/_committed`, `create test/ledger/0000000003`, `create test/ledger/0000000004`, // stopping, stopped
 	} {
 		if !slices.ContainsFunc(names, regexp.MustCompile("^"+step+"$").MatchString) {
-			t.Errorf("no run stood at a step like %q; there are %q", step, names)
+			t.Errorf("no run halted at a step like %q; the steps are %q", step, names)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestSavepointIsRelocatable(t *testing.T) {
 
 // A savepoint of either backend restores into the other one, at another
 // parallelism.
-func TestSavepointGoesIntoEitherBackend(t *testing.T) {
+func TestSavepointRestoresIntoEitherBackend(t *testing.T) {
 	t.Parallel()
 	gates, keys := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}, numbered("k", 50)
 	build := func(out *collect.Sink[string]) func(*stream.Job) {

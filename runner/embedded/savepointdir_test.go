@@ -35,8 +35,8 @@ func wantRestored(t *testing.T, path, count string) {
 	want(t, path, out.Values(), count)
 }
 
-// Jobs of one name come to the same id in the same attempt.
-func TestSavepointsOfNamesakesInOneDirectory(t *testing.T) {
+// Jobs with the same name reach the same snapshot id in the same attempt.
+func TestSavepointsOfSameNamedJobsInOneDirectory(t *testing.T) {
 	t.Parallel()
 	for _, native := range []bool{false, true} {
 		dir := t.TempDir()
@@ -46,7 +46,7 @@ func TestSavepointsOfNamesakesInOneDirectory(t *testing.T) {
 	}
 }
 
-func TestDisposeLeavesWhatOthersHavePutThere(t *testing.T) {
+func TestDisposeKeepsForeignFiles(t *testing.T) {
 	t.Parallel()
 	for _, native := range []bool{false, true} {
 		outer := stopInto(t, t.TempDir(), native, "a", "a")

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// A standby starts when the first has died, from its last checkpoint.
+// A standby takes over when the running job has died, and resumes from its last checkpoint.
 func TestRule16StandbyTakesOver(t *testing.T) {
 	t.Parallel()
 	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
@@ -37,7 +37,7 @@ func TestRule16StandbyTakesOver(t *testing.T) {
 	gate.Open()
 	standby.wait(embedded.TakingOver)
 	if e := standby.wait(embedded.Started); e.Checkpoint != chk || e.Attempt != 2 {
-		t.Errorf("start %d from checkpoint %d, want 2 from %d", e.Attempt, e.Checkpoint, chk)
+		t.Errorf("attempt %d from checkpoint %d, want 2 from %d", e.Attempt, e.Checkpoint, chk)
 	}
 	standby.end()
 	want(t, "output", out.Values(), "a=1", "b=1", "a=2")

@@ -104,7 +104,7 @@ func (f *keeper) Process(_ *stream.Ctx[stream.NoKey, string], v string) error {
 	return nil
 }
 
-func TestO01ListStateIsDealtOut(t *testing.T) {
+func TestO01ListStateIsRedistributed(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	gate, end := jobtest.NewGate(), jobtest.NewGate()

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// treadmill sets a timer for the present again and again.
+// treadmill keeps setting a timer for the current time.
 type treadmill struct{ timers state.Timers }
 
 func (m *treadmill) Process(ctx *stream.Ctx[int, int], _ int) error {
@@ -45,7 +45,7 @@ func stepped(t *testing.T, o SteppedOptions, build func(*stream.Job)) *Stepped {
 	return s
 }
 
-// split is that of a slice of n records.
+// split returns the split of a slice of n records.
 func split(t *testing.T, n int64) []byte {
 	t.Helper()
 	b, err := datagen.FromSlice([]int{}).SplitCodec().Append(nil, datagen.Split{To: n, Step: 1})
@@ -55,7 +55,7 @@ func split(t *testing.T, n int64) []byte {
 	return b
 }
 
-func TestSteppedGivesUpOnATimerThatFiresForEver(t *testing.T) {
+func TestSteppedAbortsATimerThatFiresForever(t *testing.T) {
 	t.Parallel()
 	s := stepped(t, SteppedOptions{Attempt: 1, Blobs: mem.New(), Rounds: 2}, func(j *stream.Job) {
 		keyed := stream.KeyBy(stream.FromSlice(j, "source", []int{1}), func(v int) int { return v })
@@ -114,7 +114,7 @@ func (s *sums) Process(ctx *stream.Ctx[int, int], v int) error {
 
 func TestSteppedTakesAndRestoresSnapshots(t *testing.T) {
 	t.Parallel()
-	// More records of one than a queue of a running job takes.
+	// One record produces more records than a queue of a running job can hold.
 	const fan = 80_000
 	out := collect.New[int]()
 	build := func(slice []int) func(*stream.Job) {
@@ -150,7 +150,7 @@ func TestSteppedTakesAndRestoresSnapshots(t *testing.T) {
 		t.Errorf("the metadata is %+v", m)
 	}
 
-	// The source goes on behind the first record, the sum with what it was.
+	// The source resumes after the first record, and the sum resumes from its stored value.
 	s = stepped(t, SteppedOptions{Attempt: 2, Parallelism: 3, Blobs: mem.New(), From: stored}, build([]int{1, 2}))
 	if err := s.Settle(); err != nil {
 		t.Fatal(err)

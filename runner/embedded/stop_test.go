@@ -108,7 +108,7 @@ func TestBlockedFunctionDoesNotKeepAStoppingJobAlive(t *testing.T) {
 			}
 			r = launch(t, checkpoint.Memory, o, build)
 			if e := r.wait(embedded.Started); e.Checkpoint != 1 {
-				t.Errorf("the next start restored checkpoint %d", e.Checkpoint)
+				t.Errorf("the next run restored checkpoint %d", e.Checkpoint)
 			}
 			r.end()
 			want(t, "output", out.Values(), "a=1", "b=1")
@@ -299,7 +299,7 @@ func TestSlowStopWithProgressCompletes(t *testing.T) {
 	})
 }
 
-// The limit is for stops that somebody has asked for, and it can be turned off.
+// The limit applies only to requested stops, and it can be turned off.
 func TestSlowCommitIsAwaitedWithoutALimit(t *testing.T) {
 	t.Parallel()
 	slow := func(out *collect.Sink[string], items []jobtest.Item[string]) func(*stream.Job) {

@@ -44,13 +44,13 @@ func (f *summer) OnTimer(c *stream.Ctx[int64, int64], _ time.Time) error {
 
 const (
 	stressRecords = 4
-	// stressFan is above what a queue takes of one record, overdraft included.
+	// stressFan is more output for one record than a queue can hold, overdraft included.
 	stressFan  = 76_000
 	stressKeys = 17
 )
 
-// diamond is a job whose one source ends at once, and whose other one reaches
-// the same stage over two ways, through queues that its records overflow.
+// diamond is a job with two sources. One source ends at once. The other reaches the same stage over
+// two paths, through queues that its records overflow.
 func diamond(out *collect.Sink[int64], failAt int64) func(*stream.Job) {
 	var failed atomic.Bool
 	return func(j *stream.Job) {
@@ -93,12 +93,12 @@ func diamondSums() []string {
 	return want
 }
 
-// TestDiamondUnderPressure takes checkpoints and savepoints as fast as they
-// come, several at a time, with timeouts too short for most of them, while
-// queues overflow: nothing stands still, and the sums are right.
+// TestDiamondUnderPressure takes back-to-back checkpoints and savepoints, several at a time and
+// with timeouts too short for most of them, while queues overflow. The job must not deadlock, and
+// the sums must be correct.
 //
-// It is not parallel: the job ends only when one checkpoint meets its short timeout,
-// which other tests that occupy all processors can delay for a minute.
+// It is not parallel: the job ends only when one checkpoint meets its short timeout, which other
+// tests that occupy all processors can delay for a minute.
 func TestDiamondUnderPressure(t *testing.T) {
 	expected := diamondSums()
 	for seed := range uint64(2) {

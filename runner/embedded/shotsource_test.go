@@ -15,10 +15,10 @@ import (
 // of its methods calls at with its name.
 type shots struct {
 	at func(string)
-	// first are assigned as soon as the readers are there; further ones by
-	// assign.
+	// first lists the splits that are assigned as soon as the readers are registered. assign adds
+	// more.
 	first []int
-	// last tells that none is assigned later.
+	// last is true if no split is assigned later.
 	last bool
 
 	mu  sync.Mutex

@@ -19,7 +19,7 @@ func TestBadCheckpointDirScheme(t *testing.T) {
 	} {
 		_, err := normalizeLocations(&Options{Checkpoint: checkpoint.Options{Dir: dir}})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ReplaceAll(err.Error(), dir, ""), "secret") {
-			t.Errorf("%s: %v; want a refusal that tells of %s", dir, err, want)
+			t.Errorf("%s: %v; want an error that mentions %s", dir, err, want)
 		}
 	}
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// losingCommits is a sink that can lose what it is to commit: the outside
-// world has aborted it.
+// losingCommits is a sink that can lose its committables, as if the external system had aborted the
+// transactions.
 type losingCommits struct {
 	*collect.Sink[string]
 	mu   sync.Mutex
-	all  bool            // what comes now is lost,
-	lost map[string]bool // and stays lost
+	all  bool            // whether new committables are lost
+	lost map[string]bool // the committables that are permanently lost
 }
 
 func (s *losingCommits) losing(all bool) {
@@ -64,8 +64,8 @@ func (c *losingCommitter) Commit(ctx context.Context, cs []collect.Committable) 
 	return errors.Join(errs...)
 }
 
-// A snapshot names its exactly-once sinks though they have nothing to commit: who
-// looks at an idle job learns what going back costs.
+// A snapshot lists its exactly-once sinks even if they have nothing to commit, so that inspecting
+// an idle job shows the cost of restoring an older snapshot.
 func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -84,8 +84,8 @@ func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
 	}
 }
 
-// A transaction of the newest checkpoint is lost. The job ends, a start says
-// what is lost and what can be done, and both ways do what it says.
+// A transaction of the newest checkpoint is lost. The job ends, recovery reports the loss and two
+// remedies, and both remedies work as described.
 func TestLostTransactions(t *testing.T) {
 	t.Parallel()
 	for name, way := range map[string]struct {
@@ -119,7 +119,7 @@ func TestLostTransactions(t *testing.T) {
 			}
 			sink.losing(false)
 
-			for range 2 { // a supervisor
+			for range 2 { // as a supervisor would restart it
 				err := launch(t, dir, embedded.Options{}, build).result()
 				wantError(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: this is exact", "--accept-loss 2")
 				if !errors.Is(err, coord.ErrRefused) {

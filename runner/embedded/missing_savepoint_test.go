@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestRule03FinalSavepointIsGone: where the savepoint that a stop wrote
-// elsewhere is gone nothing goes on from an older snapshot, whatever the sinks
-// promise; --fresh takes the job on.
-func TestRule03FinalSavepointIsGone(t *testing.T) {
+// TestRule03FinalSavepointIsMissing deletes the savepoint that a stop wrote to another directory. The
+// job must not resume from an older snapshot, whatever its sinks guarantee. With --fresh it runs
+// again.
+func TestRule03FinalSavepointIsMissing(t *testing.T) {
 	t.Parallel()
 	for _, delivery := range []connector.Delivery{connector.AtLeastOnce, connector.ExactlyOnce} {
 		t.Run(fmt.Sprint(delivery), func(t *testing.T) {

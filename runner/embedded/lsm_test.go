@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// lsm has next to no memory: nearly all state lies on disk.
+// lsm selects the lsm backend with very little memory, so that nearly all state is on disk.
 func lsm(t *testing.T) embedded.Options {
 	return embedded.Options{StateBackend: embedded.LSM, LSMMemory: 1000, LSMDir: t.TempDir()}
 }
@@ -41,9 +41,9 @@ func sharedOf(m *snapshot.Metadata) (names []string) {
 	return names
 }
 
-// A job with the lsm backend stores its databases' files, refers to those that
-// an earlier checkpoint has stored, and restores each checkpoint that it
-// retains: exactly what it was, at any parallelism, in either backend.
+// A job with the lsm backend stores the files of its databases and refers to files that an earlier
+// checkpoint has stored. Every retained checkpoint restores exactly, at any parallelism and in
+// either backend.
 func TestEveryRetainedCheckpointIsRestored(t *testing.T) {
 	t.Parallel()
 	const rounds = 4
@@ -95,7 +95,7 @@ func TestEveryRetainedCheckpointIsRestored(t *testing.T) {
 	}
 }
 
-// Suspended and started at other parallelisms, with timers, again and again.
+// A job with timers is repeatedly suspended and resumed at other parallelisms.
 func TestStateOnDiskIsRescaled(t *testing.T) {
 	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
@@ -132,8 +132,8 @@ func TestStateOnDiskIsRescaled(t *testing.T) {
 	}
 }
 
-// widened counts as newCounter does, and declares a state before it: the rows
-// of a job that was declared otherwise are not taken over as they are.
+// widened counts as newCounter does, but declares another state first. Rows that were written with
+// other state declarations cannot be restored unchanged.
 type widened struct {
 	*counter
 	seen state.Value[bool]
@@ -145,7 +145,7 @@ func newWidened(r *state.Registry) *widened {
 	return w
 }
 
-func TestStatesDeclaredOtherwiseAreRead(t *testing.T) {
+func TestRestoreWithChangedStateDeclarations(t *testing.T) {
 	t.Parallel()
 	dir, gate, out, keys := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), numbered("k", 100)
 	input := script(records(keys...), hold(gate), records(keys...))
@@ -161,8 +161,7 @@ func TestStatesDeclaredOtherwiseAreRead(t *testing.T) {
 	want(t, "counts", out.Values(), counted(1, 2, keys...)...)
 }
 
-// A file that is gone, or damaged, is named, and there is no restart that
-// tries it again and again.
+// The error names a missing or corrupt file, and the job does not restart to retry it.
 func TestBadSharedFileIsNamed(t *testing.T) {
 	t.Parallel()
 	for what, harm := range map[string]func(name string) error{
@@ -198,13 +197,13 @@ func TestBadSharedFileIsNamed(t *testing.T) {
 	}
 }
 
-// batchEnd is a watermark: the next record is in another batch, for which room may have
-// to be made.
+// batchEnd is a watermark. It puts the next record in another batch, for which the backend may have
+// to evict state.
 var batchEnd = []jobtest.Item[string]{jobtest.WM[string](1)}
 
-// While all state is in memory its checkpoints are what has changed, and when it has
-// outgrown that, files of the databases. Each of them is restored, at any parallelism and
-// in either backend.
+// While all state fits in memory, checkpoints consist of deltas. Once the state outgrows memory,
+// they consist of database files. Each checkpoint restores at any parallelism and in either
+// backend.
 func TestStateOutgrowsMemory(t *testing.T) {
 	t.Parallel()
 	few, many := numbered("k", 60), numbered("m", 400)
@@ -250,8 +249,8 @@ func TestStateOutgrowsMemory(t *testing.T) {
 	}
 }
 
-// A native savepoint has all of its files beside it, and restores from where it
-// was moved to, into either backend and at any parallelism.
+// A native savepoint contains all of its files. After it is moved, it restores into either backend
+// and at any parallelism.
 func TestNativeSavepointIsSelfContained(t *testing.T) {
 	t.Parallel()
 	gate, keys := jobtest.NewGate(), numbered("k", 200)

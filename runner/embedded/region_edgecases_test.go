@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A region that fails while the job stops ends the attempt, and that is one
-// failure: the only restart that the strategy allows is there for it.
+// A region that fails while the job stops ends the attempt. That counts as one failure, so the
+// single restart that the strategy allows is enough.
 func TestFailureDuringAStopCountsOnce(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
@@ -31,7 +31,7 @@ func TestFailureDuringAStopCountsOnce(t *testing.T) {
 	select {
 	case <-f.arrived:
 	case <-r.ctx.Done():
-		t.Fatal("it does not get stuck")
+		t.Fatal("the snapshot did not block")
 	}
 	r.job.Suspend()
 	r.passed(t, "in") // by subtask 0
@@ -42,45 +42,45 @@ func TestFailureDuringAStopCountsOnce(t *testing.T) {
 	}
 }
 
-// haunted is a source whose readers keep what they were told of the engine.
-type haunted struct {
+// contextKeeper is a source that keeps the contexts that the engine gave its readers.
+type contextKeeper struct {
 	*hands
 	mu       sync.Mutex
 	contexts []connector.ReaderContext
 	heard    []any
 }
 
-func (s *haunted) NewReader(ctx connector.ReaderContext) (connector.Reader[string, hand], error) {
+func (s *contextKeeper) NewReader(ctx connector.ReaderContext) (connector.Reader[string, hand], error) {
 	s.mu.Lock()
 	s.contexts = append(s.contexts, ctx)
 	s.mu.Unlock()
 	return s.hands.NewReader(ctx)
 }
 
-func (s *haunted) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
+func (s *contextKeeper) NewEnumerator(ctx connector.EnumeratorContext[hand], restored *[]hand) (connector.Enumerator[hand, []hand], error) {
 	e, err := s.hands.NewEnumerator(ctx, restored)
-	return hauntedEnumerator{e, s}, err
+	return contextKeeperEnumerator{e, s}, err
 }
 
-type hauntedEnumerator struct {
+type contextKeeperEnumerator struct {
 	connector.Enumerator[hand, []hand]
-	source *haunted
+	source *contextKeeper
 }
 
-func (e hauntedEnumerator) HandleSourceEvent(_ int, event any) error {
+func (e contextKeeperEnumerator) HandleSourceEvent(_ int, event any) error {
 	e.source.mu.Lock()
 	defer e.source.mu.Unlock()
 	e.source.heard = append(e.source.heard, event)
 	return nil
 }
 
-// A client that did not end with its reader is not heard any more when another
-// reader has taken the place; the new one is. What was counted stays counted.
-func TestNewLifeOfAReader(t *testing.T) {
+// Events sent through the context of a replaced reader, such as by a client that outlived it, are
+// ignored. Events of the new reader are delivered. Counters keep their values.
+func TestReplacedReaderIsIgnored(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
-	src := &haunted{hands: &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}}
+	src := &contextKeeper{hands: &hands{splits: 2, length: 4, hold: func(_, n int) bool { return held.Load() && n >= 3 }}}
 	fail := &breaking{at: "1-2"}
 	fail.armed.Store(true)
 	out := collect.New[string]()
@@ -107,11 +107,11 @@ func TestNewLifeOfAReader(t *testing.T) {
 		t.Fatalf("%d readers, want 3", n)
 	}
 	if len(src.heard) != 2 {
-		t.Errorf("of readers 0 to 2, one of which was replaced, the enumerator heard %v", src.heard)
+		t.Errorf("one of readers 0 to 2 was replaced, and the enumerator received events from %v", src.heard)
 	}
 }
 
-// hasty is an enumerator that assigns what it has no reader left for.
+// hasty is an enumerator that assigns a split after NoMoreSplits.
 type hasty struct {
 	connector.Enumerator[hand, []hand]
 	ctx connector.EnumeratorContext[hand]
@@ -128,7 +128,7 @@ func (s hastySource) NewEnumerator(ctx connector.EnumeratorContext[hand], restor
 	return hasty{e, ctx}, err
 }
 
-// A split for a reader that may have ended would be lost in silence.
+// A split assigned to a reader that may have ended would be lost silently.
 func TestSplitAfterNoMoreSplits(t *testing.T) {
 	t.Parallel()
 	r := launch(t, t.TempDir(), embedded.Options{}, func(j *stream.Job) {
@@ -139,7 +139,7 @@ func TestSplitAfterNoMoreSplits(t *testing.T) {
 	}
 }
 
-// impatient is a source whose readers ask thrice.
+// impatient is a source whose readers request a split three times.
 type impatient struct {
 	*hands
 	asked atomic.Int64
@@ -166,8 +166,8 @@ func (e impatientEnumerator) HandleSplitRequest(subtask int, host string) error 
 	return e.Enumerator.HandleSplitRequest(subtask, host)
 }
 
-// NoMoreSplits answers all requests that are in progress: an enumerator that has
-// got splits back since would assign them to a reader that may have ended.
+// NoMoreSplits answers all requests in progress. Otherwise an enumerator to which splits were
+// returned in the meantime would assign them to a reader that may have ended.
 func TestRequestAfterNoMoreSplits(t *testing.T) {
 	t.Parallel()
 	src := &impatient{hands: &hands{splits: 1, length: 1}}

@@ -16,42 +16,43 @@ import (
 // alive is the time to live of a resident's state.
 const alive = 50
 
-// deed is what a record, or a timer, does to the state of its key.
-type deed struct {
+// mutation is a change that a record or a timer makes to the state of its key.
+type mutation struct {
 	kind, n int
 	text    string
 }
 
-// deedsOf are those of a text, the same ones each time.
-func deedsOf(v string) []deed {
+// mutationsOf derives mutations from a text deterministically.
+func mutationsOf(v string) []mutation {
 	h := fnv.New64a()
 	h.Write([]byte(v))
 	r := rand.New(rand.NewPCG(h.Sum64(), 3))
-	deeds := make([]deed, 1+r.IntN(3))
-	for i := range deeds {
-		deeds[i] = deed{r.IntN(12), r.IntN(30), strings.Repeat(string(rune('a'+r.IntN(26))), r.IntN(60))}
+	mutations := make([]mutation, 1+r.IntN(3))
+	for i := range mutations {
+		mutations[i] = mutation{r.IntN(12), r.IntN(30), strings.Repeat(string(rune('a'+r.IntN(26))), r.IntN(60))}
 	}
-	return deeds
+	return mutations
 }
 
-// keyOf is the key of a record "key rest", nameOf a record or timer in an output.
+// keyOf returns the key of a record "key rest". nameOf returns the record or timer that an output
+// names.
 func keyOf(v string) string  { return v[:strings.Index(v, " ")] }
 func nameOf(v string) string { return v[:strings.Index(v, ":")] }
 
 func timerName(key string, at int64) string { return fmt.Sprint(key, " timer ", at) }
 
-// timerOf is the time of the timer that a deed sets in a phase: in a later one.
+// timerOf returns the time of the timer that a mutation sets. The time is in a later phase.
 func timerOf(v string, n int) int64 {
 	var phase int
 	if rest := v[strings.Index(v, " ")+1:]; !strings.HasPrefix(rest, "timer") {
 		fmt.Sscanf(rest, "%d-", &phase)
 		return int64(phase*10 + 10 + n)
 	}
-	return 0 // a timer sets none
+	return 0 // a timer sets no further timer
 }
 
-// person is the model of a key's state.
-type person struct {
+// keyModel is the model of a key's state.
+type keyModel struct {
 	n, fold  int64
 	text     string
 	list     []string
@@ -63,9 +64,9 @@ type person struct {
 	timers   map[int64]bool
 }
 
-func (m *person) process(v string, now int64) string {
+func (m *keyModel) process(v string, now int64) string {
 	m.expire(now)
-	for _, d := range deedsOf(v) {
+	for _, d := range mutationsOf(v) {
 		m.do(v, d, now)
 	}
 	for k := range m.used {
@@ -74,7 +75,7 @@ func (m *person) process(v string, now int64) string {
 	return fmt.Sprintf("%s: %s", v, describe(m.n, m.fold, m.text, m.list, m.attrs, m.recent, m.used))
 }
 
-func (m *person) expire(now int64) {
+func (m *keyModel) expire(now int64) {
 	for len(m.recentAt) > 0 && m.recentAt[0]+alive <= now {
 		m.recent, m.recentAt = m.recent[1:], m.recentAt[1:]
 	}
@@ -86,7 +87,7 @@ func (m *person) expire(now int64) {
 	}
 }
 
-func (m *person) do(v string, d deed, now int64) {
+func (m *keyModel) do(v string, d mutation, now int64) {
 	switch d.kind {
 	case 0:
 		m.n = int64(d.n)
@@ -112,7 +113,7 @@ func (m *person) do(v string, d deed, now int64) {
 		m.fold = m.fold*31 + int64(d.n)
 	case 10:
 		timers := m.timers
-		*m = person{timers: timers}
+		*m = keyModel{timers: timers}
 	case 11:
 		if at := timerOf(v, d.n); at != 0 {
 			if m.timers == nil {
@@ -128,7 +129,7 @@ func (m *person) do(v string, d deed, now int64) {
 }
 
 // fire fires the timers up to a time.
-func (m *person) fire(key string, to, now int64) (out []string) {
+func (m *keyModel) fire(key string, to, now int64) (out []string) {
 	for _, at := range slices.Sorted(maps.Keys(m.timers)) {
 		if at <= to {
 			delete(m.timers, at)
@@ -142,7 +143,7 @@ func describe(n, fold int64, text string, list []string, attrs map[string]int64,
 	return fmt.Sprint(n, " ", fold, " ", text, " ", len(list), list, " ", len(attrs), attrs, " ", len(recent), recent, " ", len(used), used)
 }
 
-// resident keeps the same in state.
+// resident keeps the same data as keyModel, in keyed state.
 type resident struct {
 	n      state.Value[int64]
 	fold   state.Reducing[int64]
@@ -181,7 +182,7 @@ func newResident(turn int) func(*state.Registry) *resident {
 }
 
 func (f *resident) Process(c *stream.Ctx[string, string], v string) error {
-	for _, d := range deedsOf(v) {
+	for _, d := range mutationsOf(v) {
 		if err := f.do(v, d); err != nil {
 			return err
 		}
@@ -198,7 +199,7 @@ func (f *resident) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 	return f.Process(c, timerName(c.Key(), at.UnixMilli()))
 }
 
-func (f *resident) do(v string, d deed) error {
+func (f *resident) do(v string, d mutation) error {
 	switch d.kind {
 	case 0:
 		return f.n.Set(int64(d.n))

@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// tallyState has state of most kinds for a key. A record "key" counts, "key-"
-// clears all, "key?" emits what there is.
+// tallyState has most kinds of keyed state. The record "key" counts, "key-" clears the state, and
+// "key?" emits the state.
 type tallyState struct {
 	n       state.Value[int64]
 	seen    state.List[string]
@@ -136,9 +136,9 @@ func suffixed(keys []string, s string) []string {
 	return out
 }
 
-// Checkpoints go on from the one before, and the next attempt from the one it
-// was restored from, whatever was changed, removed and made again between; one
-// of another parallelism begins from scratch.
+// Each checkpoint builds on the previous checkpoint, and a new attempt builds on the restored
+// checkpoint, whatever was changed, removed or recreated in between. An attempt with another
+// parallelism starts with a full checkpoint.
 func TestIncrementalCheckpoints(t *testing.T) {
 	t.Parallel()
 	keys := numbered("k", 400)
@@ -195,8 +195,8 @@ func TestIncrementalCheckpoints(t *testing.T) {
 	r.kill()
 }
 
-// A checkpoint that would refer to a file that somebody has deleted holds what
-// was in it: it may be the only one.
+// If a shared file was deleted, the next checkpoint stores its contents again instead of referring
+// to it, because that checkpoint may be the only one retained.
 func TestDeletedSharedFile(t *testing.T) {
 	t.Parallel()
 	for name, o := range map[string]embedded.Options{

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// lean keeps a count per key; with more it has other states beside it.
+// lean keeps a count per key. If more is set, it declares additional states.
 type lean struct {
 	count state.Value[int64]
 	sum   state.Value[string]
@@ -60,9 +60,9 @@ func (f *lean) Process(ctx *stream.Ctx[string, string], v string) error {
 
 func (f *lean) OnTimer(*stream.Ctx[string, string], time.Time) error { return nil }
 
-// TestC10StateDropped: with leave the job starts from a snapshot with state that
-// it has no place for, of an operator or beside other state of one, and keeps
-// the rest; without it is refused and says what.
+// TestC10StateDropped restores a snapshot with state that the job does not declare: a whole
+// operator, or one state of an operator. If non-restored state is allowed, the job drops that state
+// and keeps the rest. Otherwise the restore is refused, and the error names the state.
 func TestC10StateDropped(t *testing.T) {
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
@@ -112,7 +112,7 @@ func TestC10StateDropped(t *testing.T) {
 			}
 		})
 	}
-	// Operators whose states are gone say so themselves.
+	// Operators report their own removed states.
 	err = launch(t, t.TempDir(), embedded.Options{RestorePath: path}, func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records(keys...))...)
 		r := stream.Process(stream.KeyBy(s, itself), "lean", newLean(false))
@@ -121,7 +121,7 @@ func TestC10StateDropped(t *testing.T) {
 	wantError(t, err, `operator "lean"`, `state "sum"`, `state "seen"`, "no longer declared", "drop it with --allow-non-restored-state")
 }
 
-// Whoever names a snapshot of another job by mistake is told so.
+// The error points out a snapshot that belongs to another job.
 func TestASnapshotOfAnotherJob(t *testing.T) {
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
@@ -142,8 +142,8 @@ func TestASnapshotOfAnotherJob(t *testing.T) {
 	wantError(t, job.Run(t.Context()), fmt.Sprintf("snapshot %d of another job, test, holds state of operator", id))
 }
 
-// A source that is something else now has lost its place in the input.
-func TestSourceIsSomethingElse(t *testing.T) {
+// A source that was replaced by something else loses its position in the input.
+func TestSourceReplacedByAnotherKind(t *testing.T) {
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := func(source, other string) func(*stream.Job) {

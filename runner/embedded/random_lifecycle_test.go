@@ -21,17 +21,16 @@ import (
 var lives = flag.Int("lives", 2, "random lives of a job with state")
 
 const (
-	// A life has so many phases, in each of which so many records come of each split.
+	// The number of phases in a run, and the number of records per split in each phase.
 	phases, phaseRecords = 6, 60
 	pipelines, splitsOf  = 2, 3
 )
 
-// TestLongLife leads a job through a random life: its state, of every kind, with
-// times to live and timers, lies in one backend after the other, at one
-// parallelism after the other, declared in one order after the other, with regions
-// that fail, kills, suspends, checkpoints as fast as they come, and savepoints of
-// both formats that it goes on from. After each record its key's state must be what a
-// plain model has.
+// TestLongLife takes a job through a random lifecycle. The job has every kind of state, with TTLs
+// and timers. Its backend, its parallelism and the order of its state declarations keep changing.
+// It goes through region failures, kills, suspends, back-to-back checkpoints, and restores from
+// savepoints of both formats. After each record, the state of the record's key must match a simple
+// model.
 func TestLongLife(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(*lives) {
@@ -39,18 +38,18 @@ func TestLongLife(t *testing.T) {
 	}
 }
 
-// longLife is a job and what is expected of it.
+// longLife holds a job and its expected results.
 type longLife struct {
 	t     *testing.T
 	rnd   *rand.Rand
 	out   *collect.Sink[string]
 	gates []*jobtest.Gate
 	input [pipelines][splitsOf][]jobtest.Item[string]
-	model map[string]*person
+	model map[string]*keyModel
 	clock atomic.Int64
 	// left is how many records pass until a region fails.
 	left atomic.Int64
-	// expected are all outputs so far, seen tells how many were looked at.
+	// expected holds all outputs expected so far, and seen counts the outputs already checked.
 	expected map[string]bool
 	seen     int
 
@@ -62,7 +61,7 @@ type longLife struct {
 }
 
 func newLongLife(t *testing.T, seed uint64) *longLife {
-	l := &longLife{t: t, rnd: rand.New(rand.NewPCG(seed, 5)), out: collect.New[string](), model: map[string]*person{}, expected: map[string]bool{}, dir: t.TempDir()}
+	l := &longLife{t: t, rnd: rand.New(rand.NewPCG(seed, 5)), out: collect.New[string](), model: map[string]*keyModel{}, expected: map[string]bool{}, dir: t.TempDir()}
 	l.clock.Store(1000)
 	for range phases {
 		l.gates = append(l.gates, jobtest.NewGate())
@@ -81,7 +80,7 @@ func newLongLife(t *testing.T, seed uint64) *longLife {
 	return l
 }
 
-// endOf is the watermark behind a phase.
+// endOf returns the watermark at the end of a phase.
 func endOf(phase int) int64 { return int64(phase*10 + 9) }
 
 func record(pipeline, split, phase, i int) string {
@@ -146,8 +145,8 @@ func (l *longLife) begin() {
 	l.wait(embedded.Started)
 }
 
-// change takes a checkpoint that holds all there is; the job may then end, and
-// begin otherwise.
+// change takes a checkpoint that covers all records so far. It may then end the job and start it
+// with other options.
 func (l *longLife) change() {
 	l.retry(func() error { _, err := l.job.TakeCheckpoint(l.ctx); return err })
 	switch l.rnd.IntN(5) {
@@ -168,7 +167,7 @@ func (l *longLife) change() {
 	l.begin()
 }
 
-// savepoint takes one; it need not come to be unless it must.
+// savepoint takes a savepoint, which may fail unless it is required.
 func (l *longLife) savepoint(must bool) (path string) {
 	take := func() (err error) {
 		path, err = l.job.SavepointWith(l.ctx, embedded.SavepointOptions{Dir: l.t.TempDir(), Native: l.rnd.IntN(2) == 0})
@@ -182,7 +181,7 @@ func (l *longLife) savepoint(must bool) (path string) {
 	return path
 }
 
-// retry does something until no region that fails is in its way.
+// retry repeats an operation until no region failure interrupts it.
 func (l *longLife) retry(do func() error) {
 	l.t.Helper()
 	for range 1000 {
@@ -200,7 +199,7 @@ func (l *longLife) fatal(what any) {
 	l.t.Fatalf("%v\nevents: %v\nlives: %q", what, l.kinds(), l.past)
 }
 
-// expect has the model do what the records and timers of a phase do.
+// expect applies the records and timers of a phase to the model.
 func (l *longLife) expect(phase int) {
 	now := l.clock.Load()
 	for p := range l.input {
@@ -209,7 +208,7 @@ func (l *longLife) expect(phase int) {
 				v := record(p, s, phase, i)
 				m := l.model[keyOf(v)]
 				if m == nil {
-					m = &person{}
+					m = &keyModel{}
 					l.model[keyOf(v)] = m
 				}
 				l.expected[m.process(v, now)] = false
@@ -227,7 +226,7 @@ func (l *longLife) expect(phase int) {
 	}
 }
 
-// await waits for all that is expected, and wants nothing else.
+// await waits for all expected outputs and fails on any other output.
 func (l *longLife) await(phase int) {
 	l.t.Helper()
 	missing := 0
@@ -257,7 +256,7 @@ func (l *longLife) await(phase int) {
 	}
 }
 
-// closest is what was expected in place of an output.
+// closest returns the output that was expected instead of the given output.
 func (l *longLife) closest(v string) []string {
 	var all []string
 	for e := range l.expected {

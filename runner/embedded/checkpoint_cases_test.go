@@ -30,7 +30,7 @@ func countJob(out *collect.Sink[string], splits ...[]jobtest.Item[string]) func(
 	}
 }
 
-// counted are the outputs of countJob for n rounds over the keys.
+// counted returns the outputs of countJob for n rounds over the keys.
 func counted(from, to int, keys ...string) []string {
 	var vals []string
 	for n := from; n <= to; n++ {
@@ -47,12 +47,6 @@ func hold(g *jobtest.Gate) []jobtest.Item[string] {
 	return []jobtest.Item[string]{jobtest.Hold[string](g)}
 }
 
-// A job suspended and started at other parallelisms keeps its counts by key.
-// owner emits the key of each timer with the subtask that runs it, and a
-// value that only its key has.
-// deleter deletes its timer at the record "b-…".
-// windowJob counts per key and window of 10 ms; late records go to late, and
-// results to fired at once.
 func TestC05CheckpointAfterASourceEnded(t *testing.T) {
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
@@ -136,7 +130,7 @@ func TestC07DeclinedSavepoint(t *testing.T) {
 	r := launch(t, dir, embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited}},
 		countJob(out, script(records(all[:4]...), hold(gate), records(all[4:]...))))
 	r.reach(gate)
-	// A file stands where the savepoint's directory is to be.
+	// A file occupies the path of the savepoint's directory.
 	blocked := filepath.Join(dir, "savepoints")
 	if err := os.WriteFile(blocked, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -207,7 +201,7 @@ func TestC10OperatorRemoved(t *testing.T) {
 			r := launch(t, dir, o, build(false))
 			wantError(t, r.result(), "operator-y", "no longer has")
 			if s := r.job.Status(); s.Restarts != 0 {
-				t.Errorf("%d restarts for what no restart mends", s.Restarts)
+				t.Errorf("%d restarts after an unrecoverable error", s.Restarts)
 			}
 		})
 	}
@@ -240,7 +234,7 @@ func TestC14RestoredSnapshotIsNotDeleted(t *testing.T) {
 	if err != nil || len(kept) != 1 {
 		t.Errorf("job 2 keeps %v, want one checkpoint", kept)
 	}
-	// R still restores.
+	// The restored snapshot is still usable.
 	third := launch(t, filepath.Join(base, "third"), embedded.Options{RestorePath: retained}, build)
 	third.reach(gates[1])
 	visible(t, out, 3)
@@ -248,14 +242,14 @@ func TestC14RestoredSnapshotIsNotDeleted(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(first, "test")); err != nil {
 		t.Fatal(err)
 	}
-	// Job 2's last checkpoint needs nothing of R.
+	// Job 2's last checkpoint does not depend on the restored snapshot.
 	gates[1].Open()
 	launch(t, filepath.Join(base, "fourth"), embedded.Options{RestorePath: filepath.Join(second, "test", fmt.Sprint("chk-", last))}, build).end()
 	want(t, "counts", out.Values(), "a=1", "a=2", "a=2")
 }
 
-// With claim what -s named goes like a checkpoint of the job's own, also if the
-// start that was told so died before its first one; nothing else goes with it.
+// In claim mode, the snapshot given with -s is deleted like one of the job's own checkpoints, even
+// if the attempt that claimed it died before its first checkpoint. Nothing else is deleted with it.
 func TestC14ClaimedSnapshotIsDeleted(t *testing.T) {
 	t.Parallel()
 	base := t.TempDir()
@@ -305,7 +299,7 @@ func TestC14ClaimedSnapshotIsDeleted(t *testing.T) {
 	}
 }
 
-func TestC20CheckpointIDsGoOn(t *testing.T) {
+func TestC20CheckpointIDsKeepIncreasing(t *testing.T) {
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := countJob(collect.NewExactlyOnce[string](), script(records("a"), hold(gate)))
@@ -339,7 +333,7 @@ func TestC20CheckpointIDsGoOn(t *testing.T) {
 		r.wait(embedded.Started)
 		id := r.checkpoint()
 		if id < next || slices.Contains(before, filepath.Join(dir, "test", fmt.Sprint("chk-", id))) {
-			t.Errorf("checkpoint %d, want a new one from %d on", id, next)
+			t.Errorf("checkpoint %d, want a new id of at least %d", id, next)
 		}
 		next = id + 1
 		r.kill()
@@ -381,8 +375,8 @@ func TestC21TriggerBeforeTheJobRuns(t *testing.T) {
 	}
 }
 
-// F01: a failure at any record, before and after checkpoints; splits neither
-// come twice nor get lost.
+// Case F01: after a failure at any record, before or after a checkpoint, no split is duplicated or
+// lost.
 func TestF01SplitsAfterAFailure(t *testing.T) {
 	t.Parallel()
 	var splits [][]jobtest.Item[string]
@@ -408,8 +402,8 @@ func TestF01SplitsAfterAFailure(t *testing.T) {
 	}
 }
 
-// The ledger keeps where the snapshot of -s lies, wherever the job is started
-// next.
+// The ledger records the location of the snapshot given with -s, so the working directory of the
+// next run does not matter.
 func TestRelativeRestorePath(t *testing.T) {
 	for _, prefix := range []string{"", "file://"} {
 		base, gate, out := t.TempDir(), jobtest.NewGate(), collect.New[string]()
@@ -433,9 +427,8 @@ func TestRelativeRestorePath(t *testing.T) {
 	}
 }
 
-// M10 after a restore: the split that is behind holds time from the start.
-// A job that has finished is not failed by an answer that got lost.
-func TestFinishedDespiteALostAnswer(t *testing.T) {
+// A finished job does not fail because a response was lost.
+func TestFinishedDespiteALostResponse(t *testing.T) {
 	t.Parallel()
 	for n := range 8 {
 		disk, out := storagetest.NewFaulty(mem.New()), collect.NewExactlyOnce[string]()

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Sources whose times run at different speeds wait for one another, at any
-// parallelism and with checkpoints in progress, and come to their end.
-func TestAlignedSourcesComeToTheirEnd(t *testing.T) {
+// Sources whose event times advance at different speeds wait for each other and still finish, at
+// any parallelism and with checkpoints in progress.
+func TestAlignedSourcesFinish(t *testing.T) {
 	t.Parallel()
 	const n = 30_000
 	for _, parallelism := range []int{1, 3} {

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A split assigned while two snapshots are in progress is, in each of them,
-// either the enumerator's or the reader's.
+// A split that is assigned while two snapshots are in progress belongs, in each snapshot, to either
+// the enumerator or the reader.
 func TestAssignmentBetweenTwoSnapshots(t *testing.T) {
 	t.Parallel()
 	for _, sources := range []int{1, 2} {
@@ -65,8 +65,8 @@ func TestAssignmentBetweenTwoSnapshots(t *testing.T) {
 	}
 }
 
-// owners counts where the split n is in a snapshot: with the enumerator, with
-// a reader.
+// owners counts how often split n appears in a snapshot, in the state of the enumerator or of a
+// reader.
 func owners(t *testing.T, path string, n int) (count int) {
 	t.Helper()
 	m, err := snapshot.Load(t.Context(), file.New(filepath.Dir(path)), filepath.Base(path))

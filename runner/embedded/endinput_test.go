@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// tail emits at its end what came in, and keeps it: emitted twice it would be
-// there twice. It tells ends when it has ended.
+// tail emits its input when the input ends, and keeps it in state, so a second EndInput would
+// produce duplicates. It reports its end to ends.
 type tail struct {
 	kept state.OperatorList[string]
 	ends chan<- int
@@ -76,9 +76,8 @@ func (f *late) EndInput(c *stream.Ctx[string, string]) error {
 	return nil
 }
 
-// What operators emit at their end lies before a snapshot taken behind it and
-// comes no second time, whatever the parallelism and however often the job
-// starts again.
+// Records that operators emit at the end of input are covered by a later snapshot. They are not
+// emitted again, at any parallelism and after any number of restarts.
 func TestOperatorsEndOnce(t *testing.T) {
 	t.Parallel()
 	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)
@@ -117,8 +116,8 @@ func TestOperatorsEndOnce(t *testing.T) {
 	}
 }
 
-// One subtask has ended and the other has not: at the same parallelism only
-// that one has something left to say.
+// One subtask has ended and the other has not. After a restore at the same parallelism, only the
+// unfinished subtask emits at the end of input.
 func TestASubtaskEndsOnce(t *testing.T) {
 	t.Parallel()
 	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)

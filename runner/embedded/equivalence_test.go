@@ -24,11 +24,10 @@ import (
 // checkpoints, failures, restores or parallelism.
 type shape struct {
 	name string
-	// ordered tells that what the job writes depends on the order of the two
-	// sources: it then reads one.
+	// ordered is true if the job's output depends on the order of the two sources. The job then
+	// reads only one source.
 	ordered bool
-	// splits makes one source with two splits of the two, at the parallelism
-	// of the job.
+	// splits combines the two sources into one source with two splits, at the job's parallelism.
 	splits bool
 	build  func(in stream.Stream[string], w *writer)
 }
@@ -125,7 +124,7 @@ func (f *five) Process(c *stream.Ctx[string, string], v string) error {
 	return nil
 }
 
-// reminder sets a timer per record, deletes some, and counts at each how many
+// reminder sets a timer per record and deletes some timers. When a timer fires, it counts how many
 // fired before.
 type reminder struct {
 	timers state.Timers
@@ -192,7 +191,7 @@ func (f *buffer) Process(c *stream.Ctx[stream.NoKey, string], v string) error {
 
 func (f *buffer) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 	for v := range f.held.All() {
-		c.EmitAt(v, time.UnixMilli(0)) // which record completes a three is open
+		c.EmitAt(v, time.UnixMilli(0)) // any record may complete a group of three
 	}
 	f.held.Clear()
 	return nil
@@ -257,9 +256,9 @@ var shapes = []shape{
 	}},
 }
 
-// input makes the scripts of the sources. Times are out of order by up to
-// late beyond what the watermarks promise if the shape reads one source: then
-// which records are late does not depend on a race.
+// input creates the scripts of the sources. If the shape reads one source, timestamps are out of
+// order by up to late beyond the watermark bound. With one source, which records are late does not
+// depend on a race.
 func input(seed uint64, ordered bool) [][]jobtest.Item[string] {
 	random := rand.New(rand.NewPCG(seed, 7))
 	sources := 2
@@ -287,9 +286,9 @@ func input(seed uint64, ordered bool) [][]jobtest.Item[string] {
 	return scripts
 }
 
-// job builds a shape. Sources have one subtask, so that the order of records
-// and watermarks is that of the scripts, unless the shape does not mind.
-// failAt is the record of all at which it fails once, 0 for never.
+// job builds a shape. Sources have one subtask, so that records and watermarks keep the order of
+// the scripts, unless the shape does not depend on the order. failAt is the number of the record,
+// across all sources, at which the job fails once, or 0 for never.
 func (s shape) job(w *writer, scripts [][]jobtest.Item[string], failAt int64) func(*stream.Job) {
 	var seen atomic.Int64
 	fail := func(v string) (string, error) {
@@ -313,9 +312,9 @@ func (s shape) job(w *writer, scripts [][]jobtest.Item[string], failAt int64) fu
 
 func newWriter() *writer { return &writer{sinks: map[string]*collect.Sink[string]{}} }
 
-// TestThreeWays runs each shape straight, with checkpoints and a failure, and
-// stopped and restored at other parallelisms.
-func TestThreeWays(t *testing.T) {
+// TestResultsSurviveFailureAndRescaling runs each shape in three ways: undisturbed, with
+// checkpoints and a failure, and stopped and restored at other parallelisms.
+func TestResultsSurviveFailureAndRescaling(t *testing.T) {
 	t.Parallel()
 	for _, s := range shapes {
 		for seed := range uint64(2) {
@@ -355,8 +354,8 @@ func (s shape) crash(t *testing.T, w *writer, scripts [][]jobtest.Item[string], 
 	}
 }
 
-// move stops the job twice on its way, and kills it once after a checkpoint;
-// it goes on at other parallelisms, in the same directory or from a path.
+// move stops the job twice and kills it once after a checkpoint. The job resumes at other
+// parallelisms, in the same directory or from a path.
 func (s shape) move(t *testing.T, w *writer, scripts [][]jobtest.Item[string], byPath bool) {
 	t.Helper()
 	dir, path := t.TempDir(), ""
@@ -384,7 +383,7 @@ func (s shape) move(t *testing.T, w *writer, scripts [][]jobtest.Item[string], b
 			g.Open()
 		}
 		if i == 1 {
-			r.kill() // somewhere behind the checkpoint
+			r.kill() // some time after the checkpoint
 		}
 	}
 	launch(t, dir, embedded.Options{Parallelism: 4, RestorePath: path}, build).end()
@@ -408,7 +407,7 @@ func interrupted(scripts [][]jobtest.Item[string], n int) (with [][]jobtest.Item
 	return with, gates
 }
 
-// same compares sorted outputs and tells what is lost and what is new.
+// same compares sorted outputs and reports missing and extra results.
 func same(t *testing.T, what string, got, expected []string) {
 	t.Helper()
 	if slices.Equal(got, expected) {
@@ -428,5 +427,5 @@ func same(t *testing.T, what string, got, expected []string) {
 		}
 	}
 	slices.Sort(differ)
-	t.Errorf("%s: %d results, want %d; more and fewer than without: %v", what, len(got), len(expected), differ[:min(len(differ), 10)])
+	t.Errorf("%s: %d results, want %d; differences from the undisturbed run: %v", what, len(got), len(expected), differ[:min(len(differ), 10)])
 }

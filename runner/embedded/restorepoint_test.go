@@ -18,8 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// aborted is a sink that knows, before it is asked to commit anything, that it
-// is lost.
+// aborted is a sink that knows that its transactions are lost before it is asked to commit them.
 type aborted struct{ *collect.Sink[string] }
 
 func (s aborted) NewCommitter(c connector.CommitterContext) (connector.Committer[collect.Committable], error) {
@@ -39,7 +38,7 @@ func (abortedCommitter) Inspect(_ context.Context, cs []collect.Committable) err
 	return errors.Join(errs...)
 }
 
-// otherCounter keeps the count in another form.
+// otherCounter stores the count in another format.
 type otherCounter struct{ n state.Value[string] }
 
 func newOtherCounter(r *state.Registry) *otherCounter {
@@ -85,9 +84,9 @@ func scripted(j *stream.Job, id string, first, second, last *jobtest.Gate) strea
 	return jobtest.Script(j, id, jobtest.R("a", 1), jobtest.Hold[string](first), jobtest.R("a", 2), jobtest.Hold[string](second), jobtest.R("a", 3), jobtest.Hold[string](last))
 }
 
-// A start that goes back, with a job that does not fit the snapshot, has not
-// moved the job: the ordinary command goes on from the newest.
-func TestGoingBackThatDoesNotFitChangesNothing(t *testing.T) {
+// An attempt to restore an older snapshot that is incompatible with the job does not change the
+// restore point. The ordinary command still resumes from the newest snapshot.
+func TestIncompatibleRewindChangesNothing(t *testing.T) {
 	t.Parallel()
 	opened := func() *jobtest.Gate {
 		g := jobtest.NewGate()
@@ -122,14 +121,14 @@ func TestGoingBackThatDoesNotFitChangesNothing(t *testing.T) {
 			last, build := twoCheckpoints(t, dir, sink)
 			back := embedded.Options{RestorePath: filepath.Join(dir, "test", "chk-1"), Rewind: true}
 			if name == "a sink that is gone" || name == "a sink that has lost it" {
-				// Of the newest one nothing proves that it is committed.
+				// Nothing proves that the newest snapshot is committed.
 				back = embedded.Options{RestorePath: filepath.Join(dir, "test", "chk-2")}
 			}
 			wantError(t, launch(t, dir, back, c.build).result(), c.says)
 
 			r := launch(t, dir, embedded.Options{}, build)
 			if e := r.wait(embedded.Started); e.Checkpoint != 2 {
-				t.Errorf("the ordinary command began from %d", e.Checkpoint)
+				t.Errorf("the ordinary command resumed from %d", e.Checkpoint)
 			}
 			last.Open()
 			r.end()
@@ -150,8 +149,8 @@ func (f *numberedCounter) Process(c *stream.Ctx[int64, string], v string) error 
 	return nil
 }
 
-// What fails once the start is on record says where the job stands since.
-func TestGoingBackThatFailsLaterSaysWhereTheJobStands(t *testing.T) {
+// A failure after the attempt is recorded in the ledger reports the new restore point.
+func TestFailureAfterRewindReportsRestorePoint(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	sink := collect.NewExactlyOnce[string]()
@@ -164,14 +163,14 @@ func TestGoingBackThatFailsLaterSaysWhereTheJobStands(t *testing.T) {
 	wantError(t, err, "no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in this attempt", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 2 restored the older snapshot test/chk-1")
 	r := launch(t, dir, embedded.Options{}, build)
 	if e := r.wait(embedded.Started); e.Checkpoint != 1 {
-		t.Errorf("the ordinary command began from %d", e.Checkpoint)
+		t.Errorf("the ordinary command resumed from %d", e.Checkpoint)
 	}
 	r.end()
 }
 
-// The last of several attempts says it as well, also in another process; but no
-// longer once there is a checkpoint.
-func TestWhereTheJobStandsIsSaidAfterRestarts(t *testing.T) {
+// The last of several attempts also reports the new restore point, even in another process, until a
+// checkpoint completes.
+func TestRestorePointIsReportedAfterRestarts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	sink := collect.NewExactlyOnce[string]()
@@ -193,6 +192,6 @@ func TestWhereTheJobStandsIsSaidAfterRestarts(t *testing.T) {
 	err := launch(t, dir, embedded.Options{}, fails).result()
 	wantError(t, err, "no access")
 	if strings.Contains(err.Error(), "the restore point changed") {
-		t.Errorf("said of a job that has got further: %v", err)
+		t.Errorf("the error mentions the restore point after a newer checkpoint: %v", err)
 	}
 }

@@ -16,9 +16,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Windows that never fire since an enumerator forgets a reader are no riddle: the
-// log names the cause, once.
-func TestReaderWithoutASplitIsTold(t *testing.T) {
+// If windows never fire because an enumerator forgets a reader, the log names the cause, once.
+func TestReaderWithoutASplitIsLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log syncBuffer
@@ -35,7 +34,7 @@ func TestReaderWithoutASplitIsTold(t *testing.T) {
 		}{{59 * time.Second, 0}, {2 * time.Second, 1}, {time.Minute, 1}} {
 			time.Sleep(c.after) //nolint:forbidigo // the virtual clock moves
 			if told := strings.Count(log.String(), "holds back event time"); told != c.told {
-				t.Errorf("after %v more it was told %d times, want %d:\n%s", c.after, told, c.told, log.String())
+				t.Errorf("after another %v the warning was logged %d times, want %d:\n%s", c.after, told, c.told, log.String())
 			}
 		}
 		cancel()

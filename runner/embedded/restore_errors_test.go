@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// thrice would restart a job that no restart mends, and be noticed.
+// thrice allows restarts, so that a test notices a restart after an unrecoverable error.
 var thrice = checkpoint.FixedDelay{Attempts: 3, Delay: ms}
 
 // failsAtOnce runs a job that must fail without a restart and returns its error.
@@ -34,7 +34,7 @@ func failsAtOnce(t *testing.T, dir string, o embedded.Options, build func(*strea
 		t.Fatalf("the job ended with %v, want its failure; events %v", err, r.kinds())
 	}
 	if n := r.job.Status().Restarts; n != 0 {
-		t.Errorf("%d restarts for what no restart mends: %v", n, err)
+		t.Errorf("%d restarts after an unrecoverable error: %v", n, err)
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func TestBadRestorePath(t *testing.T) {
 	}
 }
 
-// damage is something that happens to a file.
+// damage is a way to corrupt a file.
 var damage = map[string]func([]byte) []byte{
 	"empty":     func([]byte) []byte { return nil },
 	"truncated": func(b []byte) []byte { return b[:len(b)-1] },
@@ -87,7 +87,7 @@ var damage = map[string]func([]byte) []byte{
 	"longer":    func(b []byte) []byte { return append(b[:len(b):len(b)], 0) },
 }
 
-// flips are changes of one random bit each.
+// flips returns corruptions that each flip one random bit.
 func flips(n int) map[string]func([]byte) []byte {
 	random := rand.New(rand.NewPCG(1, 2))
 	all := map[string]func([]byte) []byte{}
@@ -123,7 +123,7 @@ func TestBadMetadata(t *testing.T) {
 			})
 		}
 	}
-	want(t, "output", out.Values(), counted(1, 1, keys...)...) // nothing ran on what was left
+	want(t, "output", out.Values(), counted(1, 1, keys...)...) // the job did not run on the corrupt snapshot
 	if err := os.WriteFile(name, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -131,8 +131,7 @@ func TestBadMetadata(t *testing.T) {
 	want(t, "output once it is whole again", out.Values(), append(counted(1, 1, keys...), "k1=2")...)
 }
 
-// dataFile is a file of the counts in a checkpoint's directory, whatever the
-// backend.
+// dataFile returns a file that holds the counts in a checkpoint's directory, for either backend.
 func dataFile(t testing.TB, chk string) string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(chk, "count-0-a1*"))
@@ -142,8 +141,7 @@ func dataFile(t testing.TB, chk string) string {
 	return filepath.Base(names[0])
 }
 
-// A data file with a flipped bit is refused before the start is recorded,
-// whatever the bit carried.
+// A data file with any bit flipped is rejected before the attempt is recorded in the ledger.
 func TestBadDataFile(t *testing.T) {
 	t.Parallel()
 	dir, keys := t.TempDir(), numbered("k", 200)
@@ -184,8 +182,8 @@ func TestBadDataFile(t *testing.T) {
 	}
 }
 
-// A job without exactly-once sinks goes back to the checkpoint before.
-func TestBadSnapshotGoesBackToTheOneBefore(t *testing.T) {
+// A job without exactly-once sinks falls back to the previous checkpoint.
+func TestBadSnapshotFallsBackToPrevious(t *testing.T) {
 	t.Parallel()
 	truncate := func(name string) error { return os.Truncate(name, 10) }
 	metadata := func(testing.TB, string) string { return "_metadata" }
@@ -223,7 +221,8 @@ func TestBadSnapshotGoesBackToTheOneBefore(t *testing.T) {
 	}
 }
 
-// With exactly-once sinks it is refused, with what going back costs.
+// A job with exactly-once sinks refuses to fall back, and the error explains what falling back
+// would cost.
 func TestBadDataFileOfExactlyOnceJob(t *testing.T) {
 	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()

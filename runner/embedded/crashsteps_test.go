@@ -13,10 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// steps are what a process does to the world: the operations of its storage
-// and of its sink. At the last of them it stands still, before or after the
-// effect: permanently, as a process that is killed, or until it is let go on, as
-// one that is paused.
+// steps tracks the external effects of a simulated process: the operations of its storage and its
+// sink. The process halts at a chosen step, before or after the effect. A killed process halts
+// permanently, and a paused process halts until it is resumed.
 type steps struct {
 	mu    sync.Mutex
 	left  int
@@ -26,27 +25,26 @@ type steps struct {
 	// begun counts the effects that are in progress.
 	begun     int
 	announced bool
-	// stands is closed when it has come to stand; goOn lets it go on, and is
-	// nil for one that is killed.
-	stands, goOn chan struct{}
-	// contested tells that others run the job as well, so that any request may
-	// fail.
+	// halted is closed when the process has halted. resume lets it continue, and is nil for a
+	// killed process.
+	halted, resume chan struct{}
+	// contested is true if other processes also run the job, so that any request may fail.
 	contested bool
 }
 
-func unlimited() *steps { return &steps{left: math.MaxInt, stands: make(chan struct{})} }
+func unlimited() *steps { return &steps{left: math.MaxInt, halted: make(chan struct{})} }
 
 func killedAt(n int, after bool) *steps {
-	return &steps{left: n, after: after, stands: make(chan struct{})}
+	return &steps{left: n, after: after, halted: make(chan struct{})}
 }
 
 func pausedAt(n int, after bool) *steps {
 	s := killedAt(n, after)
-	s.goOn = make(chan struct{})
+	s.resume = make(chan struct{})
 	return s
 }
 
-// do is one step.
+// do performs one step.
 func (s *steps) do(name string, effect func() error) error {
 	s.mu.Lock()
 	s.left--
@@ -55,38 +53,38 @@ func (s *steps) do(name string, effect func() error) error {
 	if last {
 		s.at = name
 	}
-	stood := s.at != "" && !(last && s.after)
-	if !stood {
+	halted := s.at != "" && !(last && s.after)
+	if !halted {
 		s.begun++
 	}
 	s.announceHalt()
 	s.mu.Unlock()
-	if stood {
-		return s.stand(effect)
+	if halted {
+		return s.halt(effect)
 	}
 	err := s.finish(effect)
 	if !last {
 		return err
 	}
-	return s.stand(func() error { return err })
+	return s.halt(func() error { return err })
 }
 
-// between is what happens between steps: nothing while the process stands, for
-// all of it stands.
+// between performs an effect that is not a step. It too has no effect while the process is halted,
+// because the whole process halts.
 func (s *steps) between(effect func() error) error {
 	s.mu.Lock()
-	stood := s.at != ""
-	if !stood {
+	halted := s.at != ""
+	if !halted {
 		s.begun++
 	}
 	s.mu.Unlock()
-	if stood {
-		return s.stand(effect)
+	if halted {
+		return s.halt(effect)
 	}
 	return s.finish(effect)
 }
 
-// finish carries out an effect that was begun before the process stood.
+// finish carries out an effect that began before the process halted.
 func (s *steps) finish(effect func() error) error {
 	err := effect()
 	s.mu.Lock()
@@ -96,28 +94,29 @@ func (s *steps) finish(effect func() error) error {
 	return err
 }
 
-// announceHalt closes stands once the process has halted and no effect is in progress.
+// announceHalt closes halted once the process has halted and no effect is in progress.
 func (s *steps) announceHalt() {
 	if s.at != "" && s.begun == 0 && !s.announced {
 		s.announced = true
-		close(s.stands)
+		close(s.halted)
 	}
 }
 
-// stand is what a process does from the step on at which it stands.
-func (s *steps) stand(effect func() error) error {
-	if s.goOn == nil {
+// halt handles every effect from the halting step on: it fails in a killed process and waits in a
+// paused process.
+func (s *steps) halt(effect func() error) error {
+	if s.resume == nil {
 		return errDead
 	}
-	<-s.goOn
+	<-s.resume
 	return effect()
 }
 
-// troubled tells whether what the process is asked for may fail.
-func (s *steps) troubled() bool { return s.contested || s.stood() }
+// troubled reports whether requests to the process may fail.
+func (s *steps) troubled() bool { return s.contested || s.hasHalted() }
 
-// stood tells whether the process has come to the step.
-func (s *steps) stood() bool {
+// hasHalted reports whether the process has reached its halting step.
+func (s *steps) hasHalted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.at != ""
