@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestBadConfigKey: a key that does not exist names file, line and the one
-// that was meant, and nothing runs.
+// TestBadConfigKey checks that the error for an unknown key gives the file, the line and the key
+// that was probably meant, and that the job does not run.
 func TestBadConfigKey(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "weir.yaml")
 	text := "parallelism.default: 2\nexecution.checkpointing.intervall: 1 s\n"
@@ -47,8 +47,8 @@ func (echo) Process(ctx *stream.Ctx[stream.NoKey, int], n int) error {
 	return nil
 }
 
-// TestBadBuildPanics: a panic while the job is built is its error, with the
-// stack, in a program and in a service.
+// TestBadBuildPanics checks that a panic while building the job becomes the job's error, with the
+// stack, both in a program and in a service.
 func TestBadBuildPanics(t *testing.T) {
 	build := func(j *stream.Job) {
 		s := stream.ProcessUnkeyed(stream.FromSlice(j, "numbers", []int{1}), "echo", func(*state.Registry) echo { panic("no table") })

@@ -45,14 +45,14 @@ func TestCheckFindsRestoreRefusals(t *testing.T) {
 		t.Errorf("a sink that is gone: %d\n%s", code, said)
 	}
 	if after, err := os.ReadDir(path); err != nil || len(after) != len(before) {
-		t.Errorf("the check left something: %v, %v", after, err)
+		t.Errorf("the check left files behind: %v, %v", after, err)
 	}
 	mark := `{"lineage": "l", "attempt": 1, "id": 7, "time": 0}`
 	if err := os.WriteFile(filepath.Join(path, "_committed"), []byte(mark), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if code, said := run(path); code != exitDone || !strings.Contains(said, "can restore "+path) {
-		t.Errorf("one whose output is committed: %d\n%s", code, said)
+		t.Errorf("a removed sink whose output is committed: %d\n%s", code, said)
 	}
 	hashed := storedSnapshot(t, func(m *snapshot.Metadata) { m.KeyHash, m.Operators = "other", nil })
 	if code, said := run(hashed); code != exitFailed || !strings.Contains(said, `hashes keys with "other"`) {
@@ -68,7 +68,7 @@ func TestCheckFindsRestoreRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code, said := run(lacking); code != exitFailed || !strings.Contains(said, "checksum mismatch") {
-		t.Errorf("a damaged file: %d\n%s", code, said)
+		t.Errorf("a corrupt file: %d\n%s", code, said)
 	}
 	if code, said := run(filepath.Join(path, "none")); code != exitFailed || !strings.Contains(said, "cannot check the snapshot") {
 		t.Errorf("no snapshot: %d\n%s", code, said)

@@ -33,7 +33,7 @@ func (e *reachable) Savepoint(context.Context, string) (string, error) {
 	return "/sp/savepoint-1", nil
 }
 
-// reach makes engines with the given body.
+// reach creates engines that run the given function.
 func reach(body func(context.Context, *fakeEngine) error) engineMaker {
 	return func(g *graph.Graph, o embedded.Options) (engine, error) {
 		plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
@@ -64,7 +64,7 @@ func TestJobIsFoundAndCancelled(t *testing.T) {
 		entry, c := found(t, dirs)
 		doc, err := c.Jobs(ctx)
 		if err != nil || entry.Job != "test-job" || len(doc.Jobs) != 1 || doc.Jobs[0].ID != entry.ID || doc.Jobs[0].Name != "test-job" {
-			t.Errorf("found %+v, which says %+v, %v", entry, doc, err)
+			t.Errorf("found %+v, which reports %+v, %v", entry, doc, err)
 		}
 		if err := c.Cancel(context.WithoutCancel(ctx), entry.ID); err != nil {
 			t.Error(err)
@@ -77,7 +77,7 @@ func TestJobIsFoundAndCancelled(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, h.err.String())
 	}
 	if jobs, err := discovery.List(dirs); err != nil || len(jobs) != 0 {
-		t.Errorf("after its end %v are found, %v", jobs, err)
+		t.Errorf("after the job ended, discovery found %v, error %v", jobs, err)
 	}
 }
 
@@ -139,7 +139,7 @@ func TestDefaultPortInUse(t *testing.T) {
 	h := newHarness(buildPipe, reach(func(context.Context, *fakeEngine) error {
 		entry, _ := found(t, dirs)
 		if host, port, err := net.SplitHostPort(strings.TrimPrefix(entry.URL, "http://")); err != nil || host != "127.0.0.1" || port == "0" || strings.HasSuffix(taken.Addr().String(), ":"+port) {
-			t.Errorf("it listens at %s", entry.URL)
+			t.Errorf("the job listens at %s", entry.URL)
 		}
 		return nil
 	}))

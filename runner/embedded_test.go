@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The whole way through the real engine: a job runs to its end, its results
-// are published once, and the same command then finds nothing left to do.
+// An end-to-end test with the real engine: a job runs to its end, its results are published once,
+// and the same command then finds nothing left to do.
 func TestRealJob(t *testing.T) {
 	sink := collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
@@ -32,7 +32,7 @@ func TestRealJob(t *testing.T) {
 		t.Errorf("results %q, want %q", got, want)
 	}
 	if !strings.Contains(h.err.String(), ": 4 records in at ") || !strings.Contains(h.err.String(), ", 4 out, ") {
-		t.Errorf("the summary counts otherwise:\n%s", h.err.String())
+		t.Errorf("the summary has the wrong counts:\n%s", h.err.String())
 	}
 	again := newHarness(build, newEmbedded)
 	if code := again.run(args); code != exitDone || !strings.Contains(again.err.String(), "already finished in an earlier run") {
@@ -69,7 +69,8 @@ func TestRealJobInsideAProgram(t *testing.T) {
 func TestRealJobsShareARegistry(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	shared := prometheus.WrapRegistererWithPrefix("app_", registry)
-	// seen are the jobs with metrics, running those whose operators have some.
+	// seen lists the jobs that have metrics, and running lists the jobs whose operators have
+	// metrics.
 	jobs := func() (seen, running []string) {
 		families, err := registry.Gather()
 		if err != nil {

@@ -68,7 +68,7 @@ func (e *fakeEngine) Status() embedded.Status {
 	return embedded.Status{RecordsIn: e.in.Load(), RecordsOut: e.out.Load()}
 }
 
-// fake makes engines with the given body and leaves the last one in made.
+// fake creates engines that run the given function, and stores the last engine in made.
 func fake(body func(context.Context, *fakeEngine) error) (maker engineMaker, made func() *fakeEngine) {
 	var last *fakeEngine
 	return func(g *graph.Graph, o embedded.Options) (engine, error) {
@@ -231,7 +231,7 @@ func TestExitCodes(t *testing.T) {
 				t.Errorf("exit code %d, stderr:\n%s\nwant %d and %q", code, h.err.String(), tc.code, tc.want)
 			}
 			if tc.not != "" && strings.Contains(h.err.String(), tc.not) {
-				t.Errorf("it says %q:\n%s", tc.not, h.err.String())
+				t.Errorf("the output unexpectedly contains %q:\n%s", tc.not, h.err.String())
 			}
 		})
 	}
@@ -316,13 +316,13 @@ func TestStandbyEndsAtASignal(t *testing.T) {
 func TestSecondSignalEndsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		maker, made := fake(func(ctx context.Context, e *fakeEngine) error {
-			<-ctx.Done() // deaf to Suspend
+			<-ctx.Done() // ignores Suspend
 			return ctx.Err()
 		})
 		h := newHarness(buildPipe, maker)
 		go func() {
 			h.signal <- syscall.SIGINT
-			h.signal <- syscall.SIGINT // an echo of the first
+			h.signal <- syscall.SIGINT // a duplicate of the first signal
 			<-time.After(duplicateSignalWindow)
 			h.signal <- syscall.SIGINT
 		}()
@@ -331,7 +331,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 			t.Errorf("exit code %d, want %d", code, exitInterrupted)
 		}
 		if d := time.Since(began); d != duplicateSignalWindow {
-			t.Errorf("ended after %v: the echo was taken for a second signal", d)
+			t.Errorf("ended after %v: the duplicate was treated as a second signal", d)
 		}
 		select {
 		case <-made().suspended:

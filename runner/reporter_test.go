@@ -70,7 +70,7 @@ func TestLiveProgress(t *testing.T) {
 	})
 }
 
-func TestLiveOnlyOnTerminalsThatAreFree(t *testing.T) {
+func TestLiveProgressOnlyOnUnusedTerminals(t *testing.T) {
 	j, err := prepare("j", buildPipe, settings{})
 	if err != nil {
 		t.Fatal(err)

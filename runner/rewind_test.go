@@ -18,7 +18,7 @@ type socket struct {
 
 func (s socket) CanRewind() bool { return s.rewinds }
 
-func TestRule17SourceThatCannotGoBack(t *testing.T) {
+func TestRule17SourceThatCannotRewind(t *testing.T) {
 	same := func(n int) int { return n }
 	build := func(j *stream.Job) {
 		from := func(id string, rewinds bool) stream.Stream[int] {

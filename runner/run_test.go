@@ -40,7 +40,7 @@ func TestRunReturnsTheJobsError(t *testing.T) {
 }
 
 func TestRunOptions(t *testing.T) {
-	t.Setenv("WEIR_PARALLELISM_DEFAULT", "11") // of the process: not read
+	t.Setenv("WEIR_PARALLELISM_DEFAULT", "11") // Run does not read the process's environment
 	file := filepath.Join(t.TempDir(), "w.yaml")
 	if err := os.WriteFile(file, []byte("pipeline.max-parallelism: 33\nexecution.checkpointing.dir: /f"), 0o600); err != nil {
 		t.Fatal(err)
@@ -83,6 +83,6 @@ func TestAllowNonRestoredState(t *testing.T) {
 		t.Errorf("%v: engine options %+v", err, made().opts)
 	}
 	if h := newHarness(buildPipe, maker); h.run([]string{"run", "-n=maybe"}) != exitUsage {
-		t.Errorf("-n=maybe is taken: %s", h.err.String())
+		t.Errorf("-n=maybe was accepted: %s", h.err.String())
 	}
 }

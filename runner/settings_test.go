@@ -40,7 +40,7 @@ func TestCodeOptionsSurvive(t *testing.T) {
 		checkpoint.ExponentialDelay{},
 	}
 	for _, s := range strategies {
-		// The file must not reach into a strategy that the code has chosen.
+		// The file must not change the settings of a strategy that the code has chosen.
 		j, err := prepare("j", func(j *stream.Job) { j.Restarts(s); buildPipe(j) },
 			settings{environ: []string{"WEIR_RESTART_STRATEGY_FIXED_DELAY_DELAY=9 h", "WEIR_RESTART_STRATEGY_EXPONENTIAL_DELAY_MAX_BACKOFF=9 h", "WEIR_RESTART_STRATEGY_TYPE=failure-rate"}})
 		if err != nil {
