@@ -37,7 +37,7 @@ func newVisits(r *keyed.Registry) *visits { return &visits{keyed.ValueIn[int64](
 
 func (v *visits) Process(*stream.Ctx[string, string], string) error { return nil }
 
-// stored has more than a job may know.
+// stored is the state in the savepoint. The checked job may declare only a part of it.
 type stored struct {
 	count keyed.Value[int64]
 	best  keyed.Value[int64]
@@ -64,7 +64,8 @@ func savedVisits(t *testing.T, best bool) string {
 	return written(t, w, err)
 }
 
-// written writes a snapshot, unless making it has failed, and returns its path.
+// written writes a snapshot and returns its path. It fails the test if building the snapshot
+// failed.
 func written(t *testing.T, w *savepoint.Writer, err error) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "saved")

@@ -45,7 +45,7 @@ func TestCheckpointsText(t *testing.T) {
 	before := d.tree()
 	r := weir(t, "", "checkpoints", "--verify", d.root)
 	r.want(t, exitDone)
-	// Columns are as wide as the test's directory is long.
+	// The column widths depend on the length of the test's directory.
 	got := regexp.MustCompile(`(\S) {2,}`).ReplaceAllString(strings.ReplaceAll(r.out, d.root, "/var/lib/weir"), "$1  ")
 	const golden = "testdata/checkpoints.txt"
 	if *rewrite {
@@ -56,11 +56,11 @@ func TestCheckpointsText(t *testing.T) {
 		t.Errorf("%s differs (%v), got:\n%s", golden, err, got)
 	}
 	if d.tree() != before {
-		t.Error("looking changed the directory")
+		t.Error("the inspection changed the directory")
 	}
 	// The job's own directory gives the same output.
 	if own := weir(t, "", "checkpoints", filepath.Join(d.root, "pages")); own.out != r.out {
-		t.Errorf("of the job's directory:\n%s", own.out)
+		t.Errorf("output for the job's directory:\n%s", own.out)
 	}
 }
 
@@ -140,8 +140,7 @@ func TestCheckpointsOfJobsWithMisleadingNames(t *testing.T) {
 	}
 }
 
-// A directory without records in it is no ledger, and that of a checkpoint has
-// nothing but files.
+// A directory without records is not a ledger, and a checkpoint's directory contains only files.
 func TestCheckpointsOfAJobWithoutLedger(t *testing.T) {
 	d := newDir(t)
 	if err := os.MkdirAll(filepath.Join(d.root, "pages", "chk-1"), 0o755); err != nil {
@@ -176,7 +175,7 @@ func TestWrongUsage(t *testing.T) {
 	weir(t, "", "kafka-transactions", "abort", "--help").want(t, exitDone, "--accept-loss", "--yes")
 }
 
-func TestCheckpointsShowsNoSecretOfAnExternalSnapshot(t *testing.T) {
+func TestCheckpointsRedactsExternalSnapshotURL(t *testing.T) {
 	d := newDir(t)
 	d.start(checkpoint.StartOptions{})
 	d.publish(1, opaque)

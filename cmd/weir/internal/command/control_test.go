@@ -45,7 +45,7 @@ func TestList(t *testing.T) {
 	l := m.start(embedded.Options{})
 	m.weir("list").want(t, exitDone, "test", l.id, "RUNNING", "none", "4711", l.url)
 	m.weir("checkpoint", "test").want(t, exitDone, "1\n")
-	m.weir("list").want(t, exitDone, "1, 1 min 0 s ago") // the clock of tests is a minute ahead
+	m.weir("list").want(t, exitDone, "1, 1 min 0 s ago") // the test clock is a minute ahead
 	r := m.weir("list", "--output", "json")
 	r.want(t, exitDone)
 	var doc struct {
@@ -68,7 +68,7 @@ func TestList(t *testing.T) {
 	weirIn(t, nil, "", "list", "--address", "ftp://x").want(t, exitUsage, "invalid job address")
 }
 
-func TestWhichJob(t *testing.T) {
+func TestJobSelection(t *testing.T) {
 	m := newMachine(t)
 	m.weir("checkpoint", "test").want(t, exitFailed, "no job is running on this machine for the current user", "--address HOST:PORT")
 	a, b := m.start(embedded.Options{}), m.start(embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
@@ -77,7 +77,7 @@ func TestWhichJob(t *testing.T) {
 	m.weir("checkpoint", b.id[:12]).want(t, exitDone)
 	m.weir("checkpoint", b.id).want(t, exitDone)
 	if ha, hb := a.job.History(), b.job.History(); ha.Completed != 0 || hb.Completed != 2 {
-		t.Errorf("%d checkpoints of one, %d of the other", ha.Completed, hb.Completed)
+		t.Errorf("the two jobs have %d and %d checkpoints", ha.Completed, hb.Completed)
 	}
 }
 
@@ -97,8 +97,8 @@ func TestStandbyOfTheSameName(t *testing.T) {
 	}
 }
 
-// TestR03SavepointPrintsItsPath, alone on a line of standard output; a job
-// elsewhere, with another parallelism, starts from it.
+// TestR03SavepointPrintsItsPath checks that the path is alone on a line of standard output, and
+// that a job with another directory and parallelism can start from it.
 func TestR03SavepointPrintsItsPath(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
@@ -186,7 +186,7 @@ func TestStop(t *testing.T) {
 		t.Errorf("the job is %s, its output %v", s, m.out.Values())
 	}
 	m.weir("stop", "test").want(t, exitFailed, "no job is running on this machine")
-	// TestR05: no later checkpoint exists.
+	// Case R05: no later checkpoint exists.
 	if left, err := filepath.Glob(filepath.Join(m.dir, "test", "chk-*")); err != nil || len(left) > 0 {
 		t.Errorf("checkpoints %v, %v", left, err)
 	}
@@ -239,7 +239,7 @@ func TestDispose(t *testing.T) {
 	wantDir(t, filepath.Join(m.dir, "test", "chk-2"))
 	m.weir("savepoint", "--dispose", filepath.Join(first, "_metadata")).want(t, exitDone, "Deleted savepoint "+first+".")
 	if _, err := os.Stat(first); !os.IsNotExist(err) {
-		t.Errorf("it is still there: %v", err)
+		t.Errorf("the savepoint still exists: %v", err)
 	}
 	m.weir("savepoint", "--dispose", first).want(t, exitFailed, "does not exist")
 	m.weir("savepoint", "--dispose", first, "test").want(t, exitUsage, "--dispose does not take a job")
@@ -265,7 +265,7 @@ func TestDispose(t *testing.T) {
 }
 
 // A job whose checkpoint directory is gone does not need its savepoint. If the directory is
-// unreadable, that is unknown.
+// unreadable, the command cannot determine whether the job needs the savepoint.
 func TestDisposeWithoutTheJob(t *testing.T) {
 	m := newMachine(t)
 	saved := filepath.Join(t.TempDir(), "saved")
@@ -302,7 +302,7 @@ func TestWrongUseOfJobCommands(t *testing.T) {
 }
 
 // If the wait is interrupted, the operation continues and the error shows how to wait again.
-func TestWaitingEnds(t *testing.T) {
+func TestInterruptedWait(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	all, err := (&Program{RuntimeDirs: []string{m.run}}).jobs(t.Context(), addressFlag{})

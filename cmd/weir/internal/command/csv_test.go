@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestCSVCellsAreNoFormulas(t *testing.T) {
+func TestCSVCellsAreNotFormulas(t *testing.T) {
 	row := []any{"=1+1", " @SUM(A1)", "-5", int64(-5), json.RawMessage("-1e3"), "a=b", "\x1b[2J"}
 	for _, c := range []struct {
 		raw, terminal bool

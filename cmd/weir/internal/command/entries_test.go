@@ -74,7 +74,7 @@ func TestBytesInParquet(t *testing.T) {
 }
 
 // Unreadable entries must not look like absent entries.
-func TestEntriesThatAreGone(t *testing.T) {
+func TestUnreadableEntries(t *testing.T) {
 	dir := savedPages(t, 3, nil)
 	files, err := filepath.Glob(filepath.Join(dir, "pages-*"))
 	if err != nil || len(files) != 1 {
@@ -87,7 +87,7 @@ func TestEntriesThatAreGone(t *testing.T) {
 		r := weir(t, "", "inspect", dir, "--state", "pages/last", "--output", form)
 		r.want(t, exitFailed, "not found")
 		if _, err := parquet.OpenFile(strings.NewReader(r.out), int64(len(r.out))); err == nil || strings.Contains(r.out, "none") {
-			t.Errorf("%s looks whole: %q", form, r.out)
+			t.Errorf("%s does not report the unreadable entries: %q", form, r.out)
 		}
 	}
 	// Each corruption is reported once, and the other snapshots are still read.

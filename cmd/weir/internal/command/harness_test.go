@@ -49,7 +49,7 @@ func newDir(t *testing.T) *dir {
 	return &dir{T: t, root: root, blobs: file.New(root), clock: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC).UnixMilli()}
 }
 
-// now is one second later each time.
+// now returns a time that advances by one second with each call.
 func (d *dir) now() int64 {
 	d.clock += 1000
 	return d.clock
@@ -139,7 +139,7 @@ func weir(t *testing.T, input string, args ...string) result {
 	return weirIn(t, nil, input, args...)
 }
 
-// weirIn is weir where running jobs are announced in the directories.
+// weirIn is like weir, but discovers running jobs in the given directories.
 func weirIn(t *testing.T, runtimeDirs []string, input string, args ...string) result {
 	t.Helper()
 	return run(t, Program{RuntimeDirs: runtimeDirs}, input, args...)
@@ -161,7 +161,7 @@ func (r result) want(t *testing.T, code int, says ...string) {
 	}
 	for _, s := range says {
 		if !strings.Contains(r.out+r.err, s) {
-			t.Errorf("it does not say %q:\n%s%s", s, r.out, r.err)
+			t.Errorf("the output lacks %q:\n%s%s", s, r.out, r.err)
 		}
 	}
 }
@@ -170,7 +170,7 @@ func (r result) wantNot(t *testing.T, says ...string) {
 	t.Helper()
 	for _, s := range says {
 		if strings.Contains(r.out+r.err, s) {
-			t.Errorf("it says %q:\n%s%s", s, r.out, r.err)
+			t.Errorf("the output unexpectedly contains %q:\n%s%s", s, r.out, r.err)
 		}
 	}
 }

@@ -33,7 +33,7 @@ type click struct {
 	N    int64
 }
 
-// page is state of most kinds.
+// page declares most kinds of state.
 type page struct {
 	count  keyed.Value[int64]
 	last   keyed.Value[click]
@@ -100,7 +100,7 @@ func TestInspectText(t *testing.T) {
 	r.want(t, exitDone)
 	golden(t, "inspect.txt", steady(r.out, dir))
 	if by := weir(t, "", "inspect", dir+"/_metadata"); by.out != r.out {
-		t.Errorf("by its _metadata: %s", by.out)
+		t.Errorf("output for the path of _metadata: %s", by.out)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestInspectEntries(t *testing.T) {
 	weir(t, "", "inspect", "/none/such").want(t, exitFailed, "does not exist")
 }
 
-func TestInspectForms(t *testing.T) {
+func TestInspectOutputFormats(t *testing.T) {
 	dir := savedPages(t, 500, nil)
 	r := weir(t, "", "inspect", dir, "--state", "pages/last", "--output", "json")
 	rows := strings.Split(strings.TrimSpace(r.out), "\n")
@@ -264,7 +264,7 @@ func TestVerify(t *testing.T) {
 }
 
 // The text output limits the number of problems that it lists.
-func TestVerifyShowsTheFirstOfManyPlaces(t *testing.T) {
+func TestVerifyLimitsListedProblems(t *testing.T) {
 	var p Program
 	var out bytes.Buffer
 	p.Stdout = &out

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// counter emits how often each value has come.
+// counter emits how often each value has occurred.
 type counter struct{ n keyed.Value[int64] }
 
 func newCounter(r *keyed.Registry) *counter { return &counter{keyed.ValueIn[int64](r, "n")} }
@@ -34,7 +34,7 @@ func (c *counter) Process(ctx *stream.Ctx[string, string], v string) error {
 	return c.n.Set(n + 1)
 }
 
-// live is a job that runs, listens and is announced, as runner.Main does it.
+// live is a running job that serves HTTP and is registered for discovery, as under runner.Main.
 type live struct {
 	*testing.T
 	job  *embedded.Job
@@ -43,11 +43,12 @@ type live struct {
 	out  *collect.Sink[string]
 	done chan error
 	end  context.CancelFunc
-	// ended is closed when nothing of the job is left.
+	// ended is closed when the job has shut down completely.
 	ended chan struct{}
 }
 
-// machine is where jobs run: their checkpoints and the directory of entries.
+// machine simulates a host on which jobs run. It holds their checkpoints and the discovery
+// directory.
 type machine struct {
 	*testing.T
 	dir, run string
@@ -55,7 +56,7 @@ type machine struct {
 	out      *collect.Sink[string]
 }
 
-// newMachine has a job whose input is a, then waits, then a.
+// newMachine returns a machine whose job reads "a", waits, and reads "a" again.
 func newMachine(t *testing.T) *machine {
 	return &machine{T: t, dir: t.TempDir(), run: filepath.Join(t.TempDir(), "run"), gate: jobtest.NewGate(), out: collect.NewExactlyOnce[string]()}
 }
@@ -72,7 +73,7 @@ func (m *machine) start(o embedded.Options) *live {
 	return l
 }
 
-// standby starts one that waits for the end of the job.
+// standby starts a standby, which waits for the running job to end.
 func (m *machine) standby() *live {
 	m.Helper()
 	l, waiting := m.launch(embedded.Options{Standby: true}, embedded.StandingBy)
@@ -80,7 +81,7 @@ func (m *machine) standby() *live {
 	return l
 }
 
-// launch starts the job; happened is closed at the first event of the kind.
+// launch starts the job. happened is closed at the first event of the given kind.
 func (m *machine) launch(o embedded.Options, kind embedded.EventKind) (l *live, happened <-chan struct{}) {
 	m.Helper()
 	o.Checkpoint.Interval = 10_000 * time.Hour

@@ -46,7 +46,7 @@ func TestSlowRequestWarning(t *testing.T) {
 					t.Fatal(err)
 				}
 				if told := strings.Count(said.String(), "is taking more than 10s"); told != want {
-					t.Errorf("%s after %v: told %d times: %q", op, after, told, said.String())
+					t.Errorf("%s after %v: %d warnings: %q", op, after, told, said.String())
 				}
 			})
 		}

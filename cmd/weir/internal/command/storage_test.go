@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// remote has a weir with the storage test://.
+// remote sets up a weir command that supports the storage test://.
 type remote struct {
 	*testing.T
 	storagetest.Scheme
@@ -84,7 +84,7 @@ func TestCheckpointsAtURLs(t *testing.T) {
 	all := r.weir("checkpoints", "--verify", "test://weir")
 	all.want(t, exitDone, "Job pages in test://weir/pages, lineage lin1", "-s test://weir/pages/chk-4 --rewind", "chk-6: incomplete")
 	if own := r.weir("checkpoints", "--verify", "test://weir/pages/?x=1"); own != all {
-		t.Errorf("of the job's directory:\n%s%s", own.out, own.err)
+		t.Errorf("output for the job's directory:\n%s%s", own.out, own.err)
 	}
 	r.weir("checkpoints", "test://weir", "--job", "none").want(t, exitFailed, `test://weir has no job "none"; it has pages`)
 	r.weir("checkpoints", "test://weir/pages/chk-4").want(t, exitFailed, "neither a job directory nor a checkpoint directory")

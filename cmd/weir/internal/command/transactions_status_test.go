@@ -61,14 +61,14 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 		}
 		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", d.root).want(t, exitFailed, "unclear: this ledger ends with attempt 1, so it is an outdated copy", "add --accept-loss")
 		if got := b.run("", d, "list"); strings.Count(got.out, "Ongoing") != 3 {
-			t.Errorf("something was done:\n%s", got.out)
+			t.Errorf("a refused command had an effect:\n%s", got.out)
 		}
 	})
 }
 
 // A copy in the same checkpoint directory claims the job's lineage. No transaction of that lineage
 // is leftover, and the original job's lock applies.
-func TestTransactionsOfAJobCopiedBesideIt(t *testing.T) {
+func TestTransactionsOfAJobCopiedInTheSameDirectory(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		unlock, err := d.blobs.LockDir("pages")
@@ -93,7 +93,7 @@ func TestTransactionsOfAJobCopiedBesideIt(t *testing.T) {
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, says, "add --accept-duplicates")
 		weir(t, "", "checkpoints", backup).want(t, exitDone, "A restart is refused: "+backup+" was written by job pages")
 
-		// Renamed: the tools ask for a flag, as for a directory that was moved.
+		// After a rename the commands require a flag, as for a directory that was moved.
 		if err := os.RemoveAll(filepath.Join(d.root, "pages")); err != nil {
 			t.Fatal(err)
 		}
@@ -127,18 +127,18 @@ func TestManualCommitWithoutLedger(t *testing.T) {
 			return checkpoint.Start(t.Context(), checkpoint.StartOptions{Job: "pages", Blobs: d.blobs, RestorePath: path, ExactlyOnceSinks: true, OpenPath: checkpoint.OpenLocal})
 		}
 		if _, err := begin(); !errors.Is(err, checkpoint.ErrRefused) {
-			t.Fatalf("a start from a snapshot that is not committed: %v", err)
+			t.Fatalf("recovery from an uncommitted snapshot: %v", err)
 		}
 		b.run("", d, "list", "--job", "pages", "--checkpoint-dir", d.root).want(t, exitDone, "Lineage "+d.attempt.Lineage+", job pages",
 			"unclear: snapshot pages/chk-1 lists it, but the ledger has no attempt of its lineage", "unclear: the ledger has no attempt of its lineage")
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-loss")
 		b.run("", d, "commit", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, "add --accept-duplicates")
 		if _, err := os.Stat(filepath.Join(path, snapshot.MarkerName)); err == nil {
-			t.Fatal("marked by a command that did nothing")
+			t.Fatal("a command that did nothing wrote the commit marker")
 		}
 		b.run("", d, "commit", "--yes", "--accept-duplicates", "--id", listed, "--checkpoint-dir", d.root).want(t, exitDone, listed+": committed", "All transactions of snapshot pages/chk-1 are committed: wrote its commit marker")
 		if a, err := begin(); err != nil || a.Restored.ID != 1 {
-			t.Errorf("a start from the marked snapshot: %v", err)
+			t.Errorf("recovery from the snapshot with the commit marker: %v", err)
 		}
 	})
 }
@@ -151,7 +151,7 @@ func TestManualCommitOfLostTransaction(t *testing.T) {
 		b.awaitEnded(d)
 		b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root, "--job", "pages").want(t, exitFailed, listed+": failed: ", "not open: the commit is retried")
 		if _, err := os.Stat(filepath.Join(d.root, "pages", "chk-1", snapshot.MarkerName)); err == nil {
-			t.Error("marked as committed")
+			t.Error("the commit marker was written")
 		}
 	})
 }
@@ -169,7 +169,7 @@ func TestUnknownID(t *testing.T) {
 	})
 }
 
-// Brokers of another cluster know none of them.
+// The brokers of another cluster know none of the job's transactions.
 func TestListOfTheWrongCluster(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, _ := crashed(b)
@@ -218,7 +218,7 @@ func TestSignalAtThePrompt(t *testing.T) {
 	})
 }
 
-// signalling does something once a text was written.
+// signalling runs an action once a given text has been written.
 type signalling struct {
 	strings.Builder
 	on string

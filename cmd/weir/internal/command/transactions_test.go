@@ -122,11 +122,11 @@ func (b *broker) precommit(w writer, id int64) snapshot.Committable {
 	return snapshot.Committable{Checkpoint: id, Data: data}
 }
 
-// crashed is a job that died with a checkpoint complete but not committed, and
-// a transaction open that no snapshot lists. It returns their ids.
+// crashed simulates a job that died with a checkpoint that is complete but not committed, and with
+// an open transaction that no snapshot lists. It returns the ids of both transactions.
 func crashed(b *broker) (d *dir, listed, left string) {
 	d = newDir(b.T)
-	d.lineages = int(time.Now().UnixNano() % 1e9) // a broker of many tests
+	d.lineages = int(time.Now().UnixNano() % 1e9) // many tests share the broker
 	d.start(checkpoint.StartOptions{})
 	w0, w1 := b.writer(d.attempt, 0), b.writer(d.attempt, 1)
 	b.write(w0, "kept")
@@ -215,7 +215,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 			"recovery commits it: snapshot pages/chk-1 lists it", "left by the newest attempt; recovery aborts it: no restorable snapshot lists it",
 			"blocks readers of "+b.topic+"[0]", "  1m")
 
-		// Refused, and nothing is done to either.
+		// The commands are refused, and neither transaction changes.
 		r = b.run("", d, "abort", "--yes", "--checkpoint-dir", d.root)
 		r.want(t, exitFailed, "snapshot pages/chk-1 lists it, so its output is permanently lost", "until you pass --accept-loss 1", "refused, and nothing was done: add --accept-loss")
 		r = b.run("", d, "commit", "--yes", "--checkpoint-dir", d.root)
@@ -225,10 +225,10 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 		r = b.run("n\n", d, "abort", "--id", left, "--checkpoint-dir", d.root)
 		r.want(t, exitFailed, "Abort 1 transaction? [y/N]", "nothing was done", "Nothing is lost")
 		if got := b.run("", d, "list"); strings.Count(got.out, "Ongoing") != 2 {
-			t.Fatalf("something was done:\n%s", got.out)
+			t.Fatalf("a refused command had an effect:\n%s", got.out)
 		}
 
-		// A job that runs is left alone.
+		// The transactions of a running job are left alone.
 		unlock, err := d.blobs.LockDir("pages")
 		if err != nil {
 			t.Fatal(err)
@@ -249,7 +249,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 		}
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", d.root).want(t, exitDone, "No matching transaction is open")
 		if b.fake != nil {
-			return // it forgets what became of a transaction
+			return // this broker forgets the outcome of a transaction
 		}
 		// The commit wrote the commit marker. Without the marker, the brokers provide the outcome.
 		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, "No transaction of an exactly-once sink is open")
@@ -271,7 +271,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := c.Commit(t.Context(), []twophase.Committable[kafka.Transaction]{held}); err != nil {
-			t.Errorf("the start's commit: %v", err)
+			t.Errorf("the commit during recovery: %v", err)
 		}
 	})
 }
@@ -296,7 +296,7 @@ func TestAcceptedLossOfATransaction(t *testing.T) {
 		}
 		says := "lost: snapshot pages/chk-1 lists it; recovery from that snapshot will be refused"
 		if b.fake != nil {
-			says = "unknown: snapshot pages/chk-1 lists it" // kfake forgets
+			says = "unknown: snapshot pages/chk-1 lists it" // kfake forgets the outcome
 		}
 		b.run("", d, "list", "--checkpoint-dir", d.root).want(t, exitDone, says)
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// toolVariable has the test's binary be weir.
+// toolVariable makes the test binary act as the weir command.
 const toolVariable = "WEIR_TEST_TOOL"
 
 func TestMain(m *testing.M) {
@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// weir runs weir as a process: credentials and servers are in its environment.
+// weir runs the command as a process, because it reads credentials and servers from its
+// environment.
 func weir(t *testing.T, args ...string) (code int, out string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
@@ -63,8 +64,8 @@ func (v *visits) Process(c *stream.Ctx[string, string], page string) error {
 	return v.n.Set(n + 1)
 }
 
-// saved runs a job with its checkpoints in a directory of the storage, and
-// returns savepoints of before and after its second record.
+// saved runs a job with its checkpoints in a directory of the storage, and returns savepoints taken
+// before and after its second record.
 func saved(t *testing.T, s storage.Scheme, dir, savepoints string) (before, after string) {
 	t.Helper()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/storage/s3"
 )
 
-// onS3 operates on a server that knows the key of scripts/s3/s3.sh.
+// onS3 runs the commands on an S3 server that accepts the key of scripts/s3/s3.sh.
 func onS3(t *testing.T, endpoint, bucket string) {
 	t.Helper()
 	t.Setenv("AWS_ACCESS_KEY_ID", "test")
