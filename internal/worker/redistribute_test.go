@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-func TestAnAdvanceIsResumedOnlyUpToWhatEverySubtaskHasSeen(t *testing.T) {
+func TestAdvanceResumesUpToTheMinimumWatermark(t *testing.T) {
 	ahead := snapshot.Subtask{Watermark: new(int64(100)), Interrupted: true}
 	op := &snapshot.Operator{Subtasks: []snapshot.Subtask{ahead, {Watermark: new(int64(10))}}}
 	if !interrupted(op) || *lowestWatermark(op) != 10 {

@@ -17,15 +17,15 @@ type flushingPart struct {
 
 func (u flushingPart) FlushDirty(bool) error { return u.flush() }
 
-// What cannot be encoded fails the attempt, by an error or a panic: no later
-// snapshot would fare better. A disk that fails may be tolerated.
+// An encoding error or panic fails the attempt, because every later snapshot would fail too. A disk
+// failure may be tolerated.
 func TestErrorsOfFlushDirty(t *testing.T) {
 	t.Parallel()
 	bad := errors.New("no encoding")
 	for name, c := range map[string]struct {
 		flush  func() error
 		failed bool
-		fails  bool // the attempt
+		fails  bool // whether the attempt fails
 	}{
 		"well":    {func() error { return nil }, false, false},
 		"a codec": {func() error { return bad }, true, true},

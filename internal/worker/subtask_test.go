@@ -27,7 +27,7 @@ func (*emptyPart) FlushDirty(bool) error                        { return nil }
 func (p *emptyPart) EncodeGroup(int, stage.SectionWriter) error { return p.encodeErr }
 func (p *emptyPart) Release()                                   { p.released = true }
 
-// recorder keeps the answers to barriers, and the failure.
+// recorder records the responses to barriers, and the failure.
 type recorder struct {
 	Reporter
 	acks, declines int
