@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Random assignments, snapshots, completions and failures, beside a model that
-// forgets nothing: what comes back is what was assigned to the reader since the
-// snapshot that it goes on from.
+// TestAssignments compares random assignments, snapshots, completions and failures with a model
+// that keeps the full history. The returned splits must be those assigned to the reader since the
+// snapshot that it resumes from.
 func TestAssignments(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(500) {
@@ -45,9 +45,9 @@ func TestAssignments(t *testing.T) {
 					got = append(got, string(s))
 				}
 				if want := since[completed][subtask]; !slices.Equal(got, want) {
-					t.Fatalf("seed %d: from snapshot %d reader %d lost %v, and %v come back", seed, completed, subtask, want, got)
+					t.Fatalf("seed %d: restarting from snapshot %d, reader %d lost %v, but %v were returned", seed, completed, subtask, want, got)
 				}
-				for _, m := range since { // a new life, that of that snapshot
+				for _, m := range since { // the reader restarts from that snapshot
 					m[subtask] = nil
 				}
 			}
@@ -57,13 +57,13 @@ func TestAssignments(t *testing.T) {
 			a.snapshot(last)
 		}
 		if a.complete(last); len(a.list) != 0 {
-			t.Fatalf("seed %d: all is held by a checkpoint, and %v are kept", seed, a.list)
+			t.Fatalf("seed %d: a checkpoint covers all assignments, but %v are kept", seed, a.list)
 		}
 	}
 }
 
-// Splits that a checkpoint holds come back with the first restart from it. After
-// that they are whose they were assigned to.
+// Splits that a checkpoint holds are returned at the first restart from it. After that, they belong
+// to the reader that they were assigned to.
 func TestAssignmentsHeldByTheCheckpoint(t *testing.T) {
 	t.Parallel()
 	var a assignments
@@ -76,7 +76,7 @@ func TestAssignmentsHeldByTheCheckpoint(t *testing.T) {
 	back := func(what string, subtask int, checkpoint int64, held [][]byte, want ...string) {
 		t.Helper()
 		if got := fmt.Sprintf("%s", a.takeBack(subtask, checkpoint, held)); got != fmt.Sprintf("%s", bytes(want...)) {
-			t.Errorf("%s: %s come back, want %s", what, got, want)
+			t.Errorf("%s: %s were returned, want %s", what, got, want)
 		}
 	}
 	a.add(0, bytes("a", "b"))
