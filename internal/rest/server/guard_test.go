@@ -48,7 +48,7 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// FuzzTriggers: no body makes the server panic or answer without JSON.
+// FuzzTriggers checks that no request body makes the server panic or respond without JSON.
 func FuzzTriggers(f *testing.F) {
 	for _, s := range []string{"", "{}", `{"target-directory":"/d","drain":true,"triggerId":"00112233445566778899aabbccddeeff"}`, `[1]`, `{"savepoint-path":"/x"}`, `{"checkpointType":"FULL"}`} {
 		f.Add(s)

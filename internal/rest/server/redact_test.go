@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestAnswersHoldNoSecrets(t *testing.T) {
+func TestResponsesContainNoSecrets(t *testing.T) {
 	t.Parallel()
 	const secret = "s3://bucket?region=eu&endpoint=https://user:hush@minio&token=hush"
 	for _, failure := range []error{nil, errors.New(secret)} {

@@ -31,7 +31,7 @@ type fakeJob struct {
 	mu      sync.Mutex
 	status  embedded.Status
 	history embedded.History
-	// take is called for each snapshot that is asked for.
+	// take is called for each requested snapshot.
 	take func(ctx context.Context, what, dir string) (path string, err error)
 }
 
@@ -99,7 +99,7 @@ var (
 	now   = start.Add(time.Minute)
 )
 
-// harness is a server of a running job, and a browser-less client of it.
+// harness holds the server of a running job and a client that is not a browser.
 type harness struct {
 	*testing.T
 	job      *fakeJob
@@ -132,7 +132,7 @@ func newHarness(t *testing.T, change ...func(*Config)) *harness {
 	return h
 }
 
-// do sends a request; the answer is of JSON. JOB in path is the job's id.
+// do sends a request and decodes the JSON response. JOB in path is replaced by the job's id.
 func (h *harness) do(method, path, body string) (int, map[string]any) {
 	h.Helper()
 	req, err := http.NewRequestWithContext(h.Context(), method, h.url+strings.ReplaceAll(path, "JOB", h.server.ID()), strings.NewReader(body))
@@ -158,7 +158,7 @@ func (h *harness) do(method, path, body string) (int, map[string]any) {
 	return resp.StatusCode, doc
 }
 
-// want sends a request and compares members of the answer, by their paths.
+// want sends a request and compares members of the response, selected by their paths.
 func (h *harness) want(method, path, body string, code int, members map[string]any) map[string]any {
 	h.Helper()
 	got, doc := h.do(method, path, body)
@@ -173,7 +173,7 @@ func (h *harness) want(method, path, body string, code int, members map[string]a
 	return doc
 }
 
-// member follows "jobs.0.name".
+// member returns the value at a path such as "jobs.0.name".
 func member(v any, path string) any {
 	for key := range strings.SplitSeq(path, ".") {
 		switch at := v.(type) {
@@ -195,7 +195,7 @@ func member(v any, path string) any {
 	return v
 }
 
-// refused sends a request that gets an error.
+// refused sends a request and expects an error response.
 func (h *harness) refused(method, path, body string, code int, says string) {
 	h.Helper()
 	doc := h.want(method, path, body, code, nil)
@@ -318,7 +318,7 @@ func TestR03SavepointPath(t *testing.T) {
 
 func TestLingerEnds(t *testing.T) {
 	h := newHarness(t)
-	h.server.Linger(t.Context()) // nothing was asked for
+	h.server.Linger(t.Context()) // no operation was requested
 	h.job.take = func(ctx context.Context, _, _ string) (string, error) {
 		<-ctx.Done()
 		return "", context.Cause(ctx)
@@ -327,7 +327,7 @@ func TestLingerEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	h.server.Linger(ctx)
-	h.server.Close() // ends what is under way
+	h.server.Close() // ends the operations in progress
 }
 
 // end waits for an operation.
@@ -420,7 +420,7 @@ func TestRefusals(t *testing.T) {
 	}
 	h.refused("PATCH", "/jobs/JOB?mode=stop", "", 400, "mode=stop: must be cancel")
 	h.refused("POST", "/savepoint-disposal", "", 400, "savepoint-path is missing")
-	// TestR05: a stop while the job restarts, or when it has ended.
+	// Case R05: a stop is requested while the job restarts, or after it has ended.
 	h.job.become("restarting")
 	h.refused("POST", "/jobs/JOB/stop", "", 409, "the job is restarting")
 	h.job.become("finished")
