@@ -74,12 +74,12 @@ func TestTableIsConsistent(t *testing.T) {
 			}
 			names[n] = true
 			if other := vars[Env(n)]; other != "" {
-				t.Errorf("%s and %s have one variable %s", n, other, Env(n))
+				t.Errorf("%s and %s share the variable %s", n, other, Env(n))
 			}
 			vars[Env(n)] = n
 		}
 		if o.Help == "" || !strings.HasSuffix(o.Help, ".") {
-			t.Errorf("%s: help %q is no sentence", o.Key, o.Help)
+			t.Errorf("%s: help %q is not a sentence", o.Key, o.Help)
 		}
 		if (o.Default == "") == (o.DefaultText == "") {
 			t.Errorf("%s: exactly one of Default and DefaultText must be given", o.Key)
@@ -158,7 +158,7 @@ func TestLayersOverrideInOrder(t *testing.T) {
 	}
 }
 
-func TestFileForms(t *testing.T) {
+func TestFileFormats(t *testing.T) {
 	forms := map[string]string{
 		"flat":   "execution.checkpointing.interval: 5 s\nrestart-strategy.type: fixed-delay\nrestart-strategy.fixed-delay.attempts: 3\n",
 		"nested": "execution:\n  checkpointing:\n    interval: 5 s\nrestart-strategy:\n  type: fixed-delay\n  fixed-delay:\n    attempts: 3\n",
