@@ -49,7 +49,7 @@ func TestAnnounce(t *testing.T) {
 	b, a, a2 := entry("b", "1"), entry("a", "2"), entry("a", "3")
 	a2.Started = a2.Started.Add(-time.Second)
 	withdrawB := announced(t, dirs, b)
-	withdrawA := announced(t, dirs[1:], a) // of a process with another environment
+	withdrawA := announced(t, dirs[1:], a) // as by a process with another environment
 	withdrawA2 := announced(t, dirs, a2)
 	wantList(t, dirs, a2, a, b)
 	for _, withdraw := range []func() error{withdrawA, withdrawA2, withdrawB} {
@@ -67,7 +67,7 @@ func TestAnnounce(t *testing.T) {
 func TestDeadProcess(t *testing.T) {
 	dir := private(t)
 	dead := filepath.Join(dir, "dead")
-	half := filepath.Join(dir, "half") // killed before it was written
+	half := filepath.Join(dir, "half") // its process was killed before writing it
 	write := func() {
 		t.Helper()
 		for _, d := range []string{dead, half} {
@@ -83,7 +83,7 @@ func TestDeadProcess(t *testing.T) {
 	e := entry("j", "1")
 	withdraw := announced(t, []string{dir}, e)
 	if _, err := os.Stat(dead); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("it is still there: %v", err)
+		t.Errorf("the stale entry still exists: %v", err)
 	}
 	write()
 	wantList(t, []string{dir}, e)
@@ -97,7 +97,7 @@ func TestDeadProcess(t *testing.T) {
 
 // A half-created entry is skipped. If another process has locked an entry to remove it as stale,
 // Announce uses another name.
-func TestHalfMade(t *testing.T) {
+func TestHalfCreatedEntry(t *testing.T) {
 	dir := private(t)
 	e := entry("j", "1")
 	unlock, err := file.New(dir).LockDir(e.ID + "-0")
@@ -112,7 +112,7 @@ func TestHalfMade(t *testing.T) {
 }
 
 // A directory that other users can write to is not trusted.
-func TestDirectoryOfOthers(t *testing.T) {
+func TestDirectoryWritableByOthers(t *testing.T) {
 	dir, good := private(t), filepath.Join(t.TempDir(), "good")
 	withdraw := announced(t, []string{dir}, entry("j", "1"))
 	if err := os.Chmod(dir, 0o777); err != nil {
@@ -168,7 +168,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e, err := decode(data)
 		if err == nil && e.check() != nil {
-			t.Errorf("%+v is taken", e)
+			t.Errorf("%+v was accepted", e)
 		}
 	})
 }
