@@ -1,5 +1,5 @@
-// Package layout holds the architecture: which package may import which, what
-// a user of stream pulls in, and who alone imports a heavy dependency.
+// Package layout tests the architecture: which package may import which, which modules a user of
+// stream depends on, and which packages may import a heavy dependency.
 package layout
 
 import (
@@ -30,7 +30,7 @@ func list(t *testing.T, args ...string) []string {
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
 }
 
-// level returns the line of levels.txt that a package stands on, 0 if none.
+// level returns the line of levels.txt that lists a package, or 0 if no line does.
 func level(pkg string) int {
 	for i, line := range strings.Split(levels, "\n") {
 		if strings.HasPrefix(line, "#") {
@@ -51,7 +51,7 @@ func TestImportsPointDown(t *testing.T) {
 		pkg := strings.TrimPrefix(fields[0], module+"/")
 		at := level(pkg)
 		if at == 0 {
-			t.Errorf("package %s stands on no line of levels.txt: give it one", pkg)
+			t.Errorf("package %s is not listed in levels.txt: add it", pkg)
 			continue
 		}
 		for _, imp := range fields[1:] {
@@ -136,8 +136,8 @@ func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 	}
 }
 
-// heavy names the only packages that may import a dependency, tests,
-// examples and bench aside.
+// heavy lists the only packages that may import each heavy dependency, apart from tests, examples
+// and bench.
 var heavy = map[string][]string{
 	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema"},
 	"github.com/twmb/avro":                {"codec", "internal/avroread", "connector/file/avro", "connector/kafka/registry"},
