@@ -200,7 +200,7 @@ func (h *harness) refused(method, path, body string, code int, says string) {
 	h.Helper()
 	doc := h.want(method, path, body, code, nil)
 	if text := fmt.Sprint(member(doc, "errors.0")); !strings.Contains(text, says) {
-		h.Errorf("%s %s says %q, not %q", method, path, text, says)
+		h.Errorf("%s %s returned %q, want %q", method, path, text, says)
 	}
 }
 
