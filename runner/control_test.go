@@ -177,7 +177,7 @@ func TestResultOutlivesTheJob(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, h.err.String())
 	}
 	if path := <-told; path != "/sp/savepoint-1" {
-		t.Errorf("told %q", path)
+		t.Errorf("the client got the path %q", path)
 	}
 }
 
