@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// decoded reads a value that was written by a schema.
+// decoded decodes a value that was written with a given writer schema.
 func decoded[T any](t *testing.T, schema string, value any) (T, error) {
 	t.Helper()
 	s := newServer(t)
@@ -26,7 +26,7 @@ func wantDecoded[T any](t *testing.T, want T, schema string, value any) {
 
 type fields = map[string]any
 
-func TestFieldsOfOtherTypesAndPlaces(t *testing.T) {
+func TestFieldsWithChangedTypesAndOrder(t *testing.T) {
 	type event struct {
 		Name  string    `avro:"name"`
 		N     int64     `avro:"n"`

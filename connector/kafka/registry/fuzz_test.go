@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/avroread"
 )
 
-// known is a registry that has schemas already, and is never asked.
+// known is a registry client whose schemas are already cached, so it sends no requests.
 func known(t testing.TB, schemas ...string) *Registry {
 	r, err := New()
 	if err != nil {
@@ -27,7 +27,7 @@ func known(t testing.TB, schemas ...string) *Registry {
 	return r
 }
 
-// shape is a value with something of everything.
+// shape has a field of every kind.
 type shape struct {
 	ID    string           `avro:"id,alias=name"`
 	N     int32            `avro:"n,default=3"`
@@ -41,7 +41,7 @@ const shapeSchema = `{"type":"record","name":"S","fields":[{"name":"name","type"
 	{"name":"parts","type":{"type":"array","items":"S"}},{"name":"by","type":{"type":"map","values":"int"}},
 	{"name":"opt","type":["null","float"]},{"name":"raw","type":"bytes"},{"name":"left","type":{"type":"fixed","name":"F","size":3}}]}`
 
-// FuzzDecode decodes anything: what it takes it must take again when written.
+// FuzzDecode decodes arbitrary bytes. A value that decodes must decode again after it is encoded.
 func FuzzDecode(f *testing.F) {
 	f.Add(record(f, 0, shapeSchema, map[string]any{
 		"name": "a", "parts": []any{}, "by": map[string]any{"x": int32(1)}, "opt": float32(1), "raw": []byte("r"), "left": []byte("abc"),

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// payment is what the job reads: the topic has two versions of it.
+// payment is the job's input record. The topic holds two versions of its schema.
 type payment struct {
 	Order    string `avro:"order,alias=id"`
 	Amount   int64  `avro:"amount"`
@@ -65,8 +65,8 @@ func (b *broker) put(value []byte) {
 	}
 }
 
-// fill writes half of the payments by either schema, which have these ids, and
-// returns them as the job is to read them.
+// fill writes half of the payments with each of the two schema ids, and returns them as the job
+// should read them.
 func (b *broker) fill(n, first, second int) (want []payment) {
 	b.Helper()
 	for i := range n {
@@ -82,7 +82,7 @@ func (b *broker) fill(n, first, second int) (want []payment) {
 	return want
 }
 
-// written returns n payments of the other topic, all of the schema with this id.
+// written returns n payments from the output topic, which must all have the given schema id.
 func (b *broker) written(ctx context.Context, n int, schema *avro.Schema, id int) (got []payment) {
 	b.Helper()
 	for len(got) < n && ctx.Err() == nil {
@@ -133,9 +133,9 @@ func limit(t *testing.T) context.Context {
 	return ctx
 }
 
-// The schema changes in the middle of the topic, and the registry is away when
-// the job begins and again when it first writes: it goes on when the registry
-// does, and skips nothing but what is no record of the registry.
+// The schema changes in the middle of the topic, and the registry is unavailable when the job
+// starts and again when it first writes. The job continues when the registry is back, and skips
+// only records that are not in the registry's wire format.
 func TestJobFromAvroToAvro(t *testing.T) {
 	const n = 200
 	b, s, ctx := newBroker(t), seeded(t), limit(t)
@@ -177,7 +177,7 @@ func TestJobFailsAtUnknownID(t *testing.T) {
 	wantError(t, err, "cannot decode record in[", "at offset 0", "get schema 9", "kafka.SkipUndecodable")
 }
 
-// Where the registry refuses the login no restart helps.
+// A refused registry login is fatal, because a restart would not help.
 func TestJobEndsAtRefusedLogin(t *testing.T) {
 	b, s := newBroker(t), seeded(t)
 	b.fill(1, 1, 2)

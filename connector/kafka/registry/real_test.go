@@ -42,7 +42,7 @@ func (r *real) register(subject, schema string, refs ...sr.SchemaReference) (id 
 	return id
 }
 
-// alarm tells of the first request that fails.
+// alarm signals the first failed request.
 type alarm struct {
 	once   sync.Once
 	failed chan struct{}
@@ -56,8 +56,8 @@ func (a *alarm) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// The schema changes in the middle of the topic, and the registry is away when
-// the job first needs it.
+// The schema changes in the middle of the topic, and the registry is unavailable when the job first
+// needs it.
 func TestRealJob(t *testing.T) {
 	const n = 200
 	r, b, ctx := newReal(t), newBroker(t), limit(t)

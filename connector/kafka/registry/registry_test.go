@@ -37,13 +37,13 @@ type order struct {
 const orderSchema = `{"type":"record","name":"Order","namespace":"com.example","fields":[
 	{"name":"id","type":"string"},{"name":"amount","type":"int"}]}`
 
-// server is a registry that counts what it is asked.
+// server is a registry that counts its requests.
 type server struct {
 	*testing.T
 	*srfake.Registry
 	mu    sync.Mutex
 	asked map[string]int
-	down  int // the status it answers everything with, 0 if it works
+	down  int // HTTP status of every response, or 0 to work normally
 }
 
 func newServer(t *testing.T, opts ...srfake.Option) *server {
@@ -96,7 +96,7 @@ func newAvro[T any](t testing.TB, r *Registry, opts ...Option) codec.Codec[T] {
 
 func prefix(id int) []byte { return binary.BigEndian.AppendUint32([]byte{0}, uint32(id)) }
 
-// record is a value in the wire format, written by a schema.
+// record returns a value in the wire format, encoded with a schema.
 func record(t testing.TB, id int, schema string, value any) []byte {
 	t.Helper()
 	b, err := avro.MustParse(schema).AppendEncode(prefix(id), value)
@@ -115,7 +115,7 @@ func wantError(t *testing.T, err error, want ...string) {
 	}
 }
 
-// wantKind checks whom an error is to be blamed on.
+// wantKind checks how an error is classified.
 func wantKind(t *testing.T, err error, unavailable, fatal bool) {
 	t.Helper()
 	if errors.Is(err, codec.ErrUnavailable) != unavailable || errors.Is(err, connector.ErrFatal) != fatal {
@@ -191,10 +191,10 @@ func TestUnknownID(t *testing.T) {
 	s.SeedSchema("orders-value", 1, 7, sr.Schema{Schema: orderSchema})
 	now = now.Add(unknownFor - 1)
 	if _, err := c.Decode(src); err == nil {
-		t.Error("it was asked for again too soon")
+		t.Error("the schema was requested again too soon")
 	}
 	if n := s.count("GET /schemas/ids/7"); n != 1 {
-		t.Errorf("asked for %d times", n)
+		t.Errorf("the schema was requested %d times", n)
 	}
 	now = now.Add(1)
 	if got, err := c.Decode(src); err != nil || got != (order{"a", 1}) {
@@ -202,7 +202,7 @@ func TestUnknownID(t *testing.T) {
 	}
 }
 
-// Ids that nobody knows must not fill the memory.
+// Unknown schema ids must not accumulate in memory.
 func TestUnknownIDsAreForgotten(t *testing.T) {
 	r := client(t, "http://127.0.0.1:1")
 	done := make(chan struct{})
@@ -227,7 +227,8 @@ func (a answering) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body)), Request: r}, nil
 }
 
-// Who needs a schema while it is fetched waits for it; nobody fetches it again.
+// Callers that need a schema while it is being fetched wait for that fetch and do not start
+// another.
 func TestEachSchemaIsFetchedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open := make(chan struct{})
