@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// authority is a CA of a test's own.
+// authority is a certificate authority created for one test.
 type authority struct {
 	*testing.T
 	cert *x509.Certificate

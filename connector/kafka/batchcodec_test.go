@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// batches decodes batches as a function says.
+// batches is a codec whose DecodeBatch calls a function.
 type batches struct {
 	text
 	fn func(dst []string, srcs [][]byte) []string
@@ -19,7 +19,7 @@ func (b batches) DecodeBatch(dst []string, srcs [][]byte) ([]string, error) {
 	return b.fn(dst, srcs), nil
 }
 
-func TestBatchDecoderOfAnotherNumberOfValues(t *testing.T) {
+func TestBatchDecoderReturnsWrongNumberOfValues(t *testing.T) {
 	parallel(t)
 	for count, fn := range map[string]func([]string, [][]byte) []string{
 		"appended 2 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b") },
@@ -35,7 +35,7 @@ func TestBatchDecoderOfAnotherNumberOfValues(t *testing.T) {
 			t.Errorf("got %v, want that kafka.batches %s", err, count)
 		}
 		if got := r.Values(); len(got) != 0 {
-			t.Errorf("%q came in spite of it", got)
+			t.Errorf("%q was emitted despite the error", got)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (b brittle) DecodeBatch(dst []visit, srcs [][]byte) ([]visit, error) {
 	return b.BatchDecoder.DecodeBatch(dst, srcs)
 }
 
-// decoded is what came of a run of records.
+// decoded is the result of decoding a sequence of records.
 type decoded struct {
 	Vals   []visit
 	Times  []int64
@@ -86,7 +86,7 @@ func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Spli
 	return got
 }
 
-// someRecords makes records of which a few are peculiar in every way there is.
+// someRecords generates records, a few of which cover each special case.
 func someRecords(r *rand.Rand, panics bool) []*kgo.Record {
 	offset, epoch := int64(r.IntN(5)), int32(0)
 	records := make([]*kgo.Record, r.IntN(3000))
@@ -118,8 +118,8 @@ func someRecords(r *rand.Rand, panics bool) []*kgo.Record {
 	return records
 }
 
-// Decoding together is decoding one by one, but for what it costs.
-func TestDecodingTogetherIsDecodingOneByOne(t *testing.T) {
+// Decoding a batch gives the same result as decoding its records one by one.
+func TestBatchDecodingMatchesSingleDecoding(t *testing.T) {
 	parallel(t)
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -157,13 +157,13 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	if n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
-	copy(memory, "xxx") // used again
+	copy(memory, "xxx") // the buffer is reused
 	if len(kept) != 1 || string(kept[0].Value) != "bad" || string(kept[0].Key) != "key" || string(kept[0].Headers[0].Value) != "v" {
 		t.Errorf("kept %v", kept)
 	}
 }
 
-func TestOneRecordAtFaultIsNamed(t *testing.T) {
+func TestErrorNamesTheUndecodableRecord(t *testing.T) {
 	parallel(t)
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig

@@ -22,12 +22,11 @@ func (raw) Append(dst []byte, v []byte) ([]byte, error) { return append(dst, v..
 func (raw) Decode(src []byte) ([]byte, error)           { return bytes.Clone(src), nil }
 func (raw) Format() codec.Format                        { return codec.Format{ID: "bytes", Version: 1} }
 
-// BenchmarkWriteAndRead moves records of 85 bytes through a broker: with
-// WEIR_KAFKA a real one.
+// BenchmarkWriteAndRead writes and reads records of 85 bytes through the real broker at WEIR_KAFKA.
 func BenchmarkWriteAndRead(b *testing.B) {
 	server := os.Getenv("WEIR_KAFKA")
 	if server == "" {
-		b.Skip("WEIR_KAFKA=host:port names no real broker")
+		b.Skip("set WEIR_KAFKA=host:port to run on a real broker")
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(server))
 	if err != nil {

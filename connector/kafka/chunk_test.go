@@ -25,7 +25,7 @@ func by(id int64, epoch int16) *kgo.Record {
 	return &kgo.Record{Topic: "t", ProducerID: id, ProducerEpoch: epoch}
 }
 
-func TestChunkIsUsedAgainWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
+func TestChunkIsReusedWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
 	parallel(t)
 	var home chunkPool
 	var p produceTracker

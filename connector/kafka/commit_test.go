@@ -29,7 +29,7 @@ func TestLostAnswerToACommit(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			return &deafConn{Conn: conn, armed: &armed}, nil
+			return &responseDroppingConn{Conn: conn, armed: &armed}, nil
 		}
 		j := newJob(c, Client(kgo.Dialer(dial)))
 		w := watch(c)
@@ -81,7 +81,7 @@ func TestCommitIsRepeatedUntilItIsAnswered(t *testing.T) {
 				}
 			}
 			if n := len(w.initialised()); n != 0 {
-				t.Errorf("%d ids were initialised while the commit was under way", n)
+				t.Errorf("%d ids were initialized while the commit was in progress", n)
 			}
 			j.wantExact([]int{2})
 		})
@@ -113,7 +113,7 @@ func TestRefusedCommitIsAnError(t *testing.T) { // case 52
 	if err := j.committer.Commit(j.deadline(), j.pending); !errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 		t.Errorf("got %v", err)
 	}
-	j.commit(j.last) // it is kept, and commits once that is allowed
+	j.commit(j.last) // the committable is kept, and the commit succeeds once it is allowed
 	j.wantExact([]int{1})
 }
 
@@ -126,11 +126,11 @@ func TestExpiredTransactionFailsLoudly(t *testing.T) {
 		j.write(1)
 		s := j.checkpoint()
 		j.crash()
-		ctx := c.deadline() // real brokers look for expired ones every 10 s
+		ctx := c.deadline() // real brokers check for expired transactions every 10 s
 		for c.blocked(j.topic) && backoff.Sleep(ctx, 20*time.Millisecond) {
 		}
 		err := j.tryStart(1, s)
-		// kfake does not keep what became of a transaction.
+		// kfake does not keep the outcome of a transaction.
 		if !errors.Is(err, connector.ErrTransactionLost) && (c.fake == nil || !errors.Is(err, connector.ErrTransactionUnknown)) {
 			t.Errorf("got %v, want the transaction lost", err)
 		}
@@ -215,7 +215,7 @@ func TestFencedCommitIsResolved(t *testing.T) {
 }
 
 // A recovery that would rewind inspects the transactions first, which ends none of them.
-func TestInspectTellsWhatIsLost(t *testing.T) {
+func TestInspectReportsLostTransactions(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
@@ -225,7 +225,7 @@ func TestInspectTellsWhatIsLost(t *testing.T) {
 	txn := j.pending[0].Txn
 	inspector := j.committer.(connector.Inspector[twophase.Committable[Transaction]])
 	if err := inspector.Inspect(j.deadline(), j.pending); err != nil {
-		t.Errorf("of an open one: %v", err)
+		t.Errorf("inspecting an open transaction: %v", err)
 	}
 	for _, test := range []struct {
 		state string
@@ -236,7 +236,7 @@ func TestInspectTellsWhatIsLost(t *testing.T) {
 	}{
 		{"CompleteCommit", txn.Epoch + 1, 0, nil, ""},
 		{"CompleteAbort", txn.Epoch + 1, 0, connector.ErrTransactionLost, "before its timeout: manually"},
-		{"Empty", txn.Epoch + 1, 0, nil, ""}, // the answer to a commit may tell
+		{"Empty", txn.Epoch + 1, 0, nil, ""}, // the response to a commit may still show the outcome
 		{"Empty", 0, kerr.TransactionalIDNotFound.Code, connector.ErrTransactionUnknown, "written to a different cluster"},
 	} {
 		fault(c.fake, kmsg.DescribeTransactions, 1, describeTransactions(test.state, txn.ProducerID, test.epoch, test.code))
@@ -246,11 +246,11 @@ func TestInspectTellsWhatIsLost(t *testing.T) {
 		}
 	}
 	if !c.blocked(j.topic) {
-		t.Error("looking ended the transaction")
+		t.Error("the inspection ended the transaction")
 	}
 }
 
-// Where the timeout has passed it is the likely cause; before that it is not.
+// The transaction timeout is the likely cause of an abort only if it has elapsed.
 func TestWhyATransactionWasAborted(t *testing.T) {
 	parallel(t)
 	txn := Transaction{ID: "x", Opened: time.UnixMilli(1000), Timeout: time.Minute}
@@ -307,7 +307,7 @@ func TestIncompleteListIsNotUsed(t *testing.T) {
 
 // Case 45: an attempt that was replaced between listing and aborting aborts
 // nothing.
-func TestSweepAsksTheLedger(t *testing.T) {
+func TestSweepChecksTheLedgerBeforeAborting(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/backoff"
 )
 
-// initialise takes a transactional id as another client does, and thereby
-// aborts what is open on it. It returns the new epoch.
+// initialise initializes a transactional id from another client, which aborts its open transaction.
+// It returns the new epoch.
 func (j *job) initialise(id string) int16 {
 	j.Helper()
 	req := kmsg.NewPtrInitProducerIDRequest()
@@ -39,7 +39,7 @@ func (j *job) initialise(id string) int16 {
 
 // Rule 9: if the state of the id no longer shows the outcome, the commit proof does. It exists only
 // for committed transactions.
-func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
+func TestRule09WitnessProvesCommitAfterIDIsReused(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		for name, witness := range map[string]bool{"with": true, "without": false} {
@@ -56,7 +56,7 @@ func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 				j.commit(s.id)
 				j.awaitMarkers()
 				j.write(1)
-				lost := j.checkpoint() // its transaction is aborted by somebody
+				lost := j.checkpoint() // another client aborts its transaction
 				for _, held := range [][]byte{s.held[0], lost.held[0]} {
 					txn, err := j.sink.CommittableCodec().Decode(held)
 					if err != nil {
@@ -67,7 +67,7 @@ func TestRule09WitnessTellsWhatTheIDNoLongerDoes(t *testing.T) {
 				j.crash()
 				err := j.tryStart(1, s)
 				if witness && err != nil || !witness && !errors.Is(err, connector.ErrTransactionUnknown) {
-					t.Errorf("a commit of what was committed: %v", err)
+					t.Errorf("repeating a successful commit: %v", err)
 				}
 				j.crash()
 				err = j.tryStart(1, &snapshot{held: lost.held})
@@ -167,7 +167,7 @@ func FuzzReadMark(f *testing.F) {
 func BenchmarkTransaction(b *testing.B) {
 	server := os.Getenv("WEIR_KAFKA")
 	if server == "" {
-		b.Skip("WEIR_KAFKA=host:port names no real broker")
+		b.Skip("set WEIR_KAFKA=host:port to run on a real broker")
 	}
 	for name, opts := range map[string][]SinkOption{"plain": nil, "witness": {Witness()}} {
 		b.Run(name, func(b *testing.B) {

@@ -129,7 +129,7 @@ func TestPanicOfADecoderNamesTheRecord(t *testing.T) {
 	}
 }
 
-func TestDecoderMakesManyOrNoneOfARecord(t *testing.T) {
+func TestDecoderEmitsZeroOrMoreValuesPerRecord(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
@@ -158,5 +158,5 @@ func TestDecoderMakesManyOrNoneOfARecord(t *testing.T) {
 	if err := r.Run(c.deadline()); err != nil {
 		t.Fatal(err)
 	}
-	wantValues(t, r.Values(), "a", "b", "c", "d", "f") // "e" went with its record
+	wantValues(t, r.Values(), "a", "b", "c", "d", "f") // "e" was skipped together with its record
 }

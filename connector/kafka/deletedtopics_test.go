@@ -59,7 +59,7 @@ func TestPatternOutlivesItsTopics(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.create(old, 1)
-		connect(t, c) // a client that does not know the old one
+		connect(t, c) // a new client, which has not cached the old topic
 		c.put(old, 0, "d")
 		c.count(r, 2)
 		wantValues(t, r.Values(), "c", "d")
@@ -121,7 +121,7 @@ func TestSplitReturnedInError(t *testing.T) {
 		t.Errorf("state %+v, %v after %d assignments; want the partition known and assigned again", state, err, ctx.splits[0])
 	}
 
-	// If it does not, it is forgotten, also when it comes back a second time.
+	// If the topic no longer exists, the split is dropped, even if it is returned a second time.
 	for range 2 {
 		if err := e.HandleSourceEvent(0, splitReturned{s}); err != nil {
 			t.Fatal(err)

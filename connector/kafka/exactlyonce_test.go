@@ -86,22 +86,22 @@ func TestK11SameCheckpointRestoredTwice(t *testing.T) {
 	})
 }
 
-// Cases 15 and 16: a notice that is lost, late or repeated.
-func TestLostLateAndRepeatedNotices(t *testing.T) {
+// Cases 15 and 16: a checkpoint-complete notification is lost, late or repeated.
+func TestLostLateAndRepeatedNotifications(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(2, nil)
 		j.write(2)
 		first := j.checkpoint()
-		j.complete(first) // its notice is lost
+		j.complete(first) // its notification is lost
 		held := j.decode(first)
 		j.write(3)
 		second := j.checkpoint()
 		j.complete(second)
 		j.commit(second.id)
 		j.wantExact([]int{5, 5})
-		for range 2 { // and comes after all, twice
+		for range 2 { // the notification arrives late, twice
 			if err := j.committer.Commit(j.deadline(), held); err != nil {
 				t.Fatal(err)
 			}
@@ -170,7 +170,7 @@ func TestEmptyInterval(t *testing.T) {
 	j.encoder = func(v string, r *Record) error { return ErrSkip }
 	j.start(1, nil)
 	s := j.checkpoint()
-	j.write(1) // begins a transaction in vain
+	j.write(1) // begins a transaction that stays empty
 	s2 := j.checkpoint()
 	if len(s.held) != 0 || len(s2.held) != 0 {
 		t.Errorf("committables %v and %v of empty intervals", s.held, s2.held)
@@ -217,7 +217,7 @@ func TestNoInitOfAPendingTransaction(t *testing.T) {
 			}
 			if random.IntN(2) == 0 {
 				j.commit(s.id)
-				// Still not to be reused: the checkpoint lists it.
+				// The id must not be reused yet, because the checkpoint lists it.
 			}
 		}
 		check()
@@ -313,7 +313,7 @@ func TestZombies(t *testing.T) {
 		j.write(3)
 		j.flush()
 		writers, parts, committer, held := j.writers, j.parts, j.committer, j.decode(s)
-		j.writers, j.parts, j.committer = nil, nil, nil // it sleeps
+		j.writers, j.parts, j.committer = nil, nil, nil // the attempt is paused and becomes a zombie
 
 		j.start(1, s)
 		j.write(4)
@@ -325,7 +325,7 @@ func TestZombies(t *testing.T) {
 			err = writers[0].Flush(j.deadline())
 		}
 		if err == nil {
-			t.Error("a writer whose transaction was aborted went on")
+			t.Error("a writer continued after its transaction was aborted")
 		}
 		j.full()
 		j.wantExact([]int{6})
@@ -333,7 +333,7 @@ func TestZombies(t *testing.T) {
 	})
 }
 
-// Case 31: an old committable never commits what its id does later.
+// Case 31: an old committable never commits a later transaction with the same id.
 func TestOldCommittableDoesNotCommitLaterTransactions(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -352,7 +352,7 @@ func TestOldCommittableDoesNotCommitLaterTransactions(t *testing.T) {
 		if id := transactionalID("weir.test", twophaseName(j, 0)); id != old[0].Txn.ID {
 			t.Fatalf("ids %s and %s", id, old[0].Txn.ID)
 		}
-		_ = j.committer.Commit(j.deadline(), old) // whatever it says
+		_ = j.committer.Commit(j.deadline(), old) // the result does not matter
 		if got := len(j.committed(j.topic)); got != 3 {
 			t.Errorf("%d records are visible, want 3", got)
 		}
@@ -361,7 +361,7 @@ func TestOldCommittableDoesNotCommitLaterTransactions(t *testing.T) {
 	})
 }
 
-// Cases 29 and 32: the version in the committable is that on the wire, always.
+// Cases 29 and 32: EndTxn is always sent in the version that the committable stores.
 func TestEndTxnVersionIsTheStoredOne(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -373,7 +373,7 @@ func TestEndTxnVersionIsTheStoredOne(t *testing.T) {
 	if v := j.pending[0].Txn.EndTxn; v != 5 {
 		t.Fatalf("version %d on a cluster with transaction.version 2, want 5", v)
 	}
-	j.pending[0].Txn.EndTxn = 4 // as of before an upgrade of the cluster
+	j.pending[0].Txn.EndTxn = 4 // as if written before a cluster upgrade
 	held := slices.Clone(j.pending)
 	j.commit(j.last)
 	for range 2 {

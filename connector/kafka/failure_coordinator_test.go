@@ -17,11 +17,11 @@ type answers struct {
 	v4    []*kerr.Error // nil stands for no error
 	v5    []*kerr.Error
 	state string
-	// other is set if the id has another producer by now, bumped is how far
-	// its epoch is from e.
+	// other is true if the transactional id now has a different producer id. bumped is the
+	// difference between its epoch and e.
 	other  bool
 	bumped int16
-	// want4 and want5 are the outcomes of a commit in the version.
+	// want4 and want5 are the expected outcomes of a commit with EndTxn v4 and v5.
 	want4, want5 error
 }
 
@@ -51,9 +51,9 @@ func (a answers) install(c *cluster, t Transaction) (sent *[]int16) {
 	return &versions
 }
 
-// Failures 13, 25, 26, 30 and 35: every answer that the releases of Kafka give
-// to a repeated commit, in both versions of the request.
-func TestFailure26EveryAnswerOfACoordinator(t *testing.T) {
+// Failures 13, 25, 26, 30 and 35: every response that a Kafka release gives to a repeated commit,
+// in both versions of the request.
+func TestFailure26EveryCoordinatorResponse(t *testing.T) {
 	parallel(t)
 	lost, unknown := connector.ErrTransactionLost, connector.ErrTransactionUnknown
 	fenced, state, mapping, busy := kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.ConcurrentTransactions
@@ -62,8 +62,8 @@ func TestFailure26EveryAnswerOfACoordinator(t *testing.T) {
 		{name: "decided, markers under way", v4: says(busy, busy, busy, nil), v5: says(busy, busy, busy, nil), state: "PrepareCommit"},
 		{name: "coordinator moves", v4: says(kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, nil),
 			v5: says(kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, nil), state: "Ongoing"},
-		// A version that did not commit it cannot tell, which is why the
-		// committable holds the version.
+		// A request in a different version than the original commit cannot determine the outcome,
+		// which is why the committable stores the version.
 		{name: "committed by v5", v4: says(fenced), v5: says(nil), state: "CompleteCommit", bumped: 1, want4: unknown},
 		{name: "committed by v5, its answer lost", v4: says(fenced), v5: says(fenced), state: "CompleteCommit", bumped: 1, want4: unknown},
 		{name: "committed by v5, epochs used up", v4: says(mapping), v5: says(nil), state: "CompleteCommit", other: true, want4: unknown},

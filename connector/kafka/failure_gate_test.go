@@ -99,8 +99,7 @@ type gatedConn struct {
 	gate *gate
 }
 
-// Write loses commits that are held back: the connection breaks before they
-// are sent.
+// Write drops commits while they are held back: the connection breaks before they are sent.
 func (c gatedConn) Write(b []byte) (int, error) {
 	c.gate.wait()
 	if len(b) > 6 && b[4] == 0 && b[5] == byte(kmsg.EndTxn) && c.gate.holds() {

@@ -63,14 +63,14 @@ func (s *stage) run(words []string) {
 	case "write": // NAME VALUE...: and wait until NAME has read them
 		s.give(words[2:])
 		s.processes[words[1]].passed(s, words[2:])
-	case "await": // NAME VALUE...: until NAME has read them, again perhaps
+	case "await": // NAME VALUE...: wait until NAME has read them, possibly again
 		s.processes[words[1]].passed(s, words[2:])
 	case "put": // VALUE...
 		s.give(words[1:])
 	case "checkpoint": // NAME
 		id, err := s.processes[words[1]].job.Checkpoint(s.deadline())
-		s.tell(fmt.Sprintf("checkpoint %d", id), err)
-	case "begin": // NAME FILE: a checkpoint, which stands before it creates a file of that name
+		s.reportResult(fmt.Sprintf("checkpoint %d", id), err)
+	case "begin": // NAME FILE: start a checkpoint that pauses before it creates FILE
 		p := s.processes[words[1]]
 		p.gate.pauseAt(words[2])
 		go func() {
@@ -80,8 +80,8 @@ func (s *stage) run(words []string) {
 		s.awaitPaused(p)
 	case "result": // NAME: of that checkpoint
 		r := <-s.processes[words[1]].taken
-		s.tell(fmt.Sprintf("checkpoint %d", r.id), r.err)
-	case "savepoint", "stop": // NAME AS: a savepoint, or the end with one
+		s.reportResult(fmt.Sprintf("checkpoint %d", r.id), r.err)
+	case "savepoint", "stop": // NAME AS: take a savepoint, or stop with a savepoint
 		p := s.processes[words[1]]
 		take := p.job.Savepoint
 		if words[0] == "stop" {
@@ -89,39 +89,39 @@ func (s *stage) run(words []string) {
 		}
 		path, err := take(s.deadline(), s.path(words[2]))
 		s.savepoints[words[2]] = path
-		s.tell("stored", err)
+		s.reportResult("stored", err)
 		if words[0] == "stop" {
-			s.tell("ended", p.end(s))
+			s.reportResult("ended", p.end(s))
 		}
 	case "suspend": // NAME
 		s.processes[words[1]].job.Suspend()
-		s.tell("ended", s.processes[words[1]].end(s))
-	case "hold": // NAME: its commits do not come through
+		s.reportResult("ended", s.processes[words[1]].end(s))
+	case "hold": // NAME: block its commits
 		s.processes[words[1]].gate.hold()
-	case "count": // N: wait until so many are committed
+	case "count": // N: wait until N values are committed
 		ctx := s.deadline()
 		for got := -1; strconv.Itoa(got) != words[1]; got = len(s.committed(s.out)) {
 			if !backoff.Sleep(ctx, minPause) {
 				s.Fatalf("%d records are committed, want %s", got, words[1])
 			}
 		}
-	case "pause", "kill": // NAME: a process that is killed goes on only after the script
+	case "pause", "kill": // NAME: a killed process stays paused until the script ends
 		s.processes[words[1]].gate.pause()
 	case "resume": // NAME
 		s.processes[words[1]].gate.resume()
-	case "standing": // NAME: until it stands, as stands= said
+	case "standing": // NAME: wait until it has paused at the file given by stands=
 		s.awaitPaused(s.processes[words[1]])
-	case "end": // NAME: how it ends
-		s.tell("ended", s.processes[words[1]].end(s))
+	case "end": // NAME: report how it ends
+		s.reportResult("ended", s.processes[words[1]].end(s))
 	case "copy": // PATH PATH: of directories
 		if err := os.CopyFS(s.path(words[2]), os.DirFS(s.path(words[1]))); err != nil {
 			s.Fatal(err)
 		}
 	case "corrupt": // PATH
 		s.corrupt(s.path(words[1]))
-	case "commit": // PATH SUBTASK: one of a snapshot's transactions, as a process that dies after it
+	case "commit": // PATH SUBTASK: commit one transaction of a snapshot, like a process that dies afterwards
 		s.commit(s.path(words[1]), words[2])
-	case "expire": // until the brokers have aborted what is open
+	case "expire": // wait until the brokers have aborted the open transactions
 		s.expire()
 	case "see": // VALUE...: wait until these are committed, and no others
 		ctx := s.deadline()
@@ -130,10 +130,10 @@ func (s *stage) run(words []string) {
 				s.Fatalf("committed: %s, want %s", got, words[1:])
 			}
 		}
-	case "free": // wait until no transaction holds up readers
+	case "free": // wait until no open transaction blocks consumers
 		for ctx := s.deadline(); s.blocked(s.out); {
 			if !backoff.Sleep(ctx, minPause) {
-				s.Fatal("an open transaction holds up readers")
+				s.Fatal("an open transaction blocks read_committed consumers")
 			}
 		}
 	default:
@@ -141,9 +141,9 @@ func (s *stage) run(words []string) {
 	}
 }
 
-// visible are the values that a reader of committed records has seen after a
-// while, sorted. A bounded read would wait where records of an aborted
-// transaction come last before an open one.
+// visible returns the sorted values that a read_committed consumer sees within a short time. A
+// bounded read would block if records of an aborted transaction directly precede an open
+// transaction.
 func (s *stage) visible() string {
 	s.Helper()
 	run, err := connectortest.StartSource(Source(s.out, text{}, Until(Latest()), s.brokers()), 1, nil, nil)
@@ -157,9 +157,9 @@ func (s *stage) visible() string {
 	return strings.Join(slices.Sorted(slices.Values(run.Values())), " ")
 }
 
-// tell summarizes how a process has ended. The tests of internal/checkpoint check the full error
-// texts.
-func (s *stage) tell(done string, err error) {
+// reportResult summarizes how a process has ended. The tests of internal/checkpoint check the full
+// error texts.
+func (s *stage) reportResult(done string, err error) {
 	switch {
 	case err == nil:
 		s.say("%s", done)
@@ -175,7 +175,7 @@ func (s *stage) tell(done string, err error) {
 	}
 }
 
-// path is that of a savepoint, or one below the root.
+// path returns the path of a named savepoint, or a path under the root directory.
 func (s *stage) path(name string) string {
 	if p, ok := s.savepoints[name]; ok {
 		return p
@@ -183,7 +183,7 @@ func (s *stage) path(name string) string {
 	return filepath.Join(s.root, name)
 }
 
-// give writes values to the input, to its partitions in turn.
+// give writes values to the input partitions, round-robin.
 func (s *stage) give(values []string) {
 	s.Helper()
 	for i, v := range values {
@@ -196,7 +196,7 @@ func (s *stage) awaitPaused(p *process) {
 	s.Helper()
 	for !p.gate.isClosed() {
 		if !backoff.Sleep(s.deadline(), time.Millisecond) {
-			s.Fatal("the process does not come there")
+			s.Fatal("the process did not reach the pause point")
 		}
 	}
 }
@@ -235,7 +235,7 @@ func (s *stage) launch(name string, words []string) {
 			o.Parallelism, err = strconv.Atoi(value)
 		case "timeout":
 			timeout, err = time.ParseDuration(value)
-		case "stands": // before it creates a file of that name
+		case "stands": // pause before creating a file of that name
 			p.gate.pauseAt(value)
 			stands = true
 		case "bounded":
@@ -293,7 +293,7 @@ func (s *stage) runs(p *process, started <-chan embedded.Event) {
 		s.say("attempt %d from %s", e.Attempt, from(e.Checkpoint))
 	case err := <-p.ended:
 		p.ended <- err
-		s.tell("ended", err)
+		s.reportResult("ended", err)
 	case <-s.deadline().Done():
 		s.Fatal("the job does not start")
 	}
@@ -306,7 +306,7 @@ func from(id int64) string {
 	return fmt.Sprintf("checkpoint %d", id)
 }
 
-// passed waits until values went through a process.
+// passed waits until a process has processed the values.
 func (p *process) passed(s *stage, values []string) {
 	s.Helper()
 	for range values {
@@ -333,7 +333,7 @@ func (p *process) end(s *stage) error {
 	}
 }
 
-// transactions are those that a snapshot lists, by subtask.
+// transactions returns the transactions that a snapshot lists, by subtask.
 func (s *stage) transactions(dir string) map[int]Transaction {
 	s.Helper()
 	m, err := weirsnapshot.Load(s.Context(), file.New(filepath.Dir(dir)), filepath.Base(dir))

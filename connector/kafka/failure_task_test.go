@@ -15,10 +15,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestRule10FailedRecordIsNoTolerableFailure: a job that tolerates every failed
-// checkpoint ends all the same when a record does not arrive, and the next start
-// writes it.
-func TestRule10FailedRecordIsNoTolerableFailure(t *testing.T) {
+// Rule 10: a job that tolerates all checkpoint failures still fails if a record cannot be written,
+// and the next attempt writes the record.
+func TestRule10FailedRecordIsNotATolerableFailure(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		in, out, blobs := c.topic(1), c.topic(1), mem.New()
@@ -50,8 +49,8 @@ func TestRule10FailedRecordIsNoTolerableFailure(t *testing.T) {
 	})
 }
 
-// Failure 45: a transaction that a zombie opened after the sweep of the start is
-// aborted by a later one.
+// Failure 45: a transaction that a zombie opens after the sweep during recovery is aborted by a
+// later sweep.
 func TestFailure45LateOrphanIsSweptLater(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -67,9 +66,9 @@ func TestFailure45LateOrphanIsSweptLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !c.blocked(j.topic) {
-			t.Fatal("the zombie has opened nothing")
+			t.Fatal("the zombie has no open transaction")
 		}
-		j.write(2) // in the own transaction, which stays
+		j.write(2) // in the current attempt's transaction, which must stay open
 		if err := j.committer.Sweep(j.deadline(), func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}

@@ -29,8 +29,8 @@ func TestFailure11CoordinatorMovesDuringTheCommit(t *testing.T) {
 			j.write(2)
 			s := j.checkpoint()
 			j.complete(s)
-			// The first request is lost on its way, and the coordinator is
-			// elsewhere when the second one is sent.
+			// The first request is lost, and the coordinator has moved by the time the second is
+			// sent.
 			moved := make(chan struct{})
 			fault(c.fake, kmsg.EndTxn, 1, func(kmsg.Request) kmsg.Response {
 				go func() {
@@ -101,8 +101,8 @@ func initProducerID(err *kerr.Error) func(kmsg.Request) kmsg.Response {
 	}
 }
 
-// Failure 14: InitProducerID is answered CONCURRENT_TRANSACTIONS, when a writer
-// begins and when the sweep fences.
+// Failure 14: InitProducerID returns CONCURRENT_TRANSACTIONS, both when a writer begins a
+// transaction and when the sweep fences a producer.
 func TestFailure14InitProducerIDIsRepeated(t *testing.T) {
 	parallel(t)
 	c := newV1(t)
@@ -153,7 +153,7 @@ func TestFailure14FencingIsBounded(t *testing.T) {
 	}
 }
 
-// Failure 23: the brokers are away when a flush is due.
+// Failure 23: the brokers are unavailable when a flush is due.
 func TestFailure23FlushDeadlineThenRestart(t *testing.T) {
 	parallel(t)
 	for _, c := range []*cluster{newCluster(t), newV1(t)} {
@@ -180,8 +180,7 @@ func TestFailure23FlushDeadlineThenRestart(t *testing.T) {
 	}
 }
 
-// Failure 28: the timeout is shorter than what lies between pre-commit and
-// commit.
+// Failure 28: the transaction timeout is shorter than the time between pre-commit and commit.
 func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -206,7 +205,7 @@ func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 
 // Failure 35: the id of a committable has been reused for another transaction, and the snapshot
 // that lists the committable is restored anyway.
-func TestFailure35IDUsedAgain(t *testing.T) {
+func TestFailure35IDReused(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c, Witness())
@@ -232,8 +231,8 @@ func TestFailure35IDUsedAgain(t *testing.T) {
 	})
 }
 
-// Failure 42: a zombie whose transaction was ended by others stops, and its end
-// leaves the new writer alone.
+// Failure 42: a zombie stops after another client has ended its transaction, and its shutdown does
+// not affect the new writer.
 func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -255,7 +254,7 @@ func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
 			err = zombie.Flush(j.deadline())
 		}
 		if err == nil {
-			t.Fatal("the zombie went on")
+			t.Fatal("the zombie continued")
 		}
 		if _, err := zombie.PreCommit(7); err == nil {
 			t.Error("the zombie pre-committed")
@@ -296,13 +295,13 @@ func TestFailure47IDForgotten(t *testing.T) {
 		t.Errorf("got %v, want that the id is forgotten", err)
 	}
 	j.crash()
-	j.start(1, s) // it was not, after all
+	j.start(1, s) // the transaction was not lost after all
 	j.wantExact([]int{1})
 }
 
-// Failure 30: the commit uses up the last epoch of a producer, which then has
-// another id, and its answer is lost.
-func TestFailure30EpochsUsedUp(t *testing.T) {
+// Failure 30: the commit exhausts the epochs of a producer, which gets a new producer id, and the
+// response is lost.
+func TestFailure30EpochsExhausted(t *testing.T) {
 	parallel(t)
 	run := func(t *testing.T, c *cluster, opts ...SinkOption) {
 		j := newJob(c, opts...)
@@ -327,7 +326,7 @@ func TestFailure30EpochsUsedUp(t *testing.T) {
 		}
 		j.wantExact([]int{6})
 	}
-	// kfake forgets the producer, but not the witness.
+	// kfake forgets the producer, but keeps the commit proof.
 	t.Run("V2", func(t *testing.T) { run(t, newCluster(t), Witness()) })
 	t.Run("real", func(t *testing.T) { run(t, realCluster(t)) })
 }

@@ -14,7 +14,7 @@ func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.topic = c.topic(2)
-		j.encoder = func(v string, r *Record) error { // the partition behind the @
+		j.encoder = func(v string, r *Record) error { // the partition follows the @
 			value, part, _ := strings.Cut(v, "@")
 			n, err := strconv.Atoi(part)
 			r.Value, r.Partition = []byte(value), int32(n)
@@ -27,7 +27,7 @@ func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
 		}
 		j.flush()
 		parts, committer := j.parts, j.committer
-		j.parts, j.writers, j.committer = nil, nil, nil // it sleeps
+		j.parts, j.writers, j.committer = nil, nil, nil // the attempt is paused and becomes a zombie
 
 		j.start(1, nil)
 		err := zombie.Write([]string{"0:1@1"}, []int64{now()})
@@ -35,9 +35,9 @@ func TestFailure45SweptZombieBeginsNoTransaction(t *testing.T) {
 			err = zombie.Flush(j.deadline())
 		}
 		if err == nil {
-			t.Error("the zombie went on writing")
+			t.Error("the zombie continued to write")
 		}
-		j.awaitMarkers() // the zombie holds up no reader
+		j.awaitMarkers() // the zombie blocks no consumer
 		if err := j.writers[0].Write([]string{"0:0@0", "0:1@1"}, []int64{now(), now()}); err != nil {
 			t.Fatal(err)
 		}

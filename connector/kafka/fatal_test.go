@@ -54,7 +54,7 @@ func TestRecreatedTopicIsFatal(t *testing.T) {
 	wantFatal(t, err, true)
 }
 
-// A bounded source checks where it is told to start as an unbounded one does.
+// A bounded source validates its start offsets, as an unbounded source does.
 func TestBoundedStartOutOfRange(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fault answers the next n requests of a kind by answer, or closes the
-// connection where that returns nil. n < 0 is all.
+// fault responds to the next n requests of a kind with the result of answer, or closes the
+// connection if answer returns nil. A negative n means all requests.
 func fault(c *kfake.Cluster, key kmsg.Key, n int, answer func(kmsg.Request) kmsg.Response) *atomic.Int64 {
 	var seen atomic.Int64
 	c.ControlKey(int16(key), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -106,24 +106,24 @@ func outOfRange(c *kfake.Cluster) {
 	})
 }
 
-// deafConn loses the answer to the first EndTxn that it sends: the brokers have
-// acted on it when the connection breaks.
-type deafConn struct {
+// responseDroppingConn drops the response to the first EndTxn that it sends: the connection breaks
+// after the brokers have processed the request.
+type responseDroppingConn struct {
 	net.Conn
-	armed *atomic.Bool
-	deaf  atomic.Bool
+	armed    *atomic.Bool
+	dropping atomic.Bool
 }
 
-func (c *deafConn) Write(b []byte) (int, error) {
+func (c *responseDroppingConn) Write(b []byte) (int, error) {
 	if len(b) > 6 && b[4] == 0 && b[5] == byte(kmsg.EndTxn) && c.armed.CompareAndSwap(true, false) {
-		c.deaf.Store(true)
+		c.dropping.Store(true)
 	}
 	return c.Conn.Write(b)
 }
 
-func (c *deafConn) Read(b []byte) (int, error) {
+func (c *responseDroppingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.deaf.Load() {
+	if c.dropping.Load() {
 		c.Conn.Close()
 		return 0, errors.New("connection reset")
 	}

@@ -51,7 +51,7 @@ func TestFailure53AbortedTailBeforeAnOpenTransaction(t *testing.T) {
 		c.open(topic, 0, "6", "7")
 		c.abort(aborted)
 		c.put(topic, 0, "behind")
-		// All of another partition is of that kind.
+		// Another partition has only such records.
 		aborted = c.open(topic, 1, numbers(100, 3)...)
 		c.open(topic, 1, "103")
 		c.abort(aborted)
@@ -129,7 +129,7 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 
 // Case 53: a scan ends a split only if no record before its stop offset is deliverable, regardless
 // of later records.
-func TestFailure53LookLeavesRecordsToTheClient(t *testing.T) {
+func TestFailure53ScanLeavesRecordsToTheClient(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		topic := c.topic(1)
@@ -210,7 +210,7 @@ func TestFailure53CompactedTail(t *testing.T) {
 	}
 }
 
-// emptyBatch is a batch without records of which compaction keeps the offsets.
+// emptyBatch returns a batch whose records compaction has removed, leaving only its offsets.
 func emptyBatch(first, last int64) []byte {
 	b := kmsg.RecordBatch{FirstOffset: first, Length: 49, Magic: 2, LastOffsetDelta: int32(last - first), ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1}
 	raw := b.AppendTo(nil)
@@ -218,8 +218,8 @@ func emptyBatch(first, last int64) []byte {
 	return raw
 }
 
-// Case 53: neither an unbounded source nor a source whose records flow scans.
-func TestFailure53NoLooksWhileRecordsFlow(t *testing.T) {
+// Case 53: a source does not scan if it is unbounded or while records arrive.
+func TestFailure53NoScansWhileRecordsFlow(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
@@ -243,7 +243,7 @@ func TestFailure53NoLooksWhileRecordsFlow(t *testing.T) {
 	for len(idle) > 0 {
 		<-idle
 	}
-	for range 5 { // fetches of half a second that bring nothing
+	for range 5 { // empty fetches of half a second each
 		<-idle
 	}
 	if looks.Load() != 0 {

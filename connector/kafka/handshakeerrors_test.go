@@ -71,8 +71,8 @@ func secured(servers []string, opts ...kgo.Opt) []ClientOption {
 	return []ClientOption{Brokers(servers...), Client(opts...)}
 }
 
-// refuseLogins answers as brokers do, for kfake only closes the connection: at
-// the proof of SCRAM, at once otherwise.
+// refuseLogins rejects logins with an error response, as real brokers do; kfake only closes the
+// connection. It rejects SCRAM at the client's proof, and other mechanisms immediately.
 func refuseLogins(c *kfake.Cluster) {
 	c.ControlKey(int16(kmsg.SASLAuthenticate), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -167,7 +167,7 @@ func TestUntrustedCertificates(t *testing.T) {
 	})
 }
 
-// answering listens, and answers whatever comes with a text.
+// answering starts a listener that responds to any input with a fixed text.
 func answering(t *testing.T, text string) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -315,7 +315,7 @@ func TestRefusedWhileRunning(t *testing.T) {
 }
 
 // One refusal may come from a broker that is starting.
-func TestOneRefusalIsNotTheEnd(t *testing.T) {
+func TestOneRefusalIsNotFatal(t *testing.T) {
 	parallel(t)
 	refuse := kerr.SaslAuthenticationFailed
 	var told []error

@@ -18,7 +18,7 @@ import (
 
 type committable = twophase.Committable[Transaction]
 
-// job is an engine with nothing but a sink: it counts up per subtask, and its
+// job is a minimal engine that runs only a sink. Each subtask writes increasing numbers, and
 // snapshots hold the counts and the committables.
 type job struct {
 	*cluster
@@ -155,7 +155,7 @@ func (j *job) write(n int) {
 func (j *job) writeOne(subtask int) error {
 	v := fmt.Sprintf("%d:%d", subtask, j.counts[subtask])
 	j.counts[subtask]++
-	// Of today: retention deletes records by their timestamps.
+	// Use current timestamps, because retention deletes records by timestamp.
 	return j.writers[subtask].Write([]string{v}, []int64{time.Now().UnixMilli()})
 }
 
@@ -201,8 +201,7 @@ func (j *job) tryCheckpoint() (*snapshot, error) {
 	return s, nil
 }
 
-// complete makes a snapshot the one to restore: slots that it does not list
-// are free.
+// complete makes a snapshot the restore point. Slots that it does not list become free.
 func (j *job) complete(s *snapshot) {
 	j.Helper()
 	free := s.id
@@ -216,7 +215,7 @@ func (j *job) complete(s *snapshot) {
 	}
 }
 
-// commit commits what checkpoints up to id hold.
+// commit commits the committables of all checkpoints up to id.
 func (j *job) commit(id int64) {
 	j.Helper()
 	var due, rest []committable
@@ -233,7 +232,7 @@ func (j *job) commit(id int64) {
 	j.pending = rest
 }
 
-// full is a whole checkpoint.
+// full takes a checkpoint, completes it and commits it.
 func (j *job) full() *snapshot {
 	j.Helper()
 	s := j.checkpoint()
@@ -242,8 +241,8 @@ func (j *job) full() *snapshot {
 	return s
 }
 
-// wantExact checks that a reader of committed records sees each record up to
-// the counts once, in order per subtask, and is not held up.
+// wantExact checks that a read_committed consumer is not blocked and sees each record up to the
+// counts once, in order per subtask.
 func (j *job) wantExact(counts []int) {
 	j.Helper()
 	j.awaitMarkers()
@@ -254,7 +253,7 @@ func (j *job) wantExact(counts []int) {
 			j.Fatal(err)
 		}
 		if n != next[subtask] {
-			j.Fatalf("subtask %d: record %d came where %d was due", subtask, n, next[subtask])
+			j.Fatalf("subtask %d: got record %d, want %d", subtask, n, next[subtask])
 		}
 		next[subtask]++
 	}
@@ -270,17 +269,17 @@ func (j *job) awaitMarkers() {
 	ctx := within(j.T, 10*time.Second)
 	for j.blocked(j.topic) {
 		if !backoff.Sleep(ctx, 10*time.Millisecond) {
-			j.Fatal("an open transaction holds up readers")
+			j.Fatal("an open transaction blocks read_committed consumers")
 		}
 	}
 }
 
-// wire watches requests.
+// wire records the requests that the broker receives.
 type wire struct {
 	mu       sync.Mutex
 	inits    []string // transactional ids of InitProducerID
 	ends     []kmsg.EndTxnRequest
-	versions map[int16]int16 // newest of a key
+	versions map[int16]int16 // highest version per API key
 }
 
 func watch(c *cluster) *wire {
@@ -318,7 +317,7 @@ func (w *wire) ended() []kmsg.EndTxnRequest {
 	return slices.Clone(w.ends)
 }
 
-// within is a context that ends after a time.
+// within returns a context with a timeout.
 func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
@@ -330,5 +329,5 @@ func twophaseName(j *job, slot int) twophase.Name {
 	return twophase.Name{Lineage: j.lineage, Attempt: j.attempt, Operator: "out", Slot: slot}
 }
 
-// quick does not wait long between tries.
+// quick shortens the backoff between retries.
 var quick = ClientOption{func(c *client) { c.maxPause = minPause }}

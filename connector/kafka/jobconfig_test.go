@@ -38,7 +38,7 @@ func pemText(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }
 
-// The code of these jobs says nothing about the cluster.
+// These jobs do not configure the cluster in code.
 func TestJobIsConfiguredByFileAndEnvironment(t *testing.T) {
 	parallel(t)
 	ca := newAuthority(t)

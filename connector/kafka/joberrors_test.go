@@ -45,7 +45,7 @@ func discarded(j *stream.Job, src *TopicSource[string]) {
 	stream.To(stream.From(j, "clicks", src), "out", connector.Discard[string]())
 }
 
-func TestBadUnreachableBroker(t *testing.T) {
+func TestJobFailsOnUnreachableBroker(t *testing.T) {
 	parallel(t)
 	err := failing(t, func(j *stream.Job) {
 		discarded(j, Source("clicks", text{}, Brokers("127.0.0.1:1"), StartTimeout(300*time.Millisecond)))
@@ -58,7 +58,7 @@ func TestBadUnreachableBroker(t *testing.T) {
 	wantError(t, err, `"rows"`, "127.0.0.1:1")
 }
 
-func TestBadMissingTopic(t *testing.T) {
+func TestJobFailsOnMissingTopic(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	err := failing(t, func(j *stream.Job) {
@@ -81,8 +81,9 @@ type bill struct {
 	When int64
 }
 
-// F14 through whole jobs: one fails, names the record and leaves others alone.
-func TestBadUndecodableRecord(t *testing.T) {
+// F14 in whole jobs: the job with the undecodable record fails and names it, and other jobs are not
+// affected.
+func TestJobFailsOnUndecodableRecord(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
@@ -151,8 +152,8 @@ func TestBadUndecodableRecord(t *testing.T) {
 	})
 }
 
-// The count of what was skipped is seen while the job runs.
-func TestBadUndecodableRecordsAreCounted(t *testing.T) {
+// The count of skipped records is visible while the job runs.
+func TestJobCountsSkippedRecords(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)

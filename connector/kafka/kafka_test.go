@@ -70,7 +70,7 @@ func realCluster(t *testing.T) *cluster {
 	t.Helper()
 	server := os.Getenv("WEIR_KAFKA")
 	if server == "" {
-		t.Skip("WEIR_KAFKA=host:port names no real broker")
+		t.Skip("set WEIR_KAFKA=host:port to run on a real broker")
 	}
 	return connect(t, &cluster{T: t, servers: []string{server}})
 }
@@ -88,7 +88,7 @@ func connect(t *testing.T, c *cluster) *cluster {
 
 var topics atomic.Int64
 
-// topic creates a topic of its own.
+// topic creates a topic with a unique name.
 func (c *cluster) topic(partitions int32) string {
 	c.Helper()
 	name := fmt.Sprintf("t%d-%d", time.Now().UnixNano(), topics.Add(1))
@@ -179,7 +179,7 @@ func (c *cluster) blocked(topic string) bool {
 
 func (c *cluster) brokers() ClientOption { return Brokers(c.servers...) }
 
-// deadline ends a test that hangs.
+// deadline returns a context whose timeout ends a test that hangs.
 func (c *cluster) deadline() context.Context { return deadline(c.T) }
 
 func deadline(t *testing.T) context.Context {
@@ -203,7 +203,7 @@ func numbers(from, n int) []string {
 	return vals
 }
 
-// text is a codec of strings that refuses what begins with "bad".
+// text is a string codec that rejects values beginning with "bad".
 type text struct{}
 
 func (text) Append(dst []byte, v string) ([]byte, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// lag reads a partition by a fetcher of its own.
+// lag reads a partition with its own fetcher.
 type lag struct {
 	*cluster
 	fetcher *fetcher[string]
@@ -45,7 +45,7 @@ func newLag(c *cluster, topic string, opts ...SourceOption) *lag {
 	return l
 }
 
-// fetch fetches once, of a log in which reading may go up to end.
+// fetch fetches once from a log that is readable up to offset end.
 func (l *lag) fetch(end int64) {
 	l.Helper()
 	var into splitreader.Batch[string]
@@ -80,8 +80,8 @@ func TestPendingRecords(t *testing.T) {
 	l.fetch(1501)
 }
 
-// The marker of a transaction is read like a record. What an open transaction
-// holds up does not count as pending, unless it is read.
+// A transaction marker is read like a record. Records that an open transaction blocks do not count
+// as pending, unless the source reads them.
 func TestPendingRecordsOfTransactions(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// After a restore at another parallelism each partition is with its owner: those
-// of a topic are spread evenly, whoever read them before.
+// After a restore at a different parallelism, each partition is assigned to its owner: the
+// partitions of a topic are spread evenly, regardless of which subtask read them before.
 func TestPartitionsGoToTheirOwners(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)

@@ -2,8 +2,7 @@ package kafka
 
 import "testing"
 
-// TestRule10PreCommitComparesIdentities: what is pre-committed is the identity
-// that wrote the records, or nothing.
+// Rule 10: a pre-commit succeeds only with the producer identity that wrote the records.
 func TestRule10PreCommitComparesIdentities(t *testing.T) {
 	parallel(t)
 	j := newJob(newCluster(t))

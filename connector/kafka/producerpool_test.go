@@ -36,7 +36,7 @@ func TestCheckpointsReuseConnections(t *testing.T) {
 			}
 			j.write(2)
 			txn := j.decode(j.full())[0].Txn
-			// The epochs are those of a new client: outcome depends on them.
+			// The epochs must be the same as with a new client, because outcome depends on them.
 			if old, ok := last[txn.ID]; ok && (txn.ProducerID != old.ProducerID || txn.Epoch != old.Epoch+1+txn.EndTxn-endTxnV1) {
 				t.Fatalf("%v follows %v", txn, old)
 			}

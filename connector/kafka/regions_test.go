@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/jobtest"
 )
 
-// Readers fail alone while the others read other partitions.
+// Readers fail individually while the other readers keep reading their partitions.
 func TestRegionsFail(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {

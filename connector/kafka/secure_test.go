@@ -31,7 +31,7 @@ import (
 // through a third listener without authentication.
 type secure struct {
 	*cluster
-	login, certificate string // addresses of the listeners, by what they want
+	login, certificate string // addresses of the listeners, by authentication method
 	pool               *x509.CertPool
 	own                tls.Certificate
 }
@@ -63,7 +63,7 @@ func realSecure(t *testing.T) *secure {
 	return s
 }
 
-// trusting speaks TLS with a broker of this authority.
+// trusting enables TLS and trusts the brokers of this certificate authority.
 func (s *secure) trusting(own ...tls.Certificate) kgo.Opt {
 	return kgo.DialTLSConfig(&tls.Config{RootCAs: s.pool, Certificates: own})
 }
@@ -83,8 +83,7 @@ func copyJob(t *testing.T, from, to string, with []ClientOption, restart checkpo
 	})
 }
 
-// An operator fails on the way, so that the second attempt finds transactions of
-// the first.
+// An operator fails midway, so that the second attempt finds transactions of the first.
 func TestSecureJob(t *testing.T) {
 	parallel(t)
 	t.Run("real", func(t *testing.T) {
@@ -115,7 +114,7 @@ func TestSecureJob(t *testing.T) {
 					t.Fatal(err)
 				}
 				if !failed.Load() {
-					t.Error("nothing failed on the way")
+					t.Error("the injected failure did not happen")
 				}
 				for ctx := s.deadline(); s.blocked(to) && backoff.Sleep(ctx, minPause); {
 				}
@@ -163,7 +162,7 @@ func TestSecureBrokerRefuses(t *testing.T) {
 }
 
 // A broker that only closes the connection may be shutting down.
-func TestSecureBrokerIsMistaken(t *testing.T) {
+func TestSecureBrokerWithWrongListener(t *testing.T) {
 	parallel(t)
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
@@ -179,8 +178,8 @@ func TestSecureBrokerIsMistaken(t *testing.T) {
 	})
 }
 
-// running starts a copying job without an end, lets it copy until that is
-// enough, and returns how it ends.
+// running starts an unbounded copy job, waits until it has copied enough, and returns a channel
+// with its result.
 func (s *secure) running(t *testing.T, enough func() bool, with ...ClientOption) <-chan error {
 	t.Helper()
 	from, to := s.topic(1), s.topic(1)
@@ -220,8 +219,8 @@ func TestSecureBrokerRefusesARunningJob(t *testing.T) {
 				logins.Add(1)
 				return scram.Auth{User: user, Pass: "old"}, nil
 			})
-			// A login lasts a while: more of them than connections are those of
-			// connections that have logged in again.
+			// Sessions expire. More logins than connections show that a connection has
+			// reauthenticated.
 			again := func() bool { return logins.Load() > int64(l.dialed()) }
 			ended := s.running(t, again, Brokers(s.login), l.dialer(), Client(kgo.SASL(login)))
 			set("new")

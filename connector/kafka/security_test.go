@@ -46,7 +46,7 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-// make makes a certificate, which signs itself if there is no other yet.
+// make creates a certificate. The first certificate is self-signed.
 func (a *authority) make(c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -82,7 +82,7 @@ func (a *authority) server() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{a.leaf()}, MinVersion: tls.VersionTLS12}
 }
 
-// mutual is a server that wants a certificate of its clients, too.
+// mutual configures a server that also requires client certificates.
 func (a *authority) mutual() *tls.Config {
 	c := a.server()
 	c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, a.pool
@@ -118,8 +118,8 @@ func secured(t *testing.T, server []kfake.Opt, client ...kgo.Opt) []string {
 	return fake.ListenAddrs()
 }
 
-// copied runs a job that copies the topic exactly once, and returns what then
-// is in the other one.
+// copied runs a job that copies the topic exactly once, and returns the contents of the output
+// topic.
 func copied(t *testing.T, servers []string, patience time.Duration, opts ...kgo.Opt) ([]string, error) {
 	t.Helper()
 	client, brokers, soon := kafka.Client(opts...), kafka.Brokers(servers...), kafka.StartTimeout(patience)
@@ -206,7 +206,7 @@ func TestRefusedByTLSAndSASL(t *testing.T) {
 				t.Fatal("no error")
 			}
 			if !strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "kafka at 127.0.0.1:") {
-				t.Errorf("%v does not say %q, or where", err, tc.want)
+				t.Errorf("%v does not contain %q or the address", err, tc.want)
 			}
 		})
 	}

@@ -75,7 +75,7 @@ func TestAtLeastOnceFlushesAtTheBarrier(t *testing.T) {
 	})
 }
 
-func TestNoGuaranteeWritesOutAtTheEnd(t *testing.T) {
+func TestNoGuaranteeFlushesAtTheEnd(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)
@@ -92,7 +92,7 @@ func TestNoGuaranteeWritesOutAtTheEnd(t *testing.T) {
 	wantValues(t, c.committed(topic), "a")
 }
 
-// The sink's half of K09, and what else an encoder may set.
+// The sink side of K09, and the other record fields that an encoder may set.
 func TestK09EncoderSetsEverything(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -132,7 +132,7 @@ func TestK09EncoderSetsEverything(t *testing.T) {
 	})
 }
 
-func TestKeyDecidesAboutThePartition(t *testing.T) {
+func TestKeyDeterminesThePartition(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(4)
@@ -169,7 +169,7 @@ func TestEncodeErrorNamesTheTopic(t *testing.T) {
 	}
 }
 
-// Cases 21 and 22: a record that fails fails the task, in every mode.
+// Cases 21 and 22: a record that cannot be written fails the task, with every delivery guarantee.
 func TestFailedRecordFailsTheTask(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -300,7 +300,7 @@ func TestK13TransactionTimeoutAboveTheBrokerLimit(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
-	// Where the brokers do not tell, the first transaction finds out.
+	// If the brokers do not report their limit, the first transaction detects the problem.
 	c := newCluster(t)
 	fault(c.fake, kmsg.DescribeConfigs, -1, func(req kmsg.Request) kmsg.Response { return req.ResponseKind() })
 	j := newJob(c, TransactionTimeout(time.Hour))
@@ -341,7 +341,7 @@ func TestSinkWithoutBrokerOrTopic(t *testing.T) {
 	}
 }
 
-// A cancelled job aborts what is open and leaves alone what is pre-committed.
+// A canceled job aborts its open transaction, but not the pre-committed transactions.
 func TestCloseAbortsOnlyTheOpenTransaction(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {

@@ -38,7 +38,7 @@ func TestTopicDeletedOrRecreated(t *testing.T) {
 		}
 
 		c.create(topic, 1)
-		connect(t, c) // a client that does not know the old one
+		connect(t, c) // a new client, which has not cached the old topic
 		c.put(topic, 0, "x", "y", "z")
 		r = c.start(src, 1, snap)
 		if err := r.Run(c.deadline()); err == nil || !strings.Contains(err.Error(), "recreated") {
@@ -96,9 +96,9 @@ func TestRetentionPassesARunningReader(t *testing.T) {
 	c.put(topic, 0, "a")
 	r := c.start(Source(topic, text{}, c.brokers()), 1, nil)
 	c.count(r, 1)
-	// The next fetch is answered as if the log had moved on.
+	// The next fetch is answered as if retention had deleted the offset.
 	outOfRange(c.fake)
 	c.put(topic, 0, "b")
-	c.count(r, 2) // the offset is there after all: read on
+	c.count(r, 2) // the offset still exists, so reading continues
 	wantValues(t, r.Values(), "a", "b")
 }

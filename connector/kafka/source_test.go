@@ -161,7 +161,7 @@ func (c *cluster) addPartition(topic string) {
 	if err != nil {
 		c.Fatal(err)
 	}
-	connect(c.T, c) // a client that knows it
+	connect(c.T, c) // a new client, which sees the change
 }
 
 // Also case 55.
@@ -240,7 +240,7 @@ func TestResumeAtAnotherParallelism(t *testing.T) {
 	})
 }
 
-// Case 56: what was discovered and not assigned keeps its offsets.
+// Case 56: splits that were discovered but not assigned keep their offsets.
 func TestUnassignedSplitsKeepTheirOffsets(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -403,8 +403,8 @@ func TestK07OffsetCommittedToTheGroupIsTheNextOne(t *testing.T) {
 	})
 }
 
-// K15: what completes late, or twice, or never, moves nothing back, and only
-// offsets of completed checkpoints are committed.
+// K15: a checkpoint that completes late, twice or never does not move the group's offsets back, and
+// only offsets of completed checkpoints are committed.
 func TestK15LateAcknowledgement(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -461,7 +461,7 @@ func TestPausedPartitionWaits(t *testing.T) {
 	wantValues(t, r.Values()[4:], "a1", "a2")
 }
 
-// M10: both splits are there before the first record of either.
+// M10: both splits are known before the first record of either.
 func TestM10SplitsAreKnownBeforeTheirRecords(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
@@ -507,7 +507,7 @@ func (a assignments) Assign(subtask int, splits ...Split) error {
 	return nil
 }
 
-func TestReaderWithoutPartitionIsTold(t *testing.T) {
+func TestReaderWithoutPartitionIsNotified(t *testing.T) {
 	parallel(t)
 	ctx := assignments{parallelism: 3, splits: map[int]int{}}
 	e := newEnumerator(ctx, &sourceConfig{topics: []string{"t"}}, nil, nil)

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// TestSubtasksShareTheClientsOptions is for the race detector: the library
-// changes what options hold while it makes a client.
+// TestSubtasksShareTheClientsOptions is for the race detector: the client library modifies values
+// in the options while it creates a client.
 func TestSubtasksShareTheClientsOptions(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)

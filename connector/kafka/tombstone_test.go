@@ -86,7 +86,7 @@ func (c *cluster) values(topic string) (values []string) {
 	return values
 }
 
-func TestEmptyValueIsNoTombstone(t *testing.T) {
+func TestEmptyValueIsNotATombstone(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
 		texts, raw := c.topic(1), c.topic(1)
@@ -98,7 +98,7 @@ func TestEmptyValueIsNoTombstone(t *testing.T) {
 	})
 }
 
-func TestNilThatTheCodecEncodesIsNoTombstone(t *testing.T) {
+func TestNilThatTheCodecEncodesIsNotATombstone(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	topic := c.topic(1)

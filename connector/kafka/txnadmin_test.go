@@ -41,13 +41,13 @@ func TestListAndEndTransactions(t *testing.T) {
 		tool := c.transactions()
 		w := watch(c)
 		j := newJob(c, TransactionTimeout(5*time.Minute))
-		c.transaction(j.topic, "abort", "x") // none of Weir's
+		c.transaction(j.topic, "abort", "x") // not a Weir transaction
 		begin := time.Now().Add(-time.Second)
 		j.start(2, nil)
 		j.write(3)
 		s := j.checkpoint()
 		j.complete(s)
-		j.crash() // both hold what a snapshot lists
+		j.crash() // both subtasks have transactions that a snapshot lists
 
 		open := tool.of(j, false)
 		if len(open) != 2 {
@@ -142,7 +142,7 @@ func TestInterruptedListOfTransactions(t *testing.T) {
 	}
 }
 
-// An answer that comes too late for the caller is no fault of the brokers.
+// If the caller's context ends before the response arrives, the error does not blame the brokers.
 func TestInterruptedOrSlow(t *testing.T) {
 	parallel(t)
 	config := newClientConfig()
@@ -178,7 +178,7 @@ func TestParseTransactionalID(t *testing.T) {
 		"", "x", ".lin.3.op.1.2", "p.lin.3.op.1", "p.lin.3.op.1.2.3", "p.lin.03.op.1.2", "p.lin.3.op.-1.2",
 	} {
 		if _, _, ok := ParseTransactionalID(id); ok {
-			t.Errorf("%q was taken for an id of Weir", id)
+			t.Errorf("%q was parsed as a Weir transactional id", id)
 		}
 	}
 }

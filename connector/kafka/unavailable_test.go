@@ -9,8 +9,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// remote is a codec that needs something to decode what begins with "far", which
-// is away.
+// remote is a codec that needs an unavailable service to decode values beginning with "far".
 type remote struct{ text }
 
 var errAway = fmt.Errorf("the registry is away: %w", codec.ErrUnavailable)

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// TestValuesOutliveTheirBatch keeps values of codecs that do not copy while
-// later batches, which are unpacked to other memory, are read.
+// TestValuesOutliveTheirBatch checks that values of zero-copy codecs stay valid while later batches
+// are read, because those batches are decompressed into different memory.
 func TestValuesOutliveTheirBatch(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
