@@ -46,7 +46,7 @@ func startCluster(t *testing.T) (fake *kfake.Cluster, address string, names topi
 	}
 	run := fmt.Sprintf("killmatrix-%s-%d", time.Now().UTC().Format("20060102-150405.000"), campaigns.Add(1))
 	names = topics{run + "-in", run + "-numbered", run + "-totals"}
-	// Event times begin with the epoch: retention would delete them at once.
+	// Event times start at the Unix epoch, so retention would delete the records immediately.
 	forever := map[string]*string{"retention.ms": kadm.StringPtr("-1")}
 	adm := kadm.NewClient(connect(t, address))
 	created, err := adm.CreateTopics(t.Context(), partitions, -1, forever, names.in, names.numbered, names.totals)
@@ -80,7 +80,7 @@ type feeder struct {
 	stopped  chan error
 }
 
-// feed starts to write. The last tenth is kept for rest.
+// feed starts writing the input. It leaves the last tenth for rest to write.
 func feed(t *testing.T, address, topic string, readings []reading, rate int) *feeder {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -109,12 +109,12 @@ func (f *feeder) run(ctx context.Context) error {
 		}
 		n := f.rate * int(feedEvery) / int(time.Second)
 		if f.next > len(f.readings)*7/10 {
-			n = max(1, n/10) // slowly, so that something is left whatever comes
+			n = max(1, n/10) // slow down, so that some input always remains
 		}
 		if n = min(n, len(f.readings)*9/10-f.next); n <= 0 {
 			continue
 		}
-		// A cut would leave open what was written.
+		// Canceling the write would leave it unknown which records were written.
 		if err := f.write(context.WithoutCancel(ctx), n); err != nil {
 			return err
 		}

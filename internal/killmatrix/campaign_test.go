@@ -25,11 +25,11 @@ type campaign struct {
 	readings []reading
 	feeder   *feeder
 	dir      string
-	// shared has the victims do without the directory's lock.
+	// shared makes the victims run without the directory lock.
 	shared      bool
 	atLeastOnce bool
 	interval    time.Duration // of checkpoints
-	// parallelism of every start, 0 for one from 1 to 4.
+	// parallelism is used for every process; 0 means a random value from 1 to 4.
 	parallelism int
 }
 
@@ -153,7 +153,7 @@ func (c *campaign) halt(n int, signal syscall.Signal, code int) {
 	c.want(p, p.await(c.T, "exited"), code)
 	all.halts.Add(1)
 	if code == exitStopped {
-		// All that it took is committed, and nothing is left open.
+		// Every record that the process read is committed, and no transaction is left open.
 		committed[numbered](c.T, c.address, c.names.numbered)
 		committed[total](c.T, c.address, c.names.totals)
 	}

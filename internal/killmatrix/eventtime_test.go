@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	// idleTimeout is that of the job. It exceeds the second that a producer may need to
+	// idleTimeout is the job's idle timeout. It exceeds the second that a producer may need to
 	// return to every partition after an outage.
 	idleTimeout = 4 * time.Second
-	// outage is how long the job is paused, or the broker is away.
+	// outage is how long the job is paused or the broker is unavailable.
 	outage = idleTimeout + 2*time.Second
 )
 
-// TestEventTimeSurvivesFaults feeds all partitions without a break while the job, which
-// has an idle timeout, is disturbed. Its windows must be those of an undisturbed run.
+// TestEventTimeSurvivesFaults feeds all partitions continuously while faults hit a job with an idle
+// timeout. The job's windows must equal the windows of a run without faults.
 func TestEventTimeSurvivesFaults(t *testing.T) {
 	if !killpoint.On {
 		t.Skip("it takes a minute, and runs with the build tag killpoints")

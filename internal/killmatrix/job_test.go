@@ -75,9 +75,9 @@ func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
 // job is the job that is killed.
 type job struct {
 	servers, in, numbered, totals string
-	// records is the length of the input, 0 for one without end.
+	// records is the length of the input, or 0 for an unbounded input.
 	records int64
-	// atLeastOnce has the sinks promise less.
+	// atLeastOnce makes the sinks at-least-once instead of exactly-once.
 	atLeastOnce bool
 	// fail, once set, fails the running attempt.
 	fail atomic.Bool

@@ -111,7 +111,7 @@ func TestStopsAndResumes(t *testing.T) {
 // A paused process that resumes after another process has replaced it changes nothing, and one of
 // the two ends fenced. The test must pause a process at every label. Whether it also reaches a
 // label's last count, during a stop, depends on what there is to commit.
-func TestPausedProcessesAreOvertaken(t *testing.T) {
+func TestPausedProcessesAreFenced(t *testing.T) {
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 60_000)
@@ -145,7 +145,7 @@ func (c *campaign) pauseAndReplace(b killCase) bool {
 		return false
 	}
 	heir := c.start("")
-	if c.random.IntN(3) == 0 { // one more start between
+	if c.random.IntN(3) == 0 { // run one more process in between
 		heir.awaitCompleted(c.T, 1)
 		heir.kill(c.T)
 		all.kills.Add(1)
@@ -204,7 +204,7 @@ func (c *campaign) oneEnds(paused, heir *process, b killCase) {
 		case e = <-heir.events:
 			p, other = heir, paused
 		case <-deadline:
-			c.Fatalf("paused at %v: none of two processes ended\n%s", b, paused.tail())
+			c.Fatalf("paused at %v: neither process ended\n%s", b, paused.tail())
 		}
 		if e.kind != "exited" {
 			continue
@@ -233,7 +233,7 @@ func TestAtLeastOnceIsNotEnough(t *testing.T) {
 		c.atLeastOnce = true
 		for range 3 {
 			if !c.killAt("metadata.store,3", 0) {
-				t.Fatal("the job did not come to its third checkpoint")
+				t.Fatal("the job did not reach its third checkpoint")
 			}
 		}
 		c.finish(0)

@@ -15,13 +15,13 @@ import (
 
 // The labels at which jobs are killed and paused must exist in the code, and the documentation must
 // state their number correctly.
-func TestPlacesAreLabels(t *testing.T) {
+func TestKillPointLabelsExist(t *testing.T) {
 	labels := killpoint.Labels()
 	seen := map[killCase]bool{}
 	paused := 0
 	for _, b := range append(killCases(), pauses()...) {
 		if b.label != "" && !slices.Contains(labels, b.label) {
-			t.Errorf("there is no label %q", b.label)
+			t.Errorf("kill point label %q does not exist", b.label)
 		}
 	}
 	for _, b := range pauses() {
@@ -39,6 +39,6 @@ func TestPlacesAreLabels(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := fmt.Sprintf("(SIGSTOP) at %d points,", paused); !strings.Contains(string(page), want) {
-		t.Errorf("docs/kill-matrix.md does not say %q", want)
+		t.Errorf("docs/kill-matrix.md does not contain %q", want)
 	}
 }

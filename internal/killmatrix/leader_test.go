@@ -35,7 +35,7 @@ func TestLeadersAreKilled(t *testing.T) {
 			broker := c.leader(topic)
 			c.kafka("kill", broker)
 			all.leaders.Add(1)
-			if c.random.IntN(2) == 0 { // and the job with it, in the midst of the fail-over
+			if c.random.IntN(2) == 0 { // kill the job too, during the failover
 				<-time.After(time.Duration(c.random.Int64N(int64(6 * time.Second))))
 				c.want(p, p.kill(t), -1)
 				all.kills.Add(1)
@@ -79,7 +79,7 @@ func (c *campaign) kafka(command string, broker int32) {
 	}
 }
 
-// leader is the broker that leads partition 0 of a topic.
+// leader returns the broker that leads partition 0 of a topic.
 func (c *campaign) leader(topic string) int32 {
 	c.Helper()
 	adm := kadm.NewClient(connect(c.T, c.address))

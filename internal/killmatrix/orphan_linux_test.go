@@ -15,7 +15,7 @@ import (
 // remain forever.
 func withTest() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
-// A victim ends with the test that started it, however that ends.
+// A victim process ends when the test that started it ends, for any reason.
 func TestVictimsEndWithTheTest(t *testing.T) {
 	if log := os.Getenv("WEIR_ORPHAN_LOG"); log != "" {
 		launch(t, log, "", "-dir", filepath.Dir(log), "-servers", "127.0.0.1:1", "-records", "1", "-in", "in", "-numbered", "numbered", "-totals", "totals")
@@ -42,6 +42,6 @@ func TestVictimsEndWithTheTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := io.Copy(io.Discard, f); err != nil {
-		t.Errorf("the victim lives on: %v", err)
+		t.Errorf("the victim process is still running: %v", err)
 	}
 }

@@ -25,17 +25,17 @@ const eventTimeout = 3 * time.Minute
 type event struct {
 	kind   string // started, failed, completed; paused, exited, silence
 	status syscall.WaitStatus
-	// goroutines of the process, with completed.
+	// goroutines is the goroutine count of the process, set in completed events.
 	goroutines int
 }
 
-// process is a victim that was started.
+// process is a running child process (a victim).
 type process struct {
 	pid    int
 	log    string
 	events chan event
 	exited bool
-	// killed tells that the test sent SIGKILL.
+	// killed is true if the test sent SIGKILL.
 	killed bool
 }
 
@@ -131,7 +131,7 @@ func (p *process) await(t *testing.T, kind string) event {
 	}
 }
 
-// awaitCompleted waits for n completed checkpoints; false if it exits before.
+// awaitCompleted waits for n completed checkpoints. It returns false if the process exits first.
 func (p *process) awaitCompleted(t *testing.T, n int) bool {
 	t.Helper()
 	for range n {

@@ -55,6 +55,6 @@ func (c *campaign) wantNothingLeft() {
 		}
 	}
 	if *onDisk && len(referred) == 0 {
-		c.Error("the state lies on disk, and the last checkpoint shares no file")
+		c.Error("the state is on disk, but the last checkpoint has no shared file")
 	}
 }

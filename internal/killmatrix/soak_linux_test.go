@@ -30,7 +30,7 @@ const (
 // not grow, nor the number of transactional ids per subtask and attempt.
 func TestSoak(t *testing.T) {
 	if *soakFor == 0 {
-		t.Skip("runs for as long as -soak says")
+		t.Skip("set -soak to the duration of the test")
 	}
 	n := int(soakFor.Seconds()*soakRate)*10/7 + 10_000
 	killed, failing := newSoak(t, "killed", n), newSoak(t, "failing", n)
@@ -78,8 +78,8 @@ type soak struct {
 // sample is the resource usage of a job at one time.
 type sample struct {
 	at time.Duration
-	// rss in bytes; files are open ones. Of the checkpoint directory without
-	// the ledger: size in bytes and blobs.
+	// rss is in bytes, and files counts open files. size (in bytes) and blobs describe the
+	// checkpoint directory without the ledger.
 	rss, goroutines, files, size, blobs, ledger int64
 }
 
@@ -126,7 +126,7 @@ func (s *soak) take(at time.Duration) {
 		s.name, at.Seconds(), v.rss>>20, v.goroutines, v.files, v.size>>10, v.blobs, v.ledger)
 }
 
-// measure adds up the checkpoint directory, while it changes.
+// measure sums the files of the checkpoint directory, which may change meanwhile.
 func (s *soak) measure(v *sample) {
 	s.Helper()
 	err := filepath.WalkDir(s.checkpoints(), func(path string, e fs.DirEntry, err error) error {
@@ -151,9 +151,8 @@ func (s *soak) measure(v *sample) {
 	}
 }
 
-// checkIDs asks the brokers for all transactional ids of the job, in whatever
-// state: three for each subtask and attempt, and one more where a commit took
-// longer than the interval of checkpoints.
+// checkIDs asks the brokers for all transactional ids of the job, in any state. It expects three
+// for each subtask and attempt, and one more if a commit took longer than the checkpoint interval.
 func (s *soak) checkIDs() {
 	s.Helper()
 	listed, err := kadm.NewClient(connect(s.T, s.address)).ListTransactions(s.Context(), nil, nil)
@@ -184,14 +183,14 @@ func (s *soak) checkIDs() {
 	s.Logf("%s: %d transactional ids in the brokers, of %d subtasks and attempts, at most %d each, above three in %d", s.name, ids, len(slots), most, above)
 }
 
-// report compares the two halves of the time; the first minute is left out.
+// report compares the first and second half of the run, ignoring the first minute.
 func (s *soak) report() {
 	s.Helper()
 	s.Logf("%s: %d failures within the process", s.name, s.failures)
 	for _, m := range []struct {
 		name string
 		of   func(sample) int64
-		// slack is what the second half may be above the first.
+		// slack is the amount by which the second half may exceed the first.
 		slack int64
 	}{
 		{"rss in KiB", func(v sample) int64 { return v.rss >> 10 }, 24 << 10},

@@ -27,7 +27,7 @@ const (
 	exitFinished = 0
 	exitFailed   = 1
 	exitStopped  = 10 // by a signal, with a last snapshot
-	exitFenced   = 11 // by another start
+	exitFenced   = 11 // by a newer attempt
 	exitCanceled = 12
 )
 
@@ -40,7 +40,7 @@ const (
 	stopSignal      = syscall.SIGUSR2 // with savepoint
 )
 
-// TestMain lets the test binary be the victim, too.
+// TestMain also lets the test binary run as the victim, the child process that is killed.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "victim" {
 		v := new(victim)

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// fault is a way in which output differs from what it must be. The parts name
-// a record.
+// fault is a difference between the actual and the expected output. The field what identifies the
+// record.
 type fault struct {
 	kind string
 	what any
@@ -17,8 +17,8 @@ type fault struct {
 
 func (f fault) String() string { return fmt.Sprintf("%s: %+v", f.kind, f.what) }
 
-// checkNumbered compares with the input: every reading once and unchanged, and
-// for every key the numbers from 1 on, each once.
+// checkNumbered compares the output with the input: every reading must occur once and unchanged,
+// and each key must have every number from 1 up exactly once.
 func checkNumbered(readings []reading, got []numbered) (faults []fault) {
 	seen := make([]int, len(readings))
 	numbers := map[int64][]int64{}
