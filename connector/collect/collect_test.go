@@ -33,7 +33,7 @@ func write(t *testing.T, w connector.Writer[int, Committable], vals ...int) {
 	if err := w.Write(vals, times); err != nil {
 		t.Fatal(err)
 	}
-	for i := range vals { // neither slice may be kept
+	for i := range vals { // the sink must not retain either slice
 		vals[i], times[i] = -1, -1
 	}
 }
@@ -70,7 +70,7 @@ func TestExactlyOnceIsVisibleAfterCommit(t *testing.T) {
 	if s.Len() != 0 || s.Prepared() != 2 {
 		t.Fatalf("%d visible, %d prepared before the commit; want 0, 2", s.Len(), s.Prepared())
 	}
-	for range 2 { // a committable may come again
+	for range 2 { // a committable may be committed twice
 		if err := c.Commit(t.Context(), first); err != nil {
 			t.Fatal(err)
 		}
