@@ -6,23 +6,23 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// dealing is a source that reassigns its splits when it is restored.
-type dealing struct{ counting }
+// reassigning is a source that reassigns its splits when it is restored.
+type reassigning struct{ counting }
 
-func (dealing) ReassignSplits() bool { return true }
+func (reassigning) ReassignSplits() bool { return true }
 
-func (s dealing) NewEnumerator(ctx connector.EnumeratorContext[part], restored *int64) (connector.Enumerator[part, int64], error) {
+func (s reassigning) NewEnumerator(ctx connector.EnumeratorContext[part], restored *int64) (connector.Enumerator[part, int64], error) {
 	e, err := s.counting.NewEnumerator(ctx, restored)
 	if err != nil {
 		return nil, err
 	}
-	return &eager{dealer: e.(*dealer)}, nil
+	return &eager{assigner: e.(*assigner)}, nil
 }
 
-// eager assigns what came back as soon as all readers are there, and later to
-// the reader that failed: the others may have ended.
+// eager assigns returned splits as soon as all readers have registered. After that it assigns them
+// to the reader that failed, because the other readers may have finished.
 type eager struct {
-	*dealer
+	*assigner
 	dealt bool
 }
 
@@ -52,7 +52,7 @@ func TestSuiteOnReassignment(t *testing.T) {
 		}
 	}
 	TestSource(t, SourceSuite[int64, part, int64]{
-		New:  func() connector.Source[int64, part, int64] { return dealing{} },
+		New:  func() connector.Source[int64, part, int64] { return reassigning{} },
 		Want: want,
 		Time: func(v int64) int64 { return v % 100 },
 	})
@@ -61,13 +61,13 @@ func TestSuiteOnReassignment(t *testing.T) {
 // When a source that reassigns splits is restored, the readers get only the splits that the
 // enumerator assigns.
 func TestRestoredSplitsGoToTheEnumerator(t *testing.T) {
-	src := dealing{}
+	src := reassigning{}
 	r, err := StartSource(src, 1, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.Batch = 1
-	if err := r.Count(t.Context(), 9); err != nil { // part-0 whole, two of part-100
+	if err := r.Count(t.Context(), 9); err != nil { // all of part-0 and two records of part-100
 		t.Fatal(err)
 	}
 	snap, err := r.Snapshot(1)

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// part is a split: the numbers First, First+1, … below Last, from Next on.
+// part is a split of the numbers from First to Last-1. Next is the next number to read.
 type part struct{ First, Last, Next int64 }
 
 func (p part) SplitID() string { return fmt.Sprint("part-", p.First) }
@@ -29,7 +29,7 @@ func (p part) SplitID() string { return fmt.Sprint("part-", p.First) }
 // reader.
 const lending = "lend the splits"
 
-// counting is a source that keeps every rule, but for its fault.
+// counting is a source that follows every rule, except for the configured fault.
 type counting struct{ fault string }
 
 func (counting) Bounded() bool                       { return true }
@@ -38,7 +38,7 @@ func (counting) EnumeratorCodec() codec.Codec[int64] { return codec.Int64() }
 
 // NewEnumerator assigns three parts. Its state is the number of assigned parts.
 func (c counting) NewEnumerator(ctx connector.EnumeratorContext[part], restored *int64) (connector.Enumerator[part, int64], error) {
-	e := &dealer{ctx: ctx, fault: c.fault}
+	e := &assigner{ctx: ctx, fault: c.fault}
 	all := []part{{0, 7, 0}, {100, 103, 100}, {200, 212, 200}}
 	if restored != nil {
 		all = all[*restored:]
@@ -54,14 +54,14 @@ func (c counting) NewReader(ctx connector.ReaderContext) (connector.Reader[int64
 	return &counter{ctx: ctx, fault: c.fault, paused: map[string]bool{}}, nil
 }
 
-type dealer struct {
+type assigner struct {
 	ctx   connector.EnumeratorContext[part]
 	fault string
 	left  []part
 	back  []part
 }
 
-func (e *dealer) HandleSplitRequest(subtask int, _ string) error {
+func (e *assigner) HandleSplitRequest(subtask int, _ string) error {
 	from := &e.left
 	if len(e.back) > 0 {
 		from = &e.back
@@ -86,7 +86,7 @@ func (e *dealer) HandleSplitRequest(subtask int, _ string) error {
 	return e.ctx.Assign(subtask, next)
 }
 
-func (e *dealer) AddSplitsBack(splits []part, _ int) error {
+func (e *assigner) AddSplitsBack(splits []part, _ int) error {
 	switch e.fault {
 	case "forget what comes back":
 	case "take back twice":
@@ -97,18 +97,18 @@ func (e *dealer) AddSplitsBack(splits []part, _ int) error {
 	return nil
 }
 
-func (e *dealer) Snapshot(int64) (int64, error) {
+func (e *assigner) Snapshot(int64) (int64, error) {
 	if e.fault == "deal again" {
 		return max(0, 2-int64(len(e.left))), nil
 	}
 	return 3 - int64(len(e.left)), nil
 }
 
-func (e *dealer) Start() error                     { return nil }
-func (e *dealer) AddReader(int) error              { return nil }
-func (e *dealer) HandleSourceEvent(int, any) error { return nil }
-func (e *dealer) CheckpointComplete(int64) error   { return nil }
-func (e *dealer) Close() error                     { return nil }
+func (e *assigner) Start() error                     { return nil }
+func (e *assigner) AddReader(int) error              { return nil }
+func (e *assigner) HandleSourceEvent(int, any) error { return nil }
+func (e *assigner) CheckpointComplete(int64) error   { return nil }
+func (e *assigner) Close() error                     { return nil }
 
 type counter struct {
 	ctx    connector.ReaderContext
@@ -157,7 +157,7 @@ func (r *counter) Poll(out *connector.Output[int64]) (connector.Status, error) {
 	return r.read(out, connector.Nothing)
 }
 
-// read emits of the first part that may, and returns otherwise if there is none.
+// read emits from the first part that is ready. If no part is, it returns the status otherwise.
 func (r *counter) read(out *connector.Output[int64], otherwise connector.Status) (connector.Status, error) {
 	for i := range r.parts {
 		p := &r.parts[i]
@@ -242,8 +242,8 @@ func (parts) Decode(src []byte) (p part, err error) {
 	return p, err
 }
 
-// TestSuiteOnCounting is the suite on a source with the fault that the
-// environment names: none, or that of a child of TestSuiteFinds.
+// TestSuiteOnCounting runs the suite on a source with the fault that the environment names. A fault
+// is set only in the child processes of TestSuiteFinds.
 func TestSuiteOnCounting(t *testing.T) {
 	var want []int64
 	for _, p := range []part{{0, 7, 0}, {100, 103, 0}, {200, 212, 0}} {
@@ -253,7 +253,7 @@ func TestSuiteOnCounting(t *testing.T) {
 	}
 	fault, timeout := os.Getenv("WEIR_FAULT"), time.Minute
 	if fault != "" {
-		timeout = 2 * time.Second // some hang
+		timeout = 2 * time.Second // some faults make the source hang
 	}
 	TestSource(t, SourceSuite[int64, part, int64]{
 		New:     func() connector.Source[int64, part, int64] { return counting{fault} },
@@ -264,7 +264,7 @@ func TestSuiteOnCounting(t *testing.T) {
 	})
 }
 
-func TestSnapshotMayLendItsSplits(t *testing.T) {
+func TestSnapshotMayShareMemoryWithTheReader(t *testing.T) {
 	t.Setenv("WEIR_FAULT", lending)
 	TestSuiteOnCounting(t)
 }
@@ -300,7 +300,7 @@ func TestSuiteFinds(t *testing.T) {
 			cmd.Env = append(os.Environ(), "WEIR_FAULT="+fault)
 			out, err := cmd.CombinedOutput()
 			if err == nil || !strings.Contains(string(out), message) {
-				t.Errorf("%v, and it does not say %q:\n%s", err, message, out)
+				t.Errorf("%v, and the output does not contain %q:\n%s", err, message, out)
 			}
 		})
 	}
