@@ -219,8 +219,8 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// F01 for a source without files: splits that were assigned and lost go to
-// the subtask's next reader, once.
+// F01 for a source without files: splits that were assigned to a failed reader go to the subtask's
+// next reader, once.
 func TestF01SplitsGoBackOnce(t *testing.T) {
 	run := start(t, Source(10, identity), 2, nil)
 	if err := run.FailReader(0); err != nil {
