@@ -35,8 +35,8 @@ func corpus(b *testing.B, total, size int) string {
 	return path
 }
 
-// BenchmarkLines compares, in one run: a bare bufio reader that makes strings,
-// the format, and the whole source up to the engine's border.
+// BenchmarkLines compares three readers in one run: a bare bufio reader that allocates strings, the
+// format, and the whole source without the engine.
 func BenchmarkLines(b *testing.B) {
 	for _, size := range []int{20, 100, 1000} {
 		path := corpus(b, 64<<20, size)
@@ -63,8 +63,8 @@ func BenchmarkLines(b *testing.B) {
 	}
 }
 
-// cpu is the processor time of the process so far: what a machine that is busy
-// otherwise does not change much.
+// cpu returns the CPU time of the process so far. Other load on the machine has little effect on
+// it.
 func cpu(b *testing.B) time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
@@ -103,7 +103,7 @@ func readScanner(b *testing.B, path string) (n int) {
 	return n
 }
 
-// kept keeps the compiler from leaving work out.
+// kept prevents the compiler from optimizing the work away.
 var kept string
 
 func readFormat(b *testing.B, path string) (n int) {

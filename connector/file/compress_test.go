@@ -57,20 +57,20 @@ func TestBzip2(t *testing.T) {
 	wantError(t, fails(t, src(bzipped[:len(bzipped)-5])), "f.log.bz2", "unexpected end of compressed data")
 }
 
-// What cannot be decompressed must not pass for text.
+// A file that cannot be decompressed must not be read as text.
 func TestUnknownCompression(t *testing.T) {
 	storage := In(FS(files("logs/a", "a\n", "logs/b.XZ", "\xfd7zXZ\n")))
 	err := fails(t, Source("logs", Lines(), storage))
 	wantError(t, err, "logs/b.XZ", "file.Ignore")
 	if !errors.Is(err, connector.ErrFatal) {
-		t.Error("it is to be tried again")
+		t.Error("the error is not fatal")
 	}
 	want(t, read(t, Source("logs", Lines(), storage, Ignore("*.XZ"))), "a")
 	want(t, read(t, Source("logs", Lines(), storage, Compressed(Uncompressed))), "a", "\xfd7zXZ")
 }
 
-// TestCompressedFilesAreNotCut gives a small split size.
-func TestCompressedFilesAreNotCut(t *testing.T) {
+// TestCompressedFilesAreNotSplit sets a small split size, which must not apply to compressed files.
+func TestCompressedFilesAreNotSplit(t *testing.T) {
 	text := strings.Repeat("line\n", 50)
 	r := start(t, Source("*", Lines(), In(FS(files("f.gz", gzipped(text), "g", text))), SplitSize(100)), 1, nil, nil)
 	r.toEnd()
@@ -83,8 +83,7 @@ func TestCompressedFilesAreNotCut(t *testing.T) {
 	want(t, ids, "f.gz@0", "g@0", "g@84", "g@167")
 }
 
-// FuzzCompressedResume packs a text as members of any size and reads it from
-// every line on.
+// FuzzCompressedResume compresses a text as members of any size and resumes from every line.
 func FuzzCompressedResume(f *testing.F) {
 	f.Add("one\ntwo\n\nthree", uint8(3), uint8(1), true)
 	f.Add("\ufeffone\r\ntwo", uint8(5), uint8(2), false)
@@ -133,7 +132,7 @@ func FuzzCompressedBytes(f *testing.F) {
 	})
 }
 
-// TestResumeCompressedAtAShorterFile restores a position that is not there.
+// TestResumeCompressedAtAShorterFile restores a position beyond the end of the file.
 func TestResumeCompressedAtAShorterFile(t *testing.T) {
 	packed := gzipped("a\n")
 	s := Split{Info: Info{Path: "f.gz", Size: int64(len(packed))}, To: Whole, Next: 10}

@@ -63,7 +63,7 @@ func TestCSVVariants(t *testing.T) {
 	}
 }
 
-func TestCSVErrorsSayWhere(t *testing.T) {
+func TestCSVErrorsIncludeThePosition(t *testing.T) {
 	src := func(f Format[sale], content string, opts ...Option) *Files[sale] {
 		return Source("in/f.csv", f, append(opts, In(FS(files("in/f.csv", content))))...)
 	}
@@ -128,8 +128,8 @@ func TestCSVTypes(t *testing.T) {
 	wantError(t, err, "maybe", "optional")
 }
 
-// FuzzCSV reads in ranges where records are lines, whole otherwise, from every
-// record on, and compares with encoding/csv.
+// FuzzCSV reads a file, resumes from every record, and compares the result with encoding/csv. It
+// reads in ranges if each record is one line, and the whole file otherwise.
 func FuzzCSV(f *testing.F) {
 	f.Add("A,B\n1,2\n3,4\n", true, uint8(3), uint8(1))
 	f.Add("\ufeffA,B\r\n\"1\",\"x\ny\"\r\n\r\n3,4", false, uint8(3), uint8(2))
@@ -166,7 +166,7 @@ func FuzzCSV(f *testing.F) {
 	})
 }
 
-// reference reads by encoding/csv what has columns A and B and no error.
+// reference reads content with encoding/csv, if the content is valid and has the columns A and B.
 func reference(text string) (rows []pair, ok bool) {
 	r := csv.NewReader(strings.NewReader(text))
 	header, err := r.Read()

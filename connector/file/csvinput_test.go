@@ -20,7 +20,7 @@ type person struct {
 	N        int `json:"count"`
 }
 
-func TestCSVAsPeopleSaveIt(t *testing.T) {
+func TestCSVDialectsAndEncodings(t *testing.T) {
 	for _, content := range []string{
 		"full_name,count\nAnna,12\n",
 		"Full Name; COUNT \nAnna; 12\n",

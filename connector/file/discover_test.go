@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-func TestWhatIsRead(t *testing.T) {
+func TestFileSelection(t *testing.T) {
 	storage := In(FS(files(
 		"logs/a.log", "a\n", "logs/b.txt", "b\n", "logs/2026/c.log", "c\n", "logs/2026/03/d.log", "d\n",
 		"logs/.hidden.log", "x\n", "logs/_tmp/e.log", "x\n", "logs/f.log.part", "f\n", "other/g.log", "g\n",
@@ -79,7 +79,7 @@ func TestLocal(t *testing.T) {
 	want(t, read(t, Source("*/a.txt", Lines())), "1", "2")
 }
 
-func TestWrongUses(t *testing.T) {
+func TestInvalidUsage(t *testing.T) {
 	for _, c := range []struct {
 		src  *Files[string]
 		part string
@@ -113,8 +113,8 @@ func TestMissingInput(t *testing.T) {
 	want(t, read(t, Source("*.txt", Lines(), In(FS(files("a", "x\n")))))) // nothing, with a warning
 }
 
-// watching runs a test in a bubble of virtual time, over a tree that it may
-// change while the source waits.
+// watching runs a test in a synctest bubble, with a file tree that the test may change while the
+// source waits.
 func watching(t *testing.T, test func(t *testing.T, w *watch)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &watch{T: t, tree: &shared{tree: tree{}}, opts: []Option{Watch(time.Second)}}
@@ -144,7 +144,7 @@ func (w *watch) start(from *connectortest.SourceSnapshot) {
 	w.run = start(w, Source("in", Lines(), append(w.opts, In(FS(only{w.tree})))...), 1, from, c)
 }
 
-// reads waits for lines beyond those read before.
+// reads waits for further lines.
 func (w *watch) reads(lines ...string) {
 	w.Helper()
 	before := len(w.run.Records())
@@ -155,12 +155,12 @@ func (w *watch) reads(lines ...string) {
 	w.quiet(3 * time.Second)
 }
 
-// quiet checks that nothing comes for a time.
+// quiet checks that no record is emitted for a duration.
 func (w *watch) quiet(d time.Duration) {
 	w.Helper()
 	before := len(w.run.Records())
 	for range int(d / (100 * time.Millisecond)) {
-		<-time.After(100 * time.Millisecond) // of the bubble
+		<-time.After(100 * time.Millisecond) // virtual time
 		synctest.Wait()
 		for {
 			progress, err := w.run.Step()
@@ -186,7 +186,7 @@ func TestF07ModificationTimes(t *testing.T) {
 		w.start(nil)
 		w.reads("a")
 		w.put("b", "b\n", now.Add(-10*time.Second)) // older than a
-		w.put("c", "c\n", now)                      // as old
+		w.put("c", "c\n", now)                      // as old as a
 		w.reads("b", "c")
 		w.put(".d.tmp", "d\n", now)
 		w.quiet(2 * time.Second)
@@ -204,7 +204,7 @@ func TestF07ModificationTimes(t *testing.T) {
 	})
 }
 
-func TestWhatIsRememberedIsBounded(t *testing.T) {
+func TestEnumeratorStateIsBounded(t *testing.T) {
 	watching(t, func(t *testing.T, w *watch) {
 		w.opts = append(w.opts, Remember(10*time.Second))
 		size := 0
@@ -225,15 +225,15 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 		w.put("late", "late\n", time.Now().Add(-time.Minute))
 		w.quiet(5 * time.Second)
 		if !strings.Contains(w.log.String(), "too old") || !strings.Contains(w.log.String(), "in/late") {
-			t.Errorf("no warning names the file that came late:\n%s", w.log.String())
+			t.Errorf("no warning names the late file:\n%s", w.log.String())
 		}
 		w.start(snap)
 		w.quiet(5 * time.Second) // all 40 are still there, and most are forgotten
 	})
 }
 
-// TestAFileFromTheFuture must not make the source forget the present.
-func TestAFileFromTheFuture(t *testing.T) {
+// A file with a modification time in the future must not make the source ignore current files.
+func TestFileWithFutureModificationTime(t *testing.T) {
 	watching(t, func(t *testing.T, w *watch) {
 		w.put("a", "a\n", time.Now().AddDate(100, 0, 0))
 		w.start(nil)
@@ -254,7 +254,7 @@ func TestQuietFor(t *testing.T) {
 		w.put("new", "ne", time.Now())
 		w.start(nil)
 		w.reads("old")
-		w.put("new", "new\nx\n", time.Now()) // written on
+		w.put("new", "new\nx\n", time.Now()) // still being written
 		w.quiet(8 * time.Second)
 		w.reads("new", "x")
 	})
@@ -276,8 +276,8 @@ func TestGrownAfterItWasRead(t *testing.T) {
 	})
 }
 
-// TestADirectoryThatGoesForAWhile is looked for again.
-func TestADirectoryThatGoesForAWhile(t *testing.T) {
+// A directory that disappears temporarily is scanned again.
+func TestTemporarilyMissingDirectory(t *testing.T) {
 	watching(t, func(t *testing.T, w *watch) {
 		w.put("a", "a\n", time.Now())
 		w.start(nil)
@@ -317,7 +317,7 @@ func TestVanished(t *testing.T) {
 	err := r.Run(deadline(t))
 	wantError(t, err, "in/b", "was removed before", "file.SkipVanished")
 	if !errors.Is(err, fs.ErrNotExist) || errors.Is(err, connector.ErrFatal) {
-		t.Errorf("%v: it may come back", err)
+		t.Errorf("%v: must not be fatal, because the file may reappear", err)
 	}
 	r = begun(SkipVanished())
 	got := r.toEnd()
@@ -354,8 +354,8 @@ func TestChangedWhileItWasRead(t *testing.T) {
 	}
 }
 
-// TestF01ReaderFails is the case's own input; the acceptance suite has every
-// moment of it.
+// TestF01ReaderFails uses the input of case F01. The acceptance suite covers a failure at every
+// other point.
 func TestF01ReaderFails(t *testing.T) {
 	src := Source(".", Lines(blockOf(8)), In(FS(files("a", numbered(10, 20), "b", numbered(20, 30), "c", numbered(30, 40), "d", numbered(40, 50)))))
 	for _, how := range []string{"before any checkpoint", "half read", "the enumerator, too"} {
@@ -410,7 +410,8 @@ func TestF01ReaderFailsWhileItWaits(t *testing.T) {
 	want(t, r.Values(), strings.Fields(numbered(10, 20))...)
 }
 
-// Of a region all readers fail, and none of them can be given what another lost.
+// All readers of a region fail together, so the splits of a failed reader cannot go to another
+// reader.
 func TestF01AllReadersFailWhileTheyWait(t *testing.T) {
 	src := Source(".", Lines(blockOf(8)), In(FS(files("a", numbered(10, 20)))), Watch(time.Hour))
 	r := start(t, src, 2, nil, nil)

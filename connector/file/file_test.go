@@ -24,13 +24,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// epoch is when the files of tests were written.
+// epoch is the modification time of the test files.
 var epoch = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // tree is a file system in memory.
 type tree = fstest.MapFS
 
-// files makes a tree of names and contents in turn.
+// files builds a tree from alternating names and contents.
 func files(namesAndContents ...string) tree {
 	t := tree{}
 	for i := 0; i < len(namesAndContents); i += 2 {
@@ -61,7 +61,7 @@ func (s *shared) change(fn func(tree)) {
 	fn(s.tree)
 }
 
-// only hides what a tree can do beyond Open, which would not lock.
+// only hides all methods of a tree except Open, because the other methods would bypass the lock.
 type only struct{ fs.FS }
 
 type run[T any] struct {
@@ -158,7 +158,7 @@ func wantError(t testing.TB, err error, parts ...string) {
 	}
 	for _, p := range parts {
 		if !strings.Contains(err.Error(), p) {
-			t.Errorf("error %q does not say %q", err, p)
+			t.Errorf("error %q does not contain %q", err, p)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func zstded(frames ...string) string {
 	return b.String()
 }
 
-// chunked is a storage that gives at most n bytes at once.
+// chunked is a storage that returns at most n bytes per read.
 type chunked struct {
 	Storage
 	n int
@@ -204,7 +204,7 @@ type chunks struct {
 
 func (c *chunks) Read(b []byte) (int, error) { return c.ReadCloser.Read(b[:min(len(b), c.n)]) }
 
-// blockOf makes the blocks of lines small.
+// blockOf sets a small block size for reading lines.
 func blockOf(bytes int) LineOption { return func(c *lineConfig) { c.block = bytes } }
 
 func isEOF(err error) bool { return errors.Is(err, io.EOF) }

@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestF01ExactlyOnceThroughFailures runs a job over plain, cut and compressed
-// files whose function fails again and again while checkpoints are taken.
+// TestF01ExactlyOnceThroughFailures runs a job over plain, split and compressed files. The job's
+// function fails repeatedly while checkpoints are taken.
 func TestF01ExactlyOnceThroughFailures(t *testing.T) {
 	fsys, want := fstest.MapFS{}, []string(nil)
 	for i := range 12 {

@@ -45,7 +45,7 @@ func TestF03Lines(t *testing.T) {
 	}
 }
 
-// TestF03LinesOfRanges cuts the files at every place.
+// TestF03LinesOfRanges splits the files at every offset.
 func TestF03LinesOfRanges(t *testing.T) {
 	for _, c := range lineCases {
 		for size := int64(1); size <= 9; size++ {
@@ -146,7 +146,7 @@ func TestF14UndecodableLines(t *testing.T) {
 	wantError(t, fails(t, Source("in/f", JSONLines[click](), storage, refuse)), "in/f", "position 16", "no more")
 }
 
-// remote is a codec that needs something to decode "far", which is away.
+// remote is a codec that needs an unavailable service to decode "far".
 type remote struct{ codec.Codec[string] }
 
 func (r remote) Decode(src []byte) (string, error) {
@@ -159,8 +159,7 @@ func (r remote) Decode(src []byte) (string, error) {
 	return string(src), nil
 }
 
-// A record is not to blame, and not skipped, where the codec lacks something
-// else.
+// A record is not skipped if the codec fails because a dependency is unavailable.
 func TestUnavailableIsNotUndecodable(t *testing.T) {
 	storage := In(FS(files("in/f", "a\nbad\nfar\nb\n")))
 	r := start(t, Source("in/f", LinesOf[string](remote{codec.String()}), storage, SkipUndecodable()), 1, nil, nil)
@@ -183,7 +182,7 @@ func (e exploding) Decode(src []byte) (string, error) {
 	return string(src), nil
 }
 
-func TestPanicOfACodecIsTheRecordsFault(t *testing.T) {
+func TestCodecPanicIsAttributedToTheRecord(t *testing.T) {
 	src := func(opts ...Option) *Files[string] {
 		return Source("f", LinesOf[string](exploding{codec.String()}), append(opts, In(FS(files("f", "a\nbomb\nb\n"))))...)
 	}
@@ -201,9 +200,9 @@ func (b batches) DecodeBatch(dst []string, srcs [][]byte) ([]string, error) {
 	return b.fn(dst, srcs), nil
 }
 
-// TestBatchDecoderOfAnotherNumberOfValues: a line must not be lost, nor get the
-// position of another one.
-func TestBatchDecoderOfAnotherNumberOfValues(t *testing.T) {
+// If a batch decoder returns the wrong number of values, no line may be lost or get the position of
+// another line.
+func TestBatchDecoderReturnsWrongNumberOfValues(t *testing.T) {
 	for count, fn := range map[string]func([]string, [][]byte) []string{
 		"appended 2 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b") },
 		"appended 4 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b", "c", "d") },
@@ -224,8 +223,8 @@ func TestPanicOfABatchDecoderIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// TestLinesAllocateByTheBlock reads lines without an allocation for each.
-func TestLinesAllocateByTheBlock(t *testing.T) {
+// TestLinesAllocatePerBlock checks that reading does not allocate for each line.
+func TestLinesAllocatePerBlock(t *testing.T) {
 	content := bytes.Repeat([]byte("a line of forty bytes, the end included\n"), 40_000)
 	part := NewPart(t.Context(), FS(files("f", string(content))), cut(Info{Path: "f", Size: int64(len(content))}, 0)[0], BySuffix)
 	var into splitreader.Batch[string]
@@ -285,8 +284,7 @@ func FuzzLines(f *testing.F) {
 	})
 }
 
-// readResuming reads a split, n records at a time, each time from where the
-// last ended.
+// readResuming reads a split n records at a time, resuming from the previous position each time.
 func readResuming[T any](t *testing.T, f Format[T], s Split, storage Storage, n int) (all []T) {
 	t.Helper()
 	for {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/jobtest"
 )
 
-// Readers fail alone while the enumerator hands out parts of files.
+// Readers fail individually while the enumerator assigns file ranges.
 func TestRegionsFail(t *testing.T) {
 	fsys, want := fstest.MapFS{}, []string(nil)
 	for i := range 9 {

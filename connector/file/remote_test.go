@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// bucket is a storage at test://bucket that fails as scripted, and checks that
-// everybody closes it.
+// bucket is a storage at test://bucket that fails as scripted, and checks that it is closed as
+// often as it is opened.
 type bucket struct {
 	storagetest.Scheme
 	*storagetest.Faulty
@@ -56,7 +56,7 @@ func (b *bucket) put(t *testing.T, name, content string) {
 	}
 }
 
-// at reads below the path of a URL.
+// at reads the files under the path of a URL.
 func (b *bucket) at(path string) Option { return In(Remote(&b.Scheme, "test://bucket"+path)) }
 
 func TestRemoteAcceptance(t *testing.T) {
@@ -69,7 +69,7 @@ func TestRemoteAcceptance(t *testing.T) {
 	}
 }
 
-func TestWhatIsReadRemotely(t *testing.T) {
+func TestRemoteFileSelection(t *testing.T) {
 	b := newBucket(t, "logs/a.log", "a\n", "logs/2026/c.log", "c\n", "logs/2026/03/d.log", "d\n", "logs/_tmp/e.log", "x\n", "logs-2/g.log", "g\n")
 	for _, c := range []struct {
 		url, where string
@@ -89,9 +89,9 @@ func TestWhatIsReadRemotely(t *testing.T) {
 	}
 }
 
-// A file of many chunks is read from anywhere.
+// A file of many chunks can be read from any offset.
 func TestRemoteChunks(t *testing.T) {
-	content := numbered(0, 1_500_000) // some 10 MB
+	content := numbered(0, 1_500_000) // about 10 MB
 	b := newBucket(t, "a", content)
 	s := newRemote(&b.Scheme, "test://bucket")
 	defer s.opener.Close()
@@ -151,7 +151,7 @@ func TestRemoteWatch(t *testing.T) {
 			if _, err := r.Step(); err != nil {
 				t.Fatal(err)
 			}
-			<-time.After(time.Second) // of the bubble
+			<-time.After(time.Second) // virtual time
 		}
 		b.put(t, "in/b.log", "b\n")
 		reads("b")
@@ -245,7 +245,7 @@ func TestRemoteMisuse(t *testing.T) {
 }
 
 // A compressed file is read again up to the position of the snapshot.
-func TestRemoteGzipGoesOn(t *testing.T) {
+func TestRemoteGzipResumes(t *testing.T) {
 	var lines []string
 	for i := range 200_000 {
 		lines = append(lines, strconv.Itoa(i))

@@ -47,7 +47,7 @@ func wantInAllRanges[T comparable](t *testing.T, f Format[T], content string, re
 	}
 }
 
-func TestStoredFormsInRangesAndAfterRestarts(t *testing.T) {
+func TestEncodingsInRangesAndAfterRestarts(t *testing.T) {
 	// In UTF-16 these characters contain the bytes of LF and CR, also across two code units.
 	const odd = "\u0a0d\u0100\u0a41\u0d0a\U0001F600\ufffd"
 	for _, c := range []*charset{{name: "plain"}, utf8Charset, utf16LE, utf16BE, utf32LE, utf32BE} {

@@ -145,7 +145,7 @@ func TestDecimals(t *testing.T) {
 		givesRow(t, content, mills{-19990})
 		refuses[int64](t, content, "decimal(2:")
 		if got, err := rowsOf[tenths](content); err == nil {
-			t.Errorf("a place was cut off: %v", got)
+			t.Errorf("a decimal digit was cut off: %v", got)
 		}
 	}
 	wide := one(t, goparquet.Decimal(22, 30, goparquet.ByteArrayType), []byte{0xff, 0, 0, 0, 0, 0, 0, 0, 0})

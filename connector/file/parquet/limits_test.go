@@ -84,7 +84,7 @@ func TestLimits(t *testing.T) {
 	refusedCheaply[cell[[][60]byte]](t, Limits{}, list, "RowBytes")
 }
 
-// claim is a page that has only a header. Decompressing it would report damage.
+// claim is a page that has only a header. Decompressing it would report corruption.
 func claim(t testing.TB, typ meta.PageType, size, count int32) []byte {
 	h := meta.PageHeader{Type: typ, UncompressedPageSize: size, CompressedPageSize: 1}
 	h.DataPageHeader.Valid, h.DataPageHeader.V.NumValues = typ == meta.DataPage, count

@@ -117,7 +117,7 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// TestRanges cuts a file into ranges of every size.
+// TestRanges splits a file into ranges of every size.
 func TestRanges(t *testing.T) {
 	want := visits(60)
 	content := written(t, want, 7)

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// A file of an object storage is read in few requests, each of many pages.
+// A file in object storage is read with few requests, each of which covers many pages.
 func TestRemote(t *testing.T) {
 	const rows, groups, columns = 30_000, 3, 3
 	want := visits(rows)
@@ -27,7 +27,8 @@ func TestRemote(t *testing.T) {
 	if err != nil || !slices.Equal(keys(got), keys(want)) {
 		t.Errorf("%d values, %v", len(got), err)
 	}
-	// The footer takes some, and each column of a group its dictionary and its pages.
+	// The footer needs a few requests, and each column of a row group needs requests for its
+	// dictionary and pages.
 	if n := faulty.Calls(storagetest.GetRange); n > 5+groups*columns*2 {
 		t.Errorf("%d requests", n)
 	}
