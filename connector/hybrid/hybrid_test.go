@@ -39,7 +39,7 @@ type reassigned struct{ *datagen.Sequence[int64] }
 
 func (reassigned) ReassignSplits() bool { return true }
 
-// handing is a source whose enumerator hands over where it ends.
+// handing is a source whose enumerator passes its end position to the next source.
 type handing struct {
 	*datagen.Sequence[int64]
 	end string
@@ -61,7 +61,7 @@ func (h handingOver) HandOver() ([]byte, error) { return []byte(h.end), nil }
 // parallelism.
 func slice(first, last int64) *datagen.Sequence[int64] { return datagen.FromSlice(upTo(last)[first:]) }
 
-// from makes the source at a position.
+// from creates the source at a position.
 func from(position []byte) (connector.Source[int64, datagen.Split, datagen.Enumeration], error) {
 	var first int64
 	_, err := fmt.Sscan(string(position), &first)
@@ -111,7 +111,7 @@ func TestAcceptance(t *testing.T) {
 	}
 }
 
-// Files, of which readers ask for one after the other, before and behind others.
+// A file source, whose readers request one file at a time, runs before and after other sources.
 func TestAcceptanceWithFiles(t *testing.T) {
 	dir := t.TempDir()
 	var want, live []string
@@ -158,7 +158,7 @@ func start(t *testing.T, s *hybrid.Source[int64], parallelism int, from *connect
 	return r
 }
 
-// Nothing of a source is emitted before all of the one before it is.
+// A source emits nothing until the previous source has emitted all of its records.
 func TestSourcesFollowEachOther(t *testing.T) {
 	for _, p := range []int{1, 2, 5} {
 		r := start(t, hybrid.Then(hybrid.Then(hybrid.New(numbers(0, 30)), numbers(100, 3)), numbers(200, 50)), p, nil)
@@ -176,7 +176,7 @@ func TestSourcesFollowEachOther(t *testing.T) {
 	}
 }
 
-// Where the next source begins is found once, if a checkpoint has kept it.
+// The start position of the next source is not computed again once a checkpoint has stored it.
 func TestPositionIsKept(t *testing.T) {
 	found := 0
 	chain := func() *hybrid.Source[int64] {
@@ -214,9 +214,9 @@ func TestPositionIsKept(t *testing.T) {
 	}
 }
 
-// A reader that fails alone after the switch goes back to the source before, and
-// reads what is left of it before it joins the others.
-func TestReaderIsLedThroughTheSourcesBetween(t *testing.T) {
+// A reader that fails individually after the switch returns to the previous source, and reads its
+// remaining records before it joins the other readers.
+func TestFailedReaderCatchesUpThroughEarlierSources(t *testing.T) {
 	r := start(t, hybrid.Then(hybrid.Then(hybrid.New(numbers(0, 40)), numbers(100, 4)), numbers(200, 40)), 2, nil)
 	r.Batch = 3
 	if err := r.Count(t.Context(), 12); err != nil {
@@ -287,7 +287,7 @@ func TestBadChains(t *testing.T) {
 			}
 			for _, w := range tc.wants {
 				if !strings.Contains(err.Error(), w) {
-					t.Errorf("%v does not say %q", err, w)
+					t.Errorf("%v does not contain %q", err, w)
 				}
 			}
 			if errors.Is(err, connector.ErrFatal) != tc.fatal {
@@ -297,7 +297,7 @@ func TestBadChains(t *testing.T) {
 	}
 }
 
-// A snapshot of another chain is refused, in words.
+// A snapshot of a different chain is refused with a readable error.
 func TestSnapshotOfAnotherChain(t *testing.T) {
 	r := start(t, hybrid.Then(hybrid.New(numbers(0, 2)), numbers(2, 10)), 1, nil)
 	r.Batch = 1
@@ -343,6 +343,6 @@ func TestDescription(t *testing.T) {
 	base := hybrid.New(numbers(0, 1))
 	a, b := hybrid.Then(base, numbers(1, 1)), hybrid.Then(base, numbers(2, -1))
 	if !a.Bounded() || b.Bounded() || !base.Bounded() {
-		t.Error("two chains with one beginning share more than that")
+		t.Error("two chains with a common prefix share more than the prefix")
 	}
 }

@@ -41,7 +41,7 @@ func TestArchiveThenTopic(t *testing.T) {
 	}
 	defer client.Close()
 
-	// All events are in the topic, the first ones in files, too.
+	// The topic has all events, and the files also have the first events.
 	fsys, want := fstest.MapFS{}, []string(nil)
 	var records []*kgo.Record
 	for i := range sent {
@@ -59,7 +59,7 @@ func TestArchiveThenTopic(t *testing.T) {
 	broker := kafka.Client(kgo.SeedBrokers(fake.ListenAddrs()...))
 	chain := hybrid.ThenAt(hybrid.New(file.Source("archive", file.Lines(), file.In(file.FS(fsys)))),
 		hybrid.Switch[string, kafka.Split, kafka.Enumeration]{
-			Position: func(context.Context, []byte) ([]byte, error) { return []byte(fmt.Sprint(archived)), nil }, // as a manifest would say
+			Position: func(context.Context, []byte) ([]byte, error) { return []byte(fmt.Sprint(archived)), nil }, // as if read from a manifest
 			Source: func(position []byte) (connector.Source[string, kafka.Split, kafka.Enumeration], error) {
 				var offset int64
 				_, err := fmt.Sscan(string(position), &offset)

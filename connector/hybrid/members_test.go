@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/connector/hybrid"
 )
 
-// Events, requests, gauges and completed checkpoints reach the source that they
-// concern, while it is read.
-func TestSourcesAreTalkedToInTheirTime(t *testing.T) {
+// Events, requests, gauges and completed checkpoints reach the source that they concern, while that
+// source is active.
+func TestCallsReachTheActiveSource(t *testing.T) {
 	j := &journal{}
 	first := &probe{Sequence: slice(0, 2), name: "first", journal: j}
 	second := &probe{Sequence: slice(2, 4), name: "second", journal: j}
@@ -28,7 +28,7 @@ func TestSourcesAreTalkedToInTheirTime(t *testing.T) {
 	_, err = r.Snapshot(1)
 	must(t, err)
 	must(t, r.Count(t.Context(), 3))
-	must(t, r.Complete(1)) // which the second source knows nothing of
+	must(t, r.Complete(1)) // the second source was not part of this checkpoint
 	_, err = r.Snapshot(2)
 	must(t, err)
 	must(t, r.Complete(2))
@@ -57,9 +57,9 @@ func TestSourcesAreTalkedToInTheirTime(t *testing.T) {
 	}
 }
 
-// One source calls again and again, of the next a call is in progress when its
-// time is over: neither gets a result afterwards, and each is closed when no
-// call is left.
+// The first source makes repeated asynchronous calls, and the second has a call in progress at its
+// switch. Neither source receives a result after its switch, and each is closed once its calls have
+// returned.
 func TestCallsEndWithTheirSource(t *testing.T) {
 	j := &journal{}
 	begun, gone, let := make(chan struct{}), make(chan struct{}), make(chan struct{})
@@ -98,13 +98,13 @@ func TestCallsEndWithTheirSource(t *testing.T) {
 	}))
 	over := j.lines[j.index(t, "polling reader 0 closed"):]
 	if slices.Contains(over, "polling called") || j.has("slow called") {
-		t.Errorf("a source whose time is over got the result of a call: %q", over)
+		t.Errorf("a source received the result of a call after its switch: %q", over)
 	}
 }
 
-// What a reader that failed said before must not be taken for the word of its
-// successor, which reads again.
-func TestAReaderThatFailedIsNotOver(t *testing.T) {
+// If a reader reports that it has finished and then fails, the report does not apply to its
+// replacement, which reads the splits again.
+func TestFailedReaderDoesNotCountAsFinished(t *testing.T) {
 	for steps := range 12 { // the failure comes before and after each step
 		r := start(t, hybrid.Then(hybrid.New(numbers(0, 4)), slice(4, 6)), 2, nil)
 		r.Batch = 1
@@ -116,7 +116,7 @@ func TestAReaderThatFailedIsNotOver(t *testing.T) {
 		_, err := r.Step()
 		must(t, err)
 		must(t, r.Pause(1, []string{"1/1"}, nil))
-		for range 100 { // time to switch, which must not be used
+		for range 100 { // enough steps for a switch, which must not happen
 			_, err := r.Step()
 			must(t, err)
 			runtime.Gosched()
@@ -131,8 +131,8 @@ func TestAReaderThatFailedIsNotOver(t *testing.T) {
 	}
 }
 
-// A reader fails while the position is looked for, and has not read all of the
-// source before when it is found.
+// A reader fails while the next source's position is computed, and has not finished the previous
+// source when the position is ready.
 func TestAReaderFailsDuringTheSwitch(t *testing.T) {
 	asked, let := make(chan struct{}, 2), make(chan struct{})
 	chain := hybrid.ThenAt(hybrid.New(slice(0, 4)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
@@ -168,7 +168,7 @@ func TestAReaderFailsDuringTheSwitch(t *testing.T) {
 
 // Splits of a source that was created at the switch go back to its enumerator if that source
 // reassigns splits.
-func TestAMadeSourceReassigns(t *testing.T) {
+func TestSourceCreatedAtTheSwitchReassigns(t *testing.T) {
 	back := 0
 	chain := hybrid.ThenAt(hybrid.New(slice(0, 2)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
 		Source: func([]byte) (connector.Source[int64, datagen.Split, datagen.Enumeration], error) {
@@ -187,7 +187,7 @@ func TestAMadeSourceReassigns(t *testing.T) {
 	}
 }
 
-// counted is a source that counts the splits which it gets back.
+// counted is a source that counts the splits that are returned to it.
 type counted struct {
 	*datagen.Sequence[int64]
 	back *int
@@ -210,9 +210,9 @@ func (c countingBack) AddSplitsBack(splits []datagen.Split, subtask int) error {
 	return c.Enumerator.AddSplitsBack(splits, subtask)
 }
 
-// Both readers fail when they are in the third source, and one goes back to the
-// first, the other to the second. A snapshot of that is restored: with one
-// reader, that has splits of both.
+// Both readers fail in the third source. One returns to the first source, and the other to the
+// second. A snapshot of this state is restored with a single reader, which then has splits of both
+// sources.
 func TestReadersThatAreFarBehind(t *testing.T) {
 	chain := hybrid.Then(hybrid.Then(hybrid.New(numbers(0, 6)), slice(6, 12)), slice(12, 20))
 	r := start(t, chain, 2, nil)

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/hybrid"
 )
 
-// A chain may be a source of another chain, at any place.
+// A chain may be a source of another chain, at any position.
 func TestChainInAChain(t *testing.T) {
 	two := func(first, middle, last int64) *hybrid.Source[int64] {
 		return hybrid.Then(hybrid.New(slice(first, middle)), slice(middle, last))

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 )
 
-// journal notes what happens to the members of a run, in order.
+// journal records the events of the sources in a run, in order.
 type journal struct{ lines []string }
 
 func (j *journal) add(format string, args ...any) {

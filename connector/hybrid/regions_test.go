@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/jobtest"
 )
 
-// Readers fail alone, before a switch, while others have switched, and after it,
-// also where a chain is a source of another one.
+// Readers fail individually: before a switch, after other readers have switched, and after their
+// own switch. The test also covers nested chains.
 func TestRegionsFail(t *testing.T) {
 	const archived, sent = 500, 1000
 	fsys, want := fstest.MapFS{}, []string(nil)
