@@ -32,7 +32,7 @@ func generator(t testing.TB, c Config) *Generator {
 	return g
 }
 
-// near checks a share of something.
+// near checks that a proportion is close to the expected value.
 func near(t *testing.T, what string, got, want, tolerance float64) {
 	t.Helper()
 	if math.Abs(got-want) > tolerance {
@@ -40,8 +40,7 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 	}
 }
 
-// Of 50 events in a row the first is a person, the next three are auctions; ids
-// count up.
+// In every 50 events, the first is a person and the next three are auctions. Ids are sequential.
 func TestKindsAndIDs(t *testing.T) {
 	g := generator(t, Config{})
 	persons, auctions := int64(1000), int64(1000)
@@ -96,7 +95,7 @@ func TestDistributionOfBids(t *testing.T) {
 		if b.Bidder == 1000+(lastPerson-1000)/100*100+1 {
 			hotBidder++
 		}
-		if b.Price < 100_000 { // half of the way by the logarithm
+		if b.Price < 100_000 { // the midpoint on a logarithmic scale
 			cheap++
 		}
 		if strings.HasPrefix(b.Channel, "channel-") {
@@ -107,7 +106,7 @@ func TestDistributionOfBids(t *testing.T) {
 			}
 			if _, id, ok := strings.Cut(b.URL, "&channel_id="); ok {
 				withID++
-				// The bits of the number backwards, without the sign.
+				// The number with its bits reversed, without the sign.
 				if r := int32(bits.Reverse32(n)); id != fmt.Sprint(max(r, -r)) {
 					t.Fatalf("channel %d has id %s", n, id)
 				}
@@ -174,7 +173,7 @@ func TestDistributionOfPeopleAndAuctions(t *testing.T) {
 	}
 }
 
-// A group has the events it would have in order, and no other.
+// Each out-of-order group has exactly the events that it would have in order.
 func TestOutOfOrder(t *testing.T) {
 	const group = 100
 	g, sorted := generator(t, Config{OutOfOrder: group}), generator(t, Config{})
@@ -202,7 +201,7 @@ func TestOutOfOrder(t *testing.T) {
 }
 
 // Events must not change between releases, because a restored job resumes the same sequence.
-func TestEventsStay(t *testing.T) {
+func TestEventsAreStableAcrossReleases(t *testing.T) {
 	g := generator(t, Config{Seed: 1})
 	for i, want := range map[int64]string{
 		0:     `{ID:1000 Name:Vicky Spencer EmailAddress:dvpr@pdtz.com CreditCard:8204 6707 1088 4607 City:Seattle State:WA DateTime:1436918400000 Extra:xpgyrnsbvvvgkthjhvgvvjkfkdchbnaawpxffrmgagpclmlrqjjfhmjwlehmahvcijnbwnqqgdflkxtwoucujxrnqcblhrawytuglxtkdvvvsfrdqtykmtrfnkduzwpvdpgutcfefhygwbxracklkr}`,
@@ -266,7 +265,7 @@ func TestAcceptance(t *testing.T) {
 	})
 }
 
-// Query 7 in small: the highest bid of each second, at any parallelism.
+// A small version of query 7: the highest bid of each second, at any parallelism.
 func TestHighestBids(t *testing.T) {
 	c := Config{Events: 50_000, OutOfOrder: 200}
 	g := generator(t, c)
