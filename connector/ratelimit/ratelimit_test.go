@@ -19,35 +19,37 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// seat is a reader's context.
-type seat struct {
+// readerContext is a fake reader context.
+type readerContext struct {
 	connector.ReaderContext
 	subtask, of int
 	interval    time.Duration
 	woken       chan struct{}
 }
 
-func newSeat(subtask, of int) seat {
-	return seat{subtask: subtask, of: of, woken: make(chan struct{}, 1)}
+func newReaderContext(subtask, of int) readerContext {
+	return readerContext{subtask: subtask, of: of, woken: make(chan struct{}, 1)}
 }
 
-func (s seat) Subtask() int             { return s.subtask }
-func (s seat) Parallelism() int         { return s.of }
-func (s seat) Config() connector.Config { return connector.Config{CheckpointInterval: s.interval} }
-func (s seat) Wake() {
+func (s readerContext) Subtask() int     { return s.subtask }
+func (s readerContext) Parallelism() int { return s.of }
+func (s readerContext) Config() connector.Config {
+	return connector.Config{CheckpointInterval: s.interval}
+}
+func (s readerContext) Wake() {
 	select {
 	case s.woken <- struct{}{}:
 	default:
 	}
 }
 
-// eater emits all that it is allowed.
-type eater struct {
+// greedyReader emits as many records as the limiter allows.
+type greedyReader struct {
 	eaten atomic.Int64
 	share Share
 }
 
-func join(t *testing.T, l Limiter, s seat) Share {
+func join(t *testing.T, l Limiter, s readerContext) Share {
 	t.Helper()
 	share, err := l.Join(s)
 	if err != nil {
@@ -56,10 +58,10 @@ func join(t *testing.T, l Limiter, s seat) Share {
 	return share
 }
 
-// eat starts an eater, which ends with ctx.
-func eat(ctx context.Context, t *testing.T, l Limiter, s seat) *eater {
+// startGreedy starts a greedyReader, which runs until ctx ends.
+func startGreedy(ctx context.Context, t *testing.T, l Limiter, s readerContext) *greedyReader {
 	t.Helper()
-	e := &eater{share: join(t, l, s)}
+	e := &greedyReader{share: join(t, l, s)}
 	go func() {
 		defer e.share.Close()
 		for ctx.Err() == nil {
@@ -77,8 +79,8 @@ func eat(ctx context.Context, t *testing.T, l Limiter, s seat) *eater {
 	return e
 }
 
-// between checks how many were eaten since the last call.
-func (e *eater) between(t *testing.T, low, high int64) {
+// between checks how many records were emitted since the last call.
+func (e *greedyReader) between(t *testing.T, low, high int64) {
 	t.Helper()
 	synctest.Wait()
 	if n := e.eaten.Swap(0); n < low || n > high {
@@ -86,16 +88,16 @@ func (e *eater) between(t *testing.T, low, high int64) {
 	}
 }
 
-func TestRateIsSharedByWhoHasRecords(t *testing.T) {
+func TestRateIsSharedByReadersWithRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r := PerSecond(1000)
-		join(t, r, newSeat(2, 3)) // has never anything
-		a := eat(ctx, t, r, newSeat(0, 3))
+		join(t, r, newReaderContext(2, 3)) // never has records
+		a := startGreedy(ctx, t, r, newReaderContext(0, 3))
 		time.Sleep(10 * time.Second)
 		a.between(t, 9990, 10100)
 
-		b := eat(ctx, t, r, newSeat(1, 3))
+		b := startGreedy(ctx, t, r, newReaderContext(1, 3))
 		time.Sleep(10 * time.Second)
 		a.between(t, 4990, 5100)
 		b.between(t, 4990, 5100)
@@ -113,7 +115,7 @@ func TestRateIsChanged(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		r := PerSecond(0)
-		e := eat(ctx, t, r, newSeat(0, 1))
+		e := startGreedy(ctx, t, r, newReaderContext(0, 1))
 		time.Sleep(time.Hour)
 		e.between(t, 0, 0)
 		for _, rate := range []float64{100, 10_000, 0.1} {
@@ -133,10 +135,11 @@ func TestRateIsChanged(t *testing.T) {
 	})
 }
 
-// What cannot be cut apart goes together, and is paid for afterwards.
+// Records that cannot be separated are emitted together, and the excess is deducted from the later
+// allowance.
 func TestMoreThanAllowedIsADebt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSeat(0, 1)
+		s := newReaderContext(0, 1)
 		share := join(t, PerSecond(10), s)
 		defer share.Close()
 		time.Sleep(time.Second)
@@ -160,13 +163,13 @@ func TestMoreThanAllowedIsADebt(t *testing.T) {
 	})
 }
 
-func TestRatesThatAreNone(t *testing.T) {
+func TestInvalidAndUnlimitedRates(t *testing.T) {
 	for _, n := range []float64{-1, math.NaN(), math.Inf(-1)} {
-		if _, err := PerSecond(n).Join(newSeat(0, 1)); err == nil || !strings.Contains(err.Error(), "not below 0") {
+		if _, err := PerSecond(n).Join(newReaderContext(0, 1)); err == nil || !strings.Contains(err.Error(), "not below 0") {
 			t.Errorf("rate of %v: %v", n, err)
 		}
 	}
-	share := join(t, PerSecond(math.Inf(1)), newSeat(0, 1))
+	share := join(t, PerSecond(math.Inf(1)), newReaderContext(0, 1))
 	defer share.Close()
 	for range 3 {
 		if n := share.Allow(1000); n != 1000 {
@@ -177,8 +180,8 @@ func TestRatesThatAreNone(t *testing.T) {
 }
 
 func TestPerCheckpoint(t *testing.T) {
-	with := func(s seat) seat { s.interval = time.Second; return s }
-	a, b := join(t, PerCheckpoint(5), with(newSeat(0, 2))), join(t, PerCheckpoint(5), with(newSeat(1, 2)))
+	with := func(s readerContext) readerContext { s.interval = time.Second; return s }
+	a, b := join(t, PerCheckpoint(5), with(newReaderContext(0, 2))), join(t, PerCheckpoint(5), with(newReaderContext(1, 2)))
 	steps := []struct {
 		share Share
 		want  int
@@ -204,10 +207,10 @@ func TestPerCheckpoint(t *testing.T) {
 		t.Errorf("%d records after two further checkpoints, want the 2 of one", n)
 	}
 
-	if _, err := PerCheckpoint(1).Join(with(newSeat(0, 2))); err == nil || !strings.Contains(err.Error(), "at least 2") {
+	if _, err := PerCheckpoint(1).Join(with(newReaderContext(0, 2))); err == nil || !strings.Contains(err.Error(), "at least 2") {
 		t.Errorf("one record for two readers: %v", err)
 	}
-	if _, err := PerCheckpoint(5).Join(newSeat(0, 1)); err == nil || !strings.Contains(err.Error(), "execution.checkpointing.interval") {
+	if _, err := PerCheckpoint(5).Join(newReaderContext(0, 1)); err == nil || !strings.Contains(err.Error(), "execution.checkpointing.interval") {
 		t.Errorf("without checkpoints: %v", err)
 	}
 }
