@@ -13,12 +13,12 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
-// span is a split: the numbers from Next up to Last, of a server.
+// span is a split of the numbers from Next up to Last, served by a fake server.
 type span struct {
 	Server     string
 	First      int64
 	Next, Last int64
-	// Odd is how many odd numbers were read, of a source that counts.
+	// Odd is the number of odd values read, if the source counts them.
 	Odd int64
 }
 
@@ -37,7 +37,7 @@ func numbers() (n []int64) {
 	return n
 }
 
-// spans is a source on the kit.
+// spans is a source built with this package.
 type spans struct {
 	reader func(connector.ReaderContext) (connector.Reader[int64, span], error)
 }
@@ -48,9 +48,9 @@ func (spans) EnumeratorCodec() codec.Codec[[]span] { return codec.JSON[[]span]()
 
 func (spans) NewEnumerator(ctx connector.EnumeratorContext[span], restored *[]span) (connector.Enumerator[span, []span], error) {
 	if restored != nil {
-		return &dealer{ctx: ctx, left: *restored}, nil
+		return &assigner{ctx: ctx, left: *restored}, nil
 	}
-	return &dealer{ctx: ctx, left: slices.Clone(all)}, nil
+	return &assigner{ctx: ctx, left: slices.Clone(all)}, nil
 }
 
 func (s spans) NewReader(ctx connector.ReaderContext) (connector.Reader[int64, span], error) {
@@ -58,13 +58,13 @@ func (s spans) NewReader(ctx connector.ReaderContext) (connector.Reader[int64, s
 	return s.reader(ctx)
 }
 
-// dealer gives each reader that asks two spans at once.
-type dealer struct {
+// assigner assigns two spans for each split request.
+type assigner struct {
 	ctx  connector.EnumeratorContext[span]
 	left []span
 }
 
-func (d *dealer) HandleSplitRequest(subtask int, _ string) error {
+func (d *assigner) HandleSplitRequest(subtask int, _ string) error {
 	if len(d.left) == 0 {
 		return d.ctx.NoMoreSplits(subtask)
 	}
@@ -74,13 +74,13 @@ func (d *dealer) HandleSplitRequest(subtask int, _ string) error {
 	return d.ctx.Assign(subtask, next...)
 }
 
-func (d *dealer) AddSplitsBack(s []span, _ int) error { d.left = append(d.left, s...); return nil }
-func (d *dealer) Snapshot(int64) ([]span, error)      { return append([]span{}, d.left...), nil }
-func (d *dealer) Start() error                        { return nil }
-func (d *dealer) AddReader(int) error                 { return nil }
-func (d *dealer) HandleSourceEvent(int, any) error    { return nil }
-func (d *dealer) CheckpointComplete(int64) error      { return nil }
-func (d *dealer) Close() error                        { return nil }
+func (d *assigner) AddSplitsBack(s []span, _ int) error { d.left = append(d.left, s...); return nil }
+func (d *assigner) Snapshot(int64) ([]span, error)      { return append([]span{}, d.left...), nil }
+func (d *assigner) Start() error                        { return nil }
+func (d *assigner) AddReader(int) error                 { return nil }
+func (d *assigner) HandleSourceEvent(int, any) error    { return nil }
+func (d *assigner) CheckpointComplete(int64) error      { return nil }
+func (d *assigner) Close() error                        { return nil }
 
 // client is a SplitReader: it fetches three numbers of one span, then of the
 // next.

@@ -19,7 +19,7 @@ type lengths struct {
 
 func (l lengths) DecodeBatch(dst []int64, srcs [][]byte) ([]int64, error) { return l.fn(dst, srcs) }
 
-func TestDecodeTogether(t *testing.T) {
+func TestBatchDecoding(t *testing.T) {
 	srcs := [][]byte{[]byte("a"), []byte("bb")}
 	for _, c := range []struct {
 		name string
@@ -42,7 +42,7 @@ func TestDecodeTogether(t *testing.T) {
 	}
 }
 
-func TestPanicIsWarnedOfOnce(t *testing.T) {
+func TestPanicIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
 	w := &PanicWarning{Log: slog.New(slog.NewTextHandler(&log, nil))}
 	c := lengths{codec.Int64(), func([]int64, [][]byte) ([]int64, error) { panic("too many") }}

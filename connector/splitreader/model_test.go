@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-// crowd is a reader of several SplitReaders, which are scripts.
-type crowd struct {
+// multiReader is a reader with several scripted SplitReaders.
+type multiReader struct {
 	*testing.T
 	scripts []*script // in the order in which they were opened
 	reader  *Reader[int, split]
@@ -22,9 +22,9 @@ type crowd struct {
 	out     *connector.Output[int]
 }
 
-// gather starts a reader whose scripts the test waits for with synctest.Wait.
-func gather(t *testing.T, m Model[split], opts ...Option) *crowd {
-	c := &crowd{T: t, out: connector.NewOutput[int](100)}
+// newMultiReader starts a reader whose scripts the test waits for with synctest.Wait.
+func newMultiReader(t *testing.T, m Model[split], opts ...Option) *multiReader {
+	c := &multiReader{T: t, out: connector.NewOutput[int](100)}
 	c.engine = engine{ctx: t.Context(), wake: make(chan struct{}, 1)}
 	c.reader = NewWith(c.engine, func() (SplitReader[int, split], error) {
 		s := newScript()
@@ -48,7 +48,7 @@ func gather(t *testing.T, m Model[split], opts ...Option) *crowd {
 }
 
 // add adds splits one by one, so that scripts open in their order.
-func (c *crowd) add(ids ...string) {
+func (c *multiReader) add(ids ...string) {
 	c.Helper()
 	for _, id := range ids {
 		if err := c.reader.AddSplits([]split{{id: id}}); err != nil {
@@ -58,8 +58,8 @@ func (c *crowd) add(ids ...string) {
 	}
 }
 
-// emits polls all there is and checks which splits it is of.
-func (c *crowd) emits(want ...string) {
+// emits polls all available records and checks which splits they belong to.
+func (c *multiReader) emits(want ...string) {
 	c.Helper()
 	var got []string
 	for {
@@ -80,7 +80,7 @@ func (c *crowd) emits(want ...string) {
 	}
 }
 
-func (c *crowd) told(want ...string) {
+func (c *multiReader) told(want ...string) {
 	c.Helper()
 	var got []string
 	for _, s := range c.scripts {
@@ -100,7 +100,7 @@ func last(id string) Batch[int] {
 func TestFetcherPerSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var finished []string
-		c := gather(t, FetcherPerSplit[split](), OnFinished(func(id string) { finished = append(finished, id) }))
+		c := newMultiReader(t, FetcherPerSplit[split](), OnFinished(func(id string) { finished = append(finished, id) }))
 		c.add("a", "b", "c")
 		c.told("add [{a 0}]", "add [{b 0}]", "add [{c 0}]")
 		c.scripts[1].feed <- last("b")
@@ -123,7 +123,7 @@ func TestFetcherPerSplit(t *testing.T) {
 
 func TestFetcherPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := gather(t, FetcherPool[split](3))
+		c := newMultiReader(t, FetcherPool[split](3))
 		of := map[string]int{}
 		for i := range 60 {
 			id := fmt.Sprint(i)
@@ -154,14 +154,14 @@ func TestFetcherPool(t *testing.T) {
 		synctest.Wait()
 		c.add("7")
 		if len(c.scripts) != 3 || !strings.Contains(strings.Join(c.scripts[of["7"]].calls[1:], " "), "{7 ") {
-			t.Errorf("%d fetchers; split 7 did not go where it was", len(c.scripts))
+			t.Errorf("%d fetchers; split 7 did not return to its fetcher", len(c.scripts))
 		}
 	})
 }
 
 func TestFetcherBy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := gather(t, FetcherBy(byLetter))
+		c := newMultiReader(t, FetcherBy(byLetter))
 		c.add("x1", "y1", "x2")
 		c.told("add [{x1 0}]; add [{x2 0}]", "add [{y1 0}]")
 		c.scripts[0].feed <- last("x1")
@@ -174,12 +174,12 @@ func TestFetcherBy(t *testing.T) {
 	})
 }
 
-// A fetcher that cannot pause its splits stops when they are paused; the others
-// go on, and what it had fetched comes when they are resumed.
-func TestPausedSplitHoldsUpItsFetcherOnly(t *testing.T) {
+// A fetcher that cannot pause individual splits stops when its splits are paused. The other
+// fetchers continue, and its fetched records are emitted when the splits are resumed.
+func TestPausedSplitBlocksOnlyItsFetcher(t *testing.T) {
 	for _, m := range []Model[split]{FetcherPerSplit[split](), FetcherBy(byLetter)} {
 		synctest.Test(t, func(t *testing.T) {
-			c := gather(t, m, Capacity(2))
+			c := newMultiReader(t, m, Capacity(2))
 			c.add("a1", "b1")
 			if err := c.reader.PauseSplits([]string{"a1"}, nil); err != nil {
 				t.Fatal(err)
@@ -202,11 +202,11 @@ func TestPausedSplitHoldsUpItsFetcherOnly(t *testing.T) {
 
 func byLetter(s split) string { return s.id[:1] }
 
-// A split would wait for a paused one of the same fetcher if that cannot pause it
-// alone: then none is.
+// If a fetcher cannot pause a single split, pausing it would block the fetcher's other splits. In
+// that case no split is paused.
 func TestSplitsThatCannotBePausedAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := gather(t, FetcherBy(byLetter), Capacity(2))
+		c := newMultiReader(t, FetcherBy(byLetter), Capacity(2))
 		c.add("a1", "a2", "b1")
 		if err := c.reader.PauseSplits([]string{"a1", "b1"}, nil); !errors.Is(err, errors.ErrUnsupported) {
 			t.Fatalf("a1 was paused beside a2: %v", err)
@@ -231,8 +231,8 @@ func TestSplitsThatCannotBePausedAlone(t *testing.T) {
 	})
 }
 
-// What is paused before its SplitReader is there stays so, and what is fetched of
-// it is bounded.
+// A split that is paused before its SplitReader is open stays paused, and only a bounded amount is
+// fetched from it.
 func TestParkingIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, opened := newScript(), make(chan struct{})
@@ -240,7 +240,7 @@ func TestParkingIsBounded(t *testing.T) {
 			<-opened
 			return s, nil
 		}, OneFetcher[split](), Capacity(2))
-		c := &crowd{T: t, reader: r, out: connector.NewOutput[int](100)}
+		c := &multiReader{T: t, reader: r, out: connector.NewOutput[int](100)}
 		if err := errors.Join(r.Start(), r.AddSplits([]split{{id: "a"}, {id: "b"}}), r.PauseSplits([]string{"a"}, nil)); err != nil {
 			t.Fatal(err)
 		}
@@ -280,7 +280,7 @@ func TestFailuresOfFetchers(t *testing.T) {
 			t.Error(err)
 		}
 
-		c := gather(t, FetcherPerSplit[split]())
+		c := newMultiReader(t, FetcherPerSplit[split]())
 		c.add("a", "b")
 		lost := errors.New("lost")
 		c.scripts[1].fail <- lost
@@ -294,8 +294,8 @@ func TestFailuresOfFetchers(t *testing.T) {
 	})
 }
 
-// brittle is a SplitReader whose fetch fails when it is told to stop, as that of
-// a client which has closed its connection, and whose closing fails, too.
+// brittle is a SplitReader whose Fetch fails when it is canceled, like a client that has closed its
+// connection. Its Close fails too.
 type brittle struct{ *script }
 
 func (b brittle) Fetch(ctx context.Context, into *Batch[int]) error {
@@ -316,7 +316,7 @@ func (l logging) Logger() *slog.Logger { return l.log }
 
 // An error caused by closing the reader is not a failure of the source. Closing the fetcher of a
 // finished split may fail. Closing the reader may fail too, and Close then returns the error.
-func TestEndOfABrittleClient(t *testing.T) {
+func TestErrorsWhileClosingAClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines strings.Builder
 		e := logging{engine{ctx: t.Context(), wake: make(chan struct{}, 1)}, slog.New(slog.NewTextHandler(&lines, nil))}

@@ -25,7 +25,7 @@ type split struct {
 func (s split) SplitID() string       { return s.id }
 func (s split) At(pos, _ int64) split { s.at = pos; return s }
 
-// script is a SplitReader that brings what is fed to it.
+// script is a SplitReader that returns the batches that the test feeds to it.
 type script struct {
 	feed   chan Batch[int]
 	fail   chan error
@@ -120,7 +120,7 @@ func start(t *testing.T, pauses bool, limit int, opts ...Option) *harness {
 	return h
 }
 
-// poll polls until something comes, waiting for wake-ups.
+// poll polls until records arrive, and waits for a wake-up between polls.
 func (h *harness) poll() (connector.Status, error) {
 	for {
 		h.out.Reset()
@@ -322,16 +322,16 @@ func TestWithoutPauserParkingIsBounded(t *testing.T) {
 	})
 }
 
-// deaf is a SplitReader whose Fetch does not hear of ctx.
-type deaf struct{ release chan struct{} }
+// uncancelable is a SplitReader whose Fetch ignores ctx.
+type uncancelable struct{ release chan struct{} }
 
-func (d deaf) Fetch(context.Context, *Batch[int]) error { <-d.release; return nil }
-func (deaf) HandleSplits([]split) error                 { return nil }
-func (deaf) Close() error                               { return nil }
+func (d uncancelable) Fetch(context.Context, *Batch[int]) error { <-d.release; return nil }
+func (uncancelable) HandleSplits([]split) error                 { return nil }
+func (uncancelable) Close() error                               { return nil }
 
-func TestCloseGivesUpOnADeafFetch(t *testing.T) {
+func TestCloseAbandonsAFetchThatIgnoresCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := deaf{make(chan struct{})}
+		d := uncancelable{make(chan struct{})}
 		r := New(engine{ctx: t.Context(), wake: make(chan struct{}, 1)}, d, CloseTimeout(time.Second))
 		if err := r.Start(); err != nil {
 			t.Fatal(err)
@@ -370,7 +370,7 @@ func TestSteadyStateReusesBatches(t *testing.T) {
 	}
 }
 
-// Mistakes that would lose records are named.
+// A malformed batch that would lose records causes an error that names the mistake.
 func TestMalformedBatches(t *testing.T) {
 	for want, b := range map[string]Batch[int]{
 		"set Batch.Split":              {Vals: []int{1}, Times: []int64{0}, Ends: []int64{1}, End: 1},
@@ -380,7 +380,7 @@ func TestMalformedBatches(t *testing.T) {
 		"with 2 timestamps and 1 ends": {Split: "a", Vals: []int{1, 2}, Times: []int64{0, 0}, Ends: []int64{1}, End: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := gather(t, OneFetcher[split]())
+			c := newMultiReader(t, OneFetcher[split]())
 			c.add("a")
 			c.scripts[0].feed <- b
 			synctest.Wait()
