@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
-// bank is a system with transactions: it records every call.
+// bank is a fake transactional system that records every call.
 type bank struct {
 	calls []string
 	open  []Open[string]
@@ -139,7 +139,7 @@ func TestOneTransactionPerInterval(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b.want(t, "close") // neither commits nor aborts what is pre-committed
+	b.want(t, "close") // neither commits nor aborts pre-committed transactions
 }
 
 func TestCloseAbortsTheOpenTransactionAfterCancellation(t *testing.T) {
@@ -191,7 +191,7 @@ func TestSlotsAreReusedOnlyAfterALaterCheckpoint(t *testing.T) {
 	for n := int64(5); n <= 7; n++ { // two are free, the third is new
 		got = append(got, slotsOf(t, w, n))
 	}
-	if err := w.Committed(2); err != nil { // a notice may come twice
+	if err := w.Committed(2); err != nil { // a notification may arrive twice
 		t.Fatal(err)
 	}
 	got = append(got, slotsOf(t, w, 8))
