@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-func TestMarkNamesItsSnapshot(t *testing.T) {
+func TestCommitMarkerNamesItsSnapshot(t *testing.T) {
 	own := Ref{Lineage: "ab", Attempt: 2, ID: 7, Path: "job/chk-7"}
 	for name, c := range map[string]struct {
 		of   Ref
@@ -30,7 +30,7 @@ func TestMarkNamesItsSnapshot(t *testing.T) {
 		}
 	}
 	if err := putMarker(t.Context(), blobs, dir, Ref{Lineage: "ab", Attempt: 3, ID: 7}, 1); err == nil {
-		t.Error("the mark of another snapshot counts as one's own")
+		t.Error("the commit marker of another snapshot was accepted")
 	}
 }
 
@@ -41,7 +41,7 @@ func FuzzMark(f *testing.F) {
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if isMarkerOf(data, own) && isMarkerOf(data, Ref{Lineage: "ab", Attempt: 2, ID: 8}) {
-			t.Errorf("%q is the mark of two snapshots", data)
+			t.Errorf("%q is the commit marker of two snapshots", data)
 		}
 	})
 }

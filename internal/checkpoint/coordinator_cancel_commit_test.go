@@ -42,13 +42,13 @@ func TestRule13CancelCommitsBeforeItDeletes(t *testing.T) {
 }
 
 // If the commits fail, nothing is deleted, and the next recovery commits the output.
-func TestRule13CancelKeepsWhatItCannotCommit(t *testing.T) {
+func TestRule13CancelKeepsUncommittedCheckpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, _ := canceled(t)
 		j.sink.mu.Lock()
-		j.sink.err = errors.New("broker away") // of the call after this one
+		j.sink.err = errors.New("broker away") // the commit that follows this call
 		j.sink.mu.Unlock()
-		j.cancel() // and the process is told to end at once
+		j.cancel() // and the process is asked to exit immediately
 		if err := <-j.result; err == nil {
 			t.Error("the job was cancelled although its commits had not returned")
 		}

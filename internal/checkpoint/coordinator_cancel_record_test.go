@@ -12,7 +12,7 @@ import (
 
 // Output that a canceled job committed after a savepoint still counts when its checkpoints are
 // deleted: restoring the savepoint duplicates output and requires --rewind.
-func TestRule04CanceledJobKnowsWhatItPublished(t *testing.T) {
+func TestRule04CanceledJobRecordsPublishedOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Retention: checkpoint.DeleteOnCancel})
 		sp, err := j.trigger(Request{Kind: snapshot.Savepoint, Path: "/sp"})

@@ -33,20 +33,21 @@ type simulation struct {
 	log  []string
 
 	tasks []stage.TaskID
-	// barriers that went out and were not aborted, with the tasks to answer.
+	// barriers holds the barriers that were sent and not aborted, with the tasks that have yet to
+	// answer.
 	open map[int64]*stage.Barrier
 	acks map[int64][]stage.TaskID
 	// publishing, append and marks are the I/O in progress.
 	publishing *Publish
 	record     *Append
 	marks      []int64
-	// listed is the least checkpoint whose committables a snapshot lists.
+	// listed is the lowest checkpoint id whose committables a snapshot lists.
 	listed      map[int64]int64
-	completed   []int64 // with their files there
-	doubtful    []int64 // published perhaps, not completed
+	completed   []int64 // their files still exist
+	doubtful    []int64 // possibly published, not completed
 	uncommitted []int64 // completed, commits in progress
-	committed   int64   // what was told to the core
-	commitTo    int64   // what it asked for
+	committed   int64   // events sent to the core
+	commitTo    int64   // actions that the core requested
 	waiting     map[int64]bool
 	tokens      int64
 	last        int64 // the last id
@@ -140,7 +141,7 @@ const (
 	regionAnswered
 )
 
-// region moves a region on, if it is its turn.
+// region may advance a region to its next state.
 func (s *simulation) region() Event {
 	i := s.rnd.IntN(len(s.tasks))
 	r := Region{ID: i, Tasks: s.tasks[i : i+1]}
@@ -170,7 +171,7 @@ func (s *simulation) published(id int64) Published {
 	switch s.rnd.IntN(20) {
 	case 0, 1:
 		p.Outcome, p.Err = PublishedFailed, errors.New("disk full")
-		if s.open[id].Kind != snapshot.Savepoint { // nothing goes on from those
+		if s.open[id].Kind != snapshot.Savepoint { // the job never resumes from these snapshots
 			s.doubtful = append(s.doubtful, id)
 		}
 	case 2:
@@ -237,7 +238,7 @@ func (s *simulation) check(action Action) error {
 		s.record = &a
 	case Mark:
 		if a.ID > s.committed && s.open[a.ID] != nil && s.open[a.ID].Kind != snapshot.Savepoint {
-			return fmt.Errorf("mark %d, committed up to %d", a.ID, s.committed)
+			return fmt.Errorf("commit marker for %d, committed up to %d", a.ID, s.committed)
 		}
 		s.marks = append(s.marks, a.ID)
 	case NotifyComplete:
@@ -248,7 +249,7 @@ func (s *simulation) check(action Action) error {
 			return fmt.Errorf("complete %d after %v", a.ID, s.completed)
 		}
 		if i := slices.IndexFunc(s.doubtful, func(id int64) bool { return id > a.ID }); i >= 0 {
-			return fmt.Errorf("complete %d, though %d may stand", a.ID, s.doubtful[i])
+			return fmt.Errorf("completed %d, although %d may be durable", a.ID, s.doubtful[i])
 		}
 		s.completed = append(s.completed, a.ID)
 	case Commit:
@@ -260,7 +261,7 @@ func (s *simulation) check(action Action) error {
 	case NotifyCommitted:
 		newest := s.completed[len(s.completed)-1]
 		if s.listed[newest] <= a.ID {
-			return fmt.Errorf("%d may be reused, but %d lists what is above %d", a.ID, newest, s.listed[newest]-1)
+			return fmt.Errorf("%d may be reused, but %d lists committables above %d", a.ID, newest, s.listed[newest]-1)
 		}
 	case RestoreRegion:
 		var newest int64

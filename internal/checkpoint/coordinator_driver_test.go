@@ -70,7 +70,7 @@ func TestPeriodicInVirtualTime(t *testing.T) {
 		}
 		for i, b := range j.barriers[1:] {
 			if d := b.Triggered - j.barriers[i].Triggered; d != 10_000 {
-				t.Errorf("checkpoint %d came %d ms after the one before", b.ID, d)
+				t.Errorf("checkpoint %d came %d ms after the previous checkpoint", b.ID, d)
 			}
 		}
 		if first := j.barriers[0].Triggered - began.UnixMilli(); first > 10_000 {
@@ -90,7 +90,7 @@ func TestPeriodicInVirtualTime(t *testing.T) {
 	})
 }
 
-// TestC01AckAfterExpiry: no file of an expired checkpoint is left.
+// TestC01AckAfterExpiry checks that no file of an expired checkpoint is left.
 func TestC01AckAfterExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{Timeout: second, TolerableFailures: 1}, sink1)
@@ -124,8 +124,8 @@ func TestC01AckAfterExpiry(t *testing.T) {
 	})
 }
 
-// TestC23DuplicateAck: a second ack neither completes a checkpoint nor deletes
-// the files of a completed one.
+// TestC23DuplicateAck checks that a second ack neither completes a checkpoint nor deletes the files
+// of a completed checkpoint.
 func TestC23DuplicateAck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{}, sink0, sink1)
@@ -191,7 +191,7 @@ func TestC03SlowCommits(t *testing.T) {
 		}
 		wantStrings(t, "committed", j.sink.all())
 		wantStrings(t, "committables", committables(j.load("job/chk-3")), "1.0", "1.1", "2.0", "2.1", "3.0", "3.1")
-		// None is deleted before its commits are resolved.
+		// No checkpoint is deleted before its commits are resolved.
 		if len(files(t, j.blobs, "job/chk-1")) == 0 {
 			t.Error("checkpoint 1 is gone")
 		}
@@ -233,7 +233,7 @@ func TestConcurrentBarriers(t *testing.T) {
 	})
 }
 
-// TestRestartCommitsRestored: a crash after completion and before the commit.
+// TestRestartCommitsRestored crashes after a checkpoint completes and before its commit.
 func TestRestartCommitsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
@@ -310,7 +310,7 @@ func TestDiskFull(t *testing.T) {
 		if _, err := j.trigger(Request{Kind: snapshot.Checkpoint}); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("got %v", err)
 		}
-		j.checkpoint() // tolerated, and the count starts anew
+		j.checkpoint() // tolerated, and the failure count is reset
 		wantStrings(t, "the failed one", files(t, faulty, "job/chk-2"))
 		full.Times = 2
 		faulty.Script(full)
@@ -324,7 +324,7 @@ func TestDiskFull(t *testing.T) {
 			t.Errorf("run ended with %v", err)
 		}
 		if Fatal(err) {
-			t.Error("a full disk is no reason not to restart")
+			t.Error("a full disk must not prevent a restart")
 		}
 		if s := j.c.Status(); s.Completed != 2 || s.Failed != 3 {
 			t.Errorf("status %+v", s)
@@ -334,7 +334,7 @@ func TestDiskFull(t *testing.T) {
 
 // _metadata was written although the storage reports a failure. After a crash at that moment the
 // job resumes from the checkpoint.
-func TestLostAnswer(t *testing.T) {
+func TestLostWriteResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faulty := storagetest.NewFaulty(newStore())
 		j := launch(t, faulty, checkpoint.Options{})
@@ -408,7 +408,7 @@ func TestEnumeratorFailure(t *testing.T) {
 	})
 }
 
-func TestTriggerGivesUpWithContext(t *testing.T) {
+func TestTriggerReturnsWhenContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{}, source)
 		ctx, cancel := context.WithTimeout(t.Context(), second)

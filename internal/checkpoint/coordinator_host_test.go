@@ -81,7 +81,7 @@ func prepare(t *testing.T, blobs storage.Blobs, o checkpoint.Options) *job {
 	o.EnsureDefaults()
 	j.c, err = New(Config{
 		Attempt: a, Options: o, Job: "job", Blobs: blobs, Host: j, Committers: committers,
-		OpenDir: func(dir string) (storage.Blobs, error) { return under{blobs, dir[1:]}, nil },
+		OpenDir: func(dir string) (storage.Blobs, error) { return subdirectory{blobs, dir[1:]}, nil },
 		Logger:  slog.New(slog.NewTextHandler(&j.log, nil)), Version: "test", KeyHash: "hash/v1",
 		OnEvent: func(n Notice) { j.notices = append(j.notices, n) },
 	})
@@ -128,8 +128,8 @@ func (j *job) Trigger(b *stage.Barrier, enumerators func(string, []byte, codec.F
 	}
 }
 
-// answer takes a task's part in a snapshot: a data file of its own and, for
-// sinks, a transaction named after the checkpoint and subtask.
+// answer performs a task's part of a snapshot. It writes a data file and, for a sink, pre-commits a
+// transaction named after the checkpoint and subtask.
 func (j *job) answer(task stage.TaskID, id int64) { j.c.Ack(j.part(task, id)) }
 
 func (j *job) part(task stage.TaskID, id int64) Ack {
@@ -292,22 +292,22 @@ func (f *fakeCommitter) all() []string {
 	return slices.Clone(f.committed)
 }
 
-// under is a directory of a storage as a storage.
-type under struct {
+// subdirectory exposes a directory of a storage as a storage.
+type subdirectory struct {
 	storage.Blobs
 	dir string
 }
 
-func (u under) Put(ctx context.Context, name string, write func(io.Writer) error) error {
+func (u subdirectory) Put(ctx context.Context, name string, write func(io.Writer) error) error {
 	return u.Blobs.Put(ctx, path.Join(u.dir, name), write)
 }
-func (u under) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+func (u subdirectory) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	return u.Blobs.PutIfAbsent(ctx, path.Join(u.dir, name), data)
 }
-func (u under) Get(ctx context.Context, name string) ([]byte, error) {
+func (u subdirectory) Get(ctx context.Context, name string) ([]byte, error) {
 	return u.Blobs.Get(ctx, path.Join(u.dir, name))
 }
-func (u under) Delete(ctx context.Context, name string) error {
+func (u subdirectory) Delete(ctx context.Context, name string) error {
 	return u.Blobs.Delete(ctx, path.Join(u.dir, name))
 }
 

@@ -20,7 +20,7 @@ func TestPublishDoesNotWaitForTheLedger(t *testing.T) {
 	}
 	ledger := j.attempt.ledger
 	ledger.mu.Lock()
-	d.publish(Publish{ID: 1}) // does not come back if it waits
+	d.publish(Publish{ID: 1}) // never returns if it waits for the lock
 	ledger.mu.Unlock()
 	d.records.wait()
 	m := j.load("job/chk-1")

@@ -29,8 +29,7 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
-// schedule is the outside world: storage, the system written to, and the
-// processes that live.
+// schedule holds the job's environment: the storage, the external system and the live processes.
 type schedule struct {
 	rnd          *rand.Rand
 	blobs        *mem.Blobs
@@ -84,7 +83,7 @@ func (s *schedule) say(format string, args ...any) {
 	s.log = append(s.log, fmt.Sprintf(format, args...))
 }
 
-// turn lets a process do one step; one that is fenced ends.
+// turn runs one step of a process. A fenced process exits.
 func (s *schedule) turn(ctx context.Context, p *process) error {
 	if p.dead {
 		return nil
@@ -101,8 +100,8 @@ func (s *schedule) turn(ctx context.Context, p *process) error {
 	return nil
 }
 
-// check: all numbers up to the largest published, which is at least known, are
-// published, once.
+// check verifies that every number up to the largest published number was published exactly once,
+// and that the largest number is at least known.
 func (s *schedule) check(known int) error {
 	var times []int
 	for _, x := range s.transactions {
@@ -122,8 +121,8 @@ func (s *schedule) check(known int) error {
 	return nil
 }
 
-// process is one process: it starts the job, then takes checkpoint after
-// checkpoint, each in steps between which anything may happen.
+// process starts the job and then takes checkpoints. Other processes may run between any two of its
+// steps.
 type process struct {
 	*schedule
 	name  int
@@ -138,7 +137,7 @@ type process struct {
 	completed   []int64
 	committed   int64
 	published   *snapshot.Metadata
-	// confirmedTo is the end of what is known to be published.
+	// confirmedTo is the end of the range of numbers that are known to be published.
 	confirmedTo int
 }
 
@@ -166,7 +165,7 @@ func (p *process) choose(ctx context.Context) (err error) {
 	}
 	p.id, p.completed, p.next = p.a.NextID, p.a.owned, p.resolve
 	if m := p.a.Restored; m != nil {
-		p.position = int(m.Triggered) // stands for the position of a source
+		p.position = int(m.Triggered) // represents the position of a source
 		p.committed = m.ID
 	}
 	p.say("%d is attempt %d, from %d, owns %v", p.name, p.a.Number, p.position, p.completed)
@@ -187,7 +186,7 @@ func (p *process) barrier(context.Context) error {
 	p.unconfirmed = append(p.unconfirmed, snapshot.Committable{Checkpoint: p.id, Data: []byte(name)})
 	p.say("%d writes %d to %d in %s", p.name, first, p.position, name)
 	p.next = p.publish
-	if p.rnd.IntN(6) == 0 { // the checkpoint fails, its transaction is carried on
+	if p.rnd.IntN(6) == 0 { // the checkpoint fails; its transaction moves to the next checkpoint
 		p.id++
 		p.next = p.barrier
 	}
@@ -253,7 +252,7 @@ func (p *process) Commit(_ context.Context, data [][]byte) error {
 	return nil
 }
 
-// Sweep aborts what earlier attempts left open.
+// Sweep aborts the transactions that earlier attempts left open.
 func (p *process) Sweep(_ context.Context, stillNewest func() error) error {
 	if err := stillNewest(); err != nil {
 		return err

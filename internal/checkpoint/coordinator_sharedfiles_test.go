@@ -18,20 +18,20 @@ import (
 
 // A shared file is deleted with the last snapshot that refers to it. If an upload in progress may
 // also refer to it, the deletion waits for that upload's acknowledgement.
-func TestSharesAwaitUploads(t *testing.T) {
+func TestSharedFileDeletionAwaitsUploads(t *testing.T) {
 	const f1, f2, f3 = "job/shared/L-a2-s-0-1", "job/shared/L-a2-s-0-2", "job/shared/L-a1-s-0-3"
 	s := newSharedRefs(2, 0)
 	s.hold("job/chk-1", []string{f1, f2, f3, f1})
 	s.hold("job/chk-2", []string{f2})
 	wantStrings(t, "free", s.drop("job/chk-1"), f3, f1)
-	s.hold("job/chk-1", []string{f1}) // as if named anew
+	s.hold("job/chk-1", []string{f1}) // as if uploaded under a new name
 	s.opened(3)
 	s.opened(4)
 	wantStrings(t, "free while 3 and 4 are open", s.drop("job/chk-1"))
 	if !s.knows(f1) || !s.knows(f2) || s.knows(f3) {
-		t.Error("what waits, or is referred to, is not known, or what is gone is")
+		t.Error("want pending and referenced files to be known, and deleted files to be unknown")
 	}
-	s.opened(5) // knows better
+	s.opened(5) // begins after the file was dropped, so it cannot refer to it
 	wantStrings(t, "free while 4 is open", s.closed(3))
 	s.hold("job/chk-4", []string{f1})
 	wantStrings(t, "free while 4 refers to it", s.closed(4))
@@ -45,8 +45,8 @@ func TestSharesAwaitUploads(t *testing.T) {
 	wantStrings(t, "free of its own", s.drop("job/chk-1"), f1)
 }
 
-// answerShared acknowledges a checkpoint for all tasks; sink0's part has shared
-// files, those in wrote are written.
+// answerShared acknowledges a checkpoint for all tasks. The part of sink0 refers to shared files,
+// and the files in wrote are written first.
 func (j *job) answerShared(id int64, refers []string, wrote ...string) {
 	j.t.Helper()
 	for _, task := range j.Tasks() {
@@ -76,7 +76,7 @@ func putShared(t *testing.T, blobs storage.Blobs, name string) snapshot.File {
 		t.Fatal(err)
 	}
 	f := snapshot.File{Name: "../shared/" + name, Size: int64(len(name))}
-	// The checksum as Upload makes it.
+	// Compute the checksum as Upload does.
 	up := snapshot.NewUploads(snapshot.Writer{}, nil).Begin(1, blobs, "job/x", false)
 	got, err := up.PutAs(t.Context(), "sum", func(w io.Writer) error { _, err := io.WriteString(w, name); return err })
 	if err := errors.Join(err, up.Abandon(t.Context())); err != nil {
@@ -94,7 +94,7 @@ func (j *job) begin() {
 
 func allSilent() []stage.TaskID { return []stage.TaskID{source, sink0, sink1} }
 
-func TestSharedFilesGoWithTheirLastSnapshot(t *testing.T) {
+func TestSharedFilesAreDeletedWithTheirLastSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		blobs := newStore()
 		j := launch(t, blobs, checkpoint.Options{MaxConcurrent: 2, Retained: 1, TolerableFailures: 1}, allSilent()...)
@@ -208,7 +208,7 @@ func TestFencedSweepsNoSharedFiles(t *testing.T) {
 	})
 }
 
-// onList lets something happen after the ledger was listed.
+// onList runs a callback after the ledger is listed.
 type onList struct {
 	storage.Blobs
 	lists func()

@@ -56,8 +56,8 @@ func TestR01NoSavepointDirectory(t *testing.T) {
 	})
 }
 
-// TestC07CommitFailsAfterStop: the error says that the savepoint is complete,
-// where it is, and that nothing else should be restored.
+// TestC07CommitFailsAfterStop checks that the error reports that the savepoint is complete, gives
+// its path, and warns against restoring any other snapshot.
 func TestC07CommitFailsAfterStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
@@ -76,7 +76,7 @@ func TestC07CommitFailsAfterStop(t *testing.T) {
 	})
 }
 
-func TestSuspendAndGoOn(t *testing.T) {
+func TestSuspendAndResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := prepare(t, newStore(), checkpoint.Options{})
 		j.c.Suspend() // before Run, as when a signal comes during a restart
@@ -103,7 +103,7 @@ func TestSuspendAndGoOn(t *testing.T) {
 	})
 }
 
-// TestC05EndOfInput: a checkpoint after a task has ended, then the end.
+// TestC05EndOfInput takes a checkpoint after one task has finished, and then lets the job finish.
 func TestC05EndOfInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
@@ -151,8 +151,8 @@ func TestCancelDeletes(t *testing.T) {
 	})
 }
 
-// TestOnFiles: the same on a file system, where deletion leaves no directory
-// and a path leads back to the snapshot.
+// TestOnFiles runs on a file system, where deletion must leave no directory and a snapshot's path
+// must resolve to the snapshot.
 func TestOnFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := t.TempDir()

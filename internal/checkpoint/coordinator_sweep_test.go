@@ -48,12 +48,12 @@ func TestRule07FencedSweepsNothing(t *testing.T) {
 		j := launch(t, newStore(), checkpoint.Options{})
 		time.Sleep(2 * time.Minute)
 		j.sink.mu.Lock()
-		j.sink.onSweep = func() { prepare(t, j.blobs, checkpoint.Options{}) } // behind the checkpoint, before the abort
+		j.sink.onSweep = func() { prepare(t, j.blobs, checkpoint.Options{}) } // after the checkpoint, before the abort
 		j.sink.mu.Unlock()
 		j.checkpoint()
 		j.sink.mu.Lock()
 		if err := j.sink.sweptWith; j.sink.swept != 2 || !errors.Is(err, ErrFenced) {
-			t.Errorf("%d sweeps, the ledger says %v", j.sink.swept, err)
+			t.Errorf("%d sweeps, the ledger check returned %v", j.sink.swept, err)
 		}
 		j.sink.mu.Unlock()
 		j.crash()

@@ -35,7 +35,7 @@ func TestDiscardUnfinished(t *testing.T) {
 }
 
 // The next start may restore a snapshot whose _metadata was being written.
-func TestDiscardUnfinishedKeepsWhatMayBePublished(t *testing.T) {
+func TestDiscardUnfinishedKeepsPossiblyPublishedSnapshot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		blobs := storagetest.NewFaulty(newStore())
@@ -45,7 +45,7 @@ func TestDiscardUnfinishedKeepsWhatMayBePublished(t *testing.T) {
 		j.crash()
 		j.c.DiscardUnfinished(t.Context())
 		if a := prepare(t, blobs, checkpoint.Options{}).attempt; a.RestoredDir != "job/chk-1" {
-			t.Errorf("the next start began from %q", a.RestoredDir)
+			t.Errorf("the next attempt restored %q", a.RestoredDir)
 		}
 	})
 }

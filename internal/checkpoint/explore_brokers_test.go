@@ -14,9 +14,8 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
-// brokers are Kafka's transactions: a coordinator's state by transactional id,
-// and what is committed, by topic. The table of answers is that of real
-// brokers, in either transaction protocol.
+// brokers models Kafka transactions: the coordinator's state by transactional id, and the committed
+// records by topic. It responds as real brokers do, in either transaction protocol.
 type brokers struct {
 	ids map[string]kafkaTxn
 	// done are the transactions that were committed.
@@ -31,7 +30,7 @@ type kafkaTxn struct {
 	epoch   int
 	state   transactionState
 	topic   string
-	records string // a byte each
+	records string // one byte per record
 }
 
 type transactionState int
@@ -195,7 +194,7 @@ func (u *universe) outcome(h handle) (transactionState, error) {
 	return state, nil
 }
 
-// kafkaSink is the protocol of the sink: package twophase drives it.
+// kafkaSink models the Kafka sink's protocol, which package twophase drives.
 type kafkaSink struct {
 	u     *universe
 	topic string
@@ -211,7 +210,7 @@ func (k kafkaSink) NewCoordinator(connector.CommitterContext) (twophase.Coordina
 	return kafkaCommitter{k}, nil
 }
 
-// kafkaWriter initialises an id as its transaction's first record comes.
+// kafkaWriter initializes a transactional id when the first record of its transaction arrives.
 type kafkaWriter struct {
 	kafkaSink
 	live  handle
@@ -299,7 +298,7 @@ func (k kafkaCommitter) Open(_ context.Context, lineages []string) ([]twophase.O
 	return open, nil
 }
 
-// RecoverAndAbort aborts what is listed, and nothing else.
+// RecoverAndAbort aborts only the listed transactions.
 func (k kafkaCommitter) RecoverAndAbort(_ context.Context, h handle) error {
 	if err := k.u.endTxn(h, false); !errors.Is(err, errTxnState) && !errors.Is(err, errFencedProducer) {
 		return err

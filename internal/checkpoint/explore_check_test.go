@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// output is what a job has published, in order.
+// output holds the records that a job has published, in order.
 type output struct {
 	committed string // a byte per record
-	// base are the positions that the job's first start began from.
+	// base holds the positions from which the job's first attempt read.
 	base []int
-	// rewinds are the positions that starts went back to because a user
-	// accepted that output is repeated.
+	// rewinds holds the positions that attempts rolled back to because a user accepted duplicate
+	// output.
 	rewinds [][]int
 	sum     uint64
 }
@@ -125,7 +125,7 @@ func (u *universe) written(root, at string, data []byte) error {
 	return nil
 }
 
-func (l *lasting) decode(data []byte) (*snapshot.Metadata, error) {
+func (l *durableState) decode(data []byte) (*snapshot.Metadata, error) {
 	if m := l.decoded[string(data)]; m != nil {
 		return m, nil
 	}
@@ -166,7 +166,7 @@ func (u *universe) recorded(root string, r Record) {
 	}
 }
 
-// checkCommitted: all that the snapshot lists is committed.
+// checkCommitted checks that every committable that the snapshot lists is committed.
 func (u *universe) checkCommitted(what string, m *snapshot.Metadata) {
 	for _, h := range handles(m) {
 		if !u.brokers.done[h] {
@@ -183,7 +183,7 @@ func handles(m *snapshot.Metadata) (hs []handle) {
 		for _, c := range op.Committables {
 			t, err := committableOf(c)
 			if err != nil {
-				panic(err) // of our own making
+				panic(err) // created by the test
 			}
 			hs = append(hs, t.Txn)
 		}
@@ -223,7 +223,7 @@ func (u *universe) reported(p *proc, r Request, result Result) {
 	}
 	u.reports++
 	if _, marked := u.blobs[path.Join(result.Path, snapshot.MarkerName)]; !marked {
-		u.violated("%s is reported and has no mark", result.Path)
+		u.violated("%s was reported as done without a commit marker", result.Path)
 	}
 }
 
@@ -293,8 +293,8 @@ func (u *universe) deleting(root, at string) {
 	}
 }
 
-// named reports whether a user named the snapshot with -s and did not give it to
-// the engine.
+// named reports whether a user named the snapshot with -s and did not transfer its ownership to the
+// engine.
 func (u *universe) named(m *snapshot.Metadata) bool {
 	for _, records := range u.records {
 		named := false
@@ -310,8 +310,7 @@ func (u *universe) named(m *snapshot.Metadata) bool {
 	return false
 }
 
-// deletingShared checks that no live snapshot, and none that a user named, needs
-// a file.
+// deletingShared checks that no live or user-named snapshot needs a file that is being deleted.
 func (u *universe) deletingShared(at string) {
 	for marker, m := range u.metas {
 		if dir := path.Dir(marker); slices.Contains(m.SharedFiles(dir), at) && (u.live(m) || u.named(m)) {
@@ -334,16 +333,16 @@ func (u *universe) checkShared(p *proc) {
 	}
 	for at := range u.blobs {
 		if path.Dir(at) == path.Join(p.root, snapshot.SharedDir("job")) && !listed[at] {
-			u.violated("%s is in no snapshot, and stays", at)
+			u.violated("%s belongs to no snapshot but was not deleted", at)
 		}
 	}
 }
 
-// checkFresh lets the power fail here, and then starts each of the commands
-// that must finish the job, undisturbed and from the same state.
+// checkFresh simulates a power failure. It then runs each command that must finish the job, without
+// faults and from the same durable state.
 func (u *universe) checkFresh() {
 	for _, c := range u.sc.finishers {
-		v := newUniverse(u.sc, u.lasting.clone(), []command{c})
+		v := newUniverse(u.sc, u.durableState.clone(), []command{c})
 		v.tracing = u.tracing
 		p := v.order[0]
 		for f := v.turn(); f != nil; f = v.turn() {

@@ -17,18 +17,18 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// command is how a process is started, and what its user does then.
+// command describes how a process is started and what its user then does.
 type command struct {
 	root string // "/weir" if empty
 	from string // -s
-	// copies is the root of which this one is a copy, if it is not there yet.
+	// copies is a root that is copied to this command's root, if that does not exist yet.
 	copies        string
 	rewind, fresh bool
 	// claim gives the engine ownership of the snapshot named by from.
 	claim bool
-	// script: r reads a record in each subtask; c takes a checkpoint and waits
-	// for it, C does not wait; s takes a savepoint; S stops with one; x
-	// suspends; k cancels; w waits for all commits. Behind its end the input is read to the end.
+	// script lists the user's actions: r reads a record in each subtask; c takes a checkpoint and
+	// waits for it, C does not wait; s takes a savepoint; S stops with a savepoint; x suspends; k
+	// cancels; w waits for all commits. After the script, the input is read to its end.
 	script string
 	// refusable is true if the start may be refused.
 	refusable bool
@@ -40,20 +40,20 @@ func (c command) String() string {
 	return strings.TrimSpace(RestoreRequest{Path: c.from, Rewind: c.rewind, Fresh: c.fresh}.String() + " " + c.script)
 }
 
-// proc is an attempt, from its start to its end: the real start, driver
-// and core, with tasks that read a sequence and write it to the brokers.
+// proc is one attempt. It runs the real recovery, driver and core, with tasks that read a sequence
+// and write it to the brokers.
 type proc struct {
 	command
 	u      *universe
 	number int
 
 	fibers []*fiber
-	at     *fiber // the last that made a step
+	at     *fiber // the fiber that took the last step
 	holds  int
 	begun  bool
 	ended  bool
 	err    error
-	// history is what the process has learned, and in what order it ran.
+	// history hashes the process's observations and the order of its steps.
 	history uint64
 
 	attempt *Attempt
@@ -84,10 +84,10 @@ func (p *proc) kill() {
 	p.fibers = nil
 }
 
-// main lives as long as the process.
+// main is the main fiber of the process.
 func (p *proc) main() {
 	if p.copies != "" {
-		// As long as it has begun nothing it has nothing to publish.
+		// The copy is not expected to publish any record until it is started.
 		p.u.copyDirectory(p.copies, p.root, slices.Repeat([]int{p.u.sc.records}, p.u.sc.subtasks))
 	}
 	f := p.u.current
@@ -175,12 +175,12 @@ func (p *proc) sink() connector.Sink[int, twophase.Committable[handle]] {
 func (p *proc) committer(a *Attempt) stage.Committer {
 	c, err := p.sink().NewCommitter(sinkContext{p, a, 0})
 	if err != nil {
-		panic(err) // kafkaSink makes no error
+		panic(err) // kafkaSink never returns an error here
 	}
 	return bytesCommitter{c, p}
 }
 
-// prepare makes the driver and the tasks.
+// prepare creates the driver and the tasks.
 func (p *proc) prepare(committer stage.Committer) (err error) {
 	o := checkpoint.Options{Dir: p.root, Retained: p.u.sc.retained, MaxConcurrent: p.u.sc.concurrent, TolerableFailures: checkpoint.Unlimited}
 	p.c, err = New(Config{
@@ -262,7 +262,7 @@ func (p *proc) killOthers(f *fiber, deleter bool) {
 	}
 }
 
-// passTime lets the time of the core's timer come.
+// passTime advances the clock to the core's timer.
 func (p *proc) passTime() bool {
 	if p.d == nil || p.d.ended || p.d.core.timer == 0 {
 		return false
@@ -277,7 +277,7 @@ func (p *proc) fail(err error) {
 	p.c.post(func(d *driver) { d.ended, d.err = true, err })
 }
 
-// user goes through the script.
+// user runs the script.
 func (p *proc) user() {
 	f := p.u.current
 	for _, word := range p.script {
@@ -366,7 +366,7 @@ func (p *proc) Committed(id int64) {
 	}
 }
 
-// bytesCommitter is what package stream puts before a sink's committer.
+// bytesCommitter mirrors the adapter that package stream wraps around a sink's committer.
 type bytesCommitter struct {
 	inner connector.Committer[twophase.Committable[handle]]
 	p     *proc
@@ -399,7 +399,7 @@ func (b bytesCommitter) Sweep(ctx context.Context, stillNewest func() error) err
 
 func (b bytesCommitter) Close() error { return b.inner.Close() }
 
-// sinkContext is what a writer and a committer are told.
+// sinkContext is the context that a writer and a committer receive.
 type sinkContext struct {
 	p       *proc
 	attempt *Attempt

@@ -11,8 +11,7 @@ import (
 
 var showBroken = flag.Bool("explore.broken", false, "print the executions that break without a rule")
 
-// switches are the rules that are off: those of the code, and those of the
-// surroundings.
+// switches selects the disabled rules, both in the real code and in the model.
 type switches struct {
 	rules rules
 	model modelRules
@@ -20,8 +19,8 @@ type switches struct {
 
 func (s switches) has(r modelRules) bool { return s.model&r != 0 }
 
-// modelRules are the rules whose switch lies in the tests: in what they do in
-// which order, or in the model of the sink.
+// modelRules are the rules that the tests themselves disable, by reordering actions or by changing
+// the model of the sink.
 type modelRules uint
 
 const (
@@ -44,13 +43,12 @@ const (
 	rereadInSweep
 	// reportWhenMarked: a savepoint is reported only after its commit marker is durable.
 	reportWhenMarked
-	// shareCompleted: a checkpoint refers only to files that a completed one
-	// lists.
+	// shareCompleted: a checkpoint refers only to files that a completed checkpoint lists.
 	shareCompleted
 )
 
-// needed is a rule, or a pair, and a scenario in which output is lost or
-// repeated, or a start fails, where it is not followed.
+// needed is a rule, or a pair of rules, and a scenario that loses or duplicates output, or fails to
+// recover, without it.
 type needed struct {
 	name string
 	off  []switches
@@ -66,7 +64,7 @@ func there(path string) func(*universe) bool {
 	return func(u *universe) bool { return u.blobs[path] != nil }
 }
 
-// deviates has only the named fibers deviate, once a blob is there.
+// deviates allows only the named fibers to deviate, and only after a given blob exists.
 func deviates(path string, names ...string) func(*fiber) bool {
 	return func(f *fiber) bool {
 		return f.p.u.blobs[path] != nil && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(f.name, name) })
@@ -161,9 +159,9 @@ var neededRules = []needed{
 	}},
 }
 
-// TestExplorerFindsViolationWithout switches off each rule that an explorer
-// once found to be needed: the scenario is clean with all rules, broken
-// without this one. Of a pair, either rule alone is enough.
+// TestExplorerFindsViolationWithout shows that each rule is necessary: its scenario passes with all
+// rules and has a violation with that rule disabled. For a pair of rules, either rule alone is
+// sufficient.
 func TestExplorerFindsViolationWithout(t *testing.T) {
 	if underRace {
 		t.Skip("one fiber runs at a time: the race detector only makes this long")
@@ -199,7 +197,7 @@ func (n needed) explore(t *testing.T, off switches, broken bool) {
 	case found && !broken:
 		t.Errorf("with %+v off: %s", off, e.report())
 	case !found && broken:
-		t.Errorf("with %+v off nothing is broken", off)
+		t.Errorf("no violation was found with %+v disabled", off)
 	case found && *showBroken:
 		t.Log(e.report())
 	}

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// scenario is what an exploration begins from, and what may happen in it.
+// scenario is the initial state of an exploration and the events that it allows.
 type scenario struct {
 	name string
-	// setup are processes that run one after the other, undisturbed, before.
+	// setup lists processes that run sequentially and without faults before the exploration.
 	setup []command
-	// commands are the processes explored; one begins when those before it
-	// have ended or are paused.
+	// commands lists the explored processes. Each begins when its predecessors have ended or are
+	// paused.
 	commands []command
 	// finishers must finish the job from every state; default: a start without
 	// flags.
@@ -20,9 +20,9 @@ type scenario struct {
 	subtasks  int // default 1
 	// retained and concurrent checkpoints, default 1; protocol default 2.
 	retained, concurrent, protocol int
-	// shared has checkpoints share files.
+	// shared makes checkpoints share files.
 	shared bool
-	// summaries has every start write the ledger's summary.
+	// summaries makes every attempt write the ledger's summary.
 	summaries bool
 	budget    budget
 	off       switches
@@ -31,11 +31,11 @@ type scenario struct {
 	only func(f *fiber) bool
 }
 
-// budget bounds the deviations of one execution from the order in which each
-// process runs undisturbed to its end.
+// budget limits how often one execution deviates from the default order, in which each process runs
+// to its end without faults.
 type budget struct {
-	// pauses of a process, which then comes last; crashes; holds of a fiber
-	// until the process has nothing else to do; faults of the storage.
+	// The limits are for pauses (the process then runs last), crashes, holds (a fiber waits until
+	// its process has no other work) and storage faults.
 	pauses, crashes, holds, faults int
 }
 
@@ -58,7 +58,7 @@ func (sc *scenario) ensureDefaults() {
 	}
 }
 
-// move is what happens at a step.
+// move is the explorer's action at a step.
 type move int
 
 const (
@@ -70,22 +70,22 @@ const (
 	moveFailAfter
 )
 
-// explorer goes through all executions of a scenario within its budget.
+// explorer enumerates all executions of a scenario within its budget.
 type explorer struct {
 	sc   *scenario
-	from *lasting
-	// visited are the states seen, checked the lasting ones that a fresh start
-	// was tried from.
+	from *durableState
+	// visited holds the states already explored. checked holds the durable states from which
+	// recovery was already tested.
 	visited, checked map[uint64]struct{}
 	trail            []choice
 	executions       int
 	steps            int
-	limit            int // of executions, 0 for none
+	limit            int // maximum number of executions; 0 is unlimited
 	violation        string
 	trace            []string
 }
 
-// choice is a place where more than one thing could happen.
+// choice is a step with more than one possible move.
 type choice struct {
 	moves []move
 	taken int
@@ -93,7 +93,7 @@ type choice struct {
 
 func newExplorer(sc scenario) *explorer {
 	sc.ensureDefaults()
-	e := &explorer{sc: &sc, from: newLasting(), visited: map[uint64]struct{}{}, checked: map[uint64]struct{}{}}
+	e := &explorer{sc: &sc, from: newDurableState(), visited: map[uint64]struct{}{}, checked: map[uint64]struct{}{}}
 	e.from.brokers.protocol = sc.protocol
 	for i := range sc.setup {
 		u := newUniverse(&scenario{subtasks: sc.subtasks, records: sc.records, retained: sc.retained, concurrent: sc.concurrent, shared: sc.shared, summaries: sc.summaries}, e.from, sc.setup[i:i+1])
@@ -109,11 +109,11 @@ func newExplorer(sc scenario) *explorer {
 }
 
 func (e *explorer) String() string {
-	return fmt.Sprintf("%d executions, %d steps, %d states, %d lasting states", e.executions, e.steps, len(e.visited), len(e.checked))
+	return fmt.Sprintf("%d executions, %d steps, %d states, %d durable states", e.executions, e.steps, len(e.visited), len(e.checked))
 }
 
-// run explores until a violation is found or all is seen; it reports whether
-// a rule was broken.
+// run explores until it finds a violation or has covered all executions. It reports whether a rule
+// was violated.
 func (e *explorer) run() bool {
 	for e.limit == 0 || e.executions < e.limit {
 		e.executions++
@@ -142,7 +142,7 @@ func (e *explorer) next() bool {
 	return false
 }
 
-// execute follows the trail, and beyond it goes on without deviation.
+// execute replays the trail and then continues without deviation.
 func (e *explorer) execute(tracing bool) *universe {
 	u := newUniverse(e.sc, e.from.clone(), e.sc.commands)
 	defer u.close()
@@ -173,7 +173,7 @@ func (e *explorer) execute(tracing bool) *universe {
 	return u
 }
 
-// seen reports whether what follows was explored already.
+// seen reports whether the executions from the current state were already explored.
 func (e *explorer) seen(u *universe, left budget) bool {
 	sum := mix(u.sum() ^ left.sum())
 	if _, ok := e.visited[sum]; ok {
@@ -185,7 +185,7 @@ func (e *explorer) seen(u *universe, left budget) bool {
 
 // fresh checks a durable state that was not seen before.
 func (e *explorer) fresh(u *universe, again bool) {
-	sum := u.lasting.sum()
+	sum := u.durableState.sum()
 	if _, ok := e.checked[sum]; ok && !again || u.violation != "" {
 		return
 	}
@@ -193,7 +193,7 @@ func (e *explorer) fresh(u *universe, again bool) {
 	u.checkFresh()
 }
 
-// moves lists what may happen at a step, the undisturbed one first.
+// moves lists the possible moves at a step, the default move first.
 func (e *explorer) moves(u *universe, f *fiber, left budget) []move {
 	moves := []move{moveOn}
 	if e.sc.only != nil && !e.sc.only(f) {
@@ -238,7 +238,7 @@ func (u *universe) take(f *fiber, m move, left *budget) {
 	}
 }
 
-// report is a violation with what led to it.
+// report formats a violation with the steps that led to it.
 func (e *explorer) report() string {
 	return e.violation + "\n\t" + strings.Join(e.trace, "\n\t")
 }

@@ -21,10 +21,10 @@ type task struct {
 	p       *proc
 	id      stage.TaskID
 	writer  connector.Writer[int, twophase.Committable[handle]]
-	next    int // the record to read
+	next    int // the next record to read
 	credit  int
 	stopped bool
-	over    bool // the end was reported
+	over    bool // the end of input was reported
 	mail    []func() error
 	// uploads and tables are nil without shared files.
 	uploads *snapshot.Uploads
@@ -35,7 +35,7 @@ type task struct {
 // keeps the newest three.
 type table struct {
 	content string
-	// names are those under which it was uploaded, files the same in full.
+	// names holds the names under which the table was uploaded, and files their full descriptions.
 	names []string
 	files []snapshot.File
 }
@@ -82,7 +82,7 @@ func (t *task) openTables() error {
 	return nil
 }
 
-// usable is the name of a table that an upload may refer to.
+// usable returns the name of a table that an upload may refer to.
 func (t *task) usable(up *snapshot.Upload, tab *table) (snapshot.File, bool) {
 	for _, name := range tab.names {
 		if f, ok := up.Usable(name); ok {
@@ -125,7 +125,7 @@ func (t *task) upload(b *stage.Barrier, tables []*table, sub *snapshot.Subtask) 
 	return up, nil
 }
 
-// positions are those of the subtasks in a snapshot.
+// positions returns the subtasks' source positions in a snapshot.
 func positions(m *snapshot.Metadata) []int {
 	next := make([]int, len(m.Operators[0].Subtasks))
 	for i, s := range m.Operators[0].Subtasks {
@@ -169,7 +169,8 @@ func (t *task) run() {
 // record is the value of a record, never 0.
 func record(subtask, n int) int { return 1 + subtask<<5 + n }
 
-// barrier pre-commits, then stores the task's part beside what it does next.
+// barrier pre-commits, and then stores the task's part of the snapshot concurrently with further
+// processing.
 func (t *task) barrier(b *stage.Barrier) error {
 	if err := t.writer.Flush(context.Background()); err != nil {
 		return err

@@ -11,7 +11,7 @@ var explore = flag.Int("explore", 0, "how many more pauses, holds and faults an 
 
 const chk1 = "/weir/job/chk-1"
 
-// explorations are the scenarios in which no rule may be seen broken.
+// explorations are the scenarios that must show no violation.
 var explorations = []scenario{
 	{name: "restart", commands: []command{{script: "rcrc"}, {script: "rc"}}, budget: budget{pauses: 1, crashes: 1}},
 	{name: "protocol 1", protocol: 1, commands: []command{{script: "rcrc"}, {script: "rc"}}, budget: budget{pauses: 1, crashes: 1}},
@@ -99,45 +99,41 @@ var explorations = []scenario{
 	},
 }
 
-// The explorer runs the real recovery (newRecovery, recovery.run, ResolveSinks), the
-// real driver and Core, and the real writer and committer of package twophase,
-// in processes whose every step is the explorer's to order. Modelled are only
-// the surroundings:
+// The explorer is a model checker. It runs the real recovery (newRecovery, recovery.run,
+// ResolveSinks), the real driver and Core, and the real writer and committer of package twophase,
+// and controls the order of all their steps. Only the environment is modeled:
 //
-//   - storage (explore_lasting_test.go): a map of blobs; operations that others
-//     can see, or whose result others change, are steps;
-//   - Kafka (explore_brokers_test.go): transactional ids with epochs, the
-//     answers of either transaction protocol, aborts by initialisation;
-//   - tasks and users (explore_process_test.go): a source that counts and a
-//     writer per subtask, and scripts of checkpoints, savepoints and stops; in
-//     scenarios with shared files also a backend that adds a file at each
-//     checkpoint and keeps three (explore_task_test.go), by snapshot.Uploads;
-//   - goroutines (explore_universe_test.go): fibers, that is coroutines which
-//     hand back before each step. The driver's queues are fibers, too.
+//   - storage (explore_storage_test.go): a map of blobs. An operation is a step if other processes
+//     can observe it or change its result.
+//   - Kafka (explore_brokers_test.go): transactional ids with epochs, the responses of both
+//     transaction protocols, and aborts by producer initialization.
+//   - tasks and users (explore_process_test.go): a counting source and a writer per subtask, and
+//     scripts of checkpoints, savepoints and stops. Scenarios with shared files add a backend that
+//     creates a file at each checkpoint, keeps three, and uses snapshot.Uploads
+//     (explore_task_test.go).
+//   - goroutines (explore_scheduler_test.go): fibers, which are coroutines that yield before each
+//     step. The driver's queues are fibers too.
 //
-// TestExplorer goes through all executions that deviate from the undisturbed
-// order (each process runs to its end, then the next begins) by no more than
-// the scenario's budget: a process is paused at a step and goes on after the
-// others; it crashes there; one of its fibers is held back; a write or a
-// deletion fails, or succeeds and its answer is lost. States seen before are
-// not gone through again: a state is what is stored plus what each process has
-// learned, in order (explore_search_test.go).
+// In the default order, each process runs to its end before the next begins. TestExplorer
+// enumerates all executions that deviate from that order within the scenario's budget. The
+// deviations are: a process is paused and resumes after the others; a process crashes; a fiber is
+// delayed; a write or deletion fails, or succeeds but its response is lost. No state is explored
+// twice. A state consists of the stored data and the ordered observations of each process
+// (explore_search_test.go).
 //
-// After every step (explore_check_test.go): nothing is published twice but
-// behind an accepted rewind; nothing is aborted or deleted that a live snapshot
-// needs, shared files included; marks and stopped records are true; processes end well, fenced, or
-// with the fault they met. And from every lasting state, reached by a power
-// failure, one undisturbed start finishes the job exactly, and leaves no shared
-// file that no snapshot refers to.
+// These invariants are checked after every step (explore_check_test.go): no record is published
+// twice, except after an accepted rewind; nothing that a live snapshot needs is aborted or deleted,
+// including shared files; commit markers and stopped records are truthful; and a process succeeds,
+// is fenced, or fails with its injected fault. In addition, after a power failure in any durable
+// state, one fault-free attempt finishes the job with exactly-once output and leaves no
+// unreferenced shared file.
 //
-// TestExplorerFindsViolationWithout switches single rules off
-// (explore_rules_test.go). TestExplorerWalks takes random walks
-// (explore_walk_test.go).
+// TestExplorerFindsViolationWithout disables single rules (explore_rules_test.go).
+// TestExplorerWalks takes random walks (explore_walk_test.go).
 //
-// Not modelled: transaction timeouts, damaged blobs, the loss of the ledger,
-// --accept-loss, keyed state and rescaling, restarts inside a process, more
-// than one sink, and the local lock file. Two goroutines of a process never
-// run within a step.
+// Not modeled: transaction timeouts, corrupt blobs, the loss of the ledger, --accept-loss, keyed
+// state and rescaling, restarts inside a process, more than one sink, and the local lock file. Two
+// goroutines of a process never run within one step.
 func TestExplorer(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	for _, sc := range explorations {

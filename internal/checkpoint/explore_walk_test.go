@@ -15,9 +15,9 @@ var (
 	walkSeed = flag.Uint64("explore.seed", 1, "seed of the first random walk; the next has the next one")
 )
 
-// TestExplorerWalks takes random walks where all interleavings are too many:
-// two subtasks, checkpoints that overlap, up to four processes at once, users
-// that go back, faults of the storage, notices that come late or not at all.
+// TestExplorerWalks takes random walks through scenarios that have too many interleavings to
+// enumerate: two subtasks, overlapping checkpoints, up to four concurrent processes, rollbacks by
+// users, storage faults, and late or lost notices.
 func TestExplorerWalks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		steps, n := 0, uint64(*walks)
@@ -54,7 +54,7 @@ func newWalk(seed uint64) *walk {
 	for i := range commands {
 		commands[i] = w.command()
 	}
-	l := newLasting()
+	l := newDurableState()
 	l.brokers.protocol = sc.protocol
 	w.u = newUniverse(sc, l, commands)
 	w.u.lose = func() bool { return r.IntN(4) == 0 }
@@ -79,7 +79,7 @@ func (w *walk) command() command {
 	return c
 }
 
-// run takes steps until nothing is left to do, and returns how many.
+// run takes steps until no work is left, and returns their number.
 func (w *walk) run() (steps int) {
 	defer w.u.close()
 	for f := w.next(); f != nil && w.u.violation == ""; f = w.next() {
@@ -109,8 +109,8 @@ func (w *walk) take(f *fiber) {
 	w.u.perform(f)
 }
 
-// next chooses a process, most often that of the step before, and one of its
-// fibers that can go on; time passes only where nothing else happens.
+// next chooses a process, usually the process of the previous step, and one of its runnable fibers.
+// Time advances only if nothing else can run.
 func (w *walk) next() *fiber {
 	for {
 		if w.at == nil || w.at.ended || w.rnd.IntN(12) == 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// contents are the names and bytes of all blobs.
+// contents returns the names and bytes of all blobs.
 func contents(t *testing.T, blobs storage.Blobs) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -89,7 +89,7 @@ func TestTimeline(t *testing.T) {
 	}
 	three := got.Snapshots[2]
 	if want := "attempt 2 restored the older snapshot job/chk-2 (id 2, attempt 1)"; three.WhyNotRestorable != want {
-		t.Errorf("void because %q, want %q", three.WhyNotRestorable, want)
+		t.Errorf("superseded because %q, want %q", three.WhyNotRestorable, want)
 	}
 	if !strings.Contains(three.Refused, "is superseded") || !strings.Contains(got.Snapshots[0].Refused, "is being deleted by the completion of job/chk-4") {
 		t.Errorf("refusals %q, %q", three.Refused, got.Snapshots[0].Refused)
@@ -113,7 +113,7 @@ func putNothing(t *testing.T, blobs storage.Blobs, name string) error {
 }
 
 // Recovery does what Inspect predicts, for each way to start.
-func TestTimelineKeepsItsWord(t *testing.T) {
+func TestInspectPredictsRecovery(t *testing.T) {
 	for name, set := range map[string]func(j *lossJob){
 		"plain": func(j *lossJob) { j.publish(1, nil, "1.0"); j.publish(2, nil, "2.0") },
 		"void": func(j *lossJob) {
@@ -148,11 +148,11 @@ func TestTimelineKeepsItsWord(t *testing.T) {
 			switch look.Next.Step {
 			case Resumes:
 				if err != nil || a.Restored.ID != look.Next.From.ID {
-					t.Errorf("start: %+v, %v; the look said %+v", a, err, look.Next)
+					t.Errorf("start: %+v, %v; Inspect predicted %+v", a, err, look.Next)
 				}
 			case IsRefused:
 				if err == nil || !strings.Contains(err.Error(), look.Next.Reason) {
-					t.Errorf("start: %v; the look said %q", err, look.Next.Reason)
+					t.Errorf("start: %v; Inspect predicted %q", err, look.Next.Reason)
 				}
 			default:
 				t.Errorf("the next start %s", look.Next.Step)
@@ -168,14 +168,14 @@ func TestTimelineKeepsItsWord(t *testing.T) {
 				case s.Restore != "" && (err != nil || a.Restored.ID != s.ID):
 					t.Errorf("snapshot %d by %s: %v", s.ID, s.Restore, err)
 				case s.Refused != "" && err == nil:
-					t.Errorf("snapshot %d: %s, but a start takes it", s.ID, s.Refused)
+					t.Errorf("snapshot %d: %s, but recovery restores it", s.ID, s.Refused)
 				}
 			}
 		})
 	}
 }
 
-func TestTimelineOfDamage(t *testing.T) {
+func TestTimelineReportsCorruption(t *testing.T) {
 	blobs := twoCheckpoints(t)
 	rewriteBlob(t, blobs, "job/chk-2/count-0-a1", flipLastBit)
 	look := func(verify bool) *Timeline {
@@ -186,11 +186,11 @@ func TestTimelineOfDamage(t *testing.T) {
 		return got
 	}
 	if got := look(false); got.Snapshots[1].Corruption != "" || got.Next.From.ID != 2 {
-		t.Errorf("a flipped bit was found without looking for it: %+v", got.Snapshots[1])
+		t.Errorf("a flipped bit was reported without verification: %+v", got.Snapshots[1])
 	}
 	got := look(true)
 	if s := got.Snapshots[1]; !strings.Contains(s.Corruption, "job/chk-2/count-0-a1") || s.Restore != "" || s.Next {
-		t.Errorf("damaged: %+v", s)
+		t.Errorf("corrupt snapshot: %+v", s)
 	}
 	if got.Next.Step != Resumes || got.Next.From.ID != 1 { // no exactly-once sinks
 		t.Errorf("next start %+v", got.Next)
@@ -203,11 +203,11 @@ func TestTimelineOfDamage(t *testing.T) {
 	}
 	rewriteBlob(t, blobs, "job/ledger/0000000002", func([]byte) []byte { return []byte("gone\n") })
 	if got := look(false); got.Next.Step != IsRefused || !strings.Contains(got.Next.Reason, "0000000002") || len(got.Attempts) != 1 || len(got.Snapshots) != 2 {
-		t.Errorf("damaged ledger: %+v", got)
+		t.Errorf("corrupt ledger: %+v", got)
 	}
 }
 
-func TestTimelineOfEnds(t *testing.T) {
+func TestTimelineOfEndedJobs(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	ref := &Ref{Lineage: j.a.Lineage, Attempt: 1, ID: 1, Path: snapshot.CheckpointDir("job", 1)}
@@ -289,14 +289,14 @@ func TestJobs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, own, err := Jobs(t.Context(), blobs); err != nil || !own || len(got) > 0 {
-			t.Errorf("%s lies in a job's own directory: %t, and jobs %q, %v", name, own, got, err)
+			t.Errorf("%s is inside a job's directory: %t, and jobs %q, %v", name, own, got, err)
 		}
 	}
 }
 
-// deleting is the storage of a running job. When checkpoint 2 is accessed in a way that on
-// recognizes, the job completes checkpoint 3 and deletes 2. With more, it does the same for each
-// later checkpoint.
+// deleting is the storage of a running job. When an access to checkpoint 2 matches the predicate
+// on, the job completes checkpoint 3 and deletes 2. If more is set, the same happens for each later
+// checkpoint.
 type deleting struct {
 	storage.Blobs
 	t    *testing.T
@@ -339,7 +339,7 @@ func TestTimelineOfARunningJob(t *testing.T) {
 			t.Run(fmt.Sprint(call, " verify=", verify), func(t *testing.T) {
 				running := &deleting{Blobs: twoCheckpoints(t), t: t, next: 2, on: func(c, _ string) bool { return c == call }}
 				if call == "get range" && !verify {
-					running.met(call, "job/chk-2/") // none is read then
+					running.met(call, "job/chk-2/") // no snapshot is read in that case
 				}
 				got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: running, Verify: verify})
 				if err != nil {
@@ -357,7 +357,7 @@ func TestTimelineOfARunningJob(t *testing.T) {
 }
 
 // Nothing is reported as corrupt even if the job deletes a snapshot during every scan.
-func TestTimelineOfAJobThatIsFaster(t *testing.T) {
+func TestTimelineWhenEveryScanRacesWithADeletion(t *testing.T) {
 	running := &deleting{Blobs: twoCheckpoints(t), t: t, next: 2, more: true, on: func(c, _ string) bool { return c == "list" }}
 	got, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: running})
 	if err != nil {

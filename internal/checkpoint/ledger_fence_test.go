@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// interrupted calls back before a read of a blob, after letting some pass.
+// interrupted runs a callback before a read of a blob, after skipping a given number of reads.
 type interrupted struct {
 	storage.Blobs
 	name   string
@@ -33,7 +33,7 @@ func (b *interrupted) Get(ctx context.Context, name string) ([]byte, error) {
 
 // An attempt is paused during recovery while a newer attempt claims the job and deletes the
 // snapshot that it was about to load. It must end as fenced, without advice.
-func TestOvertakenStartEndsFenced(t *testing.T) {
+func TestAttemptFencedDuringRecovery(t *testing.T) {
 	blobs := mem.New()
 	first, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs})
 	if err != nil {
@@ -48,7 +48,7 @@ func TestOvertakenStartEndsFenced(t *testing.T) {
 		t.Fatal(err)
 	}
 	var heir *Attempt
-	// The first read is that of the check before the claim.
+	// The first read belongs to the check before the claim.
 	paused := &interrupted{Blobs: blobs, pass: 1, name: dir + "/" + snapshot.MetadataName, before: func() {
 		if err := deleteDirectory(t.Context(), blobs, dir); err != nil {
 			t.Fatal(err)
@@ -63,7 +63,7 @@ func TestOvertakenStartEndsFenced(t *testing.T) {
 	}
 	lost := errors.New("a file is gone")
 	if got := first.WrapIfFenced(t.Context(), lost); !errors.Is(got, ErrFenced) || !errors.Is(got, lost) {
-		t.Errorf("an error of an overtaken attempt is reported as %v", got)
+		t.Errorf("an error of a fenced attempt is reported as %v", got)
 	}
 	for _, advised := range []error{refuse("start with --fresh"), AsFatal(WithAdvice(lost, "start with --fresh"))} {
 		if got := first.WrapIfFenced(t.Context(), advised); !errors.Is(got, ErrFenced) || strings.Contains(got.Error(), "--fresh") {

@@ -41,8 +41,8 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
-// TestRecordDamage flips every bit and cuts at every length.
-func TestRecordDamage(t *testing.T) {
+// TestRecordCorruption flips every bit and cuts at every length.
+func TestRecordCorruption(t *testing.T) {
 	data := encodeRecord(t, sampleRecords()[0])
 	for i := range data {
 		if _, err := parseRecord(data[:i]); err == nil {

@@ -24,8 +24,8 @@ import (
 
 const summaryBlob = "job/ledger/" + summaryName
 
-// metered counts what a start reads: requests, listed entries and bytes. Like the
-// real storages it does not pay for a subdirectory that a listing skips.
+// metered counts the requests, listed entries and bytes that recovery reads. As with real storages,
+// a subdirectory that a listing skips costs nothing.
 type metered struct {
 	storage.Blobs
 	requests, entries, bytes atomic.Int64
@@ -55,7 +55,7 @@ func (m *metered) counting(fn func(string, int64) error) func(string, int64) err
 	}
 }
 
-// startCost is the most that one start has read.
+// startCost holds the maximum that one recovery has read.
 type startCost struct{ requests, entries, bytes int64 }
 
 // maxStartCost runs n starts and returns the maximum of each counter.
@@ -71,8 +71,8 @@ func maxStartCost(j *lossJob, n int, start func(*lossJob)) (most startCost) {
 	return most
 }
 
-// checkpointOnce starts an attempt that completes one checkpoint and deletes the
-// one before.
+// checkpointOnce starts an attempt that completes one checkpoint and deletes the previous
+// checkpoint.
 func checkpointOnce(j *lossJob, o StartOptions) {
 	j.Helper()
 	j.mustStart(o)
@@ -84,7 +84,7 @@ func checkpointOnce(j *lossJob, o StartOptions) {
 	}
 }
 
-func TestStartCostIsIndependentOfThePast(t *testing.T) {
+func TestRecoveryCostIsIndependentOfLedgerLength(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*lossJob){
 		"attempts fail before a checkpoint": func(j *lossJob) { j.mustStart(StartOptions{}) },
@@ -127,8 +127,8 @@ func appendAsReleased(j *lossJob, attempts int) {
 	}
 }
 
-// A ledger without a summary, or with one that an older binary has left behind, is
-// read to its end once.
+// A ledger is read in full once if it has no summary, or a stale summary because an older binary
+// appended to it.
 func TestLedgerWrittenByTheRelease(t *testing.T) {
 	t.Parallel()
 	j := newLossJob(t)
@@ -231,11 +231,11 @@ func TestCorruptSummaryIsReplaced(t *testing.T) {
 	var log bytes.Buffer
 	j.mustStart(StartOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	if j.a.RestoredDir != "job/chk-20" || storedSummary(j).Through != 41 || !strings.Contains(log.String(), "summary cannot be used") {
-		t.Errorf("began from %s with the summary through %d; log:\n%s", j.a.RestoredDir, storedSummary(j).Through, &log)
+		t.Errorf("restored %s with the summary through %d; log:\n%s", j.a.RestoredDir, storedSummary(j).Through, &log)
 	}
 }
 
-func TestStartGoesOnIfTheSummaryCannotBeWritten(t *testing.T) {
+func TestRecoveryContinuesIfTheSummaryCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	j := restartedJob(t)
 	faulty := storagetest.NewFaulty(j.blobs)
@@ -275,30 +275,30 @@ func TestSnapshotOfAnOmittedAttempt(t *testing.T) {
 		j.mustStart(StartOptions{RestorePath: "memory:/" + back, Rewind: true})
 		j.mustStart(StartOptions{})
 		if j.a.Restored.ID != 5 || j.a.NextID != 27 {
-			t.Errorf("%s: began from snapshot %d with next id %d", back, j.a.Restored.ID, j.a.NextID)
+			t.Errorf("%s: restored snapshot %d with next id %d", back, j.a.Restored.ID, j.a.NextID)
 		}
 	}
 }
 
-func TestLookShowsAllAttemptsAndDamageBelowTheSummary(t *testing.T) {
+func TestInspectShowsAttemptsAndCorruptionBeforeTheSummary(t *testing.T) {
 	t.Parallel()
 	j := restartedJob(t)
 	if line := j.inspect(false); len(line.Attempts) != 20 || line.LedgerCorruption != "" {
-		t.Errorf("%d attempts, damage %q", len(line.Attempts), line.LedgerCorruption)
+		t.Errorf("%d attempts, corruption %q", len(line.Attempts), line.LedgerCorruption)
 	}
 	rewriteBlob(t, j.blobs, "job/ledger/0000000010", flipLastBit)
 	if line := j.inspect(false); line.Next.Step != Resumes || !strings.Contains(line.LedgerCorruption, "0000000010") {
-		t.Errorf("next start %+v, damage %q", line.Next, line.LedgerCorruption)
+		t.Errorf("next start %+v, corruption %q", line.Next, line.LedgerCorruption)
 	}
 	j.mustStart(StartOptions{})
 }
 
-// randomPast builds a ledger attempt by attempt, and summaries of it as starts do.
+// randomPast builds a random ledger attempt by attempt, and summarizes it as recovery does.
 type randomPast struct {
 	*rand.Rand
 	records []Record
 	stored  summary
-	// written are all snapshots ever written, present those in the job's directory.
+	// written holds all snapshots ever written, and present the snapshots in the job's directory.
 	written, present []Ref
 	nextID           int64
 }
@@ -361,8 +361,8 @@ func (p *randomPast) attempt() {
 	}
 }
 
-// Whatever a start asks about a snapshot, the summary answers as the whole ledger
-// does, or says that it cannot.
+// For every query about a snapshot, the summary gives the same answer as the whole ledger, or
+// reports that it cannot answer.
 func TestSummaryAgreesWithTheWholeLedger(t *testing.T) {
 	t.Parallel()
 	compared, links := 0, 0

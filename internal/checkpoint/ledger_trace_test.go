@@ -30,7 +30,7 @@ func TestLedgerTraces(t *testing.T) {
 	})
 }
 
-// world is a job's storage, another directory's, and what runs.
+// world holds the job's storage, the storage of another directory, and the running attempts.
 type world struct {
 	t        *testing.T
 	ctx      context.Context
@@ -47,19 +47,19 @@ func (w *world) reset() {
 	w.starts, w.attempts, w.lineages, w.expired = map[string]*recovery{}, map[string]*Attempt{}, 0, map[string]bool{}
 }
 
-// run carries out a line; who is the directory of a start's job, with its
-// name behind an @ where it is not the job's own.
+// run executes one script line. An attempt's NAME is followed by @ and a directory if the attempt
+// does not use the job's own directory.
 func (w *world) run(words []string) {
 	switch words[0] {
 	case "reset":
 		w.reset()
-	case "start": // NAME [FLAG...]: a start from beginning to end
+	case "start": // NAME [FLAG...]: a complete recovery
 		if w.begin(words[1], words[2:]) {
 			w.end(words[1])
 		}
-	case "begin": // NAME [FLAG...]: up to the look at the directory
+	case "begin": // NAME [FLAG...]: recovery up to the scan of the directory
 		w.begin(words[1], words[2:])
-	case "end": // NAME: the rest
+	case "end": // NAME: the rest of the recovery
 		w.end(words[1])
 	case "publish": // NAME ID [KIND] [SINK=CHECKPOINT:DATA,...] [deletes=ID,...] [to=DIR]
 		w.publish(words[1], words[2:])
@@ -67,7 +67,7 @@ func (w *world) run(words []string) {
 		w.tell(w.attempts[words[1]].StillNewest(w.ctx))
 	case "stopping", "stopped": // NAME ID OUTCOME [DIR]
 		w.record(words)
-	case "mark": // PATH [NAME]: the mark of what lies there, or of what NAME had there
+	case "mark": // PATH [NAME]: the commit marker for the snapshot at PATH, or for the one that NAME wrote there
 		blobs, dir := w.open(words[1])
 		w.mark(blobs, dir, w.attempts[words[len(words)-1]])
 	case "delete": // PATH
@@ -87,9 +87,9 @@ func (w *world) run(words []string) {
 		for _, data := range words[1:] {
 			w.expired[data] = true
 		}
-	case "unnamed": // NAME: its claim, as versions wrote it that left out the job
+	case "unnamed": // NAME: a claim without the job name, as older versions wrote it
 		w.unnamed(w.attempts[words[1]])
-	case "look": // NAME: what is alive, and what is whose
+	case "look": // NAME: which snapshots are live, and their owners
 		w.look(words[1])
 	default:
 		w.t.Fatalf("unknown command %q", words)
@@ -102,7 +102,7 @@ func (w *world) tell(err error) {
 	}
 }
 
-// home is the storage of a start: that of "B@/copy" is /copy.
+// home returns the storage of an attempt. For "B@/copy" it is /copy.
 func (w *world) home(name string) storage.Blobs {
 	_, dir, found := strings.Cut(name, "@")
 	if !found {
@@ -114,7 +114,7 @@ func (w *world) home(name string) storage.Blobs {
 	return w.stores[dir]
 }
 
-// elsewhere is a storage with a name of its own.
+// elsewhere is a storage with a distinct name.
 type elsewhere struct {
 	storage.Blobs
 	name string
@@ -362,7 +362,7 @@ func (c sayingCommitter) Sweep(_ context.Context, stillNewest func() error) erro
 
 func (sayingCommitter) Close() error { return nil }
 
-// warnings are log lines.
+// warnings collects log lines.
 type warnings struct{ say script.Printf }
 
 func (w warnings) Write(p []byte) (int, error) {

@@ -2,7 +2,7 @@ package checkpoint
 
 import "testing"
 
-func TestSamePlaceOfURLs(t *testing.T) {
+func TestSameLocationOfURLs(t *testing.T) {
 	for other, want := range map[string]bool{
 		"hdfs://nn:8020/sp/x": true, "hdfs://nn/sp/x/": true, "hdfs:///sp/x/_metadata": true,
 		"hdfs://weir@nn:8020/sp/y": false, "s3://nn/sp/x": false, "/sp/x": false,
@@ -12,6 +12,6 @@ func TestSamePlaceOfURLs(t *testing.T) {
 		}
 	}
 	if SameLocation("s3://one/sp/x", "s3://two/sp/x") {
-		t.Error("two buckets are one place")
+		t.Error("two different buckets count as the same location")
 	}
 }

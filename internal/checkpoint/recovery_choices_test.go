@@ -64,14 +64,14 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 		rewriteBlob(t, j.blobs, "job/chk-1/_metadata", ofNewerVersion)
 		wantRefusal(t, j.startWithoutSinks(StartOptions{}), "newer version of Weir", "no older snapshot remains to roll back to; or use --fresh, which starts from scratch")
 		if err := j.startWithoutSinks(StartOptions{Fresh: true}); err != nil {
-			t.Errorf("--fresh was offered, and: %v", err)
+			t.Errorf("--fresh was offered, but failed: %v", err)
 		}
 	})
 }
 
 // Without a ledger, a start without -s is also refused, and the message does not attribute the
 // snapshots in the job's own directory to another job.
-func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
+func TestAlternativesToASnapshotOfALostLedger(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.emptyDirectory("job/ledger")
@@ -80,7 +80,7 @@ func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
 		"1 committable of sink rows (transaction 1.0)", "Without -s the start is also refused: the ledger job/ledger in memory: is missing or records no attempt")
 	for _, not := range []string{"another job", "start from scratch, which reads"} {
 		if strings.Contains(err.Error(), not) {
-			t.Errorf("it says %q: %v", not, err)
+			t.Errorf("the error contains %q: %v", not, err)
 		}
 	}
 	wantRefusal(t, j.start(StartOptions{}), "is missing or records no attempt")
@@ -88,7 +88,7 @@ func TestInsteadOfASnapshotOfALostLedger(t *testing.T) {
 
 // The alternatives to a corrupt snapshot include neither that snapshot nor a snapshot with missing
 // files.
-func TestInsteadOfADamagedSnapshot(t *testing.T) {
+func TestAlternativesToACorruptSnapshot(t *testing.T) {
 	blobs := twoCheckpoints(t)
 	j := &lossJob{T: t, blobs: blobs}
 	j.mustStart(StartOptions{})

@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// twoCheckpoints is the storage of a job that took checkpoints 1 and 2, each
-// with a data file.
+// twoCheckpoints returns the storage of a job that took checkpoints 1 and 2, each with a data file.
 func twoCheckpoints(t *testing.T) *mem.Blobs {
 	t.Helper()
 	blobs := mem.New()
@@ -37,7 +36,7 @@ func twoCheckpoints(t *testing.T) *mem.Blobs {
 	return blobs
 }
 
-// rewriteBlob replaces what a blob holds.
+// rewriteBlob replaces the content of a blob.
 func rewriteBlob(t *testing.T, blobs storage.Blobs, name string, edit func([]byte) []byte) {
 	t.Helper()
 	data, err := blobs.Get(t.Context(), name)
@@ -66,12 +65,12 @@ func wantRefusal(t *testing.T, err error, parts ...string) {
 	}
 	for _, part := range parts {
 		if !strings.Contains(err.Error(), part) {
-			t.Errorf("%q does not say %q", err, part)
+			t.Errorf("%q does not contain %q", err, part)
 		}
 	}
 }
 
-// ledgerKinds are the kinds of the records in the ledger of the job.
+// ledgerKinds returns the kinds of the records in the job's ledger.
 func ledgerKinds(t *testing.T, blobs storage.Blobs) string {
 	t.Helper()
 	l := newLedger(blobs, "job")
@@ -85,8 +84,7 @@ func ledgerKinds(t *testing.T, blobs storage.Blobs) string {
 	return strings.Join(kinds, " ")
 }
 
-// A flipped bit in a data file, its size unchanged, is found before the start
-// is recorded.
+// Recovery detects a flipped bit in a data file of unchanged size before it records the restore.
 func TestFlippedBitInNewestDataFile(t *testing.T) {
 	const file = "job/chk-2/count-0-a1"
 	t.Run("goes back without exactly-once sinks", func(t *testing.T) {
@@ -98,7 +96,7 @@ func TestFlippedBitInNewestDataFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if a.RestoredDir != "job/chk-1" || a.NextID != 3 {
-			t.Errorf("began from %s, next id %d", a.RestoredDir, a.NextID)
+			t.Errorf("restored %s, next id %d", a.RestoredDir, a.NextID)
 		}
 		if text := log.String(); !strings.Contains(text, "WARN") || !strings.Contains(text, file) || !strings.Contains(text, "falling back to the previous one") {
 			t.Errorf("log: %s", text)
@@ -161,7 +159,7 @@ func TestLedgerDeletedBetweenStarts(t *testing.T) {
 	if got := ledgerKinds(t, blobs); got != "" {
 		t.Errorf("a refused start wrote %s", got)
 	}
-	// A start that only claimed the job changes nothing about that.
+	// An attempt that only claimed the job does not change that.
 	claimed := newLedger(blobs, "job")
 	if err := claimed.append(t.Context(), Record{Version: RecordVersion, Kind: ClaimRecord, Attempt: 1, Lineage: "M"}); err != nil {
 		t.Fatal(err)
@@ -182,7 +180,7 @@ func TestLedgerDeletedBetweenStarts(t *testing.T) {
 
 // An older copy of the ledger lacks the attempt that wrote the newest snapshots. Recovery must
 // neither restore an older snapshot nor reuse attempt numbers.
-func TestOlderLedgerPutBack(t *testing.T) {
+func TestLedgerRestoredFromOlderBackup(t *testing.T) {
 	for name, records := range map[string]int{"before the claim": 2, "after the claim": 3} {
 		t.Run(name, func(t *testing.T) {
 			j := newLossJob(t)
@@ -203,7 +201,7 @@ func TestOlderLedgerPutBack(t *testing.T) {
 			}
 			look := j.inspect(false)
 			if s := look.Snapshots[1]; look.Next.Step != IsRefused || !look.Next.Ledger || !strings.Contains(s.WhyNotRestorable, "has no record of attempt 2") || s.Restore != "" || look.Snapshots[0].Restore != "" {
-				t.Errorf("the look: %+v, snapshot %+v", look.Next, s)
+				t.Errorf("Inspect: %+v, snapshot %+v", look.Next, s)
 			}
 			// A new lineage counts its attempts separately.
 			j.mustStart(StartOptions{Fresh: true})
@@ -225,7 +223,7 @@ func TestLedgerDeletedThenFresh(t *testing.T) {
 }
 
 // An unreadable snapshot may have published output, so restoring an earlier snapshot is a rollback.
-func TestBackBehindWhatCannotBeRead(t *testing.T) {
+func TestRollbackPastUnreadableSnapshot(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.publish(2, nil, "2.0")
@@ -248,7 +246,7 @@ func TestBackBehindWhatCannotBeRead(t *testing.T) {
 
 // Without a ledger no snapshot is known to be superseded, so restoring any snapshot but the newest
 // is a rollback.
-func TestBackWithoutLedger(t *testing.T) {
+func TestRollbackWithoutLedger(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
 	j.publish(2, nil)
@@ -261,7 +259,7 @@ func TestBackWithoutLedger(t *testing.T) {
 }
 
 // A corrupt ledger is fatal: a restart strategy must not retry.
-func TestDamagedLedgerIsFatal(t *testing.T) {
+func TestCorruptLedgerIsFatal(t *testing.T) {
 	for name, damage := range map[string]func(t *testing.T, blobs storage.Blobs){
 		"gap": func(t *testing.T, blobs storage.Blobs) {
 			if err := blobs.Delete(t.Context(), "job/ledger/0000000001"); err != nil {
@@ -298,7 +296,7 @@ func TestDamagedLedgerIsFatal(t *testing.T) {
 
 // If the job's directory holds a corrupt copy of the snapshot that -s names, neither this attempt
 // nor later attempts use that copy.
-func TestBeginsFromAWholeCopyOfADamagedSnapshot(t *testing.T) {
+func TestRestoresIntactCopyOfACorruptSnapshot(t *testing.T) {
 	for name, damage := range map[string]func(t *testing.T, blobs storage.Blobs){
 		"bit of a data file": func(t *testing.T, blobs storage.Blobs) {
 			rewriteBlob(t, blobs, "job/chk-2/count-0-a1", flipLastBit)
@@ -324,7 +322,7 @@ func TestBeginsFromAWholeCopyOfADamagedSnapshot(t *testing.T) {
 			for _, o := range []StartOptions{again, again, {}} {
 				j.mustStart(o)
 				if j.a.RestoredDir != "copy" || j.a.Restored.ID != 2 {
-					t.Errorf("attempt %d began from %s", j.a.Number, j.a.RestoredDir)
+					t.Errorf("attempt %d restored %s", j.a.Number, j.a.RestoredDir)
 				}
 			}
 			line := j.inspect(true)

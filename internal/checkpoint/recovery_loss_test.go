@@ -48,14 +48,14 @@ func (c *lossyCommitter) Sweep(_ context.Context, stillNewest func() error) erro
 
 func (*lossyCommitter) Close() error { return nil }
 
-// plainWords is a Describer for the splits and committables of these tests.
-type plainWords struct{}
+// testDescriber is a Describer for the splits and committables of these tests.
+type testDescriber struct{}
 
-func (plainWords) Split(_ string, data []byte) (id, position string) {
+func (testDescriber) Split(_ string, data []byte) (id, position string) {
 	id, position, _ = strings.Cut(string(data), "@")
 	return id, position
 }
-func (plainWords) Committable(_ string, data []byte) string { return "transaction " + string(data) }
+func (testDescriber) Committable(_ string, data []byte) string { return "transaction " + string(data) }
 
 // lossJob is a job in whose directory a test puts snapshots.
 type lossJob struct {
@@ -72,7 +72,7 @@ func newLossJob(t *testing.T) *lossJob {
 
 func (j *lossJob) start(o StartOptions) (err error) {
 	j.Helper()
-	o.Job, o.Blobs, o.ExactlyOnceSinks, o.Describer, o.Host, o.PID = "job", j.blobs, true, plainWords{}, "host-7", 4711
+	o.Job, o.Blobs, o.ExactlyOnceSinks, o.Describer, o.Host, o.PID = "job", j.blobs, true, testDescriber{}, "host-7", 4711
 	o.OpenPath = func(p string) (storage.Blobs, string, error) {
 		return j.blobs, strings.TrimSuffix(strings.TrimPrefix(p, "memory:/"), "/_metadata"), nil
 	}
@@ -146,12 +146,12 @@ func wantLossError(t *testing.T, err error, says []string, not ...string) {
 	}
 	for _, s := range says {
 		if !strings.Contains(err.Error(), s) {
-			t.Errorf("the error does not say %q:\n%v", s, err)
+			t.Errorf("the error does not contain %q:\n%v", s, err)
 		}
 	}
 	for _, s := range not {
 		if strings.Contains(err.Error(), s) {
-			t.Errorf("the error says %q:\n%v", s, err)
+			t.Errorf("the error contains %q:\n%v", s, err)
 		}
 	}
 }
@@ -182,7 +182,7 @@ func TestAllLostOffersTheSnapshotBefore(t *testing.T) {
 
 	j.mustStart(StartOptions{RestorePath: "memory:/job/chk-1", Rewind: true})
 	if j.a.Restored.ID != 1 || len(j.a.open) != 0 {
-		t.Errorf("began from %d with %v to commit; a descendant proves that all is committed", j.a.Restored.ID, j.a.open)
+		t.Errorf("restored %d with %v to commit, although a descendant proves that everything is committed", j.a.Restored.ID, j.a.open)
 	}
 	if err := j.resolve(allLost()); err != nil {
 		t.Fatal(err)
@@ -247,7 +247,7 @@ func TestSomeCommittedIsNotExact(t *testing.T) {
 }
 
 // A rollback that recovery would refuse is not offered, even if it would be exact.
-func TestLossReportOffersWhatWorks(t *testing.T) {
+func TestLossReportOffersOnlyValidRollbacks(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
 	j.publish(2, []int64{1}, "2.0")
@@ -286,7 +286,7 @@ func TestAcceptLoss(t *testing.T) {
 	}
 	wantStrings(t, "committed", c.committed, "2.1")
 	if !c.swept {
-		t.Error("what earlier attempts left open was not swept")
+		t.Error("the open transactions of earlier attempts were not swept")
 	}
 	l := newLedger(j.blobs, "job")
 	if err := l.load(t.Context()); err != nil {
@@ -347,7 +347,7 @@ func TestOtherFailuresAreNoLoss(t *testing.T) {
 				t.Errorf("got %v, swept %v", err, c.swept)
 			}
 			if Fatal(err) {
-				t.Errorf("it is not tried again: %v", err)
+				t.Errorf("the failure is not retried: %v", err)
 			}
 			if n, err := readRefusals(t.Context(), j.blobs, "job"); n != nil || err != nil {
 				t.Errorf("noted as refused: %+v, %v", n, err)

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// TestLedgerGone deletes the job's directory under a running attempt. The attempt completes no more
-// checkpoints, and a restart does not start from scratch.
-func TestLedgerGone(t *testing.T) {
+// TestLedgerDeletedWhileRunning deletes the job's directory under a running attempt. The attempt
+// completes no more checkpoints, and a restart does not start from scratch.
+func TestLedgerDeletedWhileRunning(t *testing.T) {
 	for name, replaced := range map[string]bool{"deleted": false, "replaced": true} {
 		t.Run(name, func(t *testing.T) {
 			blobs := mem.New()
@@ -32,7 +32,7 @@ func TestLedgerGone(t *testing.T) {
 				}
 			}
 			if err := a.StillNewest(t.Context()); err != nil {
-				t.Fatalf("while the ledger stands: %v", err)
+				t.Fatalf("while the ledger exists: %v", err)
 			}
 			for n := range 4 {
 				if err := blobs.Delete(t.Context(), fmt.Sprintf("job/ledger/%010d", n+1)); err != nil {
@@ -68,7 +68,7 @@ func TestLedgerGone(t *testing.T) {
 // A restored snapshot also counts as missing if a parent directory has become a file: the start is
 // refused and not retried. If access is denied, the snapshot remains the restore point, and Inspect
 // still reports everything else.
-func TestSnapshotElsewhereIsGone(t *testing.T) {
+func TestExternalSnapshotIsMissing(t *testing.T) {
 	root := t.TempDir()
 	elsewhere := filepath.Join(root, "backup", "chk-2")
 	blobs := file.New(filepath.Join(root, "weir"))
@@ -90,7 +90,7 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 	}
 	locked := look(func(string) (storage.Blobs, string, error) { return nil, "", fs.ErrPermission })
 	if n := locked.Next; n.Step != Undetermined || n.From.Path != elsewhere || len(locked.Attempts) != 1 {
-		t.Errorf("where it is not let in: %+v", n)
+		t.Errorf("with access denied: %+v", n)
 	}
 
 	if err := errors.Join(os.RemoveAll(filepath.Dir(elsewhere)), os.WriteFile(filepath.Dir(elsewhere), nil, 0o600)); err != nil {
@@ -105,7 +105,7 @@ func TestSnapshotElsewhereIsGone(t *testing.T) {
 
 // The checkpoints are corrupt, and the snapshot that their attempt restored was since deleted
 // normally. The refusal reports the corruption, not the deleted snapshot.
-func TestDamageIsToldBeforeWhatIsGone(t *testing.T) {
+func TestCorruptionIsReportedBeforeMissingSnapshot(t *testing.T) {
 	blobs := mem.New()
 	start := func() (*Attempt, error) { return Start(t.Context(), StartOptions{Job: "job", Blobs: blobs}) }
 	for id := range int64(2) {
@@ -129,7 +129,7 @@ func TestDamageIsToldBeforeWhatIsGone(t *testing.T) {
 }
 
 // The same holds if the path now holds a different snapshot: a restart does not help.
-func TestDamageIsToldBeforeWhatIsReplaced(t *testing.T) {
+func TestCorruptionIsReportedBeforeReplacedSnapshot(t *testing.T) {
 	blobs, elsewhere := mem.New(), mem.New()
 	start := func(path string) (*Attempt, error) {
 		return Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, RestorePath: path, OpenPath: func(path string) (storage.Blobs, string, error) {

@@ -11,7 +11,7 @@ import (
 )
 
 // A loss is still reported after any number of other refusals.
-func TestLossIsToldAfterManyRefusals(t *testing.T) {
+func TestLossIsReportedAfterManyRefusals(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.mustStart(StartOptions{})
@@ -29,7 +29,7 @@ func TestLossIsToldAfterManyRefusals(t *testing.T) {
 }
 
 // A later attempt may have resolved an unknown outcome.
-func TestUnknownOutcomeMayPass(t *testing.T) {
+func TestUnknownOutcomeMayBeResolvedLater(t *testing.T) {
 	for outcome, last := range map[error]int64{connector.ErrTransactionUnknown: 0, errExpired: 2} {
 		j := newLossJob(t)
 		j.publish(1, nil, "1.0")

@@ -91,13 +91,13 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// ofNewerVersion makes _metadata what a later version of Weir may write.
+// ofNewerVersion rewrites _metadata as a later version of Weir might write it.
 func ofNewerVersion(b []byte) []byte {
 	b = bytes.Replace(b[:len(b)-len("crc32c 00000000\n")], []byte(`"format_version": 1`), []byte(`"format_version": 99`), 1)
 	return fmt.Appendf(b, checksumLine, crc32.Checksum(b, castagnoli))
 }
 
-func TestRefusalOfALackingSink(t *testing.T) {
+func TestRefusalOfAMissingSink(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.mustStart(StartOptions{})
@@ -105,8 +105,8 @@ func TestRefusalOfALackingSink(t *testing.T) {
 	wantRefusal(t, err, "job job in memory:", "job/chk-1 (id 1, attempt 1)", "1 committable of sink rows (transaction 1.0)", "never be published", "Start the job once with the sink and suspend it (no loss, no duplicates")
 }
 
-// The choice that a refusal offers is one that a start accepts.
-func TestRefusalsOfferWhatWorks(t *testing.T) {
+// Recovery accepts the choice that a refusal offers.
+func TestRefusalsOfferValidChoices(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil, "1.0")
 	j.publish(2, nil, "2.0")
@@ -119,6 +119,6 @@ func TestRefusalsOfferWhatWorks(t *testing.T) {
 	}
 	j.mustStart(StartOptions{RestorePath: path, Rewind: true})
 	if j.a.Restored.ID != 1 {
-		t.Errorf("began from %d", j.a.Restored.ID)
+		t.Errorf("restored %d", j.a.Restored.ID)
 	}
 }

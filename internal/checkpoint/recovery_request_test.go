@@ -9,7 +9,7 @@ import (
 
 // A request that a supervisor repeats is not applied again, even after a manual restore of another
 // snapshot, and however the path is spelled.
-func TestRequestIsCarriedOutOnce(t *testing.T) {
+func TestRequestIsAppliedOnce(t *testing.T) {
 	j := newLossJob(t)
 	for id := range int64(3) {
 		j.publish(id+1, nil)
@@ -39,16 +39,16 @@ func TestRequestIsCarriedOutOnce(t *testing.T) {
 	for _, place := range []string{one, one + "/_metadata", "memory:/copied"} {
 		log := begin(5, StartOptions{RestorePath: place, Rewind: true})
 		if !strings.Contains(log, "WARN") || !strings.Contains(log, "an earlier attempt already applied them") || !strings.Contains(log, "--rewind=2") {
-			t.Errorf("the log does not say how to go there again: %s", log)
+			t.Errorf("the log does not explain how to restore the snapshot again: %s", log)
 		}
 	}
-	// Once more, and a supervisor that repeats this.
+	// Request the restore again, and repeat that request as a supervisor would.
 	begin(1, StartOptions{RestorePath: one, Rewind: true, Nth: 2})
 	j.publish(6, nil)
 	begin(6, StartOptions{RestorePath: one, Rewind: true, Nth: 2})
 	begin(6, StartOptions{RestorePath: one, Rewind: true})
 
-	// --fresh the same, as long as the job has not finished.
+	// --fresh is also applied only once, as long as the job has not finished.
 	j.mustStart(StartOptions{Fresh: true})
 	j.publish(7, nil)
 	begin(7, StartOptions{Fresh: true})
@@ -62,7 +62,7 @@ func TestRequestIsCarriedOutOnce(t *testing.T) {
 }
 
 // The flags offered for a snapshot that was already restored once do work.
-func TestFlagsToGoBackOnceMore(t *testing.T) {
+func TestFlagsToRestoreTheSameSnapshotAgain(t *testing.T) {
 	j := newLossJob(t)
 	j.publish(1, nil)
 	j.publish(2, nil)

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// A process that restarts its attempt must not take the job back from one
-// that has claimed it meanwhile, as a paused zombie would.
+// A process that restarts its attempt must not reclaim the job from a process that has claimed it
+// in the meantime, as a paused zombie would.
 func TestRestartAfterAnotherProcessClaimed(t *testing.T) {
 	blobs := mem.New()
 	start := func(pid int, after int64) (int64, error) {
@@ -24,11 +24,11 @@ func TestRestartAfterAnotherProcessClaimed(t *testing.T) {
 	}{
 		{pid: 1, want: 1},
 		{pid: 1, after: 1, want: 2},
-		{pid: 1, after: 1, want: 3}, // the answer to its claim 2 was lost
+		{pid: 1, after: 1, want: 3}, // the response to its claim 2 was lost
 		{pid: 2, want: 4},
 		{pid: 1, after: 3},
 		{pid: 2, after: 4, want: 5},
-		{pid: 1, want: 6}, // started anew, on purpose
+		{pid: 1, want: 6}, // deliberately started again
 		{pid: 2, after: 5},
 	} {
 		got, err := start(step.pid, step.after)
@@ -40,7 +40,7 @@ func TestRestartAfterAnotherProcessClaimed(t *testing.T) {
 
 // Containers may share a host name and a process id. The ledger must still distinguish a restart
 // within one container from a start in another.
-func TestRestartOfANamesake(t *testing.T) {
+func TestRestartWithSameHostAndProcessID(t *testing.T) {
 	blobs := mem.New()
 	start := func(process string, after int64) error {
 		_, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, Host: "job-0", PID: 1, Process: process, After: after})
@@ -50,7 +50,7 @@ func TestRestartOfANamesake(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := start("one", 1); !errors.Is(err, ErrFenced) {
-		t.Errorf("it took the job back: %v", err)
+		t.Errorf("the restart reclaimed the job: %v", err)
 	}
 	line, err := Inspect(t.Context(), InspectOptions{Job: "job", Blobs: blobs})
 	if err != nil {

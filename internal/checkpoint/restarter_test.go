@@ -78,11 +78,11 @@ func TestFatal(t *testing.T) {
 	}
 	for _, err := range []error{nil, reset, errors.Join(lost, reset), errors.Join(&connector.CommitError{Index: 1, Err: reset}, lost)} {
 		if Fatal(err) {
-			t.Errorf("what may pass is fatal: %v", err)
+			t.Errorf("a transient error is fatal: %v", err)
 		}
 	}
 	if AsFatal(nil) != nil {
-		t.Error("AsFatal makes an error of none")
+		t.Error("AsFatal(nil) is not nil")
 	}
 	cause := errors.New("cause")
 	if !errors.Is(AsFatal(cause), cause) {

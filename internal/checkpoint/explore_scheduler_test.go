@@ -8,31 +8,29 @@ import (
 	"strings"
 )
 
-// universe is a job's surroundings and the processes in them. Everything runs
-// on the goroutine that calls resume: a fiber is a coroutine, which hands back
-// before each step, so that the order of steps is the caller's to choose.
+// universe holds a job's environment and its processes. Only one fiber runs at a time: a fiber is a
+// coroutine that yields before each step, so the caller of resume chooses the order of steps.
 type universe struct {
-	*lasting
+	*durableState
 	sc  *scenario
 	off switches
 
-	// order are the processes that have not ended, first the one whose turn it
-	// is.
+	// order lists the processes that have not ended, with the next process to run first.
 	order   []*proc
 	current *fiber
-	// reports counts the savepoints that users were told are done.
+	// reports counts the savepoints that were reported to users as done.
 	reports int
-	// violation is the first rule seen broken.
+	// violation is the first rule violation found.
 	violation string
-	// tracing has steps written to log.
+	// tracing enables writing the steps to log.
 	tracing bool
 	log     []string
 	// lose decides, in random walks, whether a notice is lost.
 	lose func() bool
 }
 
-func newUniverse(sc *scenario, l *lasting, commands []command) *universe {
-	u := &universe{lasting: l, sc: sc, off: sc.off}
+func newUniverse(sc *scenario, l *durableState, commands []command) *universe {
+	u := &universe{durableState: l, sc: sc, off: sc.off}
 	for i, c := range commands {
 		u.order = append(u.order, newProcess(u, i+1, c))
 	}
@@ -52,7 +50,7 @@ func (u *universe) violated(format string, args ...any) {
 	}
 }
 
-// close lets all fibers go.
+// close stops all fibers.
 func (u *universe) close() {
 	for _, p := range u.order {
 		p.kill()
@@ -66,14 +64,14 @@ type fault int
 const (
 	noFault fault = iota
 	failBefore
-	failAfter // it happened, and the answer was lost
+	failAfter // the operation took effect, but its response was lost
 )
 
 // fiber is a thread of control of a process.
 type fiber struct {
 	p    *proc
 	name string
-	// rank orders the fibers of a process; one that is held back comes last.
+	// rank orders the fibers of a process. A delayed fiber comes last.
 	rank int
 	next func() (struct{}, bool)
 	stop func()
@@ -106,7 +104,7 @@ func (f *fiber) handBack() {
 	}
 }
 
-// wait hands back until there is something to do; false if the fiber is dead.
+// wait yields until the fiber has work. It returns false if the fiber was killed.
 func (f *fiber) wait(until func() bool) bool {
 	if until() && !f.dead {
 		return true
@@ -119,7 +117,7 @@ func (f *fiber) wait(until func() bool) bool {
 
 func (f *fiber) ready() bool { return !f.done && (f.waits == nil || f.waits()) }
 
-// kill lets the fiber's functions return, with errors, and do nothing more.
+// kill makes the fiber's functions return errors without further effects.
 func (f *fiber) kill() {
 	before := f.p.u.current
 	f.p.u.current, f.dead = f, true
@@ -138,8 +136,8 @@ func (u *universe) resume(f *fiber) {
 	}
 }
 
-// step hands back before an operation that others can see, or whose result
-// others change.
+// step yields before an operation that other processes can observe, or whose result they can
+// change.
 func (u *universe) step(what, path string) error {
 	f := u.current
 	if f.dead {
@@ -177,8 +175,8 @@ func (u *universe) change(what, path string, do func() error) error {
 	return err
 }
 
-// learned adds to what a process knows: two processes that learned the same
-// in the same order are in the same state.
+// learned adds an observation to the process's history. Two processes with the same history are in
+// the same state.
 func (u *universe) learned(what string) { u.learnedNumber(hashOf(what)) }
 
 func (u *universe) learnedBytes(data []byte) { u.learnedNumber(maphash.Bytes(explorerSeed, data)) }
@@ -191,7 +189,7 @@ func (u *universe) learnedNumber(n uint64) {
 // sum returns a hash that distinguishes states of the universe: the stored data, each process's
 // history, and the process that runs next.
 func (u *universe) sum() uint64 {
-	sum := u.lasting.sum()
+	sum := u.durableState.sum()
 	for i, p := range u.order {
 		sum = mix(sum + mix(uint64(i)<<8^uint64(p.number)) ^ p.history)
 		for _, f := range p.fibers {
@@ -206,8 +204,8 @@ func (u *universe) sum() uint64 {
 	return sum
 }
 
-// turn returns the fiber whose turn it is, nil if nothing is left to do.
-// Fibers that only have to take a message go on at once.
+// turn returns the next fiber to run, or nil if no work is left. Fibers that only receive a message
+// run immediately.
 func (u *universe) turn() *fiber {
 	for {
 		p := u.runnable()
@@ -230,7 +228,7 @@ func (u *universe) turn() *fiber {
 	}
 }
 
-// runnable is the first process that may begin or go on.
+// runnable returns the first process that may begin or continue.
 func (u *universe) runnable() *proc {
 	for _, p := range u.order {
 		if p.begun || p.after == nil || p.after(u) {
@@ -252,7 +250,7 @@ func (u *universe) perform(f *fiber) {
 	u.forgetEnded()
 }
 
-// crash ends a process where it is.
+// crash kills a process at its current step.
 func (u *universe) crash(p *proc) {
 	u.say("%d CRASHES before %s", p.number, p.whereabouts())
 	p.kill()
@@ -260,13 +258,13 @@ func (u *universe) crash(p *proc) {
 	u.forgetEnded()
 }
 
-// pause has all other processes run first.
+// pause delays a process until all other processes have run.
 func (u *universe) pause(p *proc) {
 	u.say("%d pauses before %s", p.number, p.whereabouts())
 	u.order = append(slices.DeleteFunc(u.order, func(q *proc) bool { return q == p }), p)
 }
 
-// holdBack has the fiber run only when all others of the process wait.
+// holdBack delays the fiber until all other fibers of its process are waiting.
 func (u *universe) holdBack(f *fiber) {
 	f.p.holds++
 	f.rank += heldBack * f.p.holds
@@ -298,7 +296,7 @@ func (p *proc) pick() *fiber {
 	return best
 }
 
-// others reports whether a process has something else to do than f.
+// others reports whether a process has a runnable fiber other than f.
 func (p *proc) others(f *fiber) bool {
 	return slices.ContainsFunc(p.fibers, func(g *fiber) bool { return g != f && g.rank < f.rank+heldBack && g.ready() })
 }

@@ -15,33 +15,33 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// lasting is the durable state, which outlives all processes: the blobs of all directories, the
+// durableState is the state that outlives all processes: the blobs of all directories, the
 // brokers, and the data that the checks derive from them.
-type lasting struct {
+type durableState struct {
 	blobs    map[string][]byte // by path, "/weir/job/chk-1/_metadata"; never written to
 	blobsSum uint64
 	brokers  brokers
 	lineages int
 
-	// metas and records are the blobs decoded, by path and by root.
+	// metas and records hold the decoded blobs, by path and by root.
 	metas   map[string]*snapshot.Metadata
 	records map[string][]Record
-	// outputs are those of the jobs, by root.
+	// outputs holds each job's output, by root.
 	outputs map[string]output
 	// copied counts the records that came with a copy, by root.
 	copied map[string]int
-	// decoded remembers what metas were decoded from; all clones share it.
+	// decoded caches decoded metadata by its encoding. All clones share it.
 	decoded map[string]*snapshot.Metadata
 }
 
-func newLasting() *lasting {
-	return &lasting{
+func newDurableState() *durableState {
+	return &durableState{
 		blobs: map[string][]byte{}, brokers: newBrokers(), metas: map[string]*snapshot.Metadata{},
 		records: map[string][]Record{}, outputs: map[string]output{}, copied: map[string]int{}, decoded: map[string]*snapshot.Metadata{},
 	}
 }
 
-func (l *lasting) clone() *lasting {
+func (l *durableState) clone() *durableState {
 	c := *l
 	c.blobs, c.metas, c.brokers = maps.Clone(l.blobs), maps.Clone(l.metas), l.brokers.clone()
 	c.records, c.outputs = maps.Clone(l.records), maps.Clone(l.outputs)
@@ -53,7 +53,7 @@ func (l *lasting) clone() *lasting {
 }
 
 // sum returns a hash that distinguishes durable states.
-func (l *lasting) sum() uint64 {
+func (l *durableState) sum() uint64 {
 	sum := mix(l.blobsSum) + mix(uint64(l.lineages)) + l.brokers.sum()
 	for root, o := range l.outputs {
 		sum += mix(hashOf(root) ^ o.sum)
@@ -65,13 +65,13 @@ var explorerSeed = maphash.MakeSeed()
 
 func hashOf(s string) uint64 { return maphash.String(explorerSeed, s) }
 
-func (l *lasting) put(path string, data []byte) {
+func (l *durableState) put(path string, data []byte) {
 	l.drop(path)
 	l.blobs[path] = data
 	l.blobsSum += mix(hashOf(path) ^ mix(maphash.Bytes(explorerSeed, data)))
 }
 
-func (l *lasting) drop(path string) {
+func (l *durableState) drop(path string) {
 	if data, ok := l.blobs[path]; ok {
 		l.blobsSum -= mix(hashOf(path) ^ mix(maphash.Bytes(explorerSeed, data)))
 		delete(l.blobs, path)
@@ -79,9 +79,8 @@ func (l *lasting) drop(path string) {
 	}
 }
 
-// copyDirectory copies all of a job's directory, in an instant, unless that was
-// done before.
-func (l *lasting) copyDirectory(from, to string, base []int) {
+// copyDirectory atomically copies a job's directory, unless it was already copied.
+func (l *durableState) copyDirectory(from, to string, base []int) {
 	if _, ok := l.copied[to]; ok {
 		return
 	}
@@ -100,9 +99,9 @@ func (l *lasting) copyDirectory(from, to string, base []int) {
 	l.outputs[to] = output{base: base}
 }
 
-// blobsOf are the blobs of one directory, as the fiber that runs sees them.
-// Operations whose result or effect another process can change, or see, are
-// steps of their own; the others belong to the step before.
+// blobsOf is the storage of one directory, as the running fiber sees it. An operation is a separate
+// step if another process can change or observe its result or effect. Other operations belong to
+// the previous step.
 type blobsOf struct {
 	u    *universe
 	root string // "/weir"
@@ -200,7 +199,7 @@ func (b blobsOf) GetRange(_ context.Context, name string, off, n int64) ([]byte,
 }
 
 func (b blobsOf) List(_ context.Context, prefix string, fn func(name string, size int64) error) error {
-	if !isLedger(prefix) { // what is not listed yet is looked for by number
+	if !isLedger(prefix) { // records that are not listed yet are probed by number
 		if err := b.u.step("list", b.path(prefix)); err != nil {
 			return err
 		}
