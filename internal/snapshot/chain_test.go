@@ -181,7 +181,7 @@ func TestChainPrefetchesDeltas(t *testing.T) {
 		check(t, err)
 	}
 	if n := blobs.reads - opened; n != 2 {
-		t.Errorf("%d reads of 4 key groups, want those of the base that are needed, 2", n)
+		t.Errorf("%d reads for 4 key groups, want only the 2 necessary reads of the base file", n)
 	}
 }
 
@@ -231,7 +231,7 @@ func TestChainRefuses(t *testing.T) {
 	}
 	_, _, err = w.Close()
 	if err == nil {
-		t.Error("a file with a group under way is closed")
+		t.Error("closing a file with an unfinished key group succeeded")
 	}
 }
 

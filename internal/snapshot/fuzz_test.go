@@ -57,12 +57,12 @@ func FuzzReadPayload(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What was read can be written and reads the same.
+		// The parsed payload must survive a round trip.
 		var buf bytes.Buffer
 		w := NewGroupWriter(&buf, S2, r.Group)
 		for _, s := range sections {
 			if isDeltaKind(s.State.Kind) {
-				return // not in a payload that stands alone
+				return // not stored in a standalone payload
 			}
 			check(t, w.Section(s.Operator, s.KeyFormat, s.State, s.Count, s.Data))
 		}
@@ -115,7 +115,7 @@ func FuzzOpenFile(f *testing.F) {
 	})
 }
 
-// scanAll takes all items off all sections, as far as they can be read.
+// scanAll reads the items of all sections, as far as they are readable.
 func scanAll(s *Scanner) {
 	defer s.Close()
 	for {

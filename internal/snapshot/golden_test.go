@@ -13,8 +13,8 @@ import (
 
 var writeGolden = flag.Bool("write-golden", false, "write testdata of the current version where there is none")
 
-// TestGoldenSnapshots opens what every version so far has written. The files are
-// written once per format version and never again.
+// TestGoldenSnapshots opens a snapshot of every format version. The files are written once per
+// version and never rewritten.
 func TestGoldenSnapshots(t *testing.T) {
 	for version, sample := range map[string]func(int) *Metadata{"v1": sampleMetadata, "v2": sampleMetadata2, "v3": sampleMetadata3} {
 		for name, c := range map[string]Compression{"none": None, "s2": S2, "zstd": Zstd} {

@@ -35,7 +35,7 @@ func TestSharedNames(t *testing.T) {
 		t.Errorf("name %q", name)
 	}
 	if at := path.Join(CheckpointDir("job", 7), name); at != SharedDir("job")+"/3f9c-a3-dedupe-0-1" {
-		t.Errorf("it lies at %s", at)
+		t.Errorf("the file is stored at %s", at)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestDecodeRefusesFiles(t *testing.T) {
 	}
 }
 
-func TestVerifyFindsDamageInSharedFiles(t *testing.T) {
+func TestVerifyFindsCorruptionInSharedFiles(t *testing.T) {
 	blobs := mem.New()
 	_, m := storeMetadata(t, blobs, S2, sampleMetadata3(8))
 	check(t, Verify(t.Context(), blobs, "job/chk-7", m))
@@ -105,7 +105,7 @@ func TestVerifyFindsDamageInSharedFiles(t *testing.T) {
 	}
 }
 
-// upload takes a checkpoint of some files that are there already and new ones.
+// upload takes a checkpoint that consists of existing files and new files.
 func upload(t *testing.T, u *Uploads, id int64, share bool, refer []string, content ...string) (*Upload, []string) {
 	t.Helper()
 	up := u.Begin(id, mem.New(), CheckpointDir("job", id), share)
@@ -156,7 +156,7 @@ func TestUploadsReferToTheNewestCompletedOnly(t *testing.T) {
 	u.Complete(1) // as if the notices came in the wrong order
 	usable("-s-0-2")
 	if _, ok := late.Usable("../shared/L1-a1-s-0-9"); !ok {
-		t.Error("what was usable at the beginning no longer is")
+		t.Error("a file that was usable when the upload began is no longer usable")
 	}
 	whole, names := upload(t, u, 4, false, nil, "all")
 	if want := []string{"s-0-a2-L1-3"}; !reflect.DeepEqual(names, want) {
@@ -169,7 +169,7 @@ func TestUploadsReferToTheNewestCompletedOnly(t *testing.T) {
 	usable("-s-0-2")
 }
 
-func TestUploadSumsAndAbandons(t *testing.T) {
+func TestUploadChecksumsAndAbandon(t *testing.T) {
 	blobs := mem.New()
 	up := NewUploads(Writer{"L1", 2, "s", 0}, nil).Begin(1, blobs, "job/chk-1", true)
 	f, err := up.Put(t.Context(), func(w io.Writer) error {
@@ -188,7 +188,7 @@ func TestUploadSumsAndAbandons(t *testing.T) {
 	_, err = up.Put(t.Context(), func(io.Writer) error { return broken })
 	wantErr(t, err, broken)
 	if up.StorageFailed() {
-		t.Error("the storage is said to have failed")
+		t.Error("the error is reported as a storage failure")
 	}
 	check(t, up.Abandon(t.Context()))
 	check(t, blobs.List(t.Context(), "", func(name string, _ int64) error {

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/storagetest"
 )
 
-// sampleMetadata has every field; large is the size of one committable and of
+// sampleMetadata returns metadata with every field set. large is the size of one committable and of
 // one split.
 func sampleMetadata(large int) *Metadata {
 	watermark := int64(-1 << 63)
@@ -44,7 +44,7 @@ func sampleMetadata(large int) *Metadata {
 	}
 }
 
-// sampleMetadata2 has what version 2 has beyond that.
+// sampleMetadata2 adds the fields of version 2.
 func sampleMetadata2(large int) *Metadata {
 	m := sampleMetadata(large)
 	m.FormatVersion = 2
@@ -58,8 +58,7 @@ func sampleMetadata2(large int) *Metadata {
 	return m
 }
 
-// sampleMetadata3 has what version 3 has beyond that: files shared with other
-// snapshots.
+// sampleMetadata3 adds the fields of version 3: files shared with other snapshots.
 func sampleMetadata3(large int) *Metadata {
 	m := sampleMetadata2(large)
 	m.FormatVersion = 3
@@ -271,8 +270,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// storeSnapshot stores a snapshot with one data file and an outside file, and
-// returns what it consists of.
+// storeSnapshot stores a snapshot with one data file and an outside file, and returns its parts.
 func storeSnapshot(t testing.TB, blobs storage.Blobs, c Compression) (names []string, m *Metadata) {
 	t.Helper()
 	return storeMetadata(t, blobs, c, sampleMetadata(maxInline+4))
@@ -350,13 +348,13 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 					t.Fatalf("compression %d, %s, %s at %d of %d: error %v", c, name, what, at, len(original), err)
 				}
 				if !errors.Is(err, ErrChecksum) && !errors.Is(err, ErrTruncated) && !errors.Is(err, ErrNotSnapshot) {
-					t.Fatalf("compression %d, %s, %s at %d: error %v is of no kind", c, name, what, at, err)
+					t.Fatalf("compression %d, %s, %s at %d: error %v matches none of the expected errors", c, name, what, at, err)
 				}
 				if isData && Verify(t.Context(), blobs, "job/chk-7", m) == nil {
 					t.Fatalf("%s at %d of %s: Verify finds nothing", what, at, name)
 				}
 			}
-			// Every bit, but of the 8 KB of the outside file every 97th.
+			// Flip every bit, but only every 97th bit in the 8 KB outside file.
 			step := 1
 			if len(original) > 8000 {
 				step = 97
@@ -431,6 +429,6 @@ func TestVerifyReadsInPieces(t *testing.T) {
 	store(t, blobs, "job/chk-1/data", data)
 	wantErr(t, Verify(t.Context(), blobs, "job/chk-1", m), ErrChecksum)
 	if blobs.bytes > 4<<20 {
-		t.Errorf("the damaged file was read in pieces of up to %d", blobs.bytes)
+		t.Errorf("the corrupt file was read in pieces of up to %d", blobs.bytes)
 	}
 }

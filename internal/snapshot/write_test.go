@@ -342,8 +342,8 @@ func TestItems(t *testing.T) {
 	}
 }
 
-// BenchmarkWrite writes a million entries of 8-byte keys and counts in 128
-// key groups: ns/op is the cost of a million.
+// BenchmarkWrite writes a million entries of 8-byte keys and counts in 128 key groups. One op is a
+// million entries.
 func BenchmarkWrite(b *testing.B) {
 	const entries, groups = 1_000_000, 128
 	data := make([][]byte, groups)
