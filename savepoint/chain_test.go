@@ -59,7 +59,7 @@ func TestIncrementalCheckpoint(t *testing.T) {
 	}
 	chain := final(true)
 	if meta, err := os.ReadFile(filepath.Join(chain.Path(), "_metadata")); err != nil || !strings.Contains(string(meta), `"increments"`) {
-		t.Fatalf("the snapshot is not one of changes: %v", err)
+		t.Fatalf("the snapshot is not incremental: %v", err)
 	}
 	if r := intact(t, chain.Path()); len(r.Unread) > 0 {
 		t.Errorf("%+v", r)
@@ -70,6 +70,6 @@ func TestIncrementalCheckpoint(t *testing.T) {
 		return nil
 	}))
 	if len(all) > 0 {
-		t.Errorf("%d differences from all state, %.300q", len(all), all)
+		t.Errorf("%d differences from the full snapshot, %.300q", len(all), all)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/savepoint"
 )
 
-// withCommittables is a snapshot whose sink has output to commit.
+// withCommittables returns a snapshot whose sink has output to commit.
 func withCommittables(t *testing.T) *savepoint.Snapshot {
 	t.Helper()
 	dir := t.TempDir()
@@ -65,7 +65,7 @@ func TestCommittedOutputCanBeDropped(t *testing.T) {
 	check(t, w.Rename("out", "other"))
 	out := written(t, w)
 	if got, err := os.ReadFile(filepath.Join(out.Path(), "_committed")); err != nil || string(got) != string(mark) {
-		t.Errorf("mark %s, %v", got, err)
+		t.Errorf("commit marker %s, %v", got, err)
 	}
 	// The marker of another snapshot, written by a paused process, is ignored.
 	check(t, os.WriteFile(filepath.Join(s.Path(), "_committed"), []byte(`{"lineage": "l", "attempt": 2, "id": 7}`), 0o600))

@@ -68,7 +68,7 @@ func (p *profile) Process(ctx *stream.Ctx[string, string], v string) error {
 	return p.count.Set(n + 1)
 }
 
-// text is all keyed state of the current key.
+// text formats all keyed state of the current key.
 func (p *profile) text() (string, error) {
 	seen, err := p.seen.Get()
 	if err != nil {
@@ -162,7 +162,7 @@ func intact(t testing.TB, dir string) *savepoint.Report {
 	r, err := savepoint.Verify(t.Context(), dir, nil)
 	check(t, err)
 	if len(r.Damage) > 0 {
-		t.Fatalf("damage: %q", r.Damage)
+		t.Fatalf("corruption: %q", r.Damage)
 	}
 	return r
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// tally counts, remembers and sets timers.
+// tally is a keyed function that counts, keeps state and sets timers.
 type tally struct {
 	n      state.Value[int64]
 	said   state.List[string]
@@ -71,10 +71,10 @@ func tallied(t *testing.T, backend embedded.Backend, parallelism int) *savepoint
 
 // State in the native files of the lsm backend is read, compared and rewritten like canonical
 // state.
-func TestStateInFilesOfTheBackend(t *testing.T) {
+func TestStateInNativeFiles(t *testing.T) {
 	native, heap := tallied(t, embedded.LSM, 2), tallied(t, embedded.Heap, 3)
 	if meta, err := os.ReadFile(filepath.Join(native.Path(), "_metadata")); err != nil || !strings.Contains(string(meta), `"native"`) {
-		t.Fatalf("the snapshot of lsm is not in files of its own: %v", err)
+		t.Fatalf("the lsm snapshot does not use native files: %v", err)
 	}
 	if r := intact(t, native.Path()); len(r.Unread) > 0 || r.Entries != 300 {
 		t.Errorf("%+v", r)
@@ -118,11 +118,11 @@ func TestStateInFilesOfTheBackend(t *testing.T) {
 		}
 	}
 	if plain := written(t, savepoint.From(native)); len(differences(t, plain, heap, savepoint.DiffOptions{})) > 0 {
-		t.Error("what is written canonically differs")
+		t.Error("the snapshot differs after a rewrite in the canonical format")
 	}
 }
 
-func TestDamageInFilesOfTheBackend(t *testing.T) {
+func TestCorruptionInNativeFiles(t *testing.T) {
 	s := tallied(t, embedded.LSM, 1)
 	info, err := s.Info(t.Context())
 	check(t, err)
@@ -138,7 +138,7 @@ func TestDamageInFilesOfTheBackend(t *testing.T) {
 		r, err := savepoint.Verify(t.Context(), s.Path(), nil)
 		check(t, err)
 		if len(r.Damage) == 0 || !strings.Contains(r.Damage[0], "CRC32C") {
-			t.Errorf("%s: damage %q", f.Name, r.Damage)
+			t.Errorf("%s: corruption %q", f.Name, r.Damage)
 		}
 		for _, err := range s.Entries(t.Context(), "tally", "n") {
 			if err != nil && !errors.Is(err, savepoint.ErrDamaged) {

@@ -102,7 +102,7 @@ func TestEntriesOfOneKey(t *testing.T) {
 		}
 	}
 	for _, err := range s.EntriesOf(t.Context(), "profiles", "pages", "nobody") {
-		t.Errorf("an entry of nobody, %v", err)
+		t.Errorf("got an entry for an unknown key, %v", err)
 	}
 	for _, test := range [][3]string{{"profiles", "owned", "x"}, {"profiles", "none", "x"}, {"none", "pages", "x"}} {
 		for _, err := range s.EntriesOf(t.Context(), test[0], test[1], test[2]) {
@@ -137,7 +137,7 @@ func restored(t *testing.T, path string, parallelism int, keys ...string) []stri
 	return got
 }
 
-// ruled is profile with its broadcast input.
+// ruled is profile with a broadcast input.
 type ruled struct{ *profile }
 
 func newRuled(r *state.Registry) *ruled { return &ruled{newProfile(r)} }
@@ -276,7 +276,7 @@ func TestWriterRefuses(t *testing.T) {
 		t.Errorf("another key type: %v", err)
 	}
 	if err := savepoint.Bootstrap(w, "profiles", newProfile, fill(1)); err == nil {
-		t.Error("bootstrapped what is there")
+		t.Error("bootstrapping existing state succeeded")
 	}
 	if err := w.Write(t.Context(), s.Path()); err == nil || !strings.Contains(err.Error(), "already holds a snapshot") {
 		t.Errorf("written over it: %v", err)

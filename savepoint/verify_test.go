@@ -110,12 +110,12 @@ func TestVerifyReportsAMissingFileOnce(t *testing.T) {
 	r, err := VerifyIn(t.Context(), blobs, "saved", nil)
 	must(t, err)
 	if len(r.Damage) != 1 || !strings.Contains(r.Damage[0], name) {
-		t.Errorf("damage %q", r.Damage)
+		t.Errorf("corruption %q", r.Damage)
 	}
 }
 
-// TestVerifyFindsEveryFlippedBit flips each bit of a data file, and one of each
-// byte of the other files of a snapshot, cuts them, and lengthens the data file.
+// TestVerifyFindsEveryFlippedBit flips every bit of a data file and one bit per byte of the
+// snapshot's other files. It also truncates the files and appends to the data file.
 func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
@@ -162,7 +162,7 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	}
 }
 
-// forged is a snapshot whose checksums are right and whose content is not.
+// forged is a snapshot with valid checksums and invalid content.
 type forged struct {
 	t     *testing.T
 	blobs storage.Blobs
@@ -200,7 +200,7 @@ func key64(i int64) []byte {
 	return b
 }
 
-// write stores the snapshot and returns its damage.
+// write stores the snapshot and returns the corruption that verification finds.
 func (f *forged) damage(write func(fw *snapshot.FileWriter)) []string {
 	f.t.Helper()
 	must(f.t, f.blobs.Put(f.t.Context(), "saved/data", func(w io.Writer) error {
@@ -216,7 +216,7 @@ func (f *forged) damage(write func(fw *snapshot.FileWriter)) []string {
 	return r.Damage
 }
 
-func TestVerifyFindsWhatChecksumsDoNot(t *testing.T) {
+func TestVerifyFindsInvalidContentWithValidChecksums(t *testing.T) {
 	for name, test := range map[string]struct {
 		write func(f *forged, section func(count int, data ...[]byte))
 		want  string
@@ -245,7 +245,7 @@ func TestVerifyFindsWhatChecksumsDoNot(t *testing.T) {
 			must(t, fw.EndGroup())
 		})
 		if all := strings.Join(got, "\n"); test.want == "" && len(got) > 0 || !strings.Contains(all, test.want) {
-			t.Errorf("%s: damage %q, want %q", name, got, test.want)
+			t.Errorf("%s: corruption %q, want %q", name, got, test.want)
 		}
 	}
 	f := forge(t)
@@ -284,7 +284,7 @@ func TestVerifyChecksTheCommitMarker(t *testing.T) {
 		r, err := VerifyIn(t.Context(), blobs, "saved", nil)
 		must(t, err)
 		if found := strings.Contains(strings.Join(r.Damage, "\n"), snapshot.MarkerName); found != damaged || !damaged && len(r.Damage) > 0 {
-			t.Errorf("with the mark %q: %q", mark, r.Damage)
+			t.Errorf("with the commit marker %q: %q", mark, r.Damage)
 		}
 	}
 }
@@ -338,7 +338,7 @@ func TestOneKeyReadsItsGroupOnly(t *testing.T) {
 func TestReadingTakesConstantMemory(t *testing.T) {
 	peak := func(n int) int {
 		blobs := mem.New()
-		stored(t, blobs, n, 1) // one key group: no reading group by group
+		stored(t, blobs, n, 1) // one key group, so reading group by group does not bound the memory
 		s, err := OpenIn(t.Context(), blobs, "saved")
 		must(t, err)
 		places, err := s.locations(t.Context(), &s.meta.Operators[0])
