@@ -15,11 +15,11 @@ func TestWrapUnexpectedEOF(t *testing.T) {
 		err := storage.HideEOF(fmt.Errorf("%w: %w", storage.ErrFatal, &url.Error{Op: "Get", URL: "http://host", Err: end}))
 		var request *url.Error
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || !errors.Is(err, storage.ErrFatal) || !errors.As(err, &request) {
-			t.Errorf("%v is an end, or not what it was", err)
+			t.Errorf("%v counts as the end of the data, or no longer matches the original error", err)
 		}
 	}
 	if err := storage.HideEOF(storage.ErrPastEnd); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("%v: reading past the end is no longer told", err)
+		t.Errorf("%v: reading past the end is no longer reported", err)
 	}
 	if err := storage.HideEOF(nil); err != nil {
 		t.Error(err)

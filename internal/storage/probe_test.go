@@ -27,7 +27,7 @@ func replace(ctx context.Context, b storage.Blobs, name string, data []byte) err
 	})
 }
 
-// Storages that break the promise of PutIfAbsent, each in its way.
+// Each of these storages violates the contract of PutIfAbsent in a different way.
 type (
 	ignores  struct{ storage.Blobs }
 	oneByOne struct {
@@ -42,7 +42,7 @@ func (b ignores) PutIfAbsent(ctx context.Context, name string, data []byte) erro
 	return replace(ctx, b.Blobs, name, data)
 }
 
-// PutIfAbsent lets the first two callers look before either writes.
+// PutIfAbsent lets the first two callers check for the blob before either writes.
 func (b *oneByOne) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	_, err := b.Get(ctx, name)
 	switch n := b.looked.Add(1); {
@@ -64,7 +64,7 @@ func (b lies) PutIfAbsent(ctx context.Context, name string, data []byte) error {
 	return nil
 }
 
-func TestProbeRefusesWhatIsNotAtomic(t *testing.T) {
+func TestProbeRefusesNonAtomicStorage(t *testing.T) {
 	for _, b := range []storage.Blobs{ignores{mem.New()}, &oneByOne{Blobs: mem.New(), all: make(chan struct{})}, lies{mem.New()}} {
 		err := storage.Probe(t.Context(), b, "job")
 		if !errors.Is(err, storage.ErrFatal) || !strings.Contains(err.Error(), "atomic conditional writes") {
@@ -84,7 +84,7 @@ func TestProbeLeavesNothing(t *testing.T) {
 	wantEmpty(t, b)
 }
 
-// A storage that fails is not one that breaks promises.
+// A storage failure is not reported as a contract violation.
 func TestProbeOfAStorageThatFails(t *testing.T) {
 	broken := errors.New("reset by peer")
 	for _, op := range []storagetest.Op{storagetest.PutIfAbsent, storagetest.Get, storagetest.Delete} {
@@ -96,8 +96,8 @@ func TestProbeOfAStorageThatFails(t *testing.T) {
 	}
 }
 
-// That a storage does not answer is told although it cannot be cleaned up
-// either, and cancelling the trial ends it.
+// The probe reports an unresponsive storage although its cleanup fails too, and canceling the probe
+// ends it.
 func TestProbeOfAnUnavailableStorage(t *testing.T) {
 	refused := errors.New("connection refused")
 	for name, c := range map[string]struct {
@@ -113,7 +113,7 @@ func TestProbeOfAnUnavailableStorage(t *testing.T) {
 				b := storagetest.NewFaulty(mem.New())
 				for i := range c.faults {
 					if c.faults[i].Wait != nil {
-						c.faults[i].Wait = make(chan struct{}) // of the bubble
+						c.faults[i].Wait = make(chan struct{}) // virtual time in the synctest bubble
 					}
 				}
 				b.Script(c.faults...)
@@ -140,7 +140,7 @@ func TestIsUnreachable(t *testing.T) {
 	defer plain.Close()
 	defer tls.Close()
 	get := func(url string) error {
-		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // by no proxy
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // bypass any proxy
 		answer, err := client.Get(url)
 		if err == nil {
 			err = answer.Body.Close()

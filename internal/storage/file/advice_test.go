@@ -23,7 +23,7 @@ func TestErrorsGiveARemedy(t *testing.T) {
 	} {
 		err := withAdvice(filepath.Join(dir, "not", "there"), fmt.Errorf("write: %w", cause))
 		if !errors.Is(err, cause) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: %v; want it to tell of %q", cause, err, want)
+			t.Errorf("%v: %v; want it to mention %q", cause, err, want)
 		}
 	}
 	in := filepath.Join(dir, "file")

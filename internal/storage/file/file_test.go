@@ -122,7 +122,7 @@ func TestStaleTemporaryFiles(t *testing.T) {
 	}
 }
 
-func TestRemoveStaleTakesEmptyDirectories(t *testing.T) {
+func TestRemoveStaleRemovesEmptyDirectories(t *testing.T) {
 	dir := t.TempDir()
 	b := file.New(dir)
 	for _, name := range []string{"job/chk-1/.tmp-a", "job/chk-1/.tmp-b", "job/chk-2/.tmp-c"} {
@@ -163,8 +163,8 @@ func TestErrorsNameFileAndCause(t *testing.T) {
 	}
 }
 
-// TestFullFileSystem writes beyond the limit on the size of files, the one
-// real "disk full" that needs no file system of its own.
+// TestFullFileSystem writes beyond the file size limit, which is the only real "disk full" error
+// that needs no dedicated file system.
 func TestFullFileSystem(t *testing.T) {
 	if os.Getenv("WEIR_LIMITED_DIR") == "" {
 		runSelf(t, "TestFullFileSystem", "WEIR_LIMITED_DIR="+t.TempDir())
@@ -288,7 +288,7 @@ func TestFailedPutLeavesNoDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := b.Get(t.Context(), "job/chk-1/a"); err != nil || string(got) != "x" {
-		t.Errorf("what lies beside: %q, %v", got, err)
+		t.Errorf("the neighboring blob: %q, %v", got, err)
 	}
 }
 
@@ -296,11 +296,11 @@ func TestFailedPutLeavesNoDirectory(t *testing.T) {
 func TestAdopt(t *testing.T) {
 	root := t.TempDir()
 	b, from := file.New(filepath.Join(root, "blobs")), filepath.Join(root, "table")
-	for _, content := range []string{"one", "two"} { // the second takes the place of the first
+	for _, content := range []string{"one", "two"} { // the second file replaces the first
 		if err := os.WriteFile(from, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for range 2 { // and once more, of itself
+		for range 2 { // adopt the blob's own file
 			if err := b.Adopt(t.Context(), "job/shared/1", from); err != nil {
 				t.Fatal(err)
 			}
@@ -323,7 +323,7 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// ending is a context that has ended when it is asked a second time.
+// ending is a context that reports cancellation from the second check on.
 type ending struct {
 	context.Context
 	asked *int
@@ -368,7 +368,7 @@ func TestDeleteSparesLinkedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := b.Get(t.Context(), "job/ledger/1"); err != nil || string(got) != "x" {
-		t.Errorf("behind the link: %q, %v", got, err)
+		t.Errorf("in the link's target: %q, %v", got, err)
 	}
 }
 

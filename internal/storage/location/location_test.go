@@ -88,7 +88,7 @@ func TestOpener(t *testing.T) {
 	if err != nil || a.String() != "test://bucket/a" {
 		t.Fatalf("%v, %v", a, err)
 	}
-	// Without parameters those of the bucket hold.
+	// A URL without parameters uses the parameters of its bucket.
 	for _, where := range []string{"test://bucket/a", "test://bucket/b", "test://other/b", "test://bucket/a?x=1", "test://bucket/b?x=2"} {
 		if _, err := o.Open(t.Context(), where); err != nil {
 			t.Fatal(err)
@@ -122,17 +122,17 @@ func TestSuiteBelowAPath(t *testing.T) {
 	})
 }
 
-func FuzzSettle(f *testing.F) {
+func FuzzNormalize(f *testing.F) {
 	for _, s := range []string{"a", "s3://b/c?d=e", "file:///x", "hdfs://u@h:1/x", "://", "s3://b/%2e%2e/c"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, where string) {
-		settled, err := Normalize(where)
+		normalized, err := Normalize(where)
 		if err != nil {
 			return
 		}
-		if again, err := Normalize(settled); err != nil || again != settled {
-			t.Errorf("%q became %q and then %q, %v", where, settled, again, err)
+		if again, err := Normalize(normalized); err != nil || again != normalized {
+			t.Errorf("%q became %q and then %q, %v", where, normalized, again, err)
 		}
 	})
 }

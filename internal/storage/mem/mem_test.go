@@ -12,6 +12,6 @@ func TestMem(t *testing.T) {
 	storagetest.Run(t, func(*testing.T) storage.Blobs { return mem.New() })
 }
 
-func TestFaultyPassesOn(t *testing.T) {
+func TestFaultyDelegates(t *testing.T) {
 	storagetest.Run(t, func(*testing.T) storage.Blobs { return storagetest.NewFaulty(mem.New()) })
 }
