@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/storagetest"
 )
 
-// emulator is one that scripts/azurite/azurite.sh started: WEIR_AZURITE names
-// its directory.
+// emulator is an Azurite server that scripts/azurite/azurite.sh started. WEIR_AZURITE names its
+// directory.
 type emulator struct{ *storagetest.Server }
 
 func newEmulator(t *testing.T) *emulator {
@@ -107,7 +107,7 @@ func TestRealBadUse(t *testing.T) {
 				"list": b.List(t.Context(), "", func(string, int64) error { return nil }),
 			} {
 				if !errors.Is(err, storage.ErrFatal) || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), c.key) {
-					t.Errorf("%s: %v; want it to tell of %s", op, err, c.want)
+					t.Errorf("%s: %v; want it to mention %s", op, err, c.want)
 				}
 			}
 		})
@@ -124,7 +124,7 @@ func TestBadURL(t *testing.T) {
 	} {
 		_, err := Storage().Open(t.Context(), &url.URL{Scheme: "azblob", Host: "c", RawQuery: query})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
-			t.Errorf("%q: %v, want an error that tells of %s", query, err, want)
+			t.Errorf("%q: %v, want an error that mentions %s", query, err, want)
 		}
 	}
 }
@@ -152,7 +152,7 @@ func TestNoServer(t *testing.T) {
 				err = b.PutIfAbsent(t.Context(), "a", nil)
 			}
 			if err == nil || errors.Is(err, storage.ErrFatal) != c.fatal || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%v; want it to tell of %s", err, c.want)
+				t.Errorf("%v; want it to mention %s", err, c.want)
 			}
 		})
 	}

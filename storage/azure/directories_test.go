@@ -25,7 +25,7 @@ import (
 // which Azurite lacks. All its blobs are empty.
 type lake struct {
 	mu sync.Mutex
-	// isDir has all entries.
+	// isDir maps every entry to whether it is a directory.
 	isDir    map[string]bool
 	requests int
 }
@@ -122,7 +122,7 @@ func (l *lake) expect(t *testing.T, want ...string) {
 	}
 }
 
-func TestDirectoriesAreNoBlobs(t *testing.T) {
+func TestDirectoriesAreNotBlobs(t *testing.T) {
 	_, b := newLake(t, "weir/", "weir/job/", "weir/job/chk-1/", "weir/job/chk-1/empty", "weir/job/chk-2/")
 	var names []string
 	err := b.List(t.Context(), "", func(name string, _ int64) error { names = append(names, name); return nil })

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/storagetest"
 )
 
-// server is Cloud Storage in this process.
+// server is an in-process fake of Cloud Storage.
 type server struct {
 	fake    *fakestorage.Server
 	down    atomic.Bool
@@ -39,7 +39,7 @@ func newServer(t *testing.T) *server {
 	s.fake = fake
 	front.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.down.Load() {
-			panic(http.ErrAbortHandler) // the connection breaks off
+			panic(http.ErrAbortHandler) // drop the connection
 		}
 		fake.HTTPHandler().ServeHTTP(w, r)
 	})
@@ -96,7 +96,7 @@ func TestJobWhoseStorageFails(t *testing.T) {
 	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: s.bucket() + "/weir", Large: 1 << 20}, away, back)
 }
 
-// Nothing is tried without an end, and nothing given up at the first failure.
+// A failed request is retried, but only a bounded number of times.
 func TestAttemptsAreBounded(t *testing.T) {
 	for name, fails := range map[string]http.HandlerFunc{
 		"unavailable": func(w http.ResponseWriter, _ *http.Request) {
@@ -166,7 +166,7 @@ func TestBadUse(t *testing.T) {
 			"list": b.List(t.Context(), "", func(string, int64) error { return nil }),
 		} {
 			if err == nil || errors.Is(err, storage.ErrFatal) != c.fatal || errors.Is(err, storage.ErrNotFound) || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%d, %s: %v; want it to tell of %s", c.status, op, err, c.want)
+				t.Errorf("%d, %s: %v; want it to mention %s", c.status, op, err, c.want)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-func TestWhereAURLLeads(t *testing.T) {
+func TestURLResolution(t *testing.T) {
 	t.Setenv("HADOOP_USER_NAME", "")
 	t.Setenv("HADOOP_HOME", "")
 	conf := t.TempDir()
@@ -64,12 +64,12 @@ func TestBadURL(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Storage().Open(t.Context(), u); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want an error that tells of %s", where, err, want)
+			t.Errorf("%s: %v, want an error that mentions %s", where, err, want)
 		}
 	}
 }
 
-// A server that does not listen is a failure that may pass.
+// A refused connection is a transient failure.
 func TestNoServer(t *testing.T) {
 	t.Setenv("HADOOP_CONF_DIR", "")
 	t.Setenv("HADOOP_HOME", "")

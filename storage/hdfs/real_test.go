@@ -144,7 +144,7 @@ func TestRealBadUse(t *testing.T) {
 			t.Errorf("%s: %v", op, err)
 		}
 	}
-	// A blob in the place of a directory stays what it is.
+	// A blob at the path of a directory is left unchanged.
 	if err := put(owner, "a/b"); err == nil {
 		t.Error("a blob was put below another one")
 	}

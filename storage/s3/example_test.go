@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A job that takes s3:// wherever it takes a directory.
+// This job accepts an s3:// URL wherever it accepts a directory.
 func ExampleStorage() {
 	build := func(job *stream.Job) {
 		numbers := stream.From(job, "numbers", datagen.Source(1_000_000, func(i int64) int64 { return i }))

@@ -38,7 +38,7 @@ func newServer(t *testing.T) *server {
 	fake := gofakes3.New(s.backend).Server()
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.down.Load() {
-			panic(http.ErrAbortHandler) // the connection breaks off
+			panic(http.ErrAbortHandler) // drop the connection
 		}
 		fake.ServeHTTP(w, r)
 	}))
@@ -55,14 +55,14 @@ func (s *server) bucket(t *testing.T) string {
 	return "s3://" + name + "?endpoint=" + s.URL
 }
 
-// withKey has the credentials of scripts/s3/s3.sh.
+// withKey returns a storage with the credentials of scripts/s3/s3.sh.
 func withKey() storage.Scheme {
 	return Storage(func(o *s3.Options) {
 		o.Credentials = credentials.NewStaticCredentialsProvider("test", "testsecret", "")
 	})
 }
 
-// once is withKey that sends no request again.
+// once is like withKey, but disables retries.
 func once() storage.Scheme {
 	return Storage(func(o *s3.Options) {
 		o.Credentials, o.Retryer = credentials.NewStaticCredentialsProvider("test", "testsecret", ""), aws.NopRetryer{}
@@ -129,8 +129,8 @@ func TestCloseEndsConnections(t *testing.T) {
 	})
 }
 
-// A connection that breaks off is a failure that may pass: not an empty listing,
-// and not a blob that is cut off.
+// A dropped connection is a transient failure. It must not appear as an empty listing or a
+// truncated blob.
 func TestInterruptedConnections(t *testing.T) {
 	s := newServer(t)
 	b := openWith(t, once(), s.bucket(t))
@@ -177,7 +177,7 @@ func TestNoServer(t *testing.T) {
 	} {
 		err := openWith(t, once(), where).PutIfAbsent(t.Context(), "a", nil)
 		if err == nil || errors.Is(err, storage.ErrFatal) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "endpoint") {
-			t.Errorf("%s: %v; want it to tell of %s", where, err, want)
+			t.Errorf("%s: %v; want it to mention %s", where, err, want)
 		}
 	}
 }
@@ -195,7 +195,7 @@ func TestParameters(t *testing.T) {
 	} {
 		_, err := withKey().Open(t.Context(), &url.URL{Scheme: "s3", Host: "bucket", RawQuery: query})
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want an error that tells of %s", query, err, want)
+			t.Errorf("%q: %v, want an error that mentions %s", query, err, want)
 		}
 	}
 	for query, want := range map[string]string{

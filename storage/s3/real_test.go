@@ -46,7 +46,7 @@ func (r *real) bucket(t *testing.T) string {
 	return "s3://" + name + "?endpoint=" + r.url()
 }
 
-// uploads are those in parts that have not ended.
+// uploads returns the unfinished multipart uploads.
 func (r *real) uploads(t *testing.T, where string) int {
 	t.Helper()
 	u, err := url.Parse(where)
@@ -90,7 +90,7 @@ func TestRealOutage(t *testing.T) {
 	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: withKey(), Dir: below(r.bucket(t), "/weir"), Large: 24 << 20}, away, back)
 }
 
-// The server is stopped when parts of a blob are stored.
+// The server is stopped in the middle of a multipart upload.
 func TestRealOutageInMidUpload(t *testing.T) {
 	r := newReal(t)
 	where := below(r.bucket(t), "/weir")
@@ -99,7 +99,7 @@ func TestRealOutageInMidUpload(t *testing.T) {
 	err := b.Put(t.Context(), "test/chk-1/large", func(w io.Writer) error {
 		_, err := w.Write(part)
 		if r.uploads(t, where) != 1 {
-			t.Error("no upload in parts has begun")
+			t.Error("no multipart upload has begun")
 		}
 		r.Run(t, "stop")
 		_, failed := w.Write(append(part, part...))
@@ -110,14 +110,14 @@ func TestRealOutageInMidUpload(t *testing.T) {
 	}
 	r.Run(t, "restart")
 	if _, err := b.Get(t.Context(), "test/chk-1/large"); !errors.Is(err, storage.ErrNotFound) {
-		t.Errorf("what was cut off shows: %v", err)
+		t.Errorf("the interrupted upload is visible: %v", err)
 	}
 	// The upload that the outage interrupted is unfinished, and is removed once it is old enough.
 	stale := b.(interface {
 		RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error)
 	})
 	if n, err := stale.RemoveStale(t.Context(), "test", time.Now().Add(-time.Hour)); n != 0 || err != nil {
-		t.Errorf("removed %d uploads that are young: %v", n, err)
+		t.Errorf("removed %d recent uploads: %v", n, err)
 	}
 	if n, err := stale.RemoveStale(t.Context(), "other", time.Now().Add(time.Hour)); n != 0 || err != nil {
 		t.Errorf("removed %d uploads of another job: %v", n, err)
@@ -156,10 +156,10 @@ func TestRealBadUse(t *testing.T) {
 				"list":          b.List(t.Context(), "", func(string, int64) error { return nil }),
 			} {
 				if !errors.Is(err, storage.ErrFatal) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "s3://") {
-					t.Errorf("%s: %v; want it to tell of %s", op, err, c.want)
+					t.Errorf("%s: %v; want it to mention %s", op, err, c.want)
 				}
 				if strings.Contains(fmt.Sprint(err), "testsecret") {
-					t.Errorf("%s tells the secret: %v", op, err)
+					t.Errorf("%s reveals the secret: %v", op, err)
 				}
 			}
 		})
