@@ -52,7 +52,7 @@ func result[In, Acc, Out any](t testing.TB, a Aggregator[In, Acc, Out], ins ...I
 // same is the identity, to aggregate plain values.
 func same[T any](v T) T { return v }
 
-// aggregate stands for stream.Aggregate: it shows that everything is inferred.
+// aggregate has the signature of stream.Aggregate, to show that all type parameters are inferred.
 func aggregate[T, Acc, Out any](_ []T, a Aggregator[T, Acc, Out]) string { return a.Kind() }
 
 func TestInference(t *testing.T) {
@@ -210,7 +210,7 @@ func TestPair(t *testing.T) {
 	p := Pair(Pair(Quantile(0.5, same[float64]), Avg(same[float64])), inner)
 	acc := run(t, p)
 	if _, ok := p.Result(acc); ok {
-		t.Error("a result of nothing")
+		t.Error("an empty accumulator has a result")
 	}
 	var vs []float64
 	for i := range 100 {
@@ -346,7 +346,7 @@ func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
 	q.Init(&accQ)
 	d.Init(&accD)
 	p.Init(&accP)
-	for i := range 400 { // so that no form changes any more
+	for i := range 400 { // until the representation no longer changes
 		_ = q.Add(&accQ, float64(1+i))
 		_ = d.Add(&accD, int64(i))
 		_ = p.Add(&accP, float64(1+i))

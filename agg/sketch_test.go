@@ -173,7 +173,7 @@ func TestDistinctIsEqualForAllIntegerTypes(t *testing.T) {
 		"int32": *run(t, Distinct(same[int32]), -1, 5), "int": *run(t, Distinct(same[int]), -1, 5),
 	} {
 		if !slices.Equal(got, want) {
-			t.Errorf("%s is hashed otherwise", name)
+			t.Errorf("%s is hashed differently", name)
 		}
 	}
 	want = *run(t, Distinct(same[uint64]), 200, 5)
@@ -182,7 +182,7 @@ func TestDistinctIsEqualForAllIntegerTypes(t *testing.T) {
 		"uint32": *run(t, Distinct(same[uint32]), 200, 5),
 	} {
 		if !slices.Equal(got, want) {
-			t.Errorf("%s is hashed otherwise", name)
+			t.Errorf("%s is hashed differently", name)
 		}
 	}
 }
