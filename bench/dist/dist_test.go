@@ -16,7 +16,7 @@ func TestKey(t *testing.T) {
 			}
 		}
 		if got := float64(first) / n; got < want-0.002 || got > want+0.002 {
-			t.Errorf("%s: %.4f of the records are of the first hundredth, want %.4f", name, got, want)
+			t.Errorf("%s: %.4f of the records go to the first 1%% of the keys, want %.4f", name, got, want)
 		}
 		if all := len(seen); all != keys && (name != "fixed" || all != keys/100) {
 			t.Errorf("%s: %d different keys", name, all)
