@@ -63,7 +63,7 @@ func TestDeletedRecordsAreNotLoaded(t *testing.T) {
 		t.Errorf("after 40 were deleted: %v", err)
 	}
 	if err := load(t.Context(), f.kafka.servers, loaded, 100, 5); err == nil || !strings.Contains(err.Error(), "holds 60 records, not 100: delete it first") {
-		t.Errorf("loading what lacks 40: %v", err)
+		t.Errorf("loading a topic that lacks 40 records: %v", err)
 	}
 	empty(t, adm, 25)
 	if err := load(t.Context(), f.kafka.servers, loaded, 100, 5); err != nil {
@@ -74,7 +74,7 @@ func TestDeletedRecordsAreNotLoaded(t *testing.T) {
 	}
 }
 
-func TestTopicsKeepWhatTheyHold(t *testing.T) {
+func TestTopicRetentionIsUnlimited(t *testing.T) {
 	_, adm := loadedBroker(t)
 	configs, err := adm.DescribeTopicConfigs(t.Context(), loaded)
 	if err != nil {
@@ -94,7 +94,7 @@ func TestTopicsKeepWhatTheyHold(t *testing.T) {
 }
 
 // A run fails if the job read fewer records than the rate is computed from.
-func TestFiguresAreOfWhatWasRead(t *testing.T) {
+func TestFiguresCountOnlyRecordsRead(t *testing.T) {
 	f, _ := loadedBroker(t)
 	f.job = "kafka-read"
 	for n, want := range map[int64]string{100: "", 101: "read 100 records, not 101"} {

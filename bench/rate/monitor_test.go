@@ -55,7 +55,7 @@ func TestClientsReportToMonitor(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := cl.Ping(t.Context()); err == nil || tr.warnings.Load() != 1 || tr.since.IsZero() {
-		t.Errorf("nobody listens: %v, %d warnings, since %v", err, tr.warnings.Load(), tr.since)
+		t.Errorf("no broker is listening: %v, %d warnings, since %v", err, tr.warnings.Load(), tr.since)
 	}
 	cl.Close()
 	f, _ := loadedBroker(t)

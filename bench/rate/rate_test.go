@@ -130,7 +130,7 @@ func TestCopyNeedsAllResults(t *testing.T) {
 	if err := l.complete(3); err != nil {
 		t.Errorf("3 of 3: %v", err)
 	}
-	l.awaitQuiet(t.Context(), 3, time.Hour) // ends at once: all are there
+	l.awaitQuiet(t.Context(), 3, time.Hour) // returns at once: all results have arrived
 	if err := measured(t, true, 3).complete(4); err != nil {
 		t.Errorf("windows: %v", err)
 	}
