@@ -49,7 +49,7 @@ type (
 		Fixed    [3]int64
 		Addr     netip.Addr
 		Left     string `avro:"-"`
-		unlisted int    `avro:"-"` //nolint:unused // only its being there matters
+		unlisted int    `avro:"-"` //nolint:unused // only its presence matters
 	}
 	node struct {
 		V    int
@@ -87,8 +87,8 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// roundTrip encodes and decodes by the default codec, behind other bytes, and
-// checks that the result is equal and keeps nothing of the source.
+// roundTrip encodes a value after a prefix with the default codec and decodes it. It checks that
+// the result is equal and does not alias the source.
 func roundTrip[T any](t *testing.T, id string, values ...T) {
 	t.Helper()
 	c, err := For[T]()
@@ -107,7 +107,7 @@ func roundTripBy[T any](t *testing.T, c Codec[T], id string, values ...T) {
 			t.Fatalf("%T %+v: %v", v, v, err)
 		}
 		if !bytes.HasPrefix(b, []byte("before")) {
-			t.Fatalf("%T %+v: Append changed what was there", v, v)
+			t.Fatalf("%T %+v: Append changed the existing bytes", v, v)
 		}
 		b = b[len("before"):]
 		if size := c.Format().Size; size > 0 && len(b) != size {
@@ -234,7 +234,7 @@ func TestStructs(t *testing.T) {
 	roundTrip(t, "json", struct{ In struct{ A int } }{struct{ A int }{4}})
 }
 
-// TestTimeKeepsOffset: in structs the offset is kept.
+// A time in a struct keeps its zone offset.
 func TestTimeKeepsOffset(t *testing.T) {
 	c, err := Avro[pair[time.Time, int]]()
 	check(t, err)
@@ -269,10 +269,10 @@ func TestLogicalTypesByTag(t *testing.T) {
 	}
 }
 
-func TestForRefusesWhatWouldBeLost(t *testing.T) {
+func TestForRefusesLossyTypes(t *testing.T) {
 	type hidden struct {
 		A int
-		b int //nolint:unused // that is the point
+		b int //nolint:unused // the test needs an unexported field
 	}
 	type deep struct{ Xs []map[string]*hidden }
 	refuse := func(c any, err error, path string) {
@@ -301,8 +301,7 @@ func TestForRefusesWhatWouldBeLost(t *testing.T) {
 	refuse(i, err, "keys")
 }
 
-// TestS12EnumerationStoredByPosition: a constant added in front must not give stored
-// values other names.
+// Adding a constant at the front of an enumeration must not change the names of stored values.
 func TestS12EnumerationStoredByPosition(t *testing.T) {
 	saved := levelNames
 	defer func() { levelNames = saved }()
@@ -324,7 +323,7 @@ func TestS12EnumerationStoredByPosition(t *testing.T) {
 	}
 	levelNames = []string{"AGE"}
 	if got, err := key.Decode(province); err == nil {
-		t.Errorf("a name that is gone came back as %d", int(got))
+		t.Errorf("a removed name was decoded as %d", int(got))
 	}
 }
 

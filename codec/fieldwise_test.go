@@ -180,5 +180,5 @@ func FuzzFieldwise(f *testing.F) {
 		f.Add(b[:n])
 	}
 	f.Add(b)
-	f.Fuzz(func(t *testing.T, src []byte) { again(t, c, src) })
+	f.Fuzz(func(t *testing.T, src []byte) { checkReencode(t, c, src) })
 }

@@ -32,13 +32,14 @@ func FuzzAvro(f *testing.F) {
 	f.Add(bytes.Repeat([]byte{0xFF}, 40))
 	f.Add([]byte("\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01"))
 	f.Fuzz(func(t *testing.T, src []byte) {
-		again(t, c, src)
-		again(t, list, src)
+		checkReencode(t, c, src)
+		checkReencode(t, list, src)
 	})
 }
 
-// again checks that a decoded value can be encoded, and that the result decodes to the same value.
-func again[T any](t *testing.T, c Codec[T], src []byte) {
+// checkReencode checks that a decoded value can be encoded, and that the result decodes to the same
+// value.
+func checkReencode[T any](t *testing.T, c Codec[T], src []byte) {
 	v, err := c.Decode(src)
 	if err != nil {
 		return

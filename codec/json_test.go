@@ -98,14 +98,14 @@ func compareJSON(t *testing.T, in string) {
 	}
 }
 
-// TestJSONIsThatOfTheStandardLibrary pins the behaviour of the library used.
-func TestJSONIsThatOfTheStandardLibrary(t *testing.T) {
+// TestJSONMatchesTheStandardLibrary pins the behaviour of the library used.
+func TestJSONMatchesTheStandardLibrary(t *testing.T) {
 	for _, in := range oddJSON() {
 		compareJSON(t, in)
 	}
 }
 
-func TestJSONMeaning(t *testing.T) {
+func TestJSONEdgeCases(t *testing.T) {
 	for in, want := range map[string]string{
 		`{"a":1,"a":2}`:            "2 ",       // the last one counts
 		`{"A":5}`:                  "5 ",       // names without regard to case

@@ -130,8 +130,8 @@ func comparePlainEncoding(t *testing.T, v plain) {
 	}
 }
 
-// TestPlanIsTheStandardLibrary decodes and encodes by a plan.
-func TestPlanIsTheStandardLibrary(t *testing.T) {
+// TestPlanMatchesTheStandardLibrary decodes and encodes by a plan.
+func TestPlanMatchesTheStandardLibrary(t *testing.T) {
 	for _, in := range plainJSON() {
 		comparePlain(t, in)
 	}
@@ -164,8 +164,7 @@ func FuzzPlanJSON(f *testing.F) {
 	f.Fuzz(comparePlain)
 }
 
-// TestStringsOfABatchAreOneBlock guards what a batch allocates: one block,
-// whatever the number of values.
+// Decoding a batch allocates one block for its strings, regardless of the number of values.
 func TestStringsOfABatchAreOneBlock(t *testing.T) {
 	c := JSON[click]().(BatchDecoder[click])
 	srcs := make([][]byte, 100)

@@ -84,7 +84,7 @@ func TestNeedsStandard(t *testing.T) {
 	if planFor(reflect.TypeFor[struct {
 		N int `json:",string"`
 	}]()) != nil || planFor(reflect.TypeFor[quoted]()) != nil {
-		t.Error("a plan takes the option string")
+		t.Error("a plan accepts the tag option string")
 	}
 }
 
@@ -124,7 +124,7 @@ func TestJSONWhereTheLibraryDiffers(t *testing.T) {
 	sameAsStandard(t, map[string]byPointer{"a": *p}, `{"a":"p7"}`, `{"a":null}`)
 	sameAsStandard(t, map[string]struct{ A [2]textHook }{"a": {}}, `{"a":{"A":["t1","t2"]}}`)
 	sameAsStandard(t, map[textHook]int{}, `{"t1":1}`)
-	// These stay with the library.
+	// These types do not need the fallback to encoding/json.
 	sameAsStandard(t, map[string]time.Time{"a": time.Unix(1, 0).UTC()}, `{"a":null}`, `{"a":"x"}`)
 	sameAsStandard(t, []byPointer{*p}, `["p7",null]`)
 	sameAsStandard(t, byPointer{4}, `"p7"`)

@@ -72,7 +72,7 @@ func TestUntypedDecodesWhatTypesWrite(t *testing.T) {
 	}
 }
 
-// TestUntypedKeepsTheOrderOfFields: a record of Avro has no order as a map.
+// The field order is kept, although an Avro record decoded to a map has no order.
 func TestUntypedKeepsTheOrderOfFields(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 30, 0, 5, time.UTC)
 	v := untypedSample{
@@ -158,7 +158,8 @@ func FuzzUntyped(f *testing.F) {
 	f.Add("[3][4]string", "", []byte{})
 	f.Fuzz(func(t *testing.T, id, schema string, src []byte) {
 		if id == "avro" {
-			// Schemas are as safe as the library: arrays of nothing can be long.
+			// The Avro schema is not fuzzed: the library accepts very long arrays of zero-size
+			// items.
 			schema = c.Format().Schema
 		}
 		format := Format{ID: id, Version: 1, Schema: schema}
@@ -172,7 +173,7 @@ func FuzzUntyped(f *testing.F) {
 			return
 		}
 		if _, err := json.Marshal(JSONValue(v)); err != nil && id != "avro" {
-			t.Fatalf("%v has no form in JSON: %v", v, err)
+			t.Fatalf("%v cannot be encoded as JSON: %v", v, err)
 		}
 	})
 }
