@@ -37,7 +37,7 @@ func TestThreeAreEmittedTogether(t *testing.T) {
 		"[event1,event2,event3]", "[event4,event5,event6]", "[event7,event8,event9]")
 }
 
-func TestWhatIsBufferedSurvivesAStop(t *testing.T) {
+func TestBufferedRecordsSurviveAStop(t *testing.T) {
 	dir := t.TempDir()
 	e := embedded.Options{Checkpoint: checkpoint.Options{Interval: interval, Dir: dir}}
 	check(t, run(t, options{events: 10, count: 3}, e),
