@@ -45,7 +45,7 @@ func transaction(t *testing.T, b *broker, id string, commit *bool, results ...re
 	}
 }
 
-func TestConsumerReadsWhatIsCommitted(t *testing.T) {
+func TestConsumerReadsCommittedRecords(t *testing.T) {
 	b := openTestBroker(t)
 	yes, no := true, false
 	transaction(t, b, "a", &yes, result{Page: "/page/01", Count: 1})

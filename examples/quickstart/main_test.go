@@ -35,7 +35,7 @@ func checkRun(t *testing.T, records, parallelism int) {
 	}
 	t.Logf("\n%s", &out)
 	if !r.exact() || r.Expected < 2000 || r.Late != min(maxLate, records/100) {
-		t.Errorf("verdict %+v is not exact, over at least 2000 records, and some of them late", *r.verdict)
+		t.Errorf("verdict %+v, want an exact result over at least 2000 records, some of them late", *r.verdict)
 	}
 	if r.Restarts < 2 || r.Kills < 1 || r.Checkpoints < 2 {
 		t.Errorf("%d restarts, %d kills, %d checkpoints, want at least 2, 1 and 2", r.Restarts, r.Kills, r.Checkpoints)
