@@ -118,8 +118,8 @@ func count[K comparable](b *testing.B, key func(int) K, keys int, with ...func(*
 	b.ReportMetric(st.MeanProbe, "probe")
 }
 
-// cpuTime is the CPU time of the process in nanoseconds: a steadier measure
-// than time on a machine that does other things.
+// cpuTime returns the CPU time of the process in nanoseconds. On a busy machine it is steadier than
+// wall-clock time.
 func cpuTime(b *testing.B) int64 {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -152,7 +152,7 @@ func BenchmarkEncode(b *testing.B) {
 	b.ReportMetric(float64(cpuTime(b)-start)/1e6/float64(b.N), "cpu-ms/Mkeys")
 }
 
-// BenchmarkFreeze is the time in the barrier alone.
+// BenchmarkFreeze measures only the time spent at the barrier.
 func BenchmarkFreeze(b *testing.B) {
 	const keys = 1_000_000
 	n := newNumber("count")

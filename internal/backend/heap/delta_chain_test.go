@@ -17,8 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// chainRig is a store of numbers whose checkpoints are files, as a task makes
-// them.
+// chainRig is a store of numbers that writes its checkpoints to files, as a task does.
 type chainRig struct {
 	t       *testing.T
 	pool    *memory.Pool
@@ -93,7 +92,7 @@ type stored struct {
 	model map[int64]int64
 }
 
-// checkpoint takes a checkpoint, which completes or not.
+// checkpoint takes a checkpoint that either completes or fails.
 func (r *chainRig) checkpoint(completes bool) stored {
 	r.t.Helper()
 	s := stored{model: maps.Clone(r.model)}
@@ -206,7 +205,7 @@ func TestChainRewritesItsBase(t *testing.T) {
 }
 
 // A small base is replaced at once when the deltas reach a fraction of its size.
-func TestChainOfLittleState(t *testing.T) {
+func TestChainWithSmallState(t *testing.T) {
 	r, rng := newChainRig(t), rand.New(rand.NewPCG(3, 4))
 	keys := make([]int64, 2000)
 	for i := range keys {
@@ -242,9 +241,9 @@ func TestChainWithoutChanges(t *testing.T) {
 	}
 	r.set(rng, 1, 2, 3)
 	failed := r.checkpoint(false)
-	again := r.checkpoint(false) // nothing has changed since the one that failed
+	again := r.checkpoint(false) // nothing has changed since the failed checkpoint
 	if len(again.files) != 2 || again.files[0] != base.files[0] || again.files[1].Name == failed.files[1].Name {
-		t.Errorf("after a failed checkpoint with files %v come %v", failed.files, again.files)
+		t.Errorf("the failed checkpoint has files %v, the next checkpoint has %v", failed.files, again.files)
 	}
 	r.holds(again)
 }
@@ -310,7 +309,7 @@ func TestChainWhileTablesGrow(t *testing.T) {
 		r.holds(s)
 	}
 	if follows < 100 {
-		t.Errorf("%d checkpoints go on from another", follows)
+		t.Errorf("%d checkpoints continue an earlier chain", follows)
 	}
 }
 
@@ -345,7 +344,7 @@ func TestDroppedTimersAreChanges(t *testing.T) {
 	f := s.Freeze()
 	defer f.Release()
 	if f.Unchanged(before.Number()) {
-		t.Error("nothing has changed, it says")
+		t.Error("the store reports no changes")
 	}
 	c := &collector{}
 	if err := f.EncodeDelta(before.Number(), 0, c); err != nil {
@@ -371,12 +370,12 @@ func TestChainAfterTooManyRemovals(t *testing.T) {
 	}
 	s := r.checkpoint(true)
 	if len(s.files) != 1 {
-		t.Errorf("with what was removed unknown the files are %v", s.files)
+		t.Errorf("after the list of removed keys overflowed, the files are %v", s.files)
 	}
 	r.holds(s)
 	r.set(rng, 5)
 	if s := r.checkpoint(true); len(s.files) != 2 {
-		t.Errorf("after a whole checkpoint the files are %v", s.files)
+		t.Errorf("after a full checkpoint the files are %v", s.files)
 	}
 }
 

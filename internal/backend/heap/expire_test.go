@@ -62,8 +62,8 @@ func (x *expiring) batch(n int) {
 	x.now++
 }
 
-// Insert and expire at full speed: keys, memory and probe lengths stay flat,
-// with snapshots going on as well as without.
+// With inserts and expiry at full speed, the key count, memory and probe lengths stay constant,
+// with and without concurrent snapshots.
 func TestInsertAndExpireStaysFlat(t *testing.T) {
 	for _, snapshots := range []bool{false, true} {
 		const ttl, perBatch = 20, 500
@@ -105,7 +105,7 @@ func TestInsertAndExpireStaysFlat(t *testing.T) {
 }
 
 // State that the sweep drops while a snapshot is pending is still in the snapshot.
-func TestExpireWhileSnapshotPends(t *testing.T) {
+func TestExpireWhileSnapshotIsPending(t *testing.T) {
 	x := newExpiring(t, 1000)
 	x.batch(2000)
 	x.now += 5000
@@ -131,7 +131,7 @@ func TestExpireWhileSnapshotPends(t *testing.T) {
 }
 
 // The sweep visits each entry once per batch, however many records the batch has.
-func TestSweepLooksAtAnEntryOncePerBatch(t *testing.T) {
+func TestSweepScansAnEntryOncePerBatch(t *testing.T) {
 	x := newExpiring(t, 1000)
 	looks, expire := 0, x.s.Expire
 	x.s.Expire = func(p unsafe.Pointer, a *memory.Arena, now int64) {
@@ -151,15 +151,15 @@ func TestSweepLooksAtAnEntryOncePerBatch(t *testing.T) {
 			x.s.set(x.cur, "here")
 		}
 		x.store.Release()
-		if looks == 0 || looks > 4*n { // the table the sweep begins in comes twice
-			t.Fatalf("3 entries were looked at %d times in %d batches", looks, n)
+		if looks == 0 || looks > 4*n { // the first table of the sweep is scanned twice
+			t.Fatalf("3 entries were scanned %d times in %d batches", looks, n)
 		}
 	}
 }
 
 // The sweep scans as many positions per record as CleanupIncremental asks for, and none if
 // background cleanup is off.
-func TestSweepLooksAtAsManyPositionsAsAskedFor(t *testing.T) {
+func TestSweepScansTheConfiguredNumberOfPositions(t *testing.T) {
 	const keys = 4000
 	for _, sweep := range []int{0, 1, 8, 64} {
 		f := newText("seen", 1000)

@@ -35,7 +35,7 @@ type everything struct {
 	store  *Store[int64]
 	hash   func(int64) uint32
 	now    int64
-	timers [2]map[int64][]int64 // a model
+	timers [2]map[int64][]int64 // the expected timers
 }
 
 func (e *everything) declare(r *state.Registry, ttl bool) {
@@ -80,7 +80,7 @@ func newEverything(t *testing.T, ttl bool, max int, groups keygroup.Range, hash 
 	return e
 }
 
-// act does something random to the current key.
+// act applies a random operation to the current key.
 func (e *everything) act(r *rand.Rand) {
 	word := strings.Repeat(string(rune('a'+r.IntN(26))), r.IntN(70))
 	n := r.Int64N(1000)
@@ -223,8 +223,8 @@ func (e *everything) dumpAll(keys []int64) map[int64]string {
 	return all
 }
 
-// collidingKeys returns keys of all sorts: some with equal hashes, many with the same
-// home, the others spread.
+// collidingKeys returns a mix of keys: some with equal hashes, many with the same home slot, and
+// the rest evenly spread.
 func collidingKeys(hash func(int64) uint32) (keys []int64) {
 	seen := map[uint32]int64{}
 	for k := range int64(400_000) {

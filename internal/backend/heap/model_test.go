@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// content is what a key holds: absent parts are nil.
+// content is the state of a key. Absent parts are nil.
 type content struct {
 	n *int64
 	s *string
@@ -150,7 +150,7 @@ func (r *rig[K]) batch(rng *rand.Rand, keys []K) {
 	}
 }
 
-// section is what a GroupWriter got.
+// section is a section that a GroupWriter received.
 type section struct {
 	group int
 	st    snapshot.State
@@ -168,7 +168,7 @@ func (c *collector) Section(st snapshot.State, count int, data []byte) error {
 	return nil
 }
 
-// discard counts what it gets.
+// discard counts and discards its input.
 type discard struct{ bytes, count int }
 
 func (d *discard) Section(_ snapshot.State, count int, data []byte) error {
@@ -249,8 +249,8 @@ func compare[K comparable](got, want map[K]content) error {
 	return nil
 }
 
-// run drives the rig through steps random batches, with snapshots taken in
-// between and encoded meanwhile, and returns the sections of the last one.
+// run applies steps random batches, takes snapshots between them and encodes the snapshots
+// concurrently. It returns the sections of the last snapshot.
 func (r *rig[K]) run(seed uint64, steps int, key func(*rand.Rand) K) []section {
 	r.t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 11))
@@ -378,8 +378,8 @@ func TestModel(t *testing.T) {
 	}))
 }
 
-// Keys that collide, wholly or in the bits that give the home, are found,
-// removed and stored like others, and probing stays short.
+// Keys with equal hashes or equal home slots are found, removed and stored like other keys, and
+// probe sequences stay short.
 func TestModelColliding(t *testing.T) {
 	for name, hash := range map[string]func(int64) uint32{
 		"equal":   func(int64) uint32 { return 0xDEADBEEF },
@@ -395,7 +395,7 @@ func TestModelColliding(t *testing.T) {
 					t.Fatal("no entry is displaced: the case tests nothing")
 				}
 				if st.MaxProbe > 2*maxProbe {
-					t.Fatalf("a key lies %d positions from its home", st.MaxProbe)
+					t.Fatalf("a key is %d positions from its home slot", st.MaxProbe)
 				}
 			}
 		})

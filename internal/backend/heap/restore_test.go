@@ -48,10 +48,10 @@ func TestRestoreDropsExpired(t *testing.T) {
 	x.batch(100)
 	o := newExpiring(t, 10)
 	o.now = 12
-	o.has100(x)
+	o.restoreAndWant100(x)
 }
 
-// Neither does one in a section during which the table grows.
+// An expired value leaves no entry even if the table grows while its section is restored.
 func TestRestoreDropsExpiredWhileGrowing(t *testing.T) {
 	x := newExpiring(t, 10)
 	x.batch(5000)
@@ -59,12 +59,11 @@ func TestRestoreDropsExpiredWhileGrowing(t *testing.T) {
 	o.now, o.next = 5, 1_000_000
 	o.batch(100)
 	o.now = 12
-	o.has100(x)
+	o.restoreAndWant100(x)
 }
 
-// has100 restores the state of another store, of which so many keys are young,
-// or are there already.
-func (x *expiring) has100(from *expiring) {
+// restoreAndWant100 restores the state of another store and checks that x then has 100 keys.
+func (x *expiring) restoreAndWant100(from *expiring) {
 	x.t.Helper()
 	sections, err := encodeAll(freezeAndRelease(x.t, from.store))
 	if err != nil {
@@ -76,7 +75,7 @@ func (x *expiring) has100(from *expiring) {
 		}
 	}
 	if got := x.store.Len(); got != 100 {
-		x.t.Fatalf("%d keys, want the 100 that are young", got)
+		x.t.Fatalf("%d keys, want the 100 unexpired keys", got)
 	}
 }
 

@@ -90,7 +90,7 @@ func TestBadOptions(t *testing.T) {
 }
 
 func TestFewKeysCostLittle(t *testing.T) {
-	c := newClockwork(t, 128, whole(128))
+	c := newTimerRig(t, 128, whole(128))
 	for i := range 10 {
 		c.with(fmt.Sprint("key ", i, strings.Repeat("x", 50)), func(tm entry.Timers) {
 			c.n.set(c.cur, 1)
@@ -124,7 +124,7 @@ func TestBudgetPanics(t *testing.T) {
 		s.Seek(0)
 		n.set(cur, k)
 	}
-	t.Fatal("the budget is not kept")
+	t.Fatal("the budget is not enforced")
 }
 
 // A snapshot outlives its store: the memory is freed when both have ended.
@@ -211,7 +211,7 @@ func TestEncodeGroupErrors(t *testing.T) {
 	r.n.Format.Size = 8
 }
 
-// Reading a key that has no state leaves nothing behind.
+// Reading a key that has no state creates no entry.
 func TestReadingLeavesNoEntry(t *testing.T) {
 	r := newRig[int64](t, 4, whole(4))
 	keys, hashes := make([]int64, 500), make([]uint32, 500)

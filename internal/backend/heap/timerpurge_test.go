@@ -10,8 +10,8 @@ import (
 )
 
 // Dropping all timers also drops the reference of a deleted timer.
-func TestSetAfterDropWhereOneWasDeleted(t *testing.T) {
-	c := newClockwork(t, 1, whole(1))
+func TestSetTimerAfterDeleteAndDropAll(t *testing.T) {
+	c := newTimerRig(t, 1, whole(1))
 	c.with("a", func(tm entry.Timers) {
 		c.n.set(c.cur, 1)
 		tm.Set(entry.ProcessingTime, 5)
@@ -31,7 +31,7 @@ func TestSetAfterDropWhereOneWasDeleted(t *testing.T) {
 // The remaining timers still fire.
 func TestDeletedTimersAreForgotten(t *testing.T) {
 	for _, distinct := range []bool{true, false} {
-		c := newClockwork(t, 4, whole(4))
+		c := newTimerRig(t, 4, whole(4))
 		var want []string
 		rng := rand.New(rand.NewPCG(7, 7))
 		peak := int64(0)
@@ -64,7 +64,7 @@ func TestDeletedTimersAreForgotten(t *testing.T) {
 			t.Errorf("memory grew from %d to %d bytes", peak, now)
 		}
 		if d := &c.store.core.domains[entry.EventTime]; d.live != 1 || c.store.Len() != 1 {
-			t.Errorf("%d entries note a reference, there are %d", d.live, c.store.Len())
+			t.Errorf("%d entries record a reference, but %d references exist", d.live, c.store.Len())
 		}
 		c.watermark(math.MaxInt64, 100)
 		c.expect(want...)

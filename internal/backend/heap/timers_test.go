@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// clockwork is a store of string keys with timers in both domains and a
-// number, with a log of what fires.
-type clockwork struct {
+// timerRig is a store of string keys with timers in both time domains and a number. It logs the
+// timers that fire.
+type timerRig struct {
 	t      *testing.T
 	cur    *entry.Cursor
 	n      number
@@ -26,10 +26,10 @@ type clockwork struct {
 	onFire func(key string, at int64)
 }
 
-func newClockwork(t *testing.T, max int, groups keygroup.Range) *clockwork {
+func newTimerRig(t *testing.T, max int, groups keygroup.Range) *timerRig {
 	t.Helper()
 	pool := memory.NewPool(0)
-	c := &clockwork{t: t, cur: &entry.Cursor{}, n: newNumber("n")}
+	c := &timerRig{t: t, cur: &entry.Cursor{}, n: newNumber("n")}
 	var err error
 	c.store, err = New[string](Options{Operator: "op", Cursor: c.cur, MaxParallelism: max, Range: groups, Pool: pool,
 		Fields: []*entry.Field{c.n.Field, NewTimerField(entry.EventTime), NewTimerField(entry.ProcessingTime)}})
@@ -51,18 +51,18 @@ func newClockwork(t *testing.T, max int, groups keygroup.Range) *clockwork {
 func whole(max int) keygroup.Range { return keygroup.Range{First: 0, Last: max - 1} }
 
 // with runs fn in the context of a key.
-func (c *clockwork) with(key string, fn func(entry.Timers)) {
+func (c *timerRig) with(key string, fn func(entry.Timers)) {
 	c.store.Bind([]string{key}, []uint32{c.hash(key)})
 	c.store.Seek(0)
 	fn(c.cur.Timers)
 	c.store.Release()
 }
 
-func (c *clockwork) set(key string, at int64) {
+func (c *timerRig) set(key string, at int64) {
 	c.with(key, func(t entry.Timers) { t.Set(entry.EventTime, at) })
 }
 
-func (c *clockwork) onTimer(at int64) error {
+func (c *timerRig) onTimer(at int64) error {
 	key := c.store.Key()
 	c.fired = append(c.fired, fmt.Sprintf("%s@%d", key, at))
 	if c.onFire != nil {
@@ -72,7 +72,7 @@ func (c *clockwork) onTimer(at int64) error {
 }
 
 // watermark advances event time in chunks of max references.
-func (c *clockwork) watermark(to int64, max int) {
+func (c *timerRig) watermark(to int64, max int) {
 	c.t.Helper()
 	for more := true; more; {
 		var err error
@@ -82,7 +82,7 @@ func (c *clockwork) watermark(to int64, max int) {
 	}
 }
 
-func (c *clockwork) expect(want ...string) {
+func (c *timerRig) expect(want ...string) {
 	c.t.Helper()
 	slices.Sort(c.fired)
 	slices.Sort(want)
@@ -92,14 +92,14 @@ func (c *clockwork) expect(want ...string) {
 	c.fired = nil
 }
 
-// restored returns a clockwork with the state of c as of now.
-func (c *clockwork) restored() *clockwork {
+// restored returns a timerRig restored from the current state of c.
+func (c *timerRig) restored() *timerRig {
 	c.t.Helper()
 	sections, err := encodeAll(freezeAndRelease(c.t, c.store))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	o := newClockwork(c.t, c.store.core.max, c.store.core.groups)
+	o := newTimerRig(c.t, c.store.core.max, c.store.core.groups)
 	o.onFire = c.onFire
 	for _, s := range sections {
 		if err := o.store.RestoreSection(s.group, s.st, s.count, s.data); err != nil {
@@ -111,7 +111,7 @@ func (c *clockwork) restored() *clockwork {
 
 func TestT01SameTimerRegisteredSeveralTimes(t *testing.T) {
 	for _, d := range []entry.Domain{entry.EventTime, entry.ProcessingTime} {
-		c := newClockwork(t, 128, whole(128))
+		c := newTimerRig(t, 128, whole(128))
 		for range 3 {
 			c.with("a", func(tm entry.Timers) { tm.Set(d, 10) })
 		}
@@ -135,7 +135,7 @@ func TestT01SameTimerRegisteredSeveralTimes(t *testing.T) {
 }
 
 func TestT03TimerExactlyAtWatermark(t *testing.T) {
-	c := newClockwork(t, 128, whole(128))
+	c := newTimerRig(t, 128, whole(128))
 	c.set("a", 100)
 	c.set("a", 1000)
 	c.watermark(99, 10)
@@ -149,7 +149,7 @@ func TestT03TimerExactlyAtWatermark(t *testing.T) {
 }
 
 func TestT05TimerAtMaximumTimestamp(t *testing.T) {
-	c := newClockwork(t, 128, whole(128))
+	c := newTimerRig(t, 128, whole(128))
 	c.set("a", math.MaxInt64)
 	c.set("b", math.MinInt64)
 	c.watermark(math.MinInt64, 10)
@@ -159,7 +159,7 @@ func TestT05TimerAtMaximumTimestamp(t *testing.T) {
 	}
 	c.expect()
 	o := c.restored()
-	for _, c := range []*clockwork{c, o} {
+	for _, c := range []*timerRig{c, o} {
 		c.watermark(9e18, 10)
 		c.expect()
 		c.watermark(math.MaxInt64, 10)
@@ -170,7 +170,7 @@ func TestT05TimerAtMaximumTimestamp(t *testing.T) {
 }
 
 func TestT06DeletingTimers(t *testing.T) {
-	c := newClockwork(t, 128, whole(128))
+	c := newTimerRig(t, 128, whole(128))
 	c.onFire = func(key string, at int64) {
 		if key == "a" && at == 30 {
 			c.cur.Timers.Delete(entry.EventTime, 40)
@@ -206,7 +206,7 @@ func TestT06DeletingTimers(t *testing.T) {
 }
 
 func TestT10TimersAfterRescaling(t *testing.T) {
-	c := newClockwork(t, 128, whole(128))
+	c := newTimerRig(t, 128, whole(128))
 	for i := range 100 {
 		key := fmt.Sprint("key", i)
 		c.with(key, func(tm entry.Timers) {
@@ -222,7 +222,7 @@ func TestT10TimersAfterRescaling(t *testing.T) {
 		seen := map[string]int{}
 		var again []section
 		for sub := range parallelism {
-			o := newClockwork(t, 128, keygroup.RangeOf(sub, parallelism, 128))
+			o := newTimerRig(t, 128, keygroup.RangeOf(sub, parallelism, 128))
 			for _, s := range sections {
 				if o.store.core.groups.Contains(s.group) {
 					if err := o.store.RestoreSection(s.group, s.st, s.count, s.data); err != nil {
@@ -250,10 +250,10 @@ func TestT10TimersAfterRescaling(t *testing.T) {
 	}
 }
 
-// A timer that a callback sets up to the new time fires in the same pass, in
-// order of time; one beyond it waits.
+// If a callback sets a timer at or before the new time, the timer fires in the same pass, in time
+// order. A later timer waits.
 func TestTimersSetWhileFiring(t *testing.T) {
-	c := newClockwork(t, 8, whole(8))
+	c := newTimerRig(t, 8, whole(8))
 	var order []int64
 	for _, at := range []int64{10, 40, 45} {
 		c.set(fmt.Sprint("k", at), at)
@@ -276,7 +276,7 @@ func TestTimersSetWhileFiring(t *testing.T) {
 }
 
 func TestProcessingTimers(t *testing.T) {
-	c := newClockwork(t, 8, whole(8))
+	c := newTimerRig(t, 8, whole(8))
 	if _, ok := c.store.NextProcessingTimer(); ok {
 		t.Fatal("a timer where none is set")
 	}
@@ -316,9 +316,9 @@ func TestProcessingTimers(t *testing.T) {
 	}
 }
 
-// Timers that set the next one come to an end once they are sealed.
+// A chain of timers that each set the next timer ends once the timers are sealed.
 func TestSealedProcessingTimers(t *testing.T) {
-	c := newClockwork(t, 8, whole(8))
+	c := newTimerRig(t, 8, whole(8))
 	for i, k := range []string{"a", "b", "c"} {
 		c.with(k, func(tm entry.Timers) { tm.Set(entry.ProcessingTime, int64(1000*i+1000)) })
 	}
@@ -349,7 +349,7 @@ func TestSealedProcessingTimers(t *testing.T) {
 }
 
 func TestTimerErrorEndsTheCall(t *testing.T) {
-	c := newClockwork(t, 8, whole(8))
+	c := newTimerRig(t, 8, whole(8))
 	c.set("a", 1)
 	c.set("a", 2)
 	boom := errors.New("boom")
@@ -367,7 +367,7 @@ func TestTimerErrorEndsTheCall(t *testing.T) {
 // Deleting a timer and setting a later one, over and over, leaves one
 // reference per key.
 func TestTimersPushedBackAddNoReferences(t *testing.T) {
-	c := newClockwork(t, 8, whole(8))
+	c := newTimerRig(t, 8, whole(8))
 	at := int64(1000)
 	c.set("a", at)
 	for range 1000 {
@@ -389,7 +389,7 @@ func TestTimersPushedBackAddNoReferences(t *testing.T) {
 // timerModel drives random timers against a plain model.
 func timerModel(t *testing.T, seed uint64, hash func(string) uint32, keys int) {
 	rng := rand.New(rand.NewPCG(seed, 5))
-	c := newClockwork(t, 2, whole(2))
+	c := newTimerRig(t, 2, whole(2))
 	if hash != nil {
 		c.hash = hash
 	}

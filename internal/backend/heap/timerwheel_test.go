@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 )
 
-// The wheel gives references back in order of time, none too early, none left.
+// The wheel returns every reference, in time order and never early.
 func TestWheelOrder(t *testing.T) {
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -71,10 +71,10 @@ func TestBudgetNamesStates(t *testing.T) {
 	about(`"other" state "large"`, 4000*900)
 	about(`"greedy" state "large"`, n*900)
 	if small := told[`"greedy" state "small"`]; small == 0 || small > n*100 {
-		t.Errorf("small: told %d for %d keys", small, n)
+		t.Errorf("small: reported %d for %d keys", small, n)
 	}
 	if first := fmt.Sprintf("largest states, in bytes: operator %q state %q", "greedy", "large"); !strings.Contains(err.Error(), first) {
-		t.Errorf("the first is another: %v", err)
+		t.Errorf("the wrong state is listed first: %v", err)
 	}
 }
 
