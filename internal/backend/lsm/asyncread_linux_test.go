@@ -35,7 +35,7 @@ func TestAsyncReads(t *testing.T) {
 	for off := 0; off < len(data); off += 3000 {
 		want := data[off:min(off+len(block), len(data))]
 		if n, err := f.ReadAt(block, int64(off)); !bytes.Equal(block[:n], want) || errors.Is(err, io.EOF) != (n < len(block)) {
-			t.Fatalf("at %d: %d bytes, want %d, or others; error %v", off, n, len(want), err)
+			t.Fatalf("at %d: wrong length or contents: %d bytes, want %d; error %v", off, n, len(want), err)
 		}
 	}
 }

@@ -14,9 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// BenchmarkFetch reads a batch of 1,024 of a million rows of 100 bytes, with
-// a block cache for a tenth of them. cpu-ns/row is what counts where others
-// use the machine.
+// BenchmarkFetch reads a batch of 1,024 out of a million rows of 100 bytes, with a block cache for
+// a tenth of the rows. On a shared machine, compare cpu-ns/row.
 func BenchmarkFetch(b *testing.B) {
 	d, err := Open(Options{Dir: b.TempDir(), Memory: 40 << 20, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -70,9 +69,9 @@ func BenchmarkFetch(b *testing.B) {
 	}
 }
 
-// BenchmarkChange writes back batches of 256 of two million rows of 100 bytes,
-// as evictions do, with what compactions take. amplification is how often a row
-// is written to the disk, files the size of the database over that of its rows.
+// BenchmarkChange writes back batches of 256 out of two million rows of 100 bytes, as evictions do,
+// and includes the cost of compactions. The metric amplification is how often a row is written to
+// disk, and files is the size of the database divided by the size of its rows.
 func BenchmarkChange(b *testing.B) {
 	d, err := Open(Options{Dir: b.TempDir(), Memory: 160 << 20, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -27,10 +27,10 @@ func TestBufferedFiles(t *testing.T) {
 			if got, err := f.Write(p); got != n || err != nil {
 				t.Fatalf("%d bytes were written of %d, %v", got, n, err)
 			}
-			clear(p) // it is the caller's again
+			clear(p) // the caller may reuse the buffer
 		}
 		if info, err := f.Stat(); err != nil || info.Size() != int64(len(want)) {
-			t.Errorf("it has %d bytes, want %d, %v", info.Size(), len(want), err)
+			t.Errorf("the file has %d bytes, want %d, %v", info.Size(), len(want), err)
 		}
 		if _, err := f.Write([]byte("end")); err != nil {
 			t.Fatal(err)

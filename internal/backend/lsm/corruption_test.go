@@ -25,7 +25,7 @@ func TestCorruptStoredTable(t *testing.T) {
 	if err := put(tier, 0); err != nil {
 		t.Fatal(err)
 	}
-	s := shelve(t, tier, blobs, 1, groups)
+	s := storeFiles(t, tier, blobs, 1, groups)
 	tier.Close()
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestCorruptStoredTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		step := 1009 // and less where what is not a row lies
+		step := 1009 // smaller near the end, where the table's metadata is stored
 		for at := 0; at < len(whole); at += step {
 			if at > len(whole)-3000 {
 				step = 19
@@ -83,7 +83,7 @@ func readStored(t *testing.T, s *Stored) (rows int, err error) {
 
 // Pebble reads a manifest that is truncated, or corrupt at its end, as an earlier version. It is
 // rejected because it does not list all stored tables.
-func TestManifestThatLacksItsEnd(t *testing.T) {
+func TestTruncatedManifest(t *testing.T) {
 	d, blobs, groups := open(t, Options{Dir: t.TempDir()}), mem.New(), keygroup.Range{First: 0, Last: 3}
 	tier, err := d.Tier("op")
 	if err != nil {
@@ -92,7 +92,7 @@ func TestManifestThatLacksItsEnd(t *testing.T) {
 	if err := put(tier, 0); err != nil {
 		t.Fatal(err)
 	}
-	s := shelve(t, tier, blobs, 1, groups)
+	s := storeFiles(t, tier, blobs, 1, groups)
 	tier.Close()
 	manifest := &s.Files[slices.IndexFunc(s.Files, func(f StoredFile) bool { return !isTable(f.Local) })]
 	whole, err := blobs.Get(t.Context(), s.name(manifest))

@@ -32,7 +32,7 @@ func open(t *testing.T, o Options) *Disk {
 
 // Open removes the directory of a killed process and keeps that of a running process. An orderly
 // Close leaves nothing.
-func TestLeftDirectoriesAreSwept(t *testing.T) {
+func TestStaleDirectoriesAreSwept(t *testing.T) {
 	root := t.TempDir()
 	left := filepath.Join(root, lockedPrefix+"dead", "1-op")
 	if err := os.MkdirAll(left, 0o777); err != nil {
@@ -45,7 +45,7 @@ func TestLeftDirectoriesAreSwept(t *testing.T) {
 	}
 	second := open(t, Options{Dir: root})
 	if _, err := os.Stat(filepath.Dir(left)); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("what was left is still there: %v", err)
+		t.Errorf("the stale directory still exists: %v", err)
 	}
 	for _, d := range []*Disk{first, second} {
 		if _, err := os.Stat(d.Dir()); err != nil {
@@ -120,7 +120,7 @@ func TestDirectoriesInUseAreNotSwept(t *testing.T) {
 	all.Wait()
 }
 
-func TestDirectoryThatCannotBe(t *testing.T) {
+func TestDirectoryCannotBeCreated(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(name, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -183,7 +183,7 @@ func TestFailingDisk(t *testing.T) {
 }
 
 // Pebble stays within its part of the memory, also on the Go heap.
-func TestPebbleKeepsToItsPart(t *testing.T) {
+func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 	const given, stores = 64 << 20, 2
 	d, err := Open(Options{Dir: t.TempDir(), Memory: given, Stores: stores, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 // The expired parts of a row are removed too: elements, map entries, and values next to state that
 // stays.
-func TestExpiredPartsOfRowsGo(t *testing.T) {
+func TestExpiredPartsOfRowsAreRemoved(t *testing.T) {
 	const keys = 1500
 	x := newExpiring(t)
 	x.write(0, keys, func(k int64) error {
@@ -33,7 +33,7 @@ func TestExpiredPartsOfRowsGo(t *testing.T) {
 	if after := x.bytes(); after > before*2/3 {
 		t.Errorf("rows of %d bytes are left of %d; at most half has not expired", after, before)
 	}
-	x.now -= 60 // what is still there shows
+	x.now -= 60 // turn the clock back to expose data that was not removed
 	bare := 0
 	for k := range int64(keys) {
 		if !x.s.Lookup(k, x.hash(k)) {
@@ -44,10 +44,10 @@ func TestExpiredPartsOfRowsGo(t *testing.T) {
 		}
 		list, err := x.list.Get()
 		if k%3 == 0 && (len(list) == 0 || list[len(list)-1] != -k) || err != nil {
-			t.Fatalf("key %d: the young element is gone: %v, error %v", k, list, err)
+			t.Fatalf("key %d: the unexpired element is missing: %v, error %v", k, list, err)
 		}
 		if _, found, err := x.table.Get(-k - 1); found != (k%3 == 0) || err != nil {
-			t.Fatalf("key %d: the young entry is there %v, error %v", k, found, err)
+			t.Fatalf("key %d: unexpired entry found: %v, error %v", k, found, err)
 		}
 		if _, seen, _ := x.seen.Lookup(); !seen && len(list) <= 1 {
 			bare++
@@ -55,7 +55,7 @@ func TestExpiredPartsOfRowsGo(t *testing.T) {
 		x.s.Release()
 	}
 	if bare < keys*9/10 {
-		t.Errorf("of %d keys only %d have lost what has expired", keys, bare)
+		t.Errorf("of %d keys, only %d had their expired parts removed", keys, bare)
 	}
 }
 
@@ -105,7 +105,7 @@ func (x *expiring) write(from, n int64, set func(k int64) error) {
 	})
 }
 
-// rows returns how many rows there are, and bytes how long they are together.
+// rows returns the number of rows, and bytes returns their total size.
 func (x *expiring) rows() (n int) {
 	x.scan(func([]byte) { n++ })
 	return n
@@ -124,7 +124,7 @@ func (x *expiring) scan(fn func(row []byte)) {
 
 // Rows of keys that never recur are removed when they expire. Rows with a timer or with state
 // without a TTL stay.
-func TestExpiredRowsGo(t *testing.T) {
+func TestExpiredRowsAreRemoved(t *testing.T) {
 	x := newExpiring(t)
 	x.write(0, 3000, func(k int64) error {
 		switch {
@@ -143,11 +143,11 @@ func TestExpiredRowsGo(t *testing.T) {
 	// One key in 30 has only state without a TTL, and another has a timer next to expiring state. A
 	// few of these keys are in memory.
 	if n := x.rows(); n < 150 || n > 200 {
-		t.Fatalf("%d rows are left, want the 200 that do not age as a whole, less those in memory", n)
+		t.Fatalf("%d rows are left, want the 200 that never expire completely, minus the rows in memory", n)
 	}
 	for k := int64(1); k < 3000; k += 30 {
 		if !x.s.Lookup(k, x.hash(k)) {
-			t.Fatalf("key %d, whose state does not age, is gone", k)
+			t.Fatalf("key %d is missing, but its state has no TTL", k)
 		}
 		if v, err := x.kept.Get(); v != k || err != nil {
 			t.Fatalf("key %d holds %d, error %v", k, v, err)

@@ -71,7 +71,7 @@ func TestFailedFlushBlocksNothing(t *testing.T) {
 		}()
 		state.fail = false
 		f.Release()
-		write(1000, 1000) // evicts: it would wait for ever
+		write(1000, 1000) // evicts, which would hang if the failed flush still blocked
 		f = s.Freeze()
 		count := &counter{}
 		if err := errors.Join(f.FlushDirty(false), f.EncodeGroup(0, count)); err != nil {

@@ -121,7 +121,7 @@ func (s *numbers) check(err error) {
 	}
 }
 
-// wantStored compares what a snapshot has stored.
+// wantStored compares the contents of a snapshot with the expected values.
 func (s *numbers) wantStored(up *snapshot.Upload, blobs storage.Blobs, dir string, n *snapshot.Native, want map[int64]int64) *Stored {
 	s.t.Helper()
 	files := map[string]snapshot.File{}
@@ -142,7 +142,7 @@ func (s *numbers) wantStored(up *snapshot.Upload, blobs storage.Blobs, dir strin
 	})
 	s.check(errors.Join(err, v.Close()))
 	if !maps.Equal(got, want) {
-		s.t.Fatalf("%s holds %d numbers, want %d, or others", dir, len(got), len(want))
+		s.t.Fatalf("%s has wrong contents: %d numbers, want %d", dir, len(got), len(want))
 	}
 	return stored
 }

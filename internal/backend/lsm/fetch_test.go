@@ -46,7 +46,7 @@ func TestFetchTogether(t *testing.T) {
 	}
 	for _, slow := range []bool{true, false} {
 		if d.slowRead = time.Hour; slow {
-			d.slowRead = 0 // whatever it takes counts as waiting
+			d.slowRead = 0 // every read counts as slow
 		}
 		for range 20 {
 			keys := make([][]byte, 1+rng.IntN(1000))
@@ -58,7 +58,7 @@ func TestFetchTogether(t *testing.T) {
 			got := map[string][]byte{}
 			if err := tier.Fetch(keys, func(i int, row []byte) error {
 				if got[string(keys[i])] != nil {
-					t.Errorf("row %x comes twice", keys[i])
+					t.Errorf("row %x is returned twice", keys[i])
 				}
 				got[string(keys[i])] = bytes.Clone(row)
 				return nil
@@ -79,7 +79,7 @@ func TestFetchTogether(t *testing.T) {
 			}
 		}
 		if tier.diskBound != slow {
-			t.Errorf("it waits for the disk: %t, want %t", tier.diskBound, slow)
+			t.Errorf("the fetch waits for the disk: %t, want %t", tier.diskBound, slow)
 		}
 	}
 	// An error from the callback ends the fetch.
@@ -92,7 +92,7 @@ func TestFetchTogether(t *testing.T) {
 	// because all readers have ended.
 	var keys [][]byte
 	for i := range 3000 {
-		if i%100 != 0 { // those have large rows
+		if i%100 != 0 { // the skipped keys have large rows
 			keys = append(keys, benchKey(i))
 		}
 	}

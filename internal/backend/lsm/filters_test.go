@@ -14,7 +14,7 @@ import (
 
 // Missing keys are detected by the filters if the cache keeps them, and otherwise by one block read
 // each. A filter is not read again for every fetch.
-func TestFiltersAreAskedWhileTheyAreCached(t *testing.T) {
+func TestFiltersAreUsedWhileCached(t *testing.T) {
 	const rows, fetches = 300_000, 1000
 	key := func(i int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(i)) }
 	for memory, want := range map[int64][2]int{1 << 20: {1, fetches / 50}, 1 << 30: {fetches, fetches}} {

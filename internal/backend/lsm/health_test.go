@@ -36,7 +36,7 @@ func put(tier *Tier, n int) error {
 
 // Rows evicted before a failed snapshot are in the files of the next snapshot, even if they were
 // still being flushed.
-func TestFilesHaveWhatAnAbandonedLoadHasFlushed(t *testing.T) {
+func TestFilesIncludeRowsFlushedByAnAbandonedLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var closed atomic.Bool
 		gate := make(chan struct{})
@@ -112,7 +112,7 @@ func TestFullDiskInTheBackground(t *testing.T) {
 			if err == nil {
 				err = l.Commit()
 			}
-			if name == "manifest" && err == nil { // Commit may be ahead of it
+			if name == "manifest" && err == nil { // Commit may return before the manifest write fails
 				_, err = captured(tier)
 			}
 			if !errors.Is(err, syscall.ENOSPC) {
@@ -156,7 +156,7 @@ func TestFullDiskInTheBackground(t *testing.T) {
 }
 
 // Whichever write hits the full disk, the error names the option to set.
-func TestFullDiskNamesWhatToSet(t *testing.T) {
+func TestFullDiskErrorNamesTheOption(t *testing.T) {
 	for name, hit := range map[string]func(errorfs.Op) bool{
 		"flush":   func(op errorfs.Op) bool { return op.Kind == errorfs.OpFileWrite && isTable(op.Path) },
 		"load":    func(op errorfs.Op) bool { return op.Kind == errorfs.OpCreate && strings.Contains(op.Path, "load-") },
@@ -246,9 +246,9 @@ func TestCorruptLocalFile(t *testing.T) {
 	}
 }
 
-// Pebble flushes a large batch by itself, and then has nothing for the flush that a
-// snapshot asks for.
-func TestFlushOfNothingIsNoFailure(t *testing.T) {
+// Pebble flushes a large batch by itself. The flush that a snapshot then requests is empty, and
+// must not fail.
+func TestEmptyFlushSucceeds(t *testing.T) {
 	d, tier := faulty(t, func(errorfs.Op) error { return nil })
 	if err := errors.Join(put(tier, 0), tier.db.Flush()); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 
 // Tables and arena together stay within the memory limit, except while a table grows, whatever the
 // state holds and however long a snapshot takes. All state can be read back.
-func TestMemoryIsKept(t *testing.T) {
+func TestMemoryLimitIsRespected(t *testing.T) {
 	const given, keys = 8 << 20, 100_000
 	pool := memory.NewPool(0)
 	defer pool.Close()
@@ -71,10 +71,10 @@ func TestMemoryIsKept(t *testing.T) {
 	}
 	last.Release()
 	if most > given*3/2 {
-		t.Errorf("%d bytes in use at most, %d given", most, given)
+		t.Errorf("peak usage is %d bytes, the limit is %d", most, given)
 	}
 	if most < given*3/4 {
-		t.Errorf("only %d bytes in use of %d given", most, given)
+		t.Errorf("only %d bytes in use, the limit is %d", most, given)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
 		})
 	}
 	if tier.fetched > hot {
-		t.Errorf("%d keys, for which there is memory, were read %d times", hot, tier.fetched)
+		t.Errorf("%d keys that fit in memory were read from disk %d times", hot, tier.fetched)
 	}
 }
 
@@ -152,7 +152,7 @@ func TestCopiesDoNotCountAsState(t *testing.T) {
 	for _, keys := range []int64{4000, 5000, 5900, 0} {
 		f := s.Freeze()
 		if !f.IsInMemory() {
-			t.Error("at most 6 MB of state have left 8 MB of memory")
+			t.Error("state was evicted, although at most 6 MB of state had 8 MB of memory")
 			keys = 0 // evictions would wait for the snapshot
 		}
 		eachKey(s, 0, keys, func(int64) { err = errors.Join(err, v.Set([1000]byte{})) })

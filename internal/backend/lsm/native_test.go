@@ -31,8 +31,8 @@ func captured(tier *Tier) (heap.TierFiles, error) {
 	return files, nil
 }
 
-// shelve stores the current files of a tier in the directory of a snapshot.
-func shelve(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups keygroup.Range) *Stored {
+// storeFiles stores the current files of a tier in the directory of a snapshot.
+func storeFiles(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups keygroup.Range) *Stored {
 	t.Helper()
 	files, err := captured(tier)
 	if err != nil {
@@ -91,7 +91,7 @@ func TestReopenedDatabaseCanBeStoredAgain(t *testing.T) {
 			}
 		}
 		for id := int64(1); id < 4; id++ {
-			s := shelve(t, tier, blobs, id, groups)
+			s := storeFiles(t, tier, blobs, id, groups)
 			tier.Close()
 			if tier, err = d.Reopen(context.Background(), "op", groups, []*Stored{s}); err != nil {
 				t.Fatal(err)
@@ -114,8 +114,8 @@ func copyOf(r io.ReadCloser) func(io.Writer) error {
 	}
 }
 
-// From a storage on the same file system tables are links, and stay when the
-// snapshot is deleted.
+// Tables restored from a storage on the same file system are hard links, and survive the deletion
+// of the snapshot.
 func TestTablesAreLinks(t *testing.T) {
 	dir := t.TempDir()
 	d, blobs, groups := open(t, Options{Dir: filepath.Join(dir, "local")}), file.New(filepath.Join(dir, "snapshots")), keygroup.Range{First: 0, Last: 3}
@@ -127,7 +127,7 @@ func TestTablesAreLinks(t *testing.T) {
 	if err := errors.Join(c.Put(append(groupKey(2), "12345"...), []byte("row")), c.Commit()); err != nil {
 		t.Fatal(err)
 	}
-	s := shelve(t, tier, blobs, 1, groups)
+	s := storeFiles(t, tier, blobs, 1, groups)
 	tier.Close()
 	if tier, err = d.Reopen(context.Background(), "op", groups, []*Stored{s}); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestTablesAreLinks(t *testing.T) {
 	}
 }
 
-// numbered is a store that files are made of, with the states of n keys.
+// numbered returns a store with state for the given number of keys, and its tier.
 func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
 	t.Helper()
 	pool, cur := memory.NewPool(0), &entry.Cursor{}
@@ -176,8 +176,8 @@ func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
 	return s, o.Tier.(*Tier)
 }
 
-// In a storage on the same file system the tables of a checkpoint are not written a
-// second time; another one gets copies.
+// A storage on the same file system links the tables of a checkpoint instead of writing them again.
+// Any other storage gets copies.
 func TestTablesAreStoredAsLinks(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "snapshots")
 	for name, blobs := range map[string]storage.Blobs{"links": file.New(dir), "copies": storagetest.NewFaulty(file.New(dir))} {
@@ -201,7 +201,7 @@ func TestTablesAreStoredAsLinks(t *testing.T) {
 			x, xerr := os.Stat(filepath.Join(dir, at))
 			y, yerr := os.Stat(filepath.Join(tier.dir, n.Files[i].Local))
 			if err := errors.Join(xerr, yerr); err != nil || os.SameFile(x, y) != (name == "links") {
-				t.Errorf("%s: one file is %t, %v", name, os.SameFile(x, y), err)
+				t.Errorf("%s: same file is %t, %v", name, os.SameFile(x, y), err)
 			}
 		}
 		if tables != 1 {
@@ -226,13 +226,13 @@ func TestTableThatIsNotSynced(t *testing.T) {
 	defer f.Release()
 	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil).Begin(1, unsyncable{mem.New()}, "job/chk-1", true)
 	if _, err := f.StoreNative(t.Context(), up); !errors.Is(err, heap.ErrTier) || !errors.Is(err, syscall.EIO) {
-		t.Errorf("got %v, want that the state on disk failed", err)
+		t.Errorf("got %v, want an error that reports the failure of the state on disk", err)
 	}
 }
 
 // Savepoints have their own files, which no checkpoint may refer to. After any number of
 // savepoints, the next checkpoint still reuses the files of the previous checkpoint.
-func TestSavepointsDoNotMakeCheckpointsForget(t *testing.T) {
+func TestCheckpointsReuseFilesAcrossSavepoints(t *testing.T) {
 	s, _ := numbered(t, 1000)
 	blobs, uploads := mem.New(), snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
 	store := func(id int64, share bool) (tables int) {
@@ -259,6 +259,6 @@ func TestSavepointsDoNotMakeCheckpointsForget(t *testing.T) {
 		store(2+id, false)
 	}
 	if n := store(100, true); n != 0 {
-		t.Errorf("a checkpoint without changes stores %d tables anew", n)
+		t.Errorf("a checkpoint without changes stores %d tables again", n)
 	}
 }

@@ -51,7 +51,7 @@ func (m *modelled) set(first, n, value int64) {
 	})
 }
 
-// store stores a snapshot, and compares it with what it should hold.
+// store stores a snapshot and compares it with the expected contents.
 func (m *modelled) store(f *heap.Frozen, want map[int64]int64) *Stored {
 	m.t.Helper()
 	defer f.Release()
@@ -101,7 +101,7 @@ func TestHotRowsStayOutOfTheDatabase(t *testing.T) {
 	}
 }
 
-func TestFewColdRowsWaitWithTheHotOnes(t *testing.T) {
+func TestFewColdRowsStayInTheOverlay(t *testing.T) {
 	m := newModelled(t, 1<<20)
 	var got []int
 	for round := range int64(8) {
@@ -176,7 +176,7 @@ func (m *modelled) withOverlay(each int64) *Stored {
 	return s
 }
 
-// listRows lists what a function goes through.
+// listRows returns the rows that an iteration function visits.
 func listRows(each func(func(key, row []byte) error) error) (rows []string, err error) {
 	err = each(func(key, row []byte) error { rows = append(rows, string(key)+string(row)); return nil })
 	return rows, err
@@ -191,9 +191,9 @@ func viewedRows(t *testing.T, s *Stored, groups keygroup.Range) ([]string, error
 	return listRows(func(fn func(key, row []byte) error) error { return v.rows(groups, fn) })
 }
 
-// The overlay counts in the database that is opened and in those that are copied
-// from. Its key groups have several sections.
-func TestReopenTakesTheOverlay(t *testing.T) {
+// The overlay applies both to a database that is opened and to databases that rows are copied from.
+// Its key groups have several sections.
+func TestReopenAppliesTheOverlay(t *testing.T) {
 	m := newModelled(t, 64<<20)
 	s := m.withOverlay(10_000)
 	low, high := *s, *s
@@ -209,7 +209,7 @@ func TestReopenTakesTheOverlay(t *testing.T) {
 		got, err := listRows(func(fn func(key, row []byte) error) error { return tier.Scan(nil, fn) })
 		tier.Close()
 		if err != nil || !slices.Equal(got, want) {
-			t.Errorf("groups %v: %d rows, want %d, or others; error %v", groups, len(got), len(want), err)
+			t.Errorf("groups %v: wrong contents: %d rows, want %d; error %v", groups, len(got), len(want), err)
 		}
 	}
 }
@@ -219,7 +219,7 @@ func (m *modelled) part(s *Stored, groups keygroup.Range) *Stored {
 	tier, err := m.disk.Reopen(m.t.Context(), "op", groups, []*Stored{s})
 	m.check(err)
 	defer tier.Close()
-	return shelve(m.t, tier, mem.New(), 1, groups)
+	return storeFiles(m.t, tier, mem.New(), 1, groups)
 }
 
 func TestBitFlipInAnyByteOfAnOverlay(t *testing.T) {
@@ -233,10 +233,10 @@ func TestBitFlipInAnyByteOfAnOverlay(t *testing.T) {
 		flipped[at] ^= 1 << (at % 8)
 		m.check(s.Blobs.Put(t.Context(), name, copyOf(io.NopCloser(bytes.NewReader(flipped)))))
 		if _, err := viewedRows(t, s, s.Groups); err == nil {
-			t.Errorf("byte %d of %d: it was read", at, len(whole))
+			t.Errorf("corrupt byte %d of %d: reading succeeded", at, len(whole))
 		}
 		if tier, err := m.disk.Reopen(t.Context(), "op", s.Groups, []*Stored{s}); err == nil {
-			t.Errorf("byte %d of %d: it was restored", at, len(whole))
+			t.Errorf("corrupt byte %d of %d: restoring succeeded", at, len(whole))
 			tier.Close()
 		}
 	}

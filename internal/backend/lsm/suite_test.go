@@ -29,7 +29,7 @@ func backend(name string, bytes int64) backendtest.Backend {
 			t.Fatal(err)
 		}
 		if bytes == 1000 {
-			d.slowRead = 0 // several readers wherever there are keys for them
+			d.slowRead = 0 // use several readers whenever there are enough keys
 		}
 		t.Cleanup(func() {
 			if err := d.Close(); err != nil {
@@ -101,7 +101,7 @@ func both(name string, bytes int64) backendtest.Backend {
 	return b
 }
 
-// eachKey makes n keys, from the first on, current one after the other.
+// eachKey makes each of n consecutive keys current in turn, starting at first.
 func eachKey(s *heap.Store[int64], first, n int64, fn func(k int64)) {
 	h, _ := keygroup.NewHasher[int64]()
 	for k := first; k < first+n; k++ {
@@ -125,6 +125,6 @@ func TestS18SameProgramOnEveryBackend(t *testing.T) {
 }
 
 // While all state is in memory, snapshots are those of the heap.
-func TestIncrementsInMemory(t *testing.T) {
+func TestDeltasInMemory(t *testing.T) {
 	backendtest.RunDeltas(t, both("ample at last", 64<<20), backendtest.Options{Seeds: *seeds, Steps: 150})
 }

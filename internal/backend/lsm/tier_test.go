@@ -40,7 +40,7 @@ func TestWalkBeginsAtAKey(t *testing.T) {
 		{nil, []string{"row a", "row b", "row c"}},
 		{[]byte{}, []string{"row a", "row b", "row c"}},
 	}
-	for i := range 10 * len(cases) { // Pebble uses iterators again, with what they hold
+	for i := range 10 * len(cases) { // Pebble reuses iterators and their buffers
 		from := cases[i%len(cases)]
 		var got []string
 		err := tier.Walk(from.first, func(_, row []byte) (bool, error) {
