@@ -38,7 +38,7 @@ func TestOrderAndRoom(t *testing.T) {
 		}
 	}
 	if _, ok := c.Poll(); ok {
-		t.Fatal("an element out of nothing")
+		t.Fatal("an empty channel returned an element")
 	}
 }
 
@@ -91,7 +91,7 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 		}
 		synctest.Wait()
 		if pushed != 1 {
-			t.Fatalf("%d of the pushes went on; want the first, and the rest to wait again", pushed)
+			t.Fatalf("%d pushes proceeded; want the first to proceed and the rest to wait again", pushed)
 		}
 		close(abort)
 		synctest.Wait()
