@@ -38,8 +38,8 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// The names and sizes are those of snapshots.
-func TestForms(t *testing.T) {
+// The names and sizes are stored in snapshots.
+func TestFormats(t *testing.T) {
 	type padded struct {
 		A int32
 		_ int32
