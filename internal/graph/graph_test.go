@@ -103,8 +103,8 @@ func TestPlanParallelism(t *testing.T) {
 	}
 }
 
-// A forward edge from a side output chains like one from the main output,
-// and a union of two forward edges of one producer does not.
+// A forward edge from a side output is chained like an edge from the main output. A union of two
+// forward edges from the same producer is not chained.
 func TestPlanTagsAndUnions(t *testing.T) {
 	src := &Node{ID: "src", Role: Source}
 	side := &Node{ID: "side", Role: Sink, Inputs: []Edge{{From: src, Tag: "bad", Partition: Forward}}}
