@@ -2,7 +2,7 @@ package keygroup
 
 import "testing"
 
-// The hashes are those that Java gives the keys of the vectors.
+// The hashes are the Java hash codes of the keys in the test vectors.
 var flinkVectors = []struct {
 	hash     int32
 	murmur   uint32

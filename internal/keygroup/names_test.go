@@ -34,7 +34,7 @@ type (
 )
 
 // A key's fields may be renamed but not reordered: all state would then belong to other keys.
-func TestFieldsOfKeysDoNotChangePlaces(t *testing.T) {
+func TestKeyFieldsCannotBeReordered(t *testing.T) {
 	stored := formatOf[route](t)
 	if want := (codec.Format{ID: "struct{string;string}", Version: 1, Schema: "struct{From string; To string}"}); stored != want {
 		t.Fatalf("the format is %+v, not %+v", stored, want)

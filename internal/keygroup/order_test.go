@@ -68,7 +68,7 @@ func TestNaturalOrder(t *testing.T) {
 	}
 }
 
-// Encodings that are no key's are ordered somehow.
+// Bytes that encode no valid key still have a consistent order.
 func FuzzOrder(f *testing.F) {
 	type key struct {
 		Name string
@@ -80,7 +80,7 @@ func FuzzOrder(f *testing.F) {
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		o := OrderOf[key]()
 		if o.Compare(a, b) != -o.Compare(b, a) || o.Compare(a, a) != 0 {
-			t.Fatalf("%x and %x are in no order", a, b)
+			t.Fatalf("%x and %x are not ordered consistently", a, b)
 		}
 		_ = o.Rank(a)
 	})
