@@ -60,7 +60,7 @@ func calls(t *testing.T) (plain, kinded map[string]string) {
 				into = plain
 			}
 			if at, ok := into[name]; ok {
-				t.Errorf("label %s stands in %s and in %s", name, at, path)
+				t.Errorf("label %s is used in both %s and %s", name, at, path)
 			}
 			into[name] = path
 			return true
@@ -73,7 +73,7 @@ func calls(t *testing.T) (plain, kinded map[string]string) {
 	return plain, kinded
 }
 
-func TestLabelsAreThoseOfTheCode(t *testing.T) {
+func TestLabelListMatchesTheCode(t *testing.T) {
 	inCode, kindedInCode := calls(t)
 	if len(inCode) < 30 || len(kindedInCode) < 5 {
 		t.Fatalf("only %d and %d labels found in the code", len(inCode), len(kindedInCode))
@@ -90,7 +90,7 @@ func TestLabelsAreThoseOfTheCode(t *testing.T) {
 	}
 	for label, path := range kindedInCode {
 		if _, ok := labelsWithKinds()[label]; !ok {
-			t.Errorf("label %s of %s is not in the list of those with a kind", label, path)
+			t.Errorf("label %s of %s is not in the list of labels with a kind", label, path)
 		}
 	}
 	for label := range labelsWithKinds() {
@@ -113,7 +113,7 @@ func TestKindOfAFile(t *testing.T) {
 		"ledger":                      "data",
 	} {
 		if got := kindOf(path); got != want {
-			t.Errorf("%s is taken for %s, not %s", path, got, want)
+			t.Errorf("%s is classified as %s, want %s", path, got, want)
 		}
 	}
 }

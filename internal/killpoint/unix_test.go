@@ -59,7 +59,7 @@ func TestDiesAtTheLabel(t *testing.T) {
 	}
 }
 
-func TestStopsAtTheLabelAndGoesOn(t *testing.T) {
+func TestStopsAtTheLabelAndContinues(t *testing.T) {
 	cmd, stderr := start(t, probe(t, "killpoints"), "file.torn.ledger,1,stop")
 	var status syscall.WaitStatus
 	if _, err := syscall.Wait4(cmd.Process.Pid, &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
@@ -73,15 +73,15 @@ func TestStopsAtTheLabelAndGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("after it went on: %v", err)
+		t.Errorf("after the process continued: %v", err)
 	}
 	if got, err = os.ReadFile(stderr.Name()); err != nil || string(got) != "0123456789+" {
-		t.Errorf("after it went on the file holds %q (%v)", got, err)
+		t.Errorf("after the process continued, the file holds %q (%v)", got, err)
 	}
 }
 
 // An invalid value must not be treated as an empty value.
-func TestMistakesEndTheProcess(t *testing.T) {
+func TestInvalidValuesEndTheProcess(t *testing.T) {
 	program := probe(t, "killpoints")
 	for _, value := range []string{"start.begin,x", "start.begin,0", "start.begin,1,stopp", "start.begin,1,stop,2", "start.begin;ledger.append.claim,x",
 		"start.begn", "ledger.append", "ledger.append.nothing", ",1", "start.begin;"} {
