@@ -22,7 +22,7 @@ func TestSizeClassesAreContiguous(t *testing.T) {
 		if b := classBelow(n); b > n || n-b > n/4 {
 			t.Fatalf("classBelow(%d) = %d", n, b)
 		} else if _, u := sizeClass(b); u != b {
-			t.Fatalf("classBelow(%d) = %d is no class", n, b)
+			t.Fatalf("classBelow(%d) = %d is not a size class", n, b)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestArenaBudgetPanics(t *testing.T) {
 	panics("Freeze", func() { a.Freeze() })
 }
 
-// A block freed while two snapshots read it comes back when both are done, in
+// A block that is freed while two snapshots read it is reused only after both are released, in
 // either order.
 func TestArenaDefersReuse(t *testing.T) {
 	for _, order := range [][2]int{{0, 1}, {1, 0}} {
@@ -257,7 +257,7 @@ func TestArenaModel(t *testing.T) {
 func FuzzArena(f *testing.F) {
 	f.Add([]byte{0, 8, 6, 3, 2, 7, 0, 255, 130, 6, 5, 5, 7})
 	f.Fuzz(func(t *testing.T, ops []byte) {
-		model(t, ops[:min(len(ops), 4000)]) // longer ones find nothing more and take long
+		model(t, ops[:min(len(ops), 4000)]) // longer inputs are slow and find nothing new
 	})
 }
 

@@ -8,7 +8,7 @@ func TestBudgetGuaranteesHalfInEqualParts(t *testing.T) {
 	left := func(name string, s *Share, n int64) {
 		t.Helper()
 		if !s.Fits(n) || s.Fits(n+1) {
-			t.Fatalf("%s: not exactly %d bytes are there", name, n)
+			t.Fatalf("%s: want exactly %d bytes available", name, n)
 		}
 	}
 	left("at first: its own 250 and the common 500", first, 750)

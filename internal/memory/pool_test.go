@@ -73,7 +73,7 @@ func TestPoolReusesFreedRuns(t *testing.T) {
 	}
 	for _, r := range p.regions {
 		if len(r.free) > 1 {
-			t.Fatalf("%d free runs in a region nothing is used of", len(r.free))
+			t.Fatalf("%d free runs in an unused region", len(r.free))
 		}
 	}
 }
