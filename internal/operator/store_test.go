@@ -33,8 +33,8 @@ func (c *closingTier) Scan(group []byte, found func(key, row []byte) error) erro
 	return c.fail()
 }
 
-// A restore that fails, or panics, as a codec may, leaves neither state memory
-// nor a tier behind: the end of the attempt waits for the tier.
+// A restore that fails or panics (as a codec may) releases its state memory and closes its tier.
+// The end of the attempt waits for the tier to close.
 func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 	broken := errors.New("broken")
 	fails := map[string]func() error{
