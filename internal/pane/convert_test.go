@@ -27,7 +27,7 @@ func TestConvertSlices(t *testing.T) {
 	st, stored := storedSums(t, w)
 	var asked codec.Format
 	var asSame bool
-	c := logConfig // bytes: two of each byte of the sum
+	c := logConfig // the conversion doubles the bytes of the sum
 	c.Kind = "sum"
 	c.Convert = func(stored codec.Format, same bool) (int, entry.Conversion, error) {
 		asked, asSame = stored, same

@@ -97,7 +97,7 @@ func (k *key[Acc]) encode(t testing.TB, mem []uint64, v memory.View) []byte {
 type subject[Acc any] struct {
 	config Config[Acc]
 	add    func(acc *Acc, v int64)
-	// values gives what is checked of an accumulator that v was added to.
+	// matches reports whether acc is the result of adding vs.
 	matches func(acc *Acc, vs []int64) bool
 }
 
@@ -488,8 +488,8 @@ func TestFlatAccumulatorCutAtTheFront(t *testing.T) {
 	}
 	long := strings.Repeat("x", 500)
 	add(0, 0, long)
-	add(0, 20, "")   // its block goes
-	add(10, 0, long) // and comes again
+	add(0, 20, "")   // frees its block
+	add(10, 0, long) // reuses the block
 	add(20, 0, "fresh")
 	for start, want := range map[int64]string{0: long[20:], 10: long, 20: "fresh"} {
 		acc, ok, err := k.Window(window.Span{Start: start, End: start + 10})
