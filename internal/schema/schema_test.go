@@ -240,7 +240,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Random values of every kind survive the way to a wider type and back by hand.
+// Random values of every kind survive conversion to a wider type and a manual conversion back.
 func TestRandomNumbers(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	type narrow struct {
