@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// ticking is an operator with processing-time timers that are always due. It stops its task once it was asked often enough.
+// ticking is an operator with processing-time timers that are always due. It stops its task after
+// enough calls.
 type ticking struct {
 	Operator
 	ticks    int
@@ -67,8 +68,8 @@ func (t *Task) steps(tb testing.TB, steps int) {
 	}
 }
 
-// What a timer emitted behind the last snapshot would be emitted again after
-// the restore.
+// No timer fires after a stop barrier. Output emitted after the last snapshot would be emitted
+// again after the restore.
 func TestNoTimersAfterAStopBarrier(t *testing.T) {
 	op := &ticking{snapshot: func() (Part, error) { return Part{}, nil }}
 	in := &queue{{Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1, Stop: true}}, {Kind: CheckpointBarrier, Barrier: &Barrier{ID: 2, Stop: true}}}
@@ -91,7 +92,7 @@ func TestNoTimersAfterAStopBarrier(t *testing.T) {
 }
 
 // A task whose timers are due and cannot fire must sleep, not spin.
-func TestPatienceOfTasksThatFireNothing(t *testing.T) {
+func TestTaskSleepsWhileTimersCannotFire(t *testing.T) {
 	for name, set := range map[string]func(*Task){
 		"ended":   func(t *Task) { t.done = true },
 		"stopped": func(t *Task) { t.stopped = true },
@@ -118,8 +119,8 @@ type held struct {
 
 func (h *held) Release() { h.released++ }
 
-// Frozen state of an operator is given up when another one in the chain
-// cannot take its part.
+// The frozen state of an operator is released if another operator in the chain fails to take its
+// snapshot.
 func TestPartsAreReleasedOnFailure(t *testing.T) {
 	broken := errors.New("broken")
 	for name, last := range map[string]func() (Part, error){
@@ -139,7 +140,7 @@ func TestPartsAreReleasedOnFailure(t *testing.T) {
 	}
 }
 
-// quiet is without timers.
+// quiet is an operator without timers.
 type quiet struct{ *ticking }
 
 func (quiet) NextProcessingTime() (int64, bool) { return 0, false }
@@ -169,7 +170,7 @@ func TestBarriersPassWhileEverythingFires(t *testing.T) {
 	}
 	task, _ := tickingTask([]Input{in}, op)
 	task.steps(t, 7)
-	// The second advance is that of the end.
+	// The later "fire" entries include the Advance call at the end of the input.
 	if want := []string{"fire", "snapshot", "snapshot", "fire", "fire", "fire", "end"}; !slices.Equal(op.log, want) {
 		t.Errorf("%v, want %v", op.log, want)
 	}

@@ -2,7 +2,7 @@ package stage
 
 import "testing"
 
-// steps runs a script of barriers: channel, id, and the verdict wanted.
+// Each case is a script of barriers: the channel, the id and the expected verdict.
 func TestAligner(t *testing.T) {
 	type step struct {
 		ch          int

@@ -8,18 +8,18 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// line is a channel that keeps what is pushed.
-type line struct{ elements []Element }
+// recordingChannel is a channel that records the pushed elements.
+type recordingChannel struct{ elements []Element }
 
-func (l *line) Push(e Element)  { l.elements = append(l.elements, e) }
-func (l *line) BatchLimit() int { return batchMax }
-func (l *line) Throttled() bool { return false }
-func (l *line) HasRoom() bool   { return len(l.elements) < 3 }
+func (l *recordingChannel) Push(e Element)  { l.elements = append(l.elements, e) }
+func (l *recordingChannel) BatchLimit() int { return batchMax }
+func (l *recordingChannel) Throttled() bool { return false }
+func (l *recordingChannel) HasRoom() bool   { return len(l.elements) < 3 }
 
-func lines(n int) ([]*line, []Channel) {
-	ls, cs := make([]*line, n), make([]Channel, n)
+func lines(n int) ([]*recordingChannel, []Channel) {
+	ls, cs := make([]*recordingChannel, n), make([]Channel, n)
 	for i := range ls {
-		ls[i] = &line{}
+		ls[i] = &recordingChannel{}
 		cs[i] = ls[i]
 	}
 	return ls, cs
@@ -33,8 +33,8 @@ func rows(n int) *Rows[int] {
 	return b
 }
 
-// vals returns the records of a line's batches.
-func (l *line) vals() (vals []int) {
+// vals returns the records of all pushed batches.
+func (l *recordingChannel) vals() (vals []int) {
 	for _, e := range l.elements {
 		switch b := e.Batch.(type) {
 		case *Rows[int]:
@@ -132,7 +132,7 @@ func TestSpreadEdges(t *testing.T) {
 
 func TestBatchesAreReused(t *testing.T) {
 	_, cs := lines(1)
-	l := cs[0].(*line)
+	l := cs[0].(*recordingChannel)
 	w, err := HashEdge[int64, int]{Key: func(v int) int64 { return int64(v) }}.NewWriter(graph.Hash, cs, 0, 128)
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestEmitterKeepsTheOrderOfEmittedAndPassed(t *testing.T) {
 func TestHistogram(t *testing.T) {
 	var h Histogram
 	if h.Quantile(0.5) != 0 {
-		t.Error("a quantile of nothing")
+		t.Error("an empty histogram has a quantile")
 	}
 	for i := range int64(1000) {
 		h.Add((i + 1) * 1000)

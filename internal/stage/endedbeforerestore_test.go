@@ -2,9 +2,9 @@ package stage
 
 import "testing"
 
-// A snapshot taken before the input has ended anew says still that it had, until
-// something comes.
-func TestAnEndIsRememberedUntilInputComes(t *testing.T) {
+// After a restore from a snapshot in which the input had ended, new snapshots still record that end
+// until more input arrives.
+func TestEndOfInputIsRememberedUntilNewInput(t *testing.T) {
 	for name, c := range map[string]struct {
 		restore *Restore
 		done    bool

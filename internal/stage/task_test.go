@@ -15,7 +15,7 @@ type waiting struct {
 func (w *waiting) Input() any                        { return nil }
 func (w *waiting) NextProcessingTime() (int64, bool) { return w.at, true }
 
-func TestPatienceWithDistantTimers(t *testing.T) {
+func TestSleepDurationWithDistantTimers(t *testing.T) {
 	const wall = 1_700_000_000_000
 	for at, want := range map[int64]time.Duration{
 		wall + 5: 5 * time.Millisecond, wall: 0, wall - 1: 0, 0: 0, math.MinInt64: 0,
