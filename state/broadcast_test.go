@@ -22,8 +22,8 @@ func newBroadcast[K comparable, V any](t testing.TB, opts ...Option) (*Registry,
 	return r, b
 }
 
-// TestBroadcastModel does the same at random to broadcast state and to a map, with
-// a list for the order, and restores both now and then.
+// TestBroadcastModel applies the same random operations to broadcast state and to a model (a map,
+// and a list for the order), with occasional restores.
 func TestBroadcastModel(t *testing.T) {
 	for seed := range uint64(4) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -78,7 +78,7 @@ func TestBroadcastModel(t *testing.T) {
 	}
 }
 
-// restored returns what a snapshot of r restores to.
+// restored returns the state restored from a snapshot of r.
 func restored(t *testing.T, r *Registry) (*Registry, Broadcast[string, []int]) {
 	t.Helper()
 	lists, err := r.SnapshotLists()
@@ -88,7 +88,7 @@ func restored(t *testing.T, r *Registry) (*Registry, Broadcast[string, []int]) {
 	return next, b
 }
 
-// What is put or removed during an iteration.
+// Entries may be put or removed during an iteration.
 func TestBroadcastChangesDuringAnIteration(t *testing.T) {
 	_, b := newBroadcast[int, int](t)
 	for i := range 100 {
@@ -148,8 +148,8 @@ func TestBroadcastKeysAreCanonical(t *testing.T) {
 	equals(t, "zero", v, "d")
 }
 
-// The stored form is fixed: see docs/format/metadata.md.
-func TestBroadcastStoredForm(t *testing.T) {
+// The stored format must not change: see docs/format/metadata.md.
+func TestBroadcastStoredFormat(t *testing.T) {
 	r, b := newBroadcast[string, int32](t)
 	lists, err := r.SnapshotLists()
 	ok(t, err)

@@ -70,7 +70,7 @@ func TestS04RemoveWhileIterating(t *testing.T) {
 			visits[k]++
 			if k%2 == 0 {
 				ok(t, m.Remove(k))
-				ok(t, m.Remove(k)) // twice is no error
+				ok(t, m.Remove(k)) // removing twice is not an error
 			}
 		}
 		ok(t, m.Err())
@@ -142,8 +142,8 @@ func TestS05MapNeverWritten(t *testing.T) {
 	empty()
 }
 
-// TestS07SnapshotLeavesStateAlone freezes at every step; TestModel encodes
-// beside running operations.
+// TestS07SnapshotLeavesStateAlone freezes the state at every step. TestModel covers encoding
+// concurrently with operations.
 func TestS07SnapshotLeavesStateAlone(t *testing.T) {
 	build := func(r *Registry) Map[string, bool] { return MapIn[string, bool](r, "names") }
 	for snapshots := range 11 {
@@ -233,7 +233,7 @@ func TestS12EnumerationWithinAnotherType(t *testing.T) {
 	type newList struct{ Kinds []newByte }
 	evolve(t, []oldList{{[]oldByte{1}}}, []newList{{[]newByte{2}}})
 
-	type wider struct { // is encoded, and finds what was not
+	type wider struct { // needs encoding, and reads values that were stored inline
 		Kind newKind
 		N    int64
 		Text string
@@ -255,7 +255,7 @@ func renamed[Old, New comparable](t *testing.T, was Old, is New) {
 	equals(t, "map", maps.Collect(n.All()), map[New]int{is: 1})
 }
 
-// oldByte and newByte are the same as numbers of one byte.
+// oldByte and newByte are the same enumerations as one-byte numbers.
 type (
 	oldByte uint8
 	newByte uint8
@@ -308,8 +308,7 @@ func TestAccumulatorWithNames(t *testing.T) {
 	equals(t, "result", got, level(7))
 }
 
-// The index of a map is at most half full at any size, whatever the arena
-// rounds its block up to.
+// The index of a map is at most half full at any size, however the arena rounds up its block.
 func TestMapIndexIsAtMostHalfFull(t *testing.T) {
 	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
 	s.seek(0)

@@ -111,12 +111,12 @@ func (e *embedding) expect(t *testing.T, all ...measured) {
 	equals(t, "broadcast", maps.Collect(e.broadcast.All()), byGrade)
 }
 
-// savedStates is a snapshot of a store in the form of the golden file.
+// savedStates is a snapshot of a store in the format of the golden file.
 type savedStates struct {
 	States []snapshot.State
 	Values []map[string][]byte
 	Lists  []snapshot.ListState
-	// Items are those of Lists.
+	// Items holds the items of Lists.
 	Items [][][]byte
 }
 

@@ -19,7 +19,7 @@ func evolve[Old, New any](t *testing.T, was []Old, is []New, opts ...Option) {
 	evolveOperatorState(t, was, is, opts)
 }
 
-// every is a state of each kind, of one type.
+// every holds one state of each kind, all with the same value type.
 type every[T any] struct {
 	value Value[T]
 	list  List[T]
@@ -105,8 +105,8 @@ type inner struct {
 	Y []int32
 }
 
-// plainV1 to plainV3 have no pointers and lie in memory as they are; the others
-// are encoded.
+// plainV1 to plainV3 have no pointers and are stored in their memory layout. The other types are
+// encoded.
 type (
 	plainV1 struct {
 		N    int32
@@ -171,7 +171,7 @@ func TestEvolutionOfStructs(t *testing.T) {
 
 type Base struct{ X, Y int64 }
 
-// Avro knows the fields of embedded structs as those of the outer one.
+// Avro treats the fields of an embedded struct as fields of the outer struct.
 func TestEvolutionOfEmbeddedStructs(t *testing.T) {
 	type plain struct {
 		Base
@@ -206,7 +206,7 @@ func TestEvolutionOfScalars(t *testing.T) {
 	evolve(t, []map[string]float32{{"a": 1}}, []map[string]float64{{"a": 1}})
 }
 
-// What would lose values is refused, and the error says what differs.
+// A type change that would lose values is refused, and the error names the difference.
 func TestEvolutionRefused(t *testing.T) {
 	type v1 struct {
 		A int64
@@ -256,12 +256,12 @@ func refuse[Old, New any](t *testing.T, words ...string) {
 	ok(t, err)
 	err = now.Check(old.keyedStates())
 	if !errors.Is(err, ErrIncompatible) {
-		t.Errorf("%v is no ErrIncompatible", err)
+		t.Errorf("%v is not ErrIncompatible", err)
 	}
 	wants(t, err, append(words, `state "value"`, `state "list"`, `state "map"`, "state.Migrate")...)
 	err = now.CheckLists(lists)
 	if !errors.Is(err, ErrIncompatible) {
-		t.Errorf("%v is no ErrIncompatible", err)
+		t.Errorf("%v is not ErrIncompatible", err)
 	}
 	wants(t, err, append(words, `state "elements"`, `state "broadcast"`)...)
 }
@@ -294,13 +294,13 @@ func TestMigrate(t *testing.T) {
 	evolve(t, []accountV1{{1.5}}, []accountV3{last}, chain...)
 	evolve(t, []accountV2{{150, "EUR"}}, []accountV3{last}, chain...)
 	evolve(t, []accountV3{last}, []accountV3{last}, chain...)
-	// An old form of the old type.
+	// An earlier version of the old type.
 	type older struct{ Euros float32 }
 	evolve(t, []older{{1.5}}, []accountV3{last}, chain...)
 }
 
-// A migration is refused where it does not lead to the type of the state.
-func TestMigrateNowhere(t *testing.T) {
+// A migration is refused if it does not lead to the type of the state.
+func TestMigrateToTheWrongType(t *testing.T) {
 	r := NewRegistry("op")
 	ValueIn[int64](r, "a", Migrate(v1to2))
 	ValueIn[accountV2](r, "b", Migrate(v1to2), Migrate(v1to2))
@@ -327,7 +327,7 @@ func TestMigrateFails(t *testing.T) {
 	wants(t, err, "migrate state.accountV2 to state.accountV3", `"?" is no currency`)
 }
 
-// A codec of one's own takes part by codec.Migrate.
+// A custom codec supports migration through codec.Migrate.
 func TestMigrateByCodec(t *testing.T) {
 	c2, err := codec.Migrate(nil, nil, v1to2)
 	ok(t, err)
@@ -338,7 +338,7 @@ func TestMigrateByCodec(t *testing.T) {
 	evolve(t, []accountV1{{1.5}}, []accountV2{{150, "EUR"}}, Codec(c2))
 }
 
-// What an aggregate adds to its accumulator is as in one of no record.
+// A field added to an accumulator starts with the value that it has in an empty accumulator.
 func TestEvolutionOfAccumulators(t *testing.T) {
 	s, old := newStore(t, 1, func(r *Registry) Aggregating[int64, accV1, int64] {
 		return AggregatingIn(r, "a", extremes1{})
@@ -357,7 +357,7 @@ func TestEvolutionOfAccumulators(t *testing.T) {
 	ok(t, err)
 	equals(t, "result", got, "5 to 9, last 7")
 
-	// Another aggregate needs a migration.
+	// A different aggregate needs a migration.
 	r := NewRegistry("op")
 	AggregatingIn(r, "a", lastFlat{})
 	wants(t, r.Check(stored.states), "an accumulator cannot be restored into a different aggregator", "state.Migrate")
@@ -376,7 +376,7 @@ type (
 	accV2 struct {
 		Max int64
 		Min int64
-		// last has no field in the old accumulator.
+		// Last does not exist in the old accumulator.
 		Last int64
 	}
 	accV3 struct{ Min int32 }
@@ -412,7 +412,7 @@ func (extremes3) Add(a *accV3, v int64) error    { return nil }
 func (extremes3) Merge(a, b *accV3) error        { return nil }
 func (extremes3) Result(a *accV3) (string, bool) { return fmt.Sprint(a.Min), true }
 
-// Formats that differ in names only are the same bytes.
+// Formats that differ only in names have the same bytes.
 func TestEvolutionOfNamesAlone(t *testing.T) {
 	type v1 struct {
 		A int64

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/entry"
 )
 
-// FuzzLoad loads foreign bytes into every kind of state. What is accepted
-// must be whole: it can be stored, loaded again and used.
+// FuzzLoad loads arbitrary bytes into every kind of state. Accepted input must be valid: it can be
+// stored, loaded again and used.
 func FuzzLoad(f *testing.F) {
 	names := make([]string, 0, len(kinds))
 	for name := range kinds {
@@ -49,8 +49,8 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// FuzzPrune: what is left of an encoded value is what a restore at that time
-// leaves of it, and a value that does not load is not pruned to one that does.
+// FuzzPrune checks that pruning an encoded value keeps the same data as a restore at that time, and
+// that pruning never makes an invalid value loadable.
 func FuzzPrune(f *testing.F) {
 	names := make([]string, 0, len(kinds))
 	for name := range kinds {
@@ -70,7 +70,7 @@ func FuzzPrune(f *testing.F) {
 		}
 		left, pruneErr := field.Prune([]byte("before"), src, now)
 		if pruneErr == nil && string(left[:6]) != "before" {
-			t.Fatalf("what was there has become %q", left[:6])
+			t.Fatalf("the existing bytes changed to %q", left[:6])
 		}
 		if field.Load(src, true, s.ptr(0), s.cur.Arena, now) != nil {
 			return
@@ -82,7 +82,7 @@ func FuzzPrune(f *testing.F) {
 		left = left[6:]
 		if len(left) > 0 {
 			if err := field.Load(left, true, s.ptr(0), s.cur.Arena, 0); err != nil {
-				t.Fatalf("%x is left of %x and does not load: %v", left, src, err)
+				t.Fatalf("%x was pruned from %x and does not load: %v", left, src, err)
 			}
 			left = s.snapshot(t).values[0]["state"]
 		}
@@ -102,8 +102,7 @@ func seedBytes(f *testing.F, declare declare, l life) []byte {
 	return s.snapshot(f).values[0]["state"]
 }
 
-// fillOne and useAll do without a model: bytes that no codec accepts are
-// errors of Get, which is fine.
+// fillOne and useAll use no model: Get may return an error for bytes that no codec accepts.
 func fillOne(sub subject, r *rand.Rand) {
 	if f, ok := sub.(interface{ fill(*rand.Rand) }); ok {
 		f.fill(r)
@@ -146,7 +145,7 @@ func (s *mapSubject[K, V]) use1() {
 func (s *aggSubject[Acc]) fill(r *rand.Rand) { _ = s.h.Add(uint16(r.Uint32())) }
 func (s *aggSubject[Acc]) use1()             { _ = s.h.Add(1) }
 
-func TestLoadReplacesWhatIsThere(t *testing.T) {
+func TestLoadReplacesExistingState(t *testing.T) {
 	s, m := newStore(t, 1, func(r *Registry) Map[string, string] { return MapIn[string, string](r, "m") })
 	s.seek(0)
 	ok(t, m.Put("a", "x"))

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// order puts keys in the order given, and again after all were removed and put
-// the other way round, and wants them in another.
+// order puts the keys in the order of put and checks that they are visited in the order of want. It
+// then removes them and repeats the check with put reversed.
 func order[K comparable](t *testing.T, put, want []K, opts ...Option) {
 	t.Helper()
 	s, m := newStore(t, 1, func(r *Registry) Map[K, int] { return MapIn[K, int](r, "m", opts...) })
@@ -55,8 +55,8 @@ func TestMapIsVisitedInNaturalOrder(t *testing.T) {
 	order(t, []int64{10, 9, 1}, []int64{1, 10, 9}, KeyCodec(codec.JSON[int64]()))
 }
 
-// TestMapInTheWalk covers what a change does to iterations under way.
-func TestMapInTheWalk(t *testing.T) {
+// TestMapChangesDuringIteration checks how a change affects iterations in progress.
+func TestMapChangesDuringIteration(t *testing.T) {
 	s, m := newStore(t, 1, func(r *Registry) Map[int, int] { return MapIn[int, int](r, "m") })
 	s.seek(0)
 	for k := range 40 {
@@ -68,7 +68,7 @@ func TestMapInTheWalk(t *testing.T) {
 		switch k {
 		case 3:
 			ok(t, m.Remove(10))
-			ok(t, m.Put(10, 1)) // put again: not what was there
+			ok(t, m.Put(10, 1)) // put again, so it counts as a new entry
 			ok(t, m.Put(5, 7))
 			ok(t, m.Put(100, 1))
 			ok(t, m.Put(-1, 1))

@@ -19,8 +19,8 @@ type (
 
 func fromEuros(v priceV1) (price, error) { return price{v.Name, int64(v.Euros * 100)}, nil }
 
-// Where the rules would make the new type, too, by dropping a field, what is stored
-// is read as the type that it is most like, whatever that was called.
+// If the evolution rules could also produce the new type by dropping a field, the stored value is
+// read as the most similar type, regardless of type names.
 func TestMigrateFromTheNearestType(t *testing.T) {
 	want := []price{{"a", 150}}
 	c, err := codec.Migrate(nil, nil, fromEuros)
@@ -37,7 +37,7 @@ func TestMigrateFromTheNearestType(t *testing.T) {
 }
 
 // Operator state stores structs of numbers by another encoding than keyed state.
-func TestMigrateOnlyWhatIsOld(t *testing.T) {
+func TestMigrateOnlyOldState(t *testing.T) {
 	type (
 		v1 struct{ ID, N int32 }
 		v2 struct{ ID, N int64 }
@@ -59,7 +59,7 @@ func TestMigrateOnlyWhatIsOld(t *testing.T) {
 
 func zeroOf[Old, New any](Old) (v New, err error) { return v, nil }
 
-// The new type goes on changing while the migration is still there.
+// The new type keeps evolving while the migration is still declared.
 func TestMigrateIsNotRepeated(t *testing.T) {
 	type (
 		longer struct {
@@ -79,7 +79,7 @@ func TestMigrateIsNotRepeated(t *testing.T) {
 	wantAmbiguous[priceV1, shorter](t)
 }
 
-// An old type that would read what is stored is not taken for the one that has stored it.
+// An old type that can merely read the stored value is not assumed to be the type that stored it.
 func TestMigrateOnlyFromJustTheStoredFields(t *testing.T) {
 	type (
 		bare    struct{ Name string }
@@ -97,7 +97,7 @@ func TestMigrateOnlyFromJustTheStoredFields(t *testing.T) {
 	wantAmbiguous[bare, evolved](t)
 	wantAmbiguous[bare, mistyped](t)
 	wantAmbiguous[longer, mistyped](t)
-	// Nor is the new one, if it drops what the migration is there to convert.
+	// The same holds for the new type, if it drops the field that the migration converts.
 	wantAmbiguous[evolved, bare](t)
 	wantAmbiguous[mistyped, bare](t)
 }
@@ -117,7 +117,7 @@ func TestMigrateFromJSON(t *testing.T) {
 	ok(t, check(Migrate(fromEuros, old)))
 }
 
-// That the aggregate is another does not say which type its accumulators had.
+// A change of aggregate does not reveal the type of the stored accumulators.
 func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 	type (
 		euros struct{ N, Euros int64 }
@@ -135,7 +135,7 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 	ok(t, err)
 }
 
-// An accumulator has enumerations by number, where a value has them by name.
+// An accumulator stores enumerations by number, whereas a value stores them by name.
 func TestMigrateAccumulatorsWithNames(t *testing.T) {
 	type (
 		v1 struct{ Worst level }
@@ -161,7 +161,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 	ok(t, r.Check(s.snapshot(t).states))
 }
 
-// wantAmbiguous wants a stored price to be refused.
+// wantAmbiguous checks that a stored price is refused.
 func wantAmbiguous[Old, New any](t *testing.T) {
 	t.Helper()
 	s, _ := newStore(t, 1, declareEvery[price](false, nil))

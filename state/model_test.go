@@ -146,9 +146,9 @@ var kinds = map[string]declare{
 	},
 }
 
-// TestModel runs random operations on every kind of state beside a model,
-// takes snapshots that are encoded while operations go on, and restores them.
-// It is case S07 for all kinds: neither side may notice the other.
+// TestModel runs random operations on every kind of state and on a model, encodes snapshots
+// concurrently, and restores them. It is case S07 for all kinds: snapshots and operations must not
+// affect each other.
 func TestModel(t *testing.T) {
 	for name, make := range kinds {
 		for _, l := range []life{{}, {ttl: 50}, {ttl: 50, onRead: true}} {
@@ -219,7 +219,7 @@ func begin(t *testing.T, s *store, sub subject) pending {
 	return p
 }
 
-// finish restores a snapshot and compares it with the model of its moment.
+// finish restores a snapshot and compares it with the model at its barrier.
 func finish(t *testing.T, p pending, build func(*Registry) subject) {
 	t.Helper()
 	out := <-p.out

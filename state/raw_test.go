@@ -99,7 +99,7 @@ func TestKeyedRaw(t *testing.T) {
 	r.BindGroups(keygroup.Range{First: 4, Last: 6}, 10)
 	equals(t, "groups", slices.Collect(raw.Groups()), []int{4, 5, 6})
 	if _, err := raw.Group(); !errors.Is(err, ErrNoKey) {
-		t.Errorf("the group of no key: %v", err)
+		t.Errorf("the key group without a current key: %v", err)
 	}
 	ok(t, raw.Write(4, says("four")))
 	ok(t, raw.Write(6, says("six")))

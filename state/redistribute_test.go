@@ -76,8 +76,7 @@ func TestO03UnionListGoesToAll(t *testing.T) {
 	equals(t, "from nothing", Redistribute(nil, 2), make([][]snapshot.ListState, 2))
 }
 
-// TestRedistributionRotates: where one list's longer runs end, those of the
-// next begin.
+// The subtasks that get an extra item rotate: each list continues where the previous list stopped.
 func TestRedistributionRotates(t *testing.T) {
 	var old []snapshot.ListState
 	for _, name := range []string{"a", "b", "c"} {

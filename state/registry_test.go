@@ -31,10 +31,10 @@ func (textCodec) Append(dst []byte, v int) ([]byte, error) { return append(dst, 
 func (textCodec) Decode(src []byte) (int, error)           { return int(src[0]), nil }
 func (textCodec) Format() codec.Format                     { return codec.Format{ID: "tiny", Version: 1, Size: 1} }
 
-// lying says that it writes one byte and writes two.
-type lying struct{ textCodec }
+// wrongSizeCodec declares a size of one byte but writes two.
+type wrongSizeCodec struct{ textCodec }
 
-func (lying) Append(dst []byte, v int) ([]byte, error) { return append(dst, 1, 2), nil }
+func (wrongSizeCodec) Append(dst []byte, v int) ([]byte, error) { return append(dst, 1, 2), nil }
 
 func TestDeclarationErrors(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -97,7 +97,7 @@ func TestConstructorMustDeclareTheSame(t *testing.T) {
 	wants(t, other.Err(), `"a"`, "value of int64", "value of string", "event-timers", "nothing")
 }
 
-func TestCheckNamesBothForms(t *testing.T) {
+func TestCheckNamesBothFormats(t *testing.T) {
 	declare := func(f func(r *Registry)) *Registry {
 		r := NewRegistry("op")
 		f(r)
@@ -141,7 +141,7 @@ func TestCheckNamesBothForms(t *testing.T) {
 			}
 			wants(t, err, append(c.words, `operator "op"`, `state "s"`)...)
 			if !errors.Is(err, ErrIncompatible) {
-				t.Errorf("%v is no ErrIncompatible", err)
+				t.Errorf("%v is not ErrIncompatible", err)
 			}
 		})
 	}
@@ -229,11 +229,11 @@ func TestCodecOption(t *testing.T) {
 	build := func(r *Registry) handles {
 		c := Codec[int](textCodec{})
 		return handles{ValueIn[int](r, "v", c), ListIn[int](r, "l", c), MapIn[int, int](r, "m", c, KeyCodec[int](textCodec{})),
-			ValueIn[int](r, "f", Codec[int](lying{}))}
+			ValueIn[int](r, "f", Codec[int](wrongSizeCodec{}))}
 	}
 	s, h := newStore(t, 1, build)
 	s.seek(0)
-	ok(t, h.v.Set(300)) // the codec keeps the low byte: so it is used
+	ok(t, h.v.Set(300)) // the codec keeps only the low byte, which shows that it is used
 	ok(t, h.l.AddAll(1, 2, 3))
 	ok(t, h.m.Put(4, 5))
 	wants(t, h.f.Set(1), "declares a size of 1")
@@ -305,11 +305,11 @@ func TestOperatorList(t *testing.T) {
 	err = s.reg.RestoreLists(lists)
 	wants(t, err, `"names"`, "other", `"gone"`, "no longer declared")
 	if !errors.Is(err, ErrIncompatible) {
-		t.Errorf("%v is no ErrIncompatible", err)
+		t.Errorf("%v is not ErrIncompatible", err)
 	}
 }
 
-// What is stored as one kind of operator state is no other, nor keyed state.
+// State stored as one kind of operator state cannot be restored as another kind or as keyed state.
 func TestOperatorStateOfAnotherKind(t *testing.T) {
 	kinds := map[string]struct {
 		declare func(r *Registry)
@@ -343,7 +343,7 @@ func TestOperatorStateOfAnotherKind(t *testing.T) {
 			}
 			wants(t, err, says...)
 			if !errors.Is(err, ErrIncompatible) {
-				t.Errorf("%v is no ErrIncompatible", err)
+				t.Errorf("%v is not ErrIncompatible", err)
 			}
 		}
 	}

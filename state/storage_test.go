@@ -10,8 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// TestNothingLeaks: state that comes and goes for long takes no more memory
-// than it does at first.
+// Memory use does not grow when state is written and cleared repeatedly.
 func TestNothingLeaks(t *testing.T) {
 	for name, declare := range kinds {
 		for _, l := range []life{{}, {ttl: 50}} {
@@ -81,8 +80,8 @@ func TestMapShrinks(t *testing.T) {
 	}
 }
 
-// TestChangeOfLargeMapCopiesPages: what a change while a snapshot is pending copies
-// does not grow with the map.
+// The amount that a change copies while a snapshot is pending does not grow with the size of the
+// map.
 func TestChangeOfLargeMapCopiesPages(t *testing.T) {
 	s, h := newStore(t, 1, func(r *Registry) Map[int64, string] { return MapIn[int64, string](r, "m") })
 	s.seek(0)
@@ -116,9 +115,9 @@ func TestChangeOfLargeMapCopiesPages(t *testing.T) {
 	equals(t, "length", n, many)
 }
 
-// TestFormsEqualCodecs: a type kept in line is stored as its default codec
-// would store it, so that giving that codec, or taking it away, loses nothing.
-func TestFormsEqualCodecs(t *testing.T) {
+// An inline type is stored as its default codec would store it, so adding or removing that codec
+// loses nothing.
+func TestInlineFormatsEqualCodecs(t *testing.T) {
 	formEqual(t, true)
 	formEqual(t, int(-5))
 	formEqual(t, int8(-5))
@@ -149,7 +148,7 @@ func formEqual[T any](t *testing.T, v T) {
 	equals(t, "stored "+typeName[T](), s.snapshot(t).values[0]["v"], want)
 }
 
-func TestStoredForms(t *testing.T) {
+func TestStoredFormats(t *testing.T) {
 	type flat struct {
 		A bool
 		B int32

@@ -103,7 +103,7 @@ type stored struct {
 	values []map[string][]byte // per key
 }
 
-// encode may run beside the store's goroutine.
+// encode may run concurrently with the store's goroutine.
 func (f *frozen) encode() (*stored, error) {
 	out := &stored{}
 	for _, field := range f.s.reg.Fields() {

@@ -11,19 +11,18 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 )
 
-// subject is a state beside a plain model of it. Keys of a model without a
-// value are left out.
+// subject is a state together with a simple model of it. The model omits keys that have no value.
 type subject interface {
-	// op does something to the current key and compares what it returns.
+	// op applies an operation to the current key and compares the result with the model.
 	op(t *testing.T, r *rand.Rand, key int, now int64)
-	// check compares all of the current key.
+	// check compares all state of the current key with the model.
 	check(t *testing.T, key int, now int64)
-	// save returns a copy of the model, which use puts in place.
+	// save returns a copy of the model, which the method use reinstates.
 	save() any
 	use(model any)
 }
 
-// life is a time to live as a model knows it; 0 is none.
+// life is the time to live in a model; 0 means no TTL.
 type life struct {
 	ttl    int64
 	onRead bool
@@ -247,8 +246,8 @@ func (s *mapSubject[K, V]) op(t *testing.T, r *rand.Rand, key int, now int64) {
 	}
 }
 
-// sweep removes, changes and puts entries during an iteration, of all or of a
-// part. What was there is visited in order, unless it is removed before.
+// sweep removes, changes and puts entries during a full or partial iteration. The initial entries
+// are visited in order, unless they are removed first.
 func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], now int64) {
 	want, all := s.sorted(t, m, now), s.h.All()
 	if from := s.key(r); r.IntN(2) == 0 {
@@ -272,7 +271,7 @@ func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], n
 		if stop--; stop == 0 {
 			return
 		}
-		for range r.IntN(3) { // remove any, the current one now and then
+		for range r.IntN(3) { // remove any entry, sometimes the current entry
 			key := k
 			if r.IntN(2) == 0 {
 				key = s.key(r)
@@ -283,7 +282,7 @@ func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], n
 		}
 		if k := s.key(r); r.IntN(2) == 0 {
 			if e, has := m[k]; !has || s.dead(e.at, now) {
-				removed[k] = true // what is new is not visited
+				removed[k] = true // new entries are not visited
 			}
 			v := s.gen(r)
 			ok(t, s.h.Put(k, v))
@@ -298,8 +297,7 @@ func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], n
 	}
 }
 
-// compare is the order of the keys; that it is the natural one is tested where
-// it is made.
+// compare defines the key order. Other tests check that it is the natural order.
 func (s *mapSubject[K, V]) compare(t *testing.T) func(a, b K) int {
 	e, err := keygroup.NewEncoding[K]()
 	ok(t, err)

@@ -154,8 +154,8 @@ func TestS16TTLPerEntryAndElement(t *testing.T) {
 	equals(t, "presence", s.present(0), uint32(0))
 }
 
-// TestTTLSwitchedAtRestore: switched on, what is there counts from the
-// restore; switched off, stored times are dropped.
+// If a TTL is enabled at a restore, existing state ages from the time of the restore. If it is
+// disabled, the stored timestamps are dropped.
 func TestTTLSwitchedAtRestore(t *testing.T) {
 	type handles struct {
 		v Value[string]
@@ -213,8 +213,8 @@ func TestTTLSwitchedAtRestore(t *testing.T) {
 	equals(t, "switched off", see(h), full)
 }
 
-// Of a large map a part is looked at each time; in the end all that has
-// expired is gone, and nothing else.
+// Each cleanup scans only a part of a large map. Eventually all expired entries are removed, and no
+// others.
 func TestLargeMapExpiresInParts(t *testing.T) {
 	const ttl, n, young = 100, 50_000, 1000
 	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] {
@@ -253,8 +253,8 @@ func TestLargeMapExpiresInParts(t *testing.T) {
 	t.Fatal("the map is left when all of it has expired")
 }
 
-// Of a list what has expired goes once it is an eighth of it, so that a long list
-// is not copied for each element; in the end all has gone.
+// Expired elements are removed once they make up an eighth of a list, so that a long list is not
+// copied for each element. Eventually all are removed.
 func TestLongListExpiresInParts(t *testing.T) {
 	const ttl, n = 1000, 2000
 	s, h := newStore(t, 1, func(r *Registry) List[string] { return ListIn[string](r, "l", TTL(ttl*time.Millisecond)) })
@@ -278,10 +278,10 @@ func TestLongListExpiresInParts(t *testing.T) {
 			copies++
 		}
 		if left < live || left > live*8/7+1 {
-			t.Fatalf("%d elements are left, %d are young", left, live)
+			t.Fatalf("%d elements are left, %d are unexpired", left, live)
 		}
 		if at > n {
-			t.Fatal("it does not end")
+			t.Fatal("the cleanup does not terminate")
 		}
 	}
 	if copies > 60 {
