@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// hoarder keeps all it gets. If it is stubborn it recovers from any panic.
+// hoarder keeps every record in state. If stubborn is set, it recovers from any panic.
 type hoarder struct {
 	seen     state.Map[string, string]
 	stubborn bool
@@ -37,8 +37,8 @@ func (h *hoarder) Process(c *stream.Ctx[string, string], v string) error {
 	return h.seen.Put(v, strings.Repeat(v, 100))
 }
 
-// A job whose state outgrows the budget fails with an error that says so,
-// after as many restarts as it has, even where a function swallows the panic.
+// A job whose state exceeds the budget uses up its restarts and fails with a budget error, even if
+// a function swallows the panic.
 func TestStateOutgrowsTheBudget(t *testing.T) {
 	for _, stubborn := range []bool{false, true} {
 		var items []jobtest.Item[string]
@@ -67,7 +67,7 @@ func TestStateOutgrowsTheBudget(t *testing.T) {
 			t.Fatalf("stubborn %v: the job ended with %v, want ErrBudget without a stack", stubborn, err)
 		}
 		if want := `operator "hoard" state "seen" `; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "set state.backend.type to lsm") {
-			t.Errorf("stubborn %v: %v\ndoes not tell of %s, and of lsm", stubborn, err, want)
+			t.Errorf("stubborn %v: %v\ndoes not mention %s and lsm", stubborn, err, want)
 		}
 		if failures != 3 {
 			t.Errorf("stubborn %v: %d attempts failed, want 3", stubborn, failures)

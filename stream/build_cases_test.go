@@ -86,7 +86,7 @@ func TestC12DuplicateOperatorIDs(t *testing.T) {
 	want(t, "records", out.Values(), "a", "a")
 }
 
-// What is nil is refused when the job is built, with its place.
+// A nil function is refused when the job is built, and the error names the call site.
 func TestNilFunctions(t *testing.T) {
 	discard := func(s stream.Stream[string]) { stream.To(s, "out", connector.Discard[string]()) }
 	type key = func(string) string
@@ -128,7 +128,7 @@ func TestZeroStream(t *testing.T) {
 	stream.To(stream.Stream[string]{}, "out", connector.Discard[string]())
 }
 
-// Of an aggregate nothing but late records has a tag.
+// The only side output of an aggregate is its late records.
 func TestSideOutputsOfAnAggregate(t *testing.T) {
 	for want, opts := range map[string][]stream.Option{
 		`"late": the option LateTo is missing`:             nil,

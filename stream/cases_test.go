@@ -141,7 +141,7 @@ func TestM01MonotonousWithDisorder(t *testing.T) {
 	out, late := collect.New[string](), collect.New[string]()
 	tag := stream.NewTag[string]("late")
 	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
-		// A watermark after each record: the last of them is not beyond the one before.
+		// A watermark follows each record. The watermark after "b" and "c" does not advance.
 		items := []jobtest.Item[string]{jobtest.R("a", 5), jobtest.WM[string](4), jobtest.R("b", 5), jobtest.WM[string](4),
 			jobtest.R("c", 4), jobtest.WM[string](4), jobtest.R("d", 6), jobtest.WM[string](5)}
 		r := countWindows(jobtest.Script(j, "in", items...), "count", window.Tumbling(5*ms), stream.LateTo(tag))
@@ -152,7 +152,7 @@ func TestM01MonotonousWithDisorder(t *testing.T) {
 	want(t, "late", late.Values(), "c")
 }
 
-// started is a job under way.
+// started is a running job.
 type started struct {
 	t    *testing.T
 	job  *embedded.Job
@@ -177,7 +177,7 @@ func (s *started) end() {
 	}
 }
 
-// cancel ends the job where it is.
+// cancel stops the job immediately.
 func (s *started) cancel() {
 	s.t.Helper()
 	s.stop()
@@ -195,7 +195,7 @@ func wait(t *testing.T, out *collect.Sink[string], n int) {
 	}
 }
 
-// upTo25 are records at 1 to 25, each with the watermark of bound 0 behind it.
+// upTo25 returns records at times 1 to 25, each followed by its watermark for a bound of 0.
 func upTo25() []jobtest.Item[string] {
 	var items []jobtest.Item[string]
 	for at := int64(1); at <= 25; at++ {
@@ -225,7 +225,7 @@ func TestM03SilentPartition(t *testing.T) {
 	}
 }
 
-// The silent split holds time: what it brings at last is not late.
+// The silent split holds back event time, so its records are not late when they arrive.
 func TestM03WithoutIdleness(t *testing.T) {
 	second, first, out := jobtest.NewGate(), jobtest.NewGate(), collect.New[string]()
 	job := start(t, func(j *stream.Job) {
@@ -319,7 +319,7 @@ func TestM10SecondSplitHoldsTime(t *testing.T) {
 	want(t, "late", late.Values())
 }
 
-// regressing is a generator whose watermark is what the last record says.
+// regressing is a generator whose watermark is taken from the last record.
 type regressing struct{ last int64 }
 
 func (g *regressing) OnBatch(_ []int, times []int64) (int, bool) { g.last = times[0]; return 1, true }

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
-func TestTimeInWhichAReaderHoldsBackEverything(t *testing.T) {
+func TestHoldTrackerWhileAReaderHoldsBackAllRecords(t *testing.T) {
 	const more, nothing, held = connector.More, connector.Nothing, connector.Held
 	type poll struct {
 		status  connector.Status
@@ -18,7 +18,7 @@ func TestTimeInWhichAReaderHoldsBackEverything(t *testing.T) {
 		heldAll bool
 	}{
 		{[]poll{{nothing, 0}}, false},
-		{[]poll{{more, 3}, {held, 0}}, false}, // some came
+		{[]poll{{more, 3}, {held, 0}}, false}, // some records arrived
 		{nil, true},                           // still held
 		{[]poll{{held, 0}}, true},
 		{[]poll{{held, 0}, {more, 1}}, false},

@@ -13,7 +13,7 @@ type halfPointer struct{}
 func (halfPointer) Process(*Ctx[NoKey, int], int) error { return nil }
 func (*halfPointer) Close() error                       { return nil }
 
-// A hook with a pointer receiver is none of the value: it would never be
+// A hook with a pointer receiver is not in the method set of the value, so it would never be
 // called.
 func TestHookOfPointerToValue(t *testing.T) {
 	build := func(process func(Stream[int]) Stream[int]) error {

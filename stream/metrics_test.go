@@ -19,7 +19,7 @@ func TestOperatorsCountTheirRecords(t *testing.T) {
 	var seen embedded.Status
 	o := embedded.Options{Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
 	o.OnEvent = func(e embedded.Event) {
-		if e.Kind == embedded.CheckpointCompleted { // the final one: all is counted
+		if e.Kind == embedded.CheckpointCompleted { // the final checkpoint: all records are counted
 			seen = job.Status()
 		}
 	}

@@ -19,15 +19,15 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// mined panics where it is told to.
-type mined struct {
+// panicker panics at a configured point.
+type panicker struct {
 	at     func(place string)
 	timers state.Timers
 }
 
-func (f *mined) Open(*stream.Runtime) error { f.at("open"); return nil }
+func (f *panicker) Open(*stream.Runtime) error { f.at("open"); return nil }
 
-func (f *mined) Process(c *stream.Ctx[string, int], v int) error {
+func (f *panicker) Process(c *stream.Ctx[string, int], v int) error {
 	for range 10 {
 		c.Emit(v)
 	}
@@ -37,31 +37,31 @@ func (f *mined) Process(c *stream.Ctx[string, int], v int) error {
 	return f.timers.Set(time.UnixMilli(5))
 }
 
-func (f *mined) OnTimer(*stream.Ctx[string, int], time.Time) error { f.at("timer"); return nil }
+func (f *panicker) OnTimer(*stream.Ctx[string, int], time.Time) error { f.at("timer"); return nil }
 
-func (f *mined) EndInput(*stream.Ctx[string, int]) error { f.at("end"); return nil }
+func (f *panicker) EndInput(*stream.Ctx[string, int]) error { f.at("end"); return nil }
 
-type minedSink struct {
+type panickingSink struct {
 	connector.Sink[int, connector.NoCommit]
 	at func(string)
 }
 
-func (s minedSink) CommittableCodec() codec.Codec[connector.NoCommit] {
+func (s panickingSink) CommittableCodec() codec.Codec[connector.NoCommit] {
 	return connector.NoCommitCodec{}
 }
 
-func (s minedSink) NewWriter(connector.SinkContext) (connector.Writer[int, connector.NoCommit], error) {
-	return minedWriter{at: s.at}, nil
+func (s panickingSink) NewWriter(connector.SinkContext) (connector.Writer[int, connector.NoCommit], error) {
+	return panickingWriter{at: s.at}, nil
 }
 
-type minedWriter struct {
+type panickingWriter struct {
 	connector.Writer[int, connector.NoCommit]
 	at func(string)
 }
 
-func (w minedWriter) Write([]int, []int64) error  { w.at("sink"); return nil }
-func (w minedWriter) Flush(context.Context) error { return nil }
-func (w minedWriter) Close() error                { return nil }
+func (w panickingWriter) Write([]int, []int64) error  { w.at("sink"); return nil }
+func (w panickingWriter) Flush(context.Context) error { return nil }
+func (w panickingWriter) Close() error                { return nil }
 
 // A panic names the operator whose code it came from, and the key.
 func TestAPanicNamesItsOperator(t *testing.T) {
@@ -91,12 +91,12 @@ func TestAPanicNamesItsOperator(t *testing.T) {
 			m := stream.Map(in, func(v int) int { at("source map"); return v }, stream.ID("before"))
 			f := stream.Filter(m, func(int) bool { at("filter"); return true }, stream.ID("filter"))
 			p := stream.Process(stream.KeyBy(f, func(v int) string { return fmt.Sprint("key-", v) }), "function",
-				func(r *state.Registry) *mined { return &mined{at, state.EventTimers(r)} })
+				func(r *state.Registry) *panicker { return &panicker{at, state.EventTimers(r)} })
 			q := stream.Map(p, func(v int) int { at("map"); return v }, stream.ID("after"))
 			sum := agg.Sum(func(v int) int { at("window"); return v })
 			w := stream.Aggregate(stream.KeyBy(q, func(int) int { return 7 }), "windows", window.Tumbling(time.Second), sum,
 				func(_ int, _ window.Span, n int64) int { at("emit"); return int(n) })
-			stream.To(w, "sink", minedSink{connector.Discard[int](), at})
+			stream.To(w, "sink", panickingSink{connector.Discard[int](), at})
 		})
 		if err := job.Run(t.Context()); err == nil || !strings.Contains(err.Error(), ", "+want) {
 			t.Errorf("%s: %.200v\nwant %s", place, err, want)

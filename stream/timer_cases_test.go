@@ -17,7 +17,7 @@ import (
 
 func first(s string) string { return s[:1] }
 
-// alarm sets one event-time timer per key and tells when it fires.
+// alarm sets one event-time timer per key and emits a record when the timer fires.
 type alarm struct {
 	timers state.Timers
 	at     int64
@@ -36,8 +36,8 @@ func (a *alarm) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 	return nil
 }
 
-// scripted is a function whose records say what to do with timers of their
-// key: "a+10" sets one, "a-10" deletes one.
+// scripted is a function whose records are timer commands for their key: "a+10" sets a timer,
+// "a-10" deletes it.
 type scripted struct {
 	timers state.Timers
 	// chain[at] is deleted when at fires.
@@ -173,7 +173,7 @@ func TestT09ProcessingTimeTimersAtTheEnd(t *testing.T) {
 	}
 }
 
-// tally counts per key and tells at a timer how many there were.
+// tally counts per key and emits the count when a timer fires.
 type tally struct {
 	n      state.Value[int64]
 	timers state.Timers

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// slow takes 5 ms for a record and tells how often its key was there.
+// slow takes 5 ms per record and emits how often it has seen the key.
 type slow struct{ n state.Value[int] }
 
 func newSlow(r *state.Registry) *slow {
@@ -30,8 +30,8 @@ func (s *slow) Process(ctx *stream.Ctx[int, string], _ int) error {
 	return s.n.Set(n + 1)
 }
 
-// A function may take so long that a batch outlasts the time to live: what
-// was written a moment ago has not expired, what was written before has.
+// A batch may take longer than the time to live. The TTL counts from each write, so recent writes
+// are still present and earlier writes have expired.
 func TestTTLCountsFromTheWriteNotFromTheBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// Keys 0 to 9 in turn, each again after 50 ms; key 10 at both ends of 5 s.

@@ -21,8 +21,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// windowModel is what an aggregate over windows does, said plainly: counts of
-// records by key and slice.
+// windowModel is a simple model of a windowed aggregate: record counts by key and slice.
 type windowModel struct {
 	w        window.Assigner
 	lateness int64
@@ -44,7 +43,7 @@ func result(key int64, w window.Span, n int64) string {
 	return fmt.Sprintf("%d %d-%d=%d", key, w.Start, w.End, n)
 }
 
-// record returns what fires at once.
+// record adds a record and returns the results that fire immediately.
 func (m *windowModel) record(key, ts int64) (out []string) {
 	start, ok := m.w.SliceStart(ts)
 	if !ok {
@@ -105,7 +104,7 @@ func (r *windowRig[Acc]) Receive(b *stage.Rows[string]) error {
 
 const windowGroups = 5
 
-// open starts the operator's subtasks, of a snapshot if there is one.
+// open starts the operator's subtasks, from a snapshot if one is given.
 func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assigner, lateness time.Duration, parallelism int, from *stage.Restore) {
 	r.t.Helper()
 	spec := &aggregateSpec[int64, int64, Acc, int64, string]{windows: w, agg: a, emit: result, lateness: lateness}
@@ -124,7 +123,7 @@ func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assi
 	}
 }
 
-// taken returns what fired, in order of the text.
+// taken returns the results that fired, sorted as text.
 func (r *windowRig[Acc]) taken() []string {
 	for _, op := range r.ops {
 		if err := op.Flush(); err != nil {
@@ -216,7 +215,7 @@ func (r *windowRig[Acc]) close() {
 	}
 }
 
-func TestWindowsLikeTheirModel(t *testing.T) {
+func TestWindowsMatchTheirModel(t *testing.T) {
 	for seed := range uint64(150) {
 		size, slide := int64(1+seed%23), int64(1+seed*7%13)
 		w := window.Sliding(time.Duration(size)*time.Millisecond, time.Duration(slide)*time.Millisecond,
@@ -251,7 +250,7 @@ func (r *windowRig[Acc]) receive(m *windowModel, rng *rand.Rand, base int64, val
 }
 
 // Records, further watermarks and restores arrive while windows are overdue.
-func TestInterruptedWindowsLikeTheirModel(t *testing.T) {
+func TestInterruptedWindowsMatchTheirModel(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		w := window.Sliding(time.Duration(1+seed%23)*time.Millisecond, time.Duration(1+seed*7%13)*time.Millisecond)
@@ -327,7 +326,7 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			return
 		}
 		if got := r.encode(pending); !reflect.DeepEqual(got, asOfThen) {
-			t.Fatalf("seed %d: a snapshot encoded later is another", seed)
+			t.Fatalf("seed %d: the snapshot differs when it is encoded later", seed)
 		}
 		pending = nil
 	}
@@ -356,8 +355,9 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			checkPending()
 			from := r.snapshot()
 			r.close()
-			// It gets longer, or shorter, in one run: what is late for a shorter one
-			// goes when its timers fire, and would be there for a longer one until then.
+			// Within one run the allowed lateness only grows or only shrinks. State that is late
+			// under a shorter lateness is removed only when its timers fire, so a longer lateness
+			// would still see it until then.
 			if l := rng.Int64N(3) * rng.Int64N(12); l > m.lateness == (seed%2 == 0) {
 				m.lateness = l
 			}
