@@ -10,7 +10,7 @@ import (
 
 type hidden struct{ secret int }
 
-// String hides all there is.
+// String hides the contents of the value.
 func (hidden) String() string { return "hidden" }
 
 type stamped struct {
@@ -96,7 +96,7 @@ func TestDifference(t *testing.T) {
 		d := newDigester()
 		a, b := d.digest(reflect.ValueOf(&c.a).Elem()), d.digest(reflect.ValueOf(&c.b).Elem())
 		if c.same && a != b {
-			t.Errorf("%#v and %#v are the same and have other digests", c.a, c.b)
+			t.Errorf("%#v and %#v are equal but have different digests", c.a, c.b)
 		}
 	}
 }
@@ -131,8 +131,7 @@ func TestCompareCounts(t *testing.T) {
 	}
 }
 
-// Many records that are told apart by pointers alone are compared in no more
-// than a moment.
+// Many records that differ only behind pointers are compared quickly.
 func TestCompareManyPointers(t *testing.T) {
 	many := func() []*stamped {
 		all := make([]*stamped, 100_000)

@@ -99,7 +99,7 @@ func (f *till) ProcessBroadcast(ctx *stream.Ctx[string, string], p price) error 
 	})
 }
 
-// walker goes through the keys as it is told to.
+// walker iterates over the keys as its records direct.
 type walker struct {
 	n    state.Value[int64]
 	said state.Broadcast[string, string]
@@ -145,7 +145,7 @@ func TestEachKeyFails(t *testing.T) {
 
 func buy(who, item string) order { return order{Who: who, Item: item} }
 
-func TestABroadcastStreamBesideAKeyedOne(t *testing.T) {
+func TestBroadcastWithKeyedStream(t *testing.T) {
 	h := streamtest.KeyedBroadcastProcess(t, order.who, newTill, streamtest.Parallelism(2))
 	h.PushSecond(price{Item: "tea", Cost: 3})
 	h.Push(buy("ann", "tea"), buy("bob", "tea"), buy("ann", "cake"), buy("bob", "cake"), buy("cid", "cake"), buy("ann", "tea"))
@@ -178,7 +178,7 @@ func TestABroadcastStreamBesideAKeyedOne(t *testing.T) {
 	h.Expect("ann owes 20")
 }
 
-// The keyed side reads, and writes nothing.
+// The keyed side can read broadcast state but cannot write it.
 func TestBroadcastStateIsReadOnlyOnTheKeyedSide(t *testing.T) {
 	h := streamtest.KeyedBroadcastProcess(t, order.who, newTill, streamtest.Timestamps(order.time), streamtest.Timestamps(price.time))
 	h.PushSecond(price{"tea", 3, at(1)})
@@ -198,7 +198,7 @@ func TestBroadcastStateIsReadOnlyOnTheKeyedSide(t *testing.T) {
 	}
 }
 
-// What the function says of itself.
+// echo is a function without keys that emits each record together with every broadcast entry.
 type echo struct {
 	said   state.Broadcast[int, string]
 	passed state.OperatorList[string]
@@ -226,7 +226,7 @@ func newEcho(calls func(*echo, *stream.Ctx[stream.NoKey, string], string) error)
 	}
 }
 
-func TestABroadcastStreamBesideOneWithoutKeys(t *testing.T) {
+func TestBroadcastWithUnkeyedStream(t *testing.T) {
 	h := streamtest.BroadcastProcess(t, newEcho(nil))
 	h.PushSecond("bb", "a", "cc")
 	h.Push("x")

@@ -43,7 +43,7 @@ func (c *forgetful) Process(ctx *stream.Ctx[string, string], _ word) error {
 	return nil
 }
 
-// point is a struct that is kept in line.
+// point is a struct that is stored inline.
 type point struct{ X, Y int32 }
 
 // hoard keeps every kind of state.
@@ -129,8 +129,8 @@ func (a *alarms) EndInput(ctx *stream.Ctx[string, string]) error {
 	return nil
 }
 
-// buffer holds records back in a field and keeps them in state only when a
-// snapshot is taken; hooks are told to calls.
+// buffer keeps records in a field and writes them to state only when a snapshot is taken. It
+// records its hook invocations in calls.
 type buffer struct {
 	stored  state.OperatorList[string]
 	pending []string

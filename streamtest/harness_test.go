@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func TestOutputIsThereWhenPushReturns(t *testing.T) {
+func TestOutputIsAvailableWhenPushReturns(t *testing.T) {
 	h := streamtest.Process(t, word.self, newTally)
 	h.Push("a", "b", "a")
 	h.Expect("a 1", "b 1", "a 2")
@@ -66,7 +66,7 @@ func TestStateAndTimersSurviveRescaling(t *testing.T) {
 		h.Push(alarm{key, at(10), false}, alarm{key, at(20), false}, alarm{key, at(30), true})
 	}
 	h.Watermark(at(10))
-	first := h.Take() // keys whose timers are at one time come in no fixed order
+	first := h.Take() // keys with equal timer times fire in no fixed order
 	slices.Sort(first)
 	if want := []string{"a 1", "b 1", "c 1", "d 1", "e 1", "f 1"}; !slices.Equal(first, want) {
 		t.Errorf("got %v, want %v", first, want)
@@ -98,7 +98,7 @@ func TestStateAndTimersSurviveRescaling(t *testing.T) {
 	}
 }
 
-// The bug the harness is there for.
+// State kept in a field is lost at a restore. The harness exists to find this bug.
 func TestStateInAFieldIsLostAtARestore(t *testing.T) {
 	message := failing(t, func(t testing.TB) {
 		h := streamtest.Process(t, word.self, newForgetful)
@@ -114,7 +114,7 @@ func TestStateInAFieldIsLostAtARestore(t *testing.T) {
 func TestTimersFireAtTheirTimes(t *testing.T) {
 	h := streamtest.Process(t, alarm.key, newAlarms, streamtest.StartAt(at(100)))
 	h.Push(alarm{"a", at(130), true}, alarm{"b", at(110), true}, alarm{"a", at(120), true}, alarm{"c", at(50), true})
-	h.Expect("c 50 wall at 100") // one in the past fires at once
+	h.Expect("c 50 wall at 100") // a timer in the past fires immediately
 	h.AdvanceClock(9 * time.Second)
 	h.Expect()
 	h.AdvanceClock(15 * time.Second)
@@ -188,7 +188,7 @@ func TestHooksAndOperatorState(t *testing.T) {
 	h := streamtest.ProcessUnkeyed(t, newBuffer(&calls))
 	h.Push("a", "b", "c", "d", "e")
 	if got := streamtest.OperatorList[string](h, "stored"); got != nil {
-		t.Errorf("a look runs the hook Snapshot: %v", got)
+		t.Errorf("an inspection runs the Snapshot hook: %v", got)
 	}
 	h.Rescale(2)
 	if got := streamtest.OperatorList[string](h, "process/stored"); !slices.Equal(got, []string{"a", "b", "c", "d", "e"}) {
@@ -210,7 +210,7 @@ func TestHooksAndOperatorState(t *testing.T) {
 	}
 }
 
-// A day of microseconds is a day.
+// Clock advances of less than a millisecond add up.
 func TestTheClockAddsUp(t *testing.T) {
 	h := streamtest.Process(t, alarm.key, newAlarms)
 	h.Push(alarm{"a", time.UnixMilli(2), true})
@@ -225,8 +225,8 @@ func TestTheClockAddsUp(t *testing.T) {
 	}
 }
 
-// An event timer in the past waits for the watermark, one by the wall clock does
-// not.
+// An event-time timer in the past waits for the watermark. A processing-time timer in the past
+// fires immediately.
 func TestTimersInThePast(t *testing.T) {
 	h := streamtest.Process(t, alarm.key, newAlarms, streamtest.StartAt(at(100)))
 	h.Watermark(at(10))
@@ -239,7 +239,7 @@ func TestTimersInThePast(t *testing.T) {
 	h.Expect("a 3 event")
 }
 
-// site emits in which subtask it works.
+// site emits the index of its subtask.
 type site struct{ rt *stream.Runtime }
 
 func (s *site) Open(rt *stream.Runtime) error { s.rt = rt; return nil }
@@ -269,7 +269,7 @@ func TestRecordsCarryTheirSubtask(t *testing.T) {
 			}
 			for _, r := range got {
 				if r.Subtask != r.Value {
-					t.Errorf("subtask %d is said to be %d", r.Value, r.Subtask)
+					t.Errorf("subtask %d is reported as %d", r.Value, r.Subtask)
 				}
 				subtasks[r.Subtask] = true
 			}
@@ -291,7 +291,7 @@ func TestSideOutputsCarryTheirSubtask(t *testing.T) {
 		h.Push(word(fmt.Sprint("key-", i)))
 		for _, r := range side.TakeRecords() {
 			if r.Subtask != r.Value {
-				t.Errorf("subtask %d is said to be %d", r.Value, r.Subtask)
+				t.Errorf("subtask %d is reported as %d", r.Value, r.Subtask)
 			}
 			subtasks[r.Subtask] = true
 		}
@@ -301,7 +301,7 @@ func TestSideOutputsCarryTheirSubtask(t *testing.T) {
 	}
 }
 
-// chatty logs, and cannot be closed.
+// chatty writes to the log, and its Close fails.
 type chatty struct{ rt *stream.Runtime }
 
 func (c *chatty) Open(rt *stream.Runtime) error { c.rt = rt; return nil }
@@ -327,26 +327,26 @@ func TestLogAndClose(t *testing.T) {
 	})
 	mustContain(t, v.logged.String(), "level=DEBUG msg=met operator=chatty subtask=0 word=word-0\n", "the lid is stuck")
 	if strings.Contains(v.logged.String(), "level=INFO") {
-		t.Errorf("the engine talks:\n%s", &v.logged)
+		t.Errorf("unexpected log output from the engine:\n%s", &v.logged)
 	}
 }
 
-// treadmill sets its timer again whenever it fires.
-type treadmill struct{ timers state.Timers }
+// endlessTimer sets its timer again whenever it fires.
+type endlessTimer struct{ timers state.Timers }
 
-func (m *treadmill) Process(ctx *stream.Ctx[string, string], _ word) error {
+func (m *endlessTimer) Process(ctx *stream.Ctx[string, string], _ word) error {
 	return m.timers.Set(at(60))
 }
 
-func (m *treadmill) OnTimer(_ *stream.Ctx[string, string], at time.Time) error {
+func (m *endlessTimer) OnTimer(_ *stream.Ctx[string, string], at time.Time) error {
 	return m.timers.Set(at.Add(time.Minute))
 }
 
-func TestATimerWithoutEnd(t *testing.T) {
+func TestEndlessTimer(t *testing.T) {
 	message := failing(t, func(t testing.TB) {
-		h := streamtest.Process(t, word.self, func(r *state.Registry) *treadmill { return &treadmill{state.EventTimers(r)} })
+		h := streamtest.Process(t, word.self, func(r *state.Registry) *endlessTimer { return &endlessTimer{state.EventTimers(r)} })
 		h.Push("a")
-		h.Watermark(at(6_000_000)) // a hundred thousand are no matter
+		h.Watermark(at(6_000_000)) // a hundred thousand firings are allowed
 		h.End()
 	})
 	mustContain(t, message, "does not become idle", "5 rounds", `in operator "process", key a.`, "smaller steps")
@@ -374,7 +374,7 @@ func TestErrorsOfFunctions(t *testing.T) {
 	message := failing(t, func(t testing.TB) {
 		h := streamtest.Process(t, word.self, newFaulty)
 		h.Push("error")
-		t.Error("the test goes on")
+		t.Error("the test was not stopped")
 	})
 	mustContain(t, message, "the job failed", `operator "process", subtask 0: key error: broken`)
 
@@ -388,7 +388,7 @@ func TestErrorsOfFunctions(t *testing.T) {
 	before := h.Snapshot()
 	err := h.Try(func() {
 		h.Push("good", "error", "never")
-		t.Error("the steps go on")
+		t.Error("the steps were not stopped")
 	})
 	if !errors.Is(err, errBroken) {
 		t.Errorf("the error is %v", err)
@@ -412,7 +412,7 @@ func TestAFunctionMayEndTheTest(t *testing.T) {
 			return stream.Map(in, func(w word) word { t.Fatal("met ", w); return w })
 		})
 		h.Push("a")
-		t.Error("the test goes on")
+		t.Error("the test was not stopped")
 	})
 	if message != "met a" {
 		t.Errorf("got %q", message)

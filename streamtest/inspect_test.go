@@ -75,7 +75,7 @@ func TestInspectionHidesExpiredValues(t *testing.T) {
 	}
 	h.AdvanceClock(30 * time.Second)
 	if held("warm") {
-		t.Error("looking has kept a value from expiring")
+		t.Error("an inspection kept a value from expiring")
 	}
 }
 
@@ -103,7 +103,7 @@ func TestInspectOperatorListBesideKeyedState(t *testing.T) {
 	}
 }
 
-// shard keeps the words of its own, by their length, in a union list.
+// shard keeps the words that its subtask owns, chosen by length, in a union list.
 type shard struct {
 	words state.UnionList[string]
 	own   func(string) bool
@@ -127,7 +127,7 @@ func (s *shard) Process(ctx *stream.Ctx[stream.NoKey, int], w string) error {
 	return nil
 }
 
-func TestAUnionListInWhichEachSubtaskKeepsItsOwn(t *testing.T) {
+func TestUnionListFilteredBySubtask(t *testing.T) {
 	h := streamtest.New(t, func(in stream.Stream[string]) stream.Stream[int] {
 		return stream.ProcessUnkeyed(stream.Broadcast(in), "shard", newShard)
 	}, streamtest.Parallelism(2))
@@ -151,8 +151,8 @@ func TestAUnionListInWhichEachSubtaskKeepsItsOwn(t *testing.T) {
 	h.Expect(3)
 }
 
-// histogram counts the words of each length in arrays of its own, per key group
-// of the lengths, and the words of all in one part.
+// histogram counts the words of each length in its own data structures. It stores the counts per
+// key group of the length, and the total in one raw part.
 type histogram struct {
 	groups state.KeyedRaw
 	total  state.Raw
@@ -228,7 +228,7 @@ func TestRawStateFollowsItsKeyGroups(t *testing.T) {
 	h.Push("a", "b", "cc", "ddd", "eee", "fff", "ggggg")
 	h.Take()
 	if got := streamtest.KeyedRaw(h, "groups"); got != nil {
-		t.Errorf("a look runs the hook Snapshot: %v", got)
+		t.Errorf("an inspection runs the Snapshot hook: %v", got)
 	}
 	h.Snapshot()
 	stored := streamtest.KeyedRaw(h, "groups")

@@ -23,7 +23,7 @@ type verdicts struct {
 	cleanups []func()
 }
 
-// Write makes it its own output.
+// Write lets the recorder serve as its own output writer.
 func (v *verdicts) Write(p []byte) (int, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -97,7 +97,7 @@ func observe(t *testing.T, test func(t testing.TB)) *verdicts {
 func mustContain(t *testing.T, message string, parts ...string) {
 	t.Helper()
 	if message == "" {
-		t.Errorf("nothing fails; a message with %q is wanted", parts)
+		t.Errorf("the test did not fail; want a message with %q", parts)
 	}
 	for _, p := range parts {
 		if !strings.Contains(message, p) {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func TestWrongSteps(t *testing.T) {
+func TestInvalidSteps(t *testing.T) {
 	tallied := func(t testing.TB) *streamtest.Harness[word, string] {
 		return streamtest.Process(t, word.self, newTally)
 	}
@@ -156,7 +156,7 @@ func TestStepsWithinTheCodeUnderTest(t *testing.T) {
 			h = streamtest.Process(t, word.self, func(*state.Registry) caller { return caller{func() { call(h, s) }} })
 			s = h.Snapshot()
 			h.Push("a")
-			t.Error("the test goes on")
+			t.Error("the test was not stopped")
 		}), step+" was called by the code under test")
 	}
 }
@@ -187,8 +187,8 @@ func TestExpectShowsWhatDiffers(t *testing.T) {
 	}
 }
 
-// Times of any zone are one, and NaN is NaN.
-func TestExpectTakesWhatIsTheSame(t *testing.T) {
+// The same instant is equal in any time zone, and NaN equals NaN.
+func TestExpectAcceptsEquivalentRecords(t *testing.T) {
 	type reading struct {
 		At time.Time
 		V  float64

@@ -62,8 +62,8 @@ func TestStateSurvivesCrashes(t *testing.T) {
 	}
 }
 
-// The bugs that Survives is there for.
-func TestWhatDoesNotSurvive(t *testing.T) {
+// Survives finds the bugs that it is meant to find.
+func TestSurvivesDetectsBugs(t *testing.T) {
 	message := failing(t, func(t testing.TB) {
 		streamtest.Survives(t, counting(70, newForgetful), streamtest.AtRecord(40))
 	})
@@ -75,7 +75,7 @@ func TestWhatDoesNotSurvive(t *testing.T) {
 		streamtest.Survives(t, func(job *stream.Job) stream.Stream[int] {
 			starts++
 			off := 0
-			if starts == 3 { // straight, until the crash, after it
+			if starts == 3 { // the run without crashes, the attempt before the crash, the attempt after it
 				off = 10
 			}
 			return stream.Map(stream.FromSlice(job, "numbers", []int{1, 2, 3, 4}), func(v int) int { return v + off })
@@ -110,7 +110,7 @@ func TestRecordsWithPointersSurvive(t *testing.T) {
 	}, streamtest.AtRecord(2))
 }
 
-// Differences that no text of a record shows are found.
+// Differences are found even if the records print alike.
 func TestRecordsThatPrintAlikeAreDistinguished(t *testing.T) {
 	for _, c := range []struct {
 		before, after closed
@@ -124,7 +124,7 @@ func TestRecordsThatPrintAlikeAreDistinguished(t *testing.T) {
 			streamtest.Survives(t, func(job *stream.Job) stream.Stream[closed] {
 				starts++
 				out := c.before
-				if starts == 3 { // straight, until the crash, after it
+				if starts == 3 { // the run without crashes, the attempt before the crash, the attempt after it
 					out = c.after
 				}
 				return stream.Map(stream.FromSlice(job, "numbers", []int{1, 2}), func(int) closed { return out })
@@ -133,7 +133,7 @@ func TestRecordsThatPrintAlikeAreDistinguished(t *testing.T) {
 	}
 }
 
-func TestWrongRuns(t *testing.T) {
+func TestInvalidRuns(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		test func(testing.TB)
@@ -207,8 +207,8 @@ func TestRandomCrashesHappen(t *testing.T) {
 			}, streamtest.AtRandom(seed), streamtest.AtRandom(seed+1000), streamtest.AtRandom(seed+2000))
 		})
 		none := strings.Contains(logged, "after record 100 of 100") && strings.Contains(logged, "was not reached")
-		if starts != 5 && !none { // nothing was left for the last
-			t.Errorf("seed %d: %d starts, want the straight one and four; logged:\n%s", seed, starts, logged)
+		if starts != 5 && !none { // no records were left for the last crash
+			t.Errorf("seed %d: %d attempts, want the run without crashes and four more; logged:\n%s", seed, starts, logged)
 		}
 	}
 }
@@ -219,7 +219,7 @@ func TestInjectedCrashesAreLogged(t *testing.T) {
 			streamtest.AfterCheckpoint(3), streamtest.AtRandom(5))
 	})
 	if strings.Contains(logged, "level=") {
-		t.Errorf("the engine talks of the crashes:\n%s", logged)
+		t.Errorf("the engine logs the crashes:\n%s", logged)
 	}
 	mustContain(t, logged,
 		"attempt 1: injected the crash at record 25; the next attempt resumes after record 20 of 70, with parallelism 3",
@@ -235,7 +235,7 @@ func TestCrashString(t *testing.T) {
 	}
 }
 
-// where emits on which start, and with how many others, it works.
+// where emits the number of its attempt and the parallelism.
 type where struct{ rt *stream.Runtime }
 
 func newWhere(*state.Registry) *where { return &where{} }

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-func TestASnapshotStaysAsItIs(t *testing.T) {
+func TestSnapshotIsImmutable(t *testing.T) {
 	h := streamtest.Process(t, word.self, newTally, streamtest.Parallelism(2))
 	h.Push("a", "a")
 	two := h.Snapshot()
@@ -51,7 +51,7 @@ func TestRestoreResetsEventTime(t *testing.T) {
 	h.Watermark(at(10))
 	h.AdvanceClock(time.Minute)
 	h.Rescale(2)
-	h.Watermark(at(5)) // no step back: sources read again
+	h.Watermark(at(5)) // not a regression: sources read again after a restore
 	h.Expect()
 	h.Watermark(at(20))
 	h.Expect("a 20 event")
@@ -117,6 +117,6 @@ func TestTheClockResumesFromASnapshot(t *testing.T) {
 	expired(other.Restore(s), stood)
 	later := streamtest.Process(t, id, kept, streamtest.From(s), streamtest.StartAt(stood.Add(time.Hour)))
 	if !later.Now().Equal(stood.Add(time.Hour)) {
-		t.Errorf("StartAt does not count: %v", later.Now())
+		t.Errorf("StartAt is ignored: %v", later.Now())
 	}
 }

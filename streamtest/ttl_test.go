@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// lately tells what came for a key within the last 100 seconds.
+// lately emits the records of a key from the last 100 seconds.
 type lately struct {
 	list state.List[string]
 	set  state.Map[string, bool]
