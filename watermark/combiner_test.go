@@ -118,7 +118,7 @@ func TestAllIdleFlushesTheFurthest(t *testing.T) {
 	c.Advance(1, 20)
 	c.SetIdle(1)
 	if ch := c.SetIdle(0); ch != (Change{Advanced: true, Switched: true}) {
-		t.Errorf("the one that held time is the last to idle: %+v", ch)
+		t.Errorf("the channel that held back event time becomes idle last: %+v", ch)
 	}
 	want(t, "all idle", c, 20, true)
 
@@ -130,8 +130,8 @@ func TestAllIdleFlushesTheFurthest(t *testing.T) {
 	want(t, "the furthest is the last to idle", c, 20, true)
 }
 
-// The last channel to idle is one that had not caught up: it did not hold time.
-func TestNoFlushByOneThatIsBehind(t *testing.T) {
+// The last channel to become idle had not caught up, so it was not holding back event time.
+func TestLaggingChannelDoesNotFlushWhenIdle(t *testing.T) {
 	c := NewCombiner(3)
 	c.Advance(0, 10)
 	c.SetIdle(1)

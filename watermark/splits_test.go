@@ -14,7 +14,7 @@ func (c click) EventTime() time.Time { return time.UnixMilli(c.at) }
 
 const ms = time.Millisecond
 
-// from stands for stream.From: it shows that T is inferred.
+// from has the signature of stream.From, to show that T is inferred.
 func from[T any](_ []T, wm ...Strategy[T]) Strategy[T] { return wm[0] }
 
 func tracker(t *testing.T, s Strategy[click]) *Splits[click] {
@@ -33,7 +33,7 @@ func clicks(times ...int64) []click {
 	return out
 }
 
-// feed shows records one by one and returns the watermark after each.
+// feed passes records one by one and returns the watermark after each.
 func feed(s *Splits[click], split string, times ...int64) []int64 {
 	var out []int64
 	for _, at := range times {
@@ -136,7 +136,7 @@ func TestM03SilentPartition(t *testing.T) {
 	}
 }
 
-func TestIdleClockStandsStill(t *testing.T) {
+func TestIdleClockPauses(t *testing.T) {
 	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
 	s.Add("a")
 	s.Add("b")
@@ -309,7 +309,7 @@ func (g *scripted) OnBatch([]click, []int64) (int, bool) {
 }
 func (g *scripted) Current() int64 { return g.current }
 
-// counted counts how often generators are asked.
+// counted counts the calls to generators.
 type counted struct {
 	bounded[click]
 	asked *int
@@ -320,8 +320,9 @@ func (c *counted) Current() int64 {
 	return c.bounded.Current()
 }
 
-// Idle splits are left alone until records come: there may be thousands.
-func TestIdleSplitsAreNotAsked(t *testing.T) {
+// The generators of idle splits are not called until records arrive, because there may be thousands
+// of splits.
+func TestIdleSplitsAreNotPolled(t *testing.T) {
 	asked := 0
 	s := tracker(t, Custom(func() Generator[click] { return &counted{bounded[click]{highest: None}, &asked} }, click.EventTime).Idle(time.Second))
 	for _, id := range []string{"a", "b", "c"} {
