@@ -46,7 +46,7 @@ backend_packages=(./internal/backend/{heap,lsm})
 step_race() {
   go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
   # Most tests of the backends use a single goroutine.
-  go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedSettling|InTheBackground' "${backend_packages[@]}"
+  go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedFlush|InTheBackground' "${backend_packages[@]}"
 }
 
 step_race_all() {
