@@ -41,10 +41,7 @@ type Keyed[K comparable] struct {
 	config KeyedConfig[K]
 	store  *heap.Store[K]
 
-	// The current key is keys[index] within a batch. While index is negative it is timerKey,
-	// the key of the timer that fired last.
-	keys     []K
-	index    int
+	// timerKey is the key of the timer that fired last.
 	timerKey K
 
 	// The clock of the TTL is read again at the record nextTick, and after timersToTick timers.
@@ -64,7 +61,7 @@ func (k *Keyed[K]) keyed() *Keyed[K] { return k }
 // Open sets k.Context and the initial watermark. An operator overrides it, and calls
 // OpenKeyed once its states are bound.
 func (k *Keyed[K]) Open(c *stage.Context) error {
-	k.Watermark, k.index = math.MinInt64, -1
+	k.Watermark = math.MinInt64
 	return k.Base.Open(c)
 }
 
@@ -108,7 +105,7 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 
 func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
 	k.store.Bind(keys, hashes)
-	k.keys, k.running = keys, keyedCode
+	k.running = keyedCode
 }
 
 // Tick keeps the clock of the TTL current during a slow batch. An operator whose states can
@@ -122,14 +119,11 @@ func (k *Keyed[K]) Tick(i int) {
 func (k *Keyed[K]) readClock() { k.nextTick += k.store.Tick() }
 
 // Seek makes the key of the batch's record i the current key.
-func (k *Keyed[K]) Seek(i int) {
-	k.index = i
-	k.store.Seek(i)
-}
+func (k *Keyed[K]) Seek(i int) { k.store.Seek(i) }
 
 // EndBatch ends the batch. It need not be called after an error, which ends the task.
 func (k *Keyed[K]) EndBatch() {
-	k.keys, k.index, k.running = nil, -1, noUserCode
+	k.running = noUserCode
 	k.store.Release()
 }
 
@@ -174,8 +168,8 @@ func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error
 // Key implements stage.PanicContext. A key is data, so its control characters are escaped.
 func (k *Keyed[K]) Key() string {
 	key := k.timerKey
-	if k.index >= 0 && k.index < len(k.keys) {
-		key = k.keys[k.index]
+	if k.Cursor.P != nil {
+		key = k.store.Key()
 	}
 	return printable.Line(fmt.Sprint(key))
 }

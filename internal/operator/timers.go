@@ -66,7 +66,7 @@ func (k *Keyed[K]) fireTimer(at int64) error {
 	if k.timersToTick--; k.timersToTick <= 0 {
 		k.timersToTick = k.store.Tick()
 	}
-	k.timerKey, k.index = k.store.Key(), -1
+	k.timerKey = k.store.Key()
 	if k.guard == nil {
 		return k.config.OnTimer(k.timerKey, k.domain, at)
 	}
