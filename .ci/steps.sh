@@ -24,7 +24,7 @@ step_lint() {
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
 step_unused() {
   GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-  GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/...
+  GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/... ./internal/operator
 }
 
 step_api() { scripts/check-api.sh; }
@@ -38,7 +38,7 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,file,hybrid,kafka,ratelimit,splitreader,twophase}
-  ./internal/{checkpoint,exchange,memory,rest/server,stage,storage}
+  ./internal/{checkpoint,exchange,master,memory,rest/server,stage,storage,worker}
   ./runner/...
 )
 backend_packages=(./internal/backend/{heap,lsm})
