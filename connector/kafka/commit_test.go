@@ -298,9 +298,13 @@ func TestIncompleteListIsNotUsed(t *testing.T) {
 		t.Errorf("%d lists failed, orphan open: %v", seen.Load(), c.blocked(j.topic))
 	}
 	j.crash()
-	j.opts = append(j.opts, StartTimeout(shortTimeout))
-	fault(c.fake, kmsg.ListTransactions, -1, listTransactions(kerr.CoordinatorLoadInProgress))
-	if err := j.tryStart(1, nil); err == nil || !strings.Contains(err.Error(), "incomplete") {
+	committer, err := Sink(j.topic, text{}, j.opts...).NewCommitter(j.context(0, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer committer.Close()
+	ctx := c.timeOutAfterFaults(kmsg.ListTransactions, listTransactions(kerr.CoordinatorLoadInProgress))
+	if err := committer.Sweep(ctx, func() error { return nil }); err == nil || !strings.Contains(err.Error(), "incomplete") {
 		t.Errorf("got %v", err)
 	}
 }

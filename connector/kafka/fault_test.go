@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync/atomic"
@@ -128,4 +129,20 @@ func (c *responseDroppingConn) Read(b []byte) (int, error) {
 		return 0, errors.New("connection reset")
 	}
 	return n, err
+}
+
+// timeOutAfterFaults makes all requests of a kind fail. It returns a context that ends as the
+// StartTimeout does, but by a count of requests instead of the clock: during a request that follows
+// a complete try with up to three brokers.
+func (c *cluster) timeOutAfterFaults(key kmsg.Key, answer func(kmsg.Request) kmsg.Response) context.Context {
+	ctx, cancel := context.WithCancelCause(c.deadline())
+	c.Cleanup(func() { cancel(nil) })
+	var seen atomic.Int64
+	fault(c.fake, key, -1, func(req kmsg.Request) kmsg.Response {
+		if seen.Add(1) == 4 {
+			cancel(errStartTimeout)
+		}
+		return answer(req)
+	})
+	return ctx
 }

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 
 // shortTimeout is a timeout that a test expects to expire. The requests before the one
 // that hangs must finish within it too, even under the race detector on a busy machine.
-const shortTimeout = 2 * time.Second
+const shortTimeout = 3 * time.Second
 
 // parallel marks a test as parallel if every test has its own in-process broker. A real
 // broker is shared, and the tests list and abort the open transactions on it.

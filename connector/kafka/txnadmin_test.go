@@ -112,8 +112,7 @@ func TestIncompleteListOfTransactions(t *testing.T) {
 		if got := c.transactions().of(j, false); len(got) != 1 || seen.Load() != 2 {
 			t.Errorf("%v: listed %+v after %d failures", key, got, seen.Load())
 		}
-		fault(c.fake, key, -1, answer)
-		_, err := c.transactions(StartTimeout(shortTimeout)).List(t.Context(), false, func(string, twophase.Name) bool { return true })
+		_, err := c.transactions().List(c.timeOutAfterFaults(key, answer), false, func(string, twophase.Name) bool { return true })
 		if err == nil || !strings.Contains(err.Error(), "incomplete") || !errors.Is(err, kerr.CoordinatorLoadInProgress) {
 			t.Errorf("%v: got %v", key, err)
 		}

@@ -66,13 +66,22 @@ func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, err
 		most := kversion.Stable()
 		most.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
 		most.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), version) // the same protocol in the same version
-		opened, err := e.config.open(kgo.MinVersions(least), kgo.MaxVersions(most))
+		opened, err := e.config.openWith([]kgo.Opt{kgo.RetryTimeoutFn(libraryRetryTimeout)}, []kgo.Opt{kgo.MinVersions(least), kgo.MaxVersions(most)})
 		if err != nil {
 			return nil, err
 		}
 		*cl = opened
 	}
 	return *cl, nil
+}
+
+// libraryRetryTimeout is how long the client library repeats a request itself. It must not repeat
+// the requests of retryOnAllBrokers: a timeout during these repetitions hides the broker's error.
+func libraryRetryTimeout(key int16) time.Duration {
+	if key == int16(kmsg.ListTransactions) || key == int16(kmsg.DescribeTransactions) {
+		return time.Nanosecond // Zero would mean no limit.
+	}
+	return 30 * time.Second // The library's default.
 }
 
 func (e *txnClient) close() {
