@@ -12,7 +12,9 @@ import (
 	"github.com/weirstream/weir/connector/console"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/storage"
 )
 
 // To writes the records of s to a sink. The id identifies the sink's pending commits in snapshots.
@@ -115,6 +117,11 @@ type sinkOp[T, C any] struct {
 	writer connector.Writer[T, C]
 	codec  codec.Codec[C]
 	cost   stage.CallCost
+
+	// flushDelay is the delay of a connector.TimedFlusher in milliseconds, or 0. If flushDue is
+	// true, the writer holds records and is flushed at the processing time flushAt.
+	flushDelay, flushAt int64
+	flushDue            bool
 }
 
 func (o *sinkOp[T, C]) Input() any { return o }
@@ -128,8 +135,13 @@ func (o *sinkOp[T, C]) Open(c *stage.Context) error {
 	if err != nil {
 		return o.Fail(err)
 	}
-	o.LeaveUserCode()
 	o.writer, o.codec = w, o.sink.CommittableCodec()
+	if timed, ok := w.(connector.TimedFlusher); ok {
+		if delay := timed.FlushDelay(); delay > 0 {
+			o.flushDelay = max(delay.Milliseconds(), 1)
+		}
+	}
+	o.LeaveUserCode()
 	return nil
 }
 
@@ -143,16 +155,47 @@ func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
 	o.cost.Observe(o.Context.Pacer, len(b.Vals), time.Since(begin))
 	o.LeaveUserCode()
 	o.Context.Metrics.RecordsOut.Add(int64(len(b.Vals)))
+	if o.flushDelay > 0 && !o.flushDue {
+		o.flushAt, o.flushDue = o.Context.Now()+o.flushDelay, true
+	}
 	return nil
 }
 
-func (o *sinkOp[T, C]) PrepareSnapshot(*stage.Barrier) error { return o.flushWriter() }
+func (o *sinkOp[T, C]) NextProcessingTime() (int64, bool) { return o.flushAt, o.flushDue }
 
-func (o *sinkOp[T, C]) flushWriter() error {
+func (o *sinkOp[T, C]) ProcessingTime(now int64, _ int) (bool, error) {
+	if !o.flushDue || now < o.flushAt {
+		return false, nil
+	}
+	return false, o.flushWriter(false)
+}
+
+func (o *sinkOp[T, C]) PrepareSnapshot(b *stage.Barrier) error {
 	if o.sink.Delivery() == connector.None {
 		return nil
 	}
-	return o.RunUserCode(func() error { return o.writer.Flush(o.Context.Context) })
+	return o.flushWriter(b.Stop || b.Kind != snapshot.Checkpoint)
+}
+
+// flushWriter flushes the writer. If finish is true, the writer first closes its open output.
+func (o *sinkOp[T, C]) flushWriter(finish bool) error {
+	o.flushDue = false
+	return o.RunUserCode(func() error {
+		if finisher, ok := o.writer.(connector.Finisher); ok && finish {
+			if err := finisher.Finish(o.Context.Context); err != nil {
+				return err
+			}
+		}
+		return o.writer.Flush(o.Context.Context)
+	})
+}
+
+func (o *sinkOp[T, C]) CheckpointComplete(id int64) error {
+	listener, ok := o.writer.(connector.CompletionListener)
+	if !ok {
+		return nil
+	}
+	return o.RunUserCode(func() error { return listener.CheckpointComplete(id) })
 }
 
 func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
@@ -181,9 +224,7 @@ func (o *sinkOp[T, C]) Committed(id int64) error {
 	return o.RunUserCode(func() error { return o.writer.Committed(id) })
 }
 
-func (o *sinkOp[T, C]) EndInput() error {
-	return o.RunUserCode(func() error { return o.writer.Flush(o.Context.Context) })
-}
+func (o *sinkOp[T, C]) EndInput() error { return o.flushWriter(true) }
 
 func (o *sinkOp[T, C]) Close() error {
 	if o.writer == nil {
@@ -195,7 +236,7 @@ func (o *sinkOp[T, C]) Close() error {
 	return nil
 }
 
-// sinkContext is a connector.SinkContext over an operator's context.
+// sinkContext is a connector.SinkContext and a connector.StorageContext over an operator's context.
 type sinkContext struct{ c *stage.Context }
 
 func (s sinkContext) Context() context.Context { return s.c.Context }
@@ -213,3 +254,5 @@ func (s sinkContext) CheckpointTimeout() time.Duration {
 	return time.Duration(s.c.CheckpointTimeout) * time.Millisecond
 }
 func (s sinkContext) Count(name string, n int64) { s.c.Metrics.Count(s.c.Context, name, n) }
+func (s sinkContext) SinkStorage() storage.Blobs { return s.c.SinkStorage }
+func (s sinkContext) FirstCheckpoint() int64     { return s.c.FirstCheckpoint }

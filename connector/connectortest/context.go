@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/storage"
 )
 
-// Context is a fake of the engine's side of a connector. It implements [connector.SinkContext] and
-// [connector.CommitterContext], and configures a [SourceRun]. The zero value of each field is
-// usable.
+// Context is a fake of the engine's side of a connector. It implements [connector.SinkContext],
+// [connector.CommitterContext] and [connector.StorageContext], and configures a [SourceRun]. The
+// zero value of each field is usable.
 type Context struct {
 	Ctx           context.Context
 	Log           *slog.Logger
@@ -30,7 +32,13 @@ type Context struct {
 	Timeout       time.Duration
 	// Hosts holds the host name of each reader, by subtask. Readers beyond its length have no host
 	// name.
-	Hosts    []string
+	Hosts []string
+	// Storage is the sink's directory in the checkpoint storage. The writers and the committers of
+	// one sink need the same storage; see [NewStorage].
+	Storage storage.Blobs
+	// FirstCheckpointID is the lowest checkpoint id of the attempt.
+	FirstCheckpointID int64
+
 	mu       sync.Mutex
 	counters map[string]int64
 	gauges   map[[2]string]int64
@@ -78,6 +86,22 @@ func (c *Context) CheckpointInterval() time.Duration { return c.Interval }
 
 // CheckpointTimeout returns Timeout.
 func (c *Context) CheckpointTimeout() time.Duration { return c.Timeout }
+
+// NewStorage returns an empty storage in memory.
+func NewStorage() storage.Blobs { return mem.New() }
+
+// SinkStorage returns Storage, which it sets to an empty storage if it is nil.
+func (c *Context) SinkStorage() storage.Blobs {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.Storage == nil {
+		c.Storage = NewStorage()
+	}
+	return c.Storage
+}
+
+// FirstCheckpoint returns FirstCheckpointID, at least 1.
+func (c *Context) FirstCheckpoint() int64 { return max(1, c.FirstCheckpointID) }
 
 // Count adds to a counter.
 func (c *Context) Count(name string, n int64) {

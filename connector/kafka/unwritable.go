@@ -109,7 +109,7 @@ func (s *checkCounts) report(ctx connector.SinkContext) {
 		connector.ReportSkipped(ctx, s.skipped, s.record, s.cause)
 	}
 	if s.deadLettered > 0 {
-		ctx.Count("recordsDeadLettered", s.deadLettered)
+		ctx.Count(connector.DeadLetteredCounter, s.deadLettered)
 	}
 	if s.retimed > 0 {
 		ctx.Count("timestampsReplaced", s.retimed)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 )
@@ -38,8 +40,32 @@ func (a *Attempt) checkSinksPresent(committers map[string]stage.Committer) error
 				"Start the job once with the sink and suspend it (no loss, no duplicates; if that run finds them lost, it needs --accept-loss %d); then remove the sink. If the job cannot be started, %s", a.recovery.Job, a.recovery.Blobs, a.from.ref,
 				a.recovery.describe(map[string][]snapshot.Committable{op: a.open[op]}), a.from.ref.ID, a.recovery.manualCommitHint())
 		}
+		if err := a.checkSinkFormat(op, committers[op]); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// checkSinkFormat refuses to start if another kind of sink has written the uncommitted committables
+// of an operator, because the committer would misread them. It compares the formats only if one of
+// them belongs to a connector of Weir: other sinks may rename their format and still read it.
+func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
+	reporter, ok := committer.(stage.FormatReporter)
+	i := slices.IndexFunc(a.Restored.Operators, func(o snapshot.Operator) bool { return o.ID == op })
+	if !ok || i < 0 || a.Restored.Operators[i].CommittableFormat == nil {
+		return nil
+	}
+	stored, own := *a.Restored.Operators[i].CommittableFormat, reporter.CommittableFormat()
+	builtIn := func(f codec.Format) bool {
+		return strings.HasPrefix(f.ID[strings.LastIndexByte(f.ID, '+')+1:], "weir.")
+	}
+	if !builtIn(stored) && !builtIn(own) || stored.ID == own.ID && stored.Version <= own.Version {
+		return nil
+	}
+	return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, in the format %s version %d, and the sink now commits the format %s version %d. "+
+		"Start the job once with the previous sink, delivery and version of Weir, and suspend it (no loss, no duplicates); then change the sink",
+		a.recovery.Job, a.recovery.Blobs, a.from.ref, op, stored.ID, stored.Version, own.ID, own.Version)
 }
 
 // inspect returns a *LossError if sinks report lost committables and the user has not accepted the

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/worker"
 )
 
@@ -24,7 +27,7 @@ func (m *Master) openCommitters(attempt *coord.Attempt) error {
 		err := worker.Guard(func() error {
 			c, err := b.NewCommitter(committerContext{&m.cfg, attempt, n.ID})
 			if c != nil {
-				m.committers[n.ID] = guardedCommitter{c, n.ID}
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat()}
 			}
 			return err
 		})
@@ -48,7 +51,7 @@ func (m *Master) Close() {
 	}
 }
 
-// committerContext implements connector.CommitterContext.
+// committerContext implements connector.CommitterContext and connector.StorageContext.
 type committerContext struct {
 	cfg     *Config
 	attempt *coord.Attempt
@@ -65,12 +68,21 @@ func (c committerContext) FormerLineages() []connector.FormerLineage {
 }
 func (c committerContext) Count(name string, n int64) { c.cfg.Count(c.op, name, n) }
 
+func (c committerContext) FirstCheckpoint() int64 { return c.attempt.NextID }
+func (c committerContext) SinkStorage() storage.Blobs {
+	return storage.Sub(c.cfg.Observe(c.cfg.Start.Blobs), snapshot.SinkDir(c.cfg.Graph.Job, c.op))
+}
+
 // guardedCommitter turns the panics of a sink's committer into errors, and attributes
 // the committer's retries to the sink.
 type guardedCommitter struct {
 	inner    stage.Committer
 	operator string
+	format   codec.Format
 }
+
+// CommittableFormat implements stage.FormatReporter.
+func (g guardedCommitter) CommittableFormat() codec.Format { return g.format }
 
 // Commit implements stage.Committer.
 func (g guardedCommitter) Commit(ctx context.Context, committables [][]byte) error {

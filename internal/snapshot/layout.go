@@ -53,6 +53,9 @@ func fileName(s string) string {
 	return fmt.Sprintf("%s_%08x", clean[:min(len(clean), longest)], checksum([]byte(s)))
 }
 
+// SinkDir returns the directory in which a sink keeps its own blobs; see connector.StorageContext.
+func SinkDir(job, operator string) string { return job + "/sinks/" + fileName(operator) }
+
 // DirInfo is a snapshot directory of a job. The snapshot may be incomplete.
 type DirInfo struct {
 	// Dir is relative to the storage.

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/storage"
 )
 
 // Context is what a host provides to one operator in one subtask.
@@ -58,6 +59,9 @@ type Context struct {
 	Frontier *frontier.Frontier
 	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.
 	CheckpointInterval, CheckpointTimeout int64
+	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.
+	SinkStorage     storage.Blobs
+	FirstCheckpoint int64
 	// Fail reports an error of a goroutine that the operator owns; callable
 	// from any goroutine.
 	Fail func(error)

@@ -3,6 +3,7 @@ package stage
 import (
 	"context"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
@@ -32,4 +33,9 @@ type Inspector interface {
 	// Inspect returns the error that Commit would return, and changes nothing. It returns nil if
 	// the outcome cannot be known without committing.
 	Inspect(ctx context.Context, committables [][]byte) error
+}
+
+// FormatReporter is a Committer that knows the format of the committables that it can commit.
+type FormatReporter interface {
+	CommittableFormat() codec.Format
 }

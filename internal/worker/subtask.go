@@ -9,7 +9,9 @@ import (
 	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // SubtaskConfig describes one subtask and connects it to its host.
@@ -109,6 +111,9 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	}
 	if cfg.Checkpoint.Interval > 0 {
 		c.CheckpointInterval, c.CheckpointTimeout = cfg.Checkpoint.Interval.Milliseconds(), cfg.Checkpoint.Timeout.Milliseconds()
+	}
+	if n.Role == graph.Sink {
+		c.SinkStorage, c.FirstCheckpoint = storage.Sub(cfg.Blobs, snapshot.SinkDir(cfg.Job, n.ID)), cfg.FirstCheckpoint
 	}
 	if n.Role == graph.Source {
 		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Config holds the settings that are the same for all subtasks of an attempt.
@@ -24,6 +25,10 @@ type Config struct {
 	// checkpoints may refer.
 	SharedFiles []snapshot.File
 	Checkpoint  checkpoint.Options
+	// Blobs is the checkpoint storage, in which sinks have their directories.
+	Blobs storage.Blobs
+	// FirstCheckpoint is the id of the attempt's first checkpoint.
+	FirstCheckpoint int64
 	// BufferTimeout, WatermarkInterval, Batch and Now are as in stage.TaskConfig.
 	BufferTimeout, WatermarkInterval time.Duration
 	Batch                            bool

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/worker"
 )
 
@@ -103,6 +104,7 @@ func (s *Stepped) open(g *graph.Graph) error {
 	w, err := worker.New(worker.Config{
 		Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, Plan: plan, Stepped: true, Now: s.opts.Now, Pool: s.pool,
 		BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval, Logger: o.Logger, OperatorLogger: o.Logger,
+		Blobs: mem.New(), FirstCheckpoint: 1,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,57 @@
+package connector
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/printable"
+)
+
+// RecordError reports a record that a sink can never write, for example because it cannot be
+// encoded or violates a constraint. It matches [ErrFatal] in errors.Is, because a restart would
+// produce the same record.
+type RecordError struct {
+	// Key identifies the record. It is empty if the sink knows no key.
+	Key string
+	// EventTime is in milliseconds since the epoch, or [NoTimestamp].
+	EventTime int64
+	// Record is the record, or nil if the sink has only its encoding.
+	Record any
+	// Err is the cause.
+	Err error
+}
+
+// NewRecordError returns the error for a record. key may be nil.
+func NewRecordError[T any](record T, eventTime int64, key func(T) string, cause error) *RecordError {
+	e := &RecordError{EventTime: eventTime, Record: record, Err: cause}
+	if key != nil {
+		e.Key = key(record)
+	}
+	return e
+}
+
+// Identity describes the record by its key and its event time. A record without a key is described
+// by the beginning of its value.
+func (e *RecordError) Identity() string {
+	eventTime := humanize.EventTime(e.EventTime)
+	switch {
+	case e.Key != "":
+		return fmt.Sprintf("the record with key %s and event time %s", printable.Excerpt(e.Key), eventTime)
+	case e.Record != nil:
+		return fmt.Sprintf("the record %s with event time %s", printable.Excerpt(fmt.Sprintf("%+v", e.Record)), eventTime)
+	}
+	return "the record with event time " + eventTime
+}
+
+// Error returns the identity of the record and the cause.
+func (e *RecordError) Error() string { return fmt.Sprintf("cannot write %s: %v", e.Identity(), e.Err) }
+
+// Unwrap returns Err.
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// Is reports whether target is [ErrFatal].
+func (e *RecordError) Is(target error) bool { return target == ErrFatal }
+
+// DeadLetteredCounter is the name of the counter of the records that a sink has written to its
+// dead-letter output. The sink also reports these records with [ReportSkipped].
+const DeadLetteredCounter = "recordsDeadLettered"
