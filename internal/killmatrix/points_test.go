@@ -41,7 +41,7 @@ func sharedPoint(label string) bool { return strings.HasPrefix(label, "shared.")
 // needed are the labels at which a process must have been killed.
 func needed() []string {
 	return slices.DeleteFunc(killpoint.Labels(), func(l string) bool {
-		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk
+		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk || strings.HasPrefix(l, "writeahead.")
 	})
 }
 

@@ -59,7 +59,8 @@ func calls(t *testing.T) (plain, kinded map[string]string) {
 			if f.Sel.Name == "Reach" {
 				into = plain
 			}
-			if at, ok := into[name]; ok {
+			// Each kind of sink reaches the labels of pre-commits, commits and sweeps in its own code.
+			if at, ok := into[name]; ok && !(isConnector(at) && isConnector(path) && filepath.Dir(at) != filepath.Dir(path)) {
 				t.Errorf("label %s is used in both %s and %s", name, at, path)
 			}
 			into[name] = path
@@ -72,6 +73,8 @@ func calls(t *testing.T) (plain, kinded map[string]string) {
 	}
 	return plain, kinded
 }
+
+func isConnector(path string) bool { return strings.Contains(filepath.ToSlash(path), "/connector/") }
 
 func TestLabelListMatchesTheCode(t *testing.T) {
 	inCode, kindedInCode := calls(t)

@@ -31,7 +31,7 @@ var plainLabels = []string{
 	"snapshot.trigger", "snapshot.write", "snapshot.written", "snapshot.ack",
 	"metadata.store", "metadata.stored", "metadata.reread",
 	"complete.begin", "complete.notified", "complete.reusable",
-	"commit.begin", "commit.send", "commit.sent", "commit.end",
+	"commit.begin", "commit.send", "commit.sent", "writeahead.recorded", "commit.end",
 	"delete.begin", "delete.half", "delete.end", "discard.begin", "abandoned.begin", "shared.delete", "shared.sweep",
 	"mark.begin", "mark.end",
 	// The end of the job.

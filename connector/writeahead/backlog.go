@@ -1,0 +1,75 @@
+package writeahead
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/storage"
+)
+
+// The pauses between two reads of the committer's progress.
+const (
+	minBacklogPoll = 2 * time.Millisecond
+	maxBacklogPoll = 200 * time.Millisecond
+)
+
+// backlog applies back-pressure to a writer whose committables are not published in time.
+//
+// A blocked writer receives neither barriers nor notifications. It therefore waits only for
+// committables of completed checkpoints, which the committer publishes without the writer's help,
+// and it follows the committer through the published record in the storage.
+type backlog struct {
+	blobs storage.Blobs
+	// record is the name of the attempt's published record.
+	record string
+	limit  int
+	// pending holds the writer's unpublished committables, oldest first.
+	pending []pendingCommittable
+}
+
+type pendingCommittable struct {
+	checkpoint int64
+	// completions counts the completed checkpoints that cover the committable.
+	completions int
+}
+
+func (b *backlog) add(checkpoint int64) {
+	b.pending = append(b.pending, pendingCommittable{checkpoint: checkpoint})
+}
+
+func (b *backlog) completed(checkpoint int64) {
+	for i := range b.pending {
+		if p := &b.pending[i]; p.checkpoint <= checkpoint {
+			p.completions++
+		}
+	}
+}
+
+func (b *backlog) published(checkpoint int64) {
+	for len(b.pending) > 0 && b.pending[0].checkpoint <= checkpoint {
+		b.pending = b.pending[1:]
+	}
+}
+
+func (b *backlog) full() bool { return len(b.pending) > 0 && b.pending[0].completions >= b.limit }
+
+// wait blocks until the backlog is within its limit.
+func (b *backlog) wait(ctx context.Context) error {
+	if !b.full() {
+		return nil
+	}
+	for pause := backoff.New(minBacklogPoll, maxBacklogPoll); ; {
+		record, err := readPublished(ctx, b.blobs, b.record)
+		if err != nil {
+			return fmt.Errorf("wait until the write-ahead log is published: %w", err)
+		}
+		if b.published(record.Checkpoint); !b.full() {
+			return nil
+		}
+		if !pause.Wait(ctx) {
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package writeahead
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/storage"
+)
+
+// The pauses between two tries of a publisher's call.
+const (
+	minRetryPause = 20 * time.Millisecond
+	maxRetryPause = 5 * time.Second
+)
+
+// destination is a Publisher without its type parameter. open may be called repeatedly.
+type destination interface {
+	open(ctx context.Context) error
+	marker(ctx context.Context, key Key) (Marker, error)
+	publish(ctx context.Context, r *batchReader) error
+	close() error
+}
+
+// committer publishes the log. For each batch it publishes, records the marker and deletes the
+// segments, in this order. A segment is therefore deleted only after the marker has passed it.
+type committer struct {
+	ctx         connector.CommitterContext
+	config      *config
+	blobs       storage.Blobs
+	destination destination
+	// firstCheckpoint is the lowest checkpoint id of this attempt.
+	firstCheckpoint int64
+	// cursors holds the state of each lineage's marker. An attempt publishes the records of another
+	// lineage only if the job's directory was moved or copied.
+	cursors map[string]*cursor
+	// checked is true once a sweep has checked the marker.
+	checked bool
+}
+
+func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c *config, d destination) *committer {
+	return &committer{
+		ctx: ctx, config: c, blobs: s.SinkStorage(), destination: d, firstCheckpoint: s.FirstCheckpoint(),
+		cursors: map[string]*cursor{},
+	}
+}
+
+// checkpointLog is the output of all subtasks between two barriers. The engine passes the
+// committables of a checkpoint together and in the order of the subtasks, so the segments have the
+// same order in every attempt.
+type checkpointLog struct {
+	// first is the first committable. The others agree with it in checkpoint, lineage and format.
+	first    storedCommittable
+	segments []logSegment
+}
+
+func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
+	for i, c := range committables {
+		if n := len(logs); n == 0 || logs[n-1].first.Checkpoint != c.stored.Checkpoint {
+			logs = append(logs, checkpointLog{first: c.stored})
+		}
+		log := &logs[len(logs)-1]
+		for _, s := range c.stored.Segments {
+			log.segments = append(log.segments, logSegment{s, c.stored.segmentName(s.Number), i})
+		}
+	}
+	return logs
+}
+
+// published returns the number of the checkpoint's segments that precede the marker m.
+func (l *checkpointLog) published(m Marker) int {
+	return int(min(max(m-markerAt(l.first.Checkpoint, 0), 0), Marker(len(l.segments))))
+}
+
+// Commit implements connector.Committer.
+func (c *committer) Commit(ctx context.Context, committables []Committable) error {
+	if err := c.destination.open(ctx); err != nil {
+		return err
+	}
+	for _, log := range groupByCheckpoint(committables) {
+		cur := c.cursor(log.first.Lineage)
+		err := c.publishCheckpoint(ctx, cur, &log)
+		if errors.Is(err, errSegmentLost) {
+			return lostFrom(&log, cur.marker, len(committables), err)
+		}
+		if err != nil {
+			return fmt.Errorf("publish checkpoint %d: %w", log.first.Checkpoint, err)
+		}
+	}
+	return nil
+}
+
+// publishCheckpoint publishes the segments of a checkpoint that the marker has not passed.
+func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *checkpointLog) error {
+	for deleted := 0; deleted < len(log.segments); {
+		if err := retry(ctx, "publishing the write-ahead log", func() error { return c.publishNext(ctx, cur, log) }); err != nil {
+			return err
+		}
+		killpoint.Reach("commit.sent")
+		published := log.published(cur.marker)
+		if published == len(log.segments) {
+			cur.checkpoint = max(cur.checkpoint, log.first.Checkpoint)
+		}
+		if err := c.record(ctx, cur); err != nil {
+			return err
+		}
+		killpoint.Reach("writeahead.recorded")
+		c.deleteSegments(ctx, log.segments[deleted:published])
+		deleted = published
+	}
+	return nil
+}
+
+// publishNext makes one try to publish the next batch of a checkpoint, if there is one.
+func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpointLog) error {
+	if err := c.refresh(ctx, cur); err != nil {
+		return err
+	}
+	batch := c.nextBatch(cur, log)
+	if batch == nil {
+		return nil
+	}
+	cur.tried, cur.current = max(cur.tried, batch.marker), false
+	killpoint.Reach("commit.send")
+	err := c.destination.publish(ctx, batch)
+	switch {
+	case errors.Is(batch.readErr, errSegmentLost) && (err != nil || !batch.complete):
+		// Another attempt may have published the batch and deleted its segments.
+		if err := c.refresh(ctx, cur); err != nil || cur.marker > batch.previous {
+			return err
+		}
+		return batch.readErr
+	case err != nil:
+		return err
+	case !batch.complete:
+		return connector.Fatal(fmt.Errorf("the publisher has reported success for marker %d without reading all %d records of the batch, so records may be missing in the destination; "+
+			"Publish must fail if Batch.Records fails", batch.marker, batch.records()))
+	}
+	cur.marker, cur.current = batch.marker, true
+	c.ctx.Count("recordsPublished", batch.records())
+	return nil
+}
+
+// nextBatch returns the batch that follows the marker, or nil if the checkpoint is published.
+func (c *committer) nextBatch(cur *cursor, log *checkpointLog) *batchReader {
+	from := log.published(cur.marker)
+	if from == len(log.segments) {
+		return nil
+	}
+	to, size := from+1, log.segments[from].Size
+	for ; to < len(log.segments); to++ {
+		if size += log.segments[to].Size; c.config.maxBatchBytes > 0 && size > c.config.maxBatchBytes {
+			break
+		}
+	}
+	return &batchReader{
+		blobs: c.blobs, key: cur.key, previous: cur.marker, marker: markerAt(log.first.Checkpoint, to),
+		format: log.first.Format, segments: log.segments[from:to],
+	}
+}
+
+func (c *committer) deleteSegments(ctx context.Context, segments []logSegment) {
+	for _, s := range segments {
+		if err := c.blobs.Delete(ctx, s.name); err != nil {
+			if ctx.Err() == nil {
+				c.ctx.Logger().Warn("cannot delete published segments of the write-ahead log; the next attempt deletes them", "error", err)
+			}
+			return
+		}
+	}
+}
+
+// lostFrom reports the committables from the marker on as lost. The committables after a lost
+// segment are not published either: the marker would pass the lost segment, and the next attempt
+// would take it for published.
+func lostFrom(log *checkpointLog, m Marker, committables int, cause error) error {
+	next := log.published(m)
+	first := log.segments[next].committable
+	var errs []error
+	for i := first; i < committables; i++ {
+		outcome, reason := connector.ErrTransactionLost, "it is published together with or after a lost part of the log"
+		if i == first {
+			reason = cause.Error() + "; restore the file from a backup to publish the log"
+			if next > 0 && log.segments[next-1].committable == i {
+				outcome = connector.ErrTransactionUnknown // A part of the committable is published.
+			}
+		}
+		errs = append(errs, &connector.CommitError{Index: i, Err: fmt.Errorf("%w: %s", outcome, reason)})
+	}
+	return errors.Join(errs...)
+}
+
+// retry calls try until it succeeds or fails permanently, or ctx ends.
+func retry(ctx context.Context, operation string, try func() error) error {
+	report := connector.NewRetry(ctx, operation)
+	defer report.Succeeded()
+	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
+		err := try()
+		if err == nil || errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost) {
+			return err
+		}
+		report.Failed("", err)
+		if !pause.Wait(ctx) {
+			return fmt.Errorf("%w; the last try failed: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// Close implements connector.Committer.
+func (c *committer) Close() error { return c.destination.close() }

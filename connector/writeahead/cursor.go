@@ -1,0 +1,83 @@
+package writeahead
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// cursor is what a committer knows about one marker.
+type cursor struct {
+	key Key
+	// marker is the highest marker that the destination is known to have held.
+	marker Marker
+	// loaded is true once marker includes the published records of other attempts.
+	loaded bool
+	// current is true if the destination still holds marker, as far as this attempt can know.
+	current bool
+	// tried is the highest marker that this attempt has passed to the publisher.
+	tried Marker
+	// checkpoint is the newest checkpoint that this attempt has published completely.
+	checkpoint int64
+}
+
+func (c *committer) cursor(lineage string) *cursor {
+	cur := c.cursors[lineage]
+	if cur == nil {
+		cur = &cursor{key: Key{Lineage: lineage, Operator: c.ctx.Operator()}}
+		c.cursors[lineage] = cur
+	}
+	return cur
+}
+
+// refresh reads the marker unless it is current, and checks that the job can continue from it.
+func (c *committer) refresh(ctx context.Context, cur *cursor) error {
+	if cur.current {
+		return nil
+	}
+	// The records are read before the marker, so they are never ahead of an intact marker.
+	if !cur.loaded || c.config.markerless {
+		recorded, err := highestPublished(ctx, c.blobs, cur.key.Lineage)
+		if err != nil {
+			return fmt.Errorf("read the progress of the write-ahead log: %w", err)
+		}
+		cur.marker, cur.loaded = max(cur.marker, recorded), true
+	}
+	stored := cur.marker
+	if !c.config.markerless {
+		var err error
+		if stored, err = c.destination.marker(ctx, cur.key); err != nil {
+			return fmt.Errorf("read the marker %s: %w", cur.key, err)
+		}
+	}
+	if err := c.checkMarker(cur, stored); err != nil {
+		return connector.Fatal(err)
+	}
+	cur.marker, cur.current = stored, true
+	return nil
+}
+
+// checkMarker returns an error if continuing from the stored marker would leave a gap in the output.
+func (c *committer) checkMarker(cur *cursor, stored Marker) error {
+	if stored < cur.marker {
+		return fmt.Errorf("the marker %s has gone backwards from %d to %d: the destination has lost published records up to checkpoint %d, "+
+			"as after an asynchronous failover or a restore from a backup, or it is another destination. Recover the destination to its newest state. "+
+			"To continue without those records, delete the directory %s; to publish them again, also restore a snapshot from before the loss with -s and --rewind",
+			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir))
+	}
+	// Earlier attempts publish only checkpoints below firstCheckpoint. If a newer attempt has moved
+	// the marker, the engine reports this error as fencing.
+	if cur.key.Lineage == c.ctx.Lineage() && stored.Checkpoint() >= c.firstCheckpoint && stored > cur.tried {
+		return fmt.Errorf("the marker %s is ahead of the job: it is at checkpoint %d, which this attempt has not published. "+
+			"Either a copy of the job is running, or the checkpoint directory was restored from a backup or has lost checkpoints. Stop the copy, or put back the newest checkpoints. "+
+			"To continue and publish the output since the restored snapshot twice, start the job from that snapshot with -s in a new checkpoint directory",
+			cur.key, stored.Checkpoint())
+	}
+	return nil
+}
+
+// record stores the cursor in this attempt's published record.
+func (c *committer) record(ctx context.Context, cur *cursor) error {
+	return writePublished(ctx, c.blobs, publishedName(cur.key.Lineage, c.ctx.Attempt()), publishedRecord{Marker: cur.marker, Checkpoint: cur.checkpoint})
+}

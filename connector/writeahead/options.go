@@ -1,0 +1,82 @@
+package writeahead
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/connector"
+)
+
+const (
+	defaultSegmentBytes = 4 << 20
+	maxSegmentBytes     = 1 << 30
+	defaultMaxBacklog   = 3
+)
+
+// Option is an option of [New] and [Idempotent]. An invalid option ends the job at its start.
+type Option func(*config)
+
+type config struct {
+	segmentBytes  int
+	maxBatchBytes int64
+	maxBacklog    int
+	deadLetter    func(context.Context, *connector.RecordError) error
+	// markerless is true if the destination stores no marker.
+	markerless bool
+	err        error
+}
+
+func newConfig(opts []Option) config {
+	c := config{segmentBytes: defaultSegmentBytes, maxBacklog: defaultMaxBacklog}
+	for _, o := range opts {
+		o(&c)
+	}
+	return c
+}
+
+func (c *config) invalid(format string, args ...any) {
+	c.err = connector.Fatal(fmt.Errorf("write-ahead sink: "+format, args...))
+}
+
+// MaxBatchBytes divides the output of a checkpoint into batches of at most n encoded bytes, for
+// destinations that limit the size or the duration of a transaction. A batch has at least one
+// segment; see [SegmentBytes]. By default, a checkpoint is one batch and becomes visible at once.
+func MaxBatchBytes(n int64) Option {
+	return func(c *config) {
+		c.maxBatchBytes = n
+		if n < 1 {
+			c.invalid("writeahead.MaxBatchBytes is %d and must be at least 1", n)
+		}
+	}
+}
+
+// MaxBacklog sets how far publishing may fall behind: a writer blocks while its records of the
+// n-th newest completed checkpoint are not published. The default is 3. The checkpoint storage
+// holds the output of about n+1 checkpoint intervals. A blocked writer also delays barriers, so an
+// outage that lasts longer than the checkpoint timeout restarts the job.
+func MaxBacklog(n int) Option {
+	return func(c *config) {
+		c.maxBacklog = n
+		if n < 1 {
+			c.invalid("writeahead.MaxBacklog is %d and must be at least 1", n)
+		}
+	}
+}
+
+// SegmentBytes sets the size at which a writer moves its records from memory to the checkpoint
+// storage. The default is 4 MiB, and the maximum is 1 GiB. A checkpoint can have 999,999 segments.
+func SegmentBytes(n int) Option {
+	return func(c *config) {
+		c.segmentBytes = n
+		if n < 1 || n > maxSegmentBytes {
+			c.invalid("writeahead.SegmentBytes is %d and must be between 1 and %d", n, maxSegmentBytes)
+		}
+	}
+}
+
+// DeadLetter passes each record that the codec cannot encode to fn, instead of ending the job. All
+// subtasks call fn concurrently, and a restart may pass a record again. An error from fn fails the
+// attempt. Records that the destination rejects are the concern of the [Publisher].
+func DeadLetter(fn func(ctx context.Context, e *connector.RecordError) error) Option {
+	return func(c *config) { c.deadLetter = fn }
+}

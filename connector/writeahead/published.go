@@ -1,0 +1,81 @@
+package writeahead
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/storage"
+)
+
+const publishedVersion = 1
+
+// publishedRecord is what an attempt knows to be published. The committer stores it after each
+// batch, so that a later attempt notices a marker that has gone backwards, and so that blocked
+// writers notice progress. The destination's marker is never below Marker.
+type publishedRecord struct {
+	Version int    `json:"version"`
+	Marker  Marker `json:"marker"`
+	// Checkpoint is the newest checkpoint that the attempt has published completely, or 0.
+	Checkpoint int64 `json:"checkpoint"`
+}
+
+// publishedName returns the name of the record that an attempt keeps for the marker of a lineage.
+// Each attempt has its own record, so a paused attempt cannot overwrite a newer marker.
+func publishedName(lineage string, attempt int64) string {
+	return publishedDir + attemptName(lineage, attempt)
+}
+
+func decodePublished(data []byte) (r publishedRecord, err error) {
+	switch err = json.Unmarshal(data, &r); {
+	case err != nil:
+	case r.Version != publishedVersion:
+		err = fmt.Errorf("it has version %d, and this version of Weir reads version %d", r.Version, publishedVersion)
+	case r.Marker < 0 || r.Checkpoint < 0 || r.Checkpoint > r.Marker.Checkpoint():
+		err = errors.New("its marker or its checkpoint is out of range")
+	}
+	return r, err
+}
+
+// readPublished returns the zero record if the blob does not exist.
+func readPublished(ctx context.Context, blobs storage.Blobs, name string) (publishedRecord, error) {
+	data, err := blobs.Get(ctx, name)
+	if errors.Is(err, storage.ErrNotFound) {
+		return publishedRecord{}, nil
+	}
+	if err != nil {
+		return publishedRecord{}, err
+	}
+	r, err := decodePublished(data)
+	if err != nil {
+		return r, connector.Fatal(fmt.Errorf("cannot read %s: %w; run the version of Weir that wrote the file, or delete the file if it is corrupt", location(blobs, name), err))
+	}
+	return r, nil
+}
+
+func writePublished(ctx context.Context, blobs storage.Blobs, name string, r publishedRecord) error {
+	r.Version = publishedVersion
+	err := blobs.Put(ctx, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(r) })
+	if err != nil {
+		return fmt.Errorf("record the progress of the write-ahead log: %w", err)
+	}
+	return nil
+}
+
+// highestPublished returns the highest marker that any attempt has recorded for a lineage.
+func highestPublished(ctx context.Context, blobs storage.Blobs, lineage string) (highest Marker, err error) {
+	prefix := publishedDir + lineagePrefix(lineage)
+	err = blobs.List(ctx, publishedDir, func(name string, _ int64) error {
+		if !strings.HasPrefix(name, prefix) {
+			return nil
+		}
+		r, err := readPublished(ctx, blobs, name)
+		highest = max(highest, r.Marker)
+		return err
+	})
+	return highest, err
+}

@@ -1,0 +1,157 @@
+package writeahead
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+)
+
+// Publisher writes to the destination. The sink calls its methods on one goroutine. They must
+// return when ctx ends.
+type Publisher[T any] interface {
+	// Marker returns the marker that the last successful Publish has stored under the key, or 0 if
+	// there is none. It must not return the marker of a transaction that may still be rolled back.
+	Marker(ctx context.Context, key Key) (Marker, error)
+	// Publish stores all records of the batch and replaces the marker under b.Key with b.Marker, in
+	// one atomic step.
+	//
+	// The step must fail if the stored marker is not b.Previous, because a process that was paused
+	// may publish the same batch at the same time. In SQL, use "UPDATE … WHERE marker = previous"
+	// and check that it has changed a row. The step must also fail if reading the records fails.
+	//
+	// After an error, the sink reads the marker again, so Publish need not know whether the step
+	// has taken effect.
+	Publish(ctx context.Context, b *Batch[T]) error
+	// Close releases the publisher's resources.
+	Close() error
+}
+
+// OpenFunc creates the publisher of an attempt, before any writer starts. It may check that the
+// destination is reachable and correctly configured. An error fails the attempt. The publisher must
+// not retain ctx.
+type OpenFunc[T any] func(ctx context.Context, c connector.CommitterContext) (Publisher[T], error)
+
+// Sink is a write-ahead sink. It implements [connector.Sink].
+type Sink[T any] struct {
+	config
+	records codec.Codec[T]
+	open    OpenFunc[T]
+	key     func(T) string
+}
+
+// New returns a sink that stores records in the log with a codec and publishes them with the
+// publisher that open creates. Records that are still in the log when the job is upgraded are read
+// as [codec.Resolve] describes.
+func New[T any](records codec.Codec[T], open OpenFunc[T], opts ...Option) *Sink[T] {
+	s := &Sink[T]{config: newConfig(opts), records: records, open: open}
+	if records == nil || open == nil {
+		s.invalid("the codec or the function that publishes is nil")
+	}
+	return s
+}
+
+// Idempotent returns a sink for a destination that cannot store a marker. The sink keeps the marker
+// in the checkpoint storage and advances it after publish has returned nil, so publish may receive
+// a batch again. A repeated batch has the same key, marker and records in the same order, as long
+// as [MaxBatchBytes] is unchanged. The output is exact if the destination uses them to ignore
+// repeated requests.
+func Idempotent[T any](records codec.Codec[T], publish func(ctx context.Context, b *Batch[T]) error, opts ...Option) *Sink[T] {
+	var open OpenFunc[T]
+	if publish != nil {
+		open = func(context.Context, connector.CommitterContext) (Publisher[T], error) {
+			return publishFunc[T](publish), nil
+		}
+	}
+	s := New(records, open, opts...)
+	s.markerless = true
+	return s
+}
+
+// publishFunc is the publisher of an idempotent sink, whose marker is never read.
+type publishFunc[T any] func(context.Context, *Batch[T]) error
+
+func (f publishFunc[T]) Publish(ctx context.Context, b *Batch[T]) error { return f(ctx, b) }
+func (publishFunc[T]) Marker(context.Context, Key) (Marker, error)      { return 0, errors.ErrUnsupported }
+func (publishFunc[T]) Close() error                                     { return nil }
+
+// WithKey returns a copy of the sink whose errors identify a record by the result of key.
+func (s *Sink[T]) WithKey(key func(T) string) *Sink[T] {
+	changed := *s
+	changed.key = key
+	return &changed
+}
+
+// Delivery returns [connector.ExactlyOnce].
+func (s *Sink[T]) Delivery() connector.Delivery { return connector.ExactlyOnce }
+
+// CommittableCodec returns the codec that stores committables in snapshots.
+func (s *Sink[T]) CommittableCodec() codec.Codec[Committable] { return committableCodec{} }
+
+// NewWriter creates the writer of one subtask.
+func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Committable], error) {
+	w, err := s.OpenWriter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// NewCommitter creates the committer. It opens the publisher at its first use.
+func (s *Sink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable], error) {
+	storage, err := s.storageOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return newCommitter(ctx, storage, &s.config, &typedDestination[T]{sink: s, ctx: ctx}), nil
+}
+
+// storageOf checks the options and returns the storage part of a context.
+func (c *config) storageOf(ctx any) (connector.StorageContext, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
+	storage, ok := ctx.(connector.StorageContext)
+	if !ok {
+		return nil, connector.Fatal(fmt.Errorf("write-ahead sink: the context %T has no checkpoint storage; a wrapper of a context must implement connector.StorageContext", ctx))
+	}
+	return storage, nil
+}
+
+// typedDestination adapts a Publisher to the committer, which has no type parameter.
+type typedDestination[T any] struct {
+	sink      *Sink[T]
+	ctx       connector.CommitterContext
+	publisher Publisher[T]
+}
+
+func (d *typedDestination[T]) open(ctx context.Context) error {
+	if d.publisher != nil {
+		return nil
+	}
+	p, err := d.sink.open(ctx, d.ctx)
+	if err == nil {
+		d.publisher = p
+	}
+	return err
+}
+
+func (d *typedDestination[T]) marker(ctx context.Context, key Key) (Marker, error) {
+	return d.publisher.Marker(ctx, key)
+}
+
+func (d *typedDestination[T]) publish(ctx context.Context, r *batchReader) error {
+	return d.publisher.Publish(ctx, &Batch[T]{
+		Key: r.key, Previous: r.previous, Marker: r.marker, Len: r.records(), Format: r.format,
+		reader: r, codec: d.sink.records,
+	})
+}
+
+func (d *typedDestination[T]) close() error {
+	if d.publisher == nil {
+		return nil
+	}
+	return d.publisher.Close()
+}

@@ -1,0 +1,112 @@
+package writeahead
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+)
+
+// Writer appends the records of one subtask to the log. It implements [connector.Writer] and
+// [connector.CompletionListener]. A sink that converts its records before it stores them embeds a
+// Writer and overrides Write.
+type Writer[T any] struct {
+	log        *logWriter
+	records    codec.Codec[T]
+	key        func(T) string
+	deadLetter func(context.Context, *connector.RecordError) error
+}
+
+// OpenWriter is NewWriter with a concrete result.
+func (s *Sink[T]) OpenWriter(ctx connector.SinkContext) (*Writer[T], error) {
+	storage, err := s.storageOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	records := s.records
+	if binder, ok := records.(codec.ContextBinder[T]); ok {
+		records = binder.WithContext(ctx.Context())
+	}
+	log := newLogWriter(ctx, storage.SinkStorage(), &s.config, records.Format())
+	return &Writer[T]{log: log, records: records, key: s.key, deadLetter: s.deadLetter}, nil
+}
+
+// Write encodes the records. It blocks while publishing is too far behind, and while the checkpoint
+// storage is slower than the input. A record that cannot be encoded causes a
+// [*connector.RecordError], unless the sink has [DeadLetter].
+func (w *Writer[T]) Write(vals []T, times []int64) error {
+	log := w.log
+	if err := log.backlog.wait(log.ctx.Context()); err != nil {
+		return err
+	}
+	for i, v := range vals {
+		start := len(log.buffer)
+		buffer := binary.LittleEndian.AppendUint64(append(log.buffer, 0, 0, 0, 0), uint64(times[i]))
+		buffer, err := w.records.Append(buffer, v)
+		size := len(buffer) - start - recordHeaderBytes
+		if err == nil && int64(size) > math.MaxInt32 {
+			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, math.MaxInt32)
+		}
+		if err != nil {
+			if err := w.reject(connector.NewRecordError(v, times[i], w.key, err)); err != nil {
+				return err
+			}
+			continue
+		}
+		binary.LittleEndian.PutUint32(buffer[start:], uint32(size))
+		log.buffer, log.buffered = buffer, log.buffered+1
+		if len(buffer) >= log.segmentBytes {
+			if err := log.spill(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reject handles a record that cannot be encoded.
+func (w *Writer[T]) reject(e *connector.RecordError) error {
+	ctx := w.log.ctx
+	if err := ctx.Context().Err(); err != nil {
+		return err // A codec that sends requests fails when the attempt ends.
+	}
+	if w.deadLetter == nil {
+		e.Err = fmt.Errorf("%w; correct the record or the codec, or set writeahead.DeadLetter", e.Err)
+		return e
+	}
+	if err := w.deadLetter(ctx.Context(), e); err != nil {
+		return fmt.Errorf("pass %s to the dead-letter function: %w", e.Identity(), err)
+	}
+	connector.ReportSkipped(ctx, 1, e.Identity(), e.Err)
+	ctx.Count(connector.DeadLetteredCounter, 1)
+	return nil
+}
+
+// Flush waits until all records are durable in the checkpoint storage.
+func (w *Writer[T]) Flush(ctx context.Context) error { return w.log.flush(ctx) }
+
+// PreCommit returns one committable for the records since the previous call, if there are any.
+func (w *Writer[T]) PreCommit(checkpoint int64) ([]Committable, error) {
+	return w.log.preCommit(checkpoint)
+}
+
+// CheckpointComplete implements [connector.CompletionListener].
+func (w *Writer[T]) CheckpointComplete(checkpoint int64) error {
+	w.log.backlog.completed(checkpoint)
+	return nil
+}
+
+// Committed implements [connector.Writer].
+func (w *Writer[T]) Committed(checkpoint int64) error {
+	w.log.backlog.published(checkpoint)
+	return nil
+}
+
+// Close deletes the records that no committable describes.
+func (w *Writer[T]) Close() error {
+	w.log.close()
+	return nil
+}
