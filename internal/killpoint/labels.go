@@ -31,9 +31,11 @@ var plainLabels = []string{
 	"snapshot.trigger", "snapshot.write", "snapshot.written", "snapshot.ack",
 	"metadata.store", "metadata.stored", "metadata.reread",
 	"complete.begin", "complete.notified", "complete.reusable",
-	"commit.begin", "commit.send", "commit.sent", "writeahead.recorded", "commit.end",
+	"commit.begin", "commit.send", "commit.sent", "commit.end",
 	"delete.begin", "delete.half", "delete.end", "discard.begin", "abandoned.begin", "shared.delete", "shared.sweep",
 	"mark.begin", "mark.end",
+	// The steps of a commit that only one kind of sink has.
+	"writeahead.recorded", "kafkalog.fenced", "kafkalog.produced", "filesink.recorded", "filesink.placed",
 	// The end of the job.
 	"job.ended",
 }
