@@ -6,6 +6,7 @@
 // [Sink], [KeyedSink] and [SinkFunc] write to topics, at least once by default. With [ExactlyOnce],
 // they write in transactions that are committed when the checkpoint that covers them is complete.
 // [Transactions] lets tools list, commit and abort these transactions.
+// [TopicSink.WriteAhead] is also exactly-once, and survives outages of any length.
 //
 // The broker addresses and the TLS and SASL settings come from the kafka.* keys of the job's
 // configuration, or from [Brokers] and [Client]. The client library is franz-go.

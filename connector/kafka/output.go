@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -13,11 +14,18 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
+// outputContext is the part of a connector.SinkContext that an output uses.
+type outputContext interface {
+	connector.Counter
+	Logger() *slog.Logger
+	Subtask() int
+}
+
 // output is the part of a writer that is the same with and without transactions. It
 // checks records against their topics, creates the producing clients and explains their
 // failures.
 type output struct {
-	ctx     connector.SinkContext
+	ctx     outputContext
 	config  *sinkConfig
 	chunks  chunkPool
 	targets targets
@@ -39,10 +47,11 @@ type clientOptions struct {
 	linger        time.Duration
 	createsTopics bool
 	maxVersions   *kversion.Versions
+	partitioner   kgo.Partitioner
 }
 
 // newOutput does not connect. The caller must call start, and finally close.
-func newOutput(ctx connector.SinkContext, c *sinkConfig) (*output, error) {
+func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 	c = c.withJobConfig(ctx.Context())
 	o := &output{ctx: ctx, config: c, stopWatch: func() {}}
 	o.targets = targets{ctx: ctx, config: c, known: map[string]*target{}}
@@ -59,6 +68,7 @@ func newOutput(ctx connector.SinkContext, c *sinkConfig) (*output, error) {
 		linger:        cl.OptValue(kgo.ProducerLinger).(time.Duration),
 		createsTopics: cl.OptValue(kgo.AllowAutoTopicCreation).(bool),
 		maxVersions:   cl.OptValue(kgo.MaxVersions).(*kversion.Versions),
+		partitioner:   cl.OptValue(kgo.RecordPartitioner).(kgo.Partitioner),
 	}
 	return o, nil
 }
@@ -149,6 +159,9 @@ func (o *output) diagnose(failure *produceError) error {
 		return failure
 	}
 	t := o.targets.known[failure.topic]
+	if t == nil {
+		return markFatal(failure) // The record is a marker.
+	}
 	advice := adviceFor(failure, t)
 	if advice == "" {
 		return markFatal(failure)
@@ -159,6 +172,9 @@ func (o *output) diagnose(failure *produceError) error {
 		return errors.Join(failure, err)
 	case current != t.reported:
 		return fmt.Errorf("%w; the settings of the topic have changed, and the next attempt uses the new settings", failure)
+	}
+	if o.config.writeAhead {
+		return recordError(&failure.record, fmt.Errorf("the brokers refuse it, or a record that was sent with it to topic %s: %w; %s", failure.topic, failure.cause, advice))
 	}
 	return connector.Fatal(fmt.Errorf("%w; %s", failure, advice))
 }

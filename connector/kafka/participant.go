@@ -26,10 +26,28 @@ type participant[T any] struct {
 // client, which initializes the id for each transaction: that gives a new epoch in every
 // protocol version. Closing a client does not end its transaction.
 type transactor struct {
+	txnOutput
+	ctx     connector.SinkContext
+	current *openTxn // the transaction being written
+	idle    map[string]idleProducer
+}
+
+// txnOutput is an output whose producers write in transactions.
+type txnOutput struct {
 	*output
 	txnClient *txnClient
-	current   *openTxn // the transaction being written
-	idle      map[string]idleProducer
+}
+
+// startTransactional is start, and also checks the transaction timeout.
+func (p *txnOutput) startTransactional() error {
+	cl, err := p.txnClient.client(p.ctx.Context(), endTxnV2)
+	if err != nil {
+		return err
+	}
+	if err := p.start(cl, featureTransactions); err != nil {
+		return err
+	}
+	return p.checkTimeout(cl)
 }
 
 // openTxn is the transaction that a subtask is writing.
@@ -46,7 +64,7 @@ func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]
 	if err != nil {
 		return nil, err
 	}
-	p := &transactor{output: o, txnClient: newTxnClient(&o.config.client), idle: map[string]idleProducer{}}
+	p := &transactor{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx, idle: map[string]idleProducer{}}
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -61,14 +79,7 @@ func (p *transactor) check() error {
 	if p.ctx.Lineage() == "" {
 		return invalid("kafka sink: exactly-once needs the lineage of the job")
 	}
-	cl, err := p.txnClient.client(p.ctx.Context(), endTxnV2)
-	if err != nil {
-		return err
-	}
-	if err := p.start(cl, featureTransactions); err != nil {
-		return err
-	}
-	if err := p.checkTimeout(cl); err != nil {
+	if err := p.startTransactional(); err != nil {
 		return err
 	}
 	if least := p.ctx.CheckpointInterval() + p.ctx.CheckpointTimeout(); p.config.timeout < least && p.ctx.Subtask() == 0 {
@@ -102,7 +113,7 @@ func (e *TransactionTimeoutError) Error() string {
 
 // checkTimeout compares the transaction timeout with the brokers' maximum. If the maximum cannot be
 // read, the first transaction detects a violation.
-func (p *transactor) checkTimeout(cl *kgo.Client) error {
+func (p *txnOutput) checkTimeout(cl *kgo.Client) error {
 	ctx, cancel := p.config.withStartTimeout(p.ctx.Context())
 	defer cancel()
 	adm := kadm.NewClient(cl)

@@ -56,6 +56,8 @@ func (pr *producer) close() {
 type produceError struct {
 	topic string
 	cause error
+	// record has the key, timestamp and headers of the record.
+	record kgo.Record
 }
 
 func (e *produceError) Error() string {
@@ -89,7 +91,7 @@ func (p *produceTracker) done(r *kgo.Record, err error) {
 	switch {
 	case p.err != nil:
 	case err != nil:
-		p.err = &produceError{r.Topic, err}
+		p.err = &produceError{r.Topic, err, kgo.Record{Key: r.Key, Timestamp: r.Timestamp, Headers: r.Headers}}
 	case p.acked && now != p.identity && !p.identityMayChange:
 		p.err = errIdentity(p.identity, now)
 	default:

@@ -49,24 +49,31 @@ func (p *transactor) beginProducer(id string) (*producer, error) {
 		}
 		idle.close()
 	}
-	pr, err := p.openProducer(kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout), kgo.MaxVersions(p.producerVersions()))
+	pr, _, err := p.beginNewProducer(id)
+	return pr, err
+}
+
+// beginNewProducer creates a client, initializes the id and begins a transaction. The brokers
+// learn of the transaction with its first record.
+func (p *txnOutput) beginNewProducer(id string, opts ...kgo.Opt) (pr *producer, identity producerIdentity, err error) {
+	pr, err = p.openProducer(append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout), kgo.MaxVersions(p.producerVersions()))...)
 	if err != nil {
-		return nil, err
+		return nil, identity, err
 	}
-	if _, err = p.initialize(pr); err == nil {
+	if identity, err = p.initialize(pr); err == nil {
 		err = pr.client.BeginTransaction()
 	}
 	if err != nil {
 		pr.close()
 		if errors.Is(err, kerr.InvalidTransactionTimeout) {
-			return nil, &TransactionTimeoutError{Timeout: p.config.timeout}
+			return nil, identity, &TransactionTimeoutError{Timeout: p.config.timeout}
 		}
 		if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 			err = fmt.Errorf("%w; allow Write on the transactional ids with the prefix %q", err, p.config.prefix+".")
 		}
-		return nil, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.refused(err))
+		return nil, identity, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.refused(err))
 	}
-	return pr, nil
+	return pr, identity, nil
 }
 
 // restart begins the next transaction on an idle client. It returns false if the client
@@ -102,7 +109,7 @@ func (i producerIdentity) follows(t Transaction) bool {
 }
 
 // initialize waits until the client has its producer id and epoch.
-func (p *transactor) initialize(pr *producer) (now producerIdentity, err error) {
+func (p *txnOutput) initialize(pr *producer) (now producerIdentity, err error) {
 	err = p.txnClient.retryRequest(pr.produced.ctx, "beginning a Kafka transaction", func(ctx context.Context) (err error) {
 		now.id, now.epoch, err = pr.client.ProducerID(ctx)
 		return err
@@ -116,7 +123,7 @@ func (p *transactor) initialize(pr *producer) (now producerIdentity, err error) 
 // producerVersions limits InitProducerID to version 2, the last without the previous
 // epoch. With that field, a broker with the second protocol takes the request for a
 // repetition and does not raise the epoch.
-func (p *transactor) producerVersions() *kversion.Versions {
+func (p *txnOutput) producerVersions() *kversion.Versions {
 	versions := kversion.Stable()
 	if own := p.targets.options.maxVersions; own != nil {
 		versions = new(kversion.Versions)

@@ -36,6 +36,33 @@ type sinkConfig struct {
 	// skipUnwritable is also true with a deadLetterTopic.
 	skipUnwritable  bool
 	deadLetterTopic string
+	// deliveryOption names the option that has set delivery, if any.
+	deliveryOption string
+	// writeAhead is true for a WriteAheadSink. markerTopic is empty unless MarkerTopic or WriteAhead
+	// has set it.
+	writeAhead  bool
+	markerTopic string
+}
+
+// check returns the error of an invalid option, or of options that contradict each other.
+func (c *sinkConfig) check() error {
+	switch {
+	case c.err != nil:
+		return c.err
+	case !c.writeAhead && c.markerTopic != "":
+		return invalid("kafka sink: kafka.MarkerTopic has no effect without WriteAhead; call WriteAhead on the sink, or remove the option")
+	case !c.writeAhead:
+		return nil
+	case c.prefix == "":
+		return invalid("kafka sink: WriteAhead needs a prefix for transactional ids")
+	case c.deliveryOption != "":
+		return invalid(fmt.Sprintf("kafka sink: WriteAhead selects the delivery and cannot be combined with kafka.%s; remove the option", c.deliveryOption))
+	case c.witness:
+		return invalid("kafka sink: WriteAhead cannot be combined with kafka.Witness, because the marker proves each commit; remove the option")
+	case c.markerTopic == c.topic || c.markerTopic == c.deadLetterTopic:
+		return invalid(fmt.Sprintf("kafka sink: the marker topic %s also receives the sink's records; choose another topic with kafka.MarkerTopic", c.markerTopic))
+	}
+	return nil
 }
 
 // defaultTransactionTimeout is the largest that brokers allow by default.
@@ -124,25 +151,26 @@ func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
 // NoGuarantee makes the sink not wait for acknowledgements at checkpoints. A failure may lose or
 // duplicate records.
 func NoGuarantee() SinkOption {
-	return sinkOption(func(c *sinkConfig) { c.delivery = connector.None })
+	return sinkOption(func(c *sinkConfig) { c.delivery, c.deliveryOption = connector.None, "NoGuarantee" })
 }
 
 // AtLeastOnce makes the sink wait at each checkpoint until all records are acknowledged. A failure
 // may duplicate records. It is the default.
 func AtLeastOnce() SinkOption {
-	return sinkOption(func(c *sinkConfig) { c.delivery = connector.AtLeastOnce })
+	return sinkOption(func(c *sinkConfig) { c.delivery, c.deliveryOption = connector.AtLeastOnce, "AtLeastOnce" })
 }
 
 // ExactlyOnce makes the sink write in transactions, one per subtask and checkpoint, and commit them
 // when the checkpoint is complete. The job must have checkpoints. Consumers must use the
 // read_committed isolation level, and see a record after up to one checkpoint interval plus the
-// duration of the checkpoint.
+// duration of the checkpoint. An outage that exceeds the TransactionTimeout can lose records;
+// [TopicSink.WriteAhead] has no such limit.
 //
 // The transactional ids begin with prefix, unescaped, which must not be empty. The prefix serves
 // only ACLs and operators: Weir keeps the ids of different jobs distinct by itself.
 func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
-		c.delivery, c.prefix = connector.ExactlyOnce, prefix
+		c.delivery, c.deliveryOption, c.prefix = connector.ExactlyOnce, "ExactlyOnce", prefix
 		if prefix == "" {
 			c.err = invalid("kafka sink: ExactlyOnce needs a prefix for transactional ids")
 		}
@@ -154,6 +182,9 @@ func ExactlyOnce(prefix string) SinkOption {
 // together: if the brokers abort a transaction of a completed checkpoint, its records are lost. It
 // must not exceed the brokers' transaction.max.timeout.ms. The default is 15 minutes, the most that
 // brokers allow by default.
+//
+// With [TopicSink.WriteAhead], the timeout must exceed only the time that publishing one batch
+// takes, and no record is lost if it expires.
 func TransactionTimeout(d time.Duration) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.timeout = d
@@ -174,8 +205,8 @@ func (s *TopicSink[T]) CommittableCodec() codec.Codec[twophase.Committable[Trans
 // NewWriter creates the writer of one subtask. It waits for the brokers, up to the StartTimeout,
 // and checks their version, the topics and the transaction timeout.
 func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, twophase.Committable[Transaction]], error) {
-	if s.config.err != nil {
-		return nil, s.config.err
+	if err := s.config.check(); err != nil {
+		return nil, err
 	}
 	if s.config.delivery == connector.ExactlyOnce {
 		return s.transactions().NewWriter(ctx)
@@ -185,8 +216,8 @@ func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T,
 
 // NewCommitter creates the committer. It returns nil unless the sink has ExactlyOnce.
 func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[twophase.Committable[Transaction]], error) {
-	if s.config.err != nil {
-		return nil, s.config.err
+	if err := s.config.check(); err != nil {
+		return nil, err
 	}
 	if s.config.delivery != connector.ExactlyOnce {
 		return nil, nil

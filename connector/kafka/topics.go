@@ -53,7 +53,7 @@ func (t *target) check(r *kgo.Record) error {
 // targets looks up and caches the topics of one writer. Only batchBytes may be called
 // from another goroutine.
 type targets struct {
-	ctx     connector.SinkContext
+	ctx     outputContext
 	config  *sinkConfig
 	options clientOptions
 	admin   *kgo.Client

@@ -248,7 +248,7 @@ func (e *txnClient) resolve(ctx context.Context, t Transaction, cause error) (ag
 	case err != nil:
 		return false, unknownOutcomeError(t, cause, err.Error())
 	case became == outcomeAborted:
-		return false, fmt.Errorf("%w (the commit returned %w)", lostError(t, d, time.Now()), cause)
+		return false, fmt.Errorf("%w (the commit returned %w); %s", lostError(t, d, time.Now()), cause, lostAdvice)
 	default:
 		return false, unknownOutcomeError(t, cause, fmt.Sprintf("state %s, producer %d epoch %d", d.State, d.ProducerID, d.ProducerEpoch))
 	}
@@ -284,7 +284,7 @@ func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
 	case err != nil:
 		return fmt.Errorf("outcome of transaction %s: %w", t, markFatal(err))
 	case became == outcomeAborted:
-		return lostError(t, d, time.Now())
+		return fmt.Errorf("%w; %s", lostError(t, d, time.Now()), lostAdvice)
 	}
 	return nil
 }
@@ -293,6 +293,9 @@ func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
 func (e *txnClient) unknownIDCause() string {
 	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.addresses())
 }
+
+// lostAdvice ends the message about an aborted transaction.
+const lostAdvice = "to prevent such a loss, use the sink's method WriteAhead instead of kafka.ExactlyOnce"
 
 // lostError returns the error for an aborted transaction. The brokers do not abort a transaction on
 // their own before its timeout, so the time indicates the cause.

@@ -37,8 +37,9 @@ func SkipUnwritable() SinkOption {
 }
 
 // DeadLetterTopic is SkipUnwritable, but also writes each of these records to another
-// topic, with the delivery of the sink: with ExactlyOnce, in the same transaction. They
-// are also counted as "recordsDeadLettered". The topic must exist and must not be compacted.
+// topic, with the delivery of the sink: with ExactlyOnce or WriteAhead, in the same
+// transaction. They are also counted as "recordsDeadLettered". The topic must exist and must
+// not be compacted.
 //
 // A dead letter has the key, value and headers of the record, the time of writing as its
 // timestamp, and the headers HeaderError, HeaderTopic and HeaderEventTime. If the element
@@ -104,7 +105,7 @@ type checkCounts struct {
 	cause  error
 }
 
-func (s *checkCounts) report(ctx connector.SinkContext) {
+func (s *checkCounts) report(ctx connector.Counter) {
 	if s.skipped > 0 {
 		connector.ReportSkipped(ctx, s.skipped, s.record, s.cause)
 	}
@@ -147,8 +148,11 @@ func (o *output) checkRecord(t *target, r *kgo.Record, now int64, outcome *check
 func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep bool, err error) {
 	onPurpose := errors.Is(cause, ErrSkip)
 	if !onPurpose && !o.config.skipUnwritable {
-		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w; to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic",
-			describe(r), cause))
+		const remedy = "to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic"
+		if o.config.writeAhead {
+			return false, recordError(r, fmt.Errorf("topic %q: %w; %s", r.Topic, cause, remedy))
+		}
+		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w; %s", describe(r), cause, remedy))
 	}
 	keep = !onPurpose && o.deadLetters != nil
 	if outcome.skipped++; outcome.skipped == 1 {
@@ -200,6 +204,20 @@ func eventTimeHeader(r *kgo.Record) kgo.RecordHeader {
 
 // head returns the first n bytes of b, or all of b.
 func head(b []byte, n int) []byte { return b[:min(n, len(b))] }
+
+// recordError returns the error of a write-ahead sink for a record that cannot be written.
+func recordError(r *kgo.Record, cause error) *connector.RecordError {
+	e := &connector.RecordError{Key: string(r.Key), EventTime: timestampOf(r), Err: cause}
+	for _, h := range r.Headers {
+		if h.Key != HeaderEventTime {
+			continue
+		}
+		if original, err := strconv.ParseInt(string(h.Value), 10, 64); err == nil {
+			e.EventTime = original
+		}
+	}
+	return e
+}
 
 // describe identifies a record in messages.
 func describe(r *kgo.Record) string {

@@ -1,0 +1,109 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+)
+
+// logRecordCodec encodes a record for the write-ahead log; see docs/format/kafka-write-ahead.md. The
+// timestamp is not included, because the log stores it as the event time of the entry.
+type logRecordCodec struct{}
+
+func (logRecordCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.record", Version: 1} }
+
+func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {
+	dst = binary.AppendVarint(appendString(dst, r.Topic), int64(r.Partition))
+	dst = appendNullable(appendNullable(dst, r.Key), r.Value)
+	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		dst = appendNullable(appendString(dst, h.Key), h.Value)
+	}
+	return dst, nil
+}
+
+func (logRecordCodec) Decode(src []byte) (*kgo.Record, error) {
+	r := new(kgo.Record)
+	return r, new(logRecordDecoder).decode(r, append([]byte{}, src...))
+}
+
+// timestampOf returns a record's timestamp in ms, or connector.NoTimestamp if it has none.
+func timestampOf(r *kgo.Record) int64 {
+	if r.Timestamp.IsZero() {
+		return connector.NoTimestamp
+	}
+	return r.Timestamp.UnixMilli()
+}
+
+// nullLength is the length of a nil key or value, which Kafka distinguishes from an empty one.
+const nullLength = -1
+
+func appendNullable(dst, b []byte) []byte {
+	if b == nil {
+		return binary.AppendVarint(dst, nullLength)
+	}
+	return append(binary.AppendVarint(dst, int64(len(b))), b...)
+}
+
+func (in *input) nullable() []byte {
+	if n := in.varint(); n != nullLength {
+		return in.bytes(n)
+	}
+	return nil
+}
+
+const (
+	// maxNames bounds the topic names and header keys that a decoder remembers.
+	maxNames = 1024
+	// headerBlock is the number of headers that a decoder allocates at once.
+	headerBlock = 256
+)
+
+// logRecordDecoder decodes the records of the log without an allocation per record.
+type logRecordDecoder struct {
+	topic   string
+	names   map[string]string
+	headers []kgo.RecordHeader // Allocated, but not used yet.
+}
+
+// decode fills a zero record, except for its timestamp. The record shares memory with src.
+func (d *logRecordDecoder) decode(r *kgo.Record, src []byte) error {
+	in := input{rest: src}
+	if topic := in.bytes(in.varint()); string(topic) != d.topic {
+		d.topic = d.name(topic)
+	}
+	r.Topic, r.Partition, r.Key, r.Value = d.topic, in.int32(), in.nullable(), in.nullable()
+	switch n := in.varint(); {
+	case n < 0 || n > int64(len(in.rest)/2): // A header takes at least two bytes.
+		in.fail(fmt.Errorf("invalid number of headers %d: %d bytes remain", n, len(in.rest)))
+	case n > 0:
+		if int64(len(d.headers)) < n {
+			d.headers = make([]kgo.RecordHeader, max(n, headerBlock))
+		}
+		r.Headers, d.headers = d.headers[:n:n], d.headers[n:]
+		for i := range r.Headers {
+			r.Headers[i] = kgo.RecordHeader{Key: d.name(in.bytes(in.varint())), Value: in.nullable()}
+		}
+	}
+	if err := in.end(); err != nil {
+		return fmt.Errorf("kafka record: %w", err)
+	}
+	return nil
+}
+
+// name returns b as a string, which it shares between records.
+func (d *logRecordDecoder) name(b []byte) string {
+	name, known := d.names[string(b)]
+	if !known {
+		if d.names == nil || len(d.names) >= maxNames {
+			d.names = map[string]string{}
+		}
+		name = string(b)
+		d.names[name] = name
+	}
+	return name
+}

@@ -1,0 +1,93 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// markerPartition holds all markers, so that adding partitions to the topic moves none of them.
+const markerPartition = 0
+
+// markerSegmentBytes is the segment.bytes of a marker topic that the sink creates. Brokers do not
+// compact the newest segment, which a new job must read completely.
+const markerSegmentBytes = "67108864"
+
+// markerTopic is the topic that holds the markers of write-ahead sinks.
+type markerTopic struct {
+	name   string
+	config *client
+	admin  *kgo.Client
+}
+
+// ensure creates the topic if it does not exist, and checks that it never deletes a marker. It
+// waits up to the StartTimeout.
+func (m markerTopic) ensure(ctx context.Context) error {
+	adm := kadm.NewClient(m.admin)
+	return m.explain(m.config.await(ctx, "checking the Kafka marker topic", func(ctx context.Context) error {
+		err := m.checkPolicy(ctx, adm)
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return err
+		}
+		settings := map[string]*string{"cleanup.policy": new("compact"), "segment.bytes": new(markerSegmentBytes)}
+		created, err := adm.CreateTopic(ctx, 1, -1, settings, m.name)
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return fmt.Errorf("create it with cleanup.policy=compact: %w (%s)", err, created.ErrMessage)
+		}
+		return m.checkPolicy(ctx, adm)
+	}))
+}
+
+func (m markerTopic) checkPolicy(ctx context.Context, adm *kadm.Client) error {
+	described, err := adm.DescribeTopicConfigs(ctx, m.name)
+	if err != nil {
+		return err
+	}
+	topic, err := described.On(m.name, nil)
+	if err = errors.Join(err, topic.Err); err != nil {
+		return err
+	}
+	var policy string
+	if i := slices.IndexFunc(topic.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" }); i >= 0 {
+		policy = topic.Configs[i].MaybeValue()
+	}
+	if policy != "compact" {
+		return connector.Fatal(fmt.Errorf("it has cleanup.policy=%s, so retention would delete markers and output would be repeated; "+
+			"set cleanup.policy=compact on the topic, or choose another topic with kafka.MarkerTopic", policy))
+	}
+	return nil
+}
+
+// explain adds the topic to an error, and the ACLs if the brokers deny access. It returns nil for nil.
+func (m markerTopic) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		err = fmt.Errorf("%w; allow Read, Write and DescribeConfigs on the topic, and also Create unless the topic exists", err)
+	}
+	return fmt.Errorf("kafka sink: marker topic %s: %w", m.name, markFatal(err))
+}
+
+// markerPartitioner sends markers to markerPartition even if kafka.Client has set a partitioner
+// that ignores the Partition field of records.
+type markerPartitioner struct {
+	topic  string
+	others kgo.Partitioner
+}
+
+func (p markerPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	if topic != p.topic {
+		return p.others.ForTopic(topic)
+	}
+	return kgo.BasicConsistentPartitioner(func(string) func(*kgo.Record, int) int {
+		return func(*kgo.Record, int) int { return markerPartition }
+	}).ForTopic(topic)
+}

@@ -1,0 +1,97 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+// publisher implements writeahead.Publisher.
+//
+// Kafka cannot compare and set a marker, so the publisher relies on fencing. All processes use the
+// same transactional id for a key, and each reads the marker after it has initialized the id. A
+// transaction can therefore commit only if no other process has published since that read.
+type publisher struct {
+	committer connector.CommitterContext
+	config    *sinkConfig
+	// session is nil after an error, so that the next try reads the marker and the settings of the
+	// topics again.
+	session *publishSession
+}
+
+// openPublisher checks the brokers and the marker topic.
+func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
+	// Each record in the log names its topic. A missing topic is a problem of its records.
+	config := *c
+	config.topic = ""
+	p := &publisher{committer: committer, config: &config}
+	if err := p.inSession(ctx, func(*publishSession) error { return nil }); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// inSession calls fn with the session, which it opens if necessary. It closes the session if fn
+// fails or ctx ends.
+func (p *publisher) inSession(ctx context.Context, fn func(*publishSession) error) (err error) {
+	isNew := p.session == nil
+	if isNew {
+		if p.session, err = newPublishSession(ctx, p.committer, p.config); err != nil {
+			return err
+		}
+	}
+	stop := context.AfterFunc(ctx, p.session.cancel)
+	if isNew {
+		err = p.session.connect()
+	}
+	if err == nil {
+		err = fn(p.session)
+	}
+	if !stop() || err != nil {
+		p.discard()
+	}
+	return err
+}
+
+func (p *publisher) discard() {
+	if p.session != nil {
+		p.session.close()
+		p.session = nil
+	}
+}
+
+func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahead.Marker, err error) {
+	err = p.inSession(ctx, func(s *publishSession) error {
+		err := s.claim(key)
+		m = s.marker
+		return err
+	})
+	return m, err
+}
+
+func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[*kgo.Record]) error {
+	if own := (logRecordCodec{}).Format(); b.Format.ID != own.ID || b.Format.Version != own.Version {
+		return connector.Fatal(fmt.Errorf("kafka sink: the write-ahead log holds records in format %s version %d, but the sink reads %s version %d; "+
+			"run the previous version of the job until it has published the log, and suspend it", b.Format.ID, b.Format.Version, own.ID, own.Version))
+	}
+	return p.inSession(ctx, func(s *publishSession) error {
+		if s.producer == nil || s.key != b.Key {
+			if err := s.claim(b.Key); err != nil {
+				return err
+			}
+		}
+		if s.marker != b.Previous {
+			return fmt.Errorf("kafka sink: the marker %s is %d instead of %d; another process of the job may have published", b.Key, s.marker, b.Previous)
+		}
+		return s.publish(b)
+	})
+}
+
+func (p *publisher) Close() error {
+	p.discard()
+	return nil
+}

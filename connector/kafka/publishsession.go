@@ -1,0 +1,278 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/killpoint"
+)
+
+const (
+	// A chunk of the log is produced when it has publishChunkRecords records or publishChunkBytes bytes.
+	publishChunkRecords = 1024
+	publishChunkBytes   = 1 << 20
+	// maxPublishBuffer bounds the unacknowledged bytes, which keep their segments in memory.
+	// kgo.MaxBufferedBytes is not used, because it rejects a record that exceeds it.
+	maxPublishBuffer = 16 << 20
+	// abortTimeout bounds the abort of a transaction that has failed.
+	abortTimeout = 2 * time.Second
+)
+
+// publishSession holds the clients of a publisher and what they know about the cluster. It must be
+// closed after any error.
+type publishSession struct {
+	txnOutput
+	job     string
+	markers markerTopic
+	// cancel interrupts the session permanently. It may be called from any goroutine.
+	cancel  context.CancelFunc
+	decoder logRecordDecoder
+
+	// producer is nil, or has begun a transaction under the transactional id of key. As long as the
+	// brokers accept its identity, the stored marker is marker.
+	producer *producer
+	identity producerIdentity
+	key      writeahead.Key
+	marker   writeahead.Marker
+	// opened is when the current transaction got its first record, or zero if it has none.
+	opened time.Time
+}
+
+// publishContext lets an output work for a committer.
+type publishContext struct {
+	connector.CommitterContext
+	ctx context.Context
+}
+
+func (c publishContext) Context() context.Context { return c.ctx }
+func (c publishContext) Subtask() int             { return 0 }
+
+// newPublishSession does not connect. The session takes only the values of ctx: the job's
+// configuration and the receiver of its reports.
+func newPublishSession(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (*publishSession, error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	o, err := newOutput(publishContext{committer, ctx}, c)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	return &publishSession{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, job: committer.Job(), cancel: cancel}, nil
+}
+
+func (s *publishSession) connect() error {
+	if err := s.startTransactional(); err != nil {
+		return err
+	}
+	s.markers = markerTopic{s.config.markerTopic, &s.config.client, s.targets.admin}
+	return s.markers.ensure(s.ctx.Context())
+}
+
+// claim initializes the transactional id of a key with a new producer, and then reads the marker.
+// The initialization fences all other producers of the id, and returns only when their last
+// transaction is committed or aborted.
+func (s *publishSession) claim(key writeahead.Key) (err error) {
+	s.closeProducer()
+	partitioner := kgo.RecordPartitioner(markerPartitioner{s.markers.name, s.targets.options.partitioner})
+	if s.producer, s.identity, err = s.beginNewProducer(writeAheadID(s.config.prefix, key), partitioner); err != nil {
+		return err
+	}
+	killpoint.Reach("kafkalog.fenced")
+	s.key = key
+	s.marker, err = s.markers.read(s.ctx.Context(), key)
+	return err
+}
+
+// publish writes the records and the marker of a batch in one transaction.
+func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
+	err := s.produceRecords(b)
+	if err == nil {
+		err = s.produceMarker(b.Marker)
+	}
+	if err == nil {
+		killpoint.Reach("kafkalog.produced")
+		err = s.commit()
+	}
+	if err != nil {
+		err = s.addRemedy(err)
+		s.abort()
+		return err
+	}
+	s.marker, s.opened = b.Marker, time.Time{}
+	if !s.beginNext() {
+		s.closeProducer()
+	}
+	return nil
+}
+
+// produceRecords returns when all records of the batch are acknowledged.
+func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error {
+	c, size := s.chunks.get(), 0
+	err := b.Encoded(s.ctx.Context(), func(data []byte, timestamp int64) error {
+		r := c.add()
+		if err := s.decoder.decode(r, data); err != nil {
+			return &connector.RecordError{Key: string(r.Key), EventTime: timestamp, Err: fmt.Errorf("decode it from the write-ahead log: %w; run the version of Weir that wrote the log", err)}
+		}
+		if timestamp != connector.NoTimestamp {
+			r.Timestamp = time.UnixMilli(timestamp)
+		}
+		if size += len(data); size < publishChunkBytes && len(c.records) < publishChunkRecords {
+			return nil
+		}
+		full := c
+		c, size = s.chunks.get(), 0
+		return s.produceChunk(full)
+	})
+	if err == nil {
+		err = s.produceChunk(c)
+	}
+	if err != nil {
+		return err
+	}
+	return s.explain(s.flush())
+}
+
+// produceChunk checks the records again, because their topics may have changed and their timestamps
+// have aged since they were stored.
+func (s *publishSession) produceChunk(c *chunk) error {
+	if err := s.explain(s.producer.produced.failure()); err != nil {
+		return err
+	}
+	if err := s.checkChunk(c); err != nil {
+		return err
+	}
+	s.send(c)
+	if s.producer.client.BufferedProduceBytes() > maxPublishBuffer {
+		return s.explain(s.flush())
+	}
+	return nil
+}
+
+// produceMarker is the last step before the commit, so that the transaction blocks the readers of
+// the shared marker topic as briefly as possible.
+func (s *publishSession) produceMarker(m writeahead.Marker) error {
+	value, err := encodeMarker(m, s.job)
+	if err != nil {
+		return err
+	}
+	c := s.chunks.get()
+	*c.add() = kgo.Record{Topic: s.markers.name, Partition: markerPartition, Key: []byte(s.key.String()), Value: value}
+	s.send(c)
+	return s.markers.explain(s.explain(s.flush()))
+}
+
+func (s *publishSession) send(c *chunk) {
+	if s.opened.IsZero() && len(c.records) > 0 {
+		s.opened = time.Now()
+	}
+	produce(s.producer.client, c, &s.producer.produced)
+}
+
+func (s *publishSession) flush() error {
+	return flush(s.ctx.Context(), s.producer.client, &s.producer.produced)
+}
+
+// commit commits the flushed transaction, unless the client library has initialized the
+// transactional id again, as it does to recover from some errors. That would have aborted earlier
+// records, and could have fenced a process that has moved the marker.
+func (s *publishSession) commit() error {
+	// The tracker has checked that all records have the same identity.
+	if wrote, _ := s.producer.produced.producedBy(); wrote != s.identity {
+		return errIdentity(s.identity, wrote)
+	}
+	ctx := s.producer.produced.ctx
+	now, err := s.currentIdentity(ctx)
+	if err == nil && now != s.identity {
+		return errIdentity(s.identity, now)
+	}
+	if err == nil {
+		r := s.config.newRetrier(ctx, "committing a Kafka transaction")
+		defer r.end()
+		err = r.send(ctx, func(ctx context.Context) error { return s.producer.client.EndTransaction(ctx, kgo.TryCommit) })
+	}
+	if err != nil {
+		// A refused login is not fatal here: the next session finds out whether it is permanent.
+		return fmt.Errorf("kafka sink: commit transaction %s at %s: %w", writeAheadID(s.config.prefix, s.key), s.config.addresses(), err)
+	}
+	return nil
+}
+
+func (s *publishSession) currentIdentity(ctx context.Context) (now producerIdentity, err error) {
+	now.id, now.epoch, err = s.producer.client.ProducerID(ctx)
+	return now, err
+}
+
+// beginNext begins the next transaction after a commit. It returns false if the marker must be read
+// again, as when the epochs of the producer id are exhausted.
+//
+// A commit raises the epoch by one with the second protocol. With the first protocol it keeps the
+// epoch, but the library initializes the id again when the cluster changes its protocol. An
+// initialization by another process in between would raise the epoch further.
+func (s *publishSession) beginNext() bool {
+	ctx, cancel := context.WithTimeout(s.producer.produced.ctx, requestTimeout)
+	defer cancel()
+	now, err := s.currentIdentity(ctx)
+	if step := int(now.epoch) - int(s.identity.epoch); err != nil || now.id != s.identity.id || step < 0 || step > 1 {
+		return false
+	}
+	s.identity = now
+	s.producer.produced.forgetIdentity()
+	return s.producer.client.BeginTransaction() == nil
+}
+
+// addRemedy completes the error of the current transaction.
+func (s *publishSession) addRemedy(err error) error {
+	failure, refused := errors.AsType[*produceError](err)
+	age := time.Since(s.opened)
+	switch {
+	case refused && failure.topic != s.markers.name && errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("%w; allow Write on the topic", err)
+	case errors.Is(err, connector.ErrFatal):
+		return fmt.Errorf("%w; the records remain in the write-ahead log, and the next start publishes them", err)
+	case s.ctx.Context().Err() != nil:
+		return err
+	case !s.opened.IsZero() && age >= s.config.timeout:
+		return fmt.Errorf("%w; the transaction took %v, but kafka.TransactionTimeout is %v; nothing is lost, and if this repeats, raise the timeout or pass a lower writeahead.MaxBatchBytes to WriteAhead",
+			err, age.Round(time.Millisecond), s.config.timeout)
+	case isTxnEnded(err):
+		return fmt.Errorf("%w; another process of the job has used the transactional id, or the id has expired; nothing is lost", err)
+	}
+	return err
+}
+
+// abort tries to abort the failed transaction. The next claim would abort it too, but if the job
+// ends, the transaction would block consumers until its timeout. The request names the producer's
+// epoch, so it cannot affect a transaction of another process.
+func (s *publishSession) abort() {
+	txn := Transaction{ID: writeAheadID(s.config.prefix, s.key), ProducerID: s.identity.id, Epoch: s.identity.epoch, EndTxn: s.targets.apis.endTxnVersion()}
+	s.closeProducer()
+	if s.opened.IsZero() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx.Context()), abortTimeout)
+	defer cancel()
+	if err := s.txnClient.abort(ctx, txn); err != nil {
+		s.ctx.Logger().Warn("cannot abort a failed transaction; it may block read_committed consumers until the job publishes again or its timeout expires, but no data is lost",
+			"transaction", txn.ID, "kafka.TransactionTimeout", s.config.timeout, "error", err)
+	}
+}
+
+func (s *publishSession) closeProducer() {
+	if s.producer != nil {
+		s.producer.close()
+		s.producer = nil
+	}
+}
+
+func (s *publishSession) close() {
+	s.closeProducer()
+	s.txnClient.close()
+	s.output.close()
+	s.cancel()
+}
