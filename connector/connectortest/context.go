@@ -1,7 +1,8 @@
 // Package connectortest runs sources and sinks without the engine, for testing connectors.
 //
-// [TestSource] is the acceptance suite for sources. [StartSource] returns a run that a test drives
-// step by step. [Context] stands in for the engine in tests of writers and committers.
+// [TestSource] and [TestSink] are the acceptance suites for sources and sinks. [StartSource] returns
+// a run that a test drives step by step. [Context] stands in for the engine in tests of writers and
+// committers.
 package connectortest
 
 import (
