@@ -1,0 +1,201 @@
+package filesink
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/killpoint"
+)
+
+// committer gives closed files their final names and records the committed lengths of open files.
+// A paused process may repeat any step at any time, so each step is idempotent, and a length record
+// is deleted only after a higher record or the final file exists.
+type committer struct {
+	ctx    connector.CommitterContext
+	config *config
+	// deadLetterStore is nil if the sink has no dead letters.
+	store, deadLetterStore store
+	// inherited holds the last known attempt of each lineage that the job had before its checkpoint
+	// directory was moved or copied. The next sweep finishes the open files of these lineages.
+	inherited map[string]int64
+	// recovered is true after the first sweep.
+	recovered bool
+}
+
+func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committer[Committable], error) {
+	if c.err != nil {
+		return nil, c.err
+	}
+	m := &committer{ctx: ctx, config: c, store: c.to.open(), inherited: map[string]int64{}}
+	if c.deadLetters != nil {
+		m.deadLetterStore = c.deadLetters.open()
+	}
+	return m, nil
+}
+
+// Commit implements connector.Committer.
+func (c *committer) Commit(ctx context.Context, committables []Committable) error {
+	return c.forEach(committables, func(in store, f *fileState) error {
+		killpoint.Reach("commit.send")
+		commit := c.commitClosed
+		if f.Open {
+			commit = c.commitOpen
+		}
+		err := commit(ctx, in, f)
+		if err == nil {
+			killpoint.Reach("commit.sent")
+		}
+		return err
+	})
+}
+
+// Inspect implements connector.Inspector.
+func (c *committer) Inspect(ctx context.Context, committables []Committable) error {
+	return c.forEach(committables, func(in store, f *fileState) error {
+		_, err := inspect(ctx, in, f)
+		return err
+	})
+}
+
+// forEach calls fn for each committable. It continues after errors that are the final outcome of
+// one committable.
+func (c *committer) forEach(committables []Committable, fn func(store, *fileState) error) error {
+	var failed []error
+	for i := range committables {
+		f, in := &committables[i].file, c.store
+		if f.DeadLetters {
+			if in = c.deadLetterStore; in == nil {
+				return connector.Fatal(fmt.Errorf("the snapshot holds the %s, but the sink has no destination for dead letters; "+
+					"run the job once more with its previous filesink.DeadLetters option", committables[i]))
+			}
+		}
+		if err := fn(in, f); err != nil {
+			failed = append(failed, &connector.CommitError{Index: i, Err: err})
+			if !isFinalOutcome(err) {
+				break
+			}
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func isFinalOutcome(err error) bool {
+	return errors.Is(err, connector.ErrTransactionLost) || errors.Is(err, connector.ErrTransactionUnknown)
+}
+
+func (c *committer) commitClosed(ctx context.Context, in store, f *fileState) error {
+	if err := c.publish(ctx, in, f); err != nil {
+		return err
+	}
+	if f.Previous > 0 {
+		if err := in.remove(ctx, f.lengthName(f.Previous)); err != nil {
+			return err
+		}
+	}
+	return in.removeStaged(ctx, f)
+}
+
+func (c *committer) commitOpen(ctx context.Context, in store, f *fileState) error {
+	if attempt, _ := attemptOf(f.ID); f.Lineage != c.ctx.Lineage() || attempt != c.ctx.Attempt() {
+		if placed, err := inspect(ctx, in, f); placed || err != nil {
+			return err
+		}
+		if f.Lineage != c.ctx.Lineage() {
+			c.inherited[f.Lineage] = max(c.inherited[f.Lineage], attempt)
+		}
+	}
+	record, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	err = in.put(ctx, f.lengthName(f.Length), record)
+	if err == nil {
+		killpoint.Reach("filesink.recorded")
+		err = in.checkStaged(ctx, f, true)
+	}
+	if isAbsent(err) {
+		// A newer attempt may have finished the file while this process was paused.
+		if err := in.remove(ctx, f.lengthName(f.Length)); err != nil {
+			return err
+		}
+		return checkFinal(ctx, in, f, err)
+	}
+	if err != nil || f.Previous == 0 {
+		return err
+	}
+	return in.remove(ctx, f.lengthName(f.Previous))
+}
+
+// publish makes the committed bytes of a file visible under its final name.
+func (c *committer) publish(ctx context.Context, in store, f *fileState) error {
+	size, err := in.place(ctx, f)
+	if isAbsent(err) {
+		return checkFinal(ctx, in, f, err) // Another process may have published the file meanwhile.
+	}
+	if err != nil {
+		return err
+	}
+	if err := checkSize(in, f, size); err != nil {
+		return err
+	}
+	killpoint.Reach("filesink.placed")
+	c.ctx.Count("filesCommitted", 1)
+	return nil
+}
+
+// inspect returns the error that a commit would return, and reports whether the final file exists.
+func inspect(ctx context.Context, in store, f *fileState) (placed bool, err error) {
+	size, err := in.size(ctx, f.finalName())
+	if err == nil {
+		return true, checkSize(in, f, size)
+	}
+	if !errors.Is(err, errMissing) {
+		return false, err
+	}
+	if err = in.checkStaged(ctx, f, false); isAbsent(err) {
+		return true, checkFinal(ctx, in, f, err)
+	}
+	return false, err
+}
+
+// isAbsent reports whether err means that staged data is incomplete.
+func isAbsent(err error) bool { return errors.Is(err, errMissing) || errors.Is(err, errTruncated) }
+
+// checkFinal decides the outcome for a file whose staged data is absent.
+func checkFinal(ctx context.Context, in store, f *fileState, absent error) error {
+	size, err := in.size(ctx, f.finalName())
+	switch {
+	case err == nil:
+		return checkSize(in, f, size)
+	case !errors.Is(err, errMissing):
+		return err
+	case errors.Is(absent, errTruncated):
+		return fmt.Errorf("%w: the staged file %s/%s is shorter than the %d bytes that were synced; restore it from a backup",
+			connector.ErrTransactionLost, in, f.stagedName(dataSuffix), f.Length)
+	}
+	return fmt.Errorf("%w: the file %s/%s does not exist, and its staged data %s is missing or incomplete; "+
+		"either a consumer has moved the file, or the staged data was deleted, or the sink's destination has changed; "+
+		"put the file back or return to the previous destination",
+		connector.ErrTransactionUnknown, in, f.finalName(), f.stagedName(dataSuffix))
+}
+
+// checkSize checks the size of a final file. A file that was open may have grown before it ended.
+func checkSize(in store, f *fileState, size int64) error {
+	if size == f.Length || f.Open && size > f.Length {
+		return nil
+	}
+	return fmt.Errorf("%w: the file %s/%s exists with %d bytes instead of %d, and the sink never overwrites a file; "+
+		"move the file away, so that the sink can publish its staged data",
+		connector.ErrTransactionUnknown, in, f.finalName(), size, f.Length)
+}
+
+// Close implements connector.Committer.
+func (c *committer) Close() error {
+	if c.deadLetterStore == nil {
+		return c.store.Close()
+	}
+	return errors.Join(c.store.Close(), c.deadLetterStore.Close())
+}

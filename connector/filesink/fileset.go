@@ -1,0 +1,243 @@
+package filesink
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/killpoint"
+)
+
+const (
+	// encoderBudget limits the bytes that all encoders of a subtask buffer together.
+	encoderBudget = 64 << 20
+	// discardTimeout bounds the deletion of uncommitted files when a writer closes.
+	discardTimeout = 5 * time.Second
+)
+
+// fileSet holds the files of one subtask. It is the part of a writer that needs no type parameter.
+type fileSet struct {
+	ctx    connector.SinkContext
+	config *config
+	// deadLetterStore is nil if the sink has no dead letters.
+	store, deadLetterStore store
+	token                  uint64
+	opened                 int64
+
+	// files holds all open files in the order of their creation, including deadLetters.
+	files       []*openFile
+	byFolder    map[string]*openFile
+	deadLetters *openFile
+	// closed holds the files that were closed since the last PreCommit.
+	closed []Committable
+	// uses counts the calls of use. It is the clock for finding the least recently used file.
+	uses int64
+	// runFolder is the folder of the run of records that Write is collecting.
+	runFolder   []byte
+	warnedLimit bool
+}
+
+func newFileSet(ctx connector.SinkContext, c *config) (*fileSet, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
+	s := &fileSet{ctx: ctx, config: c, store: c.to.open(), token: rand.Uint64(), byFolder: map[string]*openFile{}}
+	if c.deadLetters != nil {
+		s.deadLetterStore = c.deadLetters.open()
+	}
+	return s, nil
+}
+
+// use returns the open file of a folder, or nil.
+func (s *fileSet) use(folder []byte) *openFile {
+	f := s.byFolder[string(folder)]
+	if f != nil {
+		s.uses++
+		f.lastUsed = s.uses
+	}
+	return f
+}
+
+// openRecordFile opens the file of a folder. The caller must set its encoder.
+func (s *fileSet) openRecordFile(folder string) (*openFile, error) {
+	if len(s.byFolder) >= s.config.maxOpenFiles {
+		if err := s.closeLeastRecentlyUsed(); err != nil {
+			return nil, err
+		}
+	}
+	f, err := s.open(s.store, fileState{Folder: folder, Extension: s.config.extension}, s.config.compression)
+	if err != nil {
+		return nil, err
+	}
+	s.uses++
+	s.byFolder[folder], f.lastUsed = f, s.uses
+	return f, nil
+}
+
+func (s *fileSet) closeLeastRecentlyUsed() error {
+	var oldest *openFile
+	for _, f := range s.byFolder {
+		if oldest == nil || f.lastUsed < oldest.lastUsed {
+			oldest = f
+		}
+	}
+	s.ctx.Count("filesClosedEarly", 1)
+	if !s.warnedLimit {
+		s.warnedLimit = true
+		s.ctx.Logger().Warn("the file sink closes files early because it writes to too many folders at once, which can create many small files; "+
+			"key the stream by the folder, or raise filesink.MaxOpenFiles", "limit", s.config.maxOpenFiles)
+	}
+	return s.closeFile(oldest)
+}
+
+func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, error) {
+	state.Version, state.Lineage, state.Operator = formatVersion, s.ctx.Lineage(), s.ctx.Operator()
+	state.ID = fileID(s.ctx.Attempt(), s.ctx.Subtask(), s.opened, s.token)
+	s.opened++
+	compressor, err := how.newCompressor()
+	if err != nil {
+		return nil, err
+	}
+	f := &openFile{state: state, store: in, compressor: compressor, opened: time.Now()}
+	killpoint.Reach("transaction.begin")
+	if f.data.stagedData, err = in.create(s.ctx.Context(), &f.state); err != nil {
+		return nil, err
+	}
+	killpoint.Reach("transaction.begun")
+	s.files = append(s.files, f)
+	return f, nil
+}
+
+func (s *fileSet) rollBySize(f *openFile) error {
+	if f.records == 0 || f.size() < s.config.rollSize {
+		return nil
+	}
+	return s.closeFile(f)
+}
+
+// closeFile ends a file, so that the next checkpoint commits it. A file that has received only bad
+// records is deleted.
+func (s *fileSet) closeFile(f *openFile) error {
+	if f.records > 0 {
+		if err := f.sync(f.encoder.Close); err != nil {
+			return err
+		}
+	}
+	s.files = slices.DeleteFunc(s.files, func(other *openFile) bool { return other == f })
+	if f == s.deadLetters {
+		s.deadLetters = nil
+	} else {
+		delete(s.byFolder, f.state.Folder)
+	}
+	if err := f.data.close(); err != nil {
+		return err
+	}
+	if f.records == 0 {
+		return f.store.removeStaged(s.ctx.Context(), &f.state)
+	}
+	s.closed = append(s.closed, Committable{f.state})
+	return nil
+}
+
+// limitMemory flushes the fullest encoders until all encoders are within their budget.
+func (s *fileSet) limitMemory() error {
+	for range s.files {
+		var total, largest int64
+		var fullest *openFile
+		for _, f := range s.files {
+			buffered := f.encoder.Buffered()
+			if total += buffered; buffered > largest {
+				largest, fullest = buffered, f
+			}
+		}
+		if total <= encoderBudget {
+			break
+		}
+		if err := fullest.drain(fullest.encoder.Flush); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Finish implements connector.Finisher.
+func (s *fileSet) Finish(context.Context) error { return s.flush(0) }
+
+// Flush implements connector.Writer.
+func (s *fileSet) Flush(context.Context) error { return s.flush(s.config.rollAge) }
+
+// flush closes the files that have reached an age, and syncs the other files.
+func (s *fileSet) flush(age time.Duration) error {
+	if len(s.files) == 0 {
+		return nil
+	}
+	killpoint.Reach("precommit.flush")
+	for _, f := range slices.Clone(s.files) {
+		var err error
+		if f == s.deadLetters || f.records == 0 || time.Since(f.opened) >= age {
+			err = s.closeFile(f)
+		} else {
+			err = f.sync(f.encoder.Flush)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	killpoint.Reach("precommit.flushed")
+	return nil
+}
+
+// PreCommit implements connector.Writer. An open file that has not grown needs no committable,
+// because its previous committable records the same length.
+func (s *fileSet) PreCommit(int64) ([]Committable, error) {
+	committables := s.closed
+	s.closed = nil
+	for _, f := range s.files {
+		if f.state.Length > f.state.Previous {
+			state := f.state
+			state.Open = true
+			committables = append(committables, Committable{state})
+			f.state.Previous = f.state.Length
+		}
+	}
+	if len(committables) > 0 {
+		killpoint.Reach("precommit.done")
+	}
+	return committables, nil
+}
+
+// Committed implements connector.Writer.
+func (s *fileSet) Committed(int64) error { return nil }
+
+// Close implements connector.Writer. It deletes the files that no committable refers to, which
+// frees their space even if the job does not start again.
+func (s *fileSet) Close() error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx.Context()), discardTimeout)
+	defer cancel()
+	var errs []error
+	for _, f := range s.files {
+		errs = append(errs, f.data.close())
+		s.closed = append(s.closed, Committable{f.state})
+	}
+	for _, c := range s.closed {
+		if c.file.Previous > 0 {
+			continue
+		}
+		in := s.store
+		if c.file.DeadLetters {
+			in = s.deadLetterStore
+		}
+		if err := in.removeStaged(ctx, &c.file); err != nil {
+			s.ctx.Logger().Warn("cannot delete uncommitted files; the next attempt deletes them", "error", err)
+			break
+		}
+	}
+	s.files, s.closed = nil, nil
+	if s.deadLetterStore != nil {
+		errs = append(errs, s.deadLetterStore.Close())
+	}
+	return errors.Join(append(errs, s.store.Close())...)
+}

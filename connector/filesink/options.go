@@ -1,0 +1,123 @@
+package filesink
+
+import (
+	"strings"
+	"time"
+)
+
+// Option configures a [Sink].
+type Option func(*config)
+
+type config struct {
+	to          Destination
+	deadLetters *Destination
+	// extension ends the final names. It includes the extension of the compression.
+	extension    string
+	compression  Compression
+	rollSize     int64
+	rollAge      time.Duration
+	maxOpenFiles int
+	// layout is the argument of FolderByTime. All times within one layoutUnit of milliseconds have
+	// the same folder.
+	layout     string
+	layoutUnit int64
+	err        error
+}
+
+func newConfig(to Destination, opts []Option) config {
+	c := config{to: to, rollSize: 128 << 20, maxOpenFiles: 64}
+	for _, opt := range opts {
+		opt(&c)
+	}
+	if err := to.validate(); err != nil {
+		c.invalid("%w", err)
+	}
+	return c
+}
+
+// RollSize closes a file when it has reached this number of bytes, counted before [Compressed]
+// applies. The sink checks the size after groups of records, so a file can be slightly larger. The
+// default is 128 MiB.
+func RollSize(bytes int64) Option {
+	return func(c *config) {
+		if c.rollSize = bytes; bytes < 1 {
+			c.invalid("RollSize is %d; it must be positive", bytes)
+		}
+	}
+}
+
+// RollAge keeps a file open across checkpoints, and closes it at the first checkpoint after it has
+// reached this age in processing time. Records become visible only when their file is closed. A
+// savepoint, a stop, the end of the input and a recovery close all files.
+//
+// The default is 0, which closes all files at every checkpoint. Formats that are not appendable,
+// such as Parquet, always behave like that.
+func RollAge(age time.Duration) Option {
+	return func(c *config) {
+		if c.rollAge = age; age < 0 {
+			c.invalid("RollAge is %s; it must not be negative", age)
+		}
+	}
+}
+
+// MaxOpenFiles limits the number of files that each subtask writes at the same time, which is one
+// per folder. At the limit, the subtask closes the file that it has not written for the longest
+// time. The default is 64.
+func MaxOpenFiles(n int) Option {
+	return func(c *config) {
+		if c.maxOpenFiles = n; n < 1 {
+			c.invalid("MaxOpenFiles is %d; it must be positive", n)
+		}
+	}
+}
+
+// Compressed compresses each file as a whole and adds ".gz" or ".zst" to its name. The default is
+// [Uncompressed].
+func Compressed(how Compression) Option {
+	return func(c *config) {
+		if how < Uncompressed || how > Zstd {
+			c.invalid("the compression %d is not one of Uncompressed, Gzip and Zstd", how)
+			return
+		}
+		c.compression = how
+	}
+}
+
+// FolderByTime writes each record to the folder of its event time in UTC. The layout is that of
+// [time.Time.Format], for example "2006/01/02" or, in the style of Hive, "day=2006-01-02/hour=15".
+// A record without an event time is a bad record.
+func FolderByTime(layout string) Option {
+	return func(c *config) {
+		c.layout, c.layoutUnit = layout, unitOfLayout(layout)
+		example := time.Date(2031, time.March, 7, 8, 9, 10, 0, time.UTC).Format(layout)
+		if example == layout {
+			c.invalid("the layout %q of FolderByTime has no element of a time; use a layout of package time, such as \"2006-01-02/15\"", layout)
+		} else if err := checkFolder(example); err != nil {
+			c.invalid("the layout %q of FolderByTime is invalid: %w", layout, err)
+		}
+	}
+}
+
+// DeadLetters writes bad records to another destination instead of failing the job. Each bad record
+// becomes a JSON line with the members reason, key, event_time and record. These files are closed
+// at every checkpoint and committed exactly once, like the sink's other files.
+func DeadLetters(to Destination) Option {
+	return func(c *config) {
+		c.deadLetters = &to
+		if err := to.validate(); err != nil {
+			c.invalid("DeadLetters: %w", err)
+		} else if to.name == c.to.name {
+			c.invalid("the dead letters would be mixed with the records in %s; pass another directory to DeadLetters", to)
+		}
+	}
+}
+
+func validExtension(extension string) bool {
+	rest, dot := strings.CutPrefix(extension, ".")
+	return dot && rest != "" && len(rest) <= 64 && !strings.HasSuffix(rest, ".") &&
+		!strings.ContainsFunc(rest, func(r rune) bool { return r != '.' && !isAlphanumeric(r) })
+}
+
+func isAlphanumeric(r rune) bool {
+	return '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
+}

@@ -1,0 +1,106 @@
+// Package filesink writes records exactly once to files in a local directory, an object storage or
+// HDFS:
+//
+//	stream.To(visits, "archive", filesink.New(filesink.Local("/data/visits"), filesink.JSONLines[Visit](),
+//		filesink.FolderByTime("day=2006-01-02"), filesink.Compressed(filesink.Gzip)))
+//
+// A file appears under its final name when the checkpoint that covers its last record is complete,
+// and never changes afterwards. Until then its data is staged in the folder _weir of the
+// destination. docs/file-sink.md is the manual, and docs/format/file-sink.md specifies the staging
+// folder and the commit protocol.
+package filesink
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+)
+
+// Sink writes records of type T to files. It implements [connector.Sink].
+type Sink[T any] struct {
+	config
+	format Format[T]
+	folder func(T) string
+	key    func(T) string
+}
+
+// New returns a sink that writes files of a format to a destination. Several sinks and jobs may
+// share a destination. An invalid argument fails the job when it starts.
+func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
+	s := &Sink[T]{config: newConfig(to, opts), format: format}
+	if format == nil {
+		s.invalid("the format is nil; pass filesink.JSONLines[T](), for example")
+		return s
+	}
+	s.setFormat(format.Extension(), format.Appendable())
+	if encoder, err := format.NewEncoder(io.Discard); err != nil {
+		s.invalid("%w", err)
+	} else if err := encoder.Close(); err != nil {
+		s.invalid("%w", err)
+	}
+	return s
+}
+
+// WithFolder returns a copy of the sink that writes each record to the folder that the function
+// returns, such as "country=de" or "eu/de". The empty string is the destination itself. With
+// [FolderByTime], the folder of the event time is below this folder.
+//
+// A record is a bad record if its folder is not a relative, slash-separated path of valid UTF-8,
+// contains a backslash or a control character, or has an element that is empty or begins with "."
+// or "_". Several subtasks call the function concurrently.
+func (s *Sink[T]) WithFolder(folder func(T) string) *Sink[T] {
+	changed := *s
+	changed.folder = folder
+	return &changed
+}
+
+// WithKey returns a copy of the sink whose errors and dead letters identify a record by the result
+// of key.
+func (s *Sink[T]) WithKey(key func(T) string) *Sink[T] {
+	changed := *s
+	changed.key = key
+	return &changed
+}
+
+// Delivery returns [connector.ExactlyOnce].
+func (s *Sink[T]) Delivery() connector.Delivery { return connector.ExactlyOnce }
+
+// CommittableCodec returns the codec that stores committables in snapshots.
+func (s *Sink[T]) CommittableCodec() codec.Codec[Committable] { return committableCodec{} }
+
+// NewWriter creates the writer of one subtask.
+func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Committable], error) {
+	files, err := newFileSet(ctx, &s.config)
+	if err != nil {
+		return nil, err
+	}
+	return &writer[T]{fileSet: files, sink: s, folders: folderNamer{layout: s.layout, unit: s.layoutUnit}}, nil
+}
+
+// NewCommitter creates the committer.
+func (s *Sink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable], error) {
+	return newCommitter(ctx, &s.config)
+}
+
+// invalid records a mistake in the arguments of the sink.
+func (c *config) invalid(format string, args ...any) {
+	c.err = errors.Join(c.err, connector.Fatal(fmt.Errorf("file sink: "+format, args...)))
+}
+
+// setFormat checks the options against the format.
+func (c *config) setFormat(extension string, appendable bool) {
+	if !validExtension(extension) {
+		c.invalid("the extension %q of the format is invalid; it must be a dot followed by letters, digits and dots, such as \".csv\"", extension)
+	}
+	if c.compression != Uncompressed && strings.HasSuffix(extension, ".parquet") {
+		c.invalid("readers cannot open a Parquet file that is compressed as a whole; remove filesink.Compressed and pass a compression to parquet.SinkFormat")
+	}
+	c.extension = extension + c.compression.extension()
+	if !appendable {
+		c.rollAge = 0
+	}
+}

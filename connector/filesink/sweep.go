@@ -1,0 +1,159 @@
+package filesink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/killpoint"
+)
+
+// leftover is what an earlier attempt has left of one file in a staging directory.
+type leftover struct {
+	store store
+	// lengths holds the names of the length records in ascending order, and others the other names.
+	lengths, others []string
+	// keep is true if the file's writer may belong to a job that is still running.
+	keep bool
+}
+
+// Sweep implements connector.Committer. It finishes the open files of earlier attempts at their
+// committed lengths, and deletes everything else that these attempts have staged.
+func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
+	killpoint.Reach("sweep.list")
+	var notes []string
+	if !c.recovered {
+		var err error
+		if notes, err = c.readNotes(ctx); err != nil {
+			return err
+		}
+	}
+	leftovers, err := c.listLeftovers(ctx)
+	if err != nil {
+		return fmt.Errorf("list the staged files: %w", err)
+	}
+	killpoint.Reach("sweep.listed")
+	if err := stillNewest(); err != nil {
+		return err
+	}
+	killpoint.Reach("sweep.reread")
+	var failed []error
+	for _, l := range leftovers {
+		killpoint.Reach("sweep.abort")
+		if err := c.resolve(ctx, l); err != nil {
+			if failed = append(failed, err); !errors.Is(err, connector.ErrFatal) {
+				break
+			}
+		}
+		killpoint.Reach("sweep.aborted")
+	}
+	if len(failed) > 0 || c.recovered {
+		return errors.Join(failed...)
+	}
+	if err := c.replaceNotes(ctx, notes); err != nil {
+		return err
+	}
+	clear(c.inherited)
+	c.recovered = true
+	return nil
+}
+
+func (c *committer) listLeftovers(ctx context.Context) (all []*leftover, _ error) {
+	// owned holds the last attempt of each lineage whose staged files this job may delete.
+	owned := map[string]int64{}
+	for _, former := range c.ctx.FormerLineages() {
+		owned[former.Lineage] = former.LastAttempt
+	}
+	owned[c.ctx.Lineage()] = c.ctx.Attempt() - 1
+	lineages := maps.Clone(c.inherited)
+	maps.Copy(lineages, owned)
+	for _, in := range []store{c.store, c.deadLetterStore} {
+		if in == nil {
+			continue
+		}
+		for _, lineage := range slices.Sorted(maps.Keys(lineages)) {
+			dir := stagingDir(lineage, c.ctx.Operator())
+			names, err := in.list(ctx, dir)
+			if err != nil {
+				return nil, err
+			}
+			_, own := owned[lineage]
+			all = append(all, groupByFile(leftover{store: in, keep: !own}, dir, names, lineages[lineage])...)
+		}
+	}
+	return all, nil
+}
+
+// groupByFile returns a copy of template for each file of the attempts up to lastAttempt.
+func groupByFile(template leftover, dir string, names []string, lastAttempt int64) (files []*leftover) {
+	slices.Sort(names)
+	var current string
+	for _, name := range names {
+		id, _, _ := strings.Cut(strings.TrimPrefix(name, "_"), ".")
+		if attempt, ok := attemptOf(id); !ok || attempt > lastAttempt {
+			continue
+		}
+		if id != current {
+			current, files = id, append(files, new(template))
+		}
+		if l := files[len(files)-1]; strings.HasSuffix(name, lengthSuffix) {
+			l.lengths = append(l.lengths, dir+"/"+name)
+		} else {
+			l.others = append(l.others, dir+"/"+name)
+		}
+	}
+	return files
+}
+
+// resolve publishes the committed part of a file, and then deletes the file's staged entries. The
+// highest length record is deleted after the lower records and before the data, so that a sweep
+// that follows a crash finds either the same length or no length.
+func (c *committer) resolve(ctx context.Context, l *leftover) error {
+	if len(l.lengths) > 0 {
+		if found, err := c.finish(ctx, l.store, l.lengths[len(l.lengths)-1]); !found || err != nil {
+			return err
+		}
+	}
+	if l.keep {
+		return nil
+	}
+	for _, name := range slices.Concat(l.lengths, l.others) {
+		if err := l.store.remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	if len(l.lengths) == 0 {
+		c.ctx.Count("filesDiscarded", 1)
+	}
+	return nil
+}
+
+// finish publishes the file that a length record describes. found is false if another process has
+// deleted the record since the listing.
+func (c *committer) finish(ctx context.Context, in store, record string) (found bool, _ error) {
+	data, err := in.get(ctx, record)
+	if errors.Is(err, errMissing) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	f, err := parseFileState(data)
+	if err == nil && (!f.Open || f.lengthName(f.Length) != record) {
+		err = errors.New("its content does not match its name")
+	}
+	if err == nil {
+		if err = c.publish(ctx, in, &f); err == nil {
+			c.ctx.Logger().Info("finished a file that an earlier attempt left open", "file", in.String()+"/"+f.finalName(), "bytes", f.Length)
+			return true, nil
+		}
+		if !isFinalOutcome(err) {
+			return true, err
+		}
+	}
+	return true, connector.Fatal(fmt.Errorf("cannot finish the open file that %s/%s describes: %w; to continue without the file's records, delete that record", in, record, err))
+}

@@ -1,0 +1,104 @@
+package filesink
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// writer encodes the records of one subtask. Its fileSet implements the other methods of
+// connector.Writer.
+type writer[T any] struct {
+	*fileSet
+	sink    *Sink[T]
+	folders folderNamer
+}
+
+// Write implements connector.Writer. It passes runs of records with the same folder to the files.
+func (w *writer[T]) Write(records []T, times []int64) error {
+	if w.sink.folder == nil && w.sink.layout == "" {
+		if err := w.writeRun(nil, records, times); err != nil {
+			return err
+		}
+		return w.limitMemory()
+	}
+	start := 0
+	for i := range records {
+		var prefix string
+		if w.sink.folder != nil {
+			prefix = w.sink.folder(records[i])
+		}
+		folder, bad := w.folders.name(prefix, times[i])
+		if bad == nil && string(folder) == string(w.runFolder) {
+			continue
+		}
+		if err := w.writeRun(w.runFolder, records[start:i], times[start:i]); err != nil {
+			return err
+		}
+		start, w.runFolder = i, append(w.runFolder[:0], folder...)
+		if bad != nil {
+			if err := w.reject(records[i:i+1], times[i:], bad); err != nil {
+				return err
+			}
+			start++
+		}
+	}
+	if err := w.writeRun(w.runFolder, records[start:], times[start:]); err != nil {
+		return err
+	}
+	return w.limitMemory()
+}
+
+// writeRun writes records to one folder.
+func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
+	for len(records) > 0 {
+		f := w.use(folder)
+		if f == nil {
+			if bad := checkFolder(string(folder)); bad != nil {
+				return w.reject(records, times, bad)
+			}
+			var err error
+			if f, err = w.openIn(string(folder)); err != nil {
+				return err
+			}
+		}
+		group := records[:min(len(records), f.groupSize(w.config.rollSize))]
+		n, bad := f.encoder.(Encoder[T]).Encode(group)
+		if err := f.encoded(n, len(group), bad); err != nil {
+			return err
+		}
+		if bad != nil {
+			if err := w.reject(records[n:n+1], times[n:], bad); err != nil {
+				return err
+			}
+			n++
+		}
+		records, times = records[n:], times[n:]
+		if err := w.rollBySize(f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openIn opens a file and its encoder.
+func (w *writer[T]) openIn(folder string) (*openFile, error) {
+	f, err := w.openRecordFile(folder)
+	if err != nil {
+		return nil, err
+	}
+	if f.encoder, err = w.sink.format.NewEncoder(f); err != nil {
+		return nil, fmt.Errorf("begin the file %s: %w", f.state.finalName(), err)
+	}
+	return f, nil
+}
+
+// reject handles bad records.
+func (w *writer[T]) reject(records []T, times []int64, cause error) error {
+	for i, record := range records {
+		if err := w.deadLetter(connector.NewRecordError(record, times[i], w.sink.key, cause)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
