@@ -28,6 +28,8 @@ type markerReader struct {
 	leader int32
 	// start and end are the partition's first offset and its high watermark.
 	start, end int64
+	// committed is the zero configuration, which builds and parses read_committed fetches.
+	committed sourceConfig
 }
 
 // read returns the marker under a key, or 0 if there is none. The result reflects every transaction
@@ -38,6 +40,11 @@ func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.M
 		return 0, m.explain(err)
 	}
 	if err := r.awaitStable(ctx); err != nil {
+		return 0, m.explain(err)
+	}
+	if r.start == r.end {
+		// A missing Read permission must show at the first start, not at the first recovery.
+		_, err := r.fetch(ctx, r.end)
 		return 0, m.explain(err)
 	}
 	// The marker of a running job is near the end, so the search goes backwards in growing windows.
@@ -121,9 +128,8 @@ func (r *markerReader) awaitStable(ctx context.Context) error {
 
 // last returns the last committed record with a key in the offsets [from, to), or nil.
 func (r *markerReader) last(ctx context.Context, key string, from, to int64) (found *kgo.Record, err error) {
-	var committed sourceConfig
 	for from < to {
-		p, err := r.fetch(ctx, &committed, from)
+		p, err := r.fetch(ctx, from)
 		if err != nil {
 			return nil, err
 		}
@@ -133,7 +139,7 @@ func (r *markerReader) last(ctx context.Context, key string, from, to int64) (fo
 		if len(p.RecordBatches) == 0 {
 			break // Compaction has removed all batches from here to the last stable offset.
 		}
-		fetched, next := committed.parseFetch(r.split, from, p)
+		fetched, next := r.committed.parseFetch(r.split, from, p)
 		if fetched.Err != nil {
 			return nil, fetched.Err
 		}
@@ -152,10 +158,10 @@ func (r *markerReader) last(ctx context.Context, key string, from, to int64) (fo
 
 // fetch reads the partition from an offset. A broker that throttles the client omits the partition
 // from its response, so the request is then repeated.
-func (r *markerReader) fetch(ctx context.Context, c *sourceConfig, from int64) (p *kmsg.FetchResponseTopicPartition, err error) {
+func (r *markerReader) fetch(ctx context.Context, from int64) (p *kmsg.FetchResponseTopicPartition, err error) {
 	var refusal error
 	err = r.config.await(ctx, "reading the Kafka marker topic", func(ctx context.Context) error {
-		req := c.scanRequest(1)
+		req := r.committed.scanRequest(1)
 		req.Topics = append(req.Topics, scanTopic(r.split, from))
 		resp, err := req.RequestWith(ctx, r.admin.Broker(int(r.leader)))
 		if err != nil {

@@ -1,0 +1,258 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+func TestPublisherLosesTheResponseToItsCommit(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		// The library repeats the commit, or the committer reads the marker.
+		for _, retries := range []int{20, 0} {
+			j := newLogJob(c)
+			var armed atomic.Bool
+			s := j.sink(Client(kgo.RequestRetries(retries), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+				conn, err := new(net.Dialer).DialContext(ctx, network, host)
+				if err != nil {
+					return nil, err
+				}
+				return &responseDroppingConn{Conn: conn, armed: &armed}, nil
+			})))
+			stored := append(j.store(s, 1, "a"), j.store(s, 1, "b")...)
+			armed.Store(true)
+			j.mustWrite(j.publish(s, stored))
+			if armed.Load() {
+				t.Error("no response was lost")
+			}
+			j.wantPublished("a", "b")
+		}
+	})
+}
+
+func TestFencedPublisherCannotRepeatABatch(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		stored := j.store(j.sink(), 1, "a")
+		err := j.publishWith(j.sink(), stored, func(p *publisher, b *logBatch) error {
+			j.mustWrite(j.publisher(j.sink()).Publish(j.deadline(), b))
+			return p.Publish(j.deadline(), b)
+		})
+		wantFatal(t, err, false)
+		j.wantPublished("a")
+
+		stored = j.store(j.sink(), 1, "b")
+		err = j.publishWith(j.sink(), stored, j.pausedBeforeCommit(func() { j.mustWrite(j.publish(j.sink(), stored)) }))
+		wantFatal(t, err, false)
+		j.wantPublished("a", "b")
+	})
+}
+
+func TestOlderProcessOnlyCausesARetry(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		err := j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), j.pausedBeforeCommit(func() { j.wantMarker(j.publisher(j.sink()), 0) }))
+		wantError(t, err, "another process of the job")
+		j.wantPublished("a")
+	})
+}
+
+func TestPublishComparesTheMarker(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	err := j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), func(p *publisher, b *logBatch) error {
+		j.mustWrite(p.Publish(j.deadline(), b))
+		wantError(t, j.publisher(j.sink()).Publish(j.deadline(), b), "is 1000001 instead of 0")
+		return p.Publish(j.deadline(), b)
+	})
+	wantError(t, err, "is 1000001 instead of 0")
+	j.wantPublished("a")
+}
+
+// If a partition has forgotten a producer, the library initializes the transactional id again and
+// repeats the records. Another process may have published them since the marker was read.
+func TestPublisherNoticesThatTheLibraryReinitializes(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	stored := append(j.store(j.sink(), 1, "a"), j.store(j.sink(), 1, "b")...)
+	p := j.publisher(j.sink())
+	var failure error
+	s := *j.sink()
+	s.log = logSinkOf(publishFunc{p, func(ctx context.Context, b *logBatch) error {
+		if b.Previous == 0 {
+			return p.Publish(ctx, b)
+		}
+		fault(j.fake, kmsg.Produce, 1, func(req kmsg.Request) kmsg.Response {
+			resp := refuseProduce(kerr.UnknownProducerID)(req).(*kmsg.ProduceResponse)
+			resp.Topics[0].Partitions[0].LogStartOffset = 100
+			return resp
+		})
+		failure = p.Publish(ctx, b)
+		j.mustWrite(j.publisher(j.sink()).Publish(ctx, b))
+		return failure
+	}})
+	j.mustWrite(j.publish(&s, stored))
+	wantError(t, failure, "the producer was reinitialized")
+	j.wantPublished("a", "b")
+}
+
+func TestOutageLongerThanTheTransactionTimeout(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		s := j.sink(TransactionTimeout(shortTimeout))
+		stored := j.store(s, 1, "a", "b")
+		err := j.publishWith(s, stored, j.pausedBeforeCommit(func() { j.wantPublished() }))
+		wantError(t, err, "kafka.TransactionTimeout is 3s", "writeahead.MaxBatchBytes")
+		wantFatal(t, err, false)
+		j.mustWrite(j.publish(s, stored))
+		j.wantPublished("a", "b")
+	})
+}
+
+func TestCanceledPublishAbortsItsTransaction(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	stored := j.store(j.sink(), 1, "a")
+	ctx, cancel := context.WithCancel(j.deadline())
+	defer cancel()
+	var produced atomic.Int64
+	j.fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if j.fake.KeepControl(); produced.Add(1) == 1 || ctx.Err() != nil {
+			return nil, nil, false
+		}
+		cancel()
+		return nil, errors.New("the marker does not arrive"), true
+	})
+	if err := j.committer(j.sink(), j.attempt()).Commit(ctx, stored); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+	j.wantPublished()
+	j.mustWrite(j.publish(j.sink(), stored))
+	j.wantPublished("a")
+}
+
+func TestToolsIgnoreWriteAheadTransactions(t *testing.T) {
+	parallel(t)
+	if _, name, ok := ParseTransactionalID(writeAheadID("a.b.1.c.2", writeahead.Key{Lineage: "3", Operator: "4"})); ok {
+		t.Errorf("the id is parsed as %v", name)
+	}
+	j := newLogJob(newCluster(t))
+	j.mustWrite(j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), j.pausedBeforeCommit(func() {
+		tool := NewTransactions(j.brokers())
+		defer tool.Close()
+		if listed, err := tool.List(j.deadline(), true, func(string, twophase.Name) bool { return true }); len(listed) != 0 || err != nil {
+			t.Errorf("listed %v: %v", listed, err)
+		}
+	})))
+}
+
+func TestMarkerThatHasGoneBackwardsIsFatal(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+		c.record(&kgo.Record{Topic: j.markers, Key: []byte(j.key.String())})
+		err := j.publish(j.sink(), j.store(j.sink(), 1, "b"))
+		wantError(t, err, "has gone backwards from 1000001 to 0")
+		wantFatal(t, err, true)
+		j.wantPublished("a")
+	})
+}
+
+func TestMarkerIsNotHiddenByAForeignTransaction(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		p := j.publisher(j.sink())
+		c.record(j.markerRecord(j.key.String(), 1))
+		end := j.begin(j.markerRecord("other.out", 7))
+		c.record(j.markerRecord(j.key.String(), 2))
+		if m, err := p.Marker(within(t, 500*time.Millisecond), j.key); err == nil {
+			t.Errorf("read the marker %d behind an open transaction", m)
+		}
+		end(kgo.TryCommit)
+		j.wantMarker(p, 2)
+	})
+}
+
+func TestMarkerIsFoundAmongOtherRecords(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		j := newLogJob(c)
+		p := j.publisher(j.sink())
+		j.wantMarker(p, 0)
+		j.begin(j.markerRecord(j.key.String(), 1))(kgo.TryCommit)
+		j.begin(j.markerRecord(j.key.String(), 2))(kgo.TryCommit)
+		j.begin(j.markerRecord(j.key.String(), 3))(kgo.TryAbort)
+		j.wantMarker(p, 2)
+		var others []*kgo.Record
+		for i := range 10 * firstMarkerWindow {
+			others = append(others, j.markerRecord(strconv.Itoa(i%10)+".out", 9))
+		}
+		j.mustWrite(c.client.ProduceSync(j.deadline(), others...).FirstErr())
+		j.begin(j.markerRecord(j.key.String(), 4))(kgo.TryAbort)
+		j.wantMarker(p, 2)
+		if c.fake != nil {
+			c.fake.Compact()
+			j.wantMarker(p, 2)
+		}
+
+		c.record(&kgo.Record{Topic: j.markers, Key: []byte(j.key.String()), Value: []byte(`{"version":2}`)})
+		_, err := p.Marker(j.deadline(), j.key)
+		wantError(t, err, "marker topic "+j.markers, "it has version 2")
+		wantFatal(t, err, true)
+	})
+}
+
+func TestMarkerStaysInItsPartition(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	_, err := j.adm.CreateTopic(t.Context(), 4, 1, map[string]*string{"cleanup.policy": new("compact")}, j.markers)
+	j.mustWrite(err)
+	s := j.sink(Client(kgo.RecordPartitioner(kgo.RoundRobinPartitioner())))
+	j.mustWrite(j.publish(s, append(j.store(s, 1, "a"), j.store(s, 1, "b")...)))
+	j.wantMarker(j.publisher(s), 2_000_001)
+}
+
+func TestMarkerTopicMustBeCompactedOnly(t *testing.T) {
+	parallel(t)
+	protocols(t, func(t *testing.T, c *cluster) {
+		for _, policy := range []string{"delete", "compact,delete"} {
+			j := newLogJob(c)
+			err := j.publish(j.sink(MarkerTopic(c.topicWith("cleanup.policy="+policy))), nil)
+			wantError(t, err, "it has cleanup.policy="+policy, "set cleanup.policy=compact")
+			wantFatal(t, err, true)
+		}
+	})
+}
+
+func TestMarkerTopicWithoutPermission(t *testing.T) {
+	parallel(t)
+	for key, refuse := range map[kmsg.Key]func(kmsg.Request) kmsg.Response{
+		kmsg.DescribeConfigs: refuseDescribeConfigs,
+		kmsg.Fetch:           refuseFetch(kerr.TopicAuthorizationFailed),
+	} {
+		j := newLogJob(newCluster(t))
+		j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+		stored := j.store(j.sink(), 1, "b")
+		fault(j.fake, key, -1, refuse)
+		err := j.publish(j.sink(), stored)
+		wantError(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs")
+		wantFatal(t, err, true)
+	}
+}
