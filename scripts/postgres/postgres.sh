@@ -1,0 +1,141 @@
+#!/usr/bin/env bash
+# A real PostgreSQL server for tests.
+#
+#   postgres.sh install             installs Debian's package, unless a server is found
+#   postgres.sh start DIR [PORT]    creates a cluster, starts it and prints its URL
+#   postgres.sh stop DIR            stops it and keeps the data
+#   postgres.sh crash DIR           stops it without a checkpoint; the next start recovers
+#   postgres.sh restart DIR         stops it if it runs, and starts it on the same port
+#   postgres.sh remove DIR          stops it and deletes the data
+#
+# The URL is also in DIR/url. Its role is the superuser weir with the password
+# weir-secret, and every role needs a password. Settings in DIR/data/postgresql.conf
+# take effect at the next restart. POSTGRES_BIN is the directory of initdb and pg_ctl
+# (default: the newest version in /usr/lib/postgresql, or else the one on PATH).
+#
+# PostgreSQL does not run as root, so root runs it as the user postgres or nobody. If that
+# user cannot reach DIR, DIR/data is a link to a directory in /tmp: use remove to delete it.
+set -euo pipefail
+default_port=19850
+. "$(dirname "$0")/../server.sh"
+
+# find_server sets bin to the directory of the server's programs.
+find_server() {
+  bin=${POSTGRES_BIN:-$(printf '%s\n' /usr/lib/postgresql/*/bin/initdb | sort -V | tail -1 | xargs dirname)}
+  if [ ! -x "$bin/initdb" ] && [ -z "${POSTGRES_BIN:-}" ] && command -v initdb > /dev/null; then
+    bin=$(dirname "$(command -v initdb)")
+  fi
+  [ -x "$bin/initdb" ]
+}
+
+install() {
+  ! find_server || return 0
+  [ -z "${POSTGRES_BIN:-}" ] || fail "POSTGRES_BIN is $POSTGRES_BIN, which has no initdb"
+  command -v apt-get > /dev/null ||
+    fail "no PostgreSQL server was found: install version 13 or later, and put initdb on PATH or set POSTGRES_BIN"
+  local as_root=(env DEBIAN_FRONTEND=noninteractive)
+  if [ "$(id -u)" != 0 ]; then
+    sudo -n true 2> /dev/null || fail "no PostgreSQL server was found: run apt-get install postgresql as root"
+    as_root=(sudo -n "${as_root[@]}")
+  fi
+  "${as_root[@]}" apt-get update -qq >&2
+  "${as_root[@]}" apt-get install -qq -y --no-install-recommends postgresql >&2
+  find_server || fail "the package postgresql has no initdb in /usr/lib/postgresql: set POSTGRES_BIN"
+}
+
+server_user() { if id postgres > /dev/null 2>&1; then echo postgres; else echo nobody; fi; }
+
+as_server() { # COMMAND...
+  if [ "$(id -u)" = 0 ]; then
+    (cd / && setpriv --reuid="$(server_user)" --regid="$(id -g "$(server_user)")" --clear-groups "$@")
+  else
+    "$@"
+  fi
+}
+
+start() { # DIR [PORT]
+  local port=${2:-$default_port}
+  check_port "$port"
+  install
+  [ ! -e "$1/data" ] || fail "$1 already has a server: use another directory, remove it, or restart it"
+  check_free "$port"
+  mkdir -p "$1"
+  dir=$(full "$1")
+  trap 'remove "$dir"' EXIT # clean up if the server fails to start
+  if as_server test -x "$dir"; then
+    mkdir "$dir/data"
+  else
+    ln -s "$(mktemp -d /tmp/weir-postgres.XXXXXX)" "$dir/data"
+    echo "the user $(server_user) cannot reach $dir, so the data is in $(full "$dir/data")" >&2
+  fi
+  create_cluster "$dir" "$port"
+  echo "$port" > "$dir/port"
+  echo "postgres://weir:weir-secret@127.0.0.1:$port/postgres?sslmode=disable" > "$dir/url"
+  launch "$dir"
+  trap - EXIT
+}
+
+create_cluster() { # DIR PORT
+  local data
+  data=$(full "$1/data")
+  [ "$(id -u)" != 0 ] || chown "$(server_user)" "$data"
+  # The server's user makes the pipe for the password, because it cannot open a pipe of root.
+  # shellcheck disable=SC2016 # expanded by the inner shell
+  as_server sh -c 'echo weir-secret | "$0" "$@"' "$bin/initdb" -D "$data" -U weir -A scram-sha-256 --pwfile=/dev/stdin \
+    -E UTF8 --locale=C --no-sync >> "$1/log" 2>&1 || fail "initdb failed; see $1/log"
+  cat >> "$data/postgresql.conf" << END
+listen_addresses = '127.0.0.1'
+port = $2
+unix_socket_directories = ''
+max_connections = 200
+max_prepared_transactions = 200
+END
+}
+
+launch() { # DIR
+  as_server "$bin/pg_ctl" -D "$(full "$1/data")" -w -t 120 start < /dev/null >> "$1/log" 2>&1 ||
+    fail "the server did not start; see $1/log"
+  cat "$1/url"
+}
+
+stop() { # DIR MODE
+  [ -f "$1/data/postmaster.pid" ] || return 0
+  local data
+  data=$(full "$1/data")
+  head -1 "$data/postmaster.pid" > "$1/pid"
+  running "$1/pid" "*postgres*$data*" > /dev/null || return 0
+  find_server || fail "pg_ctl was not found: set POSTGRES_BIN"
+  as_server "$bin/pg_ctl" -D "$data" -w -t 120 -m "$2" stop >> "$1/log" 2>&1 || fail "the server did not stop; see $1/log"
+}
+
+remove() { # DIR
+  stop "$1" immediate
+  [ ! -d "$1/data" ] || rm -rf "$(full "$1/data")"
+  rm -f "$1/data" "$1/pid" "$1/port" "$1/url"
+}
+
+command=${1:-}
+[ $# -eq 0 ] || shift
+case $command in
+  install) [ $# -eq 0 ] || usage "install takes no arguments"; install ;;
+  start) [ $# -ge 1 ] && [ $# -le 2 ] || usage "start: $# arguments"; start "$@" ;;
+  stop | crash | remove)
+    [ $# -eq 1 ] || usage "$command: $# arguments"
+    [ -d "$1" ] || { echo "there is nothing to stop in $1" >&2; exit 0; }
+    case $command in
+      stop) stop "$(full "$1")" fast ;;
+      crash) stop "$(full "$1")" immediate ;;
+      remove) remove "$(full "$1")" ;;
+    esac
+    ;;
+  restart)
+    [ $# -eq 1 ] || usage "restart: $# arguments"
+    [ -f "$1/port" ] || fail "$1 has no server"
+    install
+    stop "$(full "$1")" fast
+    check_free "$(cat "$1/port")"
+    launch "$(full "$1")"
+    ;;
+  '') usage ;;
+  *) usage "there is no command $command" ;;
+esac
