@@ -1,0 +1,87 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// The SQLSTATE codes that the sinks handle individually.
+const (
+	featureNotSupported   = "0A000"
+	cardinalityViolation  = "21000"
+	invalidParameterValue = "22023"
+	uniqueViolation       = "23505"
+	insufficientPrivilege = "42501"
+	undefinedObject       = "42704"
+	duplicateObject       = "42710"
+	duplicateTable        = "42P07"
+	outOfMemory           = "53200"
+	queryCanceled         = "57014"
+)
+
+// sqlState returns the SQLSTATE of an error of the server, or "".
+func sqlState(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+func hasClass(err error, classes ...string) bool {
+	code := sqlState(err)
+	for _, class := range classes {
+		if strings.HasPrefix(code, class) {
+			return true
+		}
+	}
+	return false
+}
+
+// isRowError reports whether a statement that writes rows has failed because of their values.
+func isRowError(err error) bool {
+	if errors.Is(err, errSameCheckpoint) {
+		return true
+	}
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || hasClass(err, "08", "25", "40", "53", "55", "57", "58", "XX") {
+		return false
+	}
+	// A trigger can raise an exception with any code. Class 54 includes values too large for an index.
+	return e.Code == cardinalityViolation || hasClass(err, "22", "23", "54", "P0") || e.Routine == "exec_stmt_raise"
+}
+
+// markFatal marks the errors of the server that a retry cannot fix, and adds their remedy.
+func markFatal(err error) error {
+	switch {
+	case err == nil || errors.Is(err, connector.ErrFatal):
+		return err
+	case hasClass(err, "28", "3D"):
+		return fatalf("%w; correct the user, the password or the database in the connection string, or the server's pg_hba.conf", err)
+	case sqlState(err) == insufficientPrivilege:
+		return fatalf("%w; grant the privilege to the sink's role", err)
+	case hasClass(err, "0A", "22", "23", "3F", "42", "54", "P0"):
+		return fatalf("%w; correct the table or its triggers, and start the job again", err)
+	}
+	return err
+}
+
+func fatalf(format string, args ...any) error { return connector.Fatal(fmt.Errorf(format, args...)) }
+
+// withDetail adds the server's detail, such as the conflicting key, to its message.
+func withDetail(err error) error {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Detail != "" {
+		return fmt.Errorf("%w: %.500s", err, strings.TrimSuffix(e.Detail, "."))
+	}
+	return err
+}
+
+// withRecordRemedy adds the remedy to the error of a bad record.
+func withRecordRemedy(e *connector.RecordError) error {
+	e.Err = fmt.Errorf("%w; correct the cause, or set postgres.DeadLetterTable to continue without the record", e.Err)
+	return e
+}

@@ -1,0 +1,155 @@
+package postgres
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/codec"
+)
+
+const (
+	rowFormatID      = "weir.postgres.row"
+	rowFormatVersion = 1
+	// nullLength is the length of a NULL value.
+	nullLength = 0xFFFFFFFF
+)
+
+var errCorruptRow = errors.New("an encoded row is corrupt")
+
+// layout describes encoded rows. An encoded row is a tuple of COPY's binary format: the number of
+// values, and each value after its length. See docs/format/postgres.md.
+type layout struct {
+	names []string
+	types []wireType
+}
+
+// storedColumn is an element of the schema of a row format.
+type storedColumn struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+}
+
+func (l *layout) format() codec.Format {
+	stored := make([]storedColumn, len(l.names))
+	for i, name := range l.names {
+		stored[i] = storedColumn{name, wireTypes[l.types[i]].name}
+	}
+	schema, _ := json.Marshal(stored) // Strings cannot fail.
+	return codec.Format{ID: rowFormatID, Version: rowFormatVersion, Schema: string(schema)}
+}
+
+func parseLayout(f codec.Format) (*layout, error) {
+	if f.ID != rowFormatID || f.Version != rowFormatVersion {
+		return nil, fmt.Errorf("the rows have the format %q, version %d, and this sink reads %q, version %d", f.ID, f.Version, rowFormatID, rowFormatVersion)
+	}
+	var stored []storedColumn
+	if err := json.Unmarshal([]byte(f.Schema), &stored); err != nil {
+		return nil, fmt.Errorf("the list of columns is corrupt: %w", err)
+	}
+	if len(stored) == 0 {
+		return nil, errors.New("the list of columns is empty")
+	}
+	l := &layout{}
+	for _, c := range stored {
+		w := wireText
+		for wireTypes[w].name != c.Type {
+			if w++; int(w) == len(wireTypes) {
+				return nil, fmt.Errorf("column %q has the unknown encoding %q", c.Name, c.Type)
+			}
+		}
+		l.names, l.types = append(l.names, c.Name), append(l.types, w)
+	}
+	return l, nil
+}
+
+// splitValues appends the values of a tuple without its count to dst. NULL is nil.
+func splitValues(dst [][]byte, data []byte) ([][]byte, error) {
+	for len(data) > 0 {
+		if len(data) < 4 {
+			return nil, errCorruptRow
+		}
+		length := binary.BigEndian.Uint32(data)
+		switch data = data[4:]; {
+		case length == nullLength:
+			dst = append(dst, nil)
+		case uint64(length) > uint64(len(data)):
+			return nil, errCorruptRow
+		default:
+			dst, data = append(dst, data[:length]), data[length:]
+		}
+	}
+	return dst, nil
+}
+
+// values returns the values of a row in the memory of buffer. NULL is nil.
+func (l *layout) values(buffer [][]byte, row []byte) ([][]byte, error) {
+	if len(row) < 2 || int(binary.BigEndian.Uint16(row)) != len(l.types) {
+		return nil, errCorruptRow
+	}
+	values, err := splitValues(buffer[:0], row[2:])
+	if err != nil || len(values) != len(l.types) {
+		return nil, errCorruptRow
+	}
+	for i, v := range values {
+		if v != nil && !l.types[i].valid(v) {
+			return nil, errCorruptRow
+		}
+	}
+	return values, nil
+}
+
+// texts returns the text format of the values of a row. NULL is nil.
+func (l *layout) texts(row []byte) ([]*string, error) {
+	values, err := l.values(nil, row)
+	texts := make([]*string, len(values))
+	for i, v := range values {
+		if v != nil {
+			texts[i] = new(string(l.types[i].appendText(nil, v)))
+		}
+	}
+	return texts, err
+}
+
+// positions returns the position of each column, or nil if the rows lack one of them.
+func (l *layout) positions(names []string) []int {
+	var positions []int
+	for _, name := range names {
+		i := slices.Index(l.names, name)
+		if i < 0 {
+			return nil
+		}
+		positions = append(positions, i)
+	}
+	return positions
+}
+
+// badRow describes a row, given as texts, that cannot be written. key holds the positions of the
+// key's columns.
+func (l *layout) badRow(texts []*string, key []int, cause error) badRow {
+	parts := make([]string, len(key))
+	for i, at := range key {
+		if parts[i] = "NULL"; texts[at] != nil {
+			parts[i] = *texts[at]
+		}
+		if len(key) > 1 {
+			parts[i] = l.names[at] + "=" + parts[i]
+		}
+	}
+	record := make(map[string]*string, len(texts))
+	for i, text := range texts {
+		record[l.names[i]] = text
+	}
+	data, _ := json.Marshal(record) // Strings cannot fail.
+	return badRow{cause: cause, key: strings.Join(parts, ", "), record: string(data)}
+}
+
+// rowCodec stores encoded rows in the write-ahead log.
+type rowCodec struct{ format codec.Format }
+
+func (rowCodec) Append(dst, row []byte) ([]byte, error) { return append(dst, row...), nil }
+func (rowCodec) Decode(src []byte) ([]byte, error)      { return slices.Clone(src), nil }
+func (c rowCodec) Format() codec.Format                 { return c.format }

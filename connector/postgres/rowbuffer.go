@@ -1,0 +1,52 @@
+package postgres
+
+// chunkBytes is the size at which a sink sends the rows that it has collected.
+const chunkBytes = 4 << 20
+
+// rowBuffer holds encoded rows and dead letters with their event times.
+type rowBuffer struct {
+	data []byte
+	// ends holds the offset in data at which each row ends.
+	ends  []int
+	times []int64
+}
+
+// extend replaces the data with data, which has one more row.
+func (b *rowBuffer) extend(data []byte, eventTime int64) {
+	b.data, b.ends, b.times = data, append(b.ends, len(data)), append(b.times, eventTime)
+}
+
+func (b *rowBuffer) len() int { return len(b.ends) }
+
+func (b *rowBuffer) full() bool { return len(b.data) >= chunkBytes }
+
+func (b *rowBuffer) row(i int) []byte {
+	if i == 0 {
+		return b.data[:b.ends[0]]
+	}
+	return b.data[b.ends[i-1]:b.ends[i]]
+}
+
+func (b *rowBuffer) reset() {
+	if cap(b.data) > 4*chunkBytes {
+		b.data = nil // Do not keep the memory of one huge row.
+	}
+	b.data, b.ends, b.times = b.data[:0], b.ends[:0], b.times[:0]
+}
+
+// rowSource calls fn with each of a sequence of encoded rows, and returns the first error.
+type rowSource func(fn func(row []byte) error) error
+
+// between returns the rows from index from up to index to, without the dead letters.
+func (b *rowBuffer) between(from, to int) rowSource {
+	return func(fn func(row []byte) error) error {
+		for i := from; i < to; i++ {
+			if row := b.row(i); !isDeadLetter(row) {
+				if err := fn(row); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+}

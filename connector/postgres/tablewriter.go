@@ -1,0 +1,32 @@
+package postgres
+
+import "github.com/weirstream/weir/connector"
+
+// tableWriter is the common part of the writers that have their own connection.
+type tableWriter struct {
+	ctx         connector.SinkContext
+	session     *session
+	destination *destination
+	encoder     *rowEncoder
+	buffer      rowBuffer
+}
+
+func (c *config) openTableWriter(ctx connector.SinkContext) (*tableWriter, error) {
+	s, d, err := c.open(ctx.Context(), ctx, ctx.Subtask() == 0)
+	if err != nil {
+		return nil, err
+	}
+	// A fenced writer would overwrite newer rows, or prepare transactions that block the new attempt.
+	s.stopsIfFenced = true
+	encoder, err := c.newRowEncoder(d)
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return &tableWriter{ctx: ctx, session: s, destination: d, encoder: encoder}, nil
+}
+
+func (w *tableWriter) Close() error {
+	w.session.close()
+	return nil
+}

@@ -1,0 +1,180 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/twophase"
+)
+
+// TwoPhaseSink returns a sink that inserts each record into a table exactly once, with a two-phase
+// commit. Each subtask copies its rows into an open transaction and prepares it at the barrier. The
+// job commits the transactions when the checkpoint is complete.
+//
+// The server's max_prepared_transactions must be at least twice the sink's parallelism. A lost
+// connection restarts the job from its last checkpoint. A job that is abandoned after a crash leaves
+// prepared transactions, which hold their locks until they are rolled back. Prefer [Sink], unless
+// the output is too large for the checkpoint storage or for one connection.
+func TwoPhaseSink[T any](table string, opts ...Option) connector.Sink[T, twophase.Committable[Transaction]] {
+	c := newConfig(twoPhaseMode, reflect.TypeFor[T](), table, opts)
+	return twoPhaseSink[T]{twophase.Sink(protocol[T]{config: c}), c}
+}
+
+// twoPhaseSink wraps the kit's writer, because a participant is not told the checkpoint's id.
+type twoPhaseSink[T any] struct {
+	connector.Sink[T, twophase.Committable[Transaction]]
+	config *config
+}
+
+func (s twoPhaseSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, twophase.Committable[Transaction]], error) {
+	p, err := s.config.openParticipant(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w, err := twophase.Sink(protocol[T]{s.config, p}).NewWriter(ctx)
+	if err != nil {
+		p.session.close()
+		return nil, err
+	}
+	return twoPhaseWriter[T]{w, p}, nil
+}
+
+type twoPhaseWriter[T any] struct {
+	connector.Writer[T, twophase.Committable[Transaction]]
+	participant *participant
+}
+
+func (w twoPhaseWriter[T]) PreCommit(checkpoint int64) ([]twophase.Committable[Transaction], error) {
+	w.participant.checkpoint = checkpoint
+	return w.Writer.PreCommit(checkpoint)
+}
+
+// protocol implements twophase.Protocol. Only the protocol of a writer has a participant.
+type protocol[T any] struct {
+	config      *config
+	participant *participant
+}
+
+func (protocol[T]) HandleCodec() codec.Codec[Transaction] { return transactionCodec{} }
+
+func (p protocol[T]) NewParticipant(connector.SinkContext) (twophase.Participant[T, Transaction], error) {
+	return typedParticipant[T]{p.participant}, nil
+}
+
+func (p protocol[T]) NewCoordinator(ctx connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
+	return &coordinator{config: p.config, ctx: ctx}, p.config.err
+}
+
+type typedParticipant[T any] struct{ *participant }
+
+func (p typedParticipant[T]) Write(_ Transaction, vals []T, times []int64) error {
+	for i := range vals {
+		if err := p.add(unsafe.Pointer(&vals[i]), times[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// participant writes the transactions of one subtask. It begins a transaction on the server only
+// when it has rows to send, so that it holds locks for as short a time as possible.
+type participant struct {
+	*tableWriter
+	// open is nil until the first rows of a transaction are sent.
+	open *transaction
+	// checkpoint is the id of the last barrier.
+	checkpoint int64
+}
+
+func (c *config) openParticipant(ctx connector.SinkContext) (*participant, error) {
+	w, err := c.openTableWriter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if have, need := w.destination.maxPrepared, 2*ctx.Parallelism(); have < need {
+		w.session.close()
+		return nil, fatalf("max_prepared_transactions is %d on the server %s, and the sink needs two transactions for each of its %d subtasks; "+
+			"set it to at least %d and restart the server, lower the parallelism, or use postgres.Sink", have, w.session.address, ctx.Parallelism(), need)
+	}
+	p := &participant{tableWriter: w}
+	// A transaction of a checkpoint whose barrier this subtask has not reached waits for this subtask.
+	w.session.watcher.waitsForCaller = func(gid string) bool {
+		id, ok := parseTransactionID(gid)
+		return ok && id.lineage == shortID(ctx.Lineage()) && id.attempt == ctx.Attempt() && id.checkpoint > p.checkpoint
+	}
+	return p, nil
+}
+
+func (p *participant) Begin(context.Context, twophase.Name) (Transaction, error) {
+	return Transaction{}, nil
+}
+
+func (p *participant) add(record unsafe.Pointer, eventTime int64) error {
+	if err := p.encoder.add(&p.buffer, record, eventTime); err != nil || !p.buffer.full() {
+		return err
+	}
+	return p.Flush(p.ctx.Context(), Transaction{})
+}
+
+func (p *participant) Flush(ctx context.Context, _ Transaction) error {
+	if p.buffer.len() == 0 {
+		return nil
+	}
+	if p.open == nil {
+		err := p.session.retry(ctx, "writing to PostgreSQL", func() (err error) {
+			p.open, err = begin(ctx, p.session, p.destination, &p.encoder.layout)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// Earlier rows of the transaction are no longer in memory, so an error fails the attempt.
+	defer p.buffer.reset()
+	return markFatal(p.open.write(ctx, &p.buffer))
+}
+
+func (p *participant) PreCommit(ctx context.Context, _ Transaction) (Transaction, bool, error) {
+	if err := p.Flush(ctx, Transaction{}); err != nil || p.open == nil {
+		return Transaction{}, false, err
+	}
+	s := p.session
+	t := Transaction{markers: p.destination.markers, id: transactionID{
+		lineage: shortID(p.ctx.Lineage()), attempt: p.ctx.Attempt(), operator: shortID(p.ctx.Operator()),
+		subtask: int64(p.ctx.Subtask()), checkpoint: p.checkpoint,
+	}}
+	err := s.watch(ctx, func() error {
+		if err := insertProof(ctx, s, t.markers, t.id); err != nil {
+			return err
+		}
+		return s.conn.QueryRow(ctx, `SELECT pg_current_xact_id()::text::bigint, current_database()::text`).Scan(&t.xid, &t.database)
+	})
+	if err == nil {
+		err = p.open.end(ctx, "PREPARE TRANSACTION "+t.id.literal(), "PREPARE TRANSACTION")
+	}
+	if sqlState(err) == outOfMemory {
+		err = fmt.Errorf("%w; raise max_prepared_transactions, or roll back the transactions of abandoned jobs in pg_prepared_xacts", err)
+	}
+	if err != nil {
+		return Transaction{}, false, markFatal(err)
+	}
+	p.open = nil
+	return t, true, nil
+}
+
+func (p *participant) Abort(ctx context.Context, _ Transaction) error {
+	p.buffer.reset()
+	if p.open == nil {
+		return nil
+	}
+	p.open = nil
+	if p.session.conn.IsClosed() {
+		return nil // The server rolls back the transaction of a closed connection.
+	}
+	_, err := p.session.exec(ctx, "ROLLBACK")
+	return err
+}

@@ -1,0 +1,310 @@
+package postgres
+
+import (
+	"bytes"
+	"database/sql/driver"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+	"unicode/utf8"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// appendFunc appends the encoding of the Go value at p. It appends nothing if the value is NULL.
+type appendFunc func(dst []byte, p unsafe.Pointer) (out []byte, null bool, err error)
+
+// valueEncoder encodes the values of one Go type for one PostgreSQL type. It may have buffers, so
+// each writer needs its own.
+type valueEncoder struct {
+	wire   wireType
+	append appendFunc
+}
+
+var (
+	timeType          = reflect.TypeFor[time.Time]()
+	durationType      = reflect.TypeFor[time.Duration]()
+	valuerType        = reflect.TypeFor[driver.Valuer]()
+	textMarshalerType = reflect.TypeFor[encoding.TextMarshaler]()
+	jsonMarshalerType = reflect.TypeFor[json.Marshaler]()
+
+	errNoConversion = errors.New("change the type of the field or of the column, or implement driver.Valuer")
+)
+
+func implements(t, iface reflect.Type) bool { return reflect.PointerTo(t).Implements(iface) }
+
+func isBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
+}
+
+// newValueEncoder chooses the conversion from t to a column's type.
+func newValueEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return pointerEncoder(t, to)
+	case t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && t.Kind() == reflect.Struct:
+		return nullEncoder(t, to)
+	case to.oid == pgtype.UUIDOID && t.Kind() == reflect.Array && t.Len() == 16 && t.Elem().Kind() == reflect.Uint8:
+		return valueEncoder{wireUUID, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			return append(dst, (*[16]byte)(p)[:]...), false, nil
+		}}, nil
+	case implements(t, valuerType):
+		return valuerEncoder(t, to), nil
+	case to.oid == pgtype.JSONOID || to.oid == pgtype.JSONBOID:
+		return jsonEncoder(t, to)
+	case to.oid == pgtype.ByteaOID && (isBytes(t) || t.Kind() == reflect.String):
+		return valueEncoder{wireBytea, rawAppender(t)}, nil
+	}
+	e, err := scalarEncoder(t, to)
+	switch {
+	case !errors.Is(err, errNoConversion):
+		return e, err
+	case implements(t, textMarshalerType) && to.element == nil && (t != timeType || to.textual):
+		return valueEncoder{wireText, checkedText(marshalerAppender(t))}, nil
+	case t.Kind() == reflect.String || isBytes(t) && to.textual:
+		// The server parses the text, and rejects it if the column's type has no such value.
+		return valueEncoder{wireText, checkedText(rawAppender(t))}, nil
+	case to.element != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array):
+		return arrayEncoder(t, to, 1)
+	}
+	return e, err
+}
+
+func pointerEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
+	if t.Elem().Kind() == reflect.Pointer {
+		return valueEncoder{}, errNoConversion
+	}
+	inner, err := newValueEncoder(t.Elem(), to)
+	return valueEncoder{inner.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		if p = *(*unsafe.Pointer)(p); p == nil {
+			return dst, true, nil
+		}
+		return inner.append(dst, p)
+	}}, err
+}
+
+// nullEncoder encodes sql.NullString and its relatives, which consist of a value and the field
+// Valid. Their method Value would allocate.
+func nullEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
+	inner, err := newValueEncoder(t.Field(0).Type, to)
+	valid := t.Field(1).Offset
+	return valueEncoder{inner.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		if !*(*bool)(unsafe.Add(p, valid)) {
+			return dst, true, nil
+		}
+		return inner.append(dst, p)
+	}}, err
+}
+
+// rawAppender appends a string or a byte slice unchanged.
+func rawAppender(t reflect.Type) appendFunc {
+	if t.Kind() == reflect.String {
+		return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			return append(dst, *(*string)(p)...), false, nil
+		}
+	}
+	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		return append(dst, *(*[]byte)(p)...), *(*[]byte)(p) == nil, nil
+	}
+}
+
+func marshalerAppender(t reflect.Type) appendFunc {
+	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		v := reflect.NewAt(t, p)
+		if isNil(v.Elem()) {
+			return dst, true, nil
+		}
+		text, err := v.Interface().(encoding.TextMarshaler).MarshalText()
+		return append(dst, text...), false, err
+	}
+}
+
+func isNil(v reflect.Value) bool {
+	kind := v.Kind()
+	return (kind == reflect.Slice || kind == reflect.Map || kind == reflect.Interface) && v.IsNil()
+}
+
+var (
+	errInvalidUTF8 = errors.New("the text is not valid UTF-8")
+	errNUL         = errors.New("the text contains a NUL character, which PostgreSQL cannot store")
+)
+
+// checkedText rejects the results of inner that are not valid text for the server.
+func checkedText(inner appendFunc) appendFunc {
+	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := inner(dst, p)
+		switch {
+		case err != nil:
+		case bytes.IndexByte(out[len(dst):], 0) >= 0:
+			err = errNUL
+		case !utf8.Valid(out[len(dst):]):
+			err = errInvalidUTF8
+		}
+		return out, null, err
+	}
+}
+
+// jsonEncoder takes strings and byte slices for JSON text, and marshals all other values.
+func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
+	var text appendFunc
+	switch kind := t.Kind(); {
+	case kind == reflect.Func || kind == reflect.Chan || kind == reflect.Complex64 || kind == reflect.Complex128:
+		return valueEncoder{}, errNoConversion
+	case (kind == reflect.String || isBytes(t)) && !implements(t, jsonMarshalerType) && !implements(t, textMarshalerType):
+		text = checkedText(rawAppender(t))
+	default:
+		text = checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			v := reflect.NewAt(t, p)
+			if isNil(v.Elem()) {
+				return dst, true, nil
+			}
+			data, err := json.Marshal(v.Interface())
+			if err == nil && hasReplacement(data) && hasInvalidString(v, 0) {
+				err = errInvalidUTF8
+			}
+			return append(dst, data...), false, err
+		})
+	}
+	if to.oid == pgtype.JSONOID {
+		return valueEncoder{wireText, text}, nil
+	}
+	return valueEncoder{wireJSONB, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := text(append(dst, jsonbVersion), p)
+		if null {
+			out = dst
+		}
+		return out, null, err
+	}}, nil
+}
+
+// hasReplacement reports whether json.Marshal may have replaced invalid UTF-8.
+func hasReplacement(data []byte) bool {
+	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.ContainsRune(data, utf8.RuneError)
+}
+
+// hasInvalidString reports whether a string that json.Marshal would write is not valid UTF-8.
+func hasInvalidString(v reflect.Value, depth int) bool {
+	const maxDepth = 1000 // A type with its own MarshalJSON may contain a cycle.
+	if depth++; depth > maxDepth {
+		return false
+	}
+	switch v.Kind() {
+	case reflect.String:
+		return !utf8.ValidString(v.String())
+	case reflect.Pointer, reflect.Interface:
+		return hasInvalidString(v.Elem(), depth)
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			if hasInvalidString(v.Index(i), depth) {
+				return true
+			}
+		}
+	case reflect.Map:
+		for key, value := range v.Seq2() {
+			if hasInvalidString(key, depth) || hasInvalidString(value, depth) {
+				return true
+			}
+		}
+	case reflect.Struct:
+		for f, value := range v.Fields() {
+			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && hasInvalidString(value, depth) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// valuerEncoder encodes the result of driver.Valuer like a field of the result's type. That type
+// can differ between values, so the result is sent as text.
+func valuerEncoder(t reflect.Type, to sqlType) valueEncoder {
+	encoders := map[reflect.Type]valueEncoder{}
+	var buffer []byte
+	return valueEncoder{wireText, checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		value, err := reflect.NewAt(t, p).Interface().(driver.Valuer).Value()
+		if err != nil || value == nil {
+			return dst, true, err
+		}
+		if !driver.IsValue(value) {
+			return dst, false, fmt.Errorf("its method Value has returned a %T, which is not a driver.Value", value)
+		}
+		if text, ok := value.([]byte); ok && to.oid != pgtype.ByteaOID {
+			return append(dst, text...), text == nil, nil
+		}
+		v := reflect.New(reflect.TypeOf(value))
+		v.Elem().Set(reflect.ValueOf(value))
+		e, ok := encoders[v.Type()]
+		if !ok {
+			if e, err = newValueEncoder(v.Type().Elem(), to); err != nil {
+				return dst, false, fmt.Errorf("its method Value has returned a %T, which does not fit the column", value)
+			}
+			encoders[v.Type()] = e
+		}
+		var null bool
+		if buffer, null, err = e.append(buffer[:0], v.UnsafePointer()); err != nil || null {
+			return dst, null, err
+		}
+		return e.wire.appendText(dst, buffer), false, nil
+	})}
+}
+
+// maxDimensions is the server's limit for arrays.
+const maxDimensions = 6
+
+// arrayEncoder encodes a slice or an array as an array literal. Nested slices are dimensions.
+func arrayEncoder(t reflect.Type, to sqlType, dimension int) (valueEncoder, error) {
+	element, err := newValueEncoder(t.Elem(), *to.element)
+	kind := t.Elem().Kind()
+	nested := err != nil && (kind == reflect.Slice || kind == reflect.Array) && dimension < maxDimensions
+	if nested {
+		element, err = arrayEncoder(t.Elem(), to, dimension+1)
+	}
+	size, isSlice := t.Elem().Size(), t.Kind() == reflect.Slice
+	var encoded, text []byte
+	return valueEncoder{wireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		var length int
+		if !isSlice {
+			length = t.Len()
+		} else if header := *(*[]struct{})(p); header == nil {
+			return dst, true, nil
+		} else {
+			length, p = len(header), unsafe.Pointer(unsafe.SliceData(header))
+		}
+		dst = append(dst, '{')
+		for i := range length {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			var null bool
+			var err error
+			switch encoded, null, err = element.append(encoded[:0], unsafe.Add(p, uintptr(i)*size)); {
+			case err != nil:
+				return dst, false, fmt.Errorf("element %d: %w", i, err)
+			case null:
+				dst = append(dst, "NULL"...)
+			case nested:
+				dst = append(dst, encoded...)
+			default:
+				text = element.wire.appendText(text[:0], encoded)
+				dst = appendQuoted(dst, text)
+			}
+		}
+		return append(dst, '}'), false, nil
+	}}, err
+}
+
+func appendQuoted(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, c := range text {
+		if c == '"' || c == '\\' {
+			dst = append(dst, '\\')
+		}
+		dst = append(dst, c)
+	}
+	return append(dst, '"')
+}
