@@ -1,0 +1,54 @@
+package filesink
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestVersion1IsRestored(t *testing.T) {
+	out := localOutput(t)
+	check(t, os.CopyFS(out.to.name, os.DirFS("testdata/v1/out")))
+	restored := must(committableCodec{}.Decode(must(os.ReadFile("testdata/v1/committable.json"))))
+	ctx := contextOf(t, "moved", 2)
+	notes := output{t: t, blobs: ctx.SinkStorage()}
+	notes.put("open-files/L-1", string(must(os.ReadFile("testdata/v1/note.json"))))
+	startIn(t, openLines(out), ctx).recover([]Committable{restored})
+	out.wantFinal("closed\n", "a\nb\n")
+	if got := notes.names(false); len(got) != 1 || got[0] != "open-files/moved-2" {
+		t.Errorf("the notes are %q", got)
+	}
+}
+
+func TestLaterVersionIsRefused(t *testing.T) {
+	_, err := committableCodec{}.Decode([]byte(`{"version":2}`))
+	wantError(t, err, "version 2")
+	_, err = parseLineageNote([]byte(`{"version":2}`))
+	wantError(t, err, "version 2")
+}
+
+func FuzzCommittable(f *testing.F) {
+	f.Add(must(os.ReadFile("testdata/v1/committable.json")))
+	f.Add([]byte(`{"version":1,"lineage":"..","id":"1-0-0-a","folder":"../x","extension":".a","length":1}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		c, err := committableCodec{}.Decode(data)
+		if err != nil {
+			return
+		}
+		if !filepath.IsLocal(c.file.finalName()) || !filepath.IsLocal(c.file.stagedName(dataSuffix)) {
+			t.Fatalf("%+v leaves the destination", c.file)
+		}
+		if again := must(committableCodec{}.Decode(must(committableCodec{}.Append(nil, c)))); again != c {
+			t.Fatalf("%+v became %+v", c.file, again.file)
+		}
+	})
+}
+
+func FuzzLineageNote(f *testing.F) {
+	f.Add(must(os.ReadFile("testdata/v1/note.json")))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if note, err := parseLineageNote(data); err == nil && !filepath.IsLocal(stagingDir(note.Lineage, "out")) {
+			t.Fatalf("%+v leaves the destination", note)
+		}
+	})
+}

@@ -1,0 +1,173 @@
+package filesink
+
+import (
+	"encoding/json"
+	"errors"
+	"math"
+	"math/big"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+)
+
+// encode returns the file of some records, and the indexes of the bad records.
+func encode[T any](t *testing.T, format Format[T], records ...T) (content string, rejected []int) {
+	var b strings.Builder
+	e := must(format.NewEncoder(&b))
+	for i := 0; i < len(records); {
+		n, err := e.Encode(records[i:])
+		if i += n; err != nil {
+			rejected = append(rejected, i)
+			i++
+		}
+	}
+	check(t, e.Close())
+	return b.String(), rejected
+}
+
+func wantEncoded[T any](t *testing.T, format Format[T], records []T, want string, wantRejected ...int) {
+	t.Helper()
+	if got, rejected := encode(t, format, records...); got != want || !slices.Equal(rejected, wantRejected) {
+		t.Errorf("got %q without the records %v, want %q without %v", got, rejected, want, wantRejected)
+	}
+}
+
+func wantRefused[T any](t *testing.T, format Format[T], want string) {
+	t.Helper()
+	_, err := format.NewEncoder(nil)
+	wantError(t, err, want)
+}
+
+func TestLines(t *testing.T) {
+	records := []string{"a", "b\nc", "", "d\r", "\xff", "\uFEFFe", "é"}
+	wantEncoded(t, Lines(), records, "a\n\né\n", 1, 3, 4, 5)
+	wantEncoded(t, LinesOf(codec.String(), ".log"), records, "a\né\n", 1, 2, 3, 4, 5)
+}
+
+func TestJSONLines(t *testing.T) {
+	type flat struct {
+		S string
+		F float64
+	}
+	wantEncoded(t, JSONLines[flat](), []flat{{S: "a\n"}, {S: "\xff"}, {F: math.NaN()}, {S: "\uFFFD NaN -Inf \\ufffd"}, {F: math.Inf(1)}},
+		`{"S":"a\n","F":0}`+"\n"+`{"S":"`+"\uFFFD"+` NaN -Inf \\ufffd","F":0}`+"\n", 1, 2, 4)
+	type nested struct {
+		M map[string][]string `json:",omitempty"`
+		F []float32           `json:",omitempty"`
+		R json.RawMessage     `json:",omitempty"`
+	}
+	wantEncoded(t, JSONLines[nested](), []nested{
+		{M: map[string][]string{"k": {"\xc3"}}}, {M: map[string][]string{"\xc3": nil}}, {F: []float32{float32(math.NaN())}}, {F: []float32{float32(math.Inf(-1))}},
+		{R: []byte("[1,\n\"\\ufffd\"]")}, {R: []byte("{")}, {R: []byte("\"\xff\"")},
+	}, `{"R":[1,"\ufffd"]}`+"\n", 0, 1, 2, 3, 5, 6)
+	wantEncoded(t, JSONLines[[]float32](), [][]float32{{1}, {float32(math.NaN())}, {float32(math.Inf(1))}}, "[1]\n", 1, 2)
+	wantRefused(t, JSONLines[struct{ n int }](), "no exported field")
+	wantRefused(t, JSONLines[struct {
+		time.Time
+		N int
+	}](), "would lose")
+}
+
+type failingText struct{ Fail bool }
+
+func (f failingText) MarshalText() ([]byte, error) {
+	if f.Fail {
+		return nil, errors.New("failed")
+	}
+	return []byte("=ok"), nil
+}
+
+func TestCSV(t *testing.T) {
+	type row struct {
+		Text    string `csv:"=text"`
+		N       int    `json:"n"`
+		F       float64
+		Big     *big.Int
+		Custom  failingText
+		Ignored chan int `csv:"-"`
+	}
+	rows := []row{{Text: "=1+2", N: -5, F: -1.5, Big: big.NewInt(-7)}, {Text: "\xff"}, {Text: ` @a"b`}, {Custom: failingText{true}}, {Text: "-3", F: 1e21}}
+	wantEncoded(t, CSV[row](), rows, "=text,n,F,Big,Custom\n=1+2,-5,-1.5,-7,=ok\n\" @a\"\"b\",0,0.0,,=ok\n-3,0,1e+21,,=ok\n", 1, 3)
+	wantEncoded(t, CSV[row](EscapeFormulas(), Comma(';')), rows, `"'=text";n;F;Big;Custom
+"'=1+2";-5;-1.5;-7;"'=ok"
+"' @a""b";0;0.0;;"'=ok"
+"'-3";0;1e+21;;"'=ok"
+`, 1, 3)
+	type single struct{ At *time.Time }
+	wantEncoded(t, CSV[single](NoHeader()), []single{{}, {new(time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC))}}, "\"\"\n", 1)
+	wantRefused(t, CSV[struct{ L []int }](), "cannot write field")
+	wantRefused(t, CSV[struct{ n int }](), "no exported field")
+	wantRefused(t, CSV[struct{ *single }](), "embedded pointer")
+	wantRefused(t, CSV[struct {
+		single
+		At int
+	}](), "second CSV column")
+	wantRefused(t, CSV[single](Comma('.')), "cannot separate")
+}
+
+type visit struct {
+	ID    int64     `json:"id"`
+	Text  string    `json:"text"`
+	Price float64   `json:"price"`
+	Maybe *int32    `json:"maybe"`
+	Flag  bool      `json:"flag"`
+	At    time.Time `json:"at"`
+}
+
+func visits() []visit {
+	at := time.Date(2026, 3, 1, 12, 0, 5, 123456000, time.UTC)
+	return []visit{
+		{math.MinInt64, "Müller; \"a\", b\nc", -0.5, nil, true, at},
+		{2, " 世界 ", 1e-9, new(int32(-7)), false, at.Add(time.Hour)},
+		{math.MaxInt64, "x\ty|z", 3, new(int32(0)), false, at},
+	}
+}
+
+// writeVisits commits a file of several intervals, and leaves uncommitted records staged.
+func writeVisits(t *testing.T, out output, format Format[visit], how Compression) {
+	a := start(t, New(out.to, format, Compressed(how), RollAge(time.Hour)).WithFolder(func(visit) string { return "shop=a" }), 1)
+	for _, v := range visits() {
+		a.commit(a.barrier(v))
+	}
+	a.commit(a.savepoint())
+	a.commit(a.barrier(visit{ID: 99}))
+}
+
+func read[T any](t *testing.T, src *file.Files[T]) []T {
+	got := collect.New[T]()
+	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(job *stream.Job) { stream.To(stream.From(job, "files", src), "out", got) })
+	return got.Values()
+}
+
+func TestFileSourceReadsTheOutput(t *testing.T) {
+	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
+		for _, how := range []Compression{Uncompressed, Gzip, Zstd} {
+			for writeAs, readAs := range map[Format[visit]]file.Format[visit]{
+				JSONLines[visit]():      file.JSONLines[visit](),
+				CSV[visit]():            file.CSV[visit](),
+				CSV[visit](Comma('\t')): file.CSV[visit](),
+			} {
+				out := newOutput(t)
+				writeVisits(t, out, writeAs, how)
+				if got := read(t, source(out, readAs)); !reflect.DeepEqual(got, visits()) {
+					t.Errorf("%s: got %+v", out.names(false), got)
+				}
+			}
+			out, lines := newOutput(t), []string{"a", "", " ü "}
+			a := start(t, New(out.to, Lines(), Compressed(how)), 1)
+			a.commit(a.barrier(lines...))
+			if got := read(t, source(out, file.Lines())); !slices.Equal(got, lines) {
+				t.Errorf("%s: got %q", out.names(false), got)
+			}
+		}
+	})
+}
