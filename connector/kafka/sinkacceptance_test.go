@@ -35,7 +35,7 @@ func TestNoGuaranteeSinkAcceptance(t *testing.T) {
 // runSinkSuite runs the acceptance suite with a new topic for each subtest.
 func runSinkSuite(t *testing.T, newBroker func(*testing.T) *cluster, delivery SinkOption) {
 	connectortest.TestSink(t, func(t *testing.T) connectortest.SinkCase[string, committable] {
-		parallel(t)
+		t.Parallel() // Each subtest has its own lineage, so the subtests can share a real broker.
 		c := newBroker(t)
 		topic := c.topic(2)
 		return connectortest.SinkCase[string, committable]{
