@@ -70,6 +70,16 @@ func TestJSONLines(t *testing.T) {
 		{R: []byte("[1,\n\"\\ufffd\"]")}, {R: []byte("{")}, {R: []byte("\"\xff\"")},
 	}, `{"R":[1,"\ufffd"]}`+"\n", 0, 1, 2, 3, 5, 6)
 	wantEncoded(t, JSONLines[[]float32](), [][]float32{{1}, {float32(math.NaN())}, {float32(math.Inf(1))}}, "[1]\n", 1, 2)
+	type floats struct {
+		A float32  `json:",omitempty"`
+		B *float32 `json:",omitempty"`
+		C *float64 `json:",omitempty"`
+		D any      `json:",omitempty"`
+	}
+	nan := float32(math.NaN())
+	wantEncoded(t, JSONLines[floats](), []floats{{A: nan}, {B: &nan}, {C: new(math.Inf(1))}, {D: nan}, {D: map[string]float32{"": nan}}}, "", 0, 1, 2, 3, 4)
+	wantEncoded(t, JSONLines[struct{ F float32 }](), []struct{ F float32 }{{nan}}, "", 0)
+	wantEncoded(t, JSONLines[float32](), []float32{nan}, "", 0)
 	wantRefused(t, JSONLines[struct{ n int }](), "no exported field")
 	wantRefused(t, JSONLines[struct {
 		time.Time
@@ -170,4 +180,15 @@ func TestFileSourceReadsTheOutput(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestFileSourceReadsUnusualCSVValues(t *testing.T) {
+	type single struct{ Text string }
+	rows := []single{{""}, {"a\nb"}, {"\r"}, {" "}, {"#"}, {`"`}, {"\uFEFF"}, {"sep=;"}, {""}}
+	out := localOutput(t)
+	a := start(t, New(out.to, CSV[single]()), 1)
+	a.commit(a.barrier(rows...))
+	if got := read(t, source(out, file.CSV[single]())); !slices.Equal(got, rows) {
+		t.Errorf("got %q", got)
+	}
 }

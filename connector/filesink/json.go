@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,8 +13,6 @@ import (
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
-var errInvalidJSON = errors.New("its encoding is not valid JSON; JSON cannot represent NaN and infinite numbers")
-
 // JSONLines returns a format that writes each record as a line of JSON, with [codec.JSON], in files
 // that end in ".jsonl". A record is a bad record if it contains NaN, an infinite number or a string
 // that is not valid UTF-8, or if one of its marshalers fails.
@@ -24,11 +21,12 @@ func JSONLines[T any]() Format[T] {
 	c := codec.JSON[T]()
 	checkEach := rowByRow(func(dst []byte, record *T) ([]byte, error) {
 		extended, err := c.Append(dst, *record)
-		if err == nil {
-			err = checkJSON(extended[len(dst):], reflect.ValueOf(record))
-		}
 		if err != nil {
 			return nil, err
+		}
+		// The escape is legitimate if the record itself contains it, for example in a json.RawMessage.
+		if bytes.Contains(extended[len(dst):], replacement) && hasInvalidString(reflect.ValueOf(record), map[visited]bool{}) {
+			return nil, errInvalidUTF8
 		}
 		return endLine(extended, len(dst))
 	})
@@ -72,40 +70,32 @@ var replacement = []byte(`\ufffd`)
 
 // plainJSONLines reports whether the encoding of n records needs no check of each record.
 func plainJSONLines(lines []byte, n int) bool {
-	return bytes.Count(lines, []byte{'\n'}) == n && utf8.Valid(lines) && !bytes.Contains(lines, replacement) && !mayHoldNonFinite(lines)
+	return bytes.Count(lines, []byte{'\n'}) == n && utf8.Valid(lines) && !bytes.Contains(lines, replacement)
 }
 
-// mayHoldNonFinite reports whether the text of NaN or of an infinite number occurs, possibly in a
-// string. The codec writes these values without an error for some types with a float32.
-func mayHoldNonFinite(encoded []byte) bool {
-	return bytes.Contains(encoded, []byte("NaN")) ||
-		bytes.Contains(encoded, []byte("Inf")) && (bytes.Contains(encoded, []byte("+Inf")) || bytes.Contains(encoded, []byte("-Inf")))
+// visited identifies a pointer, a map or a slice. Fields that JSON omits may form cycles of these.
+type visited struct {
+	address uintptr
+	length  int
+	of      reflect.Type
 }
 
-// checkJSON checks the encoding of one record.
-func checkJSON(encoded []byte, record reflect.Value) error {
-	if mayHoldNonFinite(encoded) && !json.Valid(encoded) {
-		return errInvalidJSON
+// hasInvalidString reports whether a string in v is not valid UTF-8.
+func hasInvalidString(v reflect.Value, seen map[visited]bool) bool {
+	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
+		key := visited{address: v.Pointer(), of: v.Type()}
+		if kind == reflect.Slice {
+			key.length = v.Len()
+		}
+		if seen[key] {
+			return false
+		}
+		seen[key] = true
 	}
-	// The escape is legitimate if the record itself contains it, for example in a json.RawMessage.
-	if bytes.Contains(encoded, replacement) && hasInvalidString(record, map[uintptr]bool{}) {
-		return errInvalidUTF8
-	}
-	return nil
-}
-
-// hasInvalidString reports whether a string in v is not valid UTF-8. seen holds visited pointers.
-func hasInvalidString(v reflect.Value, seen map[uintptr]bool) bool {
 	switch v.Kind() {
 	case reflect.String:
 		return !utf8.ValidString(v.String())
-	case reflect.Pointer:
-		if v.IsNil() || seen[v.Pointer()] {
-			return false
-		}
-		seen[v.Pointer()] = true
-		return hasInvalidString(v.Elem(), seen)
-	case reflect.Interface:
+	case reflect.Pointer, reflect.Interface:
 		return hasInvalidString(v.Elem(), seen)
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {

@@ -1,4 +1,4 @@
-// Package parquet reads Parquet files with package file.
+// Package parquet reads Parquet files with package file and writes them with package filesink.
 package parquet
 
 import (

@@ -1,0 +1,46 @@
+package filesink
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+)
+
+// The job fails once while its files are open, long after retention has deleted the checkpoints in
+// which they began.
+func TestJobRestartsWithOpenFiles(t *testing.T) {
+	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
+		const records = 2000
+		out := newOutput(t)
+		var failed atomic.Bool
+		options := embedded.Options{
+			Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: time.Millisecond},
+			Checkpoint: checkpoint.Options{Interval: 5 * time.Millisecond, Dir: checkpoint.Memory, Retained: 1},
+		}
+		jobtest.Run(t, options, func(job *stream.Job) {
+			numbers := stream.From(job, "numbers", datagen.Source(records, func(i int64) int64 { return i }, datagen.Rate(4000)))
+			stream.To(stream.TryMap(numbers, func(n int64) (int64, error) {
+				if n == records/4 && !failed.Swap(true) {
+					return 0, errors.New("planned failure")
+				}
+				return n, nil
+			}), "files", New(out.to, JSONLines[int64](), RollAge(time.Hour), Compressed(Zstd)))
+		})
+		got := read(t, source(out, file.JSONLines[int64]()))
+		slices.Sort(got)
+		if len(got) != records || len(slices.Compact(got)) != records || got[0] != 0 || got[records-1] != records-1 {
+			t.Errorf("got %d records in %s", len(got), strings.Join(out.names(false), ", "))
+		}
+		out.wantNothingStaged()
+	})
+}
