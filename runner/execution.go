@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/postgresconfig"
 	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
@@ -53,9 +54,10 @@ type execution struct {
 	engine  engine
 	tracker *tracker
 	// api is nil if the job does not serve HTTP.
-	api   *jobAPI
-	log   *slog.Logger
-	kafka *kafkaconfig.Settings
+	api      *jobAPI
+	log      *slog.Logger
+	kafka    *kafkaconfig.Settings
+	postgres postgresconfig.Settings
 	// canceled is done once a client cancels the job over HTTP.
 	canceled context.Context
 	cancel   context.CancelFunc
@@ -65,7 +67,7 @@ type execution struct {
 func (j *job) start(s startOptions) (*execution, error) {
 	s.logger = redact.Logger(s.logger)
 	registerer, gatherer := metricsOf(s.registerer)
-	x := &execution{tracker: newTracker(s.events), log: s.logger, kafka: j.kafka}
+	x := &execution{tracker: newTracker(s.events), log: s.logger, kafka: j.kafka, postgres: j.values.Postgres()}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
 	o := j.engineOptions()
 	o.Rewind, o.Fresh, o.Nth = s.reset.rewind > 0, s.reset.fresh > 0, max(s.reset.rewind, s.reset.fresh)
@@ -117,7 +119,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer cancel(nil)
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
-	err = redact.Error(x.engine.Run(kafkaconfig.NewContext(ctx, x.kafka)))
+	err = redact.Error(x.engine.Run(postgresconfig.NewContext(kafkaconfig.NewContext(ctx, x.kafka), x.postgres)))
 	if errors.Is(err, checkpoint.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil

@@ -10,8 +10,8 @@
 //  2. [Set.ReadFile], [Set.Environ] and [Set.Apply] add the layers, lowest first.
 //  3. [Set.Resolve] computes the values that depend on several options.
 //  4. [Set.SetDefault] adds defaults that are known only at startup.
-//  5. [Get], [Set.Values], [Set.Kafka] and [Set.Warnings] read the result.
+//  5. [Get], [Set.Values], [Set.Kafka], [Set.Postgres] and [Set.Warnings] read the result.
 //
 // Values are validated when they are applied. A secret is replaced by a placeholder in
-// [Value] and in errors; only [Get] and [Set.Kafka] expose it.
+// [Value] and in errors; only [Get], [Set.Kafka] and [Set.Postgres] expose it.
 package config
