@@ -43,7 +43,9 @@ func (o *options) build(job *stream.Job) {
 	if o.rate != 0 {
 		limit = append(limit, datagen.Rate(o.rate))
 	}
-	records := stream.From(job, "numbers", datagen.Source(o.records, func(i int64) record { return record{i} }, limit...))
+	// The source has one subtask, so that the rate stays the same when the job is rescaled.
+	numbers := datagen.Source(o.records, func(i int64) record { return record{i} }, limit...)
+	records := stream.FromWith(job, "numbers", numbers, []stream.Option{stream.Parallelism(1)})
 	stream.To(records, "files", filesink.New(filesink.Local(o.out), filesink.JSONLines[record]()))
 }
 
