@@ -1,6 +1,7 @@
 package writeahead
 
 import (
+	"errors"
 	"context"
 	"fmt"
 
@@ -36,8 +37,14 @@ func (b *Batch[T]) Records(ctx context.Context, fn func(record T, eventTime int6
 	if err != nil {
 		return connector.Fatal(fmt.Errorf("the sink's codec cannot read the records in the write-ahead log: %w; %s", err, remedy))
 	}
+	if binder, ok := decoder.(codec.ContextBinder[T]); ok {
+		decoder = binder.WithContext(ctx)
+	}
 	return b.reader.scan(ctx, func(data []byte, eventTime int64) error {
 		record, err := decoder.Decode(data)
+		if errors.Is(err, codec.ErrUnavailable) || err != nil && ctx.Err() != nil {
+			return fmt.Errorf("decode a record of the write-ahead log: %w", err)
+		}
 		if err != nil {
 			return &connector.RecordError{EventTime: eventTime, Err: fmt.Errorf("decode it from the write-ahead log: %w; correct the codec, or %s", err, remedy)}
 		}

@@ -107,8 +107,11 @@ func (w *logWriter) awaitOldest(ctx context.Context) error {
 }
 
 func (w *logWriter) flush(ctx context.Context) error {
+	if w.buffered == 0 && len(w.uploads) == 0 {
+		return nil
+	}
+	killpoint.Reach("precommit.flush")
 	if w.buffered > 0 {
-		killpoint.Reach("precommit.flush")
 		if err := w.spill(); err != nil {
 			return err
 		}
@@ -118,6 +121,7 @@ func (w *logWriter) flush(ctx context.Context) error {
 			return err
 		}
 	}
+	killpoint.Reach("precommit.flushed")
 	return nil
 }
 

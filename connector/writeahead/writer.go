@@ -1,6 +1,7 @@
 package writeahead
 
 import (
+	"errors"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -72,6 +73,9 @@ func (w *Writer[T]) reject(e *connector.RecordError) error {
 	ctx := w.log.ctx
 	if err := ctx.Context().Err(); err != nil {
 		return err // A codec that sends requests fails when the attempt ends.
+	}
+	if errors.Is(e.Err, codec.ErrUnavailable) {
+		return fmt.Errorf("encode %s: %w", e.Identity(), e.Err) // The record may be valid.
 	}
 	if w.deadLetter == nil {
 		e.Err = fmt.Errorf("%w; correct the record or the codec, or set writeahead.DeadLetter", e.Err)

@@ -157,6 +157,37 @@ func TestRecordThatCannotBeEncoded(t *testing.T) {
 	}
 }
 
+// remoteCodec asks a service before it encodes or decodes a number.
+type remoteCodec struct {
+	codec.Codec[int]
+	ask func(context.Context) error
+}
+
+func (c remoteCodec) Append(dst []byte, v int) ([]byte, error) {
+	dst, err := c.Codec.Append(dst, v)
+	return dst, errors.Join(err, c.ask(context.Background()))
+}
+
+func (c remoteCodec) Decode(src []byte) (int, error) {
+	v, err := c.Codec.Decode(src)
+	return v, errors.Join(err, c.ask(context.Background()))
+}
+
+func TestUnavailableCodecDoesNotRejectRecords(t *testing.T) {
+	j := newJob(t)
+	j.sink = New(remoteCodec{codec.Int(), failing(1, codec.ErrUnavailable)}, j.db.open, DeadLetter(func(_ context.Context, e *connector.RecordError) error {
+		t.Errorf("dead letter: %v", e)
+		return nil
+	}))
+	if err := j.start().writer.Write([]int{1}, []int64{1}); !errors.Is(err, codec.ErrUnavailable) || errors.Is(err, connector.ErrFatal) {
+		t.Errorf("got %v, want an error that restarts the job", err)
+	}
+	held := j.start().barrier(1)
+	j.sink = New(remoteCodec{codec.Int(), failing(1, codec.ErrUnavailable)}, j.db.open)
+	j.check(j.start().commit(held))
+	j.wantRows(1)
+}
+
 func commitWith[T any](t *testing.T, sink *Sink[T], ctx *connectortest.Context, held []Committable) error {
 	t.Helper()
 	committer, err := sink.NewCommitter(ctx)
