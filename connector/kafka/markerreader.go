@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/internal/backoff"
 )
 
 // firstMarkerWindow is the number of offsets at the end of the topic that are searched first.
@@ -22,14 +21,16 @@ const firstMarkerWindow = 1024
 // markerReader reads the marker partition from its leader. It sends its own fetch requests, because
 // the library's consumer does not report the offsets that it skips, and so cannot show that it has
 // reached an offset.
+//
+// It reads uncommitted records and finds the outcome of each transaction in the control records. A
+// read_committed fetch would stop at the open transaction of any other sink. If that sink belongs to
+// the same job, it would end its transaction only after this reader has finished.
 type markerReader struct {
 	markerTopic
 	split  Split
 	leader int32
 	// start and end are the partition's first offset and its high watermark.
 	start, end int64
-	// committed is the zero configuration, which builds and parses read_committed fetches.
-	committed sourceConfig
 }
 
 // read returns the marker under a key, or 0 if there is none. The result reflects every transaction
@@ -39,17 +40,15 @@ func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.M
 	if err := m.config.await(ctx, "looking up the Kafka marker topic", r.locate); err != nil {
 		return 0, m.explain(err)
 	}
-	if err := r.awaitStable(ctx); err != nil {
-		return 0, m.explain(err)
-	}
 	if r.start == r.end {
 		// A missing Read permission must show at the first start, not at the first recovery.
 		_, err := r.fetch(ctx, r.end)
 		return 0, m.explain(err)
 	}
 	// The marker of a running job is near the end, so the search goes backwards in growing windows.
-	for to, window := r.end, int64(firstMarkerWindow); to > r.start; to, window = to-window, 8*window {
-		found, err := r.last(ctx, key.String(), max(r.start, to-window), to)
+	for from, window := r.end, int64(firstMarkerWindow); from > r.start; window *= 8 {
+		from = max(r.start, r.end-window)
+		found, err := r.last(ctx, key.String(), from)
 		if err != nil {
 			return 0, m.explain(err)
 		}
@@ -104,42 +103,23 @@ func (r *markerReader) offset(listed kadm.ListedOffsets, err error) (int64, erro
 	return 0, cmp.Or(err, listed.Error(), error(kerr.UnknownTopicOrPartition))
 }
 
-// awaitStable waits until no transaction is open before the end. A read_committed fetch stops at
-// such a transaction, and the newest marker may come after it.
-func (r *markerReader) awaitStable(ctx context.Context) error {
-	report := connector.NewRetry(ctx, "waiting for an open transaction in the Kafka marker topic")
-	defer report.Succeeded()
-	for pause := backoff.New(minPause, r.config.maxPause); ; {
-		var stable int64
-		err := r.config.await(ctx, "looking up the Kafka marker topic", func(ctx context.Context) (err error) {
-			stable, err = r.offset(kadm.NewClient(r.admin).ListCommittedOffsets(ctx, r.name))
-			return err
-		})
-		if err != nil || stable >= r.end {
-			return err
-		}
-		blocked := fmt.Errorf("a transaction of another producer is open at offset %d of topic %s; start the job that owns it, or wait for its transaction timeout", stable, r.name)
-		report.Failed(r.config.addresses(), blocked)
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("%w: %w", context.Cause(ctx), blocked)
-		}
-	}
-}
-
-// last returns the last committed record with a key in the offsets [from, to), or nil.
-func (r *markerReader) last(ctx context.Context, key string, from, to int64) (found *kgo.Record, err error) {
-	for from < to {
+// last returns the last committed record with a key from an offset to the end, or nil.
+func (r *markerReader) last(ctx context.Context, key string, from int64) (*kgo.Record, error) {
+	search := committedSearch{key: key, open: map[int64]*kgo.Record{}}
+	for from < r.end {
 		p, err := r.fetch(ctx, from)
 		if err != nil {
 			return nil, err
 		}
-		if p.LastStableOffset < r.end {
-			return nil, fmt.Errorf("its last stable offset has gone back from %d to %d, as after a change of its leader", r.end, p.LastStableOffset)
+		if p.HighWatermark < r.end {
+			return nil, fmt.Errorf("its high watermark has gone back from %d to %d, as after a change of its leader", r.end, p.HighWatermark)
 		}
 		if len(p.RecordBatches) == 0 {
-			break // Compaction has removed all batches from here to the last stable offset.
+			break // Compaction has removed all batches from here to the high watermark.
 		}
-		fetched, next := r.committed.parseFetch(r.split, from, p)
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+			Offset: from, IsolationLevel: kgo.ReadUncommitted(), KeepControlRecords: true, Topic: r.name, Partition: markerPartition,
+		}, p, kgo.DefaultDecompressor(), nil)
 		if fetched.Err != nil {
 			return nil, fetched.Err
 		}
@@ -147,13 +127,38 @@ func (r *markerReader) last(ctx context.Context, key string, from, to int64) (fo
 			return nil, fmt.Errorf("the fetch at offset %d has returned no complete batch", from)
 		}
 		for _, record := range fetched.Records {
-			if record.Offset < to && string(record.Key) == key {
-				found = record
-			}
+			search.add(record)
 		}
 		from = next
 	}
-	return found, nil
+	return search.found, nil
+}
+
+// committedSearch finds the last committed record with a key among data and control records.
+type committedSearch struct {
+	key   string
+	found *kgo.Record
+	// open holds the last record with the key in each transaction that has not ended, by producer id.
+	open map[int64]*kgo.Record
+}
+
+// commitControlKey is the key of a control record that commits a transaction: version 0 and type 1.
+const commitControlKey = "\x00\x00\x00\x01"
+
+func (s *committedSearch) add(r *kgo.Record) {
+	switch {
+	case r.Attrs.IsControl():
+		last := s.open[r.ProducerID]
+		delete(s.open, r.ProducerID)
+		if last != nil && string(r.Key) == commitControlKey && (s.found == nil || last.Offset > s.found.Offset) {
+			s.found = last
+		}
+	case string(r.Key) != s.key:
+	case r.Attrs.IsTransactional():
+		s.open[r.ProducerID] = r
+	default:
+		s.found = r
+	}
 }
 
 // fetch reads the partition from an offset. A broker that throttles the client omits the partition
@@ -161,7 +166,7 @@ func (r *markerReader) last(ctx context.Context, key string, from, to int64) (fo
 func (r *markerReader) fetch(ctx context.Context, from int64) (p *kmsg.FetchResponseTopicPartition, err error) {
 	var refusal error
 	err = r.config.await(ctx, "reading the Kafka marker topic", func(ctx context.Context) error {
-		req := r.committed.scanRequest(1)
+		req := (&sourceConfig{readUncommitted: true}).scanRequest(1)
 		req.Topics = append(req.Topics, scanTopic(r.split, from))
 		resp, err := req.RequestWith(ctx, r.admin.Broker(int(r.leader)))
 		if err != nil {

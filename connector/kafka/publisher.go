@@ -25,10 +25,7 @@ type publisher struct {
 
 // openPublisher checks the brokers and the marker topic.
 func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
-	// Each record in the log names its topic. A missing topic is a problem of its records.
-	config := *c
-	config.topic = ""
-	p := &publisher{committer: committer, config: &config}
+	p := &publisher{committer: committer, config: c}
 	if err := p.inSession(ctx, func(*publishSession) error { return nil }); err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -174,6 +173,7 @@ func TestMarkerThatHasGoneBackwardsIsFatal(t *testing.T) {
 	})
 }
 
+// The other transaction may belong to a second sink of the job, which recovers after this sink.
 func TestMarkerIsNotHiddenByAForeignTransaction(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
@@ -182,11 +182,14 @@ func TestMarkerIsNotHiddenByAForeignTransaction(t *testing.T) {
 		c.record(j.markerRecord(j.key.String(), 1))
 		end := j.begin(j.markerRecord("other.out", 7))
 		c.record(j.markerRecord(j.key.String(), 2))
-		if m, err := p.Marker(within(t, 500*time.Millisecond), j.key); err == nil {
-			t.Errorf("read the marker %d behind an open transaction", m)
-		}
-		end(kgo.TryCommit)
 		j.wantMarker(p, 2)
+		j.begin(j.markerRecord(j.key.String(), 3))(kgo.TryCommit)
+		j.begin(j.markerRecord(j.key.String(), 4))(kgo.TryAbort)
+		undecided := j.begin(j.markerRecord(j.key.String(), 5))
+		j.wantMarker(p, 3)
+		undecided(kgo.TryAbort)
+		end(kgo.TryCommit)
+		j.wantMarker(p, 3)
 	})
 }
 

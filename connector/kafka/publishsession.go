@@ -154,8 +154,8 @@ func (s *publishSession) produceChunk(c *chunk) error {
 	return nil
 }
 
-// produceMarker is the last step before the commit, so that the transaction blocks the readers of
-// the shared marker topic as briefly as possible.
+// produceMarker is the last step before the commit, because an open transaction delays the
+// compaction of the shared marker topic.
 func (s *publishSession) produceMarker(m writeahead.Marker) error {
 	value, err := encodeMarker(m, s.job)
 	if err != nil {

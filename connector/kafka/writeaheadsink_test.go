@@ -157,17 +157,14 @@ func TestWriteAheadNoticesChangesOfItsTopic(t *testing.T) {
 		j := newLogJob(realCluster(t))
 		s := j.sink(SkipUnwritable())
 		first, second := j.store(s, 1000, "a"), j.store(s, 1000, "b", "L"+noise(20_000))
-		third := j.store(s, 1000, "c")
 		ctx := j.attempt()
 		running := j.committer(s, ctx)
 		j.mustWrite(running.Commit(j.deadline(), first))
 		j.configure("max.message.bytes", "10000")
 		j.mustWrite(running.Commit(j.deadline(), second))
 		j.wantPublished("a", "b")
-		j.deleteTopic()
-		j.mustWrite(running.Commit(j.deadline(), third))
-		if n := ctx.Counter(connector.SkippedCounter); n != 2 {
-			t.Errorf("%d records skipped, want 2", n)
+		if n := ctx.Counter(connector.SkippedCounter); n != 1 {
+			t.Errorf("%d records skipped, want 1", n)
 		}
 	})
 }
@@ -184,7 +181,9 @@ func TestWriteAheadKeepsRecordsOfADeletedTopic(t *testing.T) {
 	j := newLogJob(newCluster(t))
 	stored := j.store(j.sink(), 1000, "a")
 	j.deleteTopic()
-	wantRecordError(t, j.publish(j.sink(StartTimeout(shortTimeout)), stored), "a", 1000, "has no topic "+j.topic)
+	err := j.publish(j.sink(StartTimeout(shortTimeout), SkipUnwritable()), stored)
+	wantError(t, err, "has no topic "+j.topic)
+	wantFatal(t, err, true)
 	j.create(j.topic, 1)
 	j.mustWrite(j.publish(j.sink(), stored))
 	j.wantPublished("a")
