@@ -79,12 +79,16 @@ func explainEnd(t Transaction, err error) error {
 	return err
 }
 
-// checkLast detects after a reconnect that the server has lost a commit.
+// checkLast detects after a reconnect that the server has lost commits. A server that has the last
+// commit has all earlier commits.
 func (c *coordinator) checkLast(ctx context.Context) error {
 	if c.lastConnection == 0 || c.lastConnection == c.session.connects {
 		return nil
 	}
-	outcome, err := c.commit(ctx, c.last)
+	prepared, outcome, err := c.inspect(ctx, c.last)
+	if prepared {
+		outcome = fmt.Errorf("the committed transaction %s is prepared again", c.last)
+	}
 	if outcome != nil {
 		// The outcome is not wrapped, because it is not that of the transaction being committed.
 		return fatalf("the server has gone backwards and lost committed rows, as after an asynchronous failover (%s); "+
@@ -134,13 +138,18 @@ func (c *coordinator) outcome(ctx context.Context, t Transaction) (outcome, err 
 // Inspect implements twophase.Inspector.
 func (c *coordinator) Inspect(ctx context.Context, t Transaction) error {
 	return c.retry(ctx, "inspecting a prepared transaction in PostgreSQL", func() (outcome, err error) {
-		var prepared bool
-		err = c.session.conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_prepared_xacts WHERE gid = $1)`, t.String()).Scan(&prepared)
-		if err != nil || prepared {
-			return nil, err
-		}
-		return c.outcome(ctx, t)
+		_, outcome, err = c.inspect(ctx, t)
+		return outcome, err
 	})
+}
+
+// inspect reports whether the transaction is prepared, and its outcome if it is not.
+func (c *coordinator) inspect(ctx context.Context, t Transaction) (prepared bool, outcome, err error) {
+	err = c.session.conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_prepared_xacts WHERE gid = $1)`, t.String()).Scan(&prepared)
+	if err == nil && !prepared {
+		outcome, err = c.outcome(ctx, t)
+	}
+	return prepared, outcome, err
 }
 
 func (c *coordinator) Open(ctx context.Context, lineages []string) (open []twophase.Open[Transaction], err error) {

@@ -49,7 +49,12 @@ type twoPhaseWriter[T any] struct {
 }
 
 func (w twoPhaseWriter[T]) PreCommit(checkpoint int64) ([]twophase.Committable[Transaction], error) {
-	w.participant.checkpoint = checkpoint
+	p := w.participant
+	// The detection of deadlocks needs all rows to be sent before the barrier counts as reached.
+	if err := p.Flush(p.ctx.Context(), Transaction{}); err != nil {
+		return nil, err
+	}
+	p.checkpoint = checkpoint
 	return w.Writer.PreCommit(checkpoint)
 }
 
@@ -139,8 +144,8 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 }
 
 func (p *participant) PreCommit(ctx context.Context, _ Transaction) (Transaction, bool, error) {
-	if err := p.Flush(ctx, Transaction{}); err != nil || p.open == nil {
-		return Transaction{}, false, err
+	if p.open == nil {
+		return Transaction{}, false, nil
 	}
 	s := p.session
 	t := Transaction{markers: p.destination.markers, id: transactionID{

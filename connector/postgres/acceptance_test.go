@@ -1,0 +1,39 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+func testAcceptance[C any](t *testing.T, definition string, newSink func(string, ...Option) connector.Sink[item, C], opts ...Option) {
+	serverDir(t)
+	t.Parallel()
+	connectortest.TestSink(t, func(t *testing.T) connectortest.SinkCase[item, C] {
+		db := newDB(t, definition)
+		return connectortest.SinkCase[item, C]{
+			Sink:       func() connector.Sink[item, C] { return newSink("items", append(opts, URL(db.url))...) },
+			Record:     func(n int) item { return items(n)[0] },
+			Idempotent: true,
+			Read: func() ([]int, error) {
+				rows, _ := db.conn.Query(t.Context(), "SELECT id FROM items")
+				return pgx.CollectRows(rows, pgx.RowTo[int])
+			},
+		}
+	})
+}
+
+// tableWithoutKey lets duplicates show.
+const tableWithoutKey = "CREATE TABLE items (id int, name text)"
+
+func TestRealAcceptanceWriteAhead(t *testing.T) {
+	testAcceptance(t, tableWithoutKey, Sink[item], LogOptions(writeahead.SegmentBytes(100)))
+}
+
+func TestRealAcceptanceUpsert(t *testing.T) { testAcceptance(t, itemsTable, UpsertSink[item]) }
+
+func TestRealAcceptanceTwoPhase(t *testing.T) { testAcceptance(t, tableWithoutKey, TwoPhaseSink[item]) }

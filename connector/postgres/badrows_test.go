@@ -1,0 +1,90 @@
+package postgres
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// strictTable rejects rows in every way that the server has.
+const strictTable = `CREATE TABLE names (name text PRIMARY KEY); INSERT INTO names VALUES ('good'), ('bad'), ('raise');
+	CREATE TABLE items (id int PRIMARY KEY, name text CHECK (name <> 'bad') REFERENCES names DEFERRABLE INITIALLY DEFERRED);
+	CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'refused' USING ERRCODE = 'U0001'; END $$;
+	CREATE TRIGGER refuse AFTER INSERT ON items FOR EACH ROW WHEN (NEW.name = 'raise') EXECUTE FUNCTION refuse()`
+
+func TestRealBadRowIsIdentified(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, strictTable)
+		for name, want := range map[string]string{"bad": "check constraint", "unknown": "foreign key", "raise": "refused", "a\x00": "NUL"} {
+			t.Run(want, func(t *testing.T) {
+				err := mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(item{1, "good"}, item{7, name}, item{3, "good"})
+				wantFatal(t, err, want, "postgres.DeadLetterTable")
+				if e, ok := errors.AsType[*connector.RecordError](err); !ok || e.Key != "7" || e.EventTime != 2000 {
+					t.Errorf("got %v", err)
+				}
+			})
+		}
+		db.expect(itemIDs)
+	})
+}
+
+func TestRealDeadLetters(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, strictTable)
+		a := mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead"))
+		must(t, a.write(item{1, "good"}, item{2, "bad"}, item{3, "\xff\x00"}, item{4, "unknown"}, item{5, "raise"}, item{6, "good"}))
+		must(t, a.write(item{1 << 40, "good"}))
+		db.expect(itemIDs, "1", "6")
+		db.expect(`SELECT concat_ws(' ', key, extract(epoch FROM event_time)::int, record->>'name', job,
+				substring(reason FROM 'check constraint|NUL|foreign key|refused|range')) FROM dead ORDER BY key::bigint`,
+			"2 2 bad job check constraint", `3 3 \xff\x00 job NUL`, "4 4 unknown job foreign key", "5 5 raise job refused", "1099511627776 1 good job range")
+		if dead, skipped := a.counter(connector.DeadLetteredCounter), a.counter(connector.SkippedCounter); dead != 5 || skipped != 5 {
+			t.Errorf("%d dead letters and %d skipped records are counted, want 5", dead, skipped)
+		}
+	})
+}
+
+func TestRealManyBadRows(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, itemsTable)
+		records, bad := make([]item, 3*searchRows), 0
+		for i := range records {
+			if records[i] = (item{i, strconv.Itoa(i)}); i%500 == 0 || i > 5000 && i < 5200 {
+				records[i].Name = "bad"
+				bad++
+			}
+		}
+		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(records...))
+		db.expect("SELECT count(*)::text FROM items UNION ALL SELECT count(DISTINCT key)::text FROM dead UNION ALL SELECT count(*)::text FROM dead",
+			strconv.Itoa(len(records)-bad), strconv.Itoa(bad), strconv.Itoa(bad))
+	})
+}
+
+func TestRealDeadLetterInDatabaseThatIsNotUTF8(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, "")
+	db.exec("CREATE DATABASE " + db.schema + " ENCODING 'LATIN1' TEMPLATE template0")
+	t.Cleanup(func() { db.exec("DROP DATABASE " + db.schema + " WITH (FORCE)") })
+	latin := &testDB{t: t, url: db.url + "&client_encoding=UTF8&dbname=" + db.schema}
+	latin.conn = latin.connect()
+	defer closeConn(&latin.conn)
+	latin.exec("CREATE SCHEMA " + db.schema + "; " + itemsTable)
+	must(t, mustStart(newJob(t), Sink[item]("items", URL(latin.url), DeadLetterTable("dead"))).write(item{1, "é"}, item{2, "€"}))
+	latin.expect(itemIDs, "1")
+	latin.expect("SELECT record::text FROM dead", `{"id":"2","name":"\u20ac"}`)
+}
+
+func TestRealDeadLetterTableReleasesTheLog(t *testing.T) {
+	t.Parallel()
+	db, j := newDB(t, itemsTable), newJob(t)
+	a := mustStart(j, Sink[item]("items", URL(db.url)))
+	logged := a.mustPrepare(item{1, "a"}, item{1, "b"}, item{2, "c"})
+	wantFatal(t, a.commit(logged), "duplicate key")
+	for range 2 {
+		mustStart(j, Sink[item]("items", URL(db.url), DeadLetterTable("dead")), logged...)
+		db.expect("SELECT name FROM items ORDER BY id", "a", "c")
+		db.expect("SELECT record->>'name' FROM dead", "b")
+	}
+}

@@ -1,0 +1,90 @@
+package postgres
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/postgresconfig"
+)
+
+func TestPrecedenceOfConnectionStrings(t *testing.T) {
+	configured := func() string { return "configured" }
+	for _, c := range []struct {
+		settings postgresconfig.Settings
+		opts     []Option
+		want     string
+	}{
+		{postgresconfig.Settings{}, nil, ""},
+		{postgresconfig.Settings{}, []Option{URL("code")}, "code"},
+		{postgresconfig.Settings{URL: configured}, []Option{URL("")}, "configured"},
+		{postgresconfig.Settings{URL: configured}, []Option{URL("code")}, "code"},
+		{postgresconfig.Settings{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
+		{postgresconfig.Settings{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
+	} {
+		got, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(postgresconfig.NewContext(t.Context(), c.settings))
+		if got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("got %q and %v, want %q", got, err, c.want)
+		}
+	}
+}
+
+func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
+	for _, dsn := range []string{
+		"postgres://me:hunter2@db:port/app", "postgres://me:1/hunter2@db/app", "postgres://me:a@hunter2@db/app", "postgres://me:%hunter2@db",
+		"postgres://me:1?hunter2=@db", "host=db password='hunter2", "host=db password=a hunter2", "host=db user= password=hunter2",
+		"host=db password=hunter2 sslmode=no", "jdbc:postgresql://me:hunter2@db/app?ssl=true", "host=postgres://me:hunter2@db",
+	} {
+		_, err := parseConnectionString(dsn)
+		wantFatal(t, err, "is invalid")
+		if strings.Contains(fmt.Sprintf("%v %#v", err, err), "hunter2") {
+			t.Errorf("%s: %v", dsn, err)
+		}
+	}
+	for _, dsn := range []string{"postgres://me:a%40b@db/app?sslmode=disable", "host=db password='a@b'"} {
+		if c, err := parseConnectionString(dsn); err != nil || c.Password != "a@b" {
+			t.Errorf("%s: %v", dsn, err)
+		}
+	}
+}
+
+func TestInvalidSinks(t *testing.T) {
+	type left struct{ ID int }
+	type right struct{ ID int }
+	type both struct {
+		left
+		right
+		Name string
+	}
+	for want, c := range map[string]*config{
+		"not a struct":            newConfig(upsertMode, reflect.TypeFor[string](), "t", nil),
+		"no exported field":       newConfig(upsertMode, reflect.TypeFor[struct{ id int }](), "t", nil),
+		"several fields named ID": newConfig(upsertMode, reflect.TypeFor[both](), "t", nil),
+		`"a.b.c" is invalid`:      newConfig(upsertMode, reflect.TypeFor[item](), "a.b.c", nil),
+		"too long":                newConfig(upsertMode, reflect.TypeFor[item](), strings.Repeat("t", 64), nil),
+		"at least 1":              newConfig(upsertMode, reflect.TypeFor[item](), "t", []Option{BatchSize(0)}),
+		"does not apply":          newConfig(writeAheadMode, reflect.TypeFor[item](), "t", []Option{BatchSize(1)}),
+		"WEIR_POSTGRES_URL":       newConfig(upsertMode, reflect.TypeFor[item](), "t", nil),
+	} {
+		_, err := c.newSession(t.Context(), &connectortest.Context{})
+		wantFatal(t, err, want)
+	}
+}
+
+func TestCompareAttempt(t *testing.T) {
+	long := strings.Repeat("x", 100)
+	o := &connectortest.Context{LineageID: long, AttemptNumber: 10, Former: []connector.FormerLineage{{Lineage: "former", LastAttempt: 3}}}
+	for _, c := range []struct {
+		lineage string
+		attempt int64
+		want    int
+	}{{long, 9, -1}, {long, 10, 0}, {long, 1 << 62, 1}, {long + "y", 1, 0}, {"former", 3, -1}, {"former", 4, 0}, {"", 1, 0}} {
+		name := applicationName(c.lineage, c.attempt, "12345678")
+		if got := compareAttempt(name, o); got != c.want || len(name) > maxIdentifierBytes {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}

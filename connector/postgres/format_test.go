@@ -1,0 +1,88 @@
+package postgres
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+)
+
+func stored(t testing.TB, name string) []byte {
+	data, err := os.ReadFile(filepath.Join("testdata", name))
+	must(t, err)
+	return data
+}
+
+func TestStoredRows(t *testing.T) {
+	var format codec.Format
+	must(t, json.Unmarshal(stored(t, "row-format-v1.json"), &format))
+	l, err := parseLayout(format)
+	must(t, err)
+	texts, err := l.texts(stored(t, "row-v1.bin"))
+	must(t, err)
+	if got := l.badRow(texts, nil, nil).record; got != `{"at":"2000-01-01 00:00:01.5Z","id":"7","name":"seven","note":null}` {
+		t.Errorf("the row is %s", got)
+	}
+	e := sampleEncoder(t)
+	row, err := e.appendRow(nil, unsafe.Pointer(&sample{7, "seven", time.Unix(epochSeconds+1, 5e8), nil}))
+	if err != nil || !bytes.Equal(row, stored(t, "row-v1.bin")) || e.layout.format() != format {
+		t.Errorf("the encoder writes %q in the format %v, error %v", row, e.layout.format(), err)
+	}
+	letter := stored(t, "dead-letter-v1.bin")
+	bad, err := decodeBadRow(letter)
+	if err != nil || !isDeadLetter(letter) || bad.key != "8" || bad.cause.Error() != "the reason" || !bytes.Equal(bad.appendTo(nil), letter) {
+		t.Errorf("the dead letter is %v, error %v", bad, err)
+	}
+	format.Version++
+	if _, err := parseLayout(format); err == nil {
+		t.Error("a newer version is accepted")
+	}
+}
+
+func TestStoredTransaction(t *testing.T) {
+	got, err := transactionCodec{}.Decode(stored(t, "transaction-v1.json"))
+	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", tableName{"public", "weir_markers"}}
+	if err != nil || got != want {
+		t.Errorf("got %#v and %v", got, err)
+	}
+}
+
+func FuzzRow(f *testing.F) {
+	schema := sampleEncoder(f).layout.format().Schema
+	f.Add(schema, stored(f, "row-v1.bin"))
+	f.Add(schema, stored(f, "dead-letter-v1.bin"))
+	f.Fuzz(func(t *testing.T, schema string, row []byte) {
+		l, err := parseLayout(codec.Format{ID: rowFormatID, Version: rowFormatVersion, Schema: schema})
+		if err != nil {
+			return
+		}
+		if isDeadLetter(row) {
+			_, _ = decodeBadRow(row)
+		}
+		line, err := (&transaction{layout: l}).textAppender()(nil, row)
+		if err == nil && (bytes.Count(line, []byte("\t")) != len(l.names)-1 || bytes.IndexByte(line, '\n') != len(line)-1) {
+			t.Errorf("%q is not one line with %d values", line, len(l.names))
+		}
+	})
+}
+
+func FuzzTransaction(f *testing.F) {
+	f.Add(stored(f, "transaction-v1.json"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		decoded, err := transactionCodec{}.Decode(data)
+		if err != nil {
+			return
+		}
+		encoded, err := transactionCodec{}.Append(nil, decoded)
+		must(t, err)
+		again, err := transactionCodec{}.Decode(encoded)
+		if gid := []byte(decoded.String()); err != nil || again != decoded || len(gid) >= 200 || bytes.ContainsAny(gid, `'\%`) {
+			t.Errorf("%#v becomes %#v, error %v", decoded, again, err)
+		}
+	})
+}

@@ -1,0 +1,93 @@
+package postgres
+
+import (
+	"database/sql"
+	"errors"
+	"math"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+func TestValuesNeverChangeSilently(t *testing.T) {
+	text := sqlType{oid: pgtype.TextOID, textual: true}
+	of := func(oid uint32) sqlType { return sqlType{oid: oid} }
+	for _, c := range []struct {
+		value         any
+		to            sqlType
+		text, wantErr string
+	}{
+		{int64(-32768), of(pgtype.Int2OID), "-32768", ""},
+		{int64(32768), of(pgtype.Int2OID), "", "out of the column's range"},
+		{uint32(math.MaxUint32), of(pgtype.Int8OID), "4294967295", ""},
+		{uint32(math.MaxUint32), of(pgtype.Int4OID), "", "range"},
+		{uint64(math.MaxUint64), of(pgtype.Int8OID), "", "18446744073709551615 is out"},
+		{uint64(math.MaxUint64), of(pgtype.NumericOID), "18446744073709551615", ""},
+		{-1 << 24, of(pgtype.Float4OID), "-16777216", ""},
+		{int64(1<<53 + 1), of(pgtype.Float8OID), "", "would round"},
+		{0.5, of(pgtype.Float4OID), "0.5", ""},
+		{0.1, of(pgtype.Float4OID), "", "would round"},
+		{1.0, of(pgtype.Int8OID), "", "change the type"},
+		{cents(100), of(pgtype.Int8OID), "", "returned a float64"},
+		{1, text, "", "change the type"},
+		{"a\x00", text, "", "NUL"},
+		{sql.Null[string]{V: "\xff", Valid: true}, text, "", "UTF-8"},
+		{[]string{"\xff"}, sqlType{element: &text}, "", "element 0"},
+		{item{1, "\xff"}, of(pgtype.JSONBOID), "", "UTF-8"},
+		{item{1, `\ufffd`}, of(pgtype.JSONBOID), `{"ID":1,"Name":"\\ufffd"}`, ""},
+		{[]float64{math.NaN()}, of(pgtype.JSONOID), "", "NaN"},
+		{time.UnixMilli(math.MaxInt64), of(pgtype.TimestamptzOID), "", "outside the years"},
+		{time.Unix(1, 0), of(pgtype.DateOID), "", "time of day"},
+	} {
+		v := reflect.New(reflect.TypeOf(c.value))
+		v.Elem().Set(reflect.ValueOf(c.value))
+		e, err := newValueEncoder(v.Type().Elem(), c.to)
+		var data []byte
+		if err == nil {
+			data, _, err = e.append(nil, v.UnsafePointer())
+		}
+		if c.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), c.wantErr) {
+				t.Errorf("%T %[1]v: got %v, want %q", c.value, err, c.wantErr)
+			}
+		} else if err != nil || string(e.wire.appendText(nil, data)) != c.text {
+			t.Errorf("%T %[1]v: got %q and %v, want %s", c.value, data, err, c.text)
+		}
+	}
+}
+
+type sample struct {
+	ID   int64
+	Name string
+	At   time.Time
+	Note *string
+}
+
+func sampleEncoder(t testing.TB) *rowEncoder {
+	e, err := newConfig(writeAheadMode, reflect.TypeFor[sample](), "t", nil).newRowEncoder(&destination{
+		key: []string{"id"}, deadLetters: &tableName{name: "dead"},
+		table: &table{name: tableName{"public", "t"}, columns: []column{
+			{name: "id", typ: sqlType{oid: pgtype.Int8OID}}, {name: "name", typ: sqlType{textual: true}},
+			{name: "at", typ: sqlType{oid: pgtype.TimestamptzOID}}, {name: "note", typ: sqlType{textual: true}},
+		}},
+	})
+	must(t, err)
+	return e
+}
+
+func TestEncodingDoesNotAllocate(t *testing.T) {
+	e, record := sampleEncoder(t), &sample{1, "one", time.Unix(1, 0), new("note")}
+	var rows rowBuffer
+	var err error
+	allocations := testing.AllocsPerRun(100, func() {
+		rows.reset()
+		err = errors.Join(err, e.add(&rows, unsafe.Pointer(record), 0))
+	})
+	if allocations != 0 || err != nil {
+		t.Errorf("%v allocations per record, error %v", allocations, err)
+	}
+}
