@@ -1,8 +1,8 @@
 package writeahead
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/codec"

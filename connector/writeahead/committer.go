@@ -53,7 +53,7 @@ func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c 
 // committables of a checkpoint together and in the order of the subtasks, so the segments have the
 // same order in every attempt.
 type checkpointLog struct {
-	// first is the first committable. The others agree with it in checkpoint, lineage and format.
+	// first is the first committable. The others agree with it in checkpoint and lineage.
 	first    storedCommittable
 	segments []logSegment
 }
@@ -65,7 +65,7 @@ func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
 		}
 		log := &logs[len(logs)-1]
 		for _, s := range c.stored.Segments {
-			log.segments = append(log.segments, logSegment{s, c.stored.segmentName(s.Number), i})
+			log.segments = append(log.segments, logSegment{s, c.stored.segmentName(s.Number), c.stored.Format, i})
 		}
 	}
 	return logs
@@ -153,13 +153,15 @@ func (c *committer) nextBatch(cur *cursor, log *checkpointLog) *batchReader {
 	}
 	to, size := from+1, log.segments[from].Size
 	for ; to < len(log.segments); to++ {
-		if size += log.segments[to].Size; c.config.maxBatchBytes > 0 && size > c.config.maxBatchBytes {
+		size += log.segments[to].Size
+		// The formats of subtasks can differ if their codecs depend on the destination.
+		if c.config.maxBatchBytes > 0 && size > c.config.maxBatchBytes || log.segments[to].format != log.segments[from].format {
 			break
 		}
 	}
 	return &batchReader{
 		blobs: c.blobs, key: cur.key, previous: cur.marker, marker: markerAt(log.first.Checkpoint, to),
-		format: log.first.Format, segments: log.segments[from:to],
+		format: log.segments[from].format, segments: log.segments[from:to],
 	}
 }
 

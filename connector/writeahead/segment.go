@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -35,7 +36,8 @@ func checksum(data []byte) uint32 { return crc32.Checksum(data, crc32.MakeTable(
 // logSegment is a segment with the name of its blob.
 type logSegment struct {
 	segment
-	name string
+	name   string
+	format codec.Format
 	// committable is the index of the committable that lists the segment.
 	committable int
 }

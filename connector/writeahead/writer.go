@@ -1,9 +1,9 @@
 package writeahead
 
 import (
-	"errors"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 

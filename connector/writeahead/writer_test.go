@@ -217,6 +217,22 @@ func TestRecordTypeChangesWhileRecordsAreInTheLog(t *testing.T) {
 	}
 }
 
+func TestSubtasksWithDifferentFormats(t *testing.T) {
+	ctx := &connectortest.Context{Ctx: t.Context()}
+	narrow, err1 := New(codec.Int32(), newDatabase[int32]().open).OpenWriter(ctx)
+	db := newDatabase[int64]()
+	sink := New(codec.Int64(), db.open)
+	wide, err2 := sink.OpenWriter(&connectortest.Context{Ctx: t.Context(), SubtaskIndex: 1, Storage: ctx.Storage})
+	if err := errors.Join(err1, err2, narrow.Write([]int32{1}, []int64{0}), wide.Write([]int64{2}, []int64{0})); err != nil {
+		t.Fatal(err)
+	}
+	first, err1 := narrow.PreCommit(1)
+	second, err2 := wide.PreCommit(1)
+	if err := errors.Join(err1, err2, commitWith(t, sink, ctx, append(first, second...))); err != nil || !slices.Equal(db.rows, []int64{1, 2}) {
+		t.Errorf("got %v, %v", db.rows, err)
+	}
+}
+
 func TestInvalidOptions(t *testing.T) {
 	open := newDatabase[int]().open
 	for says, sink := range map[string]*Sink[int]{
