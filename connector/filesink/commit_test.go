@@ -3,6 +3,7 @@ package filesink
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path"
 	"slices"
@@ -220,6 +221,29 @@ func TestMovedCheckpointDirectory(t *testing.T) {
 			out.remove(out.names(false)...)
 			a.commit(closed)
 			out.wantFinal("a\nb\nc\n")
+		}
+	})
+}
+
+// A job that starts from another job's checkpoint knows nothing of that job's open files.
+func TestOpenFilesOfAnotherJobAreReported(t *testing.T) {
+	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
+		out := newOutput(t)
+		warnings := func() int {
+			var log strings.Builder
+			other := contextOf(t, "other", 1)
+			other.Log = slog.New(slog.NewTextHandler(&log, nil))
+			startIn(t, openLines(out), other).recover(nil)
+			return strings.Count(log.String(), "files that are still open")
+		}
+		a := start(t, openLines(out), 1).recover(nil)
+		a.commit(a.barrier("a"))
+		if n := warnings(); n != 1 {
+			t.Errorf("%d warnings while a file is open, want 1", n)
+		}
+		a.commit(a.savepoint())
+		if n := warnings(); n != 0 {
+			t.Errorf("%d warnings after the file was closed", n)
 		}
 	})
 }

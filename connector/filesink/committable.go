@@ -93,9 +93,12 @@ const (
 	tempSuffix   = ".weir-temp"
 )
 
+// stagingRoot is the folder of a destination that holds all staging directories.
+const stagingRoot = "_weir"
+
 // stagingDir returns the directory in which a sink stages the files of a lineage.
 func stagingDir(lineage, operator string) string {
-	return "_weir/" + escapeElement(lineage) + "/" + escapeElement(operator)
+	return stagingRoot + "/" + escapeElement(lineage) + "/" + escapeElement(operator)
 }
 
 // escapeElement maps any string to a path element of limited length. Different strings give

@@ -57,6 +57,9 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 	if err := c.replaceNotes(ctx, notes); err != nil {
 		return err
 	}
+	if err := c.warnOfForeignFiles(ctx, append(slices.Collect(maps.Keys(c.inherited)), c.ctx.Lineage())); err != nil {
+		c.ctx.Logger().Warn("cannot look for the open files of other jobs", "error", err)
+	}
 	clear(c.inherited)
 	c.recovered = true
 	return nil
