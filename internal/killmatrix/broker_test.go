@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -44,7 +45,7 @@ func startCluster(t *testing.T) (fake *kfake.Cluster, address string, names topi
 		t.Cleanup(fake.Close)
 		address = fake.ListenAddrs()[0]
 	}
-	run := fmt.Sprintf("killmatrix-%s-%d", time.Now().UTC().Format("20060102-150405.000"), campaigns.Add(1))
+	run := fmt.Sprintf("killmatrix-%s-%d-%d", time.Now().UTC().Format("20060102-150405"), os.Getpid(), campaigns.Add(1))
 	names = topics{run + "-in", run + "-numbered", run + "-totals"}
 	// Event times start at the Unix epoch, so retention would delete the records immediately.
 	forever := map[string]*string{"retention.ms": kadm.StringPtr("-1")}

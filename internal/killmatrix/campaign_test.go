@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -24,11 +26,14 @@ type campaign struct {
 	names    topics
 	readings []reading
 	feeder   *feeder
+	output   output
 	dir      string
 	// shared makes the victims run without the directory lock.
 	shared      bool
 	atLeastOnce bool
 	interval    time.Duration // of checkpoints
+	// transactionTimeout is that of the Kafka sinks, or 0 for their default.
+	transactionTimeout time.Duration
 	// parallelism is used for every process; 0 means a random value from 1 to 4.
 	parallelism int
 }
@@ -46,6 +51,11 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	t.Helper()
 	c := &campaign{T: t, random: rand.New(rand.NewPCG(seed, 0x6b69_6c6c)), dir: t.TempDir(), interval: 100 * time.Millisecond}
 	c.address, c.names = startBroker(t)
+	kind, ok := sinkKinds[*sinkName]
+	if !ok {
+		t.Fatalf("-sink %s is unknown; docs/kill-matrix.md lists the sinks", *sinkName)
+	}
+	c.output = kind.create(c)
 	c.readings = newReadings(n, c.random)
 	c.feeder = feed(t, c.address, c.names.in, c.readings, rate)
 	return c
@@ -67,7 +77,9 @@ func (c *campaign) start(point string) *process {
 		"-dir", c.checkpoints(), "-servers", c.address, "-records", fmt.Sprint(len(c.readings)),
 		"-in", c.names.in, "-numbered", c.names.numbered, "-totals", c.names.totals,
 		"-parallelism", fmt.Sprint(parallelism), "-interval", c.interval.String(),
+		"-sink", *sinkName, "-target", c.output.target(), "-transaction-timeout", c.transactionTimeout.String(),
 	}
+	c.output.observe()
 	if c.shared {
 		args = append(args, "-shared")
 	}
@@ -154,8 +166,7 @@ func (c *campaign) halt(n int, signal syscall.Signal, code int) {
 	all.halts.Add(1)
 	if code == exitStopped {
 		// Every record that the process read is committed, and no transaction is left open.
-		committed[numbered](c.T, c.address, c.names.numbered)
-		committed[total](c.T, c.address, c.names.totals)
+		c.output.read()
 	}
 }
 
@@ -183,9 +194,14 @@ func (c *campaign) finish(n int) {
 // faults compares the output with the input.
 func (c *campaign) faults() []fault {
 	c.Helper()
-	return append(
-		checkNumbered(c.readings, committed[numbered](c.T, c.address, c.names.numbered)),
-		checkTotals(c.readings, committed[total](c.T, c.address, c.names.totals))...)
+	numbers, totals := c.output.read()
+	faults := append(checkNumbered(c.readings, numbers), checkTotals(c.readings, totals)...)
+	if c.shared && *sinkName == postgresUpsert {
+		// The numbers depend on the order in which a process reads the partitions, and a paused
+		// process can overwrite a row with its own number.
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return strings.HasPrefix(f.kind, "number ") })
+	}
+	return faults
 }
 
 // conclude runs the job to completion and checks that its output is exact.

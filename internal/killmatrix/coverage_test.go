@@ -12,7 +12,7 @@ import (
 
 // account records what the tests of one run have covered.
 type account struct {
-	kills, halts, zombies, leaders, records atomic.Int64
+	kills, halts, zombies, leaders, serverCrashes, records atomic.Int64
 
 	mu     sync.Mutex
 	points map[string]int
@@ -44,6 +44,9 @@ func (a *account) String() string {
 	if *servers != "" {
 		where = *servers
 	}
+	if *sinkName != kafkaTwoPhase {
+		where += ", sink " + *sinkName
+	}
 	if *onDisk {
 		where += ", state on local disk"
 	}
@@ -57,6 +60,9 @@ func (a *account) String() string {
 	}
 	if n := a.leaders.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d brokers killed", n))
+	}
+	if n := a.serverCrashes.Load(); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d crashes of PostgreSQL", n))
 	}
 	return strings.Join(append(parts, fmt.Sprintf("%d records exact", a.records.Load())), "; ")
 }

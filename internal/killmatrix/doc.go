@@ -10,5 +10,6 @@
 //	go test -tags killpoints ./internal/killmatrix -run Random -kills 50 -seeds 20 -timeout 0
 //
 // With -servers HOST:PORT, the tests use a real Kafka cluster instead of an in-process fake.
+// With -sink, the job writes to PostgreSQL, to files, or to Kafka through a write-ahead log.
 // Without the build tag, they kill only at random moments. See docs/kill-matrix.md.
 package killmatrix

@@ -75,6 +75,10 @@ func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
 // job is the job that is killed.
 type job struct {
 	servers, in, numbered, totals string
+	// sink is a key of sinkKinds, and target is the destination of a sink other than Kafka.
+	sink, target string
+	// transactionTimeout is that of the Kafka sinks, or 0 for their default.
+	transactionTimeout time.Duration
 	// records is the length of the input, or 0 for an unbounded input.
 	records int64
 	// atLeastOnce makes the sinks at-least-once instead of exactly-once.
@@ -91,15 +95,19 @@ func (j *job) define(f *flag.FlagSet) {
 	f.StringVar(&j.in, "in", "", "topic to read")
 	f.StringVar(&j.numbered, "numbered", "", "topic for numbered records")
 	f.StringVar(&j.totals, "totals", "", "topic for totals")
+	f.StringVar(&j.sink, "sink", kafkaTwoPhase, "kind of the sinks")
+	f.StringVar(&j.target, "target", "", "database or directory to write to")
+	f.DurationVar(&j.transactionTimeout, "transaction-timeout", 0, "timeout of Kafka's transactions")
 	f.Int64Var(&j.records, "records", 0, "length of the input")
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
 	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")
 	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
 }
 
+func (j *job) brokers() kafka.ClientOption { return kafka.Brokers(strings.Split(j.servers, ",")...) }
+
 func (j *job) build(s *stream.Job) {
-	servers := kafka.Brokers(strings.Split(j.servers, ",")...)
-	source := []kafka.SourceOption{servers}
+	source := []kafka.SourceOption{j.brokers()}
 	if j.records > 0 {
 		source = append(source, kafka.Until(kafka.Specific(j.ends())))
 	}
@@ -113,11 +121,10 @@ func (j *job) build(s *stream.Job) {
 	in := stream.From(s, "in", kafka.Source(j.in, codec.JSON[reading](), source...), times)
 	keyed := stream.KeyBy(in, reading.key)
 	count := func(r *state.Registry) *counter { return &counter{state.ValueIn[int64](r, "n"), &j.fail} }
-	stream.To(stream.Process(keyed, "count", count), "numbered",
-		kafka.Sink(j.numbered, codec.JSON[numbered](), servers, j.delivery(j.numbered)))
+	numbers := stream.Process(keyed, "count", count)
 	totals := stream.Aggregate(keyed, "total", window.Tumbling(windowSize), agg.Sum(reading.value),
 		func(key int64, w window.Span, sum int64) total { return total{key, w.Start, sum} })
-	stream.To(totals, "totals", kafka.Sink(j.totals, codec.JSON[total](), servers, j.delivery(j.totals)))
+	j.addSinks(numbers, totals)
 }
 
 // ends returns the end offsets of the complete input, even while it is still being written.
@@ -127,13 +134,6 @@ func (j *job) ends() map[string]map[int32]int64 {
 		ends[int32(p)] = (j.records + partitions - 1 - p) / partitions
 	}
 	return map[string]map[int32]int64{j.in: ends}
-}
-
-func (j *job) delivery(prefix string) kafka.SinkOption {
-	if j.atLeastOnce {
-		return kafka.AtLeastOnce()
-	}
-	return kafka.ExactlyOnce(prefix)
 }
 
 // newReadings makes n readings with event times that are out of order within

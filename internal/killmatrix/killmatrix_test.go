@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -116,7 +117,7 @@ func TestPausedProcessesAreFenced(t *testing.T) {
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 60_000)
 		c.shared = true
-		list := pauses()
+		list := slices.DeleteFunc(pauses(), func(b killCase) bool { return !reachable(b.label) })
 		c.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		paused := map[string]bool{}
 		for _, b := range list {
@@ -227,6 +228,7 @@ func (c *campaign) oneEnds(paused, heir *process, b killCase) {
 // The comparison must detect the duplicates of an at-least-once sink. The job dies when all records
 // of an interval are written and the checkpoint is not yet complete.
 func TestAtLeastOnceIsNotEnough(t *testing.T) {
+	needSink(t, kafkaTwoPhase)
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 20_000)

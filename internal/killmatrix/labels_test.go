@@ -38,7 +38,7 @@ func TestKillPointLabelsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := fmt.Sprintf("(SIGSTOP) at %d points,", paused); !strings.Contains(string(page), want) {
+	if want := fmt.Sprintf("(SIGSTOP) at up to %d points,", paused); !strings.Contains(string(page), want) {
 		t.Errorf("docs/kill-matrix.md does not contain %q", want)
 	}
 }

@@ -41,7 +41,7 @@ func sharedPoint(label string) bool { return strings.HasPrefix(label, "shared.")
 // needed are the labels at which a process must have been killed.
 func needed() []string {
 	return slices.DeleteFunc(killpoint.Labels(), func(l string) bool {
-		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk || strings.HasPrefix(l, "writeahead.")
+		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk || !reachable(l)
 	})
 }
 
@@ -55,7 +55,7 @@ func killCases() (all []killCase) {
 	for _, label := range killpoint.Labels() {
 		group, kind := label[:strings.IndexByte(label, '.')], label[strings.LastIndexByte(label, '.')+1:]
 		switch {
-		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk:
+		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk, !reachable(label):
 		case group == "file" && kind == "ledger":
 			add(label, 0, 1, 2)             // claim, restored
 			add(label, suspendSignal, 3, 4) // stopping, stopped
@@ -142,7 +142,8 @@ func pauses() []killCase {
 		"precommit.flush": {2}, "precommit.flushed": {3}, "precommit.done": {2}, "snapshot.written": {3},
 		"metadata.store": {1, 3}, "file.torn.metadata": {2}, "file.synced.metadata": {2}, "file.placed.metadata": {2},
 		"metadata.stored": {2}, "metadata.reread": {2}, "complete.begin": {3}, "complete.notified": {2}, "complete.reusable": {3},
-		"commit.begin": {2}, "commit.send": {2}, "commit.sent": {2}, "commit.end": {2}, "delete.begin": {2}, "delete.half": {1},
+		"commit.begin": {2}, "commit.send": {2}, "commit.sent": {2}, "commit.end": {2}, "writeahead.recorded": {2},
+		"kafkalog.fenced": {1}, "kafkalog.produced": {1, 3}, "filesink.recorded": {2}, "filesink.placed": {2}, "delete.begin": {2}, "delete.half": {1},
 	} {
 		for _, n := range counts {
 			all = append(all, killCase{label: label, count: n})

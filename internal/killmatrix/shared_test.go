@@ -54,6 +54,9 @@ func (c *campaign) wantNothingLeft() {
 			c.Errorf("no checkpoint refers to %s", name)
 		}
 	}
+	if segments, _ := fs.Glob(root, "*/sinks/*/log/*"); len(segments) > 0 { // The pattern is valid.
+		c.Errorf("the write-ahead logs still hold %v", segments)
+	}
 	if *onDisk && len(referred) == 0 {
 		c.Error("the state is on disk, but the last checkpoint has no shared file")
 	}

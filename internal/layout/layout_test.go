@@ -124,7 +124,7 @@ func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...") {
 		fields := strings.Fields(line)
 		pkg := strings.TrimPrefix(fields[0], module+"/")
-		if strings.HasPrefix(pkg, "storage/") || pkg == "cmd/weir/storages/weir" {
+		if strings.HasPrefix(pkg, "storage/") || pkg == "cmd/weir/storages/weir" || pkg == "internal/killmatrix" { // No package imports the last two.
 			continue
 		}
 		// Tests count too: go mod tidy downloads what the tests of imported packages need.
@@ -143,11 +143,12 @@ var heavy = map[string][]string{
 	"github.com/twmb/avro":                {"codec", "internal/avroread", "connector/file/avro", "connector/kafka/registry"},
 	"github.com/goccy/go-yaml":            {"internal/config"},
 	"github.com/zeebo/xxh3":               {"internal/keygroup", "agg"},
-	"github.com/klauspost/compress":       {"internal/snapshot", "connector/file", "connector/file/avro", "connector/file/parquet"},
+	"github.com/klauspost/compress":       {"internal/snapshot", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/protoshape", "internal/prototest"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/prototest"},
+	"github.com/jackc":                    {"connector/postgres"},
 	"golang.org/x/term":                   {"runner"},
 	"github.com/cockroachdb/pebble":       {"internal/backend/lsm"},
 	"github.com/aws":                      {"storage/s3"},

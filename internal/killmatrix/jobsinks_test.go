@@ -1,0 +1,76 @@
+//go:build unix
+
+package killmatrix
+
+import (
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/filesink"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/postgres"
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/storage/s3"
+	"github.com/weirstream/weir/stream"
+)
+
+// smallSegments makes a checkpoint consist of several segments and several batches.
+var smallSegments = []writeahead.Option{writeahead.SegmentBytes(1 << 10), writeahead.MaxBatchBytes(4 << 10)}
+
+// addSinks ends the job's two streams with the sinks that its flags select.
+func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
+	switch j.sink {
+	case kafkaTwoPhase, kafkaWriteAhead:
+		toTopic(j, ns, "numbered", j.numbered)
+		toTopic(j, ts, "totals", j.totals)
+	case localFiles, s3Files:
+		// The files of one sink stay open across checkpoints, and the other sink has several folders.
+		stream.To(ns, "numbered", filesink.New(j.directory("numbered"), filesink.JSONLines[numbered](),
+			filesink.RollAge(350*time.Millisecond), filesink.RollSize(8<<10)))
+		stream.To(ts, "totals", filesink.New(j.directory("totals"), filesink.JSONLines[total](), filesink.FolderByTime("15-04")))
+	default:
+		toTable(j, stream.Map(ns, func(n numbered) numberedRow {
+			return numberedRow{n.Reading.Index, n.Reading.Key, n.Reading.Value, n.Reading.At, n.Number}
+		}), "numbered")
+		toTable(j, stream.Map(ts, func(t total) totalRow { return totalRow(t) }), "totals")
+	}
+}
+
+func toTopic[T any](j *job, s stream.Stream[T], id, topic string) {
+	sink := func(opts ...kafka.SinkOption) *kafka.TopicSink[T] {
+		if j.transactionTimeout > 0 {
+			opts = append(opts, kafka.TransactionTimeout(j.transactionTimeout))
+		}
+		return kafka.Sink(topic, codec.JSON[T](), append(opts, j.brokers())...)
+	}
+	switch {
+	case j.sink == kafkaWriteAhead:
+		// Each campaign has its own marker topic, because a failed campaign may leave a transaction open.
+		stream.To(s, id, sink(kafka.MarkerTopic(j.in+"-markers")).WriteAhead(topic, smallSegments...))
+	case j.atLeastOnce:
+		stream.To(s, id, sink(kafka.AtLeastOnce()))
+	default:
+		stream.To(s, id, sink(kafka.ExactlyOnce(topic)))
+	}
+}
+
+func toTable[T any](j *job, s stream.Stream[T], table string) {
+	switch url := postgres.URL(j.target); j.sink {
+	case postgresWriteAhead:
+		stream.To(s, table, postgres.Sink[T](table, url, postgres.LogOptions(smallSegments...)))
+	case postgresTwoPhase:
+		stream.To(s, table, postgres.TwoPhaseSink[T](table, url))
+	case postgresUpsert:
+		stream.To(s, table, postgres.UpsertSink[T](table, url))
+	}
+}
+
+// directory returns the destination of a file sink. In the target, %s stands for the sink's id.
+func (j *job) directory(id string) filesink.Destination {
+	where := strings.Replace(j.target, "%s", id, 1)
+	if j.sink == s3Files {
+		return filesink.Remote(s3.Storage(), where)
+	}
+	return filesink.Local(where)
+}
