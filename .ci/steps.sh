@@ -37,7 +37,7 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # These packages hold the concurrency of the engine and the connectors. The other packages,
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
-  ./connector/{collect,file,hybrid,kafka,ratelimit,splitreader,twophase}
+  ./connector/{collect,file,filesink,funcsink,hybrid,kafka,ratelimit,splitreader,twophase,writeahead}
   ./internal/{checkpoint,exchange,master,memory,rest/server,stage,storage,worker}
   ./runner/...
 )
@@ -85,12 +85,38 @@ step_kafka_cluster() {
   prepare_kafka
   brokers=$(scripts/kafka/kafka.sh start "$dir" 19392 v2 3)
   kill_matrix Leaders -leaders 3 -cluster "$dir" -servers "$brokers"
+  kill_matrix Leaders -leaders 3 -cluster "$dir" -servers "$brokers" -sink kafka-write-ahead
   scripts/kafka/kafka.sh stop "$dir"
 }
 
 step_kill_matrix() {
   build_kill_matrix
   concurrently kill_with_state_in_memory kill_with_state_on_disk
+}
+
+step_sinks() {
+  prepare_sinks
+  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres"
+  real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
+  # The campaigns mostly wait, so three run at once.
+  concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
+  concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
+  stop_servers
+}
+
+step_sinks_all() {
+  local mode
+  prepare_sinks
+  prepare_kafka
+  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race"
+  real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,two-phase,upsert}
+  for mode in write-ahead two-phase upsert; do
+    sink_matrix ServerCrashes "postgres-$mode"
+  done
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused files'{,-s3}
+  concurrently 'with_broker v2 19192 write_ahead_kafka_suite' 'with_broker v1 19292 write_ahead_kafka_suite'
+  stop_servers
 }
 
 step_examples() {
@@ -112,6 +138,8 @@ step_examples() {
   "$bin/weir" diff "$work/accounts" "$work/repaired" || status=$?
   [ "$status" -eq 1 ] || fail "weir diff exited with $status, although the snapshots differ"
   "$bin/kafkaexactlyonce" graph
+  "$bin/archive" run --records 1000 --out "$work/archive"
+  [ "$(sort -u "$work"/archive/*.jsonl | wc -l)" -eq 1000 ] || fail "the archive does not hold 1000 different records"
   go run ./examples/quickstart --records 300000 --seed 7
   scripts/operate.sh
 }
@@ -142,6 +170,7 @@ step_storages() {
   local s3=WEIR_S3=$work/s3 azurite=WEIR_AZURITE=$work/azurite hdfs=WEIR_HDFS=$work/hdfs
   need java default-jre-headless mvn maven npm npm curl curl
   concurrently scripts/{hdfs/hdfs,registry/registry,azurite/azurite,s3/s3}.sh' install'
+  rm -rf "$work/s3" # Another step may have left its data.
   scripts/hdfs/hdfs.sh start "$work/hdfs" 19600
   scripts/s3/s3.sh start "$work/s3" 19550
   scripts/azurite/azurite.sh start "$work/azurite" 19650
@@ -156,7 +185,7 @@ step_storages() {
 
 # The files and records of other writers must give the values that their own libraries read back.
 step_interop() {
-  local packages=(./connector/file/... ./connector/kafka/registry/...)
+  local packages=(./connector/file/... ./connector/filesink ./connector/kafka/registry/...)
   need python3 python3-venv
   scripts/python.sh install
   run_without_skips "$work/interop.log" env WEIR_PYTHON="$PWD/scripts/python.sh" go test -count=1 -v -run ^TestInterop "${packages[@]}"
@@ -168,6 +197,20 @@ step_interop() {
 prepare_kafka() { # [kafka3]
   need java default-jre-headless mvn maven openssl openssl
   concurrently "scripts/kafka/kafka.sh install ${1:-}" build_kill_matrix
+}
+
+prepare_sinks() {
+  need curl curl
+  concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install' build_kill_matrix
+  rm -rf "$work/s3" # Another step may have left its data.
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  scripts/s3/s3.sh start "$work/s3" 19550
+}
+
+sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3"; } # TESTS SINK
+
+write_ahead_kafka_suite() {
+  kill_matrix 'Random|EveryPoint|Stops|Paused|Outages' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
 }
 
 # with_broker runs a function with WEIR_KAFKA set to a new broker.
@@ -188,7 +231,8 @@ kafka_tests() {
 
 short_kafka_suite() {
   kafka_tests
-  kill_matrix 'RandomMoments|Stops|AtLeastOnce' -servers "$WEIR_KAFKA"
+  concurrently "kill_matrix RandomMoments|Stops|AtLeastOnce -servers $WEIR_KAFKA" \
+    "kill_matrix RandomMoments|Stops -sink kafka-write-ahead -servers $WEIR_KAFKA"
 }
 
 long_kafka_suite() {
@@ -283,4 +327,5 @@ stop_servers() {
     local name=${dir##*/}
     "scripts/${name%%-*}/${name%%-*}.sh" stop "$dir" || true
   done
+  [ ! -d "$work/postgres" ] || scripts/postgres/postgres.sh remove "$work/postgres" || true
 }
