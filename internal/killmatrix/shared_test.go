@@ -54,7 +54,7 @@ func (c *campaign) wantNothingLeft() {
 			c.Errorf("no checkpoint refers to %s", name)
 		}
 	}
-	if segments, _ := fs.Glob(root, "*/sinks/*/log/*"); len(segments) > 0 { // The pattern is valid.
+	if segments, _ := fs.Glob(root, "*/sinks/*/log/[^.]*"); len(segments) > 0 { // The storage removes temporary files by their age.
 		c.Errorf("the write-ahead logs still hold %v", segments)
 	}
 	if *onDisk && len(referred) == 0 {
