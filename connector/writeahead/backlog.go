@@ -3,6 +3,7 @@ package writeahead
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/backoff"
@@ -13,6 +14,14 @@ import (
 const (
 	minBacklogPoll = 2 * time.Millisecond
 	maxBacklogPoll = 200 * time.Millisecond
+)
+
+// The engine takes no periodic checkpoints while 16 are uncommitted, so a committable that is
+// written after that never becomes old enough to block its writer. A writer that has seen
+// maxUnconfirmed completions without a confirmed commit therefore pauses before each batch.
+const (
+	maxUnconfirmed   = 12
+	unconfirmedPause = time.Second
 )
 
 // backlog applies back-pressure to a writer whose committables are not published in time.
@@ -27,6 +36,8 @@ type backlog struct {
 	limit  int
 	// pending holds the writer's unpublished committables, oldest first.
 	pending []pendingCommittable
+	// unconfirmed holds the completed checkpoints that the engine has not reported as committed.
+	unconfirmed []int64
 }
 
 type pendingCommittable struct {
@@ -40,11 +51,17 @@ func (b *backlog) add(checkpoint int64) {
 }
 
 func (b *backlog) completed(checkpoint int64) {
+	b.unconfirmed = append(b.unconfirmed, checkpoint)
 	for i := range b.pending {
 		if p := &b.pending[i]; p.checkpoint <= checkpoint {
 			p.completions++
 		}
 	}
+}
+
+func (b *backlog) confirmed(checkpoint int64) {
+	b.unconfirmed = slices.DeleteFunc(b.unconfirmed, func(id int64) bool { return id <= checkpoint })
+	b.published(checkpoint)
 }
 
 func (b *backlog) published(checkpoint int64) {
@@ -58,6 +75,9 @@ func (b *backlog) full() bool { return len(b.pending) > 0 && b.pending[0].comple
 // wait blocks until the backlog is within its limit.
 func (b *backlog) wait(ctx context.Context) error {
 	if !b.full() {
+		if len(b.unconfirmed) >= maxUnconfirmed && !backoff.Sleep(ctx, unconfirmedPause) {
+			return context.Cause(ctx)
+		}
 		return nil
 	}
 	for pause := backoff.New(minBacklogPoll, maxBacklogPoll); ; {

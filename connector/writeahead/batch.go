@@ -66,6 +66,8 @@ type batchReader struct {
 	previous, marker Marker
 	format           codec.Format
 	segments         []logSegment
+	// progress is called for each segment.
+	progress func()
 
 	// complete is true once a scan has passed on every record.
 	complete bool
@@ -108,6 +110,7 @@ func (r *batchReader) scan(ctx context.Context, fn func(record []byte, eventTime
 			r.readErr = next.err
 			return next.err
 		}
+		r.progress()
 		if err := scanSegment(next.data, fn); err != nil {
 			return err
 		}

@@ -77,14 +77,9 @@ const (
 	publishedDir = "published/"
 )
 
-// attemptName is the part of blob names that identifies an attempt.
+// attemptName is the part of blob names that identifies an attempt. The engine's lineages consist
+// of letters and digits, which are kept.
 func attemptName(lineage string, attempt int64) string {
-	return fmt.Sprintf("%s%d", lineagePrefix(lineage), attempt)
-}
-
-// lineagePrefix returns the beginning of the names of a lineage's attempts. The engine's lineages
-// consist of letters and digits, which are kept.
-func lineagePrefix(lineage string) string {
 	var b strings.Builder
 	for _, c := range []byte(lineage) {
 		if '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' {
@@ -93,7 +88,7 @@ func lineagePrefix(lineage string) string {
 			fmt.Fprintf(&b, "_%02x", c)
 		}
 	}
-	return b.String() + "-a"
+	return fmt.Sprintf("%s-a%d", &b, attempt)
 }
 
 // segmentName returns the name of a segment's blob.

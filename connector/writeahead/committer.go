@@ -4,18 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/killpoint"
 	"github.com/weirstream/weir/storage"
-)
-
-// The pauses between two tries of a publisher's call.
-const (
-	minRetryPause = 20 * time.Millisecond
-	maxRetryPause = 5 * time.Second
 )
 
 // destination is a Publisher without its type parameter. open may be called repeatedly.
@@ -83,9 +75,10 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 	}
 	for _, log := range groupByCheckpoint(committables) {
 		cur := c.cursor(log.first.Lineage)
+		cur.expected = max(cur.expected, markerAt(log.first.Checkpoint, len(log.segments)))
 		err := c.publishCheckpoint(ctx, cur, &log)
 		if errors.Is(err, errSegmentLost) {
-			return lostFrom(&log, cur.marker, len(committables), err)
+			return c.lostFrom(&log, cur.marker, len(committables), err)
 		}
 		if err != nil {
 			return fmt.Errorf("publish checkpoint %d: %w", log.first.Checkpoint, err)
@@ -97,7 +90,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 // publishCheckpoint publishes the segments of a checkpoint that the marker has not passed.
 func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *checkpointLog) error {
 	for deleted := 0; deleted < len(log.segments); {
-		if err := retry(ctx, "publishing the write-ahead log", func() error { return c.publishNext(ctx, cur, log) }); err != nil {
+		if err := retry(ctx, "publishing the write-ahead log", func(progress func()) error { return c.publishNext(ctx, cur, log, progress) }); err != nil {
 			return err
 		}
 		killpoint.Reach("commit.sent")
@@ -116,7 +109,7 @@ func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *che
 }
 
 // publishNext makes one try to publish the next batch of a checkpoint, if there is one.
-func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpointLog) error {
+func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpointLog, progress func()) error {
 	if err := c.refresh(ctx, cur); err != nil {
 		return err
 	}
@@ -124,6 +117,7 @@ func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpoin
 	if batch == nil {
 		return nil
 	}
+	batch.progress = progress
 	cur.tried, cur.current = max(cur.tried, batch.marker), false
 	killpoint.Reach("commit.send")
 	err := c.destination.publish(ctx, batch)
@@ -179,7 +173,7 @@ func (c *committer) deleteSegments(ctx context.Context, segments []logSegment) {
 // lostFrom reports the committables from the marker on as lost. The committables after a lost
 // segment are not published either: the marker would pass the lost segment, and the next attempt
 // would take it for published.
-func lostFrom(log *checkpointLog, m Marker, committables int, cause error) error {
+func (c *committer) lostFrom(log *checkpointLog, m Marker, committables int, cause error) error {
 	next := log.published(m)
 	first := log.segments[next].committable
 	var errs []error
@@ -187,29 +181,15 @@ func lostFrom(log *checkpointLog, m Marker, committables int, cause error) error
 		outcome, reason := connector.ErrTransactionLost, "it is published together with or after a lost part of the log"
 		if i == first {
 			reason = cause.Error() + "; restore the file from a backup to publish the log"
-			if next > 0 && log.segments[next-1].committable == i {
-				outcome = connector.ErrTransactionUnknown // A part of the committable is published.
-			}
+		}
+		// A destination without transactions may have received any part of the checkpoint.
+		sent := c.config.markerless && i <= log.segments[len(log.segments)-1].committable
+		if sent || next > 0 && log.segments[next-1].committable == i {
+			outcome = connector.ErrTransactionUnknown
 		}
 		errs = append(errs, &connector.CommitError{Index: i, Err: fmt.Errorf("%w: %s", outcome, reason)})
 	}
 	return errors.Join(errs...)
-}
-
-// retry calls try until it succeeds or fails permanently, or ctx ends.
-func retry(ctx context.Context, operation string, try func() error) error {
-	report := connector.NewRetry(ctx, operation)
-	defer report.Succeeded()
-	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
-		err := try()
-		if err == nil || errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost) {
-			return err
-		}
-		report.Failed("", err)
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("%w; the last try failed: %w", context.Cause(ctx), err)
-		}
-	}
 }
 
 // Close implements connector.Committer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -78,7 +79,7 @@ func TestMarkerThatHasGoneBackwards(t *testing.T) {
 	t.Run("while the job runs", func(t *testing.T) {
 		j := newJob(t)
 		a := failOver(j)
-		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover")
+		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover", "whose id is below 1")
 		j.wantRows(1)
 	})
 	t.Run("while the job is down", func(t *testing.T) {
@@ -93,6 +94,17 @@ func TestMarkerThatHasGoneBackwards(t *testing.T) {
 		}
 		j.check(j.start().commit(held))
 		j.wantRows(1, 3)
+	})
+	t.Run("after the directory was moved", func(t *testing.T) {
+		j := newJob(t)
+		failOver(j)
+		moved := j.start()
+		moved.ctx.LineageID = "moved"
+		wantFatal(t, moved.sweep(), "the marker lin.out has gone backwards")
+
+		fresh := j.start()
+		fresh.ctx.LineageID, fresh.ctx.Former = "fresh", []connector.FormerLineage{{Lineage: "lin", LastAttempt: 1}}
+		j.check(fresh.sweep())
 	})
 	t.Run("after attempts without output", func(t *testing.T) {
 		j := newJob(t)
@@ -118,6 +130,39 @@ func TestMarkerThatIsAhead(t *testing.T) {
 	wantFatal(t, a.commit(a.barrier(1)), "ahead of the job", "checkpoint 2")
 	j.checkpoint = 0
 	wantFatal(t, j.start().sweep(), "ahead of the job")
+}
+
+// The directory may come from a backup that has an unfinished checkpoint, or is at another path.
+func TestUnrecordedOutputCausesAWarning(t *testing.T) {
+	for _, lineage := range []string{"lin", "moved"} {
+		for marker, want := range map[Marker]bool{markerAt(2, 1): false, markerAt(3, 1): true} {
+			j := newJob(t)
+			a := j.start()
+			j.check(a.commit(a.barrier(1)))
+			held := a.barrier(2)
+			j.db.markers[testKey], j.checkpoint = marker, 3
+			var log strings.Builder
+			next := j.start()
+			next.ctx.LineageID, next.ctx.Log = lineage, slog.New(slog.NewTextHandler(&log, nil))
+			j.check(errors.Join(next.commit(held), next.sweep()))
+			if strings.Contains(log.String(), "published twice") != want {
+				t.Errorf("lineage %s, marker %d: the log is %q", lineage, marker, log.String())
+			}
+		}
+	}
+}
+
+// The engine must not call a rewind exact if the destination may have received some records.
+func TestLostSegmentOfAnIdempotentSink(t *testing.T) {
+	j := newJob(t, SegmentBytes(twoRecords))
+	held := j.start().barrier(1, 2, 3)
+	j.check(j.blobs.Delete(t.Context(), "log/lin-a1-0-1"))
+	j.sink = Idempotent(codec.Int(), func(ctx context.Context, b *Batch[int]) error {
+		return b.Records(ctx, func(int, int64) error { return nil })
+	})
+	if err := j.start().commit(held); !errors.Is(err, connector.ErrTransactionUnknown) || errors.Is(err, connector.ErrTransactionLost) {
+		t.Errorf("got %v, want an unknown outcome", err)
+	}
 }
 
 // The paused attempt finds neither its marker nor its segments as it has left them.

@@ -16,6 +16,8 @@ type cursor struct {
 	loaded bool
 	// current is true if the destination still holds marker, as far as this attempt can know.
 	current bool
+	// expected is the highest marker that the published records and the committables account for.
+	expected Marker
 	// tried is the highest marker that this attempt has passed to the publisher.
 	tried Marker
 	// checkpoint is the newest checkpoint that this attempt has published completely.
@@ -38,11 +40,12 @@ func (c *committer) refresh(ctx context.Context, cur *cursor) error {
 	}
 	// The records are read before the marker, so they are never ahead of an intact marker.
 	if !cur.loaded || c.config.markerless {
-		recorded, err := highestPublished(ctx, c.blobs, cur.key.Lineage)
+		records, err := highestPublished(ctx, c.blobs)
 		if err != nil {
 			return fmt.Errorf("read the progress of the write-ahead log: %w", err)
 		}
-		cur.marker, cur.loaded = max(cur.marker, recorded), true
+		recorded := records[cur.key.Lineage]
+		cur.marker, cur.expected, cur.loaded = max(cur.marker, recorded), max(cur.expected, recorded), true
 	}
 	stored := cur.marker
 	if !c.config.markerless {
@@ -63,15 +66,16 @@ func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 	if stored < cur.marker {
 		return fmt.Errorf("the marker %s has gone backwards from %d to %d: the destination has lost published records up to checkpoint %d, "+
 			"as after an asynchronous failover or a restore from a backup, or it is another destination. Recover the destination to its newest state. "+
-			"To continue without those records, delete the directory %s; to publish them again, also restore a snapshot from before the loss with -s and --rewind",
-			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir))
+			"If that is impossible, delete the directory %s. Then publish the records again with -s and --rewind from a snapshot whose id is below %d, "+
+			"or start as usual to continue without them, which may need --accept-loss",
+			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), max(1, stored.Checkpoint()))
 	}
 	// Earlier attempts publish only checkpoints below firstCheckpoint. If a newer attempt has moved
 	// the marker, the engine reports this error as fencing.
 	if cur.key.Lineage == c.ctx.Lineage() && stored.Checkpoint() >= c.firstCheckpoint && stored > cur.tried {
 		return fmt.Errorf("the marker %s is ahead of the job: it is at checkpoint %d, which this attempt has not published. "+
 			"Either a copy of the job is running, or the checkpoint directory was restored from a backup or has lost checkpoints. Stop the copy, or put back the newest checkpoints. "+
-			"To continue and publish the output since the restored snapshot twice, start the job from that snapshot with -s in a new checkpoint directory",
+			"To continue and publish the output since the restored snapshot twice, move the checkpoint directory to another path, which gives the job a new marker",
 			cur.key, stored.Checkpoint())
 	}
 	return nil
@@ -79,5 +83,5 @@ func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 
 // record stores the cursor in this attempt's published record.
 func (c *committer) record(ctx context.Context, cur *cursor) error {
-	return writePublished(ctx, c.blobs, publishedName(cur.key.Lineage, c.ctx.Attempt()), publishedRecord{Marker: cur.marker, Checkpoint: cur.checkpoint})
+	return writePublished(ctx, c.blobs, publishedName(cur.key.Lineage, c.ctx.Attempt()), publishedRecord{Lineage: cur.key.Lineage, Marker: cur.marker, Checkpoint: cur.checkpoint})
 }

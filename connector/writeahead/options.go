@@ -51,14 +51,16 @@ func MaxBatchBytes(n int64) Option {
 }
 
 // MaxBacklog sets how far publishing may fall behind: a writer blocks while its records of the
-// n-th newest completed checkpoint are not published. The default is 3. The checkpoint storage
-// holds the output of about n+1 checkpoint intervals. A blocked writer also delays barriers, so an
-// outage that lasts longer than the checkpoint timeout restarts the job.
+// n-th newest completed checkpoint are not published. The default is 3, and the maximum is 12. The
+// checkpoint storage holds the output of about n+1 checkpoint intervals. A blocked writer also
+// delays barriers, so an outage that lasts longer than the checkpoint timeout restarts the job.
+// When the job's commits are 12 checkpoints behind, all other writers slow down to one batch per
+// second.
 func MaxBacklog(n int) Option {
 	return func(c *config) {
 		c.maxBacklog = n
-		if n < 1 {
-			c.invalid("writeahead.MaxBacklog is %d and must be at least 1", n)
+		if n < 1 || n > maxUnconfirmed {
+			c.invalid("writeahead.MaxBacklog is %d and must be between 1 and %d", n, maxUnconfirmed)
 		}
 	}
 }

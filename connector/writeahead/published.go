@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/storage"
@@ -18,7 +17,9 @@ const publishedVersion = 1
 // batch, so that a later attempt notices a marker that has gone backwards, and so that blocked
 // writers notice progress. The destination's marker is never below Marker.
 type publishedRecord struct {
-	Version int    `json:"version"`
+	Version int `json:"version"`
+	// Lineage is that of the marker's key.
+	Lineage string `json:"lineage"`
 	Marker  Marker `json:"marker"`
 	// Checkpoint is the newest checkpoint that the attempt has published completely, or 0.
 	Checkpoint int64 `json:"checkpoint"`
@@ -66,15 +67,14 @@ func writePublished(ctx context.Context, blobs storage.Blobs, name string, r pub
 	return nil
 }
 
-// highestPublished returns the highest marker that any attempt has recorded for a lineage.
-func highestPublished(ctx context.Context, blobs storage.Blobs, lineage string) (highest Marker, err error) {
-	prefix := publishedDir + lineagePrefix(lineage)
-	err = blobs.List(ctx, publishedDir, func(name string, _ int64) error {
-		if !strings.HasPrefix(name, prefix) {
-			return nil
-		}
+// highestPublished returns the highest marker that any attempt has recorded, by lineage.
+func highestPublished(ctx context.Context, blobs storage.Blobs) (map[string]Marker, error) {
+	highest := map[string]Marker{}
+	err := blobs.List(ctx, publishedDir, func(name string, _ int64) error {
 		r, err := readPublished(ctx, blobs, name)
-		highest = max(highest, r.Marker)
+		if err == nil && r.Marker > highest[r.Lineage] {
+			highest[r.Lineage] = r.Marker
+		}
 		return err
 	})
 	return highest, err

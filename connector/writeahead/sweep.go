@@ -3,6 +3,8 @@ package writeahead
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/killpoint"
@@ -46,15 +48,34 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 	return nil
 }
 
-// checkDestination reads the marker of the attempt's lineage and copies it into the attempt's
-// published record, which replaces the records of earlier attempts.
+// checkDestination checks the markers against the published records, which the sweep then deletes.
+// It copies the marker of the attempt's lineage into the attempt's own record.
 func (c *committer) checkDestination(ctx context.Context) error {
 	if err := c.destination.open(ctx); err != nil {
 		return err
 	}
-	cur := c.cursor(c.ctx.Lineage())
-	if err := retry(ctx, "reading the marker of the write-ahead log", func() error { return c.refresh(ctx, cur) }); err != nil || cur.marker == 0 {
-		return err
+	recorded, err := highestPublished(ctx, c.blobs)
+	if err != nil {
+		return fmt.Errorf("read the progress of the write-ahead log: %w", err)
 	}
-	return c.record(ctx, cur)
+	// A job that has started from scratch does not continue its earlier output, but a job whose
+	// directory was moved does.
+	for _, former := range c.ctx.FormerLineages() {
+		delete(recorded, former.Lineage)
+	}
+	recorded[c.ctx.Lineage()] = 0
+	for _, lineage := range slices.Sorted(maps.Keys(recorded)) {
+		cur := c.cursor(lineage)
+		if err := retry(ctx, "reading the marker of the write-ahead log", func(func()) error { return c.refresh(ctx, cur) }); err != nil {
+			return err
+		}
+		if cur.marker > cur.expected {
+			c.ctx.Logger().Warn("the destination holds output that the job's directory has no record of, for example because the directory comes from a backup or is a copy; "+
+				"any output after the restored snapshot is published twice", "marker", cur.key.String(), "published", cur.marker, "recorded", cur.expected)
+		}
+	}
+	if own := c.cursor(c.ctx.Lineage()); own.marker > 0 {
+		return c.record(ctx, own)
+	}
+	return nil
 }

@@ -105,7 +105,7 @@ func (w *Writer[T]) CheckpointComplete(checkpoint int64) error {
 
 // Committed implements [connector.Writer].
 func (w *Writer[T]) Committed(checkpoint int64) error {
-	w.log.backlog.published(checkpoint)
+	w.log.backlog.confirmed(checkpoint)
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -36,6 +37,26 @@ func TestWriterBlocksWhilePublishingIsBehind(t *testing.T) {
 		}
 		j.check(a.commit(held[2:3]))
 		j.check(<-written)
+	})
+}
+
+// The engine stops its checkpoints before the writer has a committable that could block it.
+func TestWriterWithoutCommittablesSlowsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newJob(t).start()
+		write := func() time.Duration {
+			begin := time.Now() // The clock is virtual.
+			a.check(a.writer.Write([]int{1}, []int64{1}))
+			return time.Since(begin)
+		}
+		for id := range int64(16) {
+			a.check(a.writer.CheckpointComplete(id + 1))
+		}
+		behind := write()
+		a.check(a.writer.Committed(15))
+		if caughtUp := write(); behind != time.Second || caughtUp != 0 {
+			t.Errorf("a batch takes %v while commits are behind, and %v afterwards", behind, caughtUp)
+		}
 	})
 }
 

@@ -1,0 +1,71 @@
+package writeahead
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/storage"
+)
+
+const (
+	// The pauses between two tries of a publisher's call.
+	minRetryPause = 20 * time.Millisecond
+	maxRetryPause = 5 * time.Second
+	// stallTime is how long a try may make no progress before the job reports it.
+	stallTime = 15 * time.Second
+)
+
+// retry calls try until it succeeds or fails permanently, or ctx ends. It reports failed tries, and
+// tries that neither return nor call progress.
+func retry(ctx context.Context, operation string, try func(progress func()) error) error {
+	report := connector.NewRetry(ctx, operation)
+	defer report.Succeeded()
+	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
+		err := watch(report, try)
+		if err == nil || errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost) {
+			return err
+		}
+		report.Failed("", err)
+		if !pause.Wait(ctx) {
+			return fmt.Errorf("%w; the last try failed: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// watch calls try, and marks the operation as failing while try makes no progress.
+func watch(report *connector.Retry, try func(progress func()) error) error {
+	steps, done, stopped := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		timer := time.NewTimer(stallTime)
+		defer timer.Stop()
+		for stalled := false; ; {
+			select {
+			case <-done:
+				return
+			case <-timer.C:
+				stalled = true
+				report.Failed("", fmt.Errorf("the call has made no progress for %v; check whether the destination is blocked", stallTime))
+			case <-steps:
+				if timer.Reset(stallTime); stalled {
+					stalled = false
+					report.Succeeded()
+				}
+			}
+		}
+	}()
+	defer func() {
+		close(done)
+		<-stopped
+	}()
+	return try(func() {
+		select {
+		case steps <- struct{}{}:
+		default:
+		}
+	})
+}
