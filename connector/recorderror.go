@@ -3,6 +3,7 @@ package connector
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/dump"
 	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/printable"
 )
@@ -30,15 +31,20 @@ func NewRecordError[T any](record T, eventTime int64, key func(T) string, cause 
 	return e
 }
 
+// identityBytes is the longest part of a value that identifies a record.
+const identityBytes = 80
+
 // Identity describes the record by its key and its event time. A record without a key is described
-// by the beginning of its value.
+// by the beginning of its value, including unexported fields and regardless of a String method.
 func (e *RecordError) Identity() string {
 	eventTime := humanize.EventTime(e.EventTime)
-	switch {
+	switch text, isText := e.Record.(string); {
 	case e.Key != "":
 		return fmt.Sprintf("the record with key %s and event time %s", printable.Excerpt(e.Key), eventTime)
+	case isText:
+		return fmt.Sprintf("the record %s with event time %s", printable.Excerpt(text), eventTime)
 	case e.Record != nil:
-		return fmt.Sprintf("the record %s with event time %s", printable.Excerpt(fmt.Sprintf("%+v", e.Record)), eventTime)
+		return fmt.Sprintf("the record %q with event time %s", dump.Prefix(e.Record, identityBytes), eventTime)
 	}
 	return "the record with event time " + eventTime
 }
