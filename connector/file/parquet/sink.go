@@ -32,7 +32,8 @@ const (
 // starts.
 //
 // A record is a bad record if it contains a string that is not valid UTF-8, a time that the column's
-// unit cannot represent, or a decimal with too many digits.
+// unit cannot represent, or a decimal with too many digits. T may be a pointer to a struct; a nil
+// record is a bad record.
 func SinkFormat[T any](how Compression) filesink.Format[T] {
 	f := sinkFormat[T]{}
 	if f.codec, f.err = how.codec(); f.err == nil {

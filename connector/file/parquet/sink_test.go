@@ -135,10 +135,82 @@ func TestSinkFormatRefusesTypesThatWouldChange(t *testing.T) {
 	}](t, `tag option "date"`)
 	sinkRefuses[struct {
 		N int `parquet:"n,list"`
+	}](t, `tag option "list"`)
+	sinkRefuses[struct {
+		S string `parquet:"s,split"`
 	}](t, "cannot be written as Parquet")
 	whole := filesink.New(filesink.Local(t.TempDir()), SinkFormat[Base](Snappy), filesink.Compressed(filesink.Gzip))
 	if _, err := whole.NewCommitter(&connectortest.Context{}); err == nil || !strings.Contains(err.Error(), "compressed as a whole") {
 		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestSinkFormatRefusesTagsThatWouldChangeOrBreakFiles(t *testing.T) {
+	type level uint8
+	type other struct{ N int }
+	for _, c := range []struct {
+		of        any
+		tag, want string
+	}{
+		{[]uint8{}, `parquet:"v,list"`, `option "list"`},
+		{[]level{}, `parquet:"v,list"`, `option "list"`},
+		{false, `parquet:"v,dict"`, `option "dict"`},
+		{new(false), `parquet:"v,dict"`, `option "dict"`},
+		{[]bool{}, `parquet:"v,list,dict"`, `option "dict"`},
+		{other{}, `parquet:"v,optional"`, `option "optional"`},
+		{[]int{}, `parquet:"v,optional"`, `option "optional"`},
+		{int64(0), `parquet:"v,decimal(12:10)"`, "is invalid"},
+		{int64(0), `parquet:"v,decimal(-1:10)"`, "is invalid"},
+		{int32(0), `parquet:"v,decimal(2:10)"`, "from 1 to 9"},
+		{[0]byte{}, ``, "cannot write"},
+		{"", `json:"-"`, "excluded from JSON"},
+	} {
+		row := reflect.StructOf([]reflect.StructField{{Name: "V", Type: reflect.TypeOf(c.of), Tag: reflect.StructTag(c.tag)}})
+		if _, err := rowCheckOf(row); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got the error %v, want %q", row, err, c.want)
+		}
+	}
+}
+
+func TestSinkFormatChecksHiddenEmbeddedFields(t *testing.T) {
+	type created struct {
+		At time.Time `parquet:"created"`
+	}
+	type paid struct {
+		At time.Time `parquet:"paid"`
+	}
+	type row struct {
+		created
+		paid
+		N int
+	}
+	e, err := SinkFormat[row](Snappy).NewEncoder(io.Discard)
+	mustSucceed(t, err)
+	at := time.Unix(0, 0)
+	if n, err := e.Encode([]row{{created{at}, paid{at}, 1}, {created{at}, paid{at.AddDate(8000, 0, 0)}, 2}}); n != 1 || err == nil || !strings.Contains(err.Error(), "column paid") {
+		t.Errorf("accepted %d records with the error %v", n, err)
+	}
+	sinkRefuses[struct {
+		cell[int]
+		V string
+	}](t, "second Parquet column")
+	sinkRefuses[struct {
+		big.Int
+		N int
+	}](t, "no exported field")
+}
+
+func TestSinkFormatWritesPointers(t *testing.T) {
+	var content bytes.Buffer
+	e, err := SinkFormat[*sinkRow](Snappy).NewEncoder(&content)
+	mustSucceed(t, err)
+	rows := sinkRows()
+	if n, err := e.Encode([]*sinkRow{&rows[0], &rows[1], nil}); n != 2 || err == nil {
+		t.Errorf("accepted %d records with the error %v", n, err)
+	}
+	mustSucceed(t, e.Close())
+	if got, err := rowsOf[sinkRow](content.Bytes()); err != nil || !reflect.DeepEqual(got, rows) {
+		t.Errorf("got %#v, %v", got, err)
 	}
 }
 

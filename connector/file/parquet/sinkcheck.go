@@ -20,6 +20,18 @@ type valueCheck func(reflect.Value) error
 // rowCheckOf returns the check of a record type, or an error if the library would write the type
 // wrongly.
 func rowCheckOf(t reflect.Type) (valueCheck, error) {
+	if t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
+		check, err := writtenField{}.structCheck(t.Elem())
+		return func(v reflect.Value) error {
+			if v.IsNil() {
+				return errors.New("it is a nil pointer; filter such records")
+			}
+			if check == nil {
+				return nil
+			}
+			return check(v.Elem())
+		}, err
+	}
 	if t.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("the records of a Parquet sink must be structs, but the record type is %s", t)
 	}
@@ -31,7 +43,7 @@ type writtenField struct {
 	tag tag
 	// outer holds the enclosing structs.
 	outer []reflect.Type
-	// nullable is true below a pointer, a slice or an optional struct.
+	// nullable is true below a pointer or a slice.
 	nullable bool
 }
 
@@ -39,19 +51,15 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 	if slices.Contains(w.outer, t) {
 		return nil, fmt.Errorf("the recursive type %s cannot be written as Parquet", t)
 	}
+	fields, err := writtenFields(t, nil)
+	if err != nil {
+		return nil, err
+	}
 	var checks []valueCheck
 	names := map[string]bool{}
-	for _, f := range reflect.VisibleFields(t) {
-		name, options, _ := strings.Cut(f.Tag.Get("parquet"), ",")
-		if f.Anonymous && (f.Type.Kind() != reflect.Struct || f.Type == reflect.TypeFor[time.Time]() || f.Tag.Get("parquet") != "") {
-			return nil, fmt.Errorf("the embedded field %s.%s cannot be written as Parquet; give the field a name", t, f.Name)
-		}
-		if f.Anonymous || !f.IsExported() || f.Tag.Get("parquet") == "-" {
-			continue
-		}
-		if name == "" {
-			name = f.Name
-		}
+	for _, f := range fields {
+		name := writtenName(f)
+		_, options, _ := strings.Cut(f.Tag.Get("parquet"), ",")
 		if names[name] {
 			return nil, fmt.Errorf("field %s.%s would be a second Parquet column %q; give it another name with a parquet tag", t, f.Name, name)
 		}
@@ -70,7 +78,7 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s has no exported field to write as Parquet; convert the value, or exclude it with the tag parquet:\"-\"", t)
+		return nil, errNoExportedField(t)
 	}
 	if len(checks) == 0 {
 		return nil, nil
@@ -83,6 +91,49 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 		}
 		return nil
 	}, nil
+}
+
+// writtenFields returns the fields that the library writes. Unlike Go, the library also takes the
+// fields of embedded structs that are shadowed or ambiguous. index is the position of t.
+func writtenFields(t reflect.Type, index []int) (fields []reflect.StructField, _ error) {
+	for f := range t.Fields() {
+		f.Index = slices.Concat(index, f.Index)
+		switch own := f.Tag.Get("parquet"); {
+		case own != "-," && writtenName(f) == "-", !f.Anonymous && !f.IsExported():
+		case own == "" && f.Tag.Get("json") == "-":
+			return nil, fmt.Errorf("field %s.%s is excluded from JSON but would be written as Parquet; exclude it with the tag parquet:\"-\", or name its column with a parquet tag", t, f.Name)
+		case !f.Anonymous:
+			fields = append(fields, f)
+		case f.Type.Kind() != reflect.Struct || f.Type == reflect.TypeFor[time.Time]() || own != "":
+			return nil, fmt.Errorf("the embedded field %s.%s cannot be written as Parquet; give the field a name", t, f.Name)
+		case f.Type.Size() > 0 && !slices.ContainsFunc(reflect.VisibleFields(f.Type), reflect.StructField.IsExported):
+			return nil, errNoExportedField(f.Type)
+		default:
+			promoted, err := writtenFields(f.Type, f.Index)
+			if err != nil {
+				return nil, err
+			}
+			fields = append(fields, promoted...)
+		}
+	}
+	return fields, nil
+}
+
+// writtenName returns the name that the library gives to the column of a field.
+func writtenName(f reflect.StructField) string {
+	if name, _, _ := strings.Cut(f.Tag.Get("parquet"), ","); name != "" {
+		return name
+	}
+	for option := range strings.SplitSeq(f.Tag.Get("protobuf"), ",") {
+		if name, ok := strings.CutPrefix(option, "name="); ok && name != "" {
+			return name
+		}
+	}
+	return f.Name
+}
+
+func errNoExportedField(t reflect.Type) error {
+	return fmt.Errorf("%s has no exported field to write as Parquet; convert the value, or exclude it with the tag parquet:\"-\"", t)
 }
 
 func (w writtenField) fieldCheck(t reflect.Type) (valueCheck, error) {
@@ -130,14 +181,22 @@ func (w writtenField) checkOptions(t reflect.Type) error {
 		elem = t.Elem()
 	}
 	isTime := elem == reflect.TypeFor[time.Time]()
+	isList := t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8
 	for option := range strings.SplitSeq(w.tag.options, ",") {
 		var supported bool
 		switch name, _, _ := strings.Cut(option, "("); name {
-		case "", "list", "enum", "id", "plain", "dict", "delta", "split":
+		case "", "enum", "id", "plain", "delta", "split":
 			supported = true
+		case "list":
+			// The library writes a slice of bytes as an empty list.
+			supported = isList
+		case "dict":
+			// Other readers do not support a dictionary of booleans.
+			supported = elem.Kind() != reflect.Bool && (!isList || t.Elem().Kind() != reflect.Bool)
 		case "optional":
-			// The library computes wrong definition levels for an optional time in a nullable struct.
-			supported = !isTime || t != elem || !w.nullable
+			// The library computes wrong definition levels for an optional time in a nullable struct. It
+			// never writes null for another struct, or for a slice that is not a list.
+			supported = (t.Kind() != reflect.Struct || isTime && !w.nullable) && (!isList || w.tag.has("list"))
 		case "timestamp":
 			supported = isTime || t.Kind() == reflect.Int64
 		case "date":
@@ -161,12 +220,12 @@ func (w writtenField) elementCheck(t reflect.Type) (valueCheck, error) {
 		return w.timeCheck()
 	case t == reflect.TypeFor[json.RawMessage](), t == reflect.TypeFor[json.Number]():
 	case kind == reflect.Struct:
-		w.nullable = w.nullable || w.tag.has("optional")
 		return w.structCheck(t)
 	case kind == reflect.String:
 		return checkString, nil
 	case w.tag.has("decimal"):
-		return w.decimalCheck(), nil
+		return w.decimalCheck(t)
+	case kind == reflect.Array && t.Len() == 0:
 	case isBoolOrNumber(t), (kind == reflect.Slice || kind == reflect.Array) && t.Elem().Kind() == reflect.Uint8:
 		return nil, nil
 	}
@@ -226,14 +285,18 @@ func (w writtenField) timeCheck() (valueCheck, error) {
 	}, nil
 }
 
-// decimalCheck returns nil for a malformed option, which the library refuses.
-func (w writtenField) decimalCheck() valueCheck {
+func (w writtenField) decimalCheck(t reflect.Type) (valueCheck, error) {
 	_, arguments, _ := strings.Cut(w.tag.options, "decimal(")
 	arguments, _, _ = strings.Cut(arguments, ")")
-	_, text, _ := strings.Cut(arguments, ":")
-	precision, err := strconv.Atoi(text)
-	if err != nil || precision > 18 {
-		return nil
+	scaleText, precisionText, _ := strings.Cut(arguments, ":")
+	scale, scaleErr := strconv.Atoi(scaleText)
+	precision, err := strconv.Atoi(precisionText)
+	maxPrecision := 18
+	if t.Kind() == reflect.Int32 {
+		maxPrecision = 9
+	}
+	if scaleErr != nil || err != nil || precision < 1 || precision > maxPrecision || scale < 0 || scale > precision {
+		return nil, fmt.Errorf("the tag option decimal(%s) is invalid for a %s; use decimal(scale:precision) with a precision from 1 to %d and a scale from 0 to the precision", arguments, t, maxPrecision)
 	}
 	limit := int64(math.Pow10(precision))
 	return func(v reflect.Value) error {
@@ -241,5 +304,5 @@ func (w writtenField) decimalCheck() valueCheck {
 			return fmt.Errorf("the unscaled decimal %d has more than %d digits; raise the precision in the tag option decimal(scale:precision)", n, precision)
 		}
 		return nil
-	}
+	}, nil
 }
