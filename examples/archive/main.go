@@ -8,8 +8,11 @@
 package main
 
 import (
+	"errors"
 	"flag"
+	"math"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -28,8 +31,15 @@ type options struct {
 
 func (o *options) define(f *flag.FlagSet) {
 	f.Int64Var(&o.records, "records", 100_000, "number of records to write; a negative number means no end")
-	f.Float64Var(&o.rate, "rate", 0, "records per second; 0 means no limit")
+	f.Func("rate", "`number` of records per second; 0, the default, means no limit", o.setRate)
 	f.StringVar(&o.out, "out", "archive-out", "directory of the files")
+}
+
+func (o *options) setRate(text string) (err error) {
+	if o.rate, err = strconv.ParseFloat(text, 64); err != nil || !(o.rate >= 0) || math.IsInf(o.rate, 1) {
+		return errors.New("use a finite number that is not negative")
+	}
+	return nil
 }
 
 type record struct {

@@ -83,6 +83,13 @@ func TestEachDirectoryIsWrittenOnce(t *testing.T) {
 	}
 }
 
+func TestInvalidRateFails(t *testing.T) {
+	t.Parallel()
+	if log, err := command(t, t.TempDir(), "--rate", "-1").CombinedOutput(); err == nil || !bytes.Contains(log, []byte("not negative")) {
+		t.Fatalf("%v\n%s", err, log)
+	}
+}
+
 func TestKilledAndRescaled(t *testing.T) {
 	t.Parallel()
 	out := t.TempDir()
