@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -234,7 +235,7 @@ func TestOpenFilesOfAnotherJobAreReported(t *testing.T) {
 			other := contextOf(t, "other", 1)
 			other.Log = slog.New(slog.NewTextHandler(&log, nil))
 			startIn(t, openLines(out), other).recover(nil)
-			return strings.Count(log.String(), "files that are still open")
+			return strings.Count(log.String(), `filesink.Adopt(\"L\")`)
 		}
 		a := start(t, openLines(out), 1).recover(nil)
 		a.commit(a.barrier("a"))
@@ -246,6 +247,44 @@ func TestOpenFilesOfAnotherJobAreReported(t *testing.T) {
 			t.Errorf("%d warnings after the file was closed", n)
 		}
 	})
+}
+
+func TestAdoptFinishesOnlyTheNamedLineage(t *testing.T) {
+	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
+		out := newOutput(t)
+		ended, running := startIn(t, openLines(out), contextOf(t, "ended", 7)), startIn(t, openLines(out), contextOf(t, "running", 8))
+		ended.commit(ended.barrier("a"))
+		ended.savepoint("never committed")
+		ended.savepoint("never committed")
+		running.commit(running.barrier("b"))
+		// Adopting the sink's own lineage must not affect the current attempt.
+		a := start(t, New(out.to, Lines(), Adopt("ended"), Adopt("L")), 1)
+		own := a.barrier("own")
+		a.recover(nil).commit(own)
+		running.commit(running.savepoint("c"))
+		out.wantFinal("own\n", "a\n", "b\nc\n")
+		out.wantNothingStaged()
+	})
+}
+
+func TestSweepDeletesGarbageBeforeItNeedsSpace(t *testing.T) {
+	out := localOutput(t)
+	a := start(t, openLines(out).WithFolder(func(s string) string { return s }), 1)
+	open := a.barrier("a")
+	a.commit(open)
+	out.put(open[0].file.lengthName(2)+".0"+tempSuffix, "") // A paused commit may still need it.
+	needed := out.names(true)
+	out.put(open[0].file.stagedName(dataSuffix)+".0"+tempSuffix, "a")
+	a.barrier("never committed")
+	next := start(t, openLines(out), 2)
+	next.committer.store.(*localStore).link = func(string, string) error { return syscall.ENOSPC }
+	next.commit(open)
+	if err := next.sweep(); !errors.Is(err, syscall.ENOSPC) || !slices.Equal(out.names(true), needed) {
+		t.Fatalf("got %v and the staged files %q, want %q", err, out.names(true), needed)
+	}
+	start(t, openLines(out), 3).recover(open)
+	out.wantFinal("a\n")
+	out.wantNothingStaged()
 }
 
 func TestCommitReportsEveryMissingOrConflictingFile(t *testing.T) {
@@ -348,7 +387,7 @@ func TestTransientStorageErrorsAreRetried(t *testing.T) {
 func TestStorageErrorIsNotBlamedOnARecord(t *testing.T) {
 	out, faulty := faultyOutput(t)
 	dead := blobOutput(t)
-	dead.to = Remote(dead.to.scheme, "test://bucket/dead")
+	dead.to = Remote(dead.to.scheme, "test://bucket/_dead")
 	a := start(t, New(out.to, Lines(), DeadLetters(dead.to)), 1)
 	faulty.Script(storagetest.Fault{Op: storagetest.Put, Err: storage.ErrFatal})
 	err := a.tryWrite(strings.Repeat("x", pieceBytes))

@@ -23,6 +23,8 @@ type committer struct {
 	inherited map[string]int64
 	// recovered is true after the first sweep.
 	recovered bool
+	// endCleanup is nil until a removal of stale uploads has begun.
+	endCleanup func()
 }
 
 func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committer[Committable], error) {
@@ -194,6 +196,7 @@ func checkSize(in store, f *fileState, size int64) error {
 
 // Close implements connector.Committer.
 func (c *committer) Close() error {
+	c.stopCleanup()
 	if c.deadLetterStore == nil {
 		return c.store.Close()
 	}

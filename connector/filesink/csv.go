@@ -3,6 +3,7 @@ package filesink
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -36,20 +37,34 @@ func EscapeFormulas() CSVOption { return func(l *csvLayout) { l.escapeFormulas =
 //
 // Each exported field is a column, including the fields of embedded structs. The column has the
 // name in the field's csv tag, or else in its json tag, or else the field's name. The tag csv:"-"
-// excludes a field. A field may be a string, a bool, a number, a time.Time (RFC 3339 in UTC), an
-// encoding.TextMarshaler, or a pointer to one of these. A nil pointer is an empty value.
+// excludes a field, and so does json:"-" without a csv tag. A field may be a string, a bool, a
+// number, a time.Time (RFC 3339 in UTC), an encoding.TextMarshaler, or a pointer to one of these. A
+// nil pointer is an empty value. T may be a pointer to a struct; a nil record is a bad record.
 //
 // A record is a bad record if it contains text that is not valid UTF-8 or a time outside the years
 // 0 to 9999, or if a MarshalText method fails.
 func CSV[T any](opts ...CSVOption) Format[T] {
-	layout, err := newCSVLayout(reflect.TypeFor[T](), opts)
+	t := reflect.TypeFor[T]()
+	indirect := t.Kind() == reflect.Pointer
+	if indirect {
+		t = t.Elem()
+	}
+	layout, err := newCSVLayout(t, opts)
 	if err != nil {
 		return &rowFormat[T]{extension: ".csv", err: err}
 	}
 	return &rowFormat[T]{extension: ".csv", header: layout.header(), appendRows: rowByRow(func(dst []byte, record *T) ([]byte, error) {
-		return layout.appendRow(dst, unsafe.Pointer(record))
+		row := unsafe.Pointer(record)
+		if indirect {
+			if row = *(*unsafe.Pointer)(row); row == nil {
+				return nil, errNilRecord
+			}
+		}
+		return layout.appendRow(dst, row)
 	})}
 }
+
+var errNilRecord = errors.New("it is a nil pointer; filter such records")
 
 // csvLayout holds what CSV needs to know about a record type. It does not change after its
 // construction.
@@ -97,7 +112,7 @@ func (l *csvLayout) addColumns(t reflect.Type, offset uintptr) error {
 	for f := range t.Fields() {
 		tag, tagged := f.Tag.Lookup("csv")
 		switch embedded := f.Anonymous && !tagged && !marshalsText(f.Type); {
-		case tag == "-":
+		case tag == "-", !tagged && f.Tag.Get("json") == "-":
 			continue
 		case embedded && f.Type.Kind() == reflect.Struct:
 			if err := l.addColumns(f.Type, offset+f.Offset); err != nil {
@@ -106,7 +121,7 @@ func (l *csvLayout) addColumns(t reflect.Type, offset uintptr) error {
 			continue
 		case embedded && f.Type.Kind() == reflect.Pointer:
 			return fmt.Errorf("CSV cannot write the embedded pointer %s.%s; embed the struct by value", t, f.Name)
-		case !f.IsExported():
+		case !f.IsExported() && (!f.Anonymous || !hasMarshalText(f.Type)):
 			continue
 		}
 		name, _, _ := strings.Cut(tag, ",")
@@ -115,6 +130,10 @@ func (l *csvLayout) addColumns(t reflect.Type, offset uintptr) error {
 			return fmt.Errorf("field %s.%s would be a second CSV column %q; give it another name with a csv tag", t, f.Name, name)
 		}
 		appender := l.appenderOf(f.Type)
+		if appender == nil && hasMarshalText(f.Type) {
+			return fmt.Errorf("CSV cannot write field %s.%s: %s embeds a type with a MarshalText method, which would omit the other fields; "+
+				"give it its own MarshalText and UnmarshalText methods, or embed it without a tag", t, f.Name, f.Type)
+		}
 		if appender == nil {
 			return fmt.Errorf("CSV cannot write field %s.%s of type %s; give the type a MarshalText method, or exclude the field with the tag csv:\"-\"", t, f.Name, f.Type)
 		}

@@ -9,12 +9,31 @@ import (
 	"time"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // cellAppender appends the CSV value of the field at an address.
 type cellAppender func(dst []byte, field unsafe.Pointer) ([]byte, error)
 
+// marshalsText reports whether t has a MarshalText method that describes the whole value. A method
+// that is promoted from an embedded field omits the other fields.
 func marshalsText(t reflect.Type) bool {
+	if !hasMarshalText(t) {
+		return false
+	}
+	if t.Kind() != reflect.Struct || marshaler.Text(t) {
+		return true
+	}
+	for f := range t.Fields() {
+		if f.Anonymous && (hasMarshalText(f.Type) || f.Type.Implements(reflect.TypeFor[encoding.TextMarshaler]())) {
+			return t.NumField() == 1 && marshalsText(f.Type)
+		}
+	}
+	return true
+}
+
+func hasMarshalText(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 

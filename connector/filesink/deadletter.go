@@ -1,6 +1,7 @@
 package filesink
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/dump"
 )
 
 // deadLetterLine is the JSON encoding of a bad record.
@@ -25,12 +27,15 @@ func (s *fileSet) deadLetter(bad *connector.RecordError) error {
 		return bad
 	}
 	line := deadLetterLine{
-		Reason: escapeInvalidUTF8(bad.Err.Error()), Key: escapeInvalidUTF8(bad.Key), Record: escapeInvalidUTF8(fmt.Sprintf("%+v", bad.Record)),
+		Reason: escapeInvalidUTF8(bad.Err.Error()), Key: escapeInvalidUTF8(bad.Key), Record: dump.Value(bad.Record),
 	}
 	if bad.EventTime != connector.NoTimestamp {
 		line.EventTime = new(time.UnixMilli(bad.EventTime).UTC().Format("2006-01-02T15:04:05.000Z"))
 	}
-	data, err := json.Marshal(line)
+	var data bytes.Buffer
+	encoder := json.NewEncoder(&data)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(line)
 	if err != nil {
 		return fmt.Errorf("encode a dead letter: %w", err)
 	}
@@ -42,7 +47,7 @@ func (s *fileSet) deadLetter(bad *connector.RecordError) error {
 	}
 	f := s.deadLetters
 	rows := f.encoder.(*rowBuffer)
-	rows.buffer = append(append(rows.buffer, data...), '\n')
+	rows.buffer = append(rows.buffer, data.Bytes()...)
 	f.records++
 	s.ctx.Count(connector.DeadLetteredCounter, 1)
 	connector.ReportSkipped(s.ctx, 1, bad.Identity(), bad.Err)

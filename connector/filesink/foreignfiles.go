@@ -2,13 +2,14 @@ package filesink
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 )
 
 // warnOfForeignFiles logs the open files that a sink with the same id has committed under another
-// lineage. If this job has replaced that job, nobody will finish the files. The sink cannot finish
-// them itself, because the other job may still run.
+// lineage. If this job has replaced that job, nobody will finish the files. The sink finishes them
+// only with Adopt, because the other job may still run.
 func (c *committer) warnOfForeignFiles(ctx context.Context, known []string) error {
 	entries, err := c.store.list(ctx, stagingRoot)
 	if err != nil {
@@ -29,10 +30,18 @@ func (c *committer) warnOfForeignFiles(ctx context.Context, known []string) erro
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, lengthSuffix) }) {
-			c.ctx.Logger().Warn("another job has committed records to files that are still open in this destination, and only that job can make them visible; "+
-				"unless it is running, start it in its own checkpoint directory and suspend it", "staged", c.store.String()+"/"+dir)
+		i := slices.IndexFunc(names, func(name string) bool { return strings.HasSuffix(name, lengthSuffix) })
+		if i < 0 {
+			continue
 		}
+		// The directory has the escaped lineage. A running job may have replaced the record already.
+		if data, err := c.store.get(ctx, dir+"/"+names[i]); err == nil {
+			if f, err := parseFileState(data); err == nil {
+				lineage = f.Lineage
+			}
+		}
+		c.ctx.Logger().Warn("another job has committed records to files that are still open in this destination; if that job will never run again, "+
+			"make them visible by giving this sink the option filesink.Adopt with that job's lineage", "option", fmt.Sprintf("filesink.Adopt(%q)", lineage), "staged", c.store.String()+"/"+dir)
 	}
 	return nil
 }

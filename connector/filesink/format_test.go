@@ -192,3 +192,50 @@ func TestFileSourceReadsUnusualCSVValues(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestJSONLinesRefusesWhatItCannotWrite(t *testing.T) {
+	type opaque struct{ n int }
+	wantRefused(t, JSONLines[struct{ Err error }](), "most errors")
+	wantRefused(t, JSONLines[struct{ V map[string][]*opaque }](), "no exported field")
+	wantRefused(t, JSONLines[struct{ strings.Builder }](), "no exported field")
+	wantRefused(t, JSONLines[struct{ V []complex128 }](), "no such values")
+	wantRefused(t, JSONLines[struct{ V map[float64]int }](), "its keys")
+	type row struct {
+		V    any
+		Set  map[int]struct{} `json:",omitempty"`
+		Next *row             `json:",omitempty"`
+		Big  *big.Int         `json:",omitempty"`
+		Err  error            `json:"-"`
+	}
+	wantEncoded(t, JSONLines[row](), []row{
+		{V: errors.New("lost")}, {V: map[string]int{}, Set: map[int]struct{}{1: {}}, Big: big.NewInt(7), Err: errCrash}, {Next: &row{V: []any{opaque{1}}}},
+		{V: 1i},
+	}, `{"V":{},"Set":{"1":{}},"Big":7}`+"\n", 0, 2, 3)
+}
+
+func TestCSVKeepsFieldsBesideAnEmbeddedMarshaler(t *testing.T) {
+	type Meta struct {
+		time.Time
+		User string
+	}
+	type embedded struct {
+		Meta
+		N int
+	}
+	wantEncoded(t, CSV[embedded](), []embedded{{Meta{time.Unix(0, 0), "ann"}, 1}}, "Time,User,N\n1970-01-01T00:00:00Z,ann,1\n")
+	wantRefused(t, CSV[struct{ M Meta }](), "would omit the other fields")
+	wantRefused(t, CSV[struct{ M *Meta }](), "cannot write field")
+	type unexported struct {
+		failingText
+		Wrapped struct{ failingText }
+	}
+	wantEncoded(t, CSV[unexported](), []unexported{{}}, "failingText,Wrapped\n=ok,=ok\n")
+}
+
+func TestCSVOfPointersOmitsFieldsThatJSONOmits(t *testing.T) {
+	type row struct {
+		Password string `json:"-"`
+		User     string `json:"-" csv:"user"`
+	}
+	wantEncoded(t, CSV[*row](), []*row{nil, {"secret", "ann"}}, "user\nann\n", 0)
+}

@@ -2,22 +2,19 @@ package filesink
 
 import (
 	"bytes"
-	"encoding"
-	"encoding/json"
-	"fmt"
 	"reflect"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // JSONLines returns a format that writes each record as a line of JSON, with [codec.JSON], in files
 // that end in ".jsonl". A record is a bad record if it contains NaN, an infinite number or a string
-// that is not valid UTF-8, or if one of its marshalers fails.
+// that is not valid UTF-8, if one of its marshalers fails, or if an interface in it holds a struct
+// without exported fields. A type that JSON cannot write completely fails the job when it starts.
 func JSONLines[T any]() Format[T] {
-	f := &rowFormat[T]{extension: ".jsonl", err: checkJSONType(reflect.TypeFor[T]())}
+	dynamic, err := checkJSONType(reflect.TypeFor[T]())
+	f := &rowFormat[T]{extension: ".jsonl", err: err}
 	c := codec.JSON[T]()
 	checkEach := rowByRow(func(dst []byte, record *T) ([]byte, error) {
 		extended, err := c.Append(dst, *record)
@@ -27,6 +24,11 @@ func JSONLines[T any]() Format[T] {
 		// The escape is legitimate if the record itself contains it, for example in a json.RawMessage.
 		if bytes.Contains(extended[len(dst):], replacement) && hasInvalidString(reflect.ValueOf(record), map[visited]bool{}) {
 			return nil, errInvalidUTF8
+		}
+		if dynamic && bytes.Contains(extended[len(dst):], emptyObject) {
+			if err := checkJSONValue(reflect.ValueOf(record), map[visited]bool{}); err != nil {
+				return nil, err
+			}
 		}
 		return endLine(extended, len(dst))
 	})
@@ -40,7 +42,7 @@ func JSONLines[T any]() Format[T] {
 			}
 			extended = append(extended, '\n')
 		}
-		if !plainJSONLines(extended[len(dst):], len(records)) {
+		if lines := extended[len(dst):]; !plainJSONLines(lines, len(records)) || dynamic && bytes.Contains(lines, emptyObject) {
 			return checkEach(dst, records)
 		}
 		return extended, len(records), nil
@@ -48,22 +50,8 @@ func JSONLines[T any]() Format[T] {
 	return f
 }
 
-// checkJSONType refuses types whose JSON encoding would lack data.
-func checkJSONType(t reflect.Type) error {
-	if loss := marshaler.JSONLoss(t); loss != "" {
-		return fmt.Errorf("JSON lines would lose a part of each %s: %s; change the type, or use filesink.LinesOf with a codec", t, loss)
-	}
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct || t.NumField() == 0 || slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
-		return nil
-	}
-	if p := reflect.PointerTo(t); p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
-		return nil
-	}
-	return fmt.Errorf("%s has no exported field, so every JSON line would be {}; export the fields", t)
-}
+// emptyObject is what the JSON encoders write for a struct without exported fields.
+var emptyObject = []byte("{}")
 
 // replacement is what the JSON encoders write in place of a byte that is not valid UTF-8.
 var replacement = []byte(`\ufffd`)
@@ -80,8 +68,8 @@ type visited struct {
 	of      reflect.Type
 }
 
-// hasInvalidString reports whether a string in v is not valid UTF-8.
-func hasInvalidString(v reflect.Value, seen map[visited]bool) bool {
+// firstVisit reports whether a walk reaches v for the first time, and records the visit.
+func firstVisit(v reflect.Value, seen map[visited]bool) bool {
 	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
 		key := visited{address: v.Pointer(), of: v.Type()}
 		if kind == reflect.Slice {
@@ -91,6 +79,14 @@ func hasInvalidString(v reflect.Value, seen map[visited]bool) bool {
 			return false
 		}
 		seen[key] = true
+	}
+	return true
+}
+
+// hasInvalidString reports whether a string in v is not valid UTF-8.
+func hasInvalidString(v reflect.Value, seen map[visited]bool) bool {
+	if !firstVisit(v, seen) {
+		return false
 	}
 	switch v.Kind() {
 	case reflect.String:

@@ -151,7 +151,10 @@ func (s *localStore) size(_ context.Context, name string) (int64, error) {
 
 func (s *localStore) put(_ context.Context, name string, data []byte) error {
 	final := s.path(name)
-	err := s.writeNew(final, final, bytes.NewReader(data), int64(len(data)))
+	_, err := os.Stat(final) // A repeated commit must not need space, because the disk may be full.
+	if err != nil {
+		err = s.writeNew(final, final, bytes.NewReader(data), int64(len(data)))
+	}
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		err = syncDir(filepath.Dir(final))
 	}

@@ -1,7 +1,9 @@
 package filesink
 
 import (
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,11 +23,15 @@ type config struct {
 	// the same folder.
 	layout     string
 	layoutUnit int64
-	err        error
+	// adopted holds the arguments of Adopt.
+	adopted []string
+	// lastCleanup is the time of the last search for stale uploads. All attempts share it.
+	lastCleanup *atomic.Pointer[time.Time]
+	err         error
 }
 
 func newConfig(to Destination, opts []Option) config {
-	c := config{to: to, rollSize: 128 << 20, maxOpenFiles: 64}
+	c := config{to: to, rollSize: 128 << 20, maxOpenFiles: 64, lastCleanup: new(atomic.Pointer[time.Time])}
 	for _, opt := range opts {
 		opt(&c)
 	}
@@ -101,13 +107,37 @@ func FolderByTime(layout string) Option {
 // DeadLetters writes bad records to another destination instead of failing the job. Each bad record
 // becomes a JSON line with the members reason, key, event_time and record. These files are closed
 // at every checkpoint and committed exactly once, like the sink's other files.
+//
+// A directory inside the sink's destination must be hidden from readers by an element that begins
+// with "_" or ".", such as "_rejected".
 func DeadLetters(to Destination) Option {
 	return func(c *config) {
 		c.deadLetters = &to
 		if err := to.validate(); err != nil {
 			c.invalid("DeadLetters: %w", err)
-		} else if to.name == c.to.name {
-			c.invalid("the dead letters would be mixed with the records in %s; pass another directory to DeadLetters", to)
+		} else if c.to.name != "" && isVisibleIn(to.name, c.to.name) {
+			c.invalid("the dead letters would be mixed with the records in %s; pass DeadLetters a directory outside the destination, or a folder such as _rejected", c.to)
+		}
+	}
+}
+
+// isVisibleIn reports whether readers of the directory outer also read the directory inner.
+func isVisibleIn(inner, outer string) bool {
+	withSlash := func(dir string) string { return strings.TrimRight(filepath.ToSlash(dir), "/") + "/" }
+	below, nested := strings.CutPrefix(withSlash(inner), withSlash(outer))
+	return nested && !strings.Contains("/"+below, "/_") && !strings.Contains("/"+below, "/.")
+}
+
+// Adopt takes over what another job has staged in the destination under this sink's id. The sink's
+// warning about open files of another job names that job's lineage. At each start, the sink finishes
+// these files at their committed lengths and deletes all other staged data of the lineage.
+//
+// The other job must have ended and must never run again, because it would miss its staged data.
+// The option may be given several times, and may be removed after one successful start.
+func Adopt(lineage string) Option {
+	return func(c *config) {
+		if c.adopted = append(c.adopted, lineage); lineage == "" {
+			c.invalid("the lineage of Adopt is empty; pass the lineage that the sink's warning names")
 		}
 	}
 }

@@ -51,7 +51,8 @@ func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 //
 // A record is a bad record if its folder is not a relative, slash-separated path of valid UTF-8,
 // contains a backslash or a control character, or has an element that is empty or begins with "."
-// or "_". Several subtasks call the function concurrently.
+// or "_", or if the folder is too long for the destination. Several subtasks call the function
+// concurrently.
 func (s *Sink[T]) WithFolder(folder func(T) string) *Sink[T] {
 	changed := *s
 	changed.folder = folder
@@ -100,6 +101,15 @@ func (c *config) setFormat(extension string, appendable bool) {
 		c.invalid("readers cannot open a Parquet file that is compressed as a whole; remove filesink.Compressed and pass a compression to parquet.SinkFormat")
 	}
 	c.extension = extension + c.compression.extension()
+	if c.err == nil {
+		err := c.to.checkFinalName("", c.extension)
+		if err == nil && c.deadLetters != nil {
+			err = c.deadLetters.checkFinalName("", ".jsonl")
+		}
+		if err != nil {
+			c.invalid("%w", err)
+		}
+	}
 	if !appendable {
 		c.rollAge = 0
 	}

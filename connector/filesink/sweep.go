@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -41,6 +42,12 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 		return err
 	}
 	killpoint.Reach("sweep.reread")
+	// Finishing a file needs space for a copy, so the garbage is deleted first.
+	slices.SortStableFunc(leftovers, func(a, b *leftover) int { return min(len(a.lengths), 1) - min(len(b.lengths), 1) })
+	if err := removeCopies(ctx, leftovers); err != nil {
+		return err
+	}
+	c.startCleanup(ctx)
 	var failed []error
 	for _, l := range leftovers {
 		killpoint.Reach("sweep.abort")
@@ -71,6 +78,11 @@ func (c *committer) listLeftovers(ctx context.Context) (all []*leftover, _ error
 	for _, former := range c.ctx.FormerLineages() {
 		owned[former.Lineage] = former.LastAttempt
 	}
+	if !c.recovered {
+		for _, lineage := range c.config.adopted {
+			owned[lineage] = math.MaxInt64
+		}
+	}
 	owned[c.ctx.Lineage()] = c.ctx.Attempt() - 1
 	lineages := maps.Clone(c.inherited)
 	maps.Copy(lineages, owned)
@@ -89,6 +101,23 @@ func (c *committer) listLeftovers(ctx context.Context) (all []*leftover, _ error
 		}
 	}
 	return all, nil
+}
+
+// removeCopies deletes the partial copies of staged data that interrupted sweeps have left. The
+// temporary files of length records must stay until their file is published: a paused commit that
+// misses its temporary file concludes that the file is finished, and deletes the record.
+func removeCopies(ctx context.Context, leftovers []*leftover) error {
+	for _, l := range leftovers {
+		for _, name := range l.others {
+			if l.keep || !strings.HasSuffix(name, tempSuffix) || !strings.Contains(name, dataSuffix+".") {
+				continue
+			}
+			if err := l.store.remove(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // groupByFile returns a copy of template for each file of the attempts up to lastAttempt.

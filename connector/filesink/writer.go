@@ -54,7 +54,11 @@ func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
 	for len(records) > 0 {
 		f := w.use(folder)
 		if f == nil {
-			if bad := checkFolder(string(folder)); bad != nil {
+			bad := checkFolder(string(folder))
+			if bad == nil {
+				bad = w.config.to.checkFinalName(string(folder), w.config.extension)
+			}
+			if bad != nil {
 				return w.reject(records, times, bad)
 			}
 			var err error

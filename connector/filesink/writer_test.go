@@ -94,9 +94,9 @@ func TestDeadLettersAreCommittedOnce(t *testing.T) {
 		start(t, sink, 2).recover(restored)
 		start(t, sink, 3).recover(restored)
 		out.wantFinal("a\nc\ne\n")
-		dead.wantFinal(fmt.Sprintf(`{"reason":%q,"key":"b","event_time":"1970-01-01T00:00:00.002Z","record":"b\\xff"}
-{"reason":%q,"key":"d","event_time":null,"record":"d"}
-{"reason":%q,"key":"f","event_time":"1971-01-02T00:00:00.000Z","record":"f\n"}
+		dead.wantFinal(fmt.Sprintf(`{"reason":%q,"key":"b","event_time":"1970-01-01T00:00:00.002Z","record":"\"b\\xff\""}
+{"reason":%q,"key":"d","event_time":null,"record":"\"d\""}
+{"reason":%q,"key":"f","event_time":"1971-01-02T00:00:00.000Z","record":"\"f\\n\""}
 `, errInvalidUTF8, errNoEventTime, errLineBreak))
 		out.wantNothingStaged()
 		dead.wantNothingStaged()
@@ -223,5 +223,25 @@ func TestWriteDoesNotAllocatePerRecord(t *testing.T) {
 	a := start(t, New(localOutput(t).to, CSV[row](), FolderByTime("15")).WithFolder(func(row) string { return "x" }), 1)
 	if allocations := testing.AllocsPerRun(10, func() { check(t, a.writer.Write(rows, times)) }); allocations > 10 {
 		t.Errorf("%v allocations for 1,000 records", allocations)
+	}
+}
+
+func TestDeadLetterHoldsTheWholeRecord(t *testing.T) {
+	type row struct{ Note *string }
+	dead := localOutput(t)
+	a := start(t, New(localOutput(t).to, CSV[row](), DeadLetters(dead.to)), 1)
+	a.commit(a.barrier(row{new("a\xff")}))
+	if line := dead.files(false)[dead.names(false)[0]]; !strings.Contains(line, `"record":"{Note:&\"a\\xff\"}"`) {
+		t.Errorf("got %s", line)
+	}
+}
+
+func TestDeadLettersInTheOutputMustBeHidden(t *testing.T) {
+	for _, at := range []func(string) Destination{Local, func(dir string) Destination { return Remote(&storagetest.Scheme{}, "test://bucket/"+dir) }} {
+		for dir, refused := range map[string]bool{"out/": true, "out/rejected": true, "out/a_b/c": true, "out/_rejected": false, "out/a/_b/c": false, "out2": false} {
+			if err := New(at("out"), Lines(), DeadLetters(at(dir))).err; (err != nil) != refused {
+				t.Errorf("%s: got %v", at(dir), err)
+			}
+		}
 	}
 }
