@@ -88,3 +88,29 @@ func TestRealDeadLetterTableReleasesTheLog(t *testing.T) {
 		db.expect("SELECT record->>'name' FROM dead", "b")
 	}
 }
+
+func TestRealMalformedTextIsABadRow(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, "CREATE EXTENSION ltree; CREATE EXTENSION hstore")
+	for typ, texts := range map[string][2]string{"tsvector": {"ok", "'open"}, "ltree": {"a.b", "a..b"}, "hstore": {"a=>b", "a=>"}, "ltree[]": {"{a}", "{a..b}"}} {
+		for _, m := range []mode{writeAheadMode, upsertMode, twoPhaseMode} {
+			db.exec("DROP TABLE IF EXISTS items, dead; CREATE TABLE items (id int PRIMARY KEY, name " + typ + ")")
+			a := mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead"))
+			must(t, a.write(item{1, texts[0]}, item{2, texts[1]}, item{3, texts[0]}))
+			db.expect(itemIDs, "1", "3")
+			db.expect("SELECT key FROM dead", "2")
+		}
+	}
+}
+
+func TestRealPolicyViolationIsABadRow(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, itemsTable+"; ALTER TABLE items ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON items USING (id <> 2)")
+	role := db.schema
+	db.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'other'; GRANT ALL ON SCHEMA " + role + " TO " + role + "; GRANT ALL ON items TO " + role)
+	t.Cleanup(func() { db.exec("DROP OWNED BY " + role + "; DROP ROLE " + role) })
+	a := mustStart(newJob(t), UpsertSink[item]("items", URL(db.url+"&password=other&user="+role), DeadLetterTable("dead")))
+	must(t, a.write(items(1, 2, 3)...))
+	db.expect(itemIDs, "1", "3")
+	db.expect("SELECT key FROM dead", "2")
+}

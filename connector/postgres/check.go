@@ -75,6 +75,10 @@ func (c *config) checkTable(ctx context.Context, s *session, t *table) error {
 	switch {
 	case t.kind != "r" && t.kind != "p":
 		return fatalf("%s is not a table; write to an ordinary or a partitioned table", t.name)
+	case len(t.insertRules) > 0:
+		return t.refuseRules(t.insertRules)
+	case c.mode == upsertMode && len(t.updateRules) > 0:
+		return t.refuseRules(t.updateRules)
 	case c.mode == upsertMode:
 		return checkPrivileges(ctx, s, t.name, "SELECT", "INSERT", "UPDATE")
 	case t.rowSecurity:

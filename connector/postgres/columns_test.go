@@ -168,3 +168,11 @@ func TestRealUpsert(t *testing.T) {
 		t.Errorf("a NULL key gives %v", err)
 	}
 }
+
+func TestRealDurations(t *testing.T) {
+	t.Parallel()
+	type row struct{ Wait time.Duration }
+	db := newDB(t, "CREATE TABLE t (wait interval)")
+	must(t, mustStart(newJob(t), Sink[row]("t", URL(db.url))).write(row{math.MinInt64}, row{-time.Second}, row{time.Hour}, row{math.MaxInt64}))
+	db.expect("SELECT wait::text FROM t ORDER BY t.wait", "-2562047:47:16.854775", "-00:00:01", "01:00:00", "2562047:47:16.854775")
+}

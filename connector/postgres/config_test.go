@@ -37,6 +37,7 @@ func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
 		"postgres://me:hunter2@db:port/app", "postgres://me:1/hunter2@db/app", "postgres://me:a@hunter2@db/app", "postgres://me:%hunter2@db",
 		"postgres://me:1?hunter2=@db", "host=db password='hunter2", "host=db password=a hunter2", "host=db user= password=hunter2",
 		"host=db password=hunter2 sslmode=no", "jdbc:postgresql://me:hunter2@db/app?ssl=true", "host=postgres://me:hunter2@db",
+		"host=db,user=me,password=hunter2", "host=db;user=me;pwd=hunter2", "host=db,me:hunter2@db", "host=db user=me;pwd=hunter2", "host=/run,/run;pwd=hunter2",
 	} {
 		_, err := parseConnectionString(dsn)
 		wantFatal(t, err, "is invalid")
@@ -44,7 +45,7 @@ func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
 			t.Errorf("%s: %v", dsn, err)
 		}
 	}
-	for _, dsn := range []string{"postgres://me:a%40b@db/app?sslmode=disable", "host=db password='a@b'"} {
+	for _, dsn := range []string{"postgres://me:a%40b@db/app?sslmode=disable", "host=db password='a@b'", "host=/run/db@main,db password=a@b"} {
 		if c, err := parseConnectionString(dsn); err != nil || c.Password != "a@b" {
 			t.Errorf("%s: %v", dsn, err)
 		}

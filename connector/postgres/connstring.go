@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/postgresconfig"
@@ -23,7 +24,8 @@ var (
 		"write postgres://USER:PASSWORD@HOST:PORT/DATABASE with special characters percent-encoded, or host=HOST user=USER password='PASSWORD' dbname=DATABASE; " +
 		"also check the names and values of its parameters, and that the files it names can be read"))
 
-	settingName = regexp.MustCompile(`^[\w.]+$`)
+	settingName     = regexp.MustCompile(`^[\w.]+$`)
+	passwordKeyword = regexp.MustCompile(`(?i)(password|passwd|pwd)\s*=`)
 )
 
 // connectionString applies the precedence of the job's configuration and the option URL.
@@ -52,6 +54,15 @@ func parseConnectionString(dsn string) (*pgx.ConnConfig, error) {
 		return nil, errInvalidURL
 	}
 	shown := []string{c.Host, c.User, c.Database}
+	hosts := []string{c.Host}
+	for _, fallback := range c.Fallbacks {
+		hosts, shown = append(hosts, fallback.Host), append(shown, fallback.Host)
+	}
+	for _, host := range hosts {
+		if network, _ := pgconn.NetworkAddress(host, c.Port); network != "unix" && strings.ContainsAny(host, "=;@") {
+			return nil, errInvalidURL
+		}
+	}
 	for name, value := range c.RuntimeParams {
 		if !settingName.MatchString(name) {
 			return nil, errInvalidURL
@@ -59,7 +70,7 @@ func parseConnectionString(dsn string) (*pgx.ConnConfig, error) {
 		shown = append(shown, value)
 	}
 	for _, value := range shown {
-		if strings.Contains(strings.ToLower(value), "password=") || strings.Contains(value, "://") {
+		if passwordKeyword.MatchString(value) || strings.Contains(value, "://") {
 			return nil, errInvalidURL
 		}
 	}

@@ -62,10 +62,14 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 func (c *coordinator) commit(ctx context.Context, t Transaction) (outcome, err error) {
 	_, err = c.session.exec(ctx, "COMMIT PREPARED "+t.id.literal())
-	if sqlState(err) == undefinedObject {
-		return c.outcome(ctx, t)
+	if sqlState(err) != undefinedObject {
+		return nil, explainEnd(t, err)
 	}
-	return nil, explainEnd(t, err)
+	if outcome, err = c.outcome(ctx, t); outcome != nil || err != nil {
+		return outcome, err
+	}
+	// The earlier commit may have been interrupted while it waited for a standby.
+	return nil, awaitStandbys(ctx, c.session, t.markers)
 }
 
 // explainEnd adds the remedy to an error of COMMIT PREPARED or ROLLBACK PREPARED.

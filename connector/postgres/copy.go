@@ -23,7 +23,7 @@ var errCopyEnded = errors.New("the server has ended the COPY")
 // copyRows inserts rows with one COPY. It passes the rows on unchanged if they have the binary
 // format of their columns. Otherwise it converts them to text, which also suits a column whose type
 // has changed since the rows were encoded.
-func (t *transaction) copyRows(ctx context.Context, rows rowSource) error {
+func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int64, err error) {
 	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table, quoteAll(t.layout.names))
 	header, trailer, appendRow := "", "", t.textAppender()
 	if t.isBinary() {
@@ -32,13 +32,16 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) error {
 	}
 	reader, writer := io.Pipe()
 	result := make(chan error, 1)
+	var sent, stored int64
 	go func() {
-		_, err := t.session.conn.PgConn().CopyFrom(ctx, reader, sql)
+		tag, err := t.session.conn.PgConn().CopyFrom(ctx, reader, sql)
+		stored = tag.RowsAffected()
 		reader.CloseWithError(errCopyEnded)
 		result <- err
 	}()
 	piece := []byte(header)
 	sourceErr := rows(func(row []byte) (err error) {
+		sent++
 		if piece, err = appendRow(piece, row); err == nil && len(piece) >= sendBytes {
 			_, err = writer.Write(piece)
 			piece = piece[:0]
@@ -50,9 +53,9 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) error {
 	}
 	writer.CloseWithError(sourceErr)
 	if err := <-result; err != nil && (sourceErr == nil || errors.Is(sourceErr, errCopyEnded)) {
-		return err
+		return 0, err
 	}
-	return sourceErr
+	return sent - stored, sourceErr
 }
 
 func (t *transaction) isBinary() bool {

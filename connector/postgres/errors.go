@@ -22,6 +22,7 @@ const (
 	duplicateTable        = "42P07"
 	outOfMemory           = "53200"
 	queryCanceled         = "57014"
+	internalError         = "XX000"
 )
 
 // sqlState returns the SQLSTATE of an error of the server, or "".
@@ -50,6 +51,9 @@ func isRowError(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || hasClass(err, "08", "25", "40", "53", "55", "57", "58", "XX") {
 		return false
+	}
+	if e.Code == insufficientPrivilege && e.Routine == "ExecWithCheckOptions" {
+		return true // The row violates a policy of row-level security.
 	}
 	// A trigger can raise an exception with any code. Class 54 includes values too large for an index.
 	return e.Code == cardinalityViolation || hasClass(err, "22", "23", "54", "P0") || e.Routine == "exec_stmt_raise"

@@ -35,60 +35,108 @@ func newRecordType(t reflect.Type) (*recordType, error) {
 	if root.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("the record type %v is not a struct; map the records to a struct with one field for each column", t)
 	}
+	all, err := structFields(root, nil, "", nil)
+	if err != nil {
+		return nil, fmt.Errorf("the record type %v %w", t, err)
+	}
 	r := &recordType{typ: t}
-	// closed holds the embedded fields whose own fields are not columns.
-	var closed [][]int
-	for _, f := range reflect.VisibleFields(root) {
-		if slices.ContainsFunc(closed, func(c []int) bool { return len(c) < len(f.Index) && slices.Equal(c, f.Index[:len(c)]) }) {
+	for _, f := range all {
+		if f.tag == "-" || slices.ContainsFunc(all, f.isOverriddenBy) {
 			continue
 		}
-		tag, _, _ := strings.Cut(f.Tag.Get("db"), ",")
-		if f.Anonymous && tag == "" && isFlattened(f.Type) {
-			continue
+		if slices.ContainsFunc(all, func(g structField) bool { return g.path != f.path && len(g.Index) == len(f.Index) && f.hasNamesOf(g) }) {
+			return nil, fmt.Errorf("the record type %v embeds several fields named %s; rename them, or name their columns with the tag db", t, f.Name)
 		}
-		closed = append(closed, f.Index)
-		if f.IsExported() && tag != "-" {
-			pointers, offset := locate(t, f.Index)
-			r.fields = append(r.fields, field{goName: f.Name, name: columns.FieldOf(f, tag), typ: f.Type, pointers: pointers, offset: offset})
-		}
+		pointers, offset := locate(t, f.Index)
+		r.fields = append(r.fields, field{goName: f.path, name: columns.FieldOf(f.StructField, f.tag), typ: f.Type, pointers: pointers, offset: offset})
 	}
 	if len(r.fields) == 0 {
 		return nil, fmt.Errorf("the record type %v has no exported field to write; export one field for each column", t)
 	}
-	if name := ambiguousField(root, root, nil); name != "" {
-		return nil, fmt.Errorf("the record type %v embeds several fields named %s, so Go hides all of them; rename them", t, name)
-	}
 	return r, nil
 }
 
-// isFlattened reports whether the fields of an embedded type are columns of their own.
+// structField is an exported field of a record or of a struct that the record embeds. Its Index and
+// its path begin at the record.
+type structField struct {
+	reflect.StructField
+	path, tag string
+}
+
+// structFields lists the fields of t, including those that Go hides behind a field with the same
+// name. outer holds the structs that embed t.
+func structFields(t reflect.Type, index []int, prefix string, outer []reflect.Type) (fields []structField, err error) {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if slices.Contains(outer, t) {
+		return nil, nil
+	}
+	for f := range t.Fields() {
+		f.Index = slices.Concat(index, f.Index)
+		tag, _, _ := strings.Cut(f.Tag.Get("db"), ",")
+		switch path := prefix + f.Name; {
+		case f.Anonymous && tag == "" && isFlattened(f.Type):
+			inner, err := structFields(f.Type, f.Index, path+".", append(outer, t))
+			if err != nil {
+				return nil, err
+			}
+			fields = append(fields, inner...)
+		case f.IsExported():
+			fields = append(fields, structField{f, path, tag})
+		case tag != "-" && (tag != "" || f.Anonymous && isValue(f.Type)):
+			return nil, fmt.Errorf(`has the unexported field %s, which cannot fill a column; give it an exported name, or omit it with the tag db:"-"`, path)
+		}
+	}
+	return fields, nil
+}
+
+// hasNamesOf reports whether both fields ask for the same column by the same Go name.
+func (f structField) hasNamesOf(g structField) bool {
+	jsonName := func(f structField) string {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		return name
+	}
+	return f.Name == g.Name && f.tag == g.tag && (f.tag != "" || jsonName(f) == jsonName(g))
+}
+
+// isOverriddenBy reports whether g is an outer field that takes the column of f, or omits an
+// untagged f.
+func (f structField) isOverriddenBy(g structField) bool {
+	return len(g.Index) < len(f.Index) && (f.hasNamesOf(g) || f.Name == g.Name && f.tag == "" && g.tag == "-")
+}
+
+// isFlattened reports whether the fields of an embedded type are columns of their own. A struct that
+// has only unexported fields, such as time.Time or netip.Addr, is one value.
 func isFlattened(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	return t.Kind() == reflect.Struct && t != timeType && !implements(t, valuerType)
+	return t.Kind() == reflect.Struct && !implements(t, valuerType) && (t.NumField() == 0 || hasExportedField(t, nil))
 }
 
-// ambiguousField returns the name of a field of t, a struct that root embeds, that would be omitted
-// because root has several fields with that name at the same depth. It returns "" if there is none.
-func ambiguousField(root, t reflect.Type, visited []reflect.Type) string {
+// hasExportedField reports whether t, or a struct that it embeds, has an exported field.
+func hasExportedField(t reflect.Type, outer []reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if slices.Contains(visited, t) {
-		return ""
+	if t.Kind() != reflect.Struct || slices.Contains(outer, t) {
+		return false
 	}
 	for f := range t.Fields() {
-		tag := f.Tag.Get("db")
-		if f.Anonymous && tag == "" && isFlattened(f.Type) {
-			if name := ambiguousField(root, f.Type, append(visited, t)); name != "" {
-				return name
-			}
-		} else if _, visible := root.FieldByName(f.Name); !visible && f.IsExported() && tag != "-" {
-			return f.Name
+		if f.IsExported() || f.Anonymous && hasExportedField(f.Type, append(outer, t)) {
+			return true
 		}
 	}
-	return ""
+	return false
+}
+
+// isValue reports whether a type has a method that converts it to the value of a column.
+func isValue(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return implements(t, valuerType) || implements(t, textMarshalerType)
 }
 
 func locate(t reflect.Type, index []int) (pointers []uintptr, offset uintptr) {

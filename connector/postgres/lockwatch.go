@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -20,7 +22,11 @@ const (
 	probeTimeout       = 10 * time.Second
 )
 
-var errSameCheckpoint = errors.New("the row conflicts with a row that another subtask has written for the same checkpoint, for example in a unique index")
+var (
+	errSameCheckpoint = errors.New("the row conflicts with a row that another subtask has written for the same checkpoint, for example in a unique index")
+	errStandbyWait    = errors.New("the commit waits for a synchronous standby; start the standby, or change synchronous_standby_names on the server")
+	errUnreplicated   = errors.New("the wait for a synchronous standby was canceled, so only the primary server is known to have the commit")
+)
 
 // lockWatcher finds out on a second connection why a statement takes long. The server's
 // lock_timeout would discard the work of the statement and would not name the lock's holder.
@@ -33,8 +39,9 @@ type lockWatcher struct {
 }
 
 // watch calls fn, which uses s.conn. While fn waits for a lock, watch reports the holder, and ends
-// the holder if it belongs to an earlier attempt. It returns errSameCheckpoint if it has canceled a
-// statement to resolve a deadlock. Calls may be nested.
+// the holder if it belongs to an earlier attempt. It also reports a wait for a standby. If it has
+// canceled a statement to resolve a deadlock, it returns the result of explainDeadlock. Calls may be
+// nested.
 func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 	w := &s.watcher
 	if w.running {
@@ -56,10 +63,30 @@ func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 			closeConn(&w.conn)
 		}
 		if canceled && sqlState(err) == queryCanceled {
-			err = errSameCheckpoint
+			err = explainDeadlock(err)
+		}
+		if s.unreplicated.Swap(false) && err == nil {
+			err = errUnreplicated
 		}
 	}()
 	return fn()
+}
+
+// explainDeadlock returns errSameCheckpoint if the canceled statement has waited in an index of its
+// own table, and otherwise a fatal error, because the row is then not at fault.
+//
+// The context of the server's error has one line for the wait, one for each enclosing statement or
+// function, and usually one for the COPY. Only the lines are counted, because they are translated.
+func explainDeadlock(canceled error) error {
+	var lines []string
+	if e, ok := errors.AsType[*pgconn.PgError](canceled); ok && e.Where != "" {
+		lines = strings.Split(e.Where, "\n")
+	}
+	if len(lines) == 1 || len(lines) == 2 && strings.Contains(lines[1], "COPY") {
+		return errSameCheckpoint
+	}
+	return fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%.500s); "+
+		"use postgres.Sink, which writes a checkpoint in one transaction", strings.Join(lines, "; "))
 }
 
 // probeUntil probes until done is closed or it has canceled the statement. It cancels only once,
@@ -93,7 +120,8 @@ const blockersQuery = `SELECT
 		WHERE l.pid = $1::int AND NOT l.granted LIMIT 1), ''),
 	coalesce((SELECT string_agg(CASE b WHEN 0 THEN 'a prepared transaction (see pg_prepared_xacts)'
 			ELSE format('server process %s (application %L)', b, a.application_name) END, ', ')
-		FROM unnest(pg_blocking_pids($1::int)) b LEFT JOIN pg_stat_activity a ON a.pid = b), '')`
+		FROM unnest(pg_blocking_pids($1::int)) b LEFT JOIN pg_stat_activity a ON a.pid = b), ''),
+	EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1::int AND wait_event = 'SyncRep')`
 
 // probe returns the reason why the server process waits, or nil if it does not wait.
 func (s *session) probe(ctx context.Context, pid uint32) (canceled bool, cause error) {
@@ -111,10 +139,13 @@ func (s *session) probe(ctx context.Context, pid uint32) (canceled bool, cause e
 		}
 	}
 	var gid, holders string
-	if err := w.conn.QueryRow(ctx, blockersQuery, pid).Scan(&gid, &holders); err != nil {
+	var awaitsStandby bool
+	if err := w.conn.QueryRow(ctx, blockersQuery, pid).Scan(&gid, &holders, &awaitsStandby); err != nil {
 		return failed(err)
 	}
 	switch {
+	case awaitsStandby:
+		return false, errStandbyWait
 	case gid != "" && w.waitsForCaller != nil && w.waitsForCaller(gid):
 		if _, err := w.conn.Exec(ctx, `SELECT pg_cancel_backend($1::int)`, pid); err != nil {
 			return failed(err)

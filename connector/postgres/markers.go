@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -20,10 +22,27 @@ func markerTable(m mode) ownTable {
 	return t
 }
 
+// readMarker returns the marker once the synchronous standbys have it. A commit whose wait for them
+// was interrupted is visible on the primary server, so readMarker commits a change of the marker's
+// row, which waits for all earlier commits.
 func readMarker(ctx context.Context, s *session, markers tableName, key writeahead.Key) (writeahead.Marker, error) {
 	var marker int64
-	err := s.conn.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(max(marker), 0) FROM %s WHERE key = $1`, markers), key.String()).Scan(&marker)
+	err := s.conn.QueryRow(ctx, fmt.Sprintf(`WITH touched AS (UPDATE %s SET updated_at = now() WHERE key = $1 RETURNING marker)
+		SELECT coalesce(max(marker), 0) FROM touched`, markers), key.String()).Scan(&marker)
 	return writeahead.Marker(marker), err
+}
+
+// awaitStandbys returns when the synchronous standbys have all visible commits. The server waits
+// only for a transaction that has written, so awaitStandbys inserts and deletes a row of its own. A
+// prepared transaction may have locked any existing row.
+func awaitStandbys(ctx context.Context, s *session, markers tableName) error {
+	return pgx.BeginFunc(ctx, s.conn, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, fmt.Sprintf(`INSERT INTO %s (key, marker, job, updated_at) VALUES ($1, 0, $2, now())`, markers), s.name, s.owner.Job())
+		if err == nil {
+			_, err = tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE key = $1`, markers), s.name)
+		}
+		return err
+	})
 }
 
 // advanceMarker replaces the marker in the open transaction, and fails if it is not previous.

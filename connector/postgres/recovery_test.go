@@ -56,6 +56,15 @@ func TestRealCommitsAreSynchronous(t *testing.T) {
 	})
 }
 
+func TestRealTimeoutsAreOff(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, `CREATE TABLE items (id int PRIMARY KEY, name text,
+			settings text DEFAULT current_setting('statement_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout'))`)
+		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url+"&statement_timeout=1h&idle_in_transaction_session_timeout=1h")).write(items(1)...))
+		db.expect("SELECT settings FROM items", "0 0")
+	})
+}
+
 func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db, j := newDB(t, itemsTable), newJob(t)

@@ -19,7 +19,7 @@ func scalarEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 	switch kind := t.Kind(); {
 	case t == durationType && to.oid == pgtype.IntervalOID:
 		return valueEncoder{wireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			return append(strconv.AppendInt(dst, (*time.Duration)(p).Microseconds(), 10), " microseconds"...), false, nil
+			return appendInterval(dst, *(*time.Duration)(p)), false, nil
 		}}, nil
 	case kind == reflect.Struct && t.ConvertibleTo(timeType):
 		return timeEncoder(to)
@@ -33,6 +33,16 @@ func scalarEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 		return integerEncoder(integerLayout{t.Size(), kind <= reflect.Int64}, to)
 	}
 	return valueEncoder{}, errNoConversion
+}
+
+// appendInterval appends H:MM:SS.ffffff. Before version 15, the server rejects a number of
+// microseconds that needs more than 32 bits.
+func appendInterval(dst []byte, d time.Duration) []byte {
+	if d = d.Truncate(time.Microsecond); d < 0 {
+		dst, d = append(dst, '-'), -d
+	}
+	dst = strconv.AppendInt(dst, int64(d/time.Hour), 10)
+	return time.Time{}.Add(d%time.Hour).AppendFormat(dst, ":04:05.000000")
 }
 
 // integerLayout describes a Go integer type.

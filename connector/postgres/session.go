@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -47,6 +48,8 @@ type session struct {
 	// stopsIfFenced is true if the session must not reconnect while a newer attempt is connected.
 	stopsIfFenced bool
 	watcher       lockWatcher
+	// unreplicated is set when the server stops waiting for a standby. It still reports the commit.
+	unreplicated atomic.Bool
 }
 
 func (c *config) newSession(ctx context.Context, o owner) (*session, error) {
@@ -66,6 +69,11 @@ func (c *config) newSession(ctx context.Context, o owner) (*session, error) {
 		name: applicationName(o.Lineage(), o.Attempt(), rand.Text()[:8]),
 	}
 	config.RuntimeParams["application_name"] = s.name
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if n.Routine == "SyncRepWaitForLSN" && n.SeverityUnlocalized == "WARNING" {
+			s.unreplicated.Store(true)
+		}
+	}
 	return s, nil
 }
 
@@ -78,12 +86,17 @@ func (s *session) dial(ctx context.Context) (*pgx.Conn, error) {
 	return conn, err
 }
 
+// sessionSettings turns off the timeouts that would fail each try of a large transaction. It makes
+// commits durable, because the sinks delete their own copy of the rows after a commit.
+const sessionSettings = `SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+	SELECT set_config('transaction_timeout', '0', false) WHERE current_setting('transaction_timeout', true) IS NOT NULL;
+	SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`
+
 func (s *session) connect(ctx context.Context) (err error) {
 	if s.conn, err = s.dial(ctx); err != nil {
 		return err
 	}
-	// The sinks delete their own copy of the rows after a commit, so the commit must be durable.
-	_, err = s.conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`)
+	_, err = s.exec(ctx, sessionSettings)
 	if err == nil {
 		err = s.fence(ctx)
 	}

@@ -19,6 +19,8 @@ type table struct {
 	unlogged, rowSecurity bool
 	columns               []column
 	primaryKey            []string
+	// insertRules and updateRules hold the names of the enabled rules.
+	insertRules, updateRules []string
 }
 
 type column struct {
@@ -43,7 +45,9 @@ type sqlType struct {
 
 const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::text, c.relpersistence = 'u', row_security_active(c.oid),
 	array(SELECT a.attname::text FROM pg_constraint k, unnest(k.conkey) WITH ORDINALITY u(attnum, position), pg_attribute a
-		WHERE k.conrelid = c.oid AND k.contype = 'p' AND a.attrelid = c.oid AND a.attnum = u.attnum ORDER BY u.position)
+		WHERE k.conrelid = c.oid AND k.contype = 'p' AND a.attrelid = c.oid AND a.attnum = u.attnum ORDER BY u.position),
+	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '3' AND ev_enabled IN ('O', 'A')),
+	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '2' AND ev_enabled IN ('O', 'A'))
 	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1)`
 
 // columnsQuery follows each column's type through domains, and then through the domains of an
@@ -67,7 +71,7 @@ var errNoTable = errors.New("does not exist")
 func describeTable(ctx context.Context, conn *pgx.Conn, name tableName) (*table, error) {
 	var t table
 	var oid uint32
-	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&oid, &t.name.schema, &t.name.name, &t.kind, &t.unlogged, &t.rowSecurity, &t.primaryKey)
+	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&oid, &t.name.schema, &t.name.name, &t.kind, &t.unlogged, &t.rowSecurity, &t.primaryKey, &t.insertRules, &t.updateRules)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, fatalf("table %s %w in database %q; create the table or correct its name, which is case-sensitive and may begin with a schema",
 			name, errNoTable, conn.Config().Database)
@@ -89,6 +93,14 @@ func describeTable(ctx context.Context, conn *pgx.Conn, name tableName) (*table,
 		return nil, fmt.Errorf("look up the columns of table %s: %w", t.name, err)
 	}
 	return &t, nil
+}
+
+// refuseRules fails if there are rules, because COPY ignores them and ON CONFLICT rejects them.
+func (t *table) refuseRules(rules []string) error {
+	if len(rules) == 0 {
+		return nil
+	}
+	return fatalf("table %s has rules that the sink cannot apply (%s); replace them with triggers, or write to another table", t.name, quoteAll(rules))
 }
 
 func (t *table) columnNames() []string {

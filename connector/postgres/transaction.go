@@ -2,10 +2,14 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
 )
+
+var errOmitted = errors.New("a BEFORE trigger has returned NULL, so the table has not stored the row; " +
+	"this is harmless if the trigger writes the row elsewhere or drops it on purpose")
 
 // transaction is an open transaction that writes rows of one layout.
 type transaction struct {
@@ -15,8 +19,10 @@ type transaction struct {
 	// targets holds the column of each value, and key the positions of the key's columns.
 	targets []column
 	key     []int
-	// send writes rows with one statement.
-	send        func(ctx context.Context, rows rowSource) error
+	// send writes rows with one statement. It returns the number of rows that the server has accepted
+	// but not stored in the table, and the field omitted is the sum of those numbers.
+	send        func(ctx context.Context, rows rowSource) (omitted int64, err error)
+	omitted     int64
 	deadLetters deadLetters
 }
 
@@ -32,6 +38,9 @@ func begin(ctx context.Context, s *session, d *destination, l *layout) (*transac
 		return nil, fmt.Errorf("begin a transaction on table %s: %w", name, err)
 	}
 	current, err := describeTable(ctx, s.conn, name)
+	if err == nil {
+		err = current.refuseRules(current.insertRules)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,13 +105,25 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 // returns the server's error as the rejection.
 func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, err error) {
 	s := t.session
+	var omitted int64
 	if _, err = s.exec(ctx, "SAVEPOINT weir"); err == nil {
-		err = s.watch(ctx, func() error { return t.send(ctx, rows) })
+		err = s.watch(ctx, func() (err error) {
+			omitted, err = t.send(ctx, rows)
+			return err
+		})
+	}
+	rejected := isRowError(err)
+	if !rejected && mayBeInputError(err) {
+		var checkErr error
+		if rejected, checkErr = t.hasMalformedValue(ctx, rows); checkErr != nil {
+			err = checkErr
+		}
 	}
 	switch {
 	case err == nil:
+		t.omitted += omitted
 		_, err = s.exec(ctx, "RELEASE weir")
-	case isRowError(err):
+	case rejected:
 		rejection = err
 		_, err = s.exec(ctx, "ROLLBACK TO weir; RELEASE weir")
 	}
@@ -121,6 +142,9 @@ func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
 		return fmt.Errorf("end the transaction on table %s: %w", t.table, err)
 	}
 	t.deadLetters.report(ctx)
+	if t.omitted > 0 {
+		connector.ReportSkipped(counter{t.session.owner, ctx}, t.omitted, "a row for table "+t.table.String(), errOmitted)
+	}
 	return nil
 }
 

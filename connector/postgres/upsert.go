@@ -115,7 +115,7 @@ func (u *upserter) Flush(ctx context.Context) error {
 			return err
 		}
 		sql := upsertStatement(t.table, t.targets, u.destination.key)
-		t.send = func(ctx context.Context, rows rowSource) error { return u.send(ctx, sql, rows) }
+		t.send = func(ctx context.Context, rows rowSource) (int64, error) { return u.send(ctx, sql, rows) }
 		if err := t.write(ctx, &u.buffer); err != nil {
 			return err
 		}
@@ -151,10 +151,10 @@ func upsertStatement(name tableName, targets []column, key []string) string {
 }
 
 // send upserts rows with one statement.
-func (u *upserter) send(ctx context.Context, sql string, source rowSource) error {
+func (u *upserter) send(ctx context.Context, sql string, source rowSource) (omitted int64, err error) {
 	rows, err := u.lastPerKey(source)
 	if err != nil {
-		return connector.Fatal(err)
+		return 0, connector.Fatal(err)
 	}
 	for i, array := range u.arrays {
 		array = array[:0]
@@ -168,7 +168,7 @@ func (u *upserter) send(ctx context.Context, sql string, source rowSource) error
 	var values [][]byte
 	for _, row := range rows {
 		if values, err = l.values(values, row); err != nil {
-			return connector.Fatal(err)
+			return 0, connector.Fatal(err)
 		}
 		for i, value := range values {
 			array := binary.BigEndian.AppendUint32(u.arrays[i], nullLength)
@@ -179,8 +179,11 @@ func (u *upserter) send(ctx context.Context, sql string, source rowSource) error
 			u.arrays[i] = array
 		}
 	}
-	_, err = u.session.conn.PgConn().ExecParams(ctx, sql, u.arrays, nil, []int16{pgtype.BinaryFormatCode}, nil).Close()
-	return err
+	tag, err := u.session.conn.PgConn().ExecParams(ctx, sql, u.arrays, nil, []int16{pgtype.BinaryFormatCode}, nil).Close()
+	if err != nil || !slices.ContainsFunc(l.names, func(name string) bool { return !slices.Contains(u.destination.key, name) }) {
+		return 0, err // DO NOTHING does not count the rows that exist.
+	}
+	return int64(len(rows)) - tag.RowsAffected(), nil
 }
 
 // lastPerKey returns the last row of each key, because one statement cannot change a row twice. Keys

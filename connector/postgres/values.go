@@ -44,6 +44,29 @@ func isBytes(t reflect.Type) bool {
 
 // newValueEncoder chooses the conversion from t to a column's type.
 func newValueEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
+	e, err := chooseEncoder(t, to)
+	// The server truncates the values of these types without an error.
+	switch to.oid {
+	case pgtype.NameOID:
+		e.append = limited(e.append, maxIdentifierBytes)
+	case pgtype.QCharOID:
+		e.append = limited(e.append, 1)
+	}
+	return e, err
+}
+
+// limited rejects the results of inner that have more than limit bytes.
+func limited(inner appendFunc, limit int) appendFunc {
+	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := inner(dst, p)
+		if size := len(out) - len(dst); err == nil && size > limit {
+			err = fmt.Errorf("the text has %d bytes, and the column would truncate it to %d", size, limit)
+		}
+		return out, null, err
+	}
+}
+
+func chooseEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return pointerEncoder(t, to)
@@ -65,7 +88,7 @@ func newValueEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 	case !errors.Is(err, errNoConversion):
 		return e, err
 	case implements(t, textMarshalerType) && to.element == nil && (t != timeType || to.textual):
-		return valueEncoder{wireText, checkedText(marshalerAppender(t))}, nil
+		return valueEncoder{wireText, checkedText(timeTextAppender(marshalerAppender(t), to))}, nil
 	case t.Kind() == reflect.String || isBytes(t) && to.textual:
 		// The server parses the text, and rejects it if the column's type has no such value.
 		return valueEncoder{wireText, checkedText(rawAppender(t))}, nil

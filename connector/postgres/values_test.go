@@ -13,7 +13,14 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
+type wrappedTime struct{ time.Time }
+
+type marshaled string
+
+func (m marshaled) MarshalText() ([]byte, error) { return []byte(m), nil }
+
 func TestValuesNeverChangeSilently(t *testing.T) {
+	evening := time.Date(2026, 1, 5, 23, 30, 0, 999999999, time.FixedZone("", -5*3600))
 	text := sqlType{oid: pgtype.TextOID, textual: true}
 	of := func(oid uint32) sqlType { return sqlType{oid: oid} }
 	for _, c := range []struct {
@@ -42,6 +49,23 @@ func TestValuesNeverChangeSilently(t *testing.T) {
 		{[]float64{math.NaN()}, of(pgtype.JSONOID), "", "NaN"},
 		{time.UnixMilli(math.MaxInt64), of(pgtype.TimestamptzOID), "", "outside the years"},
 		{time.Unix(1, 0), of(pgtype.DateOID), "", "time of day"},
+		{wrappedTime{evening}, of(pgtype.TimestampOID), "2026-01-06 04:30:00.999999Z", ""},
+		{wrappedTime{evening}, of(pgtype.TimestamptzOID), "2026-01-06 04:30:00.999999Z", ""},
+		{wrappedTime{evening}, of(pgtype.DateOID), "", "time of day"},
+		{wrappedTime{evening}, of(pgtype.TimeOID), "", "cannot store the date"},
+		{[]wrappedTime{{evening}}, sqlType{element: new(of(pgtype.TimestampOID))}, `{"2026-01-06 04:30:00.999999Z"}`, ""},
+		{marshaled("2026-01-05T00:00:00+09:00"), of(pgtype.DateOID), "2026-01-05", ""},
+		{marshaled("2026-01-05"), of(pgtype.DateOID), "2026-01-05", ""},
+		{marshaled("2026-01-05 23:30:00-05"), of(pgtype.TimestampOID), "2026-01-06 04:30:00Z", ""},
+		{marshaled("2026-01-05T23:30:00"), of(pgtype.TimestampOID), "2026-01-05 23:30:00Z", ""},
+		{marshaled("Mon, 05 Jan 2026 23:30:00 EST"), of(pgtype.TimestampOID), "", "might discard"},
+		{time.Hour + 1999, of(pgtype.IntervalOID), "1:00:00.000001", ""},
+		{-time.Second, of(pgtype.IntervalOID), "-0:00:01.000000", ""},
+		{time.Duration(math.MinInt64), of(pgtype.IntervalOID), "-2562047:47:16.854775", ""},
+		{strings.Repeat("n", 63), of(pgtype.NameOID), strings.Repeat("n", 63), ""},
+		{[]string{strings.Repeat("é", 32)}, sqlType{element: new(of(pgtype.NameOID))}, "", "truncate"},
+		{"a", of(pgtype.QCharOID), "a", ""},
+		{pgtype.Text{String: "ab", Valid: true}, of(pgtype.QCharOID), "", "truncate"},
 	} {
 		v := reflect.New(reflect.TypeOf(c.value))
 		v.Elem().Set(reflect.ValueOf(c.value))
