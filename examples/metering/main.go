@@ -6,9 +6,14 @@
 //	go run ./examples/metering run -Dkafka.bootstrap.servers=localhost:9092 --checkpoint-dir /tmp/metering
 //
 // An event is {"id":"e1","customer":"ann","units":3,"time":"2026-01-05T10:15:00Z"}.
+//
+// An hour closes when events that are five minutes newer arrive. A later event for that hour is not
+// counted but printed with the label "late"; it may be a copy of a counted event. An event that is
+// dated in the future, such as in 2099, waits for its hour and does not close the hours before it.
 package main
 
 import (
+	"errors"
 	"flag"
 	"time"
 
@@ -40,7 +45,6 @@ type usage struct {
 	Time     time.Time `json:"time"`
 }
 
-func (u usage) id() string       { return u.ID }
 func (u usage) customer() string { return u.Customer }
 func (u usage) units() int64     { return u.Units }
 func (u usage) time() time.Time  { return u.Time }
@@ -52,47 +56,69 @@ type total struct {
 	Units    int64
 }
 
-// dedupe passes on the first event with each id.
+var lateTag = stream.NewTag[usage]("late")
+
+// dedupe passes on the first event with each id of a customer.
 type dedupe struct {
-	seen   state.Value[bool]
-	timers state.Timers
+	// seen holds the end of the hour of each id, in milliseconds.
+	seen state.Map[string, int64]
+	// forgotten is the end of the last hour whose ids are gone. Unlike the watermark, it survives a
+	// restart.
+	forgotten state.Value[int64]
+	timers    state.Timers
 }
 
 func newDedupe(r *state.Registry) *dedupe {
-	return &dedupe{seen: state.ValueIn[bool](r, "seen"), timers: state.EventTimers(r)}
+	return &dedupe{state.MapIn[string, int64](r, "seen"), state.ValueIn[int64](r, "forgotten"), state.EventTimers(r)}
 }
 
-// Process remembers an id until the end of the event's hour. A copy that arrives after that is too
-// late for its window, so it is not counted either.
+// Process remembers an id until the end of the event's hour, and passes on no event after that. The
+// window could still count a copy, because it stays open until the slowest subtask has caught up.
 func (d *dedupe) Process(ctx *stream.Ctx[string, usage], u usage) error {
-	if seen, err := d.seen.Get(); seen || err != nil {
+	forgotten, err := d.forgotten.Get()
+	if err != nil {
+		return err
+	}
+	end := u.Time.Truncate(time.Hour).Add(time.Hour)
+	if end.UnixMilli() <= max(forgotten, ctx.Watermark()) {
+		stream.EmitTo(ctx, lateTag, u)
+		return nil
+	}
+	if seen, err := d.seen.Contains(u.ID); seen || err != nil {
 		return err
 	}
 	ctx.Emit(u)
-	if err := d.timers.Set(u.Time.Truncate(time.Hour).Add(time.Hour)); err != nil {
-		return err
+	return errors.Join(d.seen.Put(u.ID, end.UnixMilli()), d.timers.Set(end))
+}
+
+// OnTimer forgets the ids of an hour that has ended.
+func (d *dedupe) OnTimer(ctx *stream.Ctx[string, usage], _ time.Time) error {
+	for id, end := range d.seen.All() {
+		if end <= ctx.Millis() {
+			if err := d.seen.Remove(id); err != nil {
+				return err
+			}
+		}
 	}
-	return d.seen.Set(true)
+	return errors.Join(d.seen.Err(), d.forgotten.Set(ctx.Millis()))
 }
 
-// OnTimer forgets an id.
-func (d *dedupe) OnTimer(*stream.Ctx[string, usage], time.Time) error {
-	return d.seen.Clear()
-}
-
-func hourlyTotals(events stream.Stream[usage]) stream.Stream[total] {
-	unique := stream.Process(stream.KeyBy(events, usage.id), "dedupe", newDedupe)
-	return stream.Aggregate(stream.KeyBy(unique, usage.customer), "hourly", window.Tumbling(time.Hour), agg.Sum(usage.units),
+func hourlyTotals(events stream.Stream[usage]) (totals stream.Stream[total], late stream.Stream[usage]) {
+	unique := stream.Process(stream.KeyBy(events, usage.customer), "dedupe", newDedupe)
+	totals = stream.Aggregate(stream.KeyBy(unique, usage.customer), "hourly", window.Tumbling(time.Hour), agg.Sum(usage.units),
 		func(customer string, hour window.Span, units int64) total {
 			return total{customer, hour.StartTime(), units}
-		})
+		}, stream.LateTo(lateTag))
+	return totals, stream.Union(stream.SideOutput(unique, lateTag), stream.SideOutput(totals, lateTag))
 }
 
 func (o *options) build(job *stream.Job) {
 	job.Checkpoints(checkpoint.Options{Interval: time.Second})
 	source := kafka.Source(o.topic, codec.JSON[usage](), kafka.StartAt(kafka.Earliest()))
-	events := stream.From(job, "usage", source, watermark.Bounded(5*time.Minute, usage.time).Idle(time.Minute))
-	stream.To(hourlyTotals(events), "totals", postgres.Sink[total](o.table))
+	events := stream.From(job, "usage", source, watermark.Bounded(5*time.Minute, usage.time).Idle(time.Minute).MaxAhead(time.Minute))
+	totals, late := hourlyTotals(events)
+	stream.To(totals, "totals", postgres.Sink[total](o.table))
+	stream.Print(late, "late")
 }
 
 func main() {
