@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/dump"
 )
 
 // maxRowBytes keeps the text format of a row, which can be twice as long, below the server's limit
@@ -113,7 +114,7 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) ([]byte, error
 }
 
 // texts returns the text format of each field of a record that cannot be encoded. A field that
-// cannot be encoded is shown as Go prints it.
+// cannot be encoded is shown by describeField.
 func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 	texts := make([]*string, len(e.columns))
 	for i, c := range e.columns {
@@ -123,10 +124,21 @@ func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 		}
 		switch value, null, err := c.value.append(nil, p); {
 		case err != nil:
-			texts[i] = new(storable(fmt.Sprintf("%+v", reflect.Indirect(reflect.NewAt(c.typ, p).Elem()))))
+			texts[i] = new(describeField(reflect.NewAt(c.typ, p).Elem()))
 		case !null:
 			texts[i] = new(string(c.value.wire.appendText(nil, value)))
 		}
 	}
 	return texts
+}
+
+// describeField returns a text with all data of a field, including the data behind its pointers.
+func describeField(field reflect.Value) string {
+	if field = reflect.Indirect(field); !field.IsValid() {
+		return "nil"
+	}
+	if field.Kind() == reflect.String {
+		return storable(field.String())
+	}
+	return dump.Value(field.Interface())
 }
