@@ -40,8 +40,8 @@ type comparison struct {
 
 func comparisons() map[string]comparison {
 	return map[string]comparison{
-		"postgres": {bareCopy, postgresSink, 20_000_000, 1},
-		"files":    {bufferedFile, fileSink, 30_000_000, 1},
+		"postgres": {bareCopy, postgresSink, 10_000_000, 1},
+		"files":    {bufferedFile, fileSink, 10_000_000, 1},
 		"kafka":    {twoPhaseKafka, writeAheadKafka, 20_000_000, 2},
 	}
 }
