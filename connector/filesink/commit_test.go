@@ -226,6 +226,27 @@ func TestMovedCheckpointDirectory(t *testing.T) {
 	})
 }
 
+func TestFinishedFilesOfAMovedJobAreNotAdoptedAgain(t *testing.T) {
+	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
+		out := newOutput(t)
+		a := start(t, openLines(out), 1).recover(nil)
+		startIn(t, openLines(out), contextOf(t, "moved", 2)).recover(a.barrier("a"))
+		out.wantFinal("a\n")
+		out.remove(out.names(false)...)
+
+		var log strings.Builder
+		later := contextOf(t, "moved", 3)
+		later.Log = slog.New(slog.NewTextHandler(&log, nil))
+		startIn(t, openLines(out), later).recover(nil)
+		if strings.Contains(log.String(), "still open") {
+			t.Errorf("the finished file is reported: %s", &log)
+		}
+		startIn(t, New(out.to, Lines(), Adopt(a.ctx.Lineage())), contextOf(t, "moved", 4)).recover(nil)
+		out.wantFinal()
+		out.wantNothingStaged()
+	})
+}
+
 // A job that starts from another job's checkpoint knows nothing of that job's open files.
 func TestOpenFilesOfAnotherJobAreReported(t *testing.T) {
 	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {

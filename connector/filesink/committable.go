@@ -87,10 +87,11 @@ func parseFileState(data []byte) (f fileState, err error) {
 // The suffixes of the names in a staging directory. They contain a hyphen, which the extension of a
 // final name cannot contain.
 const (
-	dataSuffix   = ".weir-data"
-	pieceSuffix  = ".weir-piece"
-	lengthSuffix = ".weir-length"
-	tempSuffix   = ".weir-temp"
+	dataSuffix     = ".weir-data"
+	pieceSuffix    = ".weir-piece"
+	lengthSuffix   = ".weir-length"
+	finishedSuffix = ".weir-finished"
+	tempSuffix     = ".weir-temp"
 )
 
 // stagingRoot is the folder of a destination that holds all staging directories.

@@ -3,7 +3,7 @@ package filesink
 import (
 	"context"
 	"fmt"
-	"slices"
+	"math"
 	"strings"
 )
 
@@ -30,12 +30,17 @@ func (c *committer) warnOfForeignFiles(ctx context.Context, known []string) erro
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(names, func(name string) bool { return strings.HasSuffix(name, lengthSuffix) })
-		if i < 0 {
+		var record string
+		for _, l := range groupByFile(leftover{}, dir, names, math.MaxInt64) {
+			if name, ok := l.unfinished(); ok {
+				record = name
+			}
+		}
+		if record == "" {
 			continue
 		}
 		// The directory has the escaped lineage. A running job may have replaced the record already.
-		if data, err := c.store.get(ctx, dir+"/"+names[i]); err == nil {
+		if data, err := c.store.get(ctx, record); err == nil {
 			if f, err := parseFileState(data); err == nil {
 				lineage = f.Lineage
 			}

@@ -6,14 +6,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/jsonloss"
 )
 
 // JSONLines returns a format that writes each record as a line of JSON, with [codec.JSON], in files
 // that end in ".jsonl". A record is a bad record if it contains NaN, an infinite number or a string
-// that is not valid UTF-8, if one of its marshalers fails, or if an interface in it holds a struct
-// without exported fields. A type that JSON cannot write completely fails the job when it starts.
+// that is not valid UTF-8, if one of its marshalers fails, or if an interface in it holds a value of
+// which JSON would lose a part. A type that JSON cannot write completely fails the job when it starts.
 func JSONLines[T any]() Format[T] {
-	dynamic, err := checkJSONType(reflect.TypeFor[T]())
+	dynamic, err := jsonloss.CheckType(reflect.TypeFor[T]())
+	checker := new(jsonloss.Checker)
 	f := &rowFormat[T]{extension: ".jsonl", err: err}
 	c := codec.JSON[T]()
 	checkEach := rowByRow(func(dst []byte, record *T) ([]byte, error) {
@@ -25,13 +27,17 @@ func JSONLines[T any]() Format[T] {
 		if bytes.Contains(extended[len(dst):], replacement) && hasInvalidString(reflect.ValueOf(record), map[visited]bool{}) {
 			return nil, errInvalidUTF8
 		}
-		if dynamic && bytes.Contains(extended[len(dst):], emptyObject) {
-			if err := checkJSONValue(reflect.ValueOf(record), map[visited]bool{}); err != nil {
+		if dynamic {
+			if err := checker.Check(reflect.ValueOf(record)); err != nil {
 				return nil, err
 			}
 		}
 		return endLine(extended, len(dst))
 	})
+	if dynamic {
+		f.appendRows = checkEach
+		return f
+	}
 	// Searching all lines together is much faster than checking each short line.
 	f.appendRows = func(dst []byte, records []T) ([]byte, int, error) {
 		extended := dst
@@ -42,16 +48,13 @@ func JSONLines[T any]() Format[T] {
 			}
 			extended = append(extended, '\n')
 		}
-		if lines := extended[len(dst):]; !plainJSONLines(lines, len(records)) || dynamic && bytes.Contains(lines, emptyObject) {
+		if !plainJSONLines(extended[len(dst):], len(records)) {
 			return checkEach(dst, records)
 		}
 		return extended, len(records), nil
 	}
 	return f
 }
-
-// emptyObject is what the JSON encoders write for a struct without exported fields.
-var emptyObject = []byte("{}")
 
 // replacement is what the JSON encoders write in place of a byte that is not valid UTF-8.
 var replacement = []byte(`\ufffd`)

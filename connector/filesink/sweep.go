@@ -22,6 +22,15 @@ type leftover struct {
 	keep bool
 }
 
+// unfinished returns the highest length record, unless the file has none or is marked as finished.
+func (l *leftover) unfinished() (record string, ok bool) {
+	if len(l.lengths) == 0 {
+		return "", false
+	}
+	record = l.lengths[len(l.lengths)-1]
+	return record, !slices.Contains(l.others, record+finishedSuffix)
+}
+
 // Sweep implements connector.Committer. It finishes the open files of earlier attempts at their
 // committed lengths, and deletes everything else that these attempts have staged.
 func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
@@ -145,9 +154,12 @@ func groupByFile(template leftover, dir string, names []string, lastAttempt int6
 // highest length record is deleted after the lower records and before the data, so that a sweep
 // that follows a crash finds either the same length or no length.
 func (c *committer) resolve(ctx context.Context, l *leftover) error {
-	if len(l.lengths) > 0 {
-		if found, err := c.finish(ctx, l.store, l.lengths[len(l.lengths)-1]); !found || err != nil {
+	if record, ok := l.unfinished(); ok {
+		if found, err := c.finish(ctx, l.store, record); !found || err != nil {
 			return err
+		}
+		if l.keep { // A consumer may move the final file, which must then not be published again.
+			return l.store.put(ctx, record+finishedSuffix, nil)
 		}
 	}
 	if l.keep {

@@ -1,4 +1,5 @@
-package filesink
+// Package jsonloss finds the types and values of which JSON would silently lose a part.
+package jsonloss
 
 import (
 	"encoding"
@@ -10,15 +11,22 @@ import (
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
-// checkJSONType refuses types whose JSON encoding would fail or lack data. dynamic is true if the
-// type contains an interface, whose content only checkJSONValue can check.
-func checkJSONType(t reflect.Type) (dynamic bool, _ error) {
-	if loss := marshaler.JSONLoss(t); loss != "" {
-		return false, fmt.Errorf("JSON lines would lose a part of each %s: %s; change the type, or use filesink.LinesOf with a codec", t, loss)
+// CheckType refuses types whose JSON encoding would fail or lack data. dynamic is true if the type
+// contains an interface, whose content only a [Checker] can check.
+func CheckType(t reflect.Type) (dynamic bool, _ error) {
+	if err := checkEmbedding(t); err != nil {
+		return false, err
 	}
 	w := jsonTypeWalk{seen: map[reflect.Type]bool{}}
 	err := w.check(t, t.String())
 	return w.dynamic, err
+}
+
+func checkEmbedding(t reflect.Type) error {
+	if loss := marshaler.JSONLoss(t); loss != "" {
+		return fmt.Errorf("JSON would lose a part of each %s: %s; change the type", t, loss)
+	}
+	return nil
 }
 
 type jsonTypeWalk struct {
@@ -64,7 +72,7 @@ func (w *jsonTypeWalk) check(t reflect.Type, path string) error {
 const opaqueReason = "it has no exported field, so it would be written as {}"
 
 func errNoJSON(path string, t reflect.Type, reason string) error {
-	return fmt.Errorf("JSON lines cannot write %s of type %s: %s; convert the value, give its type a MarshalJSON method, or exclude the field with the tag json:\"-\"", path, t, reason)
+	return fmt.Errorf("JSON cannot write %s of type %s: %s; convert the value, give its type a MarshalJSON method, or exclude the field with the tag json:\"-\"", path, t, reason)
 }
 
 // marshalsJSON reports whether JSON writes an addressable t with one of its methods.
@@ -109,34 +117,4 @@ func collectJSONFields(t reflect.Type, index []int, seen map[reflect.Type]bool) 
 		}
 	}
 	return fields, excluded
-}
-
-// checkJSONValue returns an error if v contains a struct whose data JSON has replaced with {}, such
-// as an error in a field of type any.
-func checkJSONValue(v reflect.Value, seen map[visited]bool) error {
-	if !v.IsValid() || isMarshaler(v.Type()) || v.CanAddr() && marshalsJSON(v.Type()) || !firstVisit(v, seen) {
-		return nil
-	}
-	var err error
-	switch v.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		return checkJSONValue(v.Elem(), seen)
-	case reflect.Slice, reflect.Array, reflect.Map:
-		for _, element := range v.Seq2() {
-			if err = checkJSONValue(element, seen); err != nil {
-				break
-			}
-		}
-	case reflect.Struct:
-		if isOpaque(v.Type()) {
-			return errNoJSON("a value", v.Type(), opaqueReason)
-		}
-		for _, f := range jsonFields(v.Type()) {
-			// The field is absent if an embedded pointer is nil.
-			if field, absent := v.FieldByIndexErr(f.Index); absent == nil && err == nil {
-				err = checkJSONValue(field, seen)
-			}
-		}
-	}
-	return err
 }
