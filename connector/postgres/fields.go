@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/columns"
@@ -44,7 +45,9 @@ func newRecordType(t reflect.Type) (*recordType, error) {
 		if f.tag == "-" || slices.ContainsFunc(all, f.isOverriddenBy) {
 			continue
 		}
-		if slices.ContainsFunc(all, func(g structField) bool { return g.path != f.path && len(g.Index) == len(f.Index) && f.hasNamesOf(g) }) {
+		if slices.ContainsFunc(all, func(g structField) bool {
+			return g.tag != "-" && g.path != f.path && len(g.Index) == len(f.Index) && f.hasNamesOf(g)
+		}) {
 			return nil, fmt.Errorf("the record type %v embeds several fields named %s; rename them, or name their columns with the tag db", t, f.Name)
 		}
 		pointers, offset := locate(t, f.Index)
@@ -76,6 +79,7 @@ func structFields(t reflect.Type, index []int, prefix string, outer []reflect.Ty
 		f.Index = slices.Concat(index, f.Index)
 		tag, _, _ := strings.Cut(f.Tag.Get("db"), ",")
 		switch path := prefix + f.Name; {
+		case f.Anonymous && tag == "" && isLock(f.Type):
 		case f.Anonymous && tag == "" && isFlattened(f.Type):
 			inner, err := structFields(f.Type, f.Index, path+".", append(outer, t))
 			if err != nil {
@@ -93,11 +97,21 @@ func structFields(t reflect.Type, index []int, prefix string, outer []reflect.Ty
 
 // hasNamesOf reports whether both fields ask for the same column by the same Go name.
 func (f structField) hasNamesOf(g structField) bool {
-	jsonName := func(f structField) string {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		return name
+	return f.Name == g.Name && f.column() == g.column()
+}
+
+// column returns the name that the field asks for, without case and underscores.
+func (f structField) column() string {
+	jsonName, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	names := slices.DeleteFunc([]string{f.tag, jsonName, f.Name}, func(name string) bool { return name == "" || name == "-" })
+	return strings.ToLower(strings.ReplaceAll(names[0], "_", ""))
+}
+
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
 	}
-	return f.Name == g.Name && f.tag == g.tag && (f.tag != "" || jsonName(f) == jsonName(g))
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
 // isOverriddenBy reports whether g is an outer field that takes the column of f, or omits an
@@ -112,7 +126,7 @@ func isFlattened(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	return t.Kind() == reflect.Struct && !implements(t, valuerType) && (t.NumField() == 0 || hasExportedField(t, nil))
+	return t.Kind() == reflect.Struct && (!implements(t, valuerType) || inheritsPartially(t, valuerType)) && (t.NumField() == 0 || hasExportedField(t, nil))
 }
 
 // hasExportedField reports whether t, or a struct that it embeds, has an exported field.

@@ -1,11 +1,19 @@
 package postgres
 
 import (
+	"database/sql"
 	"net/netip"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 )
+
+// review has the method Value of its first field.
+type review struct {
+	sql.NullTime
+	By string
+}
 
 func TestNoFieldIsOmittedSilently(t *testing.T) {
 	type tagged struct {
@@ -13,6 +21,10 @@ func TestNoFieldIsOmittedSilently(t *testing.T) {
 	}
 	type named struct {
 		ID int `json:"other_id"`
+	}
+	type contact struct {
+		Email string `db:"email"`
+		Phone string `json:"phone"`
 	}
 	type node struct {
 		*node
@@ -52,6 +64,20 @@ func TestNoFieldIsOmittedSilently(t *testing.T) {
 			ID int
 		}{}, "Addr ID"},
 		{node{node: nil}, "ID"},
+		{struct {
+			contact
+			Email string
+		}{}, "contact.Phone Email"},
+		{struct {
+			contact
+			Email string `db:"-"`
+			Phone int
+		}{}, "Phone"},
+		{&struct {
+			sync.Mutex
+			ID int
+		}{}, "ID"},
+		{struct{ review }{}, "review.NullTime review.By"},
 		{struct {
 			cents
 			ID int

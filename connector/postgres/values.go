@@ -14,6 +14,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/weirstream/weir/internal/jsonloss"
+	"github.com/weirstream/weir/internal/marshaler"
 )
 
 // appendFunc appends the encoding of the Go value at p. It appends nothing if the value is NULL.
@@ -37,6 +39,32 @@ var (
 )
 
 func implements(t, iface reflect.Type) bool { return reflect.PointerTo(t).Implements(iface) }
+
+// inheritsPartially reports whether the struct t may have the method of iface from an embedded field,
+// although it has further fields that this method does not see.
+func inheritsPartially(t, iface reflect.Type) bool {
+	if t.Kind() != reflect.Struct || !implements(t, iface) {
+		return false
+	}
+	var fields int
+	var source reflect.Type
+	for f := range t.Fields() {
+		if f.Type.Size() > 0 && f.Tag.Get("db") != "-" {
+			fields++
+		}
+		if f.Anonymous && (implements(f.Type, iface) || f.Type.Implements(iface)) {
+			source = f.Type
+		}
+	}
+	if source != nil && source.Kind() == reflect.Pointer {
+		source = source.Elem()
+	}
+	return source != nil && (fields > 1 || inheritsPartially(source, iface))
+}
+
+func errPartialMethod(t reflect.Type, method string) error {
+	return fmt.Errorf("%v embeds a type with the method %s, which would not write its other fields; give the embedded field a name, and give %v its own method or use a json column", t, method, t)
+}
 
 func isBytes(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
@@ -76,6 +104,8 @@ func chooseEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 		return valueEncoder{wireUUID, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 			return append(dst, (*[16]byte)(p)[:]...), false, nil
 		}}, nil
+	case inheritsPartially(t, valuerType):
+		return valueEncoder{}, errPartialMethod(t, "Value")
 	case implements(t, valuerType):
 		return valuerEncoder(t, to), nil
 	case to.oid == pgtype.JSONOID || to.oid == pgtype.JSONBOID:
@@ -87,6 +117,8 @@ func chooseEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 	switch {
 	case !errors.Is(err, errNoConversion):
 		return e, err
+	case inheritsPartially(t, textMarshalerType) && !marshaler.Text(t):
+		return valueEncoder{}, errPartialMethod(t, "MarshalText")
 	case implements(t, textMarshalerType) && to.element == nil && (t != timeType || to.textual):
 		return valueEncoder{wireText, checkedText(timeTextAppender(marshalerAppender(t), to))}, nil
 	case t.Kind() == reflect.String || isBytes(t) && to.textual:
@@ -181,6 +213,11 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 	case (kind == reflect.String || isBytes(t)) && !implements(t, jsonMarshalerType) && !implements(t, textMarshalerType):
 		text = checkedText(rawAppender(t))
 	default:
+		dynamic, err := jsonloss.CheckType(t)
+		if err != nil {
+			return valueEncoder{}, err
+		}
+		checker := new(jsonloss.Checker)
 		text = checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 			v := reflect.NewAt(t, p)
 			if isNil(v.Elem()) {
@@ -189,6 +226,9 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 			data, err := json.Marshal(v.Interface())
 			if err == nil && hasReplacement(data) && hasInvalidString(v, 0) {
 				err = errInvalidUTF8
+			}
+			if err == nil && dynamic {
+				err = checker.Check(v)
 			}
 			return append(dst, data...), false, err
 		})

@@ -15,6 +15,11 @@ import (
 
 type wrappedTime struct{ time.Time }
 
+type annotatedTime struct {
+	time.Time
+	Note string
+}
+
 type marshaled string
 
 func (m marshaled) MarshalText() ([]byte, error) { return []byte(m), nil }
@@ -46,6 +51,11 @@ func TestValuesNeverChangeSilently(t *testing.T) {
 		{[]string{"\xff"}, sqlType{element: &text}, "", "element 0"},
 		{item{1, "\xff"}, of(pgtype.JSONBOID), "", "UTF-8"},
 		{item{1, `\ufffd`}, of(pgtype.JSONBOID), `{"ID":1,"Name":"\\ufffd"}`, ""},
+		{review{}, text, "", "would not write its other fields"},
+		{review{}, of(pgtype.JSONBOID), "", "would not write its other fields"},
+		{annotatedTime{}, text, "", "would not write its other fields"},
+		{annotatedTime{}, of(pgtype.JSONBOID), "", "would lose a part"},
+		{map[string]any{"err": errors.New("boom")}, of(pgtype.JSONBOID), "", "written as {}"},
 		{[]float64{math.NaN()}, of(pgtype.JSONOID), "", "NaN"},
 		{time.UnixMilli(math.MaxInt64), of(pgtype.TimestamptzOID), "", "outside the years"},
 		{time.Unix(1, 0), of(pgtype.DateOID), "", "time of day"},
