@@ -132,7 +132,7 @@ func TestCanceledPublishAbortsItsTransaction(t *testing.T) {
 	var produced atomic.Int64
 	j.fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
 		if j.fake.KeepControl(); produced.Add(1) == 1 || ctx.Err() != nil {
-			return nil, nil, false
+			return nil, nil, false //nolint:nilerr // After the cancellation, the broker handles the requests.
 		}
 		cancel()
 		return nil, errors.New("the marker does not arrive"), true

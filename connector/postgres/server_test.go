@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -167,12 +168,10 @@ type job struct {
 }
 
 func newJob(t *testing.T) *job {
-	j := &job{t: t}
-	j.monitor = health.NewMonitor(j.base.Logger())
-	ctx, cancel := context.WithTimeout(health.NewContext(t.Context(), j.monitor), 2*time.Minute)
+	monitor := health.NewMonitor(slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithTimeout(health.NewContext(t.Context(), monitor), 2*time.Minute)
 	t.Cleanup(cancel)
-	j.base.Ctx, j.base.LineageID, j.base.Storage = ctx, rand.Text(), connectortest.NewStorage()
-	return j
+	return &job{t: t, monitor: monitor, base: connectortest.Context{Ctx: ctx, LineageID: rand.Text(), Storage: connectortest.NewStorage()}}
 }
 
 func (j *job) context(subtask, parallelism int) *connectortest.Context {
