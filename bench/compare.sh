@@ -6,6 +6,10 @@
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
 #                                   Kafka jobs, "state" compares lsm with RocksDB
 #
+# Three groups of the default run have other baselines, and can be named as jobs: "timely"
+# compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
+# tumbling windows, and "memory" compares the resident memory at two parallelisms.
+#
 # state runs the keyed job with values of 100 bytes, both processes limited to
 # LIMIT bytes (default 4 GiB, the page cache included) by a control group where
 # one can be made. STATES are the numbers of keys (default "10000000 80000000":
@@ -41,6 +45,9 @@ workload() {
     timers)       echo 10000000 1000000 ;;
     tumbling)     echo 30000000 1000000 ;;
     sliding)      echo 6000000 1000 ;;
+    profile)      echo 10000000 100000 ;;
+    history)      echo 10000000 100000 ;;
+    bigmap)       echo 10000000 4000000 ;;
     kafka-*)      echo "${KAFKA_RECORDS:-5000000}" 10000 ;;
     *) echo "unknown job $1" >&2; exit 2 ;;
   esac
@@ -76,16 +83,48 @@ kafka_pair() { # JOB RECORDS KEYS
   b2=$(broker_ms)
   awk -v j="$1" -v k="$3" -v n="$2" -v f="$(anchor rate <<< "$flink")" -v w="$(json records_per_second <<< "$weir")" \
     -v fc="$(anchor cpu <<< "$flink")" -v wc="$(json cpu_us_per_record <<< "$weir")" -v fb=$((b1 - b0)) -v wb=$((b2 - b1)) \
-    'BEGIN { printf "| %s | %d | %.2f | %.2f | %.1f× | %.2f + %.2f | %.2f + %.2f |\n", j, k, f/1e6, w/1e6, w/f, fc, fb*1e3/n, wc, wb*1e3/n }'
+    'BEGIN { printf "| %s | %d | Flink | %.2f | %.2f | %.1f× | %.2f + %.2f | %.2f + %.2f |\n", j, k, f/1e6, w/1e6, w/f, fc, fb*1e3/n, wc, wb*1e3/n }'
+}
+
+weir() { "$bin/rate" -job "$2" -records "$3" -keys "$4" -parallelism "${5:-2}" -json | tail -1 | json "$1"; } # FIELD JOB RECORDS KEYS [PARALLELISM]
+
+row() { # JOB KEYS BASELINE BASELINE_RATE WEIR_RATE
+  awk -v j="$1" -v k="$2" -v n="$3" -v b="$4" -v w="$5" \
+    'BEGIN { printf "| %s | %d | %s | %.2f | %.2f | %.2f× | | |\n", j, k, n, b/1e6, w/1e6, w/b }'
 }
 
 pair() { # JOB RECORDS KEYS
-  local flink weir
-  flink=$(./flink/run.sh "$1" "$2" "$3" 2 2>/dev/null | anchor rate)
-  # Weir needs more records for several seconds of steady state.
-  weir=$("$bin/rate" -job "$1" -records "$(($2 * ${SCALE:-2}))" -keys "$3" -parallelism 2 -json | tail -1 | json records_per_second)
-  awk -v j="$1" -v k="$3" -v f="$flink" -v w="$weir" \
-    'BEGIN { printf "| %s | %d | %.2f | %.2f | %.1f× | | |\n", j, k, f/1e6, w/1e6, w/f }'
+  local flink rate parallelism=(2)
+  [[ $1 != @(profile|history|bigmap) ]] || parallelism=() # These Flink jobs always have parallelism 2.
+  flink=$(./flink/run.sh "$@" "${parallelism[@]}" 2>/dev/null | anchor rate)
+  # Weir needs more records for several seconds of steady state. The maps of bigmap would be larger.
+  rate=$(weir records_per_second "$1" "$(($2 * $([ "$1" = bigmap ] && echo 1 || echo "${SCALE:-2}")))" "$3")
+  row "$1" "$3" Flink "$flink" "$rate"
+}
+
+compare_timely() {
+  local job keys timely rate
+  for job in keyed tumbling; do
+    for keys in 1000000 1000; do
+      timely=$(./timely/run.sh $job 100000000 $keys 2 | anchor rate)
+      rate=$(weir records_per_second $job 100000000 $keys)
+      row $job $keys timely "$timely" "$rate"
+    done
+  done
+}
+
+window_pair() { # JOB BASELINE RECORDS KEYS
+  local baseline rate
+  baseline=$(weir records_per_second "$2" "$3" "$4")
+  rate=$(weir records_per_second "$1" "$3" "$4")
+  row "$1" "$4" "$2" "$baseline" "$rate"
+}
+
+compare_memory() {
+  local few many
+  few=$(weir peak_rss_bytes keyed 40000000 100000 2)
+  many=$(GOMAXPROCS=64 weir peak_rss_bytes keyed 40000000 100000 64)
+  echo "| keyed at parallelism 64 | 100000 | parallelism 2 | $((few / 1000000)) MB | $((many / 1000000)) MB | | | |"
 }
 
 # peak prints the peak memory that limited.sh reported, in MB including the page cache.
@@ -127,15 +166,22 @@ if [ "${1:-}" = state ]; then
   exit
 fi
 jobs=("$@")
-[ ${#jobs[@]} -gt 0 ] || jobs=(chain keyed keyed-string dedupe mapstate timers tumbling sliding)
+[ ${#jobs[@]} -gt 0 ] || jobs=(chain keyed keyed-string dedupe mapstate timers tumbling sliding profile history bigmap timely windows memory)
 [ "${jobs[*]}" != kafka ] || jobs=(kafka-read kafka-window kafka-copy)
-printf '| job | keys | Flink M/s | Weir M/s | ratio | Flink CPU µs/record + broker | Weir CPU µs/record + broker |\n|---|---|---|---|---|---|---|\n'
+printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | Flink CPU µs/record + broker | Weir CPU µs/record + broker |\n|---|---|---|---|---|---|---|---|\n'
 for _ in $(seq "${PAIRS:-1}"); do
   for job in "${jobs[@]}"; do
-    read -r n k < <(workload "$job")
     case $job in
-      kafka-*) kafka_pair "$job" "$n" "$k" ;;
-      *)       pair "$job" "$n" "$k" ;;
+      timely)  compare_timely ;;
+      memory)  compare_memory ;;
+      windows)
+        window_pair sliding-hour tumbling-slow 20000000 100
+        window_pair p99-sliding p99-tumbling 30000000 10000
+        ;;
+      *)
+        read -r n k < <(workload "$job")
+        if [[ $job == kafka-* ]]; then kafka_pair "$job" "$n" "$k"; else pair "$job" "$n" "$k"; fi
+        ;;
     esac
   done
 done

@@ -53,7 +53,7 @@ type flags struct {
 
 func main() {
 	f := flags{monitor: newMonitor(os.Stderr)}
-	flag.StringVar(&f.job, "job", "keyed", "source, chain, keyed, keyed-string, dedupe, mapstate, timers, tumbling, sliding, kafka-load, kafka-read, kafka-copy or kafka-window")
+	flag.StringVar(&f.job, "job", "keyed", "source, chain, keyed, keyed-string, dedupe, mapstate, timers, profile, history, bigmap, tumbling, sliding, sliding-hour, tumbling-slow, p99-sliding, p99-tumbling, kafka-load, kafka-read, kafka-copy or kafka-window")
 	flag.Int64Var(&f.records, "records", 40_000_000, "number of records")
 	flag.Int64Var(&f.keys, "keys", 1_000_000, "number of keys")
 	flag.Int64Var(&f.perMilli, "per-ms", 1000, "records per millisecond of event time; lower values cover a longer time span")

@@ -12,7 +12,7 @@ import (
 
 var kafkaJobs = []string{"kafka-load", "kafka-read", "kafka-copy", "kafka-window"}
 
-// timedJobs lists the synthetic jobs that use event time.
+// timedJobs lists the synthetic jobs whose density in event time can be set.
 var timedJobs = []string{"timers", "tumbling", "sliding"}
 
 // hasOutputTopic reports whether a Kafka job writes to a topic, so that its latency can be
