@@ -12,8 +12,8 @@ import (
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
 // marshalers, unknown and repeated members (the last wins), null and invalid UTF-8 (replaced by
-// U+FFFD). It is faster, especially for structs of numbers, booleans, strings and nested such
-// structs; docs/adr/0003-json.md has the measurements.
+// U+FFFD). It is faster, especially for structs of numbers, booleans, strings, times and nested
+// such structs; docs/adr/0003-json.md has the measurements.
 //
 // Append encodes a pointer to the value, so MarshalJSON and MarshalText methods with pointer
 // receivers are called too, except for map keys, map values and values inside interfaces.

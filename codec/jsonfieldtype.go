@@ -2,11 +2,13 @@ package codec
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 )
 
-// fieldType identifies a type of this package that a plan reads although it has unmarshalers. It is
-// not a function value, because an indirect call would move every decoded value to the heap.
+// fieldType identifies time.Time or a type of this package that a plan reads although it has
+// unmarshalers. It is not a function value, because an indirect call would move every decoded value
+// to the heap.
 type fieldType uint8
 
 const (
@@ -17,6 +19,7 @@ const (
 	lenientIntField
 	lenientFloatField
 	timestampField
+	timeField
 )
 
 var fieldTypes = map[reflect.Type]fieldType{
@@ -56,12 +59,14 @@ func (t fieldType) parse(text []byte, at unsafe.Pointer) error {
 		return (*LenientInt)(at).UnmarshalText(text)
 	case lenientFloatField:
 		return (*LenientFloat)(at).UnmarshalText(text)
+	case timeField:
+		return (*time.Time)(at).UnmarshalText(text)
 	}
 	return (*Timestamp)(at).UnmarshalText(text)
 }
 
 // appendTimestamp appends a time in quotes. It returns false if the time cannot be encoded as JSON.
-func appendTimestamp(dst []byte, t Timestamp) ([]byte, bool) {
+func appendTimestamp(dst []byte, t time.Time) ([]byte, bool) {
 	out, err := t.AppendText(append(dst, '"'))
 	if err != nil {
 		return dst, false

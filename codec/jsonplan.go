@@ -73,7 +73,10 @@ func planFieldFor(f reflect.StructField, tag string) (planField, bool) {
 	if !isPlainName(name) || options != "" && !field.omitEmpty {
 		return field, false
 	}
-	if field.fieldType = fieldTypes[f.Type]; field.fieldType != plainField {
+	if field.fieldType = fieldTypes[f.Type]; f.Type == timeType {
+		field.fieldType = timeField
+	}
+	if field.fieldType != plainField {
 		return field, true
 	}
 	if hasJSONHook(f.Type) || f.Type == reflect.TypeFor[stdjson.Number]() {

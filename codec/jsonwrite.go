@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 	"unsafe"
 )
@@ -64,8 +65,8 @@ func (f *planField) write(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 	case reflect.Float64:
 		return appendFloat(dst, *(*float64)(at), 64)
 	case reflect.Struct:
-		if f.fieldType == timestampField {
-			return appendTimestamp(dst, *(*Timestamp)(at))
+		if f.fieldType == timestampField || f.fieldType == timeField { // Both have the same layout.
+			return appendTimestamp(dst, *(*time.Time)(at))
 		}
 		return f.nested.write(dst, at)
 	}
