@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/avro"
 
+	"github.com/weirstream/weir/internal/avroplan"
 	"github.com/weirstream/weir/internal/marshaler"
 )
 
@@ -77,7 +79,7 @@ func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
 			t, shape.tagged, shape.untagged)
 	}
 	options := customTypes(shape.tagged == "")
-	c := avroCodec[T]{boxed: t.Kind() != reflect.Struct || isTextual(t) || t == timeType}
+	c := &avroCodec[T]{boxed: t.Kind() != reflect.Struct || isTextual(t) || t == timeType}
 	if c.boxed {
 		c.schema, err = inferSchema[box[T]](boxName, options)
 	} else {
@@ -87,6 +89,9 @@ func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
 	}
 	c.format = Format{ID: "avro", Version: 1, Schema: c.schema.String()}
+	if shape.tagged == "" {
+		c.plan = avroplan.Library(t)
+	}
 	return c, nil
 }
 
@@ -128,14 +133,25 @@ type box[T any] struct {
 }
 
 type avroCodec[T any] struct {
+	plan   *avroplan.Plan // the fast path; nil if the type has none
 	schema *avro.Schema
 	format Format
 	boxed  bool
 }
 
-func (c avroCodec[T]) Format() Format { return c.format }
+func (c *avroCodec[T]) Format() Format { return c.format }
 
-func (c avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	if c.plan != nil {
+		if out, ok := c.plan.Append(dst, unsafe.Pointer(&v)); ok {
+			return out, nil
+		}
+	}
+	return c.appendWhole(dst, v)
+}
+
+// appendWhole encodes without a plan. It is separate because it moves v to the heap.
+func (c *avroCodec[T]) appendWhole(dst []byte, v T) ([]byte, error) {
 	var out []byte
 	var err error
 	if c.boxed {
@@ -149,7 +165,13 @@ func (c avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
 	return out, nil
 }
 
-func (c avroCodec[T]) Decode(src []byte) (T, error) {
+func (c *avroCodec[T]) Decode(src []byte) (T, error) {
+	if c.plan != nil {
+		var v T
+		if c.plan.Decode(src, unsafe.Pointer(&v)) {
+			return v, nil
+		}
+	}
 	var v box[T]
 	var rest []byte
 	var err error

@@ -1,5 +1,82 @@
 package codec
 
+import (
+	"reflect"
+
+	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/avroplan"
+)
+
 // ForStruct is For for struct types other than time.Time. The property test uses it
 // because For would also compile every scalar codec for each generated type.
 func ForStruct[T any]() (Codec[T], error) { return compositeFor[T]() }
+
+// WithoutPlan returns a copy of a codec of the Avro library that only uses the library.
+func WithoutPlan[T any](c Codec[T]) Codec[T] {
+	plain := *c.(*avroCodec[T])
+	plain.plan = nil
+	return &plain
+}
+
+// PlanPair is a plan and the reference that it must equal. The reference takes pointers.
+type PlanPair struct {
+	Type   reflect.Type
+	Plan   *avroplan.Plan
+	Encode func(v any) ([]byte, error)
+	Decode func(src []byte, v any) error
+}
+
+// PairOf returns the plan of c, which may be nil, and a copy of c without it.
+func PairOf[T any](c Codec[T]) PlanPair {
+	pair := PlanPair{Type: reflect.TypeFor[T]()}
+	switch typed := c.(type) {
+	case guarded[T]:
+		return PairOf(typed.Codec)
+	case withFallback[T]:
+		return PairOf[T](typed.fieldwise)
+	case fieldwise[T]:
+		pair.Plan, typed.plan = typed.plan, nil
+		c = typed
+	case *avroCodec[T]:
+		pair.Plan, c = typed.plan, WithoutPlan(c)
+	}
+	pair.Encode = func(v any) ([]byte, error) { return c.Append(nil, *v.(*T)) }
+	pair.Decode = func(src []byte, v any) (err error) {
+		*v.(*T), err = c.Decode(src)
+		return err
+	}
+	return pair
+}
+
+// FieldwisePair returns the pair of the fieldwise encoder for a type that is built at run time.
+func FieldwisePair(t reflect.Type) (PlanPair, error) {
+	root, _, err := planFieldwise(t)
+	return PlanPair{
+		Type: t, Plan: avroplan.Fieldwise(t),
+		Encode: func(v any) ([]byte, error) { return root.write(nil, reflect.ValueOf(v).Elem(), 0) },
+		Decode: func(src []byte, v any) error { return root.decode(src, reflect.ValueOf(v).Elem()) },
+	}, err
+}
+
+// LibraryPair returns the pair of the library for a struct type that is built at run time.
+// The library cannot infer a schema for such a type. Without embedded fields it would
+// infer the fieldwise schema.
+func LibraryPair(t reflect.Type) (PlanPair, error) {
+	_, format, err := planFieldwise(t)
+	if err != nil {
+		return PlanPair{}, err
+	}
+	schema, err := avro.Parse(format.Schema, customTypes(true)...)
+	return PlanPair{
+		Type: t, Plan: avroplan.Library(t),
+		Encode: func(v any) ([]byte, error) { return schema.Encode(v) },
+		Decode: func(src []byte, v any) error {
+			rest, err := schema.Decode(src, v)
+			if err == nil && len(rest) > 0 {
+				return wrongSize("avro", len(src), len(src)-len(rest))
+			}
+			return err
+		},
+	}, err
+}

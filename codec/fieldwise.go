@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"unsafe"
 
+	"github.com/weirstream/weir/internal/avroplan"
 	"github.com/weirstream/weir/internal/schema"
 )
 
@@ -16,6 +18,7 @@ const fieldwiseDoc = "weir: embedded fields are stored by name"
 // fieldwise stores the types of which the Avro and JSON libraries would lose a
 // part. It writes Avro in which an embedded field is a field like any other.
 type fieldwise[T any] struct {
+	plan   *avroplan.Plan // the fast path; nil if the type has none
 	root   *fieldPlan
 	format Format
 	// lossy is Lossy[T], or nil if that refuses the type.
@@ -34,7 +37,7 @@ func newFieldwise[T any](lossy Codec[T], lossyName, loss string) (Codec[T], erro
 	if err != nil {
 		return nil, err
 	}
-	c := fieldwise[T]{root, format, lossy}
+	c := fieldwise[T]{avroplan.Fieldwise(t), root, format, lossy}
 	if lossy == nil {
 		return c, nil
 	}
@@ -79,6 +82,16 @@ func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
 func (c fieldwise[T]) Format() Format { return c.format }
 
 func (c fieldwise[T]) Append(dst []byte, v T) ([]byte, error) {
+	if c.plan != nil {
+		if out, ok := c.plan.Append(dst, unsafe.Pointer(&v)); ok {
+			return out, nil
+		}
+	}
+	return c.appendWhole(dst, v)
+}
+
+// appendWhole encodes without a plan. It is separate because it moves v to the heap.
+func (c fieldwise[T]) appendWhole(dst []byte, v T) ([]byte, error) {
 	out, err := c.root.write(dst, reflect.ValueOf(&v).Elem(), 0)
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
@@ -86,7 +99,14 @@ func (c fieldwise[T]) Append(dst []byte, v T) ([]byte, error) {
 	return out, nil
 }
 
-func (c fieldwise[T]) Decode(src []byte) (v T, err error) {
+func (c fieldwise[T]) Decode(src []byte) (T, error) {
+	if c.plan != nil {
+		var v T
+		if c.plan.Decode(src, unsafe.Pointer(&v)) {
+			return v, nil
+		}
+	}
+	var v T
 	if err := c.root.decode(src, reflect.ValueOf(&v).Elem()); err != nil {
 		var zero T
 		return zero, err

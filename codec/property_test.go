@@ -33,12 +33,18 @@ func (l *Level) UnmarshalText(b []byte) error {
 	*l = Level(n)
 	return err
 }
-func (t Token) MarshalBinary() ([]byte, error)  { return []byte{t.id}, nil }
-func (t *Token) UnmarshalBinary(b []byte) error { t.id = b[0]; return nil }
-func (m Money) MarshalJSON() ([]byte, error)    { return json.Marshal(m.cents) }
-func (m *Money) UnmarshalJSON(b []byte) error   { return json.Unmarshal(b, &m.cents) }
-func (s *stamp) MarshalText() ([]byte, error)   { return []byte(s.text), nil }
-func (s *stamp) UnmarshalText(b []byte) error   { s.text = string(b); return nil }
+func (t Token) MarshalBinary() ([]byte, error) { return []byte{t.id}, nil }
+func (t *Token) UnmarshalBinary(b []byte) error {
+	if len(b) != 1 {
+		return fmt.Errorf("%d bytes instead of 1", len(b))
+	}
+	t.id = b[0]
+	return nil
+}
+func (m Money) MarshalJSON() ([]byte, error)  { return json.Marshal(m.cents) }
+func (m *Money) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &m.cents) }
+func (s *stamp) MarshalText() ([]byte, error) { return []byte(s.text), nil }
+func (s *stamp) UnmarshalText(b []byte) error { s.text = string(b); return nil }
 
 type generatedType struct {
 	subject func() subject
@@ -51,6 +57,7 @@ type subject struct {
 	typ    reflect.Type
 	err    error
 	format codec.Format
+	pair   codec.PlanPair
 	encode func(any) ([]byte, error)
 	decode func([]byte) (any, error)
 }
@@ -59,7 +66,7 @@ func subjectOf[T any]() subject {
 	c, err := codec.ForStruct[T]()
 	s := subject{typ: reflect.TypeFor[T](), err: err}
 	if err == nil {
-		s.format = c.Format()
+		s.format, s.pair = c.Format(), codec.PairOf(c)
 		s.encode = func(v any) ([]byte, error) { return c.Append(nil, v.(T)) }
 		s.decode = func(b []byte) (any, error) { return c.Decode(b) }
 	}
