@@ -24,7 +24,9 @@ type Aggregator[In, Acc, Out any] interface {
 	Init(acc *Acc)
 	// Add folds one record into acc. An error fails the task.
 	Add(acc *Acc, in In) error
-	// Merge folds other into acc. It must not modify other.
+	// Merge folds other into acc. It must not modify other. In a window, other holds later records
+	// than acc. Merge must be associative, because the engine may group the merges of a window in
+	// any way; it need not be commutative.
 	Merge(acc, other *Acc) error
 	// Result returns the result and must not modify acc. ok is false if there is no result, as for
 	// the average of no values.

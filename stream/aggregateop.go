@@ -158,7 +158,10 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) due(start int64) (at int64, ok bool)
 // refire emits the updated results of those windows of a late record that have already fired.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) refire(key K, ts int64) error {
 	for w := range o.windows.Windows(ts) {
-		if w.MaxTimestamp() <= o.Watermark && w.Expiry(o.lateness) > o.Watermark {
+		if w.MaxTimestamp() > o.Watermark {
+			break
+		}
+		if w.Expiry(o.lateness) > o.Watermark {
 			if err := o.emitWindow(key, w); err != nil {
 				return err
 			}

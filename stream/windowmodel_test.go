@@ -225,6 +225,19 @@ func TestWindowsMatchTheirModel(t *testing.T) {
 	}
 }
 
+// Windows of many slices are merged from partial aggregates.
+func TestLongWindowsMatchTheirModel(t *testing.T) {
+	for seed := range uint64(40) {
+		slide := 1 + seed%3
+		w := window.Sliding(time.Duration(40*slide+seed)*time.Millisecond, time.Duration(slide)*time.Millisecond)
+		runWindows(t, seed, w, agg.Count[int64]())
+		runWindows(t, seed, w, agg.Distinct(func(v int64) int64 { return v }))
+		rng := rand.New(rand.NewPCG(seed, 5))
+		m := &windowModel{w: w, lateness: rng.Int64N(20), wm: math.MinInt64, slices: map[int64]map[int64]int64{}}
+		runInterruptedWindows(t, rng, m, time.Duration(m.lateness)*time.Millisecond, agg.Count[int64]())
+	}
+}
+
 // receive routes random records to the subtasks and returns what the model emits for them.
 func (r *windowRig[Acc]) receive(m *windowModel, rng *rand.Rand, base int64, value *int64) (want []string) {
 	h, err := keygroup.NewHasher[int64]()

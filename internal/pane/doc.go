@@ -1,7 +1,8 @@
 // Package pane stores the contents of windows as time slices in the entry of a key.
 //
 // A record updates the accumulator of exactly one slice, however many windows cover it. A window
-// merges its slices when it fires.
+// merges its slices when it fires. A window of many slices merges three partial aggregates instead,
+// which are cached per key in the arena and are not part of snapshots.
 //
 // # Order of calls
 //
@@ -18,7 +19,7 @@
 //	offset 0  uint32  handle of the block, or 0 if the slices are inline
 //	offset 4  uint32  number of slices
 //	offset 8  the inline slices; with a block, a uint32 that counts the dropped
-//	          slices at the front of the block
+//	          slices at the front of the block, and the uint32 handle of the cache, or 0
 //
 // A slice is its start (int64, milliseconds) followed by the accumulator. For a []byte
 // accumulator, called flat, the slice holds the handle and length of the bytes instead.

@@ -19,35 +19,85 @@ func (s *Store[Acc]) Len() int {
 }
 
 // Window returns the accumulator of a window of the current key, merged from its slices in time
-// order. The caller must not change it. ok is false if the window holds no record; err is the error
-// of Merge.
+// order. The window must not have expired, and the caller must not change the accumulator. ok is
+// false if the window holds no record. err is the error of Merge when it is applied slice by slice.
 func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return nil, false, nil
 	}
 	base, n := s.slices(p, a)
-	i, _ := s.search(base, n, span.Start)
+	i := 0
+	if *startOf(base) < span.Start {
+		i, _ = s.search(base, n, span.Start)
+	}
 	if i == n || *startOf(s.slice(base, i)) >= span.End {
 		return nil, false, nil
 	}
 	if i+1 == n || *startOf(s.slice(base, i+1)) >= span.End {
 		return s.read(s.slice(base, i), a), true, nil
 	}
+	if s.partials != nil && s.mergeParts(&run{base, n, s.size, s.flat, a}, i, span) {
+		return &s.merged, true, nil
+	}
 	s.reset()
 	for ; i < n && *startOf(s.slice(base, i)) < span.End; i++ {
-		other := s.read(s.slice(base, i), a)
-		err := s.merge(&s.merged, other)
-		// A Merge into an empty accumulator may adopt the bytes of the other one. The
-		// next Merge, or the next window, would then write into that slice's state.
-		if s.flat && alias.Within(*bytesOf(&s.merged), *bytesOf(other)) {
-			*bytesOf(&s.merged) = bytes.Clone(*bytesOf(&s.merged))
-		}
-		if err != nil {
+		if err := s.fold(s.read(s.slice(base, i), a)); err != nil {
 			return nil, false, err
 		}
 	}
 	return &s.merged, true, nil
+}
+
+// mergeParts computes merged from partial aggregates and reports whether it did. It does not for a
+// window of few slices, or if Merge fails: a partial sum may overflow although the window does not.
+func (s *Store[Acc]) mergeParts(r *run, i int, span window.Span) bool {
+	if !s.partials.serves(r, i, span) {
+		return false
+	}
+	h := cacheOf(s.headOf(s.cur.P))
+	parts, err := s.partials.parts(h, r, i, span)
+	if err != nil {
+		s.partials.free(h, r.arena)
+		return false
+	}
+	s.reset()
+	for _, part := range parts {
+		if part.block != 0 && s.fold(s.view(part.bytes(r.arena))) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// fold merges other into merged.
+func (s *Store[Acc]) fold(other *Acc) error {
+	err := s.merge(&s.merged, other)
+	// A Merge into an empty accumulator may adopt the bytes of the other one. The
+	// next Merge, or the next window, would then write into that slice's state.
+	if s.flat && alias.Within(*bytesOf(&s.merged), *bytesOf(other)) {
+		*bytesOf(&s.merged) = bytes.Clone(*bytesOf(&s.merged))
+	}
+	return err
+}
+
+// mergeBytes implements partials.merge.
+func (s *Store[Acc]) mergeBytes(acc, other []byte) ([]byte, error) {
+	if !s.flat {
+		return acc, s.merge((*Acc)(unsafe.Pointer(unsafe.SliceData(acc))), s.view(other))
+	}
+	*bytesOf(&s.acc) = acc
+	err := s.merge(&s.acc, s.view(other))
+	return *bytesOf(&s.acc), err
+}
+
+// view returns the accumulator that is stored in b, for reading only.
+func (s *Store[Acc]) view(b []byte) *Acc {
+	if s.flat {
+		*bytesOf(&s.other) = b[:len(b):len(b)]
+		return &s.other
+	}
+	return (*Acc)(unsafe.Pointer(unsafe.SliceData(b)))
 }
 
 // reset makes merged an empty accumulator.
@@ -65,9 +115,7 @@ func (s *Store[Acc]) reset() {
 // read returns the accumulator of a slice, for reading only.
 func (s *Store[Acc]) read(r unsafe.Pointer, a *memory.Arena) *Acc {
 	if s.flat {
-		b := bytesRefOf(r).bytes(a)
-		*bytesOf(&s.other) = b[:len(b):len(b)]
-		return &s.other
+		return s.view(bytesRefOf(r).bytes(a))
 	}
 	return (*Acc)(unsafe.Add(r, startSize))
 }
@@ -102,7 +150,10 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 		return 0, false
 	}
 	base, n := s.slices(p, s.cur.Arena)
-	i := 0
+	if end, ok = s.windows.EndAfter(*startOf(base), after); ok {
+		return end, true
+	}
+	i := 1
 	if n > maxInline {
 		i = sort.Search(n, func(i int) bool {
 			last, ok := s.windows.LastEnd(*startOf(s.slice(base, i)))

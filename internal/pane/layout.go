@@ -19,6 +19,7 @@ func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int6
 	switch {
 	case h.block == 0 && n == s.inline:
 		base = s.move(h, a, base, n, max(4, 2*n))
+		*cacheOf(h) = 0
 	case h.block != 0 && n == s.room(h, a):
 		base = s.extend(h, a, base, n)
 	case h.block != 0 && !a.Writable(h.block):
@@ -73,6 +74,9 @@ func (s *Store[Acc]) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
 	base, n := s.slices(p, a)
 	rest := s.slice(base, k)
 	left := n - k
+	if h.block != 0 && left <= fewSlices/2 {
+		s.partials.free(cacheOf(h), a)
+	}
 	switch old := h.block; {
 	case old != 0 && left <= s.inline/2:
 		copyBytes(unsafe.Add(unsafe.Pointer(h), headSize), rest, uintptr(left)*s.size)

@@ -72,6 +72,9 @@ func newKey[Acc any](t testing.TB, c Config[Acc], w window.Assigner, lateness ti
 		if k.field.Has(k.cur.P) {
 			k.field.Clear(k.cur.P, k.cur.Arena)
 		}
+		if n := k.cur.Arena.Live(); n != 0 {
+			t.Errorf("%d bytes of the arena are not freed with the key", n)
+		}
 		k.cur.Arena.Close()
 		if n := k.pool.InUse(); n != 0 {
 			t.Errorf("%d bytes are still in use", n)
@@ -136,6 +139,7 @@ func model[Acc any](t *testing.T, sub subject[Acc]) {
 		size, slide, lateness, disorder int64
 	}{
 		{10, 10, 0, 5}, {10, 10, 25, 60}, {60, 1, 0, 10}, {60, 1, 5, 100}, {16, 7, 3, 20}, {3, 5, 0, 10}, {100, 10, 1000, 2000},
+		{200, 2, 30, 40}, {95, 4, 0, 12},
 	}
 	for _, sh := range shapes {
 		w := window.Sliding(time.Duration(sh.size)*ms, time.Duration(sh.slide)*ms)

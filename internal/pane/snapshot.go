@@ -129,7 +129,10 @@ func (s *Store[Acc]) cut(src []byte) (acc, rest []byte, err error) {
 func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
 	base, n := s.slices(p, a)
 	s.release(base, n, a)
-	a.Free(s.headOf(p).block)
+	if h := s.headOf(p); h.block != 0 {
+		s.partials.free(cacheOf(h), a)
+		a.Free(h.block)
+	}
 	*entry.Bits(p) &^= s.field.Bit
 }
 

@@ -64,6 +64,8 @@ type Store[Acc any] struct {
 	bit uint32
 	// span is the slice that was located last.
 	span window.Span
+	// partials is nil if all windows have few slices. Then no key has a cache.
+	partials *partials
 
 	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
 	// flat slice. other and merged are scratch values of Window.
@@ -103,6 +105,9 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
 	}
 	s.inline = inline(c.Windows, s.lateness, s.size)
+	if s.partials = newPartials(c.Windows); s.partials != nil {
+		s.partials.merge = s.mergeBytes
+	}
 	s.field = &entry.Field{
 		Name: c.Name, Kind: entry.Slices,
 		Format: codec.Format{ID: "slices", Version: 1, Schema: schema},
@@ -183,6 +188,9 @@ func (s *Store[Acc]) find(start int64) *Acc {
 	if !s.field.Has(p) {
 		return s.initAcc(s.insert(p, a, 0, start))
 	}
+	if h := s.headOf(p); s.partials != nil && h.block != 0 {
+		s.partials.invalidate(*cacheOf(h), a, start)
+	}
 	base, n := s.slices(p, a)
 	r := s.slice(base, n-1)
 	if *startOf(r) != start {
@@ -223,6 +231,12 @@ func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Poin
 // dropped returns the count of dropped slices at the front of the block. The field must have a
 // block.
 func dropped(h *head) *uint32 { return (*uint32)(unsafe.Add(unsafe.Pointer(h), headSize)) }
+
+// cacheOf returns the handle of the key's partial aggregates, which is 0 if it has none. The field
+// must have a block.
+func cacheOf(h *head) *memory.Handle {
+	return (*memory.Handle)(unsafe.Add(unsafe.Pointer(h), headSize+4))
+}
 
 func (s *Store[Acc]) slice(base unsafe.Pointer, i int) unsafe.Pointer {
 	return unsafe.Add(base, uintptr(i)*s.size)
