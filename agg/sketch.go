@@ -42,6 +42,13 @@ const (
 // orders is the range a store covers, as a natural logarithm.
 const orders = 35 * math.Ln10
 
+// The bits of the smallest normal float64, of √½ and of infinity.
+const (
+	minNormalBits = 1 << 52
+	sqrtHalfBits  = 0x3fe6a09e667f3bcd
+	infBits       = 0x7ff << 52
+)
+
 var errSketch = errors.New("accumulator is not a quantile sketch")
 
 // scale maps magnitudes to bins for a relative error.
@@ -68,6 +75,20 @@ func newScale(accuracy float64) scale {
 
 // bin is the bin of a magnitude above 0.
 func (s *scale) bin(magnitude float64) int64 {
+	// An estimate of the logarithm decides the bin, unless it is too close to the bin's bounds.
+	if bits := math.Float64bits(magnitude); bits-minNormalBits < infBits-minNormalBits {
+		// magnitude is m * 2^exp with m between √½ and √2, and log m is 2 artanh z. As |z| < 0.172,
+		// the terms of the series that are left out add up to less than 3e-8.
+		exp := int64(bits-sqrtHalfBits) >> 52
+		m := math.Float64frombits(bits - uint64(exp)<<52)
+		z := (m - 1) / (m + 1)
+		zz := z * z
+		x := (float64(exp)*math.Ln2 + z*(2+zz*(2.0/3+zz*(2.0/5+zz*(2.0/7))))) * s.perLog
+		bin, margin := math.Ceil(x), 1e-7*s.perLog
+		if gap := bin - x; margin < gap && gap < 1-margin {
+			return int64(bin)
+		}
+	}
 	if math.IsInf(magnitude, 1) {
 		return s.top + 1
 	}
@@ -203,10 +224,7 @@ func (s *scale) toBins(b []byte) []byte {
 	setU64(b, offSkipped, skipped)
 	setF64(b, offMin, math.Inf(1))
 	setF64(b, offMax, math.Inf(-1))
-	for _, v := range vs {
-		b = s.addValue(b, v)
-	}
-	return b
+	return s.addValues(b, vs)
 }
 
 func valuesIn(b []byte, into *[maxValues]float64) []float64 {
@@ -232,6 +250,45 @@ func (s *scale) addValue(b []byte, v float64) []byte {
 		return s.addBin(b, negative, s.bin(-v), 1)
 	}
 	setU64(b, offZeros, u64(b, offZeros)+1)
+	return b
+}
+
+// addValues is addValue for up to maxValues values. It extends the positive store only once.
+func (s *scale) addValues(b []byte, vs []float64) []byte {
+	var bins [maxValues]int64
+	n, low, high := 0, int64(math.MaxInt64), int64(math.MinInt64)
+	// Positive numbers are ordered as their bits are.
+	least, greatest := uint64(infBits), uint64(0)
+	for _, v := range vs {
+		if !(v > 0) {
+			b = s.addValue(b, v)
+			continue
+		}
+		bin := s.bin(v)
+		bins[n], low, high = bin, min(low, bin), max(high, bin)
+		least, greatest = min(least, math.Float64bits(v)), max(greatest, math.Float64bits(v))
+		n++
+	}
+	if n == 0 {
+		return b
+	}
+	if v := math.Float64frombits(least); v < f64(b, offMin) {
+		setF64(b, offMin, v)
+	}
+	if v := math.Float64frombits(greatest); v > f64(b, offMax) {
+		setF64(b, offMax, v)
+	}
+	if first := firstOf(b, positive); low < first || high >= first+int64(binsOf(b, positive)) {
+		b = s.cover(b, positive, low, high)
+	}
+	first, start := firstOf(b, positive), binStart(b, positive)
+	for _, bin := range bins[:n] {
+		if i := int(max(bin-first, 0)); b[offWidth] == 1 && b[start+i] < math.MaxUint8 {
+			b[start+i]++
+		} else {
+			b = addAt(b, positive, i, 1)
+		}
+	}
 	return b
 }
 
@@ -331,12 +388,7 @@ func (s *scale) merge(b, o []byte) []byte {
 	off := skippedOff(b)
 	setU64(b, off, u64(b, off)+u64(o, skippedOff(o)))
 	if o[0] == formValues {
-		for i := valuesHeader; i < len(o); i += 8 {
-			if v := f64(o, i); v == v {
-				b = s.add(b, v)
-			}
-		}
-		return b
+		return s.mergeValues(b, o)
 	}
 	if b[0] == formValues {
 		b = s.toBins(b)
@@ -348,6 +400,47 @@ func (s *scale) merge(b, o []byte) []byte {
 	return s.mergeStore(b, o, positive)
 }
 
+// mergeValues adds the values of o, which is in the values format.
+func (s *scale) mergeValues(b, o []byte) []byte {
+	var values [maxValues]float64
+	vs := values[:0]
+	for i := valuesHeader; i < len(o); i += 8 {
+		if v := f64(o, i); v == v {
+			vs = append(vs, v)
+		}
+	}
+	if b[0] == formValues {
+		if len(b)+8*len(vs) <= valuesHeader+8*maxValues {
+			for _, v := range vs {
+				b = binary.LittleEndian.AppendUint64(b, math.Float64bits(v))
+			}
+			return b
+		}
+		b = s.toBins(b)
+	}
+	return s.addValues(b, vs)
+}
+
+// addWords adds the bins of src to those of dst, which have the same width, eight bytes at a time.
+// It stops at the first word in which a bin would overflow, and returns the number of bins added.
+func addWords(dst, src []byte, width int) int {
+	top := uint64(1) << 63 // the highest bit of each bin
+	for shift := 32; shift >= 8*width; shift /= 2 {
+		top |= top >> shift
+	}
+	at := 0
+	for ; at+8 <= len(src); at += 8 {
+		to := dst[at : at+8]
+		x, y := binary.LittleEndian.Uint64(to), binary.LittleEndian.Uint64(src[at:at+8])
+		sum := x&^top + y&^top
+		if (x&y|(x|y)&sum)&top != 0 {
+			break
+		}
+		binary.LittleEndian.PutUint64(to, sum^(x^y)&top)
+	}
+	return at / width
+}
+
 func (s *scale) mergeStore(b, o []byte, store int) []byte {
 	n, from := binsOf(o, store), firstOf(o, store)
 	if n == 0 {
@@ -357,7 +450,11 @@ func (s *scale) mergeStore(b, o []byte, store int) []byte {
 	shift := from - firstOf(b, store)
 	width, at := int(o[offWidth]), binStart(o, store)
 	into, base := int(b[offWidth]), binStart(b, store)
-	for i := range n {
+	i := 0
+	if width == into && shift >= 0 {
+		i = addWords(b[base+int(shift)*width:], o[at:at+n*width], width)
+	}
+	for ; i < n; i++ {
 		c := binCount(o, at+i*width, width)
 		if c == 0 {
 			continue

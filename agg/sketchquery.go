@@ -15,10 +15,29 @@ func total(b []byte) uint64 {
 	}
 	n := u64(b, offZeros)
 	width := int(b[offWidth])
-	for at := binsHeader; at < len(b); at += width {
+	at := binsHeader
+	for ; at+8 <= len(b); at += 8 {
+		n += wordCount(u64(b, at), width)
+	}
+	for ; at < len(b); at += width {
 		n += binCount(b, at, width)
 	}
 	return n
+}
+
+// wordCount returns the sum of the bins in eight bytes.
+func wordCount(w uint64, width int) uint64 {
+	switch width {
+	case 1:
+		const even = 0x00ff00ff00ff00ff
+		return (w&even + w>>8&even) * 0x0001000100010001 >> 48
+	case 2:
+		const even = 0x0000ffff0000ffff
+		return (w&even + w>>16&even) * 0x0000000100000001 >> 32
+	case 4:
+		return w&math.MaxUint32 + w>>32
+	}
+	return w
 }
 
 // quantile returns the q-quantile of the n > 0 values of a valid sketch. Between
@@ -54,45 +73,48 @@ func between(x, y, part float64) float64 {
 // ranked returns the values of the zero-based ranks k and k+1. b must be in the bins format.
 func (s *scale) ranked(b []byte, k uint64) (x, y float64) {
 	lowest, highest := f64(b, offMin), f64(b, offMax)
-	clamp := func(v float64) float64 { return max(min(v, highest), lowest) }
-	found := false
-	x, y = highest, highest
-	s.ascend(b, func(v float64, n uint64) bool {
-		switch {
-		case found:
-			y = clamp(v)
-			return false
-		case k+1 < n:
-			x, y = clamp(v), clamp(v)
-			return false
-		case k < n:
-			x, found = clamp(v), true
-		}
-		k -= min(k, n)
-		return true
-	})
-	return x, y
+	x, more := s.valueAt(b, k)
+	y = x
+	if !more {
+		y, _ = s.valueAt(b, k+1)
+	}
+	return max(min(x, highest), lowest), max(min(y, highest), lowest)
 }
 
-// ascend calls fn with the value and the count of each bin that is not empty,
-// in ascending order, until it returns false.
-func (s *scale) ascend(b []byte, fn func(v float64, n uint64) bool) {
+// valueAt returns the value of the bin that holds the zero-based rank k, or infinity if no bin
+// does. more is true if the bin also holds the next rank.
+func (s *scale) valueAt(b []byte, k uint64) (v float64, more bool) {
 	width := int(b[offWidth])
-	at, first := binStart(b, negative), firstOf(b, negative)
+	start := binStart(b, negative)
 	for i := binsOf(b, negative) - 1; i >= 0; i-- {
-		if n := binCount(b, at+i*width, width); n > 0 && !fn(-s.value(first+int64(i)), n) {
-			return
+		n := binCount(b, start+i*width, width)
+		if k < n {
+			return -s.value(firstOf(b, negative) + int64(i)), k+1 < n
 		}
+		k -= n
 	}
-	if n := u64(b, offZeros); n > 0 && !fn(0, n) {
-		return
+	zeros := u64(b, offZeros)
+	if k < zeros {
+		return 0, k+1 < zeros
 	}
-	at, first = binStart(b, positive), firstOf(b, positive)
-	for i := range binsOf(b, positive) {
-		if n := binCount(b, at+i*width, width); n > 0 && !fn(s.value(first+int64(i)), n) {
-			return
+	k -= zeros
+	start = binStart(b, positive)
+	at := start
+	for ; at+8 <= len(b); at += 8 {
+		n := wordCount(u64(b, at), width)
+		if k < n {
+			break
 		}
+		k -= n
 	}
+	for ; at < len(b); at += width {
+		n := binCount(b, at, width)
+		if k < n {
+			return s.value(firstOf(b, positive) + int64((at-start)/width)), k+1 < n
+		}
+		k -= n
+	}
+	return math.Inf(1), false
 }
 
 // checkQuantiles returns an error for the first quantile that is not between 0 and 1.
