@@ -15,8 +15,8 @@ type Aggregating[In, Acc, Out any] struct{ c *aggregate[In, Acc, Out] }
 
 // aggregate is what the copies of an Aggregating handle share.
 type aggregate[In, Acc, Out any] struct {
-	single[Acc]
-	agg agg.Aggregator[In, Acc, Out]
+	base singleCell
+	agg  agg.Aggregator[In, Acc, Out]
 	// flat is true if the accumulator is a byte slice.
 	flat bool
 	// detach is true if a result could point into the accumulator.
@@ -30,9 +30,9 @@ type aggregate[In, Acc, Out any] struct {
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
 	o.migrations = o.migrations.ofAccumulators()
-	c := &aggregate[In, Acc, Out]{single: single[Acc]{cell: r.cell(o)}, agg: a}
-	c.f = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.ttl.on()}
-	r.declare(c.f, o, func() error { return c.init(o) })
+	c := &aggregate[In, Acc, Out]{base: singleCell{cell: r.cell(o)}, agg: a}
+	c.base.f = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.ttl.on()}
+	r.declare(c.base.f, o, func() error { return c.init(o) })
 	return Aggregating[In, Acc, Out]{c}
 }
 
@@ -51,9 +51,9 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 		return err
 	}
 	f.fresh = c.agg.Init // never called for a []byte
-	c.adopt(f)
-	c.f.Detail = c.agg.Kind()
-	c.flat = c.repr.class == byt
+	c.base.adopt(f.place, &f)
+	c.base.f.Detail = c.agg.Kind()
+	c.flat = c.base.place.class == byt
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
 }
@@ -61,31 +61,31 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 // Add folds v into the accumulator of the current key.
 func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 	c := s.c
-	p := c.cur.P
+	p := c.base.cur.P
 	if p == nil {
 		return ErrNoKey
 	}
-	a := c.cur.Arena
-	held := c.f.Has(p)
-	if held && c.ttl.on() && !c.ttl.visible(*timeAt(c.f.At(p)), c.cur.Now) {
-		c.clear(p, a)
+	a := c.base.cur.Arena
+	held := c.base.f.Has(p)
+	if held && c.base.ttl.on() && !c.base.ttl.visible(*timeAt(c.base.f.At(p)), c.base.cur.Now) {
+		c.base.clear(p, a)
 		held = false
 	}
 	if c.flat {
 		return c.addFlat(p, a, held, v)
 	}
-	acc := (*Acc)(c.repr.writable(c.slot(p), a, held))
+	acc := (*Acc)(c.base.place.writable(c.base.slot(p), a, held))
 	if !held {
 		var zero Acc
 		*acc = zero
 		c.agg.Init(acc)
 	}
-	c.written(p)
+	c.base.written(p)
 	return c.agg.Add(acc, v)
 }
 
 func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) error {
-	t := byteStringAt(c.slot(p))
+	t := byteStringAt(c.base.slot(p))
 	if !held {
 		t.init(a, nil, 0)
 	}
@@ -97,7 +97,7 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 	err := c.agg.Add(&c.acc, v)
 	t.close(a, *b)
 	*b = nil
-	c.written(p)
+	c.base.written(p)
 	return err
 }
 
@@ -105,39 +105,39 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 // has no result. The result shares no memory with the state.
 func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 	c := s.c
-	p := c.cur.P
+	p := c.base.cur.P
 	if p == nil {
 		return out, false, ErrNoKey
 	}
-	if !c.f.Has(p) {
+	if !c.base.f.Has(p) {
 		return out, false, nil
 	}
-	a := c.cur.Arena
-	if !c.ttl.on() {
+	a := c.base.cur.Arena
+	if !c.base.ttl.on() {
 		out, ok = c.result(p, a)
 		return out, ok, nil
 	}
-	at := timeAt(c.f.At(p))
-	if c.ttl.visible(*at, c.cur.Now) {
+	at := timeAt(c.base.f.At(p))
+	if c.base.ttl.visible(*at, c.base.cur.Now) {
 		out, ok = c.result(p, a)
 	}
-	if c.ttl.expired(*at, c.cur.Now) {
-		c.clear(p, a)
-	} else if c.ttl.onRead {
-		*at = c.cur.Now
+	if c.base.ttl.expired(*at, c.base.cur.Now) {
+		c.base.clear(p, a)
+	} else if c.base.ttl.onRead {
+		*at = c.base.cur.Now
 	}
 	return out, ok, nil
 }
 
 func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
 	acc := &c.acc
-	switch c.repr.class {
+	switch c.base.place.class {
 	case inline:
-		acc = (*Acc)(c.slot(p))
+		acc = (*Acc)(c.base.slot(p))
 	case block:
-		acc = (*Acc)(c.repr.blockAt(c.slot(p), a))
+		acc = (*Acc)(c.base.place.blockAt(c.base.slot(p), a))
 	default:
-		*(*[]byte)(unsafe.Pointer(acc)) = byteStringAt(c.slot(p)).bytes(a)
+		*(*[]byte)(unsafe.Pointer(acc)) = byteStringAt(c.base.slot(p)).bytes(a)
 	}
 	if c.detach {
 		acc = alias.Copy(acc)
@@ -150,4 +150,4 @@ func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out
 }
 
 // Clear removes the accumulator.
-func (s *Aggregating[In, Acc, Out]) Clear() error { return s.c.remove() }
+func (s *Aggregating[In, Acc, Out]) Clear() error { return s.c.base.remove() }

@@ -215,7 +215,7 @@ func (m *broadcastMap[K, V]) closeGaps() {
 }
 
 func (m *broadcastMap[K, V]) describe() snapshot.ListState {
-	return snapshot.ListState{Name: m.name, Kind: snapshot.BroadcastMap, Format: m.values.format, Key: m.keys.format}
+	return snapshot.ListState{Name: m.name, Kind: snapshot.BroadcastMap, Format: m.values.place.format, Key: m.keys.format}
 }
 
 // encode puts all entries into one item.
@@ -224,7 +224,7 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 		return nil, nil
 	}
 	var all, value []byte
-	size := m.values.format.Size
+	size := m.values.place.format.Size
 	for i := range m.entries {
 		p := &m.entries[i]
 		if !p.live {

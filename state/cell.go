@@ -19,6 +19,9 @@ type cell struct {
 	cur *entry.Cursor
 	f   *entry.Field
 	ttl ttl
+	// place and values describe the values, list elements or map values.
+	place  placement
+	values converter
 	// migrations convert older types to the type of the values.
 	migrations migrations
 }
@@ -63,30 +66,19 @@ func cutCount(src []byte) (n int, rest []byte, err error) {
 	return int(count), src[k:], nil
 }
 
-// single stores one T per key for Value, Reducing and Aggregating. Its field is:
+// singleCell stores one value per key for Value, Reducing and Aggregating. Its field is:
 //
 //	time of last access (with TTL), slot of the value
-type single[T any] struct {
+type singleCell struct {
 	cell
-	repr representation[T]
 	// at is the offset of the value's slot within the field.
 	at uintptr
 }
 
-// init completes the field once the options are known.
-func (c *single[T]) init(o options) error {
-	f, err := representationOf[T](o)
-	if err != nil {
-		return err
-	}
-	c.adopt(f)
-	return nil
-}
-
 // adopt completes the field for a representation.
-func (c *single[T]) adopt(f representation[T]) {
-	c.repr = f
-	c.f.Format = c.repr.format
+func (c *singleCell) adopt(place placement, values converter) {
+	c.place, c.values = place, values
+	c.f.Format = c.place.format
 	if c.ttl.on() {
 		c.at = timeSize
 		c.f.Expire, c.f.Prune = c.expire, c.ttl.pruneValue
@@ -94,71 +86,28 @@ func (c *single[T]) adopt(f representation[T]) {
 			c.f.Format.Size += timeSize
 		}
 	}
-	c.f.Size = c.at + c.repr.slot
+	c.f.Size = c.at + c.place.slot
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Convert = c.convert
-	if c.repr.class != inline {
-		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.repr.touch(c.slot(p), v) }
+	if c.place.class != inline {
+		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.place.touch(c.slot(p), v) }
 	}
-	if c.repr.class == block {
-		c.f.Block, c.f.BlockAt = c.repr.mem, c.at
+	if c.place.class == block {
+		c.f.Block, c.f.BlockAt = c.place.mem, c.at
 	}
 }
 
-func (c *single[T]) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
-
-func (c *single[T]) lookup() (v T, ok bool, err error) {
-	p := c.cur.P
-	if p == nil {
-		return v, false, ErrNoKey
-	}
-	if !c.f.Has(p) {
-		return v, false, nil
-	}
-	if c.ttl.on() {
-		return c.lookupTimed(p)
-	}
-	v, err = c.repr.get(c.slot(p), c.cur.Arena)
-	return v, err == nil, err
-}
-
-func (c *single[T]) lookupTimed(p unsafe.Pointer) (v T, ok bool, err error) {
-	a, at := c.cur.Arena, timeAt(c.f.At(p))
-	if c.ttl.visible(*at, c.cur.Now) {
-		if v, err = c.repr.get(c.slot(p), a); err != nil {
-			return v, false, err
-		}
-		ok = true
-	}
-	if c.ttl.expired(*at, c.cur.Now) {
-		c.clear(p, a)
-	} else if c.ttl.onRead {
-		*at = c.cur.Now
-	}
-	return v, ok, nil
-}
-
-func (c *single[T]) set(v T) error {
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
-	}
-	if err := c.repr.put(c.slot(p), c.cur.Arena, c.f.Has(p), v); err != nil {
-		return err
-	}
-	c.written(p)
-	return nil
-}
+func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
 
 // written marks the value as present and updates its time of last access.
-func (c *single[T]) written(p unsafe.Pointer) {
+func (c *singleCell) written(p unsafe.Pointer) {
 	*entry.Bits(p) |= c.f.Bit
 	if c.ttl.on() {
 		*timeAt(c.f.At(p)) = c.cur.Now
 	}
 }
 
-func (c *single[T]) remove() error {
+func (c *singleCell) remove() error {
 	p, err := c.current()
 	if err == nil && c.f.Has(p) {
 		c.clear(p, c.cur.Arena)
@@ -166,31 +115,31 @@ func (c *single[T]) remove() error {
 	return err
 }
 
-func (c *single[T]) clear(p unsafe.Pointer, a *memory.Arena) {
-	c.repr.drop(c.slot(p), a)
+func (c *singleCell) clear(p unsafe.Pointer, a *memory.Arena) {
+	c.place.drop(c.slot(p), a)
 	*entry.Bits(p) &^= c.f.Bit
 }
 
-func (c *single[T]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *singleCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	if c.ttl.expired(*timeAt(c.f.At(p)), now) {
 		c.clear(p, a)
 	}
 }
 
-func (c *single[T]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *singleCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	if c.ttl.on() {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(c.f.At(p))))
 	}
-	return c.repr.append(dst, c.slot(p), v), nil
+	return c.place.append(dst, c.slot(p), v), nil
 }
 
-func (c *single[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil || c.expiredAt(at, now) {
 		return err
 	}
-	if err := c.repr.load(src, c.slot(p), a); err != nil {
+	if err := c.place.load(src, c.slot(p), a); err != nil {
 		return err
 	}
 	*entry.Bits(p) |= c.f.Bit
@@ -198,4 +147,10 @@ func (c *single[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Are
 		*timeAt(c.f.At(p)) = at
 	}
 	return nil
+}
+
+// direct reports whether the field of a present value is exactly the value. It is false if the
+// declaration failed.
+func (c *singleCell) direct() bool {
+	return c.place.layout != nil && c.place.class == inline && !c.ttl.on()
 }

@@ -25,18 +25,24 @@ type conversion struct {
 	notes  []string
 }
 
+// converter is the part of a representation that converts stored values.
+type converter interface {
+	from(stored codec.Format, chain migrations) (conversion, error)
+	accumulator(stored codec.Format, same bool, chain migrations) (conversion, error)
+}
+
 // from returns the conversion from the stored format to the format of f. chain holds the user's
 // migrations.
 func (f *representation[T]) from(stored codec.Format, chain migrations) (conversion, error) {
-	if isFormat(stored, f.format) {
-		return conversion{size: f.format.Size}, nil
+	if isFormat(stored, f.place.format) {
+		return conversion{size: f.place.format.Size}, nil
 	}
 	t := reflect.TypeFor[T]()
 	m := chain.last(t)
 	if m == nil {
 		return f.resolved(stored)
 	}
-	own := differences(stored, f.format, f.codec)
+	own := differences(stored, f.place.format, f.codec)
 	nearest, err := schema.Nearest(stored.ID, append(own, chain.differences(t, stored)...))
 	if err != nil {
 		return conversion{}, err
@@ -62,21 +68,21 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 		if err != nil {
 			return conversion{}, err
 		}
-		return f.through(sizeOf(stored, f.format), c.Decode), nil
+		return f.through(sizeOf(stored, f.place.format), c.Decode), nil
 	}
 	if oldcodec.For(f.codec, stored) != nil {
 		old, err := codec.Resolve(f.codec, stored)
 		if err != nil {
 			return conversion{}, err
 		}
-		c := f.through(sizeOf(stored, f.format), old.Decode)
+		c := f.through(sizeOf(stored, f.place.format), old.Decode)
 		c.notes = []string{lossyNote}
 		return c, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 {
 		return f.through(0, codec.JSON[T]().Decode), nil
 	}
-	from, to, err := parseSchemas(stored, f.format)
+	from, to, err := parseSchemas(stored, f.place.format)
 	if err != nil {
 		return conversion{}, err
 	}
@@ -100,7 +106,7 @@ var errNoConversion = errors.New("no conversion rule applies to these formats")
 
 // noConversion returns errNoConversion. If T is stored as JSON, it adds the reason.
 func (f *representation[T]) noConversion() error {
-	if _, err := codec.Avro[T](); err != nil && f.format.ID == "json" {
+	if _, err := codec.Avro[T](); err != nil && f.place.format.ID == "json" {
 		return fmt.Errorf("%w (%w)", errNoConversion, err)
 	}
 	return errNoConversion
@@ -137,12 +143,12 @@ func sizeOf(stored, wanted codec.Format) int {
 // freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
 // the snapshot lacks. It returns nil for other values.
 func (f *representation[T]) freshBytes() []byte {
-	if f.fresh == nil || f.layout == nil {
+	if f.fresh == nil || f.place.layout == nil {
 		return nil
 	}
 	var v T
 	f.fresh(&v)
-	return f.layout.Append(nil, unsafe.Pointer(&v))
+	return f.place.layout.Append(nil, unsafe.Pointer(&v))
 }
 
 // through converts by decoding and encoding again.
@@ -158,9 +164,9 @@ func (f *representation[T]) through(size int, decode func([]byte) (T, error)) co
 
 // encode appends v in its snapshot encoding.
 func (f *representation[T]) encode(dst []byte, v T) ([]byte, error) {
-	switch f.class {
+	switch f.place.class {
 	case inline, block:
-		return f.layout.Append(dst, unsafe.Pointer(&v)), nil
+		return f.place.layout.Append(dst, unsafe.Pointer(&v)), nil
 	}
 	b, err := f.bytes(&v)
 	if err != nil {
@@ -171,9 +177,9 @@ func (f *representation[T]) encode(dst []byte, v T) ([]byte, error) {
 
 // value is the inverse of encode.
 func (f *representation[T]) value(src []byte) (v T, err error) {
-	switch f.class {
+	switch f.place.class {
 	case inline, block:
-		err = f.layout.Load(unsafe.Pointer(&v), src)
+		err = f.place.layout.Load(unsafe.Pointer(&v), src)
 		return v, err
 	}
 	return f.decode(src)
@@ -203,12 +209,12 @@ func sameKeys(stored, wanted codec.Format) bool {
 }
 
 // convert is entry.Field.Convert.
-func (c *single[T]) convert(stored snapshot.State) (entry.Conversion, error) {
+func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
 	format := stored.Format
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
 	}
-	conv, err := c.repr.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
+	conv, err := c.values.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
 	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.append(dst, src) }), err
 }
 
@@ -223,7 +229,7 @@ func (f *representation[T]) accumulator(stored codec.Format, same bool, chain mi
 	// The current type may have the same format as an old type. The Kind distinguishes those two,
 	// but it cannot distinguish two old types.
 	if i := slices.IndexFunc(old, (*schema.Difference).IsEmpty); i < 0 {
-		own := differences(stored, f.format, f.codec)
+		own := differences(stored, f.place.format, f.codec)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
 			return conversion{}, fmt.Errorf("%w without a migration: %w", errOtherAggregator, err)
@@ -284,22 +290,22 @@ func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)
 	}}
 }
 
-func (c *listCell[T]) convert(stored snapshot.State) (entry.Conversion, error) {
-	conv, err := c.repr.from(stored.Format, c.migrations)
+func (c *listCell) convert(stored snapshot.State) (entry.Conversion, error) {
+	conv, err := c.values.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, nil, 0, c.repr.format.Size)
+		return conv.parts(dst, src, stored.TTL, nil, 0, c.place.format.Size)
 	}), nil
 }
 
-func (c *mapCell[K, V]) convert(stored snapshot.State) (entry.Conversion, error) {
+func (c *mapCell[K]) convert(stored snapshot.State) (entry.Conversion, error) {
 	keys, err := c.key.from(stored.Key)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
-	conv, err := c.repr.from(stored.Format, c.migrations)
+	conv, err := c.values.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
@@ -308,7 +314,7 @@ func (c *mapCell[K, V]) convert(stored snapshot.State) (entry.Conversion, error)
 		conv.append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.repr.format.Size)
+		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.place.format.Size)
 	}), nil
 }
 

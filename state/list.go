@@ -2,50 +2,147 @@ package state
 
 import (
 	"iter"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list
 // takes no storage.
-type List[T any] struct{ c *listCell[T] }
+type List[T any] struct {
+	c    *listCell
+	repr *representation[T]
+}
 
 // ListIn declares a list state.
 func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
 	o := collect(opts)
-	c := &listCell[T]{cell: r.cell(o)}
+	c, repr := &listCell{cell: r.cell(o)}, new(representation[T])
 	c.f = &entry.Field{Name: name, Kind: entry.List, TTL: o.ttl.on(), Size: listSlotSize}
-	r.declare(c.f, o, func() error { return c.init(o) })
-	return List[T]{c}
+	r.declare(c.f, o, func() (err error) {
+		if *repr, err = representationOf[T](o); err == nil {
+			c.adopt(repr.place, repr)
+		}
+		return err
+	})
+	return List[T]{c, repr}
 }
 
 // Add appends v. It takes constant time on average, however long the list is.
-func (l *List[T]) Add(v T) error { return l.c.add(v) }
+func (l *List[T]) Add(v T) error {
+	c := l.c
+	p := c.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	if c.raw {
+		*(*T)(c.pushRaw(p)) = v
+		return nil
+	}
+	b, err := l.repr.bytes(&v)
+	if err == nil {
+		c.pushEncoded(p, c.cur.Arena, c.cur.Now, b)
+	}
+	return err
+}
 
 // AddAll appends all elements of vs. On an error it appends nothing.
-func (l *List[T]) AddAll(vs ...T) error { return l.c.addAll(vs) }
+func (l *List[T]) AddAll(vs ...T) error { return l.write(vs, false) }
 
 // Update replaces the list with vs. On an error the list is unchanged.
-func (l *List[T]) Update(vs []T) error { return l.c.update(vs) }
+func (l *List[T]) Update(vs []T) error { return l.write(vs, true) }
+
+// write appends vs, or replaces the list with them. It encodes all elements before it changes the
+// list.
+func (l *List[T]) write(vs []T, replace bool) error {
+	c := l.c
+	p := c.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	c.buf = c.buf[:0]
+	for i := 0; i < len(vs) && !c.raw; i++ {
+		b, err := l.repr.bytes(&vs[i])
+		if err != nil {
+			return err
+		}
+		c.buf = c.appendElement(c.buf, c.cur.Now, b)
+	}
+	if replace {
+		c.truncate(p, len(vs) > 0)
+	}
+	if c.raw {
+		for i := range vs {
+			*(*T)(c.pushRaw(p)) = vs[i]
+		}
+	} else if len(vs) > 0 {
+		c.pushBuffer(p, len(vs))
+	}
+	return nil
+}
 
 // Get returns the elements in order, or nil if the list is empty. The caller owns the slice.
 func (l *List[T]) Get() ([]T, error) {
-	var vs []T
-	l.c.each(func(v T) bool {
-		if vs == nil {
-			vs = make([]T, 0, l.c.slot(l.c.cur.P).count)
+	c := l.c
+	p := c.startRead()
+	if p == nil {
+		return nil, c.err
+	}
+	defer c.endRead(p)
+	s := c.slot(p)
+	vs, rest := make([]T, s.count), c.cur.Arena.Bytes(s.block, int(s.used))
+	if c.raw && c.head == 0 {
+		copy(vs, unsafe.Slice((*T)(start(rest)), len(vs)))
+		return vs, nil
+	}
+	for i := range vs {
+		_, b, size := c.element(rest)
+		rest = rest[size:]
+		var err error
+		if c.raw {
+			vs[i] = *(*T)(start(b))
+		} else if vs[i], err = l.repr.decode(b); err != nil {
+			if c.err = err; i == 0 {
+				return nil, err
+			}
+			return vs[:i], err
 		}
-		vs = append(vs, v)
-		return true
-	})
-	return vs, l.c.err
+	}
+	return vs, nil
 }
 
 // All iterates over the elements in order. Elements added during the iteration are not visited, and
 // clearing or replacing the list ends it. Check Err afterwards. The iteration must end before the
 // call for the current record or timer returns.
 func (l *List[T]) All() iter.Seq[T] {
-	return func(yield func(T) bool) { l.c.each(yield) }
+	return func(yield func(T) bool) { l.each(yield) }
+}
+
+// each calls yield for every element of the current list.
+func (l *List[T]) each(yield func(T) bool) {
+	c := l.c
+	p := c.startRead()
+	if p == nil {
+		return
+	}
+	defer c.endRead(p)
+	gen, off := c.gen, 0
+	for n := c.slot(p).count; n > 0; n-- {
+		s := c.slot(p)
+		_, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
+		off += size
+		var v T
+		var err error
+		if c.raw {
+			v = *(*T)(start(b))
+		} else if v, err = l.repr.decode(b); err != nil {
+			c.err = err
+			return
+		}
+		if !yield(v) || c.gen != gen || c.cur.P != p {
+			return
+		}
+	}
 }
 
 // Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec

@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
@@ -13,16 +14,15 @@ import (
 // are appended in place.
 //
 //	element:  time of last access (with TTL, little-endian), then
-//	          the T in its Go memory layout, if it has no pointers;
+//	          the value in its Go memory layout, if it has no pointers;
 //	          or its encoded bytes, after their uvarint length unless that is fixed
 //
 // A snapshot reads only the bytes that were in use at its barrier. An append can therefore always
 // write in place. Other changes do so only if the arena reports the block as writable.
-type listCell[T any] struct {
+type listCell struct {
 	cell
-	repr representation[T]
 	// raw is true if elements have their Go memory layout, stride bytes apart. head is the offset
-	// of the T within an element. plain is true if the snapshot encoding equals the bytes in
+	// of the value within an element. plain is true if the snapshot encoding equals the bytes in
 	// memory.
 	raw          bool
 	plain        bool
@@ -42,104 +42,76 @@ type listSlot struct {
 
 const listSlotSize = unsafe.Sizeof(listSlot{})
 
-func (c *listCell[T]) init(o options) error {
-	var err error
-	if c.repr, err = representationOf[T](o); err != nil {
-		return err
-	}
-	c.raw = c.repr.layout != nil
-	c.stride = int(c.repr.mem)
+// adopt completes the field for a representation.
+func (c *listCell) adopt(place placement, values converter) {
+	c.place, c.values = place, values
+	c.raw = c.place.layout != nil
+	c.stride = int(c.place.mem)
 	if c.ttl.on() {
 		c.head = timeSize
-		c.stride = timeSize + int(align8(c.repr.mem))
+		c.stride = timeSize + int(align8(c.place.mem))
 		c.f.Expire = c.expire
-		c.f.Prune = c.ttl.pruneElements(c.repr.format.Size)
+		c.f.Prune = c.ttl.pruneElements(c.place.format.Size)
 	}
-	c.plain = !c.raw || c.repr.layout.Plain() && c.head+c.repr.layout.Size() == c.stride
-	c.f.Format = c.repr.format
-	c.f.Format.Size, c.f.ItemSize = 0, c.repr.format.Size
+	c.plain = !c.raw || c.place.layout.Plain() && c.head+c.place.layout.Size() == c.stride
+	c.f.Format = c.place.format
+	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear, c.f.Touch = c.appendTo, c.load, c.clear, c.touch
 	c.f.Convert = c.convert
-	return nil
 }
 
-func (c *listCell[T]) slot(p unsafe.Pointer) *listSlot { return (*listSlot)(c.f.At(p)) }
+func (c *listCell) slot(p unsafe.Pointer) *listSlot { return (*listSlot)(c.f.At(p)) }
 
-func (c *listCell[T]) add(v T) error {
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
+func (c *listCell) appendElement(dst []byte, at int64, b []byte) []byte {
+	if c.head > 0 {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
 	}
-	if c.raw {
-		c.pushRaw(p, v)
-		return nil
-	}
-	return c.addAll([]T{v})
+	return snapshot.AppendItem(dst, c.place.format.Size, b)
 }
 
-func (c *listCell[T]) pushRaw(p unsafe.Pointer, v T) {
+// pushRaw appends a raw element and returns the address at which to write its value.
+func (c *listCell) pushRaw(p unsafe.Pointer) unsafe.Pointer {
 	e := c.extend(p, c.cur.Arena, 1, c.stride)
 	if c.head > 0 {
 		putTime(e, c.cur.Now)
 	}
-	*(*T)(unsafe.Add(e, c.head)) = v
+	return unsafe.Add(e, c.head)
 }
 
-func (c *listCell[T]) addAll(vs []T) error {
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
+// pushEncoded appends an element that is not raw. b is its encoded value.
+func (c *listCell) pushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte) {
+	size := c.head + len(b)
+	if c.place.format.Size <= 0 {
+		size += (bits.Len(uint(len(b))|1) + 6) / 7 // the uvarint length
 	}
-	if len(vs) == 0 {
-		return nil
-	}
-	if err := c.encode(vs); err != nil {
-		return err
-	}
-	c.push(p, vs)
-	return nil
+	c.appendElement(unsafe.Slice((*byte)(c.extend(p, a, 1, size)), size)[:0], at, b)
 }
 
-// encode encodes elements that are not raw into buf.
-func (c *listCell[T]) encode(vs []T) error {
-	c.buf = c.buf[:0]
-	if c.raw {
-		return nil
-	}
-	for i := range vs {
-		b, err := c.repr.bytes(&vs[i])
-		if err != nil {
-			return err
-		}
-		c.buf = c.appendElement(c.buf, c.cur.Now, b)
-	}
-	return nil
-}
-
-func (c *listCell[T]) appendElement(dst []byte, at int64, b []byte) []byte {
-	if c.head > 0 {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
-	}
-	return snapshot.AppendItem(dst, c.repr.format.Size, b)
-}
-
-// push appends elements. Unless they are raw, encode must have put them into buf.
-func (c *listCell[T]) push(p unsafe.Pointer, vs []T) {
-	if c.raw {
-		for _, v := range vs {
-			c.pushRaw(p, v)
-		}
-		return
-	}
-	e := c.extend(p, c.cur.Arena, len(vs), len(c.buf))
+// pushBuffer appends the n elements in buf.
+func (c *listCell) pushBuffer(p unsafe.Pointer, n int) {
+	e := c.extend(p, c.cur.Arena, n, len(c.buf))
 	copy(unsafe.Slice((*byte)(e), len(c.buf)), c.buf)
 	if cap(c.buf) > maxScratch {
 		c.buf = nil
 	}
 }
 
+// truncate removes all elements. If refill is true, elements must be appended next, and the list
+// keeps its block if possible.
+func (c *listCell) truncate(p unsafe.Pointer, refill bool) {
+	c.gen++
+	if !c.f.Has(p) {
+		return
+	}
+	if a, s := c.cur.Arena, c.slot(p); refill && a.Writable(s.block) {
+		s.count, s.used = 0, 0
+	} else {
+		c.clear(p, a)
+	}
+}
+
 // extend reserves size bytes for n new elements and returns their address.
-func (c *listCell[T]) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
+func (c *listCell) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
 	s := c.slot(p)
 	if !c.f.Has(p) {
 		*s = listSlot{block: a.Alloc(size)}
@@ -159,30 +131,7 @@ func (c *listCell[T]) extend(p unsafe.Pointer, a *memory.Arena, n, size int) uns
 	return unsafe.Add(start(b), used)
 }
 
-func (c *listCell[T]) update(vs []T) error {
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
-	}
-	if err := c.encode(vs); err != nil {
-		return err
-	}
-	c.gen++
-	if c.f.Has(p) {
-		a, s := c.cur.Arena, c.slot(p)
-		if len(vs) == 0 || !a.Writable(s.block) {
-			c.clear(p, a)
-		} else {
-			s.count, s.used = 0, 0
-		}
-	}
-	if len(vs) > 0 {
-		c.push(p, vs)
-	}
-	return nil
-}
-
-func (c *listCell[T]) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *listCell) clear(p unsafe.Pointer, a *memory.Arena) {
 	c.gen++
 	a.Free(c.slot(p).block)
 	*entry.Bits(p) &^= c.f.Bit
@@ -190,18 +139,18 @@ func (c *listCell[T]) clear(p unsafe.Pointer, a *memory.Arena) {
 
 // element returns the time (0 without TTL), the value and the total size of the first element in b,
 // which must be well formed.
-func (c *listCell[T]) element(b []byte) (at int64, v []byte, size int) {
+func (c *listCell) element(b []byte) (at int64, v []byte, size int) {
 	if c.head > 0 {
 		at = int64(binary.LittleEndian.Uint64(b))
 	}
 	if c.raw {
 		return at, b[c.head:c.stride], c.stride
 	}
-	v, rest, _ := snapshot.Item(b[c.head:], c.repr.format.Size)
+	v, rest, _ := snapshot.Item(b[c.head:], c.place.format.Size)
 	return at, v, len(b) - len(rest)
 }
 
-func (c *listCell[T]) len(p unsafe.Pointer) int {
+func (c *listCell) len(p unsafe.Pointer) int {
 	s := c.slot(p)
 	if !c.ttl.on() || c.ttl.lenient {
 		return int(s.count)
@@ -209,50 +158,32 @@ func (c *listCell[T]) len(p unsafe.Pointer) int {
 	return c.live(c.cur.Arena.Bytes(s.block, int(s.used)), c.cur.Now)
 }
 
-// each calls yield for every element of the current list.
-func (c *listCell[T]) each(yield func(T) bool) {
-	p := c.cur.P
-	c.err = nil
-	if p == nil {
-		c.err = ErrNoKey
-		return
+// startRead begins a read of the whole list and resets err. It returns the current entry, or nil if
+// there is nothing to read. Unless it returns nil, endRead must follow.
+func (c *listCell) startRead() unsafe.Pointer {
+	p, err := c.current()
+	if c.err = err; err != nil {
+		return nil
+	}
+	if c.ttl.on() && !c.ttl.lenient {
+		c.filterCurrent(p)
 	}
 	if !c.f.Has(p) {
-		return
+		return nil
 	}
-	if c.ttl.on() {
-		if c.ttl.lenient {
-			defer c.filterCurrent(p)
-		} else if c.filterCurrent(p); !c.f.Has(p) {
-			return
-		}
-	}
-	gen, off := c.gen, 0
-	for n := c.slot(p).count; n > 0; n-- {
-		s := c.slot(p)
-		_, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
-		off += size
-		v, err := c.decode(b)
-		if err != nil {
-			c.err = err
-			return
-		}
-		if !yield(v) || c.gen != gen || c.cur.P != p {
-			return
-		}
-	}
+	return p
 }
 
-func (c *listCell[T]) decode(b []byte) (T, error) {
-	if c.raw {
-		return *(*T)(start(b)), nil
+// endRead removes the expired elements that a lenient read has returned.
+func (c *listCell) endRead(p unsafe.Pointer) {
+	if c.ttl.on() && c.ttl.lenient {
+		c.filterCurrent(p)
 	}
-	return c.repr.decode(b)
 }
 
 // filterCurrent applies the TTL effects of a read: it removes expired elements and, with
 // OnReadAndWrite, renews the others.
-func (c *listCell[T]) filterCurrent(p unsafe.Pointer) {
+func (c *listCell) filterCurrent(p unsafe.Pointer) {
 	if c.cur.P == p && c.f.Has(p) {
 		c.filter(p, c.cur.Arena, c.cur.Now, c.ttl.onRead)
 	}

@@ -11,7 +11,7 @@ import (
 
 // filter removes the elements that have expired at now. If renew is true, it sets the time of the
 // remaining elements to now.
-func (c *listCell[T]) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
+func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
 	s := c.slot(p)
 	live := c.live(a.Bytes(s.block, int(s.used)), now)
 	switch {
@@ -51,7 +51,7 @@ func (c *listCell[T]) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew
 // expire removes expired elements once they make up an eighth of the list, which justifies the
 // copying. Elements are ordered by time, so checking the first is usually enough. If the clock was
 // set back, later elements stay until the earlier elements have expired.
-func (c *listCell[T]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *listCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	const part = 8
 	s := c.slot(p)
 	b, dead := a.Bytes(s.block, int(s.used)), 0
@@ -67,7 +67,7 @@ func (c *listCell[T]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 }
 
 // live counts the elements that have not expired.
-func (c *listCell[T]) live(b []byte, now int64) int {
+func (c *listCell) live(b []byte, now int64) int {
 	n := 0
 	for len(b) > 0 {
 		at, _, size := c.element(b)
@@ -85,7 +85,7 @@ func putTime(e unsafe.Pointer, at int64) {
 }
 
 // touch prefetches the end of the last element, where the next element will go.
-func (c *listCell[T]) touch(p unsafe.Pointer, v memory.View) byte {
+func (c *listCell) touch(p unsafe.Pointer, v memory.View) byte {
 	s := c.slot(p)
 	if s.used == 0 {
 		return 0 // elements may take no bytes
@@ -95,7 +95,7 @@ func (c *listCell[T]) touch(p unsafe.Pointer, v memory.View) byte {
 
 // appendTo encodes a list: the count, then per element its time with TTL and
 // its value.
-func (c *listCell[T]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	s := c.slot(p)
 	dst = binary.AppendUvarint(dst, uint64(s.count))
 	b := v.Bytes(s.block, int(s.used))
@@ -106,18 +106,18 @@ func (c *listCell[T]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]b
 		if c.head > 0 {
 			dst = append(dst, b[:timeSize]...)
 		}
-		dst = c.repr.layout.Append(dst, unsafe.Add(start(b), c.head))
+		dst = c.place.layout.Append(dst, unsafe.Add(start(b), c.head))
 	}
 	return dst, nil
 }
 
-func (c *listCell[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *listCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	n, src, err := cutCount(src)
 	if err != nil {
 		return err
 	}
-	if size := c.repr.format.Size; size > 0 {
+	if size := c.place.format.Size; size > 0 {
 		if timed {
 			size += timeSize
 		}
@@ -141,26 +141,24 @@ func (c *listCell[T]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.A
 
 // loadElement decodes one element, appends it unless it has expired, and
 // returns what follows it.
-func (c *listCell[T]) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *listCell) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err
 	}
-	b, rest, err := snapshot.Item(src, c.repr.format.Size)
+	b, rest, err := snapshot.Item(src, c.place.format.Size)
 	if err != nil || c.expiredAt(at, now) {
 		return rest, err
 	}
 	if !c.raw {
-		c.buf = c.appendElement(c.buf[:0], at, b)
-		e := c.extend(p, a, 1, len(c.buf))
-		copy(unsafe.Slice((*byte)(e), len(c.buf)), c.buf)
+		c.pushEncoded(p, a, at, b)
 		return rest, nil
 	}
 	e := c.extend(p, a, 1, c.stride)
 	if c.head > 0 {
 		putTime(e, at)
 	}
-	if err := c.repr.layout.Load(unsafe.Add(e, c.head), b); err != nil {
+	if err := c.place.layout.Load(unsafe.Add(e, c.head), b); err != nil {
 		return nil, err
 	}
 	return rest, nil

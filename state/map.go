@@ -2,7 +2,7 @@ package state
 
 import (
 	"iter"
-	"maps"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
 )
@@ -12,21 +12,80 @@ import (
 //
 // Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
 // +0.
-type Map[K comparable, V any] struct{ c *mapCell[K, V] }
+type Map[K comparable, V any] struct {
+	c    *mapCell[K]
+	repr *representation[V]
+}
 
 // MapIn declares a map state.
 func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K, V] {
-	return Map[K, V]{newMapCell[K, V](r, name, collect(opts))}
+	o := collect(opts)
+	c, repr := &mapCell[K]{cell: r.cell(o)}, new(representation[V])
+	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
+	r.declare(c.f, o, func() (err error) {
+		if err = c.initKey(o); err != nil {
+			return err
+		}
+		if *repr, err = representationOf[V](o); err == nil {
+			c.adopt(repr.place, repr)
+		}
+		return err
+	})
+	return Map[K, V]{c, repr}
 }
 
 // Get returns the value of k, and false if there is none.
-func (m *Map[K, V]) Get(k K) (V, bool, error) { return m.c.get(k) }
+func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
+	c := m.c
+	p := c.cur.P
+	if p == nil {
+		return v, false, ErrNoKey
+	}
+	i, e, err := c.find(p, k)
+	if i < 0 {
+		return v, false, err
+	}
+	if c.table.timed {
+		return m.getTimed(c.slot(p), i, e)
+	}
+	if c.place.class == inline {
+		return *(*V)(unsafe.Add(e, c.table.val)), true, nil
+	}
+	v, err = m.repr.get(unsafe.Add(e, c.table.val), c.cur.Arena)
+	return v, err == nil, err
+}
 
 // Contains reports whether k has a value.
 func (m *Map[K, V]) Contains(k K) (bool, error) { return m.c.contains(k) }
 
 // Put sets the value of k.
-func (m *Map[K, V]) Put(k K, v V) error { return m.c.put(k, v) }
+func (m *Map[K, V]) Put(k K, v V) error {
+	c := m.c
+	p := c.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	i, e, err := c.find(p, k)
+	if err != nil {
+		return err
+	}
+	if i < 0 {
+		return m.insert(p, k, v)
+	}
+	s, a := c.slot(p), c.cur.Arena
+	if s.paged() || !a.Writable(s.entries) {
+		e = c.table.own(s, a, i, e)
+	}
+	if c.place.class == inline {
+		*(*V)(unsafe.Add(e, c.table.val)) = v
+	} else if err := m.repr.put(unsafe.Add(e, c.table.val), a, true, v); err != nil {
+		return err
+	}
+	if c.table.timed {
+		*timeAt(e) = c.cur.Now
+	}
+	return nil
+}
 
 // PutAll puts all entries of a map. On an error some may have been put.
 func (m *Map[K, V]) PutAll(entries map[K]V) error {
@@ -34,8 +93,8 @@ func (m *Map[K, V]) PutAll(entries map[K]V) error {
 		_, err := m.c.current()
 		return err
 	}
-	for k, v := range maps.All(entries) {
-		if err := m.c.put(k, v); err != nil {
+	for k, v := range entries {
+		if err := m.Put(k, v); err != nil {
 			return err
 		}
 	}
@@ -82,34 +141,33 @@ func (m *Map[K, V]) IsEmpty() (bool, error) {
 //
 // All first scans all keys. It sorts them unless they were inserted in order and none was removed.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.c.each(nil, yield) }
+	return func(yield func(K, V) bool) { m.each(nil, yield) }
 }
 
 // From iterates, as All does, over the entries whose key is k or comes after it.
 func (m *Map[K, V]) From(k K) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.c.each(&k, yield) }
+	return func(yield func(K, V) bool) { m.each(&k, yield) }
 }
 
 // Keys iterates over the keys, as All does.
 func (m *Map[K, V]) Keys() iter.Seq[K] {
-	return func(yield func(K) bool) { m.c.each(nil, func(k K, _ V) bool { return yield(k) }) }
+	return func(yield func(K) bool) { m.each(nil, func(k K, _ V) bool { return yield(k) }) }
 }
 
 // Values iterates over the values, as All does.
 func (m *Map[K, V]) Values() iter.Seq[V] {
-	return func(yield func(V) bool) { m.c.each(nil, func(_ K, v V) bool { return yield(v) }) }
+	return func(yield func(V) bool) { m.each(nil, func(_ K, v V) bool { return yield(v) }) }
 }
 
 // Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
 // error.
 func (m *Map[K, V]) Err() error { return m.c.err }
 
-// mapCell is what the copies of a Map handle share.
-type mapCell[K comparable, V any] struct {
+// mapCell is the storage of a map state.
+type mapCell[K comparable] struct {
 	cell
 	table table
 	key   mapKey[K]
-	repr  representation[V]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
 	// words are scratch buffers for comparing keys of at most 8 bytes.
@@ -117,51 +175,43 @@ type mapCell[K comparable, V any] struct {
 	err   error
 }
 
-func newMapCell[K comparable, V any](r *Registry, name string, o options) *mapCell[K, V] {
-	c := &mapCell[K, V]{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
-	r.declare(c.f, o, func() error { return c.init(o) })
-	return c
+func (c *mapCell[K]) initKey(o options) error {
+	kc, err := codecOf[K](o.keyCodec)
+	if err == nil {
+		c.key, err = newMapKey(kc)
+	}
+	return err
 }
 
-func (c *mapCell[K, V]) init(o options) error {
-	kc, err := codecOf[K](o.keyCodec)
-	if err != nil {
-		return err
-	}
-	if c.key, err = newMapKey(kc); err != nil {
-		return err
-	}
-	if c.repr, err = representationOf[V](o); err != nil {
-		return err
-	}
+// adopt completes the field for a representation, after initKey.
+func (c *mapCell[K]) adopt(place placement, values converter) {
+	c.place, c.values = place, values
 	c.layOut()
-	c.f.Format, c.f.Key = c.repr.format, c.key.format
-	c.f.Format.Size, c.f.ItemSize = 0, c.repr.format.Size
+	c.f.Format, c.f.Key = c.place.format, c.key.format
+	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Touch, c.f.Convert = c.touch, c.convert
 	if c.ttl.on() {
 		c.f.Expire = c.expire
-		c.f.Prune = c.ttl.pruneElements(c.key.size, c.repr.format.Size)
+		c.f.Prune = c.ttl.pruneElements(c.key.size, c.place.format.Size)
 	}
-	return nil
 }
 
-func (c *mapCell[K, V]) layOut() {
+func (c *mapCell[K]) layOut() {
 	t := &c.table
 	t.timed = c.ttl.on()
 	if t.timed {
 		t.key = timeSize
 	}
 	t.val = t.key + c.key.slot()
-	t.stride = t.val + c.repr.slot
+	t.stride = t.val + c.place.slot
 	t.word, t.keyBytes = c.key.word, c.key.size
-	if c.key.size == 0 || c.repr.class != inline {
+	if c.key.size == 0 || c.place.class != inline {
 		t.release = c.releaseEntry
 	}
 	t.layOutPages()
 	t.seedHash()
 	// A byteString has no fixed size, and sizes that are not a multiple of 8 are padded.
-	c.plain = c.repr.class == inline && c.repr.layout.Plain() &&
-		uintptr(c.key.size)+uintptr(c.repr.layout.Size()) == t.stride-t.key
+	c.plain = c.place.class == inline && c.place.layout.Plain() &&
+		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.stride-t.key
 }

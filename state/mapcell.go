@@ -18,11 +18,11 @@ const (
 
 func timeAt(p unsafe.Pointer) *int64 { return (*int64)(p) }
 
-func (c *mapCell[K, V]) slot(p unsafe.Pointer) *slot { return (*slot)(c.f.At(p)) }
+func (c *mapCell[K]) slot(p unsafe.Pointer) *slot { return (*slot)(c.f.At(p)) }
 
 // find returns the position and the entry of k in the map of a state entry, or
 // -1 if it is not there.
-func (c *mapCell[K, V]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+func (c *mapCell[K]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
 	if !c.f.Has(p) {
 		return -1, nil, nil
 	}
@@ -38,41 +38,9 @@ func (c *mapCell[K, V]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, er
 	return i, e, nil
 }
 
-func (c *mapCell[K, V]) get(k K) (v V, ok bool, err error) {
-	p := c.cur.P
-	if p == nil {
-		return v, false, ErrNoKey
-	}
-	i, e, err := c.find(p, k)
-	if i < 0 {
-		return v, false, err
-	}
-	if c.table.timed {
-		return c.getTimed(c.slot(p), i, e)
-	}
-	if c.repr.class == inline {
-		return *(*V)(unsafe.Add(e, c.table.val)), true, nil
-	}
-	v, err = c.repr.get(unsafe.Add(e, c.table.val), c.cur.Arena)
-	return v, err == nil, err
-}
-
-// getTimed is get for an entry that may have expired.
-func (c *mapCell[K, V]) getTimed(s *slot, i int, e unsafe.Pointer) (v V, ok bool, err error) {
-	a, at := c.cur.Arena, *timeAt(e)
-	if c.ttl.visible(at, c.cur.Now) {
-		if v, err = c.repr.get(unsafe.Add(e, c.table.val), a); err != nil {
-			return v, false, err
-		}
-		ok = true
-	}
-	c.read(s, i, e)
-	return v, ok, nil
-}
-
 // read applies the TTL effects of reading e, the i-th entry: it removes an expired entry and, with
 // OnReadAndWrite, renews a live entry.
-func (c *mapCell[K, V]) read(s *slot, i int, e unsafe.Pointer) {
+func (c *mapCell[K]) read(s *slot, i int, e unsafe.Pointer) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.expired(at, c.cur.Now) {
 		c.removeAt(s, i)
@@ -81,7 +49,7 @@ func (c *mapCell[K, V]) read(s *slot, i int, e unsafe.Pointer) {
 	}
 }
 
-func (c *mapCell[K, V]) contains(k K) (bool, error) {
+func (c *mapCell[K]) contains(k K) (bool, error) {
 	p := c.cur.P
 	if p == nil {
 		return false, ErrNoKey
@@ -95,63 +63,7 @@ func (c *mapCell[K, V]) contains(k K) (bool, error) {
 	return ok, nil
 }
 
-func (c *mapCell[K, V]) put(k K, v V) error {
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
-	}
-	i, e, err := c.find(p, k)
-	if err != nil {
-		return err
-	}
-	if i < 0 {
-		return c.insert(p, k, v)
-	}
-	s, a := c.slot(p), c.cur.Arena
-	if s.paged() || !a.Writable(s.entries) {
-		e = c.table.own(s, a, i, e)
-	}
-	if c.repr.class == inline {
-		*(*V)(unsafe.Add(e, c.table.val)) = v
-	} else if err := c.repr.put(unsafe.Add(e, c.table.val), a, true, v); err != nil {
-		return err
-	}
-	if c.table.timed {
-		*timeAt(e) = c.cur.Now
-	}
-	return nil
-}
-
-// insert adds a key that has no value yet. On an error the map is unchanged.
-func (c *mapCell[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
-	var b []byte
-	if c.repr.class > block {
-		if b, err = c.repr.bytes(&v); err != nil {
-			return err
-		}
-	}
-	key, err := c.key.key(&c.table, k)
-	if err != nil {
-		return err
-	}
-	s, a := c.slot(p), c.cur.Arena
-	if !c.f.Has(p) {
-		*s = slot{}
-	}
-	e := c.table.insert(s, a, key)
-	*entry.Bits(p) |= c.f.Bit
-	if c.table.timed {
-		*timeAt(e) = c.cur.Now
-	}
-	at := unsafe.Add(e, c.table.val)
-	if c.repr.class > block {
-		byteStringAt(at).init(a, b, len(b))
-		return nil
-	}
-	return c.repr.put(at, a, false, v)
-}
-
-func (c *mapCell[K, V]) remove(k K) error {
+func (c *mapCell[K]) remove(k K) error {
 	p := c.cur.P
 	if p == nil {
 		return ErrNoKey
@@ -164,7 +76,7 @@ func (c *mapCell[K, V]) remove(k K) error {
 }
 
 // removeAt removes an entry of the current map. Removing the last entry frees the map.
-func (c *mapCell[K, V]) removeAt(s *slot, i int) {
+func (c *mapCell[K]) removeAt(s *slot, i int) {
 	if s.count == 1 {
 		c.clear(c.cur.P, c.cur.Arena)
 		c.forgetWalks(s)
@@ -174,7 +86,7 @@ func (c *mapCell[K, V]) removeAt(s *slot, i int) {
 }
 
 // forgetWalks ends the iterations over a map that is cleared.
-func (c *mapCell[K, V]) forgetWalks(s *slot) {
+func (c *mapCell[K]) forgetWalks(s *slot) {
 	for _, w := range c.table.walks {
 		if w.s == s {
 			w.next = len(w.order)
@@ -182,7 +94,7 @@ func (c *mapCell[K, V]) forgetWalks(s *slot) {
 	}
 }
 
-func (c *mapCell[K, V]) len(p unsafe.Pointer) int {
+func (c *mapCell[K]) len(p unsafe.Pointer) int {
 	s, a := c.slot(p), c.cur.Arena
 	if !c.table.timed || c.ttl.lenient {
 		return int(s.count)
@@ -196,48 +108,8 @@ func (c *mapCell[K, V]) len(p unsafe.Pointer) int {
 	return n
 }
 
-// each calls yield for the entries of the current map in key order. A non-nil from is the lowest
-// key to visit.
-func (c *mapCell[K, V]) each(from *K, yield func(K, V) bool) {
-	p := c.cur.P
-	c.err = nil
-	if p == nil {
-		c.err = ErrNoKey
-		return
-	}
-	var first []byte
-	if from != nil {
-		if first, c.err = c.key.bytes(*from); c.err != nil {
-			return
-		}
-	}
-	if c.f.Has(p) && c.table.timed && !c.ttl.lenient {
-		c.dropExpired(p)
-	}
-	if !c.f.Has(p) {
-		return
-	}
-	w := c.table.startWalk(c.slot(p))
-	defer w.end()
-	c.visitInOrder(w, first)
-	for c.cur.P == p && c.f.Has(p) {
-		i, more := w.step()
-		if !more {
-			return
-		}
-		k, v, ok, err := c.visit(p, i)
-		if err != nil {
-			c.err = err
-			return
-		}
-		if ok && !yield(k, v) {
-			return
-		}
-	}
-}
-
 // dropExpired removes all expired entries of the current map.
-func (c *mapCell[K, V]) dropExpired(p unsafe.Pointer) {
+func (c *mapCell[K]) dropExpired(p unsafe.Pointer) {
 	s, a := c.slot(p), c.cur.Arena
 	for i := int(s.count) - 1; i >= 0; i-- {
 		if c.ttl.expired(*timeAt(c.table.at(s, a, i)), c.cur.Now) {
@@ -246,38 +118,19 @@ func (c *mapCell[K, V]) dropExpired(p unsafe.Pointer) {
 	}
 }
 
-// visit reads the i-th entry.
-func (c *mapCell[K, V]) visit(p unsafe.Pointer, i int) (k K, v V, ok bool, err error) {
-	s, a, t := c.slot(p), c.cur.Arena, &c.table
-	e := t.at(s, a, i)
-	if !t.timed || c.ttl.visible(*timeAt(e), c.cur.Now) {
-		if k, err = c.key.get(unsafe.Add(e, t.key), t, a); err != nil {
-			return k, v, false, err
-		}
-		if v, err = c.repr.get(unsafe.Add(e, t.val), a); err != nil {
-			return k, v, false, err
-		}
-		ok = true
-	}
-	if t.timed {
-		c.read(s, i, e)
-	}
-	return k, v, ok, nil
-}
-
-func (c *mapCell[K, V]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
+func (c *mapCell[K]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
 	c.key.drop(unsafe.Add(e, c.table.key), a)
-	c.repr.drop(unsafe.Add(e, c.table.val), a)
+	c.place.drop(unsafe.Add(e, c.table.val), a)
 }
 
-func (c *mapCell[K, V]) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *mapCell[K]) clear(p unsafe.Pointer, a *memory.Arena) {
 	c.table.drop(c.slot(p), a)
 	*entry.Bits(p) &^= c.f.Bit
 }
 
 // expire removes expired entries. In a large map each call scans only a part, working down from the
 // last position. No iteration may be in progress.
-func (c *mapCell[K, V]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	const few, parts = 64, 16
 	s := c.slot(p)
 	at := int(s.sweep &^ pagedBit)
@@ -300,7 +153,7 @@ func (c *mapCell[K, V]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 
 // touch prefetches each cache line of a small map. A larger map has too many lines, and the line
 // that will be needed depends on a map key that is not known yet.
-func (c *mapCell[K, V]) touch(p unsafe.Pointer, v memory.View) byte {
+func (c *mapCell[K]) touch(p unsafe.Pointer, v memory.View) byte {
 	const line, most = 64, 512
 	s := c.slot(p)
 	if s.index != 0 {
@@ -317,7 +170,7 @@ func (c *mapCell[K, V]) touch(p unsafe.Pointer, v memory.View) byte {
 
 // appendTo encodes a map: the count, then per entry its time with TTL, its
 // key and its value.
-func (c *mapCell[K, V]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *mapCell[K]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	s, t := c.slot(p), &c.table
 	dst = binary.AppendUvarint(dst, uint64(s.count))
 	t.runs(s, v, func(entries []byte) {
@@ -331,13 +184,13 @@ func (c *mapCell[K, V]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([
 				dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(e)))
 			}
 			dst = c.key.appendItem(dst, unsafe.Add(e, t.key), v)
-			dst = c.repr.appendItem(dst, unsafe.Add(e, t.val), v)
+			dst = c.place.appendItem(dst, unsafe.Add(e, t.val), v)
 		}
 	})
 	return dst, nil
 }
 
-func (c *mapCell[K, V]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	n, src, err := cutCount(src)
 	if err != nil {
@@ -364,7 +217,7 @@ var errDuplicateKey = errors.New("duplicate map key")
 
 // loadEntry decodes one entry, puts it into the map unless it has expired,
 // and returns what follows it.
-func (c *mapCell[K, V]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *mapCell[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err
@@ -373,7 +226,7 @@ func (c *mapCell[K, V]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *m
 	if err != nil {
 		return nil, err
 	}
-	v, rest, err := snapshot.Item(src, c.repr.format.Size)
+	v, rest, err := snapshot.Item(src, c.place.format.Size)
 	if err != nil || c.expiredAt(at, now) {
 		return rest, err
 	}
@@ -388,7 +241,7 @@ func (c *mapCell[K, V]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *m
 		}
 	}
 	e := c.table.insert(s, a, key)
-	if err := c.repr.load(v, unsafe.Add(e, c.table.val), a); err != nil {
+	if err := c.place.load(v, unsafe.Add(e, c.table.val), a); err != nil {
 		c.key.drop(unsafe.Add(e, c.table.key), a)
 		s.count--
 		return nil, err

@@ -123,7 +123,7 @@ func (w *walk) known() uint32 {
 
 // visitInOrder fills a walk with the entries of a map in key order. A non-nil from is the lowest
 // key to include.
-func (c *mapCell[K, V]) visitInOrder(w *walk, from []byte) {
+func (c *mapCell[K]) visitInOrder(w *walk, from []byte) {
 	s, a, t := w.s, c.cur.Arena, &c.table
 	order := &c.key.order
 	least := uint64(0)
@@ -152,7 +152,7 @@ func (c *mapCell[K, V]) visitInOrder(w *walk, from []byte) {
 }
 
 // compareRanked orders two entries of a map.
-func (c *mapCell[K, V]) compareRanked(s *slot, x, y ranked) int {
+func (c *mapCell[K]) compareRanked(s *slot, x, y ranked) int {
 	if x.rank != y.rank {
 		return cmp.Compare(x.rank, y.rank)
 	}
@@ -161,7 +161,7 @@ func (c *mapCell[K, V]) compareRanked(s *slot, x, y ranked) int {
 }
 
 // keyBytes returns the encoded key of an entry, in w if it is a word.
-func (c *mapCell[K, V]) keyBytes(e unsafe.Pointer, a *memory.Arena, w *[8]byte) []byte {
+func (c *mapCell[K]) keyBytes(e unsafe.Pointer, a *memory.Arena, w *[8]byte) []byte {
 	at := unsafe.Add(e, c.table.key)
 	if c.key.word {
 		return c.key.wordBytes(w, at)

@@ -190,7 +190,7 @@ func (*migration[Old, New]) types() (from, to reflect.Type) {
 	return reflect.TypeFor[Old](), reflect.TypeFor[New]()
 }
 
-func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.reprIn(keyed).format }
+func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.reprIn(keyed).place.format }
 
 // reprIn returns the representation of Old in keyed state or in operator state.
 func (m *migration[Old, New]) reprIn(keyed bool) representation[Old] {
@@ -205,7 +205,7 @@ func (m *migration[Old, New]) reprIn(keyed bool) representation[Old] {
 func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
 	keyed := stored.ID != m.format(false).ID // the encoding identifies the kind of state
 	f := m.reprIn(keyed)
-	return differences(stored, f.format, f.codec)
+	return differences(stored, f.place.format, f.codec)
 }
 
 func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {

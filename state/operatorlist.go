@@ -79,7 +79,7 @@ type operatorList[T any] struct {
 }
 
 func (l *operatorList[T]) describe() snapshot.ListState {
-	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.format}
+	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.place.format}
 }
 
 func (l *operatorList[T]) encode() ([][]byte, error) {

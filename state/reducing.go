@@ -20,14 +20,14 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 // Add folds v into the value of the current key. If there is no value, v becomes the value.
 func (s *Reducing[T]) Add(v T) error {
 	c := s.c
-	p := c.cur.P
+	p := c.base.cur.P
 	if p == nil {
 		return ErrNoKey
 	}
-	if !c.f.Has(p) || c.ttl.on() && !c.ttl.visible(*timeAt(c.f.At(p)), c.cur.Now) {
+	if !c.base.f.Has(p) || c.base.ttl.on() && !c.base.ttl.visible(*timeAt(c.base.f.At(p)), c.base.cur.Now) {
 		return c.set(v)
 	}
-	old, err := c.repr.get(c.slot(p), c.cur.Arena)
+	old, err := c.repr.get(c.base.slot(p), c.base.cur.Arena)
 	if err != nil {
 		return err
 	}
@@ -41,4 +41,4 @@ func (s *Reducing[T]) Get() (T, error) { return s.c.get() }
 func (s *Reducing[T]) Lookup() (T, bool, error) { return s.c.lookup() }
 
 // Clear removes the value.
-func (s *Reducing[T]) Clear() error { return s.c.remove() }
+func (s *Reducing[T]) Clear() error { return s.c.base.remove() }

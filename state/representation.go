@@ -10,42 +10,19 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/fixed"
 	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/snapshot"
 )
 
 // ErrNil is returned for an attempt to store a nil pointer or a nil interface in state.
 var ErrNil = errors.New("state: nil cannot be kept; use Clear or leave it out")
 
-// class is the way in which values of a type are stored in state memory.
-type class uint8
-
-const (
-	// inline values are stored in the slot, in their Go memory layout.
-	inline class = iota
-	// block values are too large to be inline. The slot holds the handle of an arena block that
-	// contains the value.
-	block
-	// str and byt are strings and byte slices, stored as a byteString.
-	str
-	byt
-	// coded values are encoded by a codec and stored as a byteString.
-	coded
-)
-
-// maxInline is the size in bytes up to which a value is inline.
-const maxInline = 48
-
-// representation describes how values of T are stored in a slot of state memory and in snapshots.
-// An empty slot owns no memory, and its bytes are undefined.
+// representation moves values of T into and out of slots of state memory.
+//
+// It and the other generic types of this package hold their parts without type parameters in named
+// fields. Embedding would compile a wrapper of each promoted method for every T.
 type representation[T any] struct {
-	class class
-	// slot is the size of a slot, a multiple of 8. mem is the size of a T, at least 1.
-	slot, mem uintptr
-	// layout is the layout of a pointer-free T, and nil for other types.
-	layout *fixed.Layout
-	codec  codec.Codec[T]
+	place placement
+	codec codec.Codec[T]
 	// copiesInput is true if the codec is given a copy of the stored bytes. A codec of
 	// the user's, or a view, may return values that point into its input.
 	copiesInput bool
@@ -53,8 +30,6 @@ type representation[T any] struct {
 	nilable bool
 	// fresh initializes an empty accumulator. It is nil for other values.
 	fresh func(*T)
-	// format is the encoding in snapshots.
-	format codec.Format
 	// scratch is where values are encoded, on the owner's goroutine only.
 	scratch []byte
 }
@@ -64,18 +39,18 @@ func newRepresentation[T any](c codec.Codec[T]) (representation[T], error) {
 	t := reflect.TypeFor[T]()
 	nilable := nilable(t)
 	if c != nil {
-		return representation[T]{class: coded, slot: byteStringSize, codec: c, copiesInput: alias.HasPointers(t), nilable: nilable, format: c.Format()}, nil
+		return representation[T]{place: inByteString(t, coded, c.Format()), codec: c, copiesInput: alias.HasPointers(t), nilable: nilable}, nil
 	}
 	if !containsEnum(t) {
-		if f, err := memoryRepresentation[T](); err == nil {
-			return f, nil
+		if place, err := inMemoryLayout(t); err == nil {
+			return representation[T]{place: place}, nil
 		}
 	}
 	switch {
 	case t.Kind() == reflect.String:
-		return representation[T]{class: str, slot: byteStringSize, format: codec.Format{ID: "string", Version: 1}}, nil
+		return representation[T]{place: inByteString(t, str, codec.Format{ID: "string", Version: 1})}, nil
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !isEnum(t.Elem()):
-		return representation[T]{class: byt, slot: byteStringSize, format: codec.Format{ID: "bytes", Version: 1}}, nil
+		return representation[T]{place: inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})}, nil
 	case t.Kind() == reflect.Interface:
 		return representation[T]{}, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
 	}
@@ -83,7 +58,7 @@ func newRepresentation[T any](c codec.Codec[T]) (representation[T], error) {
 	if err != nil {
 		return representation[T]{}, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
 	}
-	return representation[T]{class: coded, slot: byteStringSize, codec: c, nilable: nilable, format: c.Format()}, nil
+	return representation[T]{place: inByteString(t, coded, c.Format()), codec: c, nilable: nilable}, nil
 }
 
 // representationOf chooses the representation of a state's values from its options.
@@ -99,7 +74,7 @@ func representationOf[T any](o options) (representation[T], error) {
 	if err != nil {
 		return f, err
 	}
-	return f, o.migrations.distinct(reflect.TypeFor[T](), f.format, true)
+	return f, o.migrations.distinct(reflect.TypeFor[T](), f.place.format, true)
 }
 
 // isEnum reports whether t is an integer type with text marshaling. Such values are stored by name,
@@ -133,40 +108,22 @@ func accumulatorRepresentation[Acc any]() (representation[Acc], error) {
 	if reflect.TypeFor[Acc]() == reflect.TypeFor[[]byte]() {
 		return newRepresentation[Acc](nil)
 	}
-	f, err := memoryRepresentation[Acc]()
+	place, err := inMemoryLayout(reflect.TypeFor[Acc]())
 	if err != nil {
 		err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
 	}
-	return f, err
-}
-
-// memoryRepresentation returns the representation of a pointer-free T in its Go memory layout.
-func memoryRepresentation[T any]() (representation[T], error) {
-	t := reflect.TypeFor[T]()
-	l, err := fixed.Of(t)
-	if err != nil {
-		return representation[T]{}, err
-	}
-	f := representation[T]{class: inline, layout: l, mem: max(t.Size(), 1), format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}}
-	f.slot = align8(f.mem)
-	if t.Size() > maxInline {
-		f.class, f.slot = block, 8
-	}
-	if k := t.Kind(); k == reflect.Struct || k == reflect.Array {
-		f.format.ID, f.format.Schema = k.String(), l.String()
-	}
-	return f, nil
+	return representation[Acc]{place: place}, err
 }
 
 // put stores v in a slot. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
 func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v T) error {
-	switch f.class {
+	switch f.place.class {
 	case inline:
 		*(*T)(p) = v
 		return nil
 	case block:
-		*(*T)(f.writable(p, a, held)) = v
+		*(*T)(f.place.writable(p, a, held)) = v
 		return nil
 	}
 	b, err := f.bytes(&v)
@@ -183,7 +140,7 @@ func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v 
 
 // bytes returns the bytes to store in a byteString for v. They are valid until the next call.
 func (f *representation[T]) bytes(v *T) ([]byte, error) {
-	switch f.class {
+	switch f.place.class {
 	case str:
 		s := *(*string)(unsafe.Pointer(v))
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
@@ -200,8 +157,8 @@ func (f *representation[T]) bytes(v *T) ([]byte, error) {
 	if cap(b) <= maxScratch {
 		f.scratch = b
 	}
-	if f.format.Size > 0 && len(b) != f.format.Size {
-		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", typeName[T](), f.format.Size, len(b))
+	if f.place.format.Size > 0 && len(b) != f.place.format.Size {
+		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", typeName[T](), f.place.format.Size, len(b))
 	}
 	return b, nil
 }
@@ -218,7 +175,7 @@ func isNil[T any](v *T) bool { return *(*unsafe.Pointer)(unsafe.Pointer(v)) == n
 
 // decode is the inverse of bytes; the value does not alias b.
 func (f *representation[T]) decode(b []byte) (T, error) {
-	switch f.class {
+	switch f.place.class {
 	case str:
 		s := string(b)
 		return *(*T)(unsafe.Pointer(&s)), nil
@@ -243,93 +200,13 @@ func (f *representation[T]) input(b []byte) []byte {
 
 // get reads the value that a slot holds.
 func (f *representation[T]) get(p unsafe.Pointer, a *memory.Arena) (T, error) {
-	switch f.class {
+	switch f.place.class {
 	case inline:
 		return *(*T)(p), nil
 	case block:
-		return *(*T)(f.blockAt(p, a)), nil
+		return *(*T)(f.place.blockAt(p, a)), nil
 	}
 	return f.decode(byteStringAt(p).bytes(a))
-}
-
-func (f *representation[T]) blockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
-	return a.At(*(*memory.Handle)(p))
-}
-
-// writable returns the address at which to write the value of an inline or block slot. It copies a
-// block that a snapshot still reads, preserving its contents.
-func (f *representation[T]) writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
-	if f.class == inline {
-		return p
-	}
-	h := (*memory.Handle)(p)
-	switch {
-	case !held:
-		*h = a.Alloc(int(f.mem))
-	case !a.Writable(*h):
-		own := a.Alloc(int(f.mem))
-		copy(a.Bytes(own, int(f.mem)), a.Bytes(*h, int(f.mem)))
-		a.Free(*h)
-		*h = own
-	}
-	return f.blockAt(p, a)
-}
-
-// drop frees the memory that a slot's value owns.
-func (f *representation[T]) drop(p unsafe.Pointer, a *memory.Arena) {
-	switch f.class {
-	case inline:
-	case block:
-		a.Free(*(*memory.Handle)(p))
-	default:
-		byteStringAt(p).drop(a)
-	}
-}
-
-// append appends the value of a slot in its snapshot encoding.
-func (f *representation[T]) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
-	switch f.class {
-	case inline:
-		return f.layout.Append(dst, p)
-	case block:
-		return f.layout.Append(dst, start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
-	}
-	return append(dst, byteStringAt(p).frozen(v)...)
-}
-
-// appendItem is append with the length in front, unless it is fixed.
-func (f *representation[T]) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
-	if f.format.Size > 0 {
-		return f.append(dst, p, v)
-	}
-	return snapshot.AppendItem(dst, 0, byteStringAt(p).frozen(v))
-}
-
-// load decodes exactly src into a slot that is empty.
-func (f *representation[T]) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
-	if f.format.Size > 0 && len(src) != f.format.Size {
-		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), typeName[T](), f.format.Size)
-	}
-	if f.layout == nil {
-		byteStringAt(p).init(a, src, len(src))
-		return nil
-	}
-	to := f.writable(p, a, false)
-	err := f.layout.Load(to, src)
-	if err != nil {
-		f.drop(p, a)
-	}
-	return err
-}
-
-// touch prefetches the memory that the slot refers to. For a block it loads both the first and the
-// last byte, because the processor fetches cache lines in pairs.
-func (f *representation[T]) touch(p unsafe.Pointer, v memory.View) byte {
-	if f.class == block {
-		b := v.Bytes(*(*memory.Handle)(p), int(f.mem))
-		return b[0] + b[len(b)-1]
-	}
-	return byteStringAt(p).touch(v)
 }
 
 var errTruncated = errors.New("the stored value is truncated")

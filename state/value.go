@@ -18,20 +18,7 @@ type Value[T any] struct {
 // ValueIn declares a value state.
 func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 	c := newSingle[T](r, name, entry.Value, collect(opts))
-	return Value[T]{c.cur, c.f, c.direct(), c}
-}
-
-func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *single[T] {
-	c := &single[T]{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
-	r.declare(c.f, o, func() error { return c.init(o) })
-	return c
-}
-
-// direct reports whether the field of a present value is exactly a T. It is false if the
-// declaration failed.
-func (c *single[T]) direct() bool {
-	return c.repr.layout != nil && c.repr.class == inline && !c.ttl.on()
+	return Value[T]{c.base.cur, c.base.f, c.base.direct(), c}
 }
 
 // Get returns the value, the zero T if there is none.
@@ -40,11 +27,6 @@ func (v *Value[T]) Get() (T, error) {
 		return *(*T)(unsafe.Add(p, v.f.Off)), nil
 	}
 	return v.c.get()
-}
-
-func (c *single[T]) get() (T, error) {
-	v, _, err := c.lookup()
-	return v, err
 }
 
 // Lookup returns the value, and false if there is none.
@@ -61,4 +43,70 @@ func (v *Value[T]) Set(value T) error {
 }
 
 // Clear removes the value.
-func (v *Value[T]) Clear() error { return v.c.remove() }
+func (v *Value[T]) Clear() error { return v.c.base.remove() }
+
+// single is what the copies of a Value or Reducing handle share.
+type single[T any] struct {
+	base singleCell
+	repr representation[T]
+}
+
+func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *single[T] {
+	c := &single[T]{base: singleCell{cell: r.cell(o)}}
+	c.base.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
+	r.declare(c.base.f, o, func() (err error) {
+		if c.repr, err = representationOf[T](o); err == nil {
+			c.base.adopt(c.repr.place, &c.repr)
+		}
+		return err
+	})
+	return c
+}
+
+func (c *single[T]) get() (T, error) {
+	v, _, err := c.lookup()
+	return v, err
+}
+
+func (c *single[T]) lookup() (v T, ok bool, err error) {
+	p := c.base.cur.P
+	if p == nil {
+		return v, false, ErrNoKey
+	}
+	if !c.base.f.Has(p) {
+		return v, false, nil
+	}
+	if c.base.ttl.on() {
+		return c.lookupTimed(p)
+	}
+	v, err = c.repr.get(c.base.slot(p), c.base.cur.Arena)
+	return v, err == nil, err
+}
+
+func (c *single[T]) lookupTimed(p unsafe.Pointer) (v T, ok bool, err error) {
+	a, at := c.base.cur.Arena, timeAt(c.base.f.At(p))
+	if c.base.ttl.visible(*at, c.base.cur.Now) {
+		if v, err = c.repr.get(c.base.slot(p), a); err != nil {
+			return v, false, err
+		}
+		ok = true
+	}
+	if c.base.ttl.expired(*at, c.base.cur.Now) {
+		c.base.clear(p, a)
+	} else if c.base.ttl.onRead {
+		*at = c.base.cur.Now
+	}
+	return v, ok, nil
+}
+
+func (c *single[T]) set(v T) error {
+	p := c.base.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	if err := c.repr.put(c.base.slot(p), c.base.cur.Arena, c.base.f.Has(p), v); err != nil {
+		return err
+	}
+	c.base.written(p)
+	return nil
+}

@@ -1,0 +1,147 @@
+package state
+
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/fixed"
+	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/snapshot"
+)
+
+// class is the way in which values of a type are stored in state memory.
+type class uint8
+
+const (
+	// inline values are stored in the slot, in their Go memory layout.
+	inline class = iota
+	// block values are too large to be inline. The slot holds the handle of an arena block that
+	// contains the value.
+	block
+	// str and byt are strings and byte slices, stored as a byteString.
+	str
+	byt
+	// coded values are encoded by a codec and stored as a byteString.
+	coded
+)
+
+// maxInline is the size in bytes up to which a value is inline.
+const maxInline = 48
+
+// placement describes how values of one type are stored in a slot of state memory and in snapshots.
+// An empty slot owns no memory, and its bytes are undefined.
+type placement struct {
+	class class
+	// slot is the size of a slot, a multiple of 8. mem is the size of a value in its Go memory
+	// layout, at least 1.
+	slot, mem uintptr
+	// layout is the layout of a pointer-free type, and nil for other types.
+	layout *fixed.Layout
+	// format is the encoding in snapshots.
+	format codec.Format
+	typ    reflect.Type
+}
+
+// inByteString returns the placement of values that are stored as a byteString.
+func inByteString(t reflect.Type, c class, format codec.Format) placement {
+	return placement{class: c, slot: byteStringSize, format: format, typ: t}
+}
+
+// inMemoryLayout returns the placement of a pointer-free type in its Go memory layout.
+func inMemoryLayout(t reflect.Type) (placement, error) {
+	l, err := fixed.Of(t)
+	if err != nil {
+		return placement{}, err
+	}
+	f := placement{class: inline, layout: l, mem: max(t.Size(), 1), format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}, typ: t}
+	f.slot = align8(f.mem)
+	if t.Size() > maxInline {
+		f.class, f.slot = block, 8
+	}
+	if k := t.Kind(); k == reflect.Struct || k == reflect.Array {
+		f.format.ID, f.format.Schema = k.String(), l.String()
+	}
+	return f, nil
+}
+
+func (f *placement) blockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
+	return a.At(*(*memory.Handle)(p))
+}
+
+// writable returns the address at which to write the value of an inline or block slot. It copies a
+// block that a snapshot still reads, preserving its contents.
+func (f *placement) writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
+	if f.class == inline {
+		return p
+	}
+	h := (*memory.Handle)(p)
+	switch {
+	case !held:
+		*h = a.Alloc(int(f.mem))
+	case !a.Writable(*h):
+		own := a.Alloc(int(f.mem))
+		copy(a.Bytes(own, int(f.mem)), a.Bytes(*h, int(f.mem)))
+		a.Free(*h)
+		*h = own
+	}
+	return f.blockAt(p, a)
+}
+
+// drop frees the memory that a slot's value owns.
+func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
+	switch f.class {
+	case inline:
+	case block:
+		a.Free(*(*memory.Handle)(p))
+	default:
+		byteStringAt(p).drop(a)
+	}
+}
+
+// append appends the value of a slot in its snapshot encoding.
+func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
+	switch f.class {
+	case inline:
+		return f.layout.Append(dst, p)
+	case block:
+		return f.layout.Append(dst, start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
+	}
+	return append(dst, byteStringAt(p).frozen(v)...)
+}
+
+// appendItem is append with the length in front, unless it is fixed.
+func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
+	if f.format.Size > 0 {
+		return f.append(dst, p, v)
+	}
+	return snapshot.AppendItem(dst, 0, byteStringAt(p).frozen(v))
+}
+
+// load decodes exactly src into a slot that is empty.
+func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
+	if f.format.Size > 0 && len(src) != f.format.Size {
+		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.typ, f.format.Size)
+	}
+	if f.layout == nil {
+		byteStringAt(p).init(a, src, len(src))
+		return nil
+	}
+	to := f.writable(p, a, false)
+	err := f.layout.Load(to, src)
+	if err != nil {
+		f.drop(p, a)
+	}
+	return err
+}
+
+// touch prefetches the memory that the slot refers to. For a block it loads both the first and the
+// last byte, because the processor fetches cache lines in pairs.
+func (f *placement) touch(p unsafe.Pointer, v memory.View) byte {
+	if f.class == block {
+		b := v.Bytes(*(*memory.Handle)(p), int(f.mem))
+		return b[0] + b[len(b)-1]
+	}
+	return byteStringAt(p).touch(v)
+}
