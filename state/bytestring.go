@@ -131,10 +131,15 @@ func (t *byteString) drop(a *memory.Arena) {
 	}
 }
 
-// touch loads a word of the block, if there is one.
+// maxTouch is the number of bytes of a block that are prefetched at most. The processor prefetches
+// the rest of a longer block by itself while it is read in order.
+const maxTouch = 512
+
+// touch prefetches the block, if there is one.
 func (t *byteString) touch(v memory.View) byte {
-	if t.long() {
-		return v.Bytes(t.handle(), 1)[0]
+	// A block may hold no bytes after close.
+	if t.long() && t.len() > 0 {
+		return v.TouchAll(t.handle(), min(t.len(), maxTouch))
 	}
 	return t[0]
 }

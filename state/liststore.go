@@ -84,13 +84,15 @@ func putTime(e unsafe.Pointer, at int64) {
 	binary.LittleEndian.PutUint64(unsafe.Slice((*byte)(e), timeSize), uint64(at))
 }
 
-// touch prefetches the end of the last element, where the next element will go.
+// touch prefetches what an append needs: the start of the block, whose header holds the capacity,
+// and the end of the last element.
 func (c *listCell) touch(p unsafe.Pointer, v memory.View) byte {
 	s := c.slot(p)
 	if s.used == 0 {
 		return 0 // elements may take no bytes
 	}
-	return v.Bytes(s.block, int(s.used))[s.used-1]
+	b := v.Bytes(s.block, int(s.used))
+	return b[0] + b[len(b)-1]
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and

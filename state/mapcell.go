@@ -151,21 +151,17 @@ func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	s.sweep = s.sweep&pagedBit | uint32(at)
 }
 
-// touch prefetches each cache line of a small map. A larger map has too many lines, and the line
-// that will be needed depends on a map key that is not known yet.
+// touch prefetches each cache line of a small map. In a larger map, the lines that will be needed
+// depend on a map key that is not known yet, except for the header of the index.
 func (c *mapCell[K]) touch(p unsafe.Pointer, v memory.View) byte {
-	const line, most = 64, 512
-	s := c.slot(p)
-	if s.index != 0 {
+	switch s := c.slot(p); {
+	case s.index == 0:
+		return v.TouchAll(s.entries, min(small+int(s.count)*int(c.table.stride), maxTouch))
+	case v.Frozen():
 		return 0
+	default:
+		return v.Bytes(s.index, 1)[0]
 	}
-	used := small + int(s.count)*int(c.table.stride)
-	b := v.Bytes(s.entries, min(used, most))
-	var sum byte
-	for at := 0; at < len(b); at += line {
-		sum ^= b[at]
-	}
-	return sum
 }
 
 // appendTo encodes a map: the count, then per entry its time with TTL, its

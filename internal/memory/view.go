@@ -102,3 +102,19 @@ func (v View) Touch(blocks []Handle, n uintptr) (sum byte) {
 	}
 	return sum
 }
+
+// TouchAll prefetches every cache line of the first n bytes of a block, and returns the sum of the
+// bytes that it loads. n must be at least 1. The first line also holds the block's header.
+func (v View) TouchAll(h Handle, n int) byte {
+	const line = 64
+	b := v.Bytes(h, n)
+	sum := b[n-1]
+	for at := 0; at < len(b); at += line {
+		sum += b[at]
+	}
+	return sum
+}
+
+// Frozen reports whether the view belongs to a snapshot. Such a view must not read bytes that the
+// arena's owner changes in place.
+func (v View) Frozen() bool { return v.seq != 0 }
