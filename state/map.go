@@ -45,6 +45,7 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 	if i < 0 {
 		return v, false, err
 	}
+	c.lastRead = i + 1
 	if c.table.timed {
 		return m.getTimed(c.slot(p), i, e)
 	}
@@ -65,7 +66,7 @@ func (m *Map[K, V]) Put(k K, v V) error {
 	if p == nil {
 		return ErrNoKey
 	}
-	i, e, err := c.find(p, k)
+	i, e, err := c.findAgain(p, k)
 	if err != nil {
 		return err
 	}
@@ -85,6 +86,26 @@ func (m *Map[K, V]) Put(k K, v V) error {
 		*timeAt(e) = c.cur.Now
 	}
 	return nil
+}
+
+// Update calls change with the value of k, or with the zero V and false if there is none, and stores
+// the changed value. It has the effects of Get followed by Put, also on a time to live. If change
+// returns an error, Update stores nothing and returns that error.
+//
+// change works on a copy, so it may use any state, including this map. Until Update returns, k has
+// its old value, and Update overwrites what change writes to k. change may keep *v and everything
+// that it refers to, but not the pointer itself, which the next call reuses.
+func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
+	v, found, err := m.Get(k)
+	if err != nil {
+		return err
+	}
+	p := m.repr.borrow(v)
+	err = change(p, found)
+	if v = m.repr.giveBack(p); err != nil {
+		return err
+	}
+	return m.Put(k, v)
 }
 
 // PutAll puts all entries of a map. On an error some may have been put.
@@ -170,6 +191,9 @@ type mapCell[K comparable] struct {
 	key   mapKey[K]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
+	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
+	// position may belong to another map or another key by now.
+	lastRead int
 	// words are scratch buffers for comparing keys of at most 8 bytes.
 	words [2][8]byte
 	err   error

@@ -38,6 +38,27 @@ func (c *mapCell[K]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err e
 	return i, e, nil
 }
 
+// findAgain is find for a write. If the last Get found the same key, it needs no lookup.
+func (c *mapCell[K]) findAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+	i, c.lastRead = c.lastRead-1, 0
+	s, t, a := c.slot(p), &c.table, c.cur.Arena
+	if i < 0 || !c.f.Has(p) || i >= int(s.count) {
+		return c.find(p, k)
+	}
+	e = t.at(s, a, i)
+	at, same := unsafe.Add(e, t.key), false
+	switch {
+	case c.key.native:
+		same = *(*uint64)(at) == *(*uint64)(unsafe.Pointer(&k))
+	case c.key.text:
+		same = string(t.keyView(at, a)) == *(*string)(unsafe.Pointer(&k))
+	}
+	if same {
+		return i, e, nil
+	}
+	return c.find(p, k)
+}
+
 // read applies the TTL effects of reading e, the i-th entry: it removes an expired entry and, with
 // OnReadAndWrite, renews a live entry.
 func (c *mapCell[K]) read(s *slot, i int, e unsafe.Pointer) {

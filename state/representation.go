@@ -32,6 +32,8 @@ type representation[T any] struct {
 	fresh func(*T)
 	// scratch is where values are encoded, on the owner's goroutine only.
 	scratch []byte
+	// spare is a zero variable for the next Update, or nil.
+	spare *T
 }
 
 // newRepresentation chooses the representation of T. A non-nil c overrides the default.
@@ -196,6 +198,23 @@ func (f *representation[T]) input(b []byte) []byte {
 		return bytes.Clone(b)
 	}
 	return b
+}
+
+// borrow returns a variable that holds v. It allocates only for the first call and for nested calls.
+func (f *representation[T]) borrow(v T) *T {
+	p := f.spare
+	if f.spare = nil; p == nil {
+		p = new(T)
+	}
+	*p = v
+	return p
+}
+
+// giveBack ends the use of a borrowed variable and returns its value.
+func (f *representation[T]) giveBack(p *T) (v T) {
+	v, *p = *p, v
+	f.spare = p
+	return v
 }
 
 // get reads the value that a slot holds.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -95,6 +96,10 @@ func (s *valueSubject[T]) op(t *testing.T, r *rand.Rand, key int, now int64) {
 	case 1, 2:
 		s.read(t, key, now)
 	default:
+		if s.reduce == nil && r.IntN(2) == 0 {
+			s.update(t, r, key, now)
+			return
+		}
 		if s.reduce == nil {
 			ok(t, s.h.Set(v))
 			s.model[key] = timed[T]{v, now}
@@ -104,6 +109,30 @@ func (s *valueSubject[T]) op(t *testing.T, r *rand.Rand, key int, now int64) {
 		if m, has := s.model[key]; has && !s.dead(m.at, now) {
 			v = s.reduce(m.v, v)
 		}
+		s.model[key] = timed[T]{v, now}
+	}
+}
+
+var errChange = errors.New("the change fails")
+
+// update calls Update with a function that sometimes uses the same state, and sometimes fails.
+func (s *valueSubject[T]) update(t *testing.T, r *rand.Rand, key int, now int64) {
+	m, has := s.model[key]
+	if has && s.dead(m.at, now) {
+		m = timed[T]{}
+	} else if has && s.onRead {
+		s.model[key] = timed[T]{m.v, now}
+	}
+	v, want := s.gen(r), []error{errChange, nil, nil}[r.IntN(3)]
+	equals(t, "error", s.h.Update(func(p *T) error {
+		equals(t, "old value", *p, m.v)
+		*p = v
+		if r.IntN(2) == 0 {
+			s.op(t, r, key, now)
+		}
+		return want
+	}), want)
+	if want == nil {
 		s.model[key] = timed[T]{v, now}
 	}
 }
@@ -232,6 +261,23 @@ func (s *mapSubject[K, V]) op(t *testing.T, r *rand.Rand, key int, now int64) {
 		equals(t, "value", got, e.v)
 		if has && s.onRead {
 			m[k] = timed[V]{e.v, now}
+		}
+	case n >= 80: // Update, with a function that sometimes uses the same map, and sometimes fails
+		if has && s.onRead {
+			m[k] = timed[V]{e.v, now}
+		}
+		want := []error{errChange, nil, nil}[r.IntN(3)]
+		equals(t, "error", s.h.Update(k, func(p *V, found bool) error {
+			equals(t, "found", found, has)
+			equals(t, "old value", *p, e.v)
+			*p = v
+			for range r.IntN(3) {
+				s.op(t, r, key, now)
+			}
+			return want
+		}), want)
+		if want == nil {
+			m[k] = timed[V]{v, now}
 		}
 	case n < 55:
 		found, err := s.h.Contains(k)

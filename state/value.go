@@ -42,6 +42,26 @@ func (v *Value[T]) Set(value T) error {
 	return v.c.set(value)
 }
 
+// Update calls change with the value, the zero T if there is none, and stores the changed value. It
+// has the effects of Get followed by Set, also on a time to live. If change returns an error, Update
+// stores nothing and returns that error.
+//
+// change works on a copy, so it may use any state. Until Update returns, this state has its old
+// value, and Update overwrites what change writes to it. change may keep *value and everything that
+// it refers to, but not the pointer itself, which the next call reuses.
+func (v *Value[T]) Update(change func(value *T) error) error {
+	value, err := v.Get()
+	if err != nil {
+		return err
+	}
+	p := v.c.repr.borrow(value)
+	err = change(p)
+	if value = v.c.repr.giveBack(p); err != nil {
+		return err
+	}
+	return v.Set(value)
+}
+
 // Clear removes the value.
 func (v *Value[T]) Clear() error { return v.c.base.remove() }
 
