@@ -131,15 +131,10 @@ func (t *byteString) drop(a *memory.Arena) {
 	}
 }
 
-// maxTouch is the number of bytes of a block that are prefetched at most. The processor prefetches
-// the rest of a longer block by itself while it is read in order.
-const maxTouch = 512
-
-// touch prefetches the block, if there is one.
-func (t *byteString) touch(v memory.View) byte {
-	// A block may hold no bytes after close.
-	if t.long() && t.len() > 0 {
-		return v.TouchAll(t.handle(), min(t.len(), maxTouch))
+// span returns the bytes in the block, if there is one.
+func (t *byteString) span() memory.Span {
+	if t.long() {
+		return memory.Span{Block: t.handle(), Len: t.len()}
 	}
-	return t[0]
+	return memory.Span{}
 }

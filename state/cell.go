@@ -34,6 +34,12 @@ func (c *cell) current() (unsafe.Pointer, error) {
 	return nil, ErrNoKey
 }
 
+// prefetch sets the field's Span and Touch functions.
+func (c *cell) prefetch(span func(p unsafe.Pointer, frozen bool) memory.Span) {
+	c.f.Span = span
+	c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.f.TouchSpans([]unsafe.Pointer{p}, v) }
+}
+
 // reset clears the field of an entry that is about to be loaded.
 func (c *cell) reset(p unsafe.Pointer, a *memory.Arena) {
 	if c.f.Has(p) {
@@ -90,7 +96,7 @@ func (c *singleCell) adopt(place placement, values converter) {
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Convert = c.convert
 	if c.place.class != inline {
-		c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.place.touch(c.slot(p), v) }
+		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.place.span(c.slot(p)) })
 	}
 	if c.place.class == block {
 		c.f.Block, c.f.BlockAt = c.place.mem, c.at

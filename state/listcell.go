@@ -56,7 +56,8 @@ func (c *listCell) adopt(place placement, values converter) {
 	c.plain = !c.raw || c.place.layout.Plain() && c.head+c.place.layout.Size() == c.stride
 	c.f.Format = c.place.format
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
-	c.f.Append, c.f.Load, c.f.Clear, c.f.Touch = c.appendTo, c.load, c.clear, c.touch
+	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
+	c.prefetch(c.span)
 	c.f.Convert = c.convert
 }
 

@@ -84,15 +84,11 @@ func putTime(e unsafe.Pointer, at int64) {
 	binary.LittleEndian.PutUint64(unsafe.Slice((*byte)(e), timeSize), uint64(at))
 }
 
-// touch prefetches what an append needs: the start of the block, whose header holds the capacity,
-// and the end of the last element.
-func (c *listCell) touch(p unsafe.Pointer, v memory.View) byte {
+// span returns what an append needs: the start of the block, whose header holds the capacity, and
+// the end of the last element. A snapshot reads the whole list.
+func (c *listCell) span(p unsafe.Pointer, frozen bool) memory.Span {
 	s := c.slot(p)
-	if s.used == 0 {
-		return 0 // elements may take no bytes
-	}
-	b := v.Bytes(s.block, int(s.used))
-	return b[0] + b[len(b)-1]
+	return memory.Span{Block: s.block, Len: int(s.used), Ends: !frozen}
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and

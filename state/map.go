@@ -214,7 +214,8 @@ func (c *mapCell[K]) adopt(place placement, values converter) {
 	c.f.Format, c.f.Key = c.place.format, c.key.format
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
-	c.f.Touch, c.f.Convert = c.touch, c.convert
+	c.f.Convert = c.convert
+	c.prefetch(c.span)
 	if c.ttl.on() {
 		c.f.Expire = c.expire
 		c.f.Prune = c.ttl.pruneElements(c.key.size, c.place.format.Size)

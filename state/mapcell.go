@@ -172,16 +172,16 @@ func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	s.sweep = s.sweep&pagedBit | uint32(at)
 }
 
-// touch prefetches each cache line of a small map. In a larger map, the lines that will be needed
-// depend on a map key that is not known yet, except for the header of the index.
-func (c *mapCell[K]) touch(p unsafe.Pointer, v memory.View) byte {
+// span returns all of a small map. In a larger map, the cache lines that will be needed depend on a
+// map key that is not known yet, except for the header of the index.
+func (c *mapCell[K]) span(p unsafe.Pointer, frozen bool) memory.Span {
 	switch s := c.slot(p); {
 	case s.index == 0:
-		return v.TouchAll(s.entries, min(small+int(s.count)*int(c.table.stride), maxTouch))
-	case v.Frozen():
-		return 0
+		return memory.Span{Block: s.entries, Len: small + int(s.count)*int(c.table.stride)}
+	case frozen:
+		return memory.Span{}
 	default:
-		return v.Bytes(s.index, 1)[0]
+		return memory.Span{Block: s.index, Len: 1}
 	}
 }
 

@@ -136,12 +136,10 @@ func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 	return err
 }
 
-// touch prefetches the memory that the slot refers to. For a block it loads both the first and the
-// last byte, because the processor fetches cache lines in pairs.
-func (f *placement) touch(p unsafe.Pointer, v memory.View) byte {
+// span returns the arena memory that a slot refers to. The slot must not be inline.
+func (f *placement) span(p unsafe.Pointer) memory.Span {
 	if f.class == block {
-		b := v.Bytes(*(*memory.Handle)(p), int(f.mem))
-		return b[0] + b[len(b)-1]
+		return memory.Span{Block: *(*memory.Handle)(p), Len: int(f.mem)}
 	}
-	return byteStringAt(p).touch(v)
+	return byteStringAt(p).span()
 }

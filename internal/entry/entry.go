@@ -93,6 +93,9 @@ type Field struct {
 	// BlockAt in the field. The backend may then prefetch the block itself; without a call per
 	// entry, more cache misses overlap.
 	Block, BlockAt uintptr
+	// Span, if not nil, returns what Touch prefetches, without reading the arena. The backend may
+	// then call TouchSpans for many entries. frozen is true if p belongs to a snapshot.
+	Span func(p unsafe.Pointer, frozen bool) memory.Span
 }
 
 // Cursor points at the current entry. The backend sets P before each call of user code, and the
@@ -139,6 +142,22 @@ func (f *Field) Has(p unsafe.Pointer) bool { return *Bits(p)&f.Bit != 0 }
 
 // At returns the address of the field's bytes in the entry.
 func (f *Field) At(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(p, f.Off) }
+
+// TouchSpans prefetches the Span of each entry in which the field is present.
+func (f *Field) TouchSpans(entries []unsafe.Pointer, v memory.View) (sum byte) {
+	var room [128]memory.Span
+	spans := room[:0]
+	for _, p := range entries {
+		if !f.Has(p) {
+			continue
+		}
+		if spans = append(spans, f.Span(p, v.Frozen())); len(spans) == len(room) {
+			sum += v.TouchSpans(spans)
+			spans = room[:0]
+		}
+	}
+	return sum + v.TouchSpans(spans)
+}
 
 // HeaderSize is the size in bytes of the hash and bits that precede the key.
 const HeaderSize = 8

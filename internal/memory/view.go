@@ -103,18 +103,47 @@ func (v View) Touch(blocks []Handle, n uintptr) (sum byte) {
 	return sum
 }
 
-// TouchAll prefetches every cache line of the first n bytes of a block, and returns the sum of the
-// bytes that it loads. n must be at least 1. The first line also holds the block's header.
-func (v View) TouchAll(h Handle, n int) byte {
-	const line = 64
-	b := v.Bytes(h, n)
-	sum := b[n-1]
-	for at := 0; at < len(b); at += line {
-		sum += b[at]
-	}
-	return sum
-}
-
 // Frozen reports whether the view belongs to a snapshot. Such a view must not read bytes that the
 // arena's owner changes in place.
 func (v View) Frozen() bool { return v.seq != 0 }
+
+// Span is the first Len bytes of a block. It is empty if Len is 0.
+type Span struct {
+	Len   int
+	Block Handle
+	// Ends is true if only the first and the last byte are needed.
+	Ends bool
+}
+
+// TouchSpans prefetches spans and returns the sum of the bytes that it loads. The first cache line
+// of a span also holds the block's header. Of a long span it loads only the start; the processor
+// prefetches the rest by itself while it is read in order.
+//
+// The addresses are collected first, so that the loop of loads does nothing else and the most cache
+// misses overlap.
+func (v View) TouchSpans(spans []Span) (sum byte) {
+	const line, most = 64, 512
+	var room [256]*byte
+	for len(spans) > 0 {
+		lines := room[:0]
+		for ; len(spans) > 0 && len(lines)+most/line < len(room); spans = spans[1:] {
+			s := spans[0]
+			if s.Len == 0 {
+				continue
+			}
+			n, step := min(s.Len, most), line
+			if s.Ends {
+				n, step = s.Len, s.Len
+			}
+			b := v.Bytes(s.Block, n)
+			for at := 0; at < n; at += step {
+				lines = append(lines, &b[at])
+			}
+			lines = append(lines, &b[n-1])
+		}
+		for _, p := range lines {
+			sum += *p
+		}
+	}
+	return sum
+}

@@ -85,6 +85,9 @@ func (c *core) touchFields() {
 
 // touchField prefetches the arena blocks of one field of the entries.
 func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum byte) {
+	if f.Span != nil && f.Block == 0 {
+		return f.TouchSpans(entries, v)
+	}
 	var room [prefetchEntries]memory.Handle
 	blocks := room[:0]
 	for _, p := range entries {
