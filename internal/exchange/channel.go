@@ -20,24 +20,37 @@ const (
 	overdraftRecords = (Bound + Overdraft) * 256
 )
 
+// The memory of an edge grows with the number of its subtasks, not with the number of its
+// channels. The channels of a subtask share the memory of subtaskBatches full batches, which
+// includes the batch that the producer is filling for each. A wide edge first queues fewer
+// batches per channel, and then smaller ones.
+const (
+	subtaskBatches = 32
+	// minDepth lets the producer go on while one batch waits for the consumer.
+	minDepth = 2
+	// minCapacity is the number of records below which a smaller batch saves little memory.
+	minCapacity = 8
+)
+
 // Channel is a queue from one upstream subtask to one downstream subtask: the
 // producer's end is a stage.Channel, the consumer's a stage.Input.
 //
-// A channel has room if it holds fewer than Bound elements and the consumer's
-// intake is not full. A channel without records ignores the intake, so other
-// producers cannot starve this one, and a producer without room is always woken
-// by a Poll of its own channel.
+// A channel has room if it holds fewer than Bound elements, fewer than depth of them
+// are batches, and the consumer's intake is not full. A channel without records ignores
+// the intake, so other producers cannot starve this one, and a producer without room is
+// always woken by a Poll of its own channel.
 type Channel struct {
 	producer, consumer *stage.Waker
 	intake             *stage.Intake
 	abort              <-chan struct{}
+	width, depth       int
 
 	mu   sync.Mutex
 	ring []stage.Element
 	head int
 	n    int
-	// records is the number of records in the ring.
-	records int
+	// batches and records count the data in the ring.
+	batches, records int
 	// refused is true from a HasRoom that returned false until the producer is woken.
 	refused bool
 	// throttled is the next result of Throttled.
@@ -49,9 +62,21 @@ type Channel struct {
 
 // New returns a channel. It wakes producer when there is room again, and consumer when there is
 // something to read. intake belongs to the consumer. Closing abort unblocks Push.
-func New(producer, consumer *stage.Waker, intake *stage.Intake, abort <-chan struct{}) *Channel {
+//
+// width, at least 1, is the number of channels that share the memory of one subtask: the
+// channels of the edge per subtask of the side that has more subtasks.
+func New(producer, consumer *stage.Waker, intake *stage.Intake, width int, abort <-chan struct{}) *Channel {
 	intake.AddQueue()
-	return &Channel{producer: producer, consumer: consumer, intake: intake, abort: abort, ring: make([]stage.Element, 2*Bound)}
+	depth := min(max(subtaskBatches/width-1, minDepth), Bound)
+	return &Channel{
+		producer: producer, consumer: consumer, intake: intake, abort: abort,
+		width: width, depth: depth, ring: make([]stage.Element, 2*depth),
+	}
+}
+
+// BatchCapacity implements stage.Channel.
+func (c *Channel) BatchCapacity(full int) int {
+	return min(max(full*subtaskBatches/(c.width*(c.depth+1)), minCapacity), full)
 }
 
 // Push implements stage.Channel. If the overdraft is exhausted, pushing data blocks until the
@@ -78,7 +103,7 @@ func (c *Channel) Push(e stage.Element) {
 	c.ring[(c.head+c.n)%len(c.ring)] = e
 	c.n++
 	if e.Kind == stage.Data {
-		c.count(e.Batch.Len())
+		c.count(1, e.Batch.Len())
 	}
 	c.mu.Unlock()
 	c.consumer.Wake()
@@ -104,7 +129,7 @@ func (c *Channel) hasRoom() bool {
 		c.throttled = true
 		return false
 	}
-	return c.n < Bound
+	return c.n < Bound && c.batches < c.depth
 }
 
 // Throttled implements stage.Channel.
@@ -116,7 +141,8 @@ func (c *Channel) Throttled() bool {
 	return throttled
 }
 
-func (c *Channel) count(records int) {
+func (c *Channel) count(batches, records int) {
+	c.batches += batches
 	c.records += records
 	c.intake.Queued(records)
 }
@@ -144,7 +170,7 @@ func (c *Channel) Poll() (stage.Element, bool) {
 	c.head = (c.head + 1) % len(c.ring)
 	c.n--
 	if e.Kind == stage.Data {
-		c.count(-e.Batch.Len())
+		c.count(-1, -e.Batch.Len())
 	}
 	room := c.refused && c.hasRoom()
 	c.refused = c.refused && !room

@@ -15,7 +15,7 @@ func batch(n int64, records int) stage.Element {
 }
 
 func TestOrderAndRoom(t *testing.T) {
-	c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, nil)
+	c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
 	for i := range int64(Bound) {
 		if !c.HasRoom() {
 			t.Fatalf("no room after %d of %d elements", i, Bound)
@@ -44,7 +44,7 @@ func TestOrderAndRoom(t *testing.T) {
 
 func TestWakeUps(t *testing.T) {
 	p, q := stage.NewWaker(), stage.NewWaker()
-	c := New(p, q, &stage.Intake{}, nil)
+	c := New(p, q, &stage.Intake{}, 1, nil)
 	q.PrepareWait()
 	c.Push(data(0))
 	<-q.C
@@ -68,7 +68,7 @@ func TestWakeUps(t *testing.T) {
 func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abort := make(chan struct{})
-		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, abort)
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, abort)
 		for i := range int64(Bound + Overdraft) {
 			c.Push(batch(i, 256))
 		}
@@ -104,7 +104,7 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 	var intake stage.Intake
 	producer := stage.NewWaker()
-	a, b := New(producer, stage.NewWaker(), &intake, nil), New(stage.NewWaker(), stage.NewWaker(), &intake, nil)
+	a, b := New(producer, stage.NewWaker(), &intake, 1, nil), New(stage.NewWaker(), stage.NewWaker(), &intake, 1, nil)
 	b.Push(batch(0, 100))
 	if b.HasRoom() || !a.HasRoom() {
 		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
@@ -120,7 +120,7 @@ func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 
 func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // A Push that waits is a deadlock.
-		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, nil)
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
 		for i := range int64(1000) {
 			c.Push(batch(i, 1))
 		}
@@ -128,4 +128,24 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 			t.Errorf("in an overdraft room is %t and the batch limit is %d", c.HasRoom(), c.BatchLimit())
 		}
 	})
+}
+
+func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
+	producer := stage.NewWaker()
+	c := New(producer, stage.NewWaker(), &stage.Intake{}, 64, nil)
+	c.Push(data(0))
+	c.Push(stage.Element{Kind: stage.Watermark})
+	if !c.HasRoom() {
+		t.Fatal("a watermark takes the place of a batch")
+	}
+	c.Push(data(1))
+	producer.PrepareWait()
+	if c.HasRoom() {
+		t.Fatal("room for a third batch")
+	}
+	c.Poll()
+	<-producer.C
+	if !c.HasRoom() {
+		t.Fatal("no room after a batch was taken")
+	}
 }

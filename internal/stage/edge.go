@@ -65,8 +65,8 @@ func (e HashEdge[K, T]) NewWriter(_ graph.Partition, targets []Channel, _, maxPa
 	return &hashWriter[K, T]{
 		channels: targets, key: e.Key, hasher: h,
 		table: keygroup.Table(len(targets), maxParallelism), groups: maxParallelism,
-		open: make([]*KeyedRows[K, T], len(targets)), free: &freeList[KeyedRows[K, T]]{pointers: hasPointers[T]() || hasPointers[K]()},
-		limit: BatchLimit[T](),
+		open: make([]*KeyedRows[K, T], len(targets)), limit: targets[0].BatchCapacity(BatchLimit[T]()),
+		free: &freeList[KeyedRows[K, T]]{pointers: hasPointers[T]() || hasPointers[K](), max: freeLimit(targets)},
 	}, nil
 }
 
@@ -157,7 +157,8 @@ type SpreadEdge[T any] struct{}
 func (SpreadEdge[T]) NewWriter(p graph.Partition, targets []Channel, subtask, _ int) (Writer, error) {
 	return &spreadWriter[T]{
 		channels: targets, partition: p, next: subtask % len(targets),
-		free: &freeList[Rows[T]]{pointers: hasPointers[T]()}, limit: BatchLimit[T](),
+		free:  &freeList[Rows[T]]{pointers: hasPointers[T](), max: freeLimit(targets)},
+		limit: targets[0].BatchCapacity(BatchLimit[T]()),
 	}, nil
 }
 

@@ -11,10 +11,11 @@ import (
 // recordingChannel is a channel that records the pushed elements.
 type recordingChannel struct{ elements []Element }
 
-func (l *recordingChannel) Push(e Element)  { l.elements = append(l.elements, e) }
-func (l *recordingChannel) BatchLimit() int { return batchMax }
-func (l *recordingChannel) Throttled() bool { return false }
-func (l *recordingChannel) HasRoom() bool   { return len(l.elements) < 3 }
+func (l *recordingChannel) Push(e Element)             { l.elements = append(l.elements, e) }
+func (l *recordingChannel) BatchLimit() int            { return batchMax }
+func (l *recordingChannel) BatchCapacity(full int) int { return full }
+func (l *recordingChannel) Throttled() bool            { return false }
+func (l *recordingChannel) HasRoom() bool              { return len(l.elements) < 3 }
 
 func lines(n int) ([]*recordingChannel, []Channel) {
 	ls, cs := make([]*recordingChannel, n), make([]Channel, n)

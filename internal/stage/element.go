@@ -80,6 +80,10 @@ type Channel interface {
 	// then returns false.
 	Push(Element)
 	HasRoom() bool
+	// BatchCapacity is the number of records for which the producer allocates a batch: at least
+	// one, and at most full, the size of a full batch. It is constant, and the same for all
+	// channels of a writer.
+	BatchCapacity(full int) int
 	// BatchLimit is the largest number of records that the consumer currently wants in
 	// one batch, at least one.
 	BatchLimit() int

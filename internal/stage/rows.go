@@ -105,6 +105,8 @@ func (b *KeyedRows[K, T]) Recycle() {
 type freeList[B any] struct {
 	mu   sync.Mutex
 	free []*B
+	// max bounds the length of free.
+	max int
 	// pointers is true if records or keys contain pointers, which an unused batch must not keep
 	// alive.
 	pointers bool
@@ -131,8 +133,9 @@ func pointersIn(t reflect.Type) bool {
 	}
 }
 
-// freeMax bounds what a list keeps after a burst.
-const freeMax = 256
+// freeLimit bounds the batches that a writer keeps after a burst. It covers the few batches
+// that circulate in each channel of a wide edge, so that the steady state allocates nothing.
+func freeLimit(targets []Channel) int { return max(256, 4*len(targets)) }
 
 func (l *freeList[B]) take() *B {
 	l.mu.Lock()
@@ -148,7 +151,7 @@ func (l *freeList[B]) take() *B {
 
 func (l *freeList[B]) put(b *B) {
 	l.mu.Lock()
-	if len(l.free) < freeMax {
+	if len(l.free) < l.max {
 		l.free = append(l.free, b)
 	}
 	l.mu.Unlock()

@@ -63,8 +63,8 @@ func (r *region) wire(out *wiring, from *worker.Restored) error {
 	ctx := r.ctx
 	return wirer{
 		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.regionRun}, paced: true,
-		newQueue: func(producer, consumer *worker.SubtaskConfig) queue {
-			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, ctx.Done())
+		newQueue: func(producer, consumer *worker.SubtaskConfig, width int) queue {
+			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, width, ctx.Done())
 		},
 	}.wire(ctx, r.Tasks, out)
 }

@@ -110,7 +110,7 @@ func (s *Stepped) open(g *graph.Graph) error {
 		return err
 	}
 	out := newWiring(plan)
-	newQueue := func(_, _ *worker.SubtaskConfig) queue { return &fifo{} }
+	newQueue := func(_, _ *worker.SubtaskConfig, _ int) queue { return &fifo{} }
 	if err := (wirer{worker: w, from: restored, reporter: steppedReporter{s}, newQueue: newQueue}).wire(s.ctx, out.ids, out); err != nil {
 		return err
 	}
@@ -288,6 +288,9 @@ func (f *fifo) HasRoom() bool { return true }
 
 // BatchLimit implements stage.Channel.
 func (f *fifo) BatchLimit() int { return math.MaxInt }
+
+// BatchCapacity implements stage.Channel.
+func (f *fifo) BatchCapacity(full int) int { return full }
 
 // Throttled implements stage.Channel.
 func (f *fifo) Throttled() bool { return false }

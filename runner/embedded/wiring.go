@@ -92,8 +92,8 @@ type wirer struct {
 	worker   *worker.Worker
 	from     *worker.Restored
 	reporter worker.Reporter
-	// newQueue creates the queue from a producer to a consumer.
-	newQueue func(producer, consumer *worker.SubtaskConfig) queue
+	// newQueue creates the queue from a producer to a consumer. See exchange.New for width.
+	newQueue func(producer, consumer *worker.SubtaskConfig, width int) queue
 	// paced is true if the sizes of batches may depend on time.
 	paced bool
 }
@@ -151,6 +151,10 @@ func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.Subta
 	if !ok {
 		return fmt.Errorf("edge %s -> %s has no writer", e.Producer.ID, e.Consumer.ID)
 	}
+	width := min(e.From.Parallelism, e.To.Parallelism)
+	if e.Partition == graph.Forward {
+		width = 1
+	}
 	for p := range e.From.Parallelism {
 		producer := configs[stage.TaskID{Stage: e.From.ID, Subtask: p}]
 		if producer == nil {
@@ -162,7 +166,7 @@ func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.Subta
 				continue
 			}
 			consumer := configs[stage.TaskID{Stage: e.To.ID, Subtask: c}]
-			q := w.newQueue(producer, consumer)
+			q := w.newQueue(producer, consumer, width)
 			targets = append(targets, q)
 			consumer.Inputs, consumer.Second = append(consumer.Inputs, q), append(consumer.Second, e.Edge.Second)
 		}
