@@ -1,6 +1,8 @@
 package stage
 
 import (
+	"unsafe"
+
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
 )
@@ -62,26 +64,43 @@ func (e HashEdge[K, T]) NewWriter(_ graph.Partition, targets []Channel, _, maxPa
 	if err != nil {
 		return nil, err
 	}
-	return &hashWriter[K, T]{
+	w := &hashWriter[K, T]{
 		channels: targets, key: e.Key, hasher: h,
-		table: keygroup.Table(len(targets), maxParallelism), groups: maxParallelism,
+		lanes: make([]lane, len(targets)), laneOf: make([]*lane, maxParallelism),
 		open: make([]*KeyedRows[K, T], len(targets)), limit: targets[0].BatchCapacity(BatchLimit[T]()),
 		free: &freeList[KeyedRows[K, T]]{pointers: hasPointers[T]() || hasPointers[K](), max: freeLimit(targets)},
-	}, nil
+	}
+	for group, t := range keygroup.Table(len(targets), maxParallelism) {
+		w.laneOf[group], w.lanes[t].target = &w.lanes[t], int(t)
+	}
+	return w, nil
 }
 
 type hashWriter[K comparable, T any] struct {
 	channels
 	key    func(T) K
 	hasher keygroup.Hasher[K]
-	table  []uint16 // key group -> target
-	groups int
+	// open and lanes are indexed by target, and laneOf by key group.
 	open   []*KeyedRows[K, T]
+	lanes  []lane
+	laneOf []*lane
 	free   *freeList[KeyedRows[K, T]]
+	// limit is the capacity of a batch.
 	limit  int
 	keys   []K
 	hashes []uint32
-	group  []uint16
+	groups []uint16
+}
+
+// lane is the write position in the open batch of one target. The columns of the batch get their
+// length when it is pushed.
+type lane struct {
+	// vals, times, keys and hashes point to the first element of each column.
+	vals, times, keys, hashes unsafe.Pointer
+	// The batch holds n records and is pushed at limit, which is at most the capacity of the
+	// columns. Both are 0 if no batch is open.
+	n, limit uintptr
+	target   int
 }
 
 func (w *hashWriter[K, T]) Receiver() any { return w }
@@ -90,56 +109,86 @@ func (w *hashWriter[K, T]) Receiver() any { return w }
 func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 	n := len(b.Vals)
 	if cap(w.keys) < n {
-		w.keys, w.hashes, w.group = make([]K, n), make([]uint32, n), make([]uint16, n)
+		w.keys, w.hashes, w.groups = make([]K, n), make([]uint32, n), make([]uint16, n)
 	}
-	keys, hashes, group := w.keys[:n], w.hashes[:n], w.group[:n]
-	for i := range b.Vals {
-		keys[i] = w.key(b.Vals[i])
-	}
-	w.hasher.HashAll(keys, hashes)
-	keygroup.Groups(hashes, w.groups, group)
-	times, table := b.Times[:n], w.table
-	for i, h := range hashes {
-		t := int(table[group[i]])
-		o := w.open[t]
-		if o == nil {
-			o = w.begin(t)
-		}
-		o.Vals = append(o.Vals, b.Vals[i])
-		o.Times = append(o.Times, times[i])
-		o.Keys = append(o.Keys, keys[i])
-		o.Hashes = append(o.Hashes, h)
-		if len(o.Vals) == o.limit {
-			w.push(t)
+	w.keys, w.hashes, w.groups = w.keys[:n], w.hashes[:n], w.groups[:n]
+	w.extractKeys(b.Vals)
+	w.hasher.HashAll(w.keys, w.hashes)
+	keygroup.Groups(w.hashes, len(w.laneOf), w.groups)
+	for i := 0; i < n; {
+		var l *lane
+		switch i, l = w.scatter(b, i); {
+		case l == nil:
+		case l.limit == 0:
+			w.begin(l)
+		default:
+			w.push(l)
 		}
 	}
 	if w.free.pointers {
-		clear(keys)
+		clear(w.keys)
 	}
 	return nil
 }
 
-func (w *hashWriter[K, T]) begin(t int) *KeyedRows[K, T] {
+// extractKeys is a function of its own so that few registers are restored after each call of key.
+//
+//go:noinline
+func (w *hashWriter[K, T]) extractKeys(vals []T) {
+	key, keys := w.key, w.keys[:len(vals)]
+	for i := range vals {
+		keys[i] = key(vals[i])
+	}
+}
+
+// scatter copies the records of b, starting at from, into their lanes. It stops at a lane that has
+// no open batch or has become full, and returns that lane and the first record that it has not
+// copied. The loop calls nothing, so that its variables stay in registers.
+func (w *hashWriter[K, T]) scatter(b *Rows[T], from int) (next int, stopped *lane) {
+	vals, laneOf := b.Vals, w.laneOf
+	times, keys, hashes, groups := b.Times[:len(vals)], w.keys[:len(vals)], w.hashes[:len(vals)], w.groups[:len(vals)]
+	for i := uint(from); i < uint(len(vals)); i++ {
+		l := laneOf[groups[i]]
+		n := l.n
+		if n >= l.limit {
+			return int(i), l
+		}
+		l.n = n + 1
+		*(*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0]))) = vals[i]
+		*(*int64)(unsafe.Add(l.times, n*8)) = times[i]
+		*(*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0]))) = keys[i]
+		*(*uint32)(unsafe.Add(l.hashes, n*4)) = hashes[i]
+		if n+1 == l.limit {
+			return int(i) + 1, l
+		}
+	}
+	return len(vals), nil
+}
+
+func (w *hashWriter[K, T]) begin(l *lane) {
 	o := w.free.take()
 	if o == nil {
 		o = &KeyedRows[K, T]{freeList: w.free, Keys: make([]K, 0, w.limit), Hashes: make([]uint32, 0, w.limit)}
 		o.Vals, o.Times = make([]T, 0, w.limit), make([]int64, 0, w.limit)
 	}
-	o.limit = min(w.limit, w.channels[t].BatchLimit())
-	w.open[t] = o
-	return o
+	w.open[l.target] = o
+	l.vals, l.times = unsafe.Pointer(unsafe.SliceData(o.Vals)), unsafe.Pointer(unsafe.SliceData(o.Times))
+	l.keys, l.hashes = unsafe.Pointer(unsafe.SliceData(o.Keys)), unsafe.Pointer(unsafe.SliceData(o.Hashes))
+	l.limit = uintptr(min(cap(o.Vals), cap(o.Times), cap(o.Keys), cap(o.Hashes), w.channels[l.target].BatchLimit()))
 }
 
-func (w *hashWriter[K, T]) push(t int) {
+func (w *hashWriter[K, T]) push(l *lane) {
+	t, n := l.target, l.n
 	o := w.open[t]
-	w.open[t] = nil
+	o.Vals, o.Times, o.Keys, o.Hashes = o.Vals[:n], o.Times[:n], o.Keys[:n], o.Hashes[:n]
+	w.open[t], *l = nil, lane{target: t}
 	w.channels[t].Push(Element{Kind: Data, Batch: o})
 }
 
 func (w *hashWriter[K, T]) Flush() {
 	for t, o := range w.open {
 		if o != nil {
-			w.push(t)
+			w.push(&w.lanes[t])
 		}
 	}
 }

@@ -44,8 +44,6 @@ type KeyedRows[K comparable, T any] struct {
 	Hashes []uint32
 
 	freeList *freeList[KeyedRows[K, T]]
-	// limit is the number of records at which the writer pushes the batch.
-	limit int
 }
 
 // KeyedReceiver takes the batches of a keyed input.
