@@ -1,6 +1,7 @@
 package keygroup
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"reflect"
 	"unsafe"
@@ -88,13 +89,9 @@ func (h Hasher[K]) HashAll(keys []K, out []uint32) {
 			out[i] = uint32(xxh3.HashString(s))
 		}
 	case mode8:
-		for i := range out {
-			out[i] = hash8(load8(unsafe.Add(p, i*8)))
-		}
+		hashAll8(unsafe.Slice((*[8]byte)(p), len(keys)), out)
 	case mode4:
-		for i := range out {
-			out[i] = hash4(load4(unsafe.Add(p, i*4)))
-		}
+		hashAll4(unsafe.Slice((*[4]byte)(p), len(keys)), out)
 	default:
 		for i := range keys {
 			out[i] = h.Hash(keys[i])
@@ -109,17 +106,23 @@ func (h Hasher[K]) encoded(p unsafe.Pointer) uint32 {
 	return uint32(xxh3.Hash(h.plan.append(buf[:0], p)))
 }
 
-// load8 and load4 read little-endian words of any alignment.
-func load8(p unsafe.Pointer) uint64 {
-	b := (*[8]byte)(p)
-	return uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 |
-		uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56
+func hashAll8(keys [][8]byte, out []uint32) {
+	out = out[:len(keys)]
+	for i := range keys {
+		out[i] = hash8(binary.LittleEndian.Uint64(keys[i][:]))
+	}
 }
 
-func load4(p unsafe.Pointer) uint32 {
-	b := (*[4]byte)(p)
-	return uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16 | uint32(b[3])<<24
+func hashAll4(keys [][4]byte, out []uint32) {
+	out = out[:len(keys)]
+	for i := range keys {
+		out[i] = hash4(binary.LittleEndian.Uint32(keys[i][:]))
+	}
 }
+
+// load8 and load4 read little-endian words of any alignment.
+func load8(p unsafe.Pointer) uint64 { return binary.LittleEndian.Uint64((*[8]byte)(p)[:]) }
+func load4(p unsafe.Pointer) uint32 { return binary.LittleEndian.Uint32((*[4]byte)(p)[:]) }
 
 // The short form of XXH3-64, for inputs of 4 to 8 bytes, unseeded: flip is
 // the xor of two words of its secret, prime its multiplier.
