@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
@@ -59,10 +60,10 @@ func (c *core) locate(hashes []uint32) {
 	c.batch = resize(c.batch, len(hashes))
 	batch := c.batch[:len(hashes)]
 	keygroup.Groups(hashes, c.max, batch)
-	first := c.groups.First
+	tables, first, size := c.tables, c.groups.First, c.size
 	for i, h := range hashes {
-		t := &c.tables[int(batch[i])-first]
-		ptrs[i] = unsafe.Add(t.base, uintptr(t.home(h))*c.size)
+		t := &tables[int(batch[i])-first]
+		ptrs[i] = unsafe.Add(t.base, uintptr(t.home(h))*size)
 	}
 }
 
@@ -76,8 +77,14 @@ func (c *core) touch() {
 	c.sink = sum
 }
 
+// cachedArena is the number of live bytes up to which an arena stays in the CPU cache.
+const cachedArena = 128 << 10
+
 // touchFields prefetches the arena blocks of the batch's fields.
 func (c *core) touchFields() {
+	if c.arena.Live() <= cachedArena {
+		return
+	}
 	for _, f := range c.touched {
 		c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
 	}
@@ -106,18 +113,73 @@ func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum by
 }
 
 // probeWords advances ptrs from the home positions to the entries. It reports whether a table grew.
-// After a growth the home positions may be stale and are not read.
+//
+// Whether a key is at a given position cannot be predicted, so the keys are compared without
+// branches, one position per round. A key is in its table at most once, so any match is its entry.
+// The rounds end when they find little, and the remaining keys are looked up one by one, in order.
 func (c *core) probeWords(hashes []uint32) (grown bool) {
-	words := c.keys.words[:len(c.ptrs)]
-	for i, p := range c.ptrs {
-		if !grown && word(p) == words[i] && *entry.Bits(p)&entry.Used != 0 {
-			continue
+	c.unresolved = resize(c.unresolved, (len(c.ptrs)+63)/64)
+	before, left := len(c.ptrs), c.compareHomes()
+	for distance := uint32(1); left >= minRound && left <= before-before/4; distance++ {
+		before, left = left, c.compareAt(hashes, distance)
+	}
+	for w, set := range c.unresolved {
+		for ; set != 0; set &= set - 1 {
+			i := w*64 + bits.TrailingZeros64(set)
+			grown = c.findOrInsert(i, hashes[i]) || grown
 		}
-		grown = c.findOrInsert(i, hashes[i]) || grown
 	}
 	return grown
 }
 
+// minRound is the lowest number of keys that is worth a round of probeWords.
+const minRound = 8
+
+// lacksWord returns 0 if the position p holds the key, and otherwise 1.
+func lacksWord(p unsafe.Pointer, key uint64) uint64 {
+	diff := (word(p) ^ key) | uint64(^*entry.Bits(p)&entry.Used)
+	return (diff | -diff) >> 63
+}
+
+// compareHomes marks the keys that are not at their homes as unresolved, and returns their number.
+func (c *core) compareHomes() (left int) {
+	for w := range c.unresolved {
+		ptrs := c.ptrs[w*64 : min(w*64+64, len(c.ptrs))]
+		words := c.keys.words[w*64:][:len(ptrs)]
+		var set uint64
+		for i := len(ptrs) - 1; i >= 0; i-- {
+			set = 2*set + lacksWord(ptrs[i], words[i])
+		}
+		c.unresolved[w] = set
+		left += bits.OnesCount64(set)
+	}
+	return left
+}
+
+// compareAt moves each unresolved key to a distance from its home. It returns the number of keys
+// that are not there either. Like touch, it loads the last word of each position.
+func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
+	ptrs, words, batch := c.ptrs[:len(hashes)], c.keys.words[:len(hashes)], c.batch[:len(hashes)]
+	var sum uint64
+	for w, set := range c.unresolved {
+		var rest uint64
+		for ; set != 0; set &= set - 1 {
+			i := w*64 + bits.TrailingZeros64(set)
+			t := &c.tables[int(batch[i])-c.groups.First]
+			p := c.at(t, (t.home(hashes[i])+distance)&t.mask)
+			ptrs[i] = p
+			sum += *(*uint64)(unsafe.Add(p, c.size-8))
+			rest |= set & -set & -lacksWord(p, words[i])
+		}
+		c.unresolved[w] = rest
+		left += bits.OnesCount64(rest)
+	}
+	c.sink += sum
+	return left
+}
+
+// probeTexts and probeFixed are like probeWords, without rounds. After a growth the home positions
+// may be stale and are not read.
 func (c *core) probeTexts(hashes []uint32) (grown bool) {
 	texts := c.keys.texts[:len(c.ptrs)]
 	for i, p := range c.ptrs {

@@ -117,6 +117,8 @@ type core struct {
 	// batch holds the key group of each key of the batch.
 	batch []uint16
 	open  bool
+	// unresolved has a bit for each key of the batch whose entry probeWords has not found yet.
+	unresolved []uint64
 	// sink keeps the compiler from optimizing the touch loops away.
 	sink uint64
 	// empties are positions whose entry may be empty and then must be removed. sweep is where the
@@ -267,6 +269,10 @@ func (c *core) registerFields(fields []*entry.Field) error {
 
 // Seek makes the entry of the batch's key i the current entry.
 func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
+
+// Entries returns the entry that Seek makes current for each key of the batch. The caller must not
+// change the slice, which is valid until the batch ends.
+func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.ptrs }
 
 // Key returns the key of the current entry. There must be a current entry. The caller may keep the
 // key.
