@@ -87,11 +87,13 @@ func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) er
 	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
-	for i := range b.Vals {
+	vals := b.Vals
+	keys, times := b.Keys[:len(vals)], b.Times[:len(vals)]
+	for i := range vals {
 		o.Tick(i)
 		o.Seek(i)
-		o.ctx.key, o.ctx.time = b.Keys[i], b.Times[i]
-		if err := o.fn.Process(&o.ctx, b.Vals[i]); err != nil {
+		o.ctx.key, o.ctx.time = keys[i], times[i]
+		if err := o.fn.Process(&o.ctx, vals[i]); err != nil {
 			return o.FailKey(err)
 		}
 	}

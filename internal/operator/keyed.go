@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/backend/heap"
 	"github.com/weirstream/weir/internal/entry"
@@ -40,6 +41,11 @@ type Keyed[K comparable] struct {
 
 	config KeyedConfig[K]
 	store  *heap.Store[K]
+
+	// entries has the entry of each record of the current batch, and tick is the store's Tick. They
+	// keep Seek and Tick small enough to be inlined into the record loops.
+	entries []unsafe.Pointer
+	tick    func() (records int)
 
 	// timerKey is the key of the timer that fired last.
 	timerKey K
@@ -79,6 +85,7 @@ func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error
 	if k.store, err = openStore[K](c, &k.Cursor, config.States); err != nil {
 		return err
 	}
+	k.tick = k.store.Tick
 	if !config.Windowed {
 		k.guard = &timerGuard{limit: config.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
@@ -105,6 +112,7 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 
 func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
 	k.store.Bind(keys, hashes)
+	k.entries = k.store.Entries()
 	k.running = keyedCode
 }
 
@@ -112,18 +120,16 @@ func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
 // have a TTL calls it before Seek(i). The two are separate so that both are inlined.
 func (k *Keyed[K]) Tick(i int) {
 	if i == k.nextTick {
-		k.readClock()
+		k.nextTick += k.tick()
 	}
 }
 
-func (k *Keyed[K]) readClock() { k.nextTick += k.store.Tick() }
-
 // Seek makes the key of the batch's record i the current key.
-func (k *Keyed[K]) Seek(i int) { k.store.Seek(i) }
+func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.entries[i] }
 
 // EndBatch ends the batch. It need not be called after an error, which ends the task.
 func (k *Keyed[K]) EndBatch() {
-	k.running = noUserCode
+	k.running, k.entries = noUserCode, nil
 	k.store.Release()
 }
 
