@@ -204,6 +204,7 @@ func (p *partials) front(c *cache, r *run, i int) (bytesRef, error) {
 			last++
 		}
 		var later *bytesRef
+		budget := suffixBudget{left: minSuffixBytes}
 		for j := last; j >= i; j-- {
 			p.sum, p.empty = append(p.sum[:0], r.acc(j)...), false
 			if later != nil {
@@ -211,12 +212,38 @@ func (p *partials) front(c *cache, r *run, i int) (bytesRef, error) {
 					return bytesRef{}, err
 				}
 			}
+			if budget.spend(len(p.sum), r); budget.left < 0 && later != nil {
+				later.drop(r.arena)
+			}
 			later = &suffixes[(r.start(j)-origin)/p.slide]
 			p.store(later, r.arena)
 		}
-		c.front = window.Span{Start: start, End: end}
+		c.front = window.Span{}
+		if budget.left >= 0 { // Otherwise some suffixes are missing, and the next window builds its own.
+			c.front = window.Span{Start: start, End: end}
+		}
 	}
 	return suffixes[(start-origin)/p.slide], nil
+}
+
+// minSuffixBytes is the size up to which the suffixes of a key are always cached.
+const minSuffixBytes = 64 << 10
+
+// suffixBudget limits the suffixes to minSuffixBytes more than the size of the key's slices. With an
+// accumulator that grows with its records, every suffix would repeat a burst at the end of the chunk.
+type suffixBudget struct {
+	left int
+	// raised is true once left includes the size of the slices, which takes a pass over them.
+	raised bool
+}
+
+func (b *suffixBudget) spend(bytes int, r *run) {
+	if b.left -= bytes; b.left < 0 && !b.raised {
+		b.raised = true
+		for i := range r.n {
+			b.left += len(r.acc(i))
+		}
+	}
 }
 
 // buildMiddle merges the chunks of the middle.
@@ -288,7 +315,7 @@ func (p *partials) store(t *bytesRef, a *memory.Arena) {
 	switch {
 	case p.empty:
 		t.drop(a)
-	case t.block != 0 && n <= a.Cap(t.block):
+	case t.block != 0 && n <= a.Cap(t.block) && a.Cap(t.block) <= 4*n+256: // A block shrinks after a burst.
 		t.len = uint32(copy(a.Bytes(t.block, n), p.sum))
 	default:
 		t.drop(a)

@@ -255,6 +255,36 @@ func TestCacheIsInProportionToTheSlices(t *testing.T) {
 	}
 }
 
+func TestBurstIsNotCopiedIntoEverySuffix(t *testing.T) {
+	t.Parallel()
+	const burst = 1 << 20
+	w := window.Sliding(400*ms, ms)
+	k, plain := newKey(t, logConfig, w, 0), newKey(t, logConfig, w, 0)
+	plain.partials = nil
+	for ts := range int64(900) {
+		var results [2][]byte
+		for i, k := range []*key[[]byte]{k, plain} {
+			*k.At(ts) = []byte{byte(ts)}
+			if ts == 19 { // The last slide of a chunk.
+				*k.At(ts) = make([]byte, burst)
+			}
+			k.Keep()
+			if ts >= 399 {
+				acc, _, err := k.Window(w.Ending(ts + 1))
+				if err != nil {
+					t.Fatal(err)
+				}
+				results[i] = *acc
+			}
+			k.Expire(ts)
+		}
+		live := k.cur.Arena.Live()
+		if !bytes.Equal(results[0], results[1]) || live > 6*burst || ts == 899 && live > burst/4 {
+			t.Fatalf("at %d: results of %d and %d bytes, and %d bytes in the arena", ts, len(results[0]), len(results[1]), live)
+		}
+	}
+}
+
 // BenchmarkSlide adds the records of one slide and fires one window, for many keys in turn.
 func BenchmarkSlide(b *testing.B) {
 	benchSlide(b, agg.Sum(func(v int64) int64 { return v }), 3600, 100, 2)
