@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// smallSegments makes a checkpoint consist of several segments and several batches.
-var smallSegments = []writeahead.Option{writeahead.SegmentBytes(1 << 10), writeahead.MaxBatchBytes(4 << 10)}
+// smallSegments makes the first checkpoint after an outage consist of several segments and batches.
+var smallSegments = []writeahead.Option{writeahead.SegmentBytes(4 << 10), writeahead.MaxBatchBytes(32 << 10)}
 
 // addSinks ends the job's two streams with the sinks that its flags select.
 func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
