@@ -120,7 +120,7 @@ func (l *List[T]) All() iter.Seq[T] {
 
 // each calls yield for every element of the current list.
 func (l *List[T]) each(yield func(T) bool) {
-	c := l.c
+	c, repr := l.c, l.repr // The loop may assign another state to *l.
 	p := c.startRead()
 	if p == nil {
 		return
@@ -135,7 +135,7 @@ func (l *List[T]) each(yield func(T) bool) {
 		var err error
 		if c.raw {
 			v = *(*T)(start(b))
-		} else if v, err = l.repr.decode(b); err != nil {
+		} else if v, err = repr.decode(b); err != nil {
 			c.err = err
 			return
 		}

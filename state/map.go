@@ -100,12 +100,13 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 	if err != nil {
 		return err
 	}
-	p := m.repr.borrow(v)
+	handle := *m // change may assign another state to *m.
+	p := handle.repr.borrow(v)
 	err = change(p, found)
-	if v = m.repr.giveBack(p); err != nil {
+	if v = handle.repr.giveBack(p); err != nil {
 		return err
 	}
-	return m.Put(k, v)
+	return handle.Put(k, v)
 }
 
 // PutAll puts all entries of a map. On an error some may have been put.

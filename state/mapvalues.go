@@ -55,7 +55,8 @@ func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 // each calls yield for the entries of the current map in key order. A non-nil from is the lowest
 // key to visit.
 func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
-	c := m.c
+	handle := *m // The loop may assign another state to *m.
+	c := handle.c
 	p := c.cur.P
 	c.err = nil
 	if p == nil {
@@ -82,7 +83,7 @@ func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
 		if !more {
 			return
 		}
-		k, v, ok, err := m.visit(p, i)
+		k, v, ok, err := handle.visit(p, i)
 		if err != nil {
 			c.err = err
 			return

@@ -55,3 +55,19 @@ func TestListElementsOfEveryLength(t *testing.T) {
 	ok(t, err)
 	equals(t, "list", got, want)
 }
+
+func TestIterationKeepsItsStateWhenTheHandleChanges(t *testing.T) {
+	var other Map[int64, int64]
+	s, m := newStore(t, 1, func(r *Registry) Map[int64, int64] {
+		other = MapIn[int64, int64](r, "other")
+		return MapIn[int64, int64](r, "m")
+	})
+	s.seek(0)
+	ok(t, m.PutAll(map[int64]int64{1: 10, 2: 20}))
+	ok(t, other.PutAll(map[int64]int64{3: 30, 4: 40}))
+	var values []int64
+	for _, v := range m.All() {
+		values, m = append(values, v), other
+	}
+	equals(t, "values", values, []int64{10, 20})
+}

@@ -54,12 +54,13 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 	if err != nil {
 		return err
 	}
-	p := v.c.repr.borrow(value)
+	handle := *v // change may assign another state to *v.
+	p := handle.c.repr.borrow(value)
 	err = change(p)
-	if value = v.c.repr.giveBack(p); err != nil {
+	if value = handle.c.repr.giveBack(p); err != nil {
 		return err
 	}
-	return v.Set(value)
+	return handle.Set(value)
 }
 
 // Clear removes the value.
