@@ -132,10 +132,12 @@ func valueAt(t reflect.Type, p unsafe.Pointer) reflect.Value {
 	return reflect.NewAt(t, hide(p)).Elem()
 }
 
-// hide returns p. The stack must not move while the address is an integer, so hide
-// calls nothing.
+// hide returns p. The stack must not move while the address is an integer, so hide makes
+// no call. It must not be inlined either: the compiler would keep the integer across the
+// calls of its caller.
 //
-//go:nosplit
+//go:noinline
+//go:norace
 //go:nocheckptr
 func hide(p unsafe.Pointer) unsafe.Pointer {
 	address := uintptr(p)
