@@ -39,9 +39,22 @@ func (c *connectionLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, 
 	}
 }
 
+// causeLifetime is how long a problem takes precedence over a timeout.
+const causeLifetime = 3 * time.Second
+
+// isTimeout reports whether the text of a problem only says that a connection was cut short.
+func isTimeout(text string) bool {
+	return strings.HasSuffix(text, "i/o timeout") || strings.HasSuffix(text, "deadline exceeded") || strings.HasSuffix(text, " canceled")
+}
+
+// note remembers a problem. The deadline of a retry loop often interrupts its last connection, and
+// that timeout must not replace the reason for the retries.
 func (c *connectionLog) note(text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if isTimeout(text) && !isTimeout(c.text) && time.Since(c.at) < causeLifetime {
+		return
+	}
 	c.text, c.at = text, time.Now()
 }
 
