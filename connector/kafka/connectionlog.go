@@ -42,7 +42,7 @@ func (c *connectionLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, 
 // causeLifetime is how long a problem takes precedence over a timeout.
 const causeLifetime = 3 * time.Second
 
-// isTimeout reports whether the text of a problem only says that a connection was cut short.
+// isTimeout reports whether a problem is a timeout or a cancellation, which names no cause.
 func isTimeout(text string) bool {
 	return strings.HasSuffix(text, "i/o timeout") || strings.HasSuffix(text, "deadline exceeded") || strings.HasSuffix(text, " canceled")
 }
