@@ -24,7 +24,7 @@ func JSONLines[T any]() Format[T] {
 			return nil, err
 		}
 		// The escape is legitimate if the record itself contains it, for example in a json.RawMessage.
-		if bytes.Contains(extended[len(dst):], replacement) && hasInvalidString(reflect.ValueOf(record), map[visited]bool{}) {
+		if bytes.Contains(extended[len(dst):], replacement) && jsonloss.HasInvalidString(reflect.ValueOf(record)) {
 			return nil, errInvalidUTF8
 		}
 		if dynamic {
@@ -62,58 +62,4 @@ var replacement = []byte(`\ufffd`)
 // plainJSONLines reports whether the encoding of n records needs no check of each record.
 func plainJSONLines(lines []byte, n int) bool {
 	return bytes.Count(lines, []byte{'\n'}) == n && utf8.Valid(lines) && !bytes.Contains(lines, replacement)
-}
-
-// visited identifies a pointer, a map or a slice. Fields that JSON omits may form cycles of these.
-type visited struct {
-	address uintptr
-	length  int
-	of      reflect.Type
-}
-
-// firstVisit reports whether a walk reaches v for the first time, and records the visit.
-func firstVisit(v reflect.Value, seen map[visited]bool) bool {
-	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
-		key := visited{address: v.Pointer(), of: v.Type()}
-		if kind == reflect.Slice {
-			key.length = v.Len()
-		}
-		if seen[key] {
-			return false
-		}
-		seen[key] = true
-	}
-	return true
-}
-
-// hasInvalidString reports whether a string in v is not valid UTF-8.
-func hasInvalidString(v reflect.Value, seen map[visited]bool) bool {
-	if !firstVisit(v, seen) {
-		return false
-	}
-	switch v.Kind() {
-	case reflect.String:
-		return !utf8.ValidString(v.String())
-	case reflect.Pointer, reflect.Interface:
-		return hasInvalidString(v.Elem(), seen)
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			if hasInvalidString(v.Index(i), seen) {
-				return true
-			}
-		}
-	case reflect.Map:
-		for key, value := range v.Seq2() {
-			if hasInvalidString(key, seen) || hasInvalidString(value, seen) {
-				return true
-			}
-		}
-	case reflect.Struct:
-		for i := range v.NumField() {
-			if v.Type().Field(i).Tag.Get("json") != "-" && hasInvalidString(v.Field(i), seen) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -224,7 +224,7 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 				return dst, true, nil
 			}
 			data, err := json.Marshal(v.Interface())
-			if err == nil && hasReplacement(data) && hasInvalidString(v, 0) {
+			if err == nil && hasReplacement(data) && jsonloss.HasInvalidString(v) {
 				err = errInvalidUTF8
 			}
 			if err == nil && dynamic {
@@ -248,39 +248,6 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 // hasReplacement reports whether json.Marshal may have replaced invalid UTF-8.
 func hasReplacement(data []byte) bool {
 	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.ContainsRune(data, utf8.RuneError)
-}
-
-// hasInvalidString reports whether a string that json.Marshal would write is not valid UTF-8.
-func hasInvalidString(v reflect.Value, depth int) bool {
-	const maxDepth = 1000 // A type with its own MarshalJSON may contain a cycle.
-	if depth++; depth > maxDepth {
-		return false
-	}
-	switch v.Kind() {
-	case reflect.String:
-		return !utf8.ValidString(v.String())
-	case reflect.Pointer, reflect.Interface:
-		return hasInvalidString(v.Elem(), depth)
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			if hasInvalidString(v.Index(i), depth) {
-				return true
-			}
-		}
-	case reflect.Map:
-		for key, value := range v.Seq2() {
-			if hasInvalidString(key, depth) || hasInvalidString(value, depth) {
-				return true
-			}
-		}
-	case reflect.Struct:
-		for f, value := range v.Fields() {
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && hasInvalidString(value, depth) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // valuerEncoder encodes the result of driver.Valuer like a field of the result's type. That type

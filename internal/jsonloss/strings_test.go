@@ -1,0 +1,41 @@
+package jsonloss
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+)
+
+// label writes an unexported field, and can refer to itself.
+type label struct {
+	text string
+	next *label
+}
+
+func (l label) MarshalJSON() ([]byte, error) { return json.Marshal(l.text) }
+
+func TestInvalidStrings(t *testing.T) {
+	const invalid = "a\xffb"
+	type record struct {
+		Data     any
+		Excluded string `json:"-"`
+		hidden   string
+	}
+	cycle := &label{text: "valid"}
+	cycle.next = cycle
+	for name, c := range map[string]struct {
+		record record
+		want   bool
+	}{
+		"replacement character": {record{Data: "\ufffd"}, false},
+		"omitted fields":        {record{Excluded: invalid, hidden: invalid}, false},
+		"cycle":                 {record{Data: cycle}, false},
+		"element":               {record{Data: []any{nil, [1]string{invalid}}}, true},
+		"map key":               {record{Data: map[string]int{invalid: 1}}, true},
+		"field of a marshaler":  {record{Data: label{text: invalid}}, true},
+	} {
+		if got := HasInvalidString(reflect.ValueOf(&c.record)); got != c.want {
+			t.Errorf("%s: HasInvalidString is %t, want %t", name, got, c.want)
+		}
+	}
+}
