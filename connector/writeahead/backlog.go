@@ -3,6 +3,7 @@ package writeahead
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -34,10 +35,13 @@ type backlog struct {
 	// record is the name of the attempt's published record.
 	record string
 	limit  int
+	log    *slog.Logger
 	// pending holds the writer's unpublished committables, oldest first.
 	pending []pendingCommittable
 	// unconfirmed holds the completed checkpoints that the engine has not reported as committed.
 	unconfirmed []int64
+	// slowed is true from the warning about the pauses until the commits have caught up.
+	slowed bool
 }
 
 type pendingCommittable struct {
@@ -62,6 +66,10 @@ func (b *backlog) completed(checkpoint int64) {
 func (b *backlog) confirmed(checkpoint int64) {
 	b.unconfirmed = slices.DeleteFunc(b.unconfirmed, func(id int64) bool { return id <= checkpoint })
 	b.published(checkpoint)
+	if b.slowed && len(b.unconfirmed) <= 1 {
+		b.slowed = false
+		b.log.Info("the commits have caught up, and the write-ahead writer runs at full speed")
+	}
 }
 
 func (b *backlog) published(checkpoint int64) {
@@ -75,10 +83,7 @@ func (b *backlog) full() bool { return len(b.pending) > 0 && b.pending[0].comple
 // wait blocks until the backlog is within its limit.
 func (b *backlog) wait(ctx context.Context) error {
 	if !b.full() {
-		if len(b.unconfirmed) >= maxUnconfirmed && !backoff.Sleep(ctx, unconfirmedPause) {
-			return context.Cause(ctx)
-		}
-		return nil
+		return b.pause(ctx)
 	}
 	for pause := backoff.New(minBacklogPoll, maxBacklogPoll); ; {
 		record, err := readPublished(ctx, b.blobs, b.record)
@@ -92,4 +97,20 @@ func (b *backlog) wait(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// pause delays a batch while too many completed checkpoints are not committed.
+func (b *backlog) pause(ctx context.Context) error {
+	if len(b.unconfirmed) < maxUnconfirmed {
+		return nil
+	}
+	if !b.slowed {
+		b.slowed = true
+		b.log.Warn("the write-ahead writer slows to one batch per second, because the job's commits are behind; check the destinations of all its sinks",
+			"uncommitted_checkpoints", len(b.unconfirmed), "oldest", b.unconfirmed[0])
+	}
+	if !backoff.Sleep(ctx, unconfirmedPause) {
+		return context.Cause(ctx)
+	}
+	return nil
 }
