@@ -61,8 +61,8 @@ func Group(hash uint32, max int) int {
 func Groups(hashes []uint32, max int, out []uint16) {
 	out = out[:len(hashes)]
 	if n := uint32(max); n&(n-1) == 0 { // the usual case, without a division
-		for i, h := range hashes {
-			out[i] = uint16(murmur(h) & (n - 1))
+		for i := maskedGroupsVector(hashes, n-1, out); i < len(hashes); i++ {
+			out[i] = uint16(murmur(hashes[i]) & (n - 1))
 		}
 		return
 	}

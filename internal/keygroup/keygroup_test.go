@@ -147,9 +147,13 @@ func TestO11FewKeysManySubtasks(t *testing.T) {
 }
 
 func TestGroupsOfABatch(t *testing.T) {
-	hashes := make([]uint32, 1000)
+	hashes := make([]uint32, 100_003) // Vector code leaves a remainder.
 	for i := range hashes {
 		hashes[i] = uint32(i) * 2654435761
+	}
+	hashes[1] = 0x836f0755 // Its murmur hash is the smallest int32, which has no absolute value.
+	if murmur(hashes[1]) != 0 {
+		t.Fatal("the hash is not the special case")
 	}
 	out := make([]uint16, len(hashes))
 	for _, max := range []int{1, 2, 100, 128, 171, 32768} {
