@@ -89,6 +89,7 @@ type hashWriter[K comparable, T any] struct {
 	limit  int
 	keys   []K
 	hashes []uint32
+	// groups has room for one more element than keys, which scatter reads but does not use.
 	groups []uint16
 }
 
@@ -109,7 +110,7 @@ func (w *hashWriter[K, T]) Receiver() any { return w }
 func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 	n := len(b.Vals)
 	if cap(w.keys) < n {
-		w.keys, w.hashes, w.groups = make([]K, n), make([]uint32, n), make([]uint16, n)
+		w.keys, w.hashes, w.groups = make([]K, n), make([]uint32, n), make([]uint16, n+1)
 	}
 	w.keys, w.hashes, w.groups = w.keys[:n], w.hashes[:n], w.groups[:n]
 	w.extractKeys(b.Vals)
@@ -143,22 +144,30 @@ func (w *hashWriter[K, T]) extractKeys(vals []T) {
 
 // scatter copies the records of b, starting at from, into their lanes. It stops at a lane that has
 // no open batch or has become full, and returns that lane and the first record that it has not
-// copied. The loop calls nothing, so that its variables stay in registers.
+// copied.
+//
+// The loop calls nothing, so that its variables stay in registers. It loads addresses before its
+// stores, and the lane one record ahead, because a processor that does not speculate past stores
+// would otherwise wait for each of these loads in turn.
 func (w *hashWriter[K, T]) scatter(b *Rows[T], from int) (next int, stopped *lane) {
 	vals, laneOf := b.Vals, w.laneOf
-	times, keys, hashes, groups := b.Times[:len(vals)], w.keys[:len(vals)], w.hashes[:len(vals)], w.groups[:len(vals)]
+	times, keys, hashes, following := b.Times[:len(vals)], w.keys[:len(vals)], w.hashes[:len(vals)], w.groups[1:len(vals)+1]
+	nextLane := laneOf[w.groups[from]]
 	for i := uint(from); i < uint(len(vals)); i++ {
-		l := laneOf[groups[i]]
-		n := l.n
-		if n >= l.limit {
+		l := nextLane
+		nextLane = laneOf[following[i]]
+		n, limit := l.n, l.limit
+		if n >= limit {
 			return int(i), l
 		}
+		val, time := (*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0]))), (*int64)(unsafe.Add(l.times, n*8))
+		key, hash := (*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0]))), (*uint32)(unsafe.Add(l.hashes, n*4))
 		l.n = n + 1
-		*(*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0]))) = vals[i]
-		*(*int64)(unsafe.Add(l.times, n*8)) = times[i]
-		*(*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0]))) = keys[i]
-		*(*uint32)(unsafe.Add(l.hashes, n*4)) = hashes[i]
-		if n+1 == l.limit {
+		*val = vals[i]
+		*time = times[i]
+		*key = keys[i]
+		*hash = hashes[i]
+		if n+1 == limit {
 			return int(i) + 1, l
 		}
 	}
