@@ -47,7 +47,7 @@ func (sum[T, N]) Init(acc *int64) { *acc = 0 }
 func (s sum[T, N]) Add(acc *int64, in T) error {
 	n := s.of(in)
 	v := int64(n)
-	if (n > 0) != (v > 0) {
+	if v < 0 && n > 0 {
 		return fmt.Errorf("%w: %d does not fit into an int64", ErrOverflow, n)
 	}
 	return addInt(acc, v)
@@ -59,12 +59,21 @@ func (sum[T, N]) Kind() string                    { return "sum" }
 
 func addInt(acc *int64, v int64) error {
 	to := *acc + v
-	if (to > *acc) != (v > 0) && v != 0 {
-		return fmt.Errorf("%w: %d + %d does not fit into an int64", ErrOverflow, *acc, v)
+	if (to^*acc)&(to^v) < 0 { // The sum has the sign of neither term.
+		return overflowError{*acc, v}
 	}
 	*acc = to
 	return nil
 }
+
+// overflowError holds the terms of a sum. Unlike a call of fmt.Errorf, it lets addInt be inlined.
+type overflowError struct{ a, b int64 }
+
+func (e overflowError) Error() string {
+	return fmt.Sprintf("%v: %d + %d does not fit into an int64", ErrOverflow, e.a, e.b)
+}
+
+func (overflowError) Unwrap() error { return ErrOverflow }
 
 // SumWrapping adds up integers modulo 2^64, without an error on overflow.
 func SumWrapping[T any, N Integer](of func(T) N) Aggregator[T, int64, int64] {
