@@ -164,6 +164,7 @@ step_platforms() {
   # The last program is the quickstart. Pebble uses other code without cgo, too.
   "$work/static" --records 100000
   CGO_ENABLED=0 go test -skip '^TestS18' ./internal/backend/lsm
+  go test -tags purego ./internal/{keygroup,operator} # The code that other platforms use instead of assembly.
 }
 
 step_storages() {

@@ -26,7 +26,7 @@
 //
 //   - All methods run on the goroutine of the operator's stage, in the order that
 //     stage.Operator describes. A Factory is shared and does not change after the job is built.
-//   - A key is current from Seek until the next Seek or EndBatch, and during a timer
+//   - A key is current from Seek until the next Tick or EndBatch, and during a timer
 //     callback. State and timers can be used only while a key is current.
 //   - A key's event timers up to the watermark fire before a record of that key that could
 //     affect them, even if a barrier has interrupted the advance.

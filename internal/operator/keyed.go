@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/backend/heap"
 	"github.com/weirstream/weir/internal/entry"
@@ -42,16 +41,15 @@ type Keyed[K comparable] struct {
 	config KeyedConfig[K]
 	store  *heap.Store[K]
 
-	// entries has the entry of each record of the current batch, and tick is the store's Tick. They
-	// keep Seek and Tick small enough to be inlined into the record loops.
-	entries []unsafe.Pointer
-	tick    func() (records int)
+	batch batch[K]
+	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.
+	tick func(i int)
 
 	// timerKey is the key of the timer that fired last.
 	timerKey K
 
-	// The clock of the TTL is read again at the record nextTick, and after timersToTick timers.
-	nextTick, timersToTick int
+	// The clock of the TTL is read again after timersToTick timers.
+	timersToTick int
 
 	// fire is the method fireTimer, bound once. domain is that of the timers that it fires.
 	fire        func(at int64) error
@@ -85,52 +83,11 @@ func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error
 	if k.store, err = openStore[K](c, &k.Cursor, config.States); err != nil {
 		return err
 	}
-	k.tick = k.store.Tick
+	k.tick = k.tickAt
 	if !config.Windowed {
 		k.guard = &timerGuard{limit: config.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
 	return k.restoreWatermark()
-}
-
-// BeginBatch looks up the entries of a batch, whose slices have equal lengths, and fires the
-// overdue timers of its keys. From here until EndBatch, a panic is attributed to the current key.
-func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
-	k.CountIn(len(keys))
-	k.bind(keys, hashes)
-	if k.eventTimers && k.guard != nil {
-		k.guard.observe(times)
-	}
-	if k.due.overdue() {
-		if err := k.fireOverdue(times); err != nil {
-			return err
-		}
-		k.store.Tick()
-	}
-	k.nextTick = k.store.Pace()
-	return nil
-}
-
-func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
-	k.store.Bind(keys, hashes)
-	k.entries = k.store.Entries()
-	k.running = keyedCode
-}
-
-// Tick keeps the clock of the TTL current during a slow batch. An operator whose states can
-// have a TTL calls it before Seek(i). The two are separate so that both are inlined.
-func (k *Keyed[K]) Tick(i int) {
-	if i == k.nextTick {
-		k.nextTick += k.tick()
-	}
-}
-
-// Seek makes the key of the batch's record i the current key.
-func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.entries[i] }
-
-// EndBatch ends the batch. It need not be called after an error, which ends the task.
-func (k *Keyed[K]) EndBatch() {
-	k.running, k.entries = noUserCode, nil
-	k.store.Release()
 }
 
 // Len returns the number of keys in memory.
@@ -158,7 +115,7 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 
 func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error) {
 	caller := k.running
-	k.bind(keys, hashes)
+	k.bind(keys, hashes, 0)
 	for i, key := range keys {
 		k.Seek(i)
 		if err = fn(key); err != nil {

@@ -31,7 +31,9 @@ func (c *core) bind(hashes []uint32) {
 	c.cache.batch += batchStep
 	for grown := true; grown; {
 		c.locate(hashes)
-		c.touch()
+		if c.usage.arrays > cachedTables {
+			c.touch()
+		}
 		switch c.keyLayout {
 		case keyWord:
 			grown = c.probeWords(hashes)
@@ -116,12 +118,14 @@ func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum by
 //
 // Whether a key is at a given position cannot be predicted, so the keys are compared without
 // branches, one position per round. A key is in its table at most once, so any match is its entry.
-// The rounds end when they find little, and the remaining keys are looked up one by one, in order.
+// A key leaves the rounds when it is found or reaches a free position. The keys that the rounds
+// have not found are looked up or inserted one by one, in order.
 func (c *core) probeWords(hashes []uint32) (grown bool) {
 	c.unresolved = resize(c.unresolved, (len(c.ptrs)+63)/64)
-	before, left := len(c.ptrs), c.compareHomes()
-	for distance := uint32(1); left >= minRound && left <= before-before/4; distance++ {
-		before, left = left, c.compareAt(hashes, distance)
+	c.probing = resize(c.probing, len(c.unresolved))
+	left := c.compareHomes()
+	for distance := uint32(1); left >= minRound && distance < maxProbe; distance++ {
+		left = c.compareAt(hashes, distance)
 	}
 	for w, set := range c.unresolved {
 		for ; set != 0; set &= set - 1 {
@@ -133,7 +137,7 @@ func (c *core) probeWords(hashes []uint32) (grown bool) {
 }
 
 // minRound is the lowest number of keys that is worth a round of probeWords.
-const minRound = 8
+const minRound = 3
 
 // lacksWord returns 0 if the position p holds the key, and otherwise 1.
 func lacksWord(p unsafe.Pointer, key uint64) uint64 {
@@ -150,29 +154,31 @@ func (c *core) compareHomes() (left int) {
 		for i := len(ptrs) - 1; i >= 0; i-- {
 			set = 2*set + lacksWord(ptrs[i], words[i])
 		}
-		c.unresolved[w] = set
+		c.unresolved[w], c.probing[w] = set, set
 		left += bits.OnesCount64(set)
 	}
 	return left
 }
 
-// compareAt moves each unresolved key to a distance from its home. It returns the number of keys
-// that are not there either. Like touch, it loads the last word of each position.
+// compareAt moves each key that is still probing to a distance from its home, and returns the number
+// of keys that go on to the next round. Like touch, it loads the last word of each position.
 func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
 	ptrs, words, batch := c.ptrs[:len(hashes)], c.keys.words[:len(hashes)], c.batch[:len(hashes)]
 	var sum uint64
-	for w, set := range c.unresolved {
-		var rest uint64
-		for ; set != 0; set &= set - 1 {
+	for w, probing := range c.probing {
+		var rest, used uint64
+		for set := probing; set != 0; set &= set - 1 {
 			i := w*64 + bits.TrailingZeros64(set)
 			t := &c.tables[int(batch[i])-c.groups.First]
 			p := c.at(t, (t.home(hashes[i])+distance)&t.mask)
-			ptrs[i] = p
 			sum += *(*uint64)(unsafe.Add(p, c.size-8))
 			rest |= set & -set & -lacksWord(p, words[i])
+			used |= set & -set & -uint64(*entry.Bits(p)/entry.Used)
+			ptrs[i] = p
 		}
-		c.unresolved[w] = rest
-		left += bits.OnesCount64(rest)
+		c.unresolved[w] &^= probing &^ rest
+		c.probing[w] = rest & used
+		left += bits.OnesCount64(rest & used)
 	}
 	c.sink += sum
 	return left

@@ -61,3 +61,6 @@ func (s *Store[K]) SealProcessingTimers() { s.core.SealProcessingTimers() }
 
 // DropProcessingTimers deletes all processing-time timers and returns their number.
 func (s *Store[K]) DropProcessingTimers() int { return s.core.DropProcessingTimers() }
+
+// LookAhead prepares the prefetching of a batch, and reports whether that is worthwhile.
+func (s *Store[K]) LookAhead(l *Lookahead, hashes []uint32) bool { return s.core.LookAhead(l, hashes) }

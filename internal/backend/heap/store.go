@@ -118,7 +118,8 @@ type core struct {
 	batch []uint16
 	open  bool
 	// unresolved has a bit for each key of the batch whose entry probeWords has not found yet.
-	unresolved []uint64
+	// probing has the bits of those that take part in its next round.
+	unresolved, probing []uint64
 	// sink keeps the compiler from optimizing the touch loops away.
 	sink uint64
 	// empties are positions whose entry may be empty and then must be removed. sweep is where the

@@ -1,0 +1,98 @@
+package operator
+
+import (
+	"math"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/backend/heap"
+)
+
+// If the store is much larger than the CPU cache, a batch is bound in chunks of chunkRecords. While
+// the operator works on one chunk, Tick prefetches the next chunk, prefetchRecords at a time.
+const (
+	chunkRecords    = 64
+	prefetchRecords = 8 // a divisor of chunkRecords
+)
+
+// batch is the position of a keyed operator in its current batch.
+type batch[K comparable] struct {
+	// entries has the entries of the bound records, of which the first has the index first.
+	entries []unsafe.Pointer
+	first   int
+	// Tick has work at the record nextTick, the lower of nextClock and nextPrefetch.
+	nextTick, nextClock, nextPrefetch int
+
+	// keys and hashes are those of the whole batch if it is bound in chunks.
+	keys   []K
+	hashes []uint32
+	ahead  heap.Lookahead
+}
+
+// BeginBatch starts a batch, whose slices have equal lengths, and fires the overdue timers of its
+// keys. From here until EndBatch, a panic is attributed to the current key.
+func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
+	k.CountIn(len(keys))
+	if k.eventTimers && k.guard != nil {
+		k.guard.observe(times)
+	}
+	b, overdue := &k.batch, k.due.overdue()
+	b.nextPrefetch = math.MaxInt
+	if !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes) {
+		b.keys, b.hashes, b.nextPrefetch = keys, hashes, 0
+		keys, hashes = keys[:chunkRecords], hashes[:chunkRecords]
+	}
+	k.bind(keys, hashes, 0)
+	if overdue {
+		if err := k.fireOverdue(times); err != nil {
+			return err
+		}
+		k.store.Tick()
+	}
+	b.nextClock = k.store.Pace()
+	b.nextTick = min(b.nextClock, b.nextPrefetch)
+	return nil
+}
+
+// bind looks up the entries of consecutive records. first is the index of the first record.
+func (k *Keyed[K]) bind(keys []K, hashes []uint32, first int) {
+	k.running = noUserCode
+	k.store.Bind(keys, hashes)
+	k.batch.entries, k.batch.first = k.store.Entries(), first
+	k.running = keyedCode
+}
+
+// Tick must be called for every record of a batch, in order, and before Seek(i). It looks up further
+// entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
+// so that both are inlined.
+func (k *Keyed[K]) Tick(i int) {
+	if i == k.batch.nextTick {
+		k.tick(i)
+	}
+}
+
+// tickAt does the work of Tick.
+func (k *Keyed[K]) tickAt(i int) {
+	b := &k.batch
+	if i == b.nextClock {
+		b.nextClock += k.store.Tick()
+	}
+	if i == b.nextPrefetch {
+		if i == b.first+chunkRecords {
+			end := min(i+chunkRecords, len(b.keys))
+			k.bind(b.keys[i:end], b.hashes[i:end], i)
+		}
+		b.ahead.Prefetch(i+chunkRecords, prefetchRecords)
+		b.nextPrefetch += prefetchRecords
+	}
+	b.nextTick = min(b.nextClock, b.nextPrefetch)
+}
+
+// Seek makes the key of the batch's record i the current key.
+func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
+
+// EndBatch ends the batch. It need not be called after an error, which ends the task.
+func (k *Keyed[K]) EndBatch() {
+	b := &k.batch
+	k.running, b.entries, b.keys, b.hashes = noUserCode, nil, nil, nil
+	k.store.Release()
+}
