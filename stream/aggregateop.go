@@ -30,11 +30,16 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	panes    *pane.Store[Acc]
 	// detach is true if a result could point into the accumulator.
 	detach bool
+	// skips is true if the aggregator can ignore values.
+	skips bool
 
 	// If located is true, slice is the start of the previous record's slice, and expiry is
 	// the watermark from which a record of that slice is too late for all its windows.
 	slice, expiry int64
 	located       bool
+	// onTime is empty, or a slice whose records are not too late and make no window fire again at
+	// the watermark of the current batch.
+	onTime window.Span
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Input() any { return o }
@@ -51,6 +56,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 		o.late = s.(*stage.Emitter[In])
 	}
 	o.drops = newWindowDrops(c, o.late != nil && o.late.Connected())
+	_, o.skips = o.spec.agg.(interface{ Skipped(*Acc) int64 })
 	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Mid]())
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: states, OnTimer: o.onTimer, Windowed: true})
 }
@@ -60,39 +66,55 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
-	for i, ts := range b.Times {
-		start, ok := o.panes.Locate(ts)
-		if !ok {
-			if err := o.outside(b.Keys[i], ts); err != nil {
-				return err
-			}
-			continue
-		}
-		if !o.located || start != o.slice {
-			o.locate(start)
-		}
-		if o.expiry <= o.Watermark {
-			o.tooLate(b.Keys[i], b.Vals[i], ts)
-			continue
-		}
+	vals, inline := b.Vals, o.panes.Inline()
+	times := b.Times[:len(vals)]
+	o.onTime = window.Span{}
+	for i := range vals {
+		o.Tick(i)
 		o.Seek(i)
-		had := o.panes.Len()
-		acc := o.panes.At(start)
-		if err := o.spec.agg.Add(acc, b.Vals[i]); err != nil {
-			return o.FailKey(err)
-		}
-		o.panes.Keep()
-		if o.panes.Len() != had {
-			o.schedule(start)
-		}
-		if o.lateness > 0 && o.Watermark >= start {
-			if err := o.refire(b.Keys[i], ts); err != nil {
-				return err
+		if ts := times[i]; o.onTime.Start <= ts && ts < o.onTime.End {
+			if acc := inline.Find(o.Cursor.P, o.onTime.Start); acc != nil {
+				if err := o.spec.agg.Add((*Acc)(acc), vals[i]); err != nil {
+					return o.FailKey(err)
+				}
+				continue
 			}
+		}
+		if err := o.add(b.Keys[i], vals[i], times[i]); err != nil {
+			return err
 		}
 	}
 	o.EndBatch()
 	return o.Main.Err()
+}
+
+// add handles any record of the current key.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
+	slice, ok := o.panes.Locate(ts)
+	if !ok {
+		return o.outside(key, ts)
+	}
+	start := slice.Start
+	if !o.located || start != o.slice {
+		o.locate(start)
+	}
+	if o.expiry <= o.Watermark {
+		o.tooLate(key, v, ts)
+		return nil
+	}
+	had := o.panes.Len()
+	if err := o.spec.agg.Add(o.panes.At(start), v); err != nil {
+		return o.FailKey(err)
+	}
+	o.panes.Keep()
+	if o.panes.Len() != had {
+		o.schedule(start)
+	}
+	if o.lateness > 0 && o.Watermark >= start {
+		return o.refire(key, ts)
+	}
+	o.onTime = slice
+	return nil
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
@@ -178,12 +200,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 	if !ok {
 		return nil
 	}
-	if n := agg.Skipped(o.spec.agg, acc); n > 0 {
-		o.Context.Metrics.Counter("valuesLeftOut").Add(n)
-		if o.drops.skipped.NeedsExample() {
-			o.drops.describeLeftOut(key, w)
-		}
-		o.drops.skipped.Add(n)
+	if o.skips {
+		o.countSkipped(key, w, acc)
 	}
 	if o.detach {
 		acc = alias.Copy(acc)
@@ -192,6 +210,19 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) err
 		o.Main.Emit(o.spec.emit(key, w, r), w.MaxTimestamp())
 	}
 	return nil
+}
+
+// countSkipped reports the values that the accumulator of a window has ignored.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) countSkipped(key K, w window.Span, acc *Acc) {
+	n := agg.Skipped(o.spec.agg, acc)
+	if n <= 0 {
+		return
+	}
+	o.Context.Metrics.Counter("valuesLeftOut").Add(n)
+	if o.drops.skipped.NeedsExample() {
+		o.drops.describeLeftOut(key, w)
+	}
+	o.drops.skipped.Add(n)
 }
 
 // onTimer fires the window whose last millisecond is at, drops the expired slices, and sets the

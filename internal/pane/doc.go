@@ -7,8 +7,9 @@
 // # Order of calls
 //
 // Call New, pass Store.Field to the backend, and then call Store.Bind. For each record, with its
-// key current, call Locate and At, change the accumulator, and call Keep. NextEnd and NextExpiry
-// return the times for the key's timer; when the timer fires, call Window and Expire.
+// key current, call Locate and At, change the accumulator, and call Keep. Inline.Find is a shortcut
+// for most existing slices. NextEnd and NextExpiry return the times for the key's timer; when the
+// timer fires, call Window and Expire.
 //
 // # Layout
 //

@@ -204,7 +204,8 @@ func (m *modelRun[Acc]) run() {
 
 func (m *modelRun[Acc]) record(step int) {
 	ts := m.watermark + m.r.Int64N(m.disorder) - m.disorder/4
-	start, ok := m.k.Locate(ts)
+	slice, ok := m.k.Locate(ts)
+	start := slice.Start
 	if want, wantOK := m.w.SliceStart(ts); start != want || ok != wantOK {
 		m.t.Errorf("slice of %d: %d %v, want %d %v", ts, start, ok, want, wantOK)
 	}
@@ -418,7 +419,8 @@ func TestAddAllocatesNothing(t *testing.T) {
 	fl := newKey(t, logConfig, window.Tumbling(time.Minute), 0)
 	ts := int64(0)
 	n := testing.AllocsPerRun(5000, func() {
-		start, _ := k.Locate(ts)
+		slice, _ := k.Locate(ts)
+		start := slice.Start
 		*k.At(start)++
 		k.Keep()
 		k.Expire(ts - 5000)
@@ -451,7 +453,8 @@ func benchAdd(b *testing.B, w window.Assigner, disorder int64) {
 
 func addBatch(s *Store[int64], ts int64, offsets []int64) {
 	for i, off := range offsets {
-		start, ok := s.Locate(ts + int64(i) - off)
+		slice, ok := s.Locate(ts + int64(i) - off)
+		start := slice.Start
 		if !ok {
 			panic("no slice")
 		}

@@ -95,7 +95,8 @@ func comparePlain[Acc any](t *testing.T, seed uint64, c Config[Acc], add func(*A
 			if r.IntN(6) == 0 {
 				ts -= r.Int64N(1 + r.Int64N(size+lateness))
 			}
-			start, _ := k.Locate(ts)
+			slice, _ := k.Locate(ts)
+			start := slice.Start
 			if w.Late(ts, watermark, lateness) {
 				continue
 			}

@@ -58,10 +58,6 @@ type Store[Acc any] struct {
 	inline int
 	field  *entry.Field
 	cur    *entry.Cursor
-	// off is the field's offset in the entry. bit is its presence bit, or 0 for flat accumulators,
-	// which disables the fast path of At.
-	off uintptr
-	bit uint32
 	// span is the slice that was located last.
 	span window.Span
 	// partials is nil if all windows have few slices. Then no key has a cache.
@@ -143,47 +139,22 @@ func inline(w window.Assigner, lateness int64, size uintptr) int {
 func (s *Store[Acc]) Field() *entry.Field { return s.field }
 
 // Bind sets the cursor. Call it after the field is planned.
-func (s *Store[Acc]) Bind(cur *entry.Cursor) {
-	s.cur, s.off = cur, s.field.Off
-	if !s.flat {
-		s.bit = s.field.Bit
-	}
-}
+func (s *Store[Acc]) Bind(cur *entry.Cursor) { s.cur = cur }
 
-// Locate returns the start of the slice of ts; ok is as for
-// window.Assigner.Slice.
-func (s *Store[Acc]) Locate(ts int64) (start int64, ok bool) {
+// Locate returns the slice of ts; ok is as for window.Assigner.Slice.
+func (s *Store[Acc]) Locate(ts int64) (slice window.Span, ok bool) {
 	if s.span.Start <= ts && ts < s.span.End {
-		return s.span.Start, true
+		return s.span, true
 	}
-	return s.locate(ts)
-}
-
-func (s *Store[Acc]) locate(ts int64) (int64, bool) {
-	span, ok := s.windows.Slice(ts)
-	if ok {
-		s.span = span
+	if slice, ok = s.windows.Slice(ts); ok {
+		s.span = slice
 	}
-	return span.Start, ok
+	return slice, ok
 }
 
 // At returns the accumulator of the current key's slice that starts at start, for the caller to
 // change. A new slice has an empty accumulator. Call Keep after the change.
 func (s *Store[Acc]) At(start int64) *Acc {
-	// The common case: the newest slice, stored inline.
-	p := s.cur.P
-	h := (*head)(unsafe.Add(p, s.off))
-	if *entry.Bits(p)&s.bit != 0 && h.block == 0 {
-		r := unsafe.Add(unsafe.Pointer(h), headSize+uintptr(h.count-1)*s.size)
-		if *startOf(r) == start {
-			return (*Acc)(unsafe.Add(r, startSize))
-		}
-	}
-	return s.find(start)
-}
-
-// find is the slow path of At.
-func (s *Store[Acc]) find(start int64) *Acc {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return s.initAcc(s.insert(p, a, 0, start))
