@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/avro"
 
@@ -38,13 +37,18 @@ import (
 //
 // The error names the part of T that Avro cannot represent.
 func Avro[T any]() (Codec[T], error) {
-	asElement := reflect.SliceOf(reflect.TypeFor[T]()) // A root with text methods is boxed, like an element.
-	old, err := LossyAvro[T]()
+	c, err := losslessAvroCoder(goTypeOf[T]())
+	return codecOf[T](c), err
+}
+
+func losslessAvroCoder(g goType) (*coder, error) {
+	asElement := reflect.SliceOf(g.typ) // A root with text methods is boxed, like an element.
+	old, err := lossyAvroCoder(g)
 	loss := marshaler.AvroLoss(asElement)
 	if loss == "" || err == nil && marshaler.VisibleAvroLoss(asElement) == "" {
 		return old, err
 	}
-	return newFieldwise(old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
+	return fieldwiseCoder(g.typ, old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
 }
 
 // LossyAvro returns the codec that Avro returned in releases that took a marshaler
@@ -55,22 +59,25 @@ func Avro[T any]() (Codec[T], error) {
 // Use it to read exactly what those releases wrote, or to keep writing for consumers
 // that expect it. Fields that were not written decode as zero.
 func LossyAvro[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
-	shape, err := inspect(t)
+	c, err := lossyAvroCoder(goTypeOf[T]())
+	return codecOf[T](c), err
+}
+
+func lossyAvroCoder(g goType) (*coder, error) {
+	shape, err := inspect(g.typ)
 	if err != nil {
 		return nil, err
 	}
-	c, err := libraryAvro[T](shape)
-	if err != nil || marshaler.VisibleAvroLoss(reflect.SliceOf(t)) == "" {
+	c, err := avroCoder(g, shape)
+	if err != nil || marshaler.VisibleAvroLoss(reflect.SliceOf(g.typ)) == "" {
 		return c, err
 	}
-	return guarded[T]{c}, nil
+	return c.guard(), nil
 }
 
-// libraryAvro returns the codec of the Avro library for a type that inspect has
-// accepted.
-func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
-	t := reflect.TypeFor[T]()
+// avroCoder returns the coder of the Avro library for a type that inspect has accepted.
+func avroCoder(g goType, shape *shape) (_ *coder, err error) {
+	t := g.typ
 	if shape.needsJSON != "" {
 		return nil, fmt.Errorf("no Avro schema for %s: %s", t, shape.needsJSON)
 	}
@@ -79,18 +86,19 @@ func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
 			t, shape.tagged, shape.untagged)
 	}
 	options := customTypes(shape.tagged == "")
-	c := &avroCodec[T]{boxed: t.Kind() != reflect.Struct || isTextual(t) || t == timeType}
-	if c.boxed {
-		c.schema, err = inferSchema[box[T]](boxName, options)
+	var library avroLibrary
+	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
+		library.box = g.box
+		library.schema, err = inferSchema(g.schemaOfBox, boxName, options)
 	} else {
-		c.schema, err = inferSchema[T](recordName(t.Name()), options)
+		library.schema, err = inferSchema(g.schemaOf, recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
 	}
-	c.format = Format{ID: "avro", Version: 1, Schema: c.schema.String()}
+	c := newCoder(t, Format{ID: "avro", Version: 1, Schema: library.schema.String()}, library)
 	if shape.tagged == "" {
-		c.plan = avroplan.Library(t)
+		c.avro = avroplan.Library(t)
 	}
 	return c, nil
 }
@@ -98,9 +106,9 @@ func libraryAvro[T any](shape *shape) (_ Codec[T], err error) {
 // inferSchema returns the schema of a struct. The library refuses the numeric field types
 // of this package unless they have a logical type in their tag, because they read text
 // but do not write it. They are stored as plain numbers.
-func inferSchema[T any](name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+func inferSchema(infer func(...avro.SchemaOpt) (*avro.Schema, error), name string, options []avro.SchemaOpt) (*avro.Schema, error) {
 	inference := append(slices.Clip(options), avro.WithName(name))
-	if schema, err := avro.SchemaFor[T](inference...); err == nil {
+	if schema, err := infer(inference...); err == nil {
 		return schema, nil
 	}
 	for t := range fieldTypes {
@@ -111,7 +119,7 @@ func inferSchema[T any](name string, options []avro.SchemaOpt) (*avro.Schema, er
 			inference = append(inference, avro.CustomType{GoType: t, AvroType: "double"})
 		}
 	}
-	schema, err := avro.SchemaFor[T](inference...)
+	schema, err := infer(inference...)
 	if err != nil {
 		return nil, err
 	}
@@ -127,67 +135,44 @@ func checkSchema(text string) error {
 // boxName is the name of both the record and the field of a box in a schema.
 const boxName = "value"
 
-// box wraps a type that is not a record in a record. The wrapper adds no bytes to the encoding.
+// box wraps a type that is not a record in a record. The wrapper adds no bytes to the encoding
+// or to the value in memory.
 type box[T any] struct {
 	V T `avro:"value"`
 }
 
-type avroCodec[T any] struct {
-	plan   *avroplan.Plan // the fast path; nil if the type has none
+// avroLibrary is the reference that calls the Avro library.
+type avroLibrary struct {
 	schema *avro.Schema
-	format Format
-	boxed  bool
+	// box is the type that the schema describes if values are boxed, and otherwise nil.
+	box reflect.Type
 }
 
-func (c *avroCodec[T]) Format() Format { return c.format }
-
-func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	if c.plan != nil {
-		if out, ok := c.plan.Append(dst, unsafe.Pointer(&v)); ok {
-			return out, nil
-		}
+// record returns the pointer v as a pointer to the type that the schema describes.
+func (l avroLibrary) record(v any) any {
+	if l.box == nil {
+		return v
 	}
-	return c.appendWhole(dst, v)
+	return reflect.NewAt(l.box, reflect.ValueOf(v).UnsafePointer()).Interface()
 }
 
-// appendWhole encodes without a plan. It is separate because it moves v to the heap.
-func (c *avroCodec[T]) appendWhole(dst []byte, v T) ([]byte, error) {
-	var out []byte
-	var err error
-	if c.boxed {
-		out, err = c.schema.AppendEncode(dst, &box[T]{v})
-	} else {
-		out, err = c.schema.AppendEncode(dst, &v)
-	}
+func (l avroLibrary) append(dst []byte, v any) ([]byte, error) {
+	out, err := l.schema.AppendEncode(dst, l.record(v))
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
 	}
 	return out, nil
 }
 
-func (c *avroCodec[T]) Decode(src []byte) (T, error) {
-	if c.plan != nil {
-		var v T
-		if c.plan.Decode(src, unsafe.Pointer(&v)) {
-			return v, nil
-		}
-	}
-	var v box[T]
-	var rest []byte
-	var err error
-	if c.boxed {
-		rest, err = c.schema.Decode(src, &v)
-	} else {
-		rest, err = c.schema.Decode(src, &v.V)
-	}
+func (l avroLibrary) decode(src []byte, v any) error {
+	rest, err := l.schema.Decode(src, l.record(v))
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}
 	if err != nil {
-		var zero T
-		return zero, &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: err}
+		return &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: err}
 	}
-	return v.V, nil
+	return nil
 }
 
 // These custom logical types cover Go types that Avro's own types would store with a loss.

@@ -3,7 +3,6 @@ package codec
 import (
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/weirstream/weir/internal/marshaler"
 )
@@ -35,34 +34,34 @@ import (
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the
 // tag avro:"-".
 func For[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
-	if t == reflect.TypeFor[time.Time]() {
-		return any(Time()).(Codec[T]), nil
-	}
-	if c := scalarFor[T](t); c != nil {
+	t := goTypeOf[T]()
+	if c, ok := predeclared(t.typ).(Codec[T]); ok {
 		return c, nil
 	}
-	return compositeFor[T]()
+	c, err := defaultCoder(t)
+	return codecOf[T](c), err
 }
 
-// compositeFor is For for a type that is neither a scalar nor a time.
-func compositeFor[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
-	switch {
+// defaultCoder is For for a type other than time.Time.
+func defaultCoder(g goType) (*coder, error) {
+	t := g.typ
+	switch c := scalarCoder(t); {
+	case c != nil:
+		return c, nil
 	case marshaler.Text(t):
-		return textual[T]{appends: marshaler.AppendsText(t)}, nil
+		return textCoder(t, marshaler.AppendsText(t), false), nil
 	case !isTextual(t) && marshaler.Binary(t):
-		return binaryForm[T]{}, nil
+		return binaryCoder(t, false), nil
 	}
 	shape, err := inspect(t)
 	if loss := defaultLoss(t, shape); loss != "" {
-		lossy, _ := lossyComposite[T]() // A type that it refuses has no old state.
-		return newFieldwise(lossy, "Lossy", loss)
+		lossy, _ := lossyCoder(g) // A type that it refuses has no old state.
+		return fieldwiseCoder(t, lossy, "Lossy", loss)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return libraryCodec[T](shape)
+	return libraryCoder(g, shape)
 }
 
 // defaultLoss describes the part of a t that Lossy would lose, or returns "".
@@ -76,71 +75,15 @@ func defaultLoss(t reflect.Type, shape *shape) string {
 	return marshaler.AvroLoss(t)
 }
 
-// libraryCodec returns the codec of the Avro library, or JSON if the shape needs it.
-func libraryCodec[T any](shape *shape) (Codec[T], error) {
-	t := reflect.TypeFor[T]()
+// libraryCoder returns the coder of the Avro library, or of JSON if the shape needs it.
+func libraryCoder(g goType, shape *shape) (*coder, error) {
+	t := g.typ
 	switch {
 	case shape.needsJSON != "" && shape.avroOnlyTag != "":
 		return nil, fmt.Errorf("no default codec for %s: %s, which only applies to Avro, but the type is stored as JSON: %s; "+
 			"keep the stored field name with a tag like json:\"Old\", or give it a codec of its own", t, shape.avroOnlyTag, shape.needsJSON)
 	case shape.needsJSON != "":
-		return JSON[T](), nil
+		return jsonCoder(t), nil
 	}
-	return libraryAvro[T](shape)
-}
-
-// scalarFor returns the codec of a bool, number, string, byte slice or byte array, and nil for
-// other types.
-func scalarFor[T any](t reflect.Type) Codec[T] {
-	switch t.Kind() {
-	case reflect.Bool:
-		return boolean[T]{}
-	case reflect.Float32:
-		return word32[T]{"float32"}
-	case reflect.Float64:
-		return word64[T]{"float64"}
-	case reflect.String:
-		return text[T]{}
-	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 && !isTextual(t.Elem()) {
-			return blob[T]{}
-		}
-	case reflect.Array:
-		if t.Elem().Kind() == reflect.Uint8 && t.Len() > 0 && !isTextual(t.Elem()) {
-			return array[T]{}
-		}
-	}
-	return integerFor[T](t)
-}
-
-func integerFor[T any](t reflect.Type) Codec[T] {
-	var c Codec[T]
-	switch t.Kind() {
-	case reflect.Int:
-		c = machineInt[T]{}
-	case reflect.Int8:
-		c = word8[T]{"int8"}
-	case reflect.Int16:
-		c = word16[T]{"int16"}
-	case reflect.Int32:
-		c = word32[T]{"int32"}
-	case reflect.Int64:
-		c = word64[T]{"int64"}
-	case reflect.Uint:
-		c = machineUint[T]{}
-	case reflect.Uint8:
-		c = word8[T]{"uint8"}
-	case reflect.Uint16:
-		c = word16[T]{"uint16"}
-	case reflect.Uint32:
-		c = word32[T]{"uint32"}
-	case reflect.Uint64:
-		c = word64[T]{"uint64"}
-	default:
-		return nil
-	}
-	if isTextual(t) {
-		return textual[T]{appends: appendsText(t)}
-	}
-	return c
+	return avroCoder(g, shape)
 }

@@ -8,15 +8,30 @@ import (
 	"github.com/weirstream/weir/internal/avroplan"
 )
 
-// ForStruct is For for struct types other than time.Time. The property test uses it
-// because For would also compile every scalar codec for each generated type.
-func ForStruct[T any]() (Codec[T], error) { return compositeFor[T]() }
+// coderOf returns the coder behind c, or nil.
+func coderOf[T any](c Codec[T]) *coder {
+	switch c := c.(type) {
+	case *typed[T]:
+		return (*coder)(c)
+	case *batched[T]:
+		return (*coder)(c)
+	case *viewable[T]:
+		return (*coder)(c)
+	}
+	return nil
+}
 
-// WithoutPlan returns a copy of a codec of the Avro library that only uses the library.
+// HasPlan reports whether c has an Avro or JSON plan.
+func HasPlan[T any](c Codec[T]) bool { return coderOf(c).avro != nil || coderOf(c).json != nil }
+
+// WithoutPlan returns a copy of c that only uses its reference, and only reads its own format.
 func WithoutPlan[T any](c Codec[T]) Codec[T] {
-	plain := *c.(*avroCodec[T])
-	plain.plan = nil
-	return &plain
+	plain := *coderOf(c)
+	plain.avro, plain.json, plain.scalar = nil, nil, notScalar
+	if f, ok := plain.reference.(fieldwise); ok {
+		plain.reference = fieldwise{root: f.root}
+	}
+	return (*typed[T])(&plain)
 }
 
 // PlanPair is a plan and the reference that it must equal. The reference takes pointers.
@@ -30,17 +45,7 @@ type PlanPair struct {
 // PairOf returns the plan of c, which may be nil, and a copy of c without it.
 func PairOf[T any](c Codec[T]) PlanPair {
 	pair := PlanPair{Type: reflect.TypeFor[T]()}
-	switch typed := c.(type) {
-	case guarded[T]:
-		return PairOf(typed.Codec)
-	case withFallback[T]:
-		return PairOf[T](typed.fieldwise)
-	case fieldwise[T]:
-		pair.Plan, typed.plan = typed.plan, nil
-		c = typed
-	case *avroCodec[T]:
-		pair.Plan, c = typed.plan, WithoutPlan(c)
-	}
+	pair.Plan, c = coderOf(c).avro, WithoutPlan(c)
 	pair.Encode = func(v any) ([]byte, error) { return c.Append(nil, *v.(*T)) }
 	pair.Decode = func(src []byte, v any) (err error) {
 		*v.(*T), err = c.Decode(src)

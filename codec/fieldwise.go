@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/avroplan"
 	"github.com/weirstream/weir/internal/schema"
@@ -15,20 +14,18 @@ import (
 // distinguishes these schemas from those that Lossy writes.
 const fieldwiseDoc = "weir: embedded fields are stored by name"
 
-// fieldwise stores the types of which the Avro and JSON libraries would lose a
-// part. It writes Avro in which an embedded field is a field like any other.
-type fieldwise[T any] struct {
-	plan   *avroplan.Plan // the fast path; nil if the type has none
-	root   *fieldPlan
-	format Format
-	// lossy is Lossy[T], or nil if that refuses the type.
-	lossy Codec[T]
+// fieldwise is the reference for the types of which the Avro and JSON libraries would
+// lose a part. It writes Avro in which an embedded field is a field like any other.
+type fieldwise struct {
+	root *fieldPlan
+	// lossy, if not nil, decodes the bytes of earlier releases. Records in a topic or a
+	// file carry no format that would identify them.
+	lossy *coder
 }
 
-// newFieldwise returns the codec of T. lossy is the codec that would lose a part
-// of T, or nil; lossyName is its constructor, and loss describes that part.
-func newFieldwise[T any](lossy Codec[T], lossyName, loss string) (Codec[T], error) {
-	t := reflect.TypeFor[T]()
+// fieldwiseCoder returns the coder of t. lossy is the coder that would lose a part
+// of t, or nil; lossyName is its constructor, and loss describes that part.
+func fieldwiseCoder(t reflect.Type, lossy *coder, lossyName, loss string) (*coder, error) {
 	root, format, err := planFieldwise(t)
 	if err != nil && lossy != nil {
 		err = fmt.Errorf("%w. Earlier releases accepted this type and stored only a part of it (%s): "+
@@ -37,25 +34,9 @@ func newFieldwise[T any](lossy Codec[T], lossyName, loss string) (Codec[T], erro
 	if err != nil {
 		return nil, err
 	}
-	c := fieldwise[T]{avroplan.Fieldwise(t), root, format, lossy}
-	if lossy == nil {
-		return c, nil
-	}
-	return withFallback[T]{c}, nil
-}
-
-// withFallback also decodes the bytes of earlier releases. Records in a topic or a file
-// carry no format that would identify them.
-type withFallback[T any] struct{ fieldwise[T] }
-
-func (c withFallback[T]) Decode(src []byte) (T, error) {
-	v, err := c.fieldwise.Decode(src)
-	if err != nil {
-		if old, oldErr := c.lossy.Decode(src); oldErr == nil {
-			return old, nil
-		}
-	}
-	return v, err
+	c := newCoder(t, format, fieldwise{root, lossy})
+	c.avro, c.lossy = avroplan.Fieldwise(t), lossy
+	return c, nil
 }
 
 func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
@@ -79,64 +60,46 @@ func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
 	return root, Format{ID: "avro", Version: 1, Schema: string(text)}, nil
 }
 
-func (c fieldwise[T]) Format() Format { return c.format }
-
-func (c fieldwise[T]) Append(dst []byte, v T) ([]byte, error) {
-	if c.plan != nil {
-		if out, ok := c.plan.Append(dst, unsafe.Pointer(&v)); ok {
-			return out, nil
-		}
-	}
-	return c.appendWhole(dst, v)
-}
-
-// appendWhole encodes without a plan. It is separate because it moves v to the heap.
-func (c fieldwise[T]) appendWhole(dst []byte, v T) ([]byte, error) {
-	out, err := c.root.write(dst, reflect.ValueOf(&v).Elem(), 0)
+func (f fieldwise) append(dst []byte, v any) ([]byte, error) {
+	out, err := f.root.write(dst, reflect.ValueOf(v).Elem(), 0)
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
 	}
 	return out, nil
 }
 
-func (c fieldwise[T]) Decode(src []byte) (T, error) {
-	if c.plan != nil {
-		var v T
-		if c.plan.Decode(src, unsafe.Pointer(&v)) {
-			return v, nil
-		}
+func (f fieldwise) decode(src []byte, v any) error {
+	value := reflect.ValueOf(v).Elem()
+	err := f.root.decode(src, value)
+	if err == nil || f.lossy == nil {
+		return err
 	}
-	var v T
-	if err := c.root.decode(src, reflect.ValueOf(&v).Elem()); err != nil {
-		var zero T
-		return zero, err
+	if value.SetZero(); f.lossy.decodeFast(src, value.Addr().UnsafePointer()) {
+		return nil
 	}
-	return v, nil
+	if value.SetZero(); f.lossy.reference.decode(src, v) == nil {
+		return nil
+	}
+	return err
 }
 
-// Lossy returns the codec that earlier releases used for T, or nil. It is for
-// package agg, whose accumulators record no format.
-func (c fieldwise[T]) Lossy() Codec[T] { return c.lossy }
-
-// LossyFor returns the codec that earlier releases used for T if values in the
-// stored format must be read through it, and nil otherwise. It is for package
-// state too.
-func (c fieldwise[T]) LossyFor(stored Format) Codec[T] {
+// lossyFor returns c.lossy if values in the stored format must be read through it, and
+// nil otherwise.
+func (c *coder) lossyFor(stored Format) *coder {
 	if c.lossy == nil || strings.Contains(stored.Schema, fieldwiseDoc) {
 		return nil
 	}
-	if stored == c.lossy.Format() {
+	if stored == c.lossy.format {
 		return c.lossy
 	}
 	// The type has changed since. It may have had no embedded marshaler then.
-	t := reflect.TypeFor[T]()
-	old, ok := droppedFields(stored, c.lossy.Format(), t)
+	old, ok := droppedFields(stored, c.lossy.format, c.typ)
 	if !ok {
 		return nil
 	}
 	// The old encoding puts the fields of embedded structs into the enclosing record. A
 	// direct conversion would take them for removed fields.
-	if direct, ok := droppedFields(stored, c.format, t); ok && direct <= old {
+	if direct, ok := droppedFields(stored, c.format, c.typ); ok && direct <= old {
 		return nil
 	}
 	return c.lossy
@@ -153,26 +116,25 @@ func lossyFor[T any](c Codec[T], stored Format) Codec[T] {
 	return nil
 }
 
-// lossyOf is fieldwise.Lossy for any codec.
+// lossyOf is Lossy for any codec.
 func lossyOf[T any](c Codec[T]) Codec[T] {
 	if f, ok := c.(interface{ Lossy() Codec[T] }); ok {
 		return f.Lossy()
 	}
 	if f, ok := wrappedDefault(c); ok {
-		return f.lossy
+		return f.Lossy()
 	}
 	return nil
 }
 
 // wrappedDefault returns the fieldwise codec of For if c has its format. A wrapper
 // hides the methods of that codec, but by its format it declares the same bytes.
-func wrappedDefault[T any](c Codec[T]) (f fieldwise[T], ok bool) {
+func wrappedDefault[T any](c Codec[T]) (f *typed[T], ok bool) {
 	if c == nil || !strings.Contains(c.Format().Schema, fieldwiseDoc) {
 		return f, false
 	}
 	inner, _ := For[T]() // After an error it is nil.
-	w, ok := inner.(withFallback[T])
-	f = w.fieldwise
+	f, ok = inner.(*typed[T])
 	return f, ok && f.format == c.Format()
 }
 

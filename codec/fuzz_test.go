@@ -81,7 +81,7 @@ func FuzzScalars(f *testing.F) {
 		same(t, String(), src)
 		same(t, Bytes(), src)
 		same(t, Time(), src)
-		same(t, Codec[uuid](array[uuid]{}), src)
+		same(t, codecOf[uuid](scalarCoder(reflect.TypeFor[uuid]())), src)
 	})
 }
 

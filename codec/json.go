@@ -4,8 +4,6 @@ import (
 	stdjson "encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
-	"unsafe"
 
 	"github.com/goccy/go-json"
 )
@@ -26,86 +24,40 @@ import (
 // UnixSeconds, UnixMillis, UnixMicros, Timestamp, LenientInt or LenientFloat.
 //
 // The codec implements BatchDecoder.
-func JSON[T any]() Codec[T] {
-	t := reflect.TypeFor[T]()
+func JSON[T any]() Codec[T] { return (*batched[T])(jsonCoder(reflect.TypeOf((*T)(nil)).Elem())) }
+
+func jsonCoder(t reflect.Type) *coder {
 	p := planFor(t)
-	return jsonCodec[T]{plan: p, standard: p == nil && needsStandard(reflect.PointerTo(t))}
+	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: p == nil && needsStandard(reflect.PointerTo(t))})
+	c.json = p
+	return c
 }
 
-type jsonCodec[T any] struct {
-	plan     *plan // the fast path; nil if the type has none
-	standard bool  // without a plan, use encoding/json instead of goccy/go-json
+// jsonLibrary is the reference that calls a JSON library.
+type jsonLibrary struct {
+	// standard selects encoding/json instead of goccy/go-json.
+	standard bool
 }
 
-func (jsonCodec[T]) Format() Format { return Format{ID: "json", Version: 1} }
-
-func (c jsonCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	if c.plan != nil {
-		if b, ok := c.plan.write(dst, unsafe.Pointer(&v)); ok {
-			return b, nil
-		}
-	}
-	return c.appendWhole(dst, v)
-}
-
-// appendWhole encodes without a plan.
-func (c jsonCodec[T]) appendWhole(dst []byte, v T) ([]byte, error) {
+func (l jsonLibrary) append(dst []byte, v any) ([]byte, error) {
 	marshal := json.Marshal
-	if c.standard {
+	if l.standard {
 		marshal = stdjson.Marshal
 	}
-	b, err := marshal(&v)
+	b, err := marshal(v)
 	if err != nil {
 		return dst, fmt.Errorf("encode json: %w", err)
 	}
 	return append(dst, b...), nil
 }
 
-func (c jsonCodec[T]) Decode(src []byte) (T, error) {
-	if c.plan != nil {
-		var v T
-		if c.plan.read(src, unsafe.Pointer(&v)) {
-			c.plan.copyStrings(unsafe.Pointer(&v), 1, 0)
-			return v, nil
-		}
+func (l jsonLibrary) decode(src []byte, v any) error {
+	unmarshal := json.Unmarshal
+	if l.standard {
+		unmarshal = stdjson.Unmarshal
 	}
-	return c.decodeWhole(src)
-}
-
-// decodeWhole decodes without a plan.
-func (c jsonCodec[T]) decodeWhole(src []byte) (T, error) {
-	var v T
-	var err error
-	if c.standard {
-		err = stdjson.Unmarshal(src, &v)
-	} else {
-		err = json.Unmarshal(src, &v)
+	if err := unmarshal(src, v); err != nil {
+		return jsonError(reflect.TypeOf(v).Elem(), src, err)
 	}
-	if err != nil {
-		var zero T
-		return zero, jsonError[T](src, err)
-	}
-	return v, nil
-}
-
-func (c jsonCodec[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
-	first := len(dst)
-	dst = slices.Grow(dst, len(srcs))
-	for _, src := range srcs {
-		var zero T
-		dst = append(dst, zero)
-		v := &dst[len(dst)-1]
-		if c.plan != nil && c.plan.read(src, unsafe.Pointer(v)) {
-			continue
-		}
-		var err error
-		if *v, err = c.decodeWhole(src); err != nil {
-			clear(dst[first:])
-			return dst[:first], err
-		}
-	}
-	if c.plan != nil && len(srcs) > 0 {
-		c.plan.copyStrings(unsafe.Pointer(&dst[first]), len(srcs), unsafe.Sizeof(dst[first]))
-	}
-	return dst, nil
+	return nil
 }

@@ -165,8 +165,7 @@ func BenchmarkJSONDecode(b *testing.B) {
 	b.Run("library", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			_, err := jsonCodec[click]{}.decodeWhole(clickJSON)
-			check(b, err)
+			check(b, jsonLibrary{}.decode(clickJSON, new(click)))
 		}
 	})
 	b.Run("std", func(b *testing.B) {
@@ -195,7 +194,7 @@ func BenchmarkJSONEncode(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			var err error
-			buf, err = jsonCodec[click]{}.appendWhole(buf[:0], v)
+			buf, err = jsonLibrary{}.append(buf[:0], &v)
 			check(b, err)
 		}
 	})

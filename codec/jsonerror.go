@@ -24,8 +24,8 @@ const (
 
 // jsonError decodes once more with encoding/json, whose errors have exact
 // positions. Failures are rare.
-func jsonError[T any](src []byte, err error) error {
-	decode := func(src []byte) error { return stdjson.Unmarshal(src, new(T)) }
+func jsonError(t reflect.Type, src []byte, err error) error {
+	decode := func(src []byte) error { return stdjson.Unmarshal(src, reflect.New(t).Interface()) }
 	if std := decode(src); std != nil {
 		err = std
 	}

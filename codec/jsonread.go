@@ -20,6 +20,15 @@ func (p *plan) read(src []byte, base unsafe.Pointer) bool {
 	return i > 0 && skipSpace(src, i) == len(src)
 }
 
+// decode is read for a value that must not alias src.
+func (p *plan) decode(src []byte, base unsafe.Pointer) bool {
+	if !p.read(src, base) {
+		return false
+	}
+	p.copyStrings(base, 1, 0)
+	return true
+}
+
 // object reads an object at position i. Like the other parsing functions in this file, it returns
 // the position after the value, or 0 to fall back to the library.
 func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {

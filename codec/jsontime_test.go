@@ -23,8 +23,9 @@ func FuzzJSONTime(f *testing.F) {
 	} {
 		f.Add(text, int64(len(text))*1e10, int32(len(text)*len(text)*150))
 	}
-	c := JSON[timedRecord]().(jsonCodec[timedRecord])
-	if c.plan == nil {
+	c := JSON[timedRecord]()
+	library := WithoutPlan(c)
+	if !HasPlan(c) {
 		f.Fatal("no plan")
 	}
 	f.Fuzz(func(t *testing.T, text string, seconds int64, offset int32) {
@@ -33,12 +34,12 @@ func FuzzJSONTime(f *testing.F) {
 			return
 		}
 		got, err := c.Decode(src)
-		if want, wantErr := c.decodeWhole(src); (err == nil) != (wantErr == nil) || !reflect.DeepEqual(got, want) {
+		if want, wantErr := library.Decode(src); (err == nil) != (wantErr == nil) || !reflect.DeepEqual(got, want) {
 			t.Fatalf("decode %s: got %v (error %v), want %v (error %v)", src, got, err, want, wantErr)
 		}
 		got.Inner.Until = time.Unix(seconds, seconds%1e9).In(time.FixedZone("", int(offset)))
 		b, err := c.Append(nil, got)
-		if want, wantErr := c.appendWhole(nil, got); (err == nil) != (wantErr == nil) || !bytes.Equal(b, want) {
+		if want, wantErr := library.Append(nil, got); (err == nil) != (wantErr == nil) || !bytes.Equal(b, want) {
 			t.Fatalf("encoded as %s (error %v), want %s (error %v)", b, err, want, wantErr)
 		}
 	})

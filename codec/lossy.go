@@ -3,6 +3,7 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"unsafe"
 )
 
 // Lossy returns the codec that For returned in releases that took a marshaler
@@ -16,48 +17,64 @@ import (
 // refuses: give it to state.Migrate or Migrate as the old codec. Fields that were
 // not stored decode as zero.
 func Lossy[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
-	if t == timeType {
-		return any(Time()).(Codec[T]), nil
-	}
-	if c := scalarFor[T](t); c != nil {
+	t := goTypeOf[T]()
+	if c, ok := predeclared(t.typ).(Codec[T]); ok {
 		return c, nil
 	}
-	return lossyComposite[T]()
+	c, err := lossyCoder(t)
+	return codecOf[T](c), err
 }
 
-// lossyComposite is Lossy for a type that is neither a scalar nor a time.
-func lossyComposite[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
-	switch {
+// lossyCoder is Lossy for a type other than time.Time.
+func lossyCoder(g goType) (*coder, error) {
+	t := g.typ
+	switch c := scalarCoder(t); {
+	case c != nil:
+		return c, nil
 	case isTextual(t):
-		return guarded[T]{textual[T]{appends: appendsText(t), allocates: true}}, nil
+		return textCoder(t, appendsText(t), true).guard(), nil
 	case isBinary(t):
-		return guarded[T]{binaryForm[T]{allocates: true}}, nil
+		return binaryCoder(t, true).guard(), nil
 	}
 	shape, err := inspect(t)
 	if err != nil {
 		return nil, err
 	}
-	c, err := libraryCodec[T](shape)
+	c, err := libraryCoder(g, shape)
 	if err != nil {
 		return nil, err
 	}
-	return guarded[T]{c}, nil
+	return c.guard(), nil
 }
 
-// guarded turns a panic in Decode into an error. An unmarshaler that is promoted
-// from an embedded pointer is called on nil.
-type guarded[T any] struct{ Codec[T] }
+// guard returns a copy of c that turns a panic during decoding into an error. An
+// unmarshaler that is promoted from an embedded pointer is called on nil.
+func (c *coder) guard() *coder {
+	g := *c
+	g.guarded, g.reference = true, guarded{c.reference, c}
+	return &g
+}
 
-func (g guarded[T]) Decode(src []byte) (v T, err error) {
+// decodeGuarded declines after a panic, which the reference then reports.
+func (c *coder) decodeGuarded(src []byte, v unsafe.Pointer) (ok bool) {
+	defer func() { _ = recover() }()
+	return c.avro != nil && c.avro.Decode(src, v) || c.json != nil && c.json.decode(src, v)
+}
+
+// guarded is the reference of a guarded coder.
+type guarded struct {
+	reference
+	of *coder
+}
+
+func (g guarded) decode(src []byte, v any) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &DecodeError{Format: g.Format().ID, Offset: len(src), Err: fmt.Errorf(
-				"an unmarshaler in %T panicked, which happens if it is promoted from a nil embedded pointer: %v; read the old state with a type that embeds the value instead of a pointer", v, p)}
+			err = &DecodeError{Format: g.of.format.ID, Offset: len(src), Err: fmt.Errorf(
+				"an unmarshaler in %v panicked, which happens if it is promoted from a nil embedded pointer: %v; read the old state with a type that embeds the value instead of a pointer", g.of.typ, p)}
 		}
 	}()
-	return g.Codec.Decode(src)
+	return g.reference.decode(src, v)
 }
 
 // allocateEmbedded allocates the embedded pointers of v through which a method of

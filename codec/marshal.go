@@ -6,59 +6,61 @@ import (
 	"reflect"
 )
 
-// textual is the codec of types that implement encoding.TextMarshaler and, by pointer,
+// textual is the reference for types that implement encoding.TextMarshaler and, by pointer,
 // encoding.TextUnmarshaler.
-type textual[T any] struct {
+type textual struct {
 	// appends is true if AppendText is used in place of MarshalText.
 	appends bool
 	// allocates is true if embedded pointers are allocated before decoding.
 	allocates bool
 }
 
-func (textual[T]) Format() Format { return Format{ID: "text", Version: 1} }
+func textCoder(t reflect.Type, appends, allocates bool) *coder {
+	return newCoder(t, Format{ID: "text", Version: 1}, &textual{appends, allocates})
+}
 
-func (c textual[T]) Append(dst []byte, v T) ([]byte, error) {
-	if c.appends {
-		return any(&v).(encoding.TextAppender).AppendText(dst)
+func (r *textual) append(dst []byte, v any) ([]byte, error) {
+	if r.appends {
+		return v.(encoding.TextAppender).AppendText(dst)
 	}
-	b, err := any(&v).(encoding.TextMarshaler).MarshalText()
+	b, err := v.(encoding.TextMarshaler).MarshalText()
 	return append(dst, b...), err
 }
 
-func (c textual[T]) Decode(src []byte) (v T, err error) {
-	if c.allocates {
-		allocateEmbedded(reflect.ValueOf(&v).Elem(), reflect.TypeFor[encoding.TextUnmarshaler]())
+func (r *textual) decode(src []byte, v any) error {
+	if r.allocates {
+		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.TextUnmarshaler]())
 	}
-	if err := any(&v).(encoding.TextUnmarshaler).UnmarshalText(src); err != nil {
-		var zero T
-		return zero, &DecodeError{Format: "text", Offset: len(src), Err: fmt.Errorf("%T: %w", v, err)}
+	if err := v.(encoding.TextUnmarshaler).UnmarshalText(src); err != nil {
+		return &DecodeError{Format: "text", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
-	return v, nil
+	return nil
 }
 
-// binaryForm is the codec of types that implement encoding.BinaryMarshaler and, by pointer,
+// binaryForm is the reference for types that implement encoding.BinaryMarshaler and, by pointer,
 // encoding.BinaryUnmarshaler.
-type binaryForm[T any] struct {
+type binaryForm struct {
 	// allocates is true if embedded pointers are allocated before decoding.
 	allocates bool
 }
 
-func (binaryForm[T]) Format() Format { return Format{ID: "binary", Version: 1} }
+func binaryCoder(t reflect.Type, allocates bool) *coder {
+	return newCoder(t, Format{ID: "binary", Version: 1}, &binaryForm{allocates})
+}
 
-func (binaryForm[T]) Append(dst []byte, v T) ([]byte, error) {
-	b, err := any(&v).(encoding.BinaryMarshaler).MarshalBinary()
+func (*binaryForm) append(dst []byte, v any) ([]byte, error) {
+	b, err := v.(encoding.BinaryMarshaler).MarshalBinary()
 	return append(dst, b...), err
 }
 
-func (c binaryForm[T]) Decode(src []byte) (v T, err error) {
-	if c.allocates {
-		allocateEmbedded(reflect.ValueOf(&v).Elem(), reflect.TypeFor[encoding.BinaryUnmarshaler]())
+func (r *binaryForm) decode(src []byte, v any) error {
+	if r.allocates {
+		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.BinaryUnmarshaler]())
 	}
-	if err := any(&v).(encoding.BinaryUnmarshaler).UnmarshalBinary(src); err != nil {
-		var zero T
-		return zero, &DecodeError{Format: "binary", Offset: len(src), Err: fmt.Errorf("%T: %w", v, err)}
+	if err := v.(encoding.BinaryUnmarshaler).UnmarshalBinary(src); err != nil {
+		return &DecodeError{Format: "binary", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
-	return v, nil
+	return nil
 }
 
 // isTextual reports whether *t marshals to text and back.

@@ -63,7 +63,7 @@ type subject struct {
 }
 
 func subjectOf[T any]() subject {
-	c, err := codec.ForStruct[T]()
+	c, err := codec.For[T]()
 	s := subject{typ: reflect.TypeFor[T](), err: err}
 	if err == nil {
 		s.format, s.pair = c.Format(), codec.PairOf(c)

@@ -55,8 +55,8 @@ func String() Codec[string] { return text[string]{} }
 // implements Viewer.
 func Bytes() Codec[[]byte] { return blob[[]byte]{} }
 
-// Each codec below handles a predeclared type and all types defined from it. T must have the memory
-// layout of that type, which the constructors and For ensure.
+// Each codec below handles the predeclared types of one memory layout, which the constructors
+// ensure. defined.go handles the types that are defined from them.
 
 func fixedFormat(id string, size int) Format { return Format{ID: id, Version: 1, Size: size} }
 
@@ -197,25 +197,3 @@ func (blob[T]) Format() Format { return Format{ID: "bytes", Version: 1} }
 func (blob[T]) Append(dst []byte, v T) ([]byte, error) { return append(dst, as[[]byte](v)...), nil }
 
 func (blob[T]) Decode(src []byte) (T, error) { return as[T](append([]byte{}, src...)), nil }
-
-// array is the codec of byte arrays.
-type array[T any] struct{}
-
-func (array[T]) size() int {
-	var v T
-	return int(unsafe.Sizeof(v))
-}
-
-func (c array[T]) Format() Format { return fixedFormat("fixed", c.size()) }
-
-func (c array[T]) Append(dst []byte, v T) ([]byte, error) {
-	return append(dst, unsafe.Slice((*byte)(unsafe.Pointer(&v)), c.size())...), nil
-}
-
-func (c array[T]) Decode(src []byte) (v T, err error) {
-	if len(src) != c.size() {
-		return v, wrongSize("fixed", len(src), c.size())
-	}
-	copy(unsafe.Slice((*byte)(unsafe.Pointer(&v)), c.size()), src)
-	return v, nil
-}

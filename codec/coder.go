@@ -1,0 +1,86 @@
+package codec
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/avroplan"
+)
+
+// coder is a codec without a type parameter. The compiler instantiates all generic code that a
+// constructor could reach, whatever the type is. For, Avro and JSON therefore make their choices
+// in code that is compiled once, and only the adapters in typed.go are generic.
+//
+// A coder has at most one fast path. A fast path does not retain the address of the value, which
+// can stay on the stack. It either gives the result of the reference or declines.
+type coder struct {
+	avro   *avroplan.Plan
+	json   *plan
+	scalar scalarKind
+	// guarded is true if a panic during decoding becomes an error.
+	guarded bool
+
+	reference reference
+	typ       reflect.Type
+	size      uintptr
+	format    Format
+	// lossy is the coder that earlier releases used in place of a fieldwise coder, or nil.
+	lossy *coder
+}
+
+// reference encodes and decodes every value of a type, and reports the errors. v is a pointer to
+// the value. For decode the value is zero, and the caller discards it after an error.
+type reference interface {
+	append(dst []byte, v any) ([]byte, error)
+	decode(src []byte, v any) error
+}
+
+func newCoder(t reflect.Type, format Format, r reference) *coder {
+	return &coder{reference: r, typ: t, size: t.Size(), format: format}
+}
+
+// appendFast appends the value at v. If it reports false, the caller must discard the returned
+// slice.
+func (c *coder) appendFast(dst []byte, v unsafe.Pointer) ([]byte, bool) {
+	switch {
+	case c.avro != nil:
+		return c.avro.Append(dst, v)
+	case c.json != nil:
+		return c.json.write(dst, v)
+	}
+	return c.appendScalar(dst, v)
+}
+
+// decodeFast decodes into the zero value at v. If it reports false, the caller must discard the
+// value.
+func (c *coder) decodeFast(src []byte, v unsafe.Pointer) bool {
+	switch {
+	case c.guarded:
+		return c.decodeGuarded(src, v)
+	case c.avro != nil:
+		return c.avro.Decode(src, v)
+	case c.json != nil:
+		return c.json.decode(src, v)
+	}
+	return c.decodeScalar(src, v)
+}
+
+// decodeBatch decodes srcs into the consecutive zero values at first. The coder is for JSON, or is
+// a view.
+func (c *coder) decodeBatch(srcs [][]byte, first unsafe.Pointer) error {
+	for i, src := range srcs {
+		at := unsafe.Add(first, uintptr(i)*c.size)
+		if c.json != nil && c.json.read(src, at) || c.scalar != notScalar && c.decodeScalar(src, at) {
+			continue
+		}
+		v := reflect.NewAt(c.typ, at)
+		v.Elem().SetZero()
+		if err := c.reference.decode(src, v.Interface()); err != nil {
+			return err
+		}
+	}
+	if c.json != nil {
+		c.json.copyStrings(first, len(srcs), c.size)
+	}
+	return nil
+}

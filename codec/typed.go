@@ -1,0 +1,107 @@
+package codec
+
+import (
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/avroplan"
+)
+
+// Every job compiles this file again for each of its types. Pointer receivers and the absence of
+// embedding keep the compiler from generating wrappers for the methods.
+
+// goType is a type with the functions that the Avro library only offers with a type parameter.
+type goType struct {
+	typ reflect.Type
+	// box is the type box[T].
+	box                   reflect.Type
+	schemaOf, schemaOfBox func(...avro.SchemaOpt) (*avro.Schema, error)
+}
+
+func goTypeOf[T any]() goType {
+	return goType{reflect.TypeOf((*T)(nil)).Elem(), reflect.TypeOf((*box[T])(nil)).Elem(), avro.SchemaFor[T], avro.SchemaFor[box[T]]}
+}
+
+// codecOf returns c, which may be nil, as a codec with the optional methods that it supports.
+func codecOf[T any](c *coder) Codec[T] {
+	switch {
+	case c == nil:
+		return nil
+	case c.scalar == stringScalar || c.scalar == bytesScalar:
+		return (*viewable[T])(c)
+	case c.format.ID == "json" && !c.guarded:
+		return (*batched[T])(c)
+	}
+	return (*typed[T])(c)
+}
+
+// typed is a coder of T as a Codec.
+type typed[T any] coder
+
+func (c *typed[T]) Format() Format { return c.format }
+
+func (c *typed[T]) Append(dst []byte, v T) ([]byte, error) {
+	if out, ok := (*coder)(c).appendFast(dst, unsafe.Pointer(&v)); ok {
+		return out, nil
+	}
+	own := v // Only this copy moves to the heap.
+	return c.reference.append(dst, &own)
+}
+
+func (c *typed[T]) Decode(src []byte) (T, error) {
+	var v T
+	if (*coder)(c).decodeFast(src, unsafe.Pointer(&v)) {
+		return v, nil
+	}
+	var own, zero T
+	if err := c.reference.decode(src, &own); err != nil {
+		return zero, err
+	}
+	return own, nil
+}
+
+// Lossy returns the codec that earlier releases used for T if it differs from c, and otherwise
+// nil. It is for package agg, whose accumulators record no format.
+func (c *typed[T]) Lossy() Codec[T] { return codecOf[T](c.lossy) }
+
+// LossyFor returns the codec that earlier releases used for T if values in the stored format must
+// be read through it, and nil otherwise. It is for package state too.
+func (c *typed[T]) LossyFor(stored Format) Codec[T] { return codecOf[T]((*coder)(c).lossyFor(stored)) }
+
+// AvroPlan returns the Avro plan that may be used in place of c, or nil. It is for package state.
+func (c *typed[T]) AvroPlan() *avroplan.Plan {
+	if c.guarded {
+		return nil
+	}
+	return c.avro
+}
+
+// batched is a coder of T as a BatchDecoder.
+type batched[T any] coder
+
+func (c *batched[T]) Format() Format                         { return c.format }
+func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) { return (*typed[T])(c).Append(dst, v) }
+func (c *batched[T]) Decode(src []byte) (T, error)           { return (*typed[T])(c).Decode(src) }
+
+func (c *batched[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
+	first := len(dst)
+	dst = slices.Grow(dst, len(srcs))
+	values := dst[first : first+len(srcs)]
+	clear(values)
+	if err := (*coder)(c).decodeBatch(srcs, unsafe.Pointer(unsafe.SliceData(values))); err != nil {
+		clear(values)
+		return dst, err
+	}
+	return dst[:first+len(srcs)], nil
+}
+
+// viewable is a coder of a string or a byte slice as a Viewer.
+type viewable[T any] coder
+
+func (c *viewable[T]) Format() Format                         { return c.format }
+func (c *viewable[T]) Append(dst []byte, v T) ([]byte, error) { return (*typed[T])(c).Append(dst, v) }
+func (c *viewable[T]) Decode(src []byte) (T, error)           { return (*typed[T])(c).Decode(src) }
+func (c *viewable[T]) View() BatchDecoder[T]                  { return (*batched[T])((*coder)(c).view()) }
