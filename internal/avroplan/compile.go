@@ -3,7 +3,6 @@ package avroplan
 import (
 	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/typewalk"
@@ -174,9 +173,7 @@ func (c *compiler) finish(s *step) {
 		}
 	case opMap:
 		c.refuseIf(s.key.minBytes+s.elem.minBytes == 0)
-		if !c.marshals {
-			s.entries = new(sync.Pool)
-		}
+		s.entries = typewalk.NewMapEntries(s.typ, !c.marshals)
 	case opTarget:
 		if c.marshals { // A marshaler could change the shared value.
 			s.zero = nil

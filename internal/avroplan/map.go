@@ -3,6 +3,8 @@ package avroplan
 import (
 	"reflect"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
 // maxMapHint bounds the memory that a corrupt count allocates for a map.
@@ -40,32 +42,6 @@ func nativeMapOf(t reflect.Type) nativeMap {
 	return reflectedMap
 }
 
-// mapEntry holds variables on the heap for a map, one key and one value. They are zero
-// while the entry is in the pool.
-type mapEntry struct {
-	whole, key, value       reflect.Value
-	wholeAt, keyAt, valueAt unsafe.Pointer
-}
-
-func (s *step) takeEntry() *mapEntry {
-	if s.entries != nil {
-		if e, ok := s.entries.Get().(*mapEntry); ok {
-			return e
-		}
-	}
-	whole, key, value := reflect.New(s.typ), reflect.New(s.key.typ), reflect.New(s.elem.typ)
-	return &mapEntry{whole.Elem(), key.Elem(), value.Elem(), whole.UnsafePointer(), key.UnsafePointer(), value.UnsafePointer()}
-}
-
-func (s *step) releaseEntry(e *mapEntry) {
-	if s.entries != nil {
-		e.whole.SetZero()
-		e.key.SetZero()
-		e.value.SetZero()
-		s.entries.Put(e)
-	}
-}
-
 // writeMap writes the entries in the order of iteration, as the references do.
 func (s *step) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
 	switch s.native {
@@ -80,24 +56,24 @@ func (s *step) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok 
 	case boolMap:
 		return writeNative[bool](s, dst, at, depth)
 	}
-	n := valueAt(s.typ, at).Len()
+	n := typewalk.MapLen(at)
 	if n == 0 {
 		return append(dst, 0), true
 	}
 	dst = appendLong(dst, int64(n))
-	e := s.takeEntry()
-	*(*unsafe.Pointer)(e.wholeAt) = *(*unsafe.Pointer)(at) // A map is one pointer.
-	for it := e.whole.MapRange(); it.Next(); {
-		e.key.SetIterKey(it)
-		e.value.SetIterValue(it)
-		if dst, ok = s.key.write(dst, e.keyAt, depth); !ok {
+	e := s.entries.Take()
+	*(*unsafe.Pointer)(e.MapAt) = *(*unsafe.Pointer)(at) // A map is one pointer.
+	for it := e.Map.MapRange(); it.Next(); {
+		e.Key.SetIterKey(it)
+		e.Value.SetIterValue(it)
+		if dst, ok = s.key.write(dst, e.KeyAt, depth); !ok {
 			return nil, false
 		}
-		if dst, ok = s.elem.write(dst, e.valueAt, depth); !ok {
+		if dst, ok = s.elem.write(dst, e.ValueAt, depth); !ok {
 			return nil, false
 		}
 	}
-	s.releaseEntry(e)
+	s.entries.Release(e)
 	return append(dst, 0), true
 }
 
@@ -110,7 +86,7 @@ func writeNative[V any](s *step, dst []byte, at unsafe.Pointer, depth int) (_ []
 	}
 	for key, value := range m {
 		dst = append(appendLong(dst, int64(len(key))), key...)
-		if dst, ok = s.elem.write(dst, hide(unsafe.Pointer(&value)), depth); !ok {
+		if dst, ok = s.elem.write(dst, typewalk.Hide(unsafe.Pointer(&value)), depth); !ok {
 			return nil, false
 		}
 	}
@@ -136,16 +112,16 @@ func (r *reader) readMap(s *step, i int, at unsafe.Pointer, depth int) int {
 	if n == 0 {
 		return i
 	}
-	e := s.takeEntry()
+	e := s.entries.Take()
 	for range n {
-		e.key.SetZero()
-		e.value.SetZero()
-		if i = r.read(s.elem, r.read(s.key, i, e.keyAt, depth), e.valueAt, depth); i < 0 {
+		e.Key.SetZero()
+		e.Value.SetZero()
+		if i = r.read(s.elem, r.read(s.key, i, e.KeyAt, depth), e.ValueAt, depth); i < 0 {
 			return declined
 		}
-		m.SetMapIndex(e.key, e.value)
+		m.SetMapIndex(e.Key, e.Value)
 	}
-	s.releaseEntry(e)
+	s.entries.Release(e)
 	return endOfList(r.src, i, n)
 }
 
@@ -155,8 +131,8 @@ func readNative[V any](r *reader, s *step, i, n int, at unsafe.Pointer, depth in
 	for k := 0; k < n && i >= 0; k++ {
 		var key string
 		var value V
-		i = r.read(s.key, i, hide(unsafe.Pointer(&key)), depth)
-		i = r.read(s.elem, i, hide(unsafe.Pointer(&value)), depth)
+		i = r.read(s.key, i, typewalk.Hide(unsafe.Pointer(&key)), depth)
+		i = r.read(s.elem, i, typewalk.Hide(unsafe.Pointer(&value)), depth)
 		m[key] = value
 	}
 	return endOfList(r.src, i, n)

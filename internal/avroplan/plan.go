@@ -13,8 +13,9 @@ package avroplan
 
 import (
 	"reflect"
-	"sync"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
 // Plan encodes and decodes the values of one type. It is safe for concurrent use.
@@ -57,9 +58,8 @@ type step struct {
 	zero unsafe.Pointer
 	// native selects the code for a map type that needs no reflection.
 	native nativeMap
-	// entries holds the *mapEntry values of a map step. It is nil if the plan calls marshalers,
-	// which could retain an address within an entry.
-	entries *sync.Pool
+	// entries provides the variables of a map step.
+	entries typewalk.MapEntries
 }
 
 type op uint8
@@ -95,18 +95,12 @@ const (
 // maxDepth is well below the depth at which the references report an error.
 const maxDepth = 500
 
-// sliceHeader is the layout of every slice.
-type sliceHeader struct {
-	data     unsafe.Pointer
-	len, cap int
-}
-
 // Append appends the encoding of the value at v. If it reports false, the caller must
 // discard the returned slice.
 func (p *Plan) Append(dst []byte, v unsafe.Pointer) ([]byte, bool) {
 	if p.onHeap {
 		own := reflect.New(p.root.typ)
-		own.Elem().Set(valueAt(p.root.typ, v))
+		own.Elem().Set(typewalk.ValueAt(p.root.typ, v))
 		v = own.UnsafePointer()
 	}
 	return p.root.write(dst, v, 0)
@@ -122,24 +116,6 @@ func (p *Plan) Decode(src []byte, v unsafe.Pointer) bool {
 	}
 	own := reflect.New(p.root.typ)
 	end := r.read(p.root, 0, own.UnsafePointer(), 0)
-	valueAt(p.root.typ, v).Set(own.Elem())
+	typewalk.ValueAt(p.root.typ, v).Set(own.Elem())
 	return end == len(src)
-}
-
-// valueAt returns the value at p and hides p from escape analysis. Unless p is known to
-// point into the heap, the result may only be passed to code that does not retain it.
-func valueAt(t reflect.Type, p unsafe.Pointer) reflect.Value {
-	return reflect.NewAt(t, hide(p)).Elem()
-}
-
-// hide returns p. The stack must not move while the address is an integer, so hide makes
-// no call. It must not be inlined either: the compiler would keep the integer across the
-// calls of its caller.
-//
-//go:noinline
-//go:norace
-//go:nocheckptr
-func hide(p unsafe.Pointer) unsafe.Pointer {
-	address := uintptr(p)
-	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
 }

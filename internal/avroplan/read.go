@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
 // declined is the position that the functions of a reader return if the plan does not
@@ -187,17 +189,17 @@ func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {
 // makeSlice sets the nil slice at the given address to n zero elements without spare
 // capacity, and returns the address of the first.
 func (r *reader) makeSlice(s *step, n int, at unsafe.Pointer) unsafe.Pointer {
-	list := (*sliceHeader)(at)
+	list := (*typewalk.SliceHeader)(at)
 	switch {
 	case n == 0 || s.elem.size == 0:
-		list.data = unsafe.Pointer(new([0]uint64))
+		list.Data = unsafe.Pointer(new([0]uint64))
 	case s.elem.hasPointers:
-		valueAt(s.typ, at).Grow(n)
+		typewalk.ValueAt(s.typ, at).Grow(n)
 	default:
-		list.data = r.aligned(n * int(s.elem.size))
+		list.Data = r.aligned(n * int(s.elem.size))
 	}
-	list.len, list.cap = n, n
-	return list.data
+	list.Len, list.Cap = n, n
+	return list.Data
 }
 
 func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
@@ -226,7 +228,7 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) error {
 		return (*time.Time)(at).UnmarshalText(b)
 	}
 	b = bytes.Clone(b) // The method may retain or change its argument.
-	switch v := reflect.NewAt(s.typ, hide(at)).Interface(); s.op {
+	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
 	case opBinary:
 		return v.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case opJSON:

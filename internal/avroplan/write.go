@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
 func appendLong(dst []byte, v int64) []byte {
@@ -97,8 +99,8 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 		}
 		return setLength(out, start), true
 	case opSlice:
-		list := (*sliceHeader)(at)
-		return s.elem.writeList(dst, list.data, list.len, depth)
+		list := (*typewalk.SliceHeader)(at)
+		return s.elem.writeList(dst, list.Data, list.Len, depth)
 	case opArray:
 		return s.elem.writeList(dst, at, s.length, depth)
 	case opMap:
@@ -135,7 +137,7 @@ func (s *step) writePointer(dst []byte, target unsafe.Pointer, depth int) ([]byt
 	}
 	if s.ambiguous {
 		// The library writes nil as null, and may take the only key of a map for the name of a branch.
-		if v := valueAt(s.elem.typ, target); v.IsNil() || v.Kind() == reflect.Map && v.Len() == 1 {
+		if v := typewalk.ValueAt(s.elem.typ, target); v.IsNil() || v.Kind() == reflect.Map && v.Len() == 1 {
 			return nil, false
 		}
 	}
@@ -146,7 +148,7 @@ func (s *step) writePointer(dst []byte, target unsafe.Pointer, depth int) ([]byt
 func (s *step) writeMarshaled(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 	var b []byte
 	var err error
-	switch v := reflect.NewAt(s.typ, hide(at)).Interface(); s.op {
+	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
 	case opAppendText:
 		start := len(dst)
 		if dst, err = v.(encoding.TextAppender).AppendText(append(dst, 0)); err != nil || len(dst) <= start {

@@ -3,7 +3,7 @@
 //
 // The graph holds facts and no policy. It includes unexported fields, the parts of
 // types with marshalers, and kinds that cannot be encoded. Each codec decides what
-// it omits and what it refuses.
+// it omits and what it refuses. The package also has the unsafe accessors that plans share.
 package typewalk
 
 import (
