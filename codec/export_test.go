@@ -2,6 +2,7 @@ package codec
 
 import (
 	"reflect"
+	"unsafe"
 
 	"github.com/twmb/avro"
 
@@ -84,4 +85,26 @@ func LibraryPair(t reflect.Type) (PlanPair, error) {
 			return err
 		},
 	}, err
+}
+
+// JSONPair is the JSON plan of a type that is built at run time, and its reference.
+type JSONPair struct {
+	Type       reflect.Type
+	PlanAppend func(dst []byte, v unsafe.Pointer) ([]byte, bool)
+	PlanDecode func(src []byte, v unsafe.Pointer) bool
+	Encode     func(v any) ([]byte, error)
+	Decode     func(src []byte, v any) error
+}
+
+// JSONPairOf returns false if t has no plan.
+func JSONPairOf(t reflect.Type) (JSONPair, bool) {
+	c := jsonCoder(t)
+	encode := func(v any) ([]byte, error) { return c.reference.append(nil, v) }
+	return JSONPair{t, c.appendFast, c.decodeFast, encode, c.reference.decode}, c.json != nil
+}
+
+// RoundTripsByPlan reports whether the fast path of c encodes v and decodes the result.
+func RoundTripsByPlan[T any](c Codec[T], v T) bool {
+	src, ok := coderOf(c).appendFast(nil, unsafe.Pointer(&v))
+	return ok && coderOf(c).decodeFast(src, unsafe.Pointer(new(T)))
 }

@@ -10,8 +10,7 @@ import (
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
 // marshalers, unknown and repeated members (the last wins), null and invalid UTF-8 (replaced by
-// U+FFFD). It is faster, especially for structs of numbers, booleans, strings, times and nested
-// such structs; docs/adr/0003-json.md has the measurements.
+// U+FFFD). It is faster, especially for types without interfaces; see docs/adr/0003-json.md.
 //
 // Append encodes a pointer to the value, so MarshalJSON and MarshalText methods with pointer
 // receivers are called too, except for map keys, map values and values inside interfaces.
@@ -27,9 +26,8 @@ import (
 func JSON[T any]() Codec[T] { return (*batched[T])(jsonCoder(reflect.TypeOf((*T)(nil)).Elem())) }
 
 func jsonCoder(t reflect.Type) *coder {
-	p := planFor(t)
-	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: p == nil && needsStandard(reflect.PointerTo(t))})
-	c.json = p
+	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: needsStandard(reflect.PointerTo(t))})
+	c.json = planFor(t)
 	return c
 }
 

@@ -4,32 +4,67 @@ import (
 	"encoding"
 	stdjson "encoding/json"
 	"reflect"
-	"strings"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
-// plan is the fast path that writes and reads a simple struct as JSON through field offsets,
-// without reflection. Types without a plan, and any unusual input, fall back to the JSON library.
+// plan is the fast path that writes and reads a value as JSON through offsets. Types without a
+// plan, and any unusual input, fall back to the JSON library.
 type plan struct {
+	root *planField
+	// texts holds the offsets of the strings that read leaves pointing into its input: the root,
+	// or the fields of the root and of its nested structs.
+	texts []uintptr
+	// onHeap is true if a hook receives an address within the root value. The plan then works on
+	// a copy on the heap.
+	onHeap bool
+}
+
+// objectPlan is the plan of a struct. It includes the fields of embedded structs.
+type objectPlan struct {
 	fields []planField
 	// lengths has bit n set if some name has n bytes.
 	lengths uint64
-	// texts holds the offsets of all string fields, including the fields of nested structs.
-	texts []uintptr
 }
 
-// planField is a field of a plan: a basic kind, a fieldType, or a nested struct with its own plan.
+// maxPlanDepth is the nesting of pointers, lists and maps beyond which a plan declines.
+const maxPlanDepth = 200
+
+// hook identifies the methods that encode and decode a type.
+type hook uint8
+
+const (
+	noHook hook = iota
+	textMethods
+	jsonMethods
+)
+
+// planField is the plan of a struct field. Without offset and name it is the plan of a root, an
+// element, a key or the target of a pointer.
 type planField struct {
 	offset    uintptr
 	kind      reflect.Kind
 	omitEmpty bool
 	fieldType fieldType
-	index     int // in the plan
-	name      string
-	member    string // "name":
-	nested    *plan
+	hook      hook
+	// indirect is true for hooks, pointers, lists and maps.
+	indirect bool
+	index    int // in the objectPlan
+	name     string
+	member   string // "name":
+	nested   *objectPlan
 	// word holds the first 8 bytes of member. mask selects the bytes in use if member is shorter.
 	word, mask uint64
+
+	typ  reflect.Type
+	size uintptr
+	// elem is for the target of a pointer, the element of a list or the value of a map. It is nil
+	// for a slice that is written in base64.
+	elem *planField
+	// key and entries are for a map.
+	key     *planField
+	entries typewalk.MapEntries
 }
 
 var jsonHooks = []reflect.Type{
@@ -37,64 +72,7 @@ var jsonHooks = []reflect.Type{
 	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
 }
 
-// planFor returns the plan of a struct type, or nil if the type needs the library.
-func planFor(t reflect.Type) *plan {
-	if t.Kind() != reflect.Struct || hasJSONHook(t) {
-		return nil
-	}
-	p := &plan{}
-	names := map[string]bool{}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag := f.Tag.Get("json")
-		switch {
-		case f.Anonymous:
-			return nil
-		case !f.IsExported() || tag == "-":
-			continue
-		}
-		field, ok := planFieldFor(f, tag)
-		folded := strings.ToLower(field.name)
-		if !ok || names[folded] {
-			return nil
-		}
-		names[folded] = true
-		p.add(field)
-	}
-	return p
-}
-
-func planFieldFor(f reflect.StructField, tag string) (planField, bool) {
-	name, options, _ := strings.Cut(tag, ",")
-	if name == "" {
-		name = f.Name
-	}
-	field := planField{offset: f.Offset, kind: f.Type.Kind(), name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
-	if !isPlainName(name) || options != "" && !field.omitEmpty {
-		return field, false
-	}
-	if field.fieldType = fieldTypes[f.Type]; f.Type == timeType {
-		field.fieldType = timeField
-	}
-	if field.fieldType != plainField {
-		return field, true
-	}
-	if hasJSONHook(f.Type) || f.Type == reflect.TypeFor[stdjson.Number]() {
-		return field, false
-	}
-	switch field.kind {
-	case reflect.Struct:
-		field.nested = planFor(f.Type)
-		return field, field.nested != nil
-	case reflect.Bool, reflect.String, reflect.Float32, reflect.Float64,
-		reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return field, true
-	}
-	return field, false
-}
-
-func (p *plan) add(f planField) {
+func (p *objectPlan) add(f planField) {
 	f.index = len(p.fields)
 	for i := range min(8, len(f.member)) {
 		f.word |= uint64(f.member[i]) << (8 * i)
@@ -102,14 +80,6 @@ func (p *plan) add(f planField) {
 	}
 	p.fields = append(p.fields, f)
 	p.lengths |= 1 << len(f.name)
-	if f.kind == reflect.String {
-		p.texts = append(p.texts, f.offset)
-	}
-	if f.nested != nil {
-		for _, o := range f.nested.texts {
-			p.texts = append(p.texts, f.offset+o)
-		}
-	}
 }
 
 // isPlainName reports whether name consists of 1 to 63 ASCII letters, digits and underscores, which
@@ -134,7 +104,7 @@ func hasJSONHook(t reflect.Type) bool {
 
 // find returns the field with an ASCII name, or nil. ok is false if the name may match a field
 // case-insensitively, which the library must handle.
-func (p *plan) find(name []byte) (f *planField, ok bool) {
+func (p *objectPlan) find(name []byte) (f *planField, ok bool) {
 	if len(name) >= 64 || p.lengths&(1<<len(name)) == 0 {
 		return nil, true
 	}
@@ -168,6 +138,9 @@ func equalIgnoringCaseBit(a string, b []byte) bool {
 // copyStrings copies the strings of n consecutive values of the given size into one block of
 // memory, so that they no longer alias the input.
 func (p *plan) copyStrings(base unsafe.Pointer, n int, size uintptr) {
+	if len(p.texts) == 0 {
+		return
+	}
 	total := 0
 	for i := range uintptr(n) {
 		for _, o := range p.texts {

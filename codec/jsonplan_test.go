@@ -52,7 +52,7 @@ func TestPlanCovers(t *testing.T) {
 		want bool
 	}{
 		{plain{}, true}, {click{}, true}, {nested{}, true}, {struct{}{}, true},
-		{hooked{}, false}, {twice{}, false}, {document{}, false}, {struct{ nested }{}, false}, {struct{ P *int }{}, false},
+		{hooked{}, true}, {twice{}, false}, {document{}, false}, {struct{ nested }{}, true}, {struct{ *nested }{}, false}, {struct{ P *int }{}, true},
 		{struct {
 			N int `json:"n,string"`
 		}{}, false},
@@ -62,7 +62,7 @@ func TestPlanCovers(t *testing.T) {
 		{struct {
 			N int `json:"n,omitzero"`
 		}{}, false},
-		{struct{ N json.Number }{}, false}, {level(1), false}, {map[string]int{}, false},
+		{struct{ N json.Number }{}, false}, {level(1), true}, {map[string]int{}, true}, {map[bool]int{}, false}, {[]any{}, false},
 	} {
 		if got := planFor(reflect.TypeOf(c.v)) != nil; got != c.want {
 			t.Errorf("plan for %T: %v", c.v, got)

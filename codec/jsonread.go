@@ -2,36 +2,54 @@ package codec
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"reflect"
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
 // maxNesting is the depth of unknown members beyond which decoding falls back to the library.
 const maxNesting = 32
 
-// read decodes src into the zero value at base. The decoded strings alias src. It returns false for
-// any input that it does not handle, valid or not; the caller must then discard the partly written
-// value.
+// jsonReader is the state of decoding one value.
+type jsonReader struct {
+	// depth is the number of pointers, lists and maps around the current position.
+	depth int
+	// block holds the strings within them. It only grows into its spare capacity.
+	block []byte
+}
+
+// read decodes src into the zero value at base, which must be on the heap if p.onHeap is set. The
+// strings in p.texts alias src. It returns false for any input that it does not handle, valid or
+// not; the caller must then discard the partly written value.
 func (p *plan) read(src []byte, base unsafe.Pointer) bool {
-	i := p.object(src, skipSpace(src, 0), base)
+	var r jsonReader
+	i := p.root.value(&r, src, skipSpace(src, 0), base)
 	return i > 0 && skipSpace(src, i) == len(src)
 }
 
-// decode is read for a value that must not alias src.
-func (p *plan) decode(src []byte, base unsafe.Pointer) bool {
-	if !p.read(src, base) {
-		return false
+// decode is read for a value at any address that must not alias src.
+func (p *plan) decode(src []byte, base unsafe.Pointer) (ok bool) {
+	if p.onHeap {
+		own := reflect.New(p.root.typ)
+		ok = p.read(src, own.UnsafePointer())
+		typewalk.ValueAt(p.root.typ, base).Set(own.Elem())
+	} else {
+		ok = p.read(src, base)
 	}
-	p.copyStrings(base, 1, 0)
-	return true
+	if ok {
+		p.copyStrings(base, 1, 0)
+	}
+	return ok
 }
 
-// object reads an object at position i. Like the other parsing functions in this file, it returns
+// object reads an object at position i. Like the other parsing functions of a plan, it returns
 // the position after the value, or 0 to fall back to the library.
-func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {
+func (p *objectPlan) object(r *jsonReader, src []byte, i int, base unsafe.Pointer) int {
 	if i >= len(src) || src[i] != '{' {
 		return 0
 	}
@@ -52,7 +70,7 @@ func (p *plan) object(src []byte, i int, base unsafe.Pointer) int {
 			i = skip(src, i, maxNesting)
 		} else {
 			expected = f.index + 1
-			i = f.value(src, i, unsafe.Add(base, f.offset))
+			i = f.value(r, src, i, unsafe.Add(base, f.offset))
 		}
 		if i == 0 {
 			return 0
@@ -75,7 +93,7 @@ func (f *planField) begins(src []byte, i int) bool {
 
 // member reads a member name and its colon. It returns the field, or nil if the name is unknown,
 // and the position after the colon.
-func (p *plan) member(src []byte, i int) (*planField, int) {
+func (p *objectPlan) member(src []byte, i int) (*planField, int) {
 	if i >= len(src) || src[i] != '"' {
 		return nil, 0
 	}
@@ -91,11 +109,13 @@ func (p *plan) member(src []byte, i int) (*planField, int) {
 }
 
 // value reads the value of a field.
-func (f *planField) value(src []byte, i int, at unsafe.Pointer) int {
+func (f *planField) value(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
 	if i >= len(src) {
 		return 0
 	}
 	switch c := src[i]; {
+	case f.indirect:
+		return f.readIndirect(r, src, i, at)
 	case c == 'n':
 		return literal(src, i, "null")
 	case f.fieldType != plainField:
@@ -105,10 +125,17 @@ func (f *planField) value(src []byte, i int, at unsafe.Pointer) int {
 			return 0
 		}
 		end, plain := scanText(src, i+1)
-		if end == 0 || !plain && !utf8.Valid(src[i+1:end]) {
+		if end == 0 {
+			return readEscaped(src, i+1, (*string)(at))
+		}
+		text := src[i+1 : end]
+		if !plain && !utf8.Valid(text) {
 			return 0
 		}
-		*(*string)(at) = unsafe.String(unsafe.SliceData(src[i+1:]), end-i-1)
+		if r.depth > 0 {
+			text = r.keep(text, len(src)-i)
+		}
+		*(*string)(at) = unsafe.String(unsafe.SliceData(text), len(text))
 		return end + 1
 	case f.kind == reflect.Bool:
 		*(*bool)(at) = c == 't'
@@ -117,28 +144,36 @@ func (f *planField) value(src []byte, i int, at unsafe.Pointer) int {
 		}
 		return literal(src, i, "false")
 	case f.kind == reflect.Struct:
-		return f.nested.object(src, i, at)
+		return f.nested.object(r, src, i, at)
 	case f.kind == reflect.Float32 || f.kind == reflect.Float64:
 		return f.float(src, i, at)
 	}
 	return f.integer(src, i, at)
 }
 
-// integer reads up to 18 digits.
 func (f *planField) integer(src []byte, i int, at unsafe.Pointer) int {
 	negative := src[i] == '-'
 	if negative {
 		i++
 	}
 	n, end := digits(src, i)
-	if end == i || end-i > 18 || src[i] == '0' && end-i > 1 || end < len(src) && (src[end] == '.' || src[end]|0x20 == 'e') {
+	if end == i || src[i] == '0' && end-i > 1 || end < len(src) && (src[end] == '.' || src[end]|0x20 == 'e') {
 		return 0
+	}
+	if end-i > 19 {
+		var err error
+		if n, err = strconv.ParseUint(string(src[i:end]), 10, 64); err != nil {
+			return 0
+		}
 	}
 	if f.kind >= reflect.Uint {
 		if negative {
 			return 0
 		}
 		return storeUint(f.kind, n, at, end)
+	}
+	if n > math.MaxInt64 && (!negative || n != 1<<63) {
+		return 0
 	}
 	v := int64(n)
 	if negative {
@@ -269,7 +304,7 @@ func scanText(src []byte, i int) (end int, plain bool) {
 }
 
 // digits returns the value of the digits at i and the position after them. The value may overflow
-// for more than 18 digits.
+// for more than 19 digits.
 func digits(src []byte, i int) (uint64, int) {
 	n := uint64(0)
 	for i+8 <= len(src) {

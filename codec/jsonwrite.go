@@ -10,10 +10,21 @@ import (
 	"time"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
 )
 
-// write appends the value at base. It returns false if the value cannot be encoded as JSON.
+// write appends the value at base. It returns false if the plan does not handle the value.
 func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
+	if p.onHeap {
+		own := reflect.New(p.root.typ)
+		own.Elem().Set(typewalk.ValueAt(p.root.typ, base))
+		base = own.UnsafePointer()
+	}
+	return p.root.write(dst, base, 0)
+}
+
+func (p *objectPlan) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool) {
 	dst = append(dst, '{')
 	more := false
 	for n := range p.fields {
@@ -27,7 +38,7 @@ func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 		}
 		more = true
 		var ok bool
-		if dst, ok = f.write(append(dst, f.member...), at); !ok {
+		if dst, ok = f.write(append(dst, f.member...), at, depth); !ok {
 			return dst, false
 		}
 	}
@@ -47,6 +58,14 @@ func (f *planField) empty(at unsafe.Pointer) bool {
 		return *(*float64)(at) == 0
 	case reflect.Struct:
 		return false
+	case reflect.Pointer:
+		return *(*unsafe.Pointer)(at) == nil
+	case reflect.Slice:
+		return (*typewalk.SliceHeader)(at).Len == 0
+	case reflect.Array:
+		return f.typ.Len() == 0
+	case reflect.Map:
+		return typewalk.MapLen(at) == 0
 	}
 	if f.kind >= reflect.Uint {
 		return loadUint(f.kind, at) == 0
@@ -54,7 +73,10 @@ func (f *planField) empty(at unsafe.Pointer) bool {
 	return loadInt(f.kind, at) == 0
 }
 
-func (f *planField) write(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+func (f *planField) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+	if f.indirect {
+		return f.writeIndirect(dst, at, depth+1)
+	}
 	switch f.kind {
 	case reflect.String:
 		return appendText(dst, *(*string)(at)), true
@@ -68,7 +90,7 @@ func (f *planField) write(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 		if f.fieldType == timestampField || f.fieldType == timeField { // Both have the same layout.
 			return appendTimestamp(dst, *(*time.Time)(at))
 		}
-		return f.nested.write(dst, at)
+		return f.nested.write(dst, at, depth)
 	}
 	if f.kind >= reflect.Uint {
 		return strconv.AppendUint(dst, loadUint(f.kind, at), 10), true

@@ -1,0 +1,120 @@
+package codec
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/base64"
+	stdjson "encoding/json"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/typewalk"
+)
+
+// writeIndirect appends a pointer, a list, a map or a value with a hook.
+func (f *planField) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+	switch {
+	case f.hook != noHook:
+		return f.writeHooked(dst, at)
+	case depth > maxPlanDepth:
+		return dst, false
+	case f.kind == reflect.Array:
+		return f.elem.writeList(dst, at, f.typ.Len(), depth)
+	case *(*unsafe.Pointer)(at) == nil: // The first word of a pointer, a slice or a map.
+		return append(dst, "null"...), true
+	case f.kind == reflect.Pointer:
+		return f.elem.write(dst, *(*unsafe.Pointer)(at), depth)
+	case f.kind == reflect.Map:
+		return f.writeMap(dst, at, depth)
+	case f.elem == nil:
+		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), *(*[]byte)(at)), '"'), true
+	}
+	list := (*typewalk.SliceHeader)(at)
+	return f.elem.writeList(dst, list.Data, list.Len, depth)
+}
+
+func (f *planField) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_ []byte, ok bool) {
+	dst = append(dst, '[')
+	for i := range uintptr(n) {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if dst, ok = f.write(dst, unsafe.Add(first, i*f.size), depth); !ok {
+			return dst, false
+		}
+	}
+	return append(dst, ']'), true
+}
+
+// memberSpan locates an encoded map entry and its comma. The key, with its quotes, ends at colon.
+type memberSpan struct{ start, colon, end int }
+
+// writeMap appends the entries in the order of iteration, and then sorts them by their keys.
+func (f *planField) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
+	n := typewalk.MapLen(at)
+	if n == 0 {
+		return append(dst, "{}"...), true
+	}
+	dst = append(dst, '{')
+	first := len(dst)
+	spans := slices.Grow(make([]memberSpan, 0, 16), n)
+	e := f.entries.Take()
+	*(*unsafe.Pointer)(e.MapAt) = *(*unsafe.Pointer)(at)
+	for it := e.Map.MapRange(); it.Next(); {
+		e.Key.SetIterKey(it)
+		e.Value.SetIterValue(it)
+		start := len(dst)
+		if dst, ok = f.key.writeKey(dst, e.KeyAt, n > 1); !ok {
+			return dst, false
+		}
+		colon := len(dst)
+		if dst, ok = f.elem.write(append(dst, ':'), e.ValueAt, depth); !ok {
+			return dst, false
+		}
+		dst = append(dst, ',')
+		spans = append(spans, memberSpan{start, colon, len(dst)})
+	}
+	f.entries.Release(e)
+	if n > 1 {
+		dst = sortMembers(dst, first, spans)
+	}
+	dst[len(dst)-1] = '}'
+	return dst, true
+}
+
+// writeKey appends a map key. If the key will be sorted, it declines escapes, which would change
+// the order.
+func (f *planField) writeKey(dst []byte, at unsafe.Pointer, sorted bool) (_ []byte, ok bool) {
+	if f.isIntegerKey() {
+		dst, ok = f.write(append(dst, '"'), at, 0)
+		return append(dst, '"'), ok
+	}
+	start := len(dst)
+	dst, ok = f.write(dst, at, 0)
+	return dst, ok && (!sorted || bytes.IndexByte(dst[start:], '\\') < 0)
+}
+
+// sortMembers sorts the members that fill dst from position first.
+func sortMembers(dst []byte, first int, spans []memberSpan) []byte {
+	unsorted := dst
+	slices.SortFunc(spans, func(a, b memberSpan) int {
+		return bytes.Compare(unsorted[a.start:a.colon-1], unsorted[b.start:b.colon-1])
+	})
+	for _, s := range spans {
+		dst = append(dst, unsorted[s.start:s.end]...)
+	}
+	copy(dst[first:], dst[len(unsorted):])
+	return dst[:len(unsorted)]
+}
+
+// writeHooked calls a marshaler. plan.onHeap ensures that at points into the heap.
+func (f *planField) writeHooked(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+	v := reflect.NewAt(f.typ, typewalk.Hide(at)).Interface()
+	if f.hook == jsonMethods {
+		b, err := stdjson.Marshal(v) // It validates, compacts and escapes the result of the hook.
+		return append(dst, b...), err == nil
+	}
+	b, err := v.(encoding.TextMarshaler).MarshalText()
+	return appendText(dst, unsafe.String(unsafe.SliceData(b), len(b))), err == nil
+}
