@@ -9,7 +9,7 @@ const (
 	maxShared = maxBlock / 2
 )
 
-// arena provides the pointer-free memory of one decoded value: the bytes of strings,
+// arena provides the pointer-free memory of decoded values: the bytes of strings,
 // and the elements and targets that have no pointers. Parts never overlap, and the
 // memory is never reused.
 type arena struct {

@@ -24,6 +24,8 @@ type Plan struct {
 	// onHeap is true if a marshaler receives an address within the root value. The plan then
 	// works on a copy on the heap.
 	onHeap bool
+	// marshals is true if some step calls a marshaler.
+	marshals bool
 }
 
 // program is the steps for one type. The fields of nested structs are inlined.

@@ -20,6 +20,8 @@ const declined = -1
 type reader struct {
 	src []byte
 	arena
+	// spare is the number of elements that can be appended to a slice without an allocation.
+	spare int
 }
 
 // long reads a number. It accepts the position declined, and returns it again.
@@ -50,6 +52,15 @@ func count(src []byte, i, minBytes int) (int, int) {
 	return int(n), i
 }
 
+// shortCount is count for a positive number in one byte, and is small enough to be inlined. It
+// returns 0 for all other input.
+func shortCount(src []byte, i int) int {
+	if uint(i) < uint(len(src)) && src[i]&0x81 == 0 && int(src[i]>>1) < len(src)-i {
+		return int(src[i] >> 1)
+	}
+	return 0
+}
+
 // endOfList reads the end of a list or a map whose first block had n items.
 func endOfList(src []byte, i, n int) int {
 	switch {
@@ -75,7 +86,12 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 		case opInt64:
 			*(*int64)(at), i = long(src, i)
 		case opString:
-			if n, i = count(src, i, 1); n > 0 {
+			if n = shortCount(src, i); n > 0 {
+				i++
+			} else {
+				n, i = count(src, i, 1)
+			}
+			if n > 0 {
 				*(*string)(at) = unsafe.String(r.clone(src[i:i+n]), n)
 				i += n
 			}
@@ -164,11 +180,18 @@ func (r *reader) readLongs(i int, at *[]int64) int {
 		*at = []int64{}
 		return i
 	}
-	list := unsafe.Slice((*int64)(r.aligned(8*n)), n)
-	for k := range list {
-		list[k], i = long(src, i)
-	}
+	list := unsafe.Slice((*int64)(r.aligned(8*(n+r.spare))), n+r.spare)[:n]
 	*at = list
+	for k := range list {
+		// Numbers of one and of two bytes take the same branch, because they often alternate.
+		if i >= 0 && i+1 < len(src) && src[i]&src[i+1] < 0x80 {
+			first, second := uint64(src[i]), uint64(src[i+1])
+			u := first&0x7f | second<<7&-(first>>7)
+			list[k], i = int64(u>>1)^-int64(u&1), i+1+int(first>>7)
+		} else {
+			list[k], i = long(src, i)
+		}
+	}
 	return endOfList(src, i, n)
 }
 
@@ -186,19 +209,25 @@ func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {
 	return endOfList(r.src, i, n)
 }
 
-// makeSlice sets the nil slice at the given address to n zero elements without spare
-// capacity, and returns the address of the first.
+// maxSpareSize is the size of the largest element for which a slice gets spare capacity.
+const maxSpareSize = 128
+
+// makeSlice sets the nil slice at the given address to n zero elements, and returns the
+// address of the first.
 func (r *reader) makeSlice(s *step, n int, at unsafe.Pointer) unsafe.Pointer {
-	list := (*typewalk.SliceHeader)(at)
+	list, capacity := (*typewalk.SliceHeader)(at), n
+	if n > 0 && s.elem.size <= maxSpareSize {
+		capacity += r.spare
+	}
 	switch {
 	case n == 0 || s.elem.size == 0:
 		list.Data = unsafe.Pointer(new([0]uint64))
 	case s.elem.hasPointers:
-		typewalk.ValueAt(s.typ, at).Grow(n)
+		typewalk.ValueAt(s.typ, at).Grow(capacity)
 	default:
-		list.Data = r.aligned(n * int(s.elem.size))
+		list.Data = r.aligned(capacity * int(s.elem.size))
 	}
-	list.Len, list.Cap = n, n
+	list.Len, list.Cap = n, capacity
 	return list.Data
 }
 

@@ -83,7 +83,14 @@ func appendLongs(dst []byte, list []int64) []byte {
 		dst = appendLong(dst, int64(len(list)))
 	}
 	for _, v := range list {
-		dst = appendLong(dst, v)
+		// Numbers of one and of two bytes take the same branch, because they often alternate. The
+		// next append overwrites a second byte that is not needed.
+		if u, n := uint64(v<<1^v>>63), len(dst); u < 1<<14 {
+			more := (u + 1<<14 - 1<<7) >> 14
+			dst = append(dst, byte(u&0x7f|more<<7), byte(u>>7))[:n+1+int(more)]
+		} else {
+			dst = appendLong(dst, v)
+		}
 	}
 	return append(dst, 0)
 }

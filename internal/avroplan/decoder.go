@@ -1,0 +1,30 @@
+package avroplan
+
+import (
+	"math"
+	"unsafe"
+)
+
+// Decoder decodes many values for one goroutine. Consecutive values take their pointer-free parts
+// from the same block, so that most values need no allocation and no measuring. Parts never overlap
+// and blocks are never reused, so each value belongs to the caller. A Decoder must not be copied.
+type Decoder struct {
+	plan *Plan
+	// free is the unused part of the current block.
+	free arena
+}
+
+// NewDecoder returns a decoder for the type of p.
+func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
+
+// Decode is Plan.Decode, except that slices may have spare capacity for one more element.
+func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
+	if d.plan.marshals { // An unmarshaler could use d again, or panic, while r holds the block.
+		return d.plan.Decode(src, v)
+	}
+	r := reader{src: src, arena: d.free, spare: 1}
+	r.expected = math.MaxInt
+	end := r.read(d.plan.root, 0, v, 0)
+	d.free = r.arena
+	return end == len(src)
+}
