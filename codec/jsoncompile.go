@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/typewalk"
 )
 
@@ -62,7 +63,7 @@ func (c *jsonCompiler) describe(f *planField, t reflect.Type) {
 		f.indirect, f.elem = true, c.value(t.Elem())
 	case f.kind == reflect.Map:
 		f.indirect, f.key, f.elem = true, c.key(t.Key()), c.value(t.Elem())
-		f.entries = typewalk.NewMapEntries(t, !hooksInPlace(t.Key()) && !hooksInPlace(t.Elem()))
+		f.entries = typewalk.NewMapEntries(t, !mayReferToItself(t.Key()) && !mayReferToItself(t.Elem()))
 	default:
 		c.refuseIf(t == reflect.TypeFor[stdjson.Number]())
 	}
@@ -150,6 +151,9 @@ func (f *planField) appendTexts(texts []uintptr, offset uintptr) []uintptr {
 	}
 	return texts
 }
+
+// mayReferToItself reports whether a hook could store an address within a value of t in that value.
+func mayReferToItself(t reflect.Type) bool { return hooksInPlace(t) && alias.HasPointers(t) }
 
 // hooksInPlace reports whether a plan may pass an address within a value of t to a hook.
 func hooksInPlace(t reflect.Type) bool {

@@ -30,6 +30,11 @@ func TestStackMovesDuringACall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	moveStack(t, c)
+	moveStack(t, codec.JSON[lists]())
+}
+
+func moveStack(t *testing.T, c codec.Codec[lists]) {
 	want := lists{[]string{"a", "b"}, map[string]int64{"c": 1}}
 	data, err := c.Append(nil, want)
 	if err != nil {

@@ -44,7 +44,7 @@ type MapEntries struct {
 }
 
 // NewMapEntries returns the entries of the map type t. reuse must be false if a marshaler
-// receives an address within an entry, because it could retain that address.
+// could retain an address within an entry.
 func NewMapEntries(t reflect.Type, reuse bool) MapEntries {
 	if reuse {
 		return MapEntries{t, new(sync.Pool)}
