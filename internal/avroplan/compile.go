@@ -58,7 +58,7 @@ func compile(t reflect.Type, r rules) *Plan {
 	if c.refused {
 		return nil
 	}
-	return &Plan{root: root, onHeap: root.marshalsInPlace(), marshals: c.marshals}
+	return &Plan{root: root, onHeap: root.marshalsInPlace()}
 }
 
 func (c *compiler) program(n *typewalk.Node) *program {

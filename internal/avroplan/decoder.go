@@ -19,12 +19,15 @@ func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
 
 // Decode is Plan.Decode, except that slices may have spare capacity for one more element.
 func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
-	if d.plan.marshals { // An unmarshaler could use d again, or panic, while r holds the block.
-		return d.plan.Decode(src, v)
-	}
 	r := reader{src: src, arena: d.free, spare: 1}
 	r.expected = math.MaxInt
-	end := r.read(d.plan.root, 0, v, 0)
+	d.free.high = d.free.low // An unmarshaler could use d again, or panic, while r holds the block.
+	var end int
+	if d.plan.onHeap {
+		end = r.readOnHeap(d.plan.root, v)
+	} else {
+		end = r.read(d.plan.root, 0, v, 0)
+	}
 	d.free = r.arena
 	return end == len(src)
 }

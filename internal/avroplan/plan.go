@@ -24,8 +24,6 @@ type Plan struct {
 	// onHeap is true if a marshaler receives an address within the root value. The plan then
 	// works on a copy on the heap.
 	onHeap bool
-	// marshals is true if some step calls a marshaler.
-	marshals bool
 }
 
 // program is the steps for one type. The fields of nested structs are inlined.
@@ -116,8 +114,13 @@ func (p *Plan) Decode(src []byte, v unsafe.Pointer) bool {
 	if !p.onHeap {
 		return r.read(p.root, 0, v, 0) == len(src)
 	}
-	own := reflect.New(p.root.typ)
-	end := r.read(p.root, 0, own.UnsafePointer(), 0)
-	typewalk.ValueAt(p.root.typ, v).Set(own.Elem())
-	return end == len(src)
+	return r.readOnHeap(p.root, v) == len(src)
+}
+
+// readOnHeap decodes the root value on the heap and copies it to v.
+func (r *reader) readOnHeap(root *program, v unsafe.Pointer) int {
+	own := reflect.New(root.typ)
+	end := r.read(root, 0, own.UnsafePointer(), 0)
+	typewalk.ValueAt(root.typ, v).Set(own.Elem())
+	return end
 }
