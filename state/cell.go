@@ -6,6 +6,7 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/avroplan"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/memory"
 )
@@ -105,6 +106,13 @@ func (c *singleCell) adopt(place placement, values converter) {
 
 func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
 
+// decodeCurrent is a shortcut that decodes the value of the current key into the zero value at v. If
+// it reports false, the caller must discard that value and take the general path.
+func (c *singleCell) decodeCurrent(d *avroplan.Decoder, v unsafe.Pointer) bool {
+	p := c.cur.P
+	return p != nil && c.f.Has(p) && !c.ttl.on() && d.Decode(byteStringAt(c.slot(p)).bytes(c.cur.Arena), v)
+}
+
 // written marks the value as present and updates its time of last access.
 func (c *singleCell) written(p unsafe.Pointer) {
 	*entry.Bits(p) |= c.f.Bit
@@ -155,8 +163,14 @@ func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	return nil
 }
 
-// direct reports whether the field of a present value is exactly the value. It is false if the
-// declaration failed.
-func (c *singleCell) direct() bool {
-	return c.place.layout != nil && c.place.class == inline && !c.ttl.on()
+// bitsOffset is the offset of entry.Bits, for code that cannot afford the call.
+const bitsOffset = 4
+
+// directEntry returns a pointer to the address of the current entry if the field of a present value
+// is exactly the value. Otherwise, and if the declaration failed, it returns a pointer to nil.
+func (c *singleCell) directEntry() *unsafe.Pointer {
+	if c.place.layout != nil && c.place.class == inline && !c.ttl.on() {
+		return &c.cur.P
+	}
+	return new(unsafe.Pointer)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/avroplan"
 	"github.com/weirstream/weir/internal/memory"
 )
 
@@ -23,6 +24,10 @@ var ErrNil = errors.New("state: nil cannot be kept; use Clear or leave it out")
 type representation[T any] struct {
 	place placement
 	codec codec.Codec[T]
+	// plan and decoder are the fast path of codec, or nil. They are set only for the values of a
+	// keyed state, which one goroutine uses.
+	plan    *avroplan.Plan
+	decoder *avroplan.Decoder
 	// copiesInput is true if the codec is given a copy of the stored bytes. A codec of
 	// the user's, or a view, may return values that point into its input.
 	copiesInput bool
@@ -63,7 +68,7 @@ func newRepresentation[T any](c codec.Codec[T]) (representation[T], error) {
 	return representation[T]{place: inByteString(t, coded, c.Format()), codec: c, nilable: nilable}, nil
 }
 
-// representationOf chooses the representation of a state's values from its options.
+// representationOf chooses the representation of a keyed state's values from its options.
 func representationOf[T any](o options) (representation[T], error) {
 	given, err := codecOf[T](o.codec)
 	if err != nil {
@@ -76,7 +81,17 @@ func representationOf[T any](o options) (representation[T], error) {
 	if err != nil {
 		return f, err
 	}
+	f.plan, f.decoder = planOf(f.codec)
 	return f, o.migrations.distinct(reflect.TypeFor[T](), f.place.format, true)
+}
+
+// planOf returns the plan of an Avro codec of package codec and a new decoder for it. For any other
+// codec, including a wrapper, both are nil.
+func planOf(c any) (*avroplan.Plan, *avroplan.Decoder) {
+	if c, ok := c.(interface{ AvroPlan() *avroplan.Plan }); ok && c.AvroPlan() != nil {
+		return c.AvroPlan(), c.AvroPlan().NewDecoder()
+	}
+	return nil, nil
 }
 
 // isEnum reports whether t is an integer type with text marshaling. Such values are stored by name,
@@ -152,6 +167,14 @@ func (f *representation[T]) bytes(v *T) ([]byte, error) {
 	if f.nilable && isNil(v) {
 		return nil, ErrNil
 	}
+	if f.plan != nil {
+		if b, ok := f.plan.Append(f.scratch[:0], unsafe.Pointer(v)); ok {
+			if cap(b) > cap(f.scratch) && cap(b) <= maxScratch {
+				f.scratch = b
+			}
+			return b, nil
+		}
+	}
 	b, err := f.codec.Append(f.scratch[:0], *v)
 	if err != nil {
 		return nil, fmt.Errorf("state: encode a %s: %w", typeName[T](), err)
@@ -177,6 +200,12 @@ func isNil[T any](v *T) bool { return *(*unsafe.Pointer)(unsafe.Pointer(v)) == n
 
 // decode is the inverse of bytes; the value does not alias b.
 func (f *representation[T]) decode(b []byte) (T, error) {
+	if f.decoder != nil {
+		var v T
+		if f.decoder.Decode(b, unsafe.Pointer(&v)) {
+			return v, nil
+		}
+	}
 	switch f.place.class {
 	case str:
 		s := string(b)

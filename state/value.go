@@ -8,38 +8,51 @@ import (
 
 // Value is a handle on one value per key.
 type Value[T any] struct {
-	cur *entry.Cursor
-	f   *entry.Field
-	// direct is true if the field holds the value in its Go memory layout.
-	direct bool
+	// direct points to the address of the current entry if the field holds the value in its Go
+	// memory layout. Otherwise it points to nil.
+	direct *unsafe.Pointer
+	f      *entry.Field
 	c      *single[T]
 }
 
 // ValueIn declares a value state.
 func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 	c := newSingle[T](r, name, entry.Value, collect(opts))
-	return Value[T]{c.base.cur, c.base.f, c.base.direct(), c}
+	c.getFunc, c.setFunc = c.get, c.set
+	return Value[T]{c.base.directEntry(), c.base.f, c}
 }
 
 // Get returns the value, the zero T if there is none.
-func (v *Value[T]) Get() (T, error) {
-	if p := v.cur.P; v.direct && p != nil && *entry.Bits(p)&v.f.Bit != 0 {
+func (v *Value[T]) Get() (T, error) { return v.getOr(v.c.getFunc) }
+
+// getOr and setOr take the general path as a parameter, because the compiler rates a call of a
+// parameter as cheap. Get and Set are then just small enough to be inlined into the caller; check
+// that with -gcflags=-m after a change.
+func (v *Value[T]) getOr(general func() (T, error)) (T, error) {
+	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(p, bitsOffset))&v.f.Bit != 0 {
 		return *(*T)(unsafe.Add(p, v.f.Off)), nil
 	}
-	return v.c.get()
+	return general()
 }
 
 // Lookup returns the value, and false if there is none.
-func (v *Value[T]) Lookup() (T, bool, error) { return v.c.lookup() }
+func (v *Value[T]) Lookup() (T, bool, error) {
+	if p := *v.direct; p != nil && v.f.Has(p) {
+		return *(*T)(v.f.At(p)), true, nil
+	}
+	return v.c.lookup()
+}
 
 // Set sets the value.
-func (v *Value[T]) Set(value T) error {
-	if p := v.cur.P; v.direct && p != nil {
+func (v *Value[T]) Set(value T) error { return v.setOr(value, v.c.setFunc) }
+
+func (v *Value[T]) setOr(value T, general func(T) error) error {
+	if p := *v.direct; p != nil {
 		*(*T)(unsafe.Add(p, v.f.Off)) = value
-		*entry.Bits(p) |= v.f.Bit
+		*(*uint32)(unsafe.Add(p, bitsOffset)) |= v.f.Bit
 		return nil
 	}
-	return v.c.set(value)
+	return general(value)
 }
 
 // Update calls change with the value, the zero T if there is none, and stores the changed value. It
@@ -70,6 +83,9 @@ func (v *Value[T]) Clear() error { return v.c.base.remove() }
 type single[T any] struct {
 	base singleCell
 	repr representation[T]
+	// getFunc and setFunc are the methods get and set, for Value.
+	getFunc func() (T, error)
+	setFunc func(T) error
 }
 
 func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *single[T] {
@@ -84,8 +100,11 @@ func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *sin
 	return c
 }
 
-func (c *single[T]) get() (T, error) {
-	v, _, err := c.lookup()
+func (c *single[T]) get() (v T, err error) {
+	if c.repr.decoder != nil && c.base.decodeCurrent(c.repr.decoder, unsafe.Pointer(&v)) {
+		return v, nil
+	}
+	v, _, err = c.lookup()
 	return v, err
 }
 
