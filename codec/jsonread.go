@@ -28,7 +28,12 @@ type jsonReader struct {
 // not; the caller must then discard the partly written value.
 func (p *plan) read(src []byte, base unsafe.Pointer) bool {
 	var r jsonReader
-	i := p.root.value(&r, src, skipSpace(src, 0), base)
+	i := skipSpace(src, 0)
+	if object := p.root.nested; object != nil { // Most records are structs, which skip one call.
+		i = object.object(&r, src, i, base)
+	} else {
+		i = p.root.value(&r, src, i, base)
+	}
 	return i > 0 && skipSpace(src, i) == len(src)
 }
 

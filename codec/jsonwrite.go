@@ -21,6 +21,9 @@ func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 		own.Elem().Set(typewalk.ValueAt(p.root.typ, base))
 		base = own.UnsafePointer()
 	}
+	if object := p.root.nested; object != nil {
+		return object.write(dst, base, 0)
+	}
 	return p.root.write(dst, base, 0)
 }
 

@@ -56,11 +56,16 @@ func (c *typed[T]) Decode(src []byte) (T, error) {
 	if (*coder)(c).decodeFast(src, unsafe.Pointer(&v)) {
 		return v, nil
 	}
-	var own, zero T
-	if err := c.reference.decode(src, &own); err != nil {
+	return c.decodeByReference(src)
+}
+
+// decodeByReference is separate because it moves the value to the heap.
+func (c *typed[T]) decodeByReference(src []byte) (T, error) {
+	var v, zero T
+	if err := c.reference.decode(src, &v); err != nil {
 		return zero, err
 	}
-	return own, nil
+	return v, nil
 }
 
 // Lossy returns the codec that earlier releases used for T if it differs from c, and otherwise
@@ -82,9 +87,30 @@ func (c *typed[T]) AvroPlan() *avroplan.Plan {
 // batched is a coder of T as a BatchDecoder.
 type batched[T any] coder
 
-func (c *batched[T]) Format() Format                         { return c.format }
-func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) { return (*typed[T])(c).Append(dst, v) }
-func (c *batched[T]) Decode(src []byte) (T, error)           { return (*typed[T])(c).Decode(src) }
+func (c *batched[T]) Format() Format { return c.format }
+
+// Append and Decode call a JSON plan directly, which saves two calls and a copy of the value.
+func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
+	if c.json == nil {
+		return (*typed[T])(c).Append(dst, v)
+	}
+	if out, ok := c.json.write(dst, unsafe.Pointer(&v)); ok {
+		return out, nil
+	}
+	own := v
+	return c.reference.append(dst, &own)
+}
+
+func (c *batched[T]) Decode(src []byte) (T, error) {
+	if c.json == nil {
+		return (*typed[T])(c).Decode(src)
+	}
+	var v T
+	if c.json.decode(src, unsafe.Pointer(&v)) {
+		return v, nil
+	}
+	return (*typed[T])(c).decodeByReference(src)
+}
 
 func (c *batched[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
 	first := len(dst)
