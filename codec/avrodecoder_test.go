@@ -98,11 +98,11 @@ func TestDecoderRarelyAllocates(t *testing.T) {
 		for range 100 {
 			var v planProfile
 			d.Decode(src, unsafe.Pointer(&v))
-			kept = append(v.Recent, 1)
+			kept = v.Recent
 		}
 	})
-	if n > 12 || len(kept) != 11 {
-		t.Errorf("%v allocations to decode 100 values and to append to each", n)
+	if n > 12 || len(kept) != 10 {
+		t.Errorf("%v allocations to decode 100 values", n)
 	}
 }
 

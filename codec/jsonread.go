@@ -29,7 +29,7 @@ type jsonReader struct {
 func (p *plan) read(src []byte, base unsafe.Pointer) bool {
 	var r jsonReader
 	i := skipSpace(src, 0)
-	if object := p.root.nested; object != nil { // Most records are structs, which skip one call.
+	if object := p.root.nested; object != nil { // Most records are structs, and this saves a call for them.
 		i = object.object(&r, src, i, base)
 	} else {
 		i = p.root.value(&r, src, i, base)
@@ -37,7 +37,7 @@ func (p *plan) read(src []byte, base unsafe.Pointer) bool {
 	return i > 0 && skipSpace(src, i) == len(src)
 }
 
-// decode is read for a value at any address that must not alias src.
+// decode is like read, but accepts any address and copies the strings.
 func (p *plan) decode(src []byte, base unsafe.Pointer) (ok bool) {
 	if p.onHeap {
 		own := reflect.New(p.root.typ)

@@ -85,6 +85,7 @@ func (f *planField) readSlice(r *jsonReader, src []byte, i int, at unsafe.Pointe
 			return 0
 		}
 	}
+	list.Cap = list.Len // As with the library, two appends to the list must not share memory.
 	return i
 }
 
@@ -97,7 +98,11 @@ func (f *planField) guessCount(src []byte, n int) int {
 	if end := bytes.IndexByte(src, ']'); end >= 0 {
 		src = src[:end]
 	}
-	return bytes.Count(src, []byte{','}) + 1
+	n = bytes.Count(src, []byte{','}) + 1
+	if f.kind == reflect.String {
+		return min(n, 8) // The commas may be within the strings.
+	}
+	return n
 }
 
 func (f *planField) readArray(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {

@@ -193,3 +193,35 @@ func TestJSONBatchOfListsDoesNotAliasItsInput(t *testing.T) {
 		t.Errorf("got %q (error %v)", got, err)
 	}
 }
+
+// foldedKey has different values with the same text.
+type foldedKey struct{ name string }
+
+func (k foldedKey) MarshalText() ([]byte, error) { return []byte(strings.ToLower(k.name)), nil }
+
+func (k *foldedKey) UnmarshalText(text []byte) error {
+	k.name = string(text)
+	return nil
+}
+
+func TestJSONMapKeysWithEqualTextAreOrderedAsByTheLibrary(t *testing.T) {
+	c, m := codec.JSON[map[foldedKey]int](), map[foldedKey]int{{"ab"}: 1, {"AB"}: 2, {"Ab"}: 3}
+	want, _ := codec.WithoutPlan(c).Append(nil, m)
+	for range 50 {
+		if got, err := c.Append(nil, m); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("got %s (error %v), want %s", got, err, want)
+		}
+	}
+}
+
+func TestJSONListsHaveNoSpareCapacity(t *testing.T) {
+	lists, err := codec.JSON[[][]string]().Decode([]byte(`[["a,b,c"],["a","b","c"],[]]`))
+	if err != nil || len(lists) != 3 || cap(lists) != 3 {
+		t.Fatalf("got %q with capacity %d (error %v)", lists, cap(lists), err)
+	}
+	for _, list := range lists {
+		if cap(list) != len(list) {
+			t.Errorf("%q has capacity %d", list, cap(list))
+		}
+	}
+}

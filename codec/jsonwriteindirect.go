@@ -77,7 +77,10 @@ func (f *planField) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte
 	}
 	f.entries.Release(e)
 	if n > 1 {
-		dst = sortMembers(dst, first, spans)
+		var ok bool
+		if dst, ok = sortMembers(dst, first, spans); !ok {
+			return dst, false
+		}
 	}
 	dst[len(dst)-1] = '}'
 	return dst, true
@@ -95,17 +98,22 @@ func (f *planField) writeKey(dst []byte, at unsafe.Pointer, sorted bool) (_ []by
 	return dst, ok && (!sorted || bytes.IndexByte(dst[start:], '\\') < 0)
 }
 
-// sortMembers sorts the members that fill dst from position first.
-func sortMembers(dst []byte, first int, spans []memberSpan) []byte {
+// sortMembers sorts the members that fill dst from position first. It declines equal names, which
+// the library orders by their Go keys.
+func sortMembers(dst []byte, first int, spans []memberSpan) (_ []byte, ok bool) {
 	unsorted := dst
-	slices.SortFunc(spans, func(a, b memberSpan) int {
+	compare := func(a, b memberSpan) int {
 		return bytes.Compare(unsorted[a.start:a.colon-1], unsorted[b.start:b.colon-1])
-	})
-	for _, s := range spans {
+	}
+	slices.SortFunc(spans, compare)
+	for i, s := range spans {
+		if i > 0 && compare(spans[i-1], s) == 0 {
+			return dst, false
+		}
 		dst = append(dst, unsorted[s.start:s.end]...)
 	}
 	copy(dst[first:], dst[len(unsorted):])
-	return dst[:len(unsorted)]
+	return dst[:len(unsorted)], true
 }
 
 // writeHooked calls a marshaler. plan.onHeap ensures that at points into the heap.

@@ -79,10 +79,10 @@ func (m migrating[Old, New]) Differences(stored Format) []*schema.Difference {
 	return append(differences(m.Codec, stored), differences(m.from, stored)...)
 }
 
-// Lossy forwards Lossy of the new codec.
+// Lossy calls the new codec's Lossy method.
 func (m migrating[Old, New]) Lossy() Codec[New] { return lossyOf(m.Codec) }
 
-// LossyFor forwards LossyFor of the new codec.
+// LossyFor calls the new codec's LossyFor method.
 func (m migrating[Old, New]) LossyFor(stored Format) Codec[New] { return lossyFor(m.Codec, stored) }
 
 // Resolve implements Resolver.

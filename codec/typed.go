@@ -38,7 +38,7 @@ func codecOf[T any](c *coder) Codec[T] {
 	return (*typed[T])(c)
 }
 
-// typed is a coder of T as a Codec.
+// typed adapts a coder to Codec[T].
 type typed[T any] coder
 
 func (c *typed[T]) Format() Format { return c.format }
@@ -73,7 +73,7 @@ func (c *typed[T]) decodeByReference(src []byte) (T, error) {
 func (c *typed[T]) Lossy() Codec[T] { return codecOf[T](c.lossy) }
 
 // LossyFor returns the codec that earlier releases used for T if values in the stored format must
-// be read through it, and nil otherwise. It is for package state too.
+// be read through it, and nil otherwise. Package state also uses it.
 func (c *typed[T]) LossyFor(stored Format) Codec[T] { return codecOf[T]((*coder)(c).lossyFor(stored)) }
 
 // AvroPlan returns the Avro plan that may be used in place of c, or nil. It is for package state.
@@ -84,7 +84,7 @@ func (c *typed[T]) AvroPlan() *avroplan.Plan {
 	return c.avro
 }
 
-// batched is a coder of T as a BatchDecoder.
+// batched adapts a coder to BatchDecoder[T].
 type batched[T any] coder
 
 func (c *batched[T]) Format() Format { return c.format }
@@ -124,7 +124,7 @@ func (c *batched[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {
 	return dst[:first+len(srcs)], nil
 }
 
-// viewable is a coder of a string or a byte slice as a Viewer.
+// viewable adapts a coder of a string or a byte slice to Viewer[T].
 type viewable[T any] coder
 
 func (c *viewable[T]) Format() Format                         { return c.format }

@@ -163,11 +163,8 @@ func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	return nil
 }
 
-// bitsOffset is the offset of entry.Bits, for code that cannot afford the call.
-const bitsOffset = 4
-
-// directEntry returns a pointer to the address of the current entry if the field of a present value
-// is exactly the value. Otherwise, and if the declaration failed, it returns a pointer to nil.
+// directEntry returns a pointer to the address of the current entry if the field stores the value in
+// its Go memory layout. Otherwise, and if the declaration failed, it returns a pointer to nil.
 func (c *singleCell) directEntry() *unsafe.Pointer {
 	if c.place.layout != nil && c.place.class == inline && !c.ttl.on() {
 		return &c.cur.P

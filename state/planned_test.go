@@ -14,8 +14,8 @@ func TestDecodedValuesAreIndependent(t *testing.T) {
 		second, _, err := v.Lookup()
 		ok(t, err)
 		first[0] = 7
-		kept = append(kept, append(first, 8), append(second, 9, 10))
-		want = append(want, []int64{7, -i, 8}, []int64{i, -i, 9, 10})
+		kept = append(kept, append(first, 8), append(first, 9), append(second, 9, 10))
+		want = append(want, []int64{7, -i, 8}, []int64{7, -i, 9}, []int64{i, -i, 9, 10})
 	}
 	equals(t, "kept values", kept, want)
 }

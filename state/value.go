@@ -25,11 +25,11 @@ func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 // Get returns the value, the zero T if there is none.
 func (v *Value[T]) Get() (T, error) { return v.getOr(v.c.getFunc) }
 
-// getOr and setOr take the general path as a parameter, because the compiler rates a call of a
-// parameter as cheap. Get and Set are then just small enough to be inlined into the caller; check
-// that with -gcflags=-m after a change.
+// getOr and setOr take the general path as a parameter, because the compiler assigns a low inlining
+// cost to calling a parameter. Get and Set are then just small enough to be inlined into the caller;
+// check that with -gcflags=-m after a change.
 func (v *Value[T]) getOr(general func() (T, error)) (T, error) {
-	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(p, bitsOffset))&v.f.Bit != 0 {
+	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(p, entry.BitsOffset))&v.f.Bit != 0 {
 		return *(*T)(unsafe.Add(p, v.f.Off)), nil
 	}
 	return general()
@@ -49,7 +49,7 @@ func (v *Value[T]) Set(value T) error { return v.setOr(value, v.c.setFunc) }
 func (v *Value[T]) setOr(value T, general func(T) error) error {
 	if p := *v.direct; p != nil {
 		*(*T)(unsafe.Add(p, v.f.Off)) = value
-		*(*uint32)(unsafe.Add(p, bitsOffset)) |= v.f.Bit
+		*(*uint32)(unsafe.Add(p, entry.BitsOffset)) |= v.f.Bit
 		return nil
 	}
 	return general(value)

@@ -17,9 +17,9 @@ type Decoder struct {
 // NewDecoder returns a decoder for the type of p.
 func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
 
-// Decode is Plan.Decode, except that slices may have spare capacity for one more element.
+// Decode has the contract of Plan.Decode.
 func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
-	r := reader{src: src, arena: d.free, spare: 1}
+	r := reader{src: src, arena: d.free}
 	r.expected = math.MaxInt
 	d.free.high = d.free.low // An unmarshaler could use d again, or panic, while r holds the block.
 	var end int

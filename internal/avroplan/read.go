@@ -20,8 +20,6 @@ const declined = -1
 type reader struct {
 	src []byte
 	arena
-	// spare is the number of elements that can be appended to a slice without an allocation.
-	spare int
 }
 
 // long reads a number. It accepts the position declined, and returns it again.
@@ -180,7 +178,7 @@ func (r *reader) readLongs(i int, at *[]int64) int {
 		*at = []int64{}
 		return i
 	}
-	list := unsafe.Slice((*int64)(r.aligned(8*(n+r.spare))), n+r.spare)[:n]
+	list := unsafe.Slice((*int64)(r.aligned(8*n)), n)
 	*at = list
 	for k := range list {
 		// Numbers of one and of two bytes take the same branch, because they often alternate.
@@ -209,25 +207,19 @@ func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {
 	return endOfList(r.src, i, n)
 }
 
-// maxSpareSize is the size of the largest element for which a slice gets spare capacity.
-const maxSpareSize = 128
-
 // makeSlice sets the nil slice at the given address to n zero elements, and returns the
-// address of the first.
+// address of the first. The slice has no spare capacity, so two appends to it do not share memory.
 func (r *reader) makeSlice(s *step, n int, at unsafe.Pointer) unsafe.Pointer {
-	list, capacity := (*typewalk.SliceHeader)(at), n
-	if n > 0 && s.elem.size <= maxSpareSize {
-		capacity += r.spare
-	}
+	list := (*typewalk.SliceHeader)(at)
 	switch {
 	case n == 0 || s.elem.size == 0:
 		list.Data = unsafe.Pointer(new([0]uint64))
 	case s.elem.hasPointers:
-		typewalk.ValueAt(s.typ, at).Grow(capacity)
+		typewalk.ValueAt(s.typ, at).Grow(n)
 	default:
-		list.Data = r.aligned(capacity * int(s.elem.size))
+		list.Data = r.aligned(n * int(s.elem.size))
 	}
-	list.Len, list.Cap = n, capacity
+	list.Len, list.Cap = n, n
 	return list.Data
 }
 

@@ -131,8 +131,11 @@ type Timers interface {
 	Delete(d Domain, millis int64)
 }
 
+// BitsOffset is the offset of the entry's bits, for code that would be too large to inline with Bits.
+const BitsOffset = 4
+
 // Bits returns the address of the entry's bits.
-func Bits(p unsafe.Pointer) *uint32 { return (*uint32)(unsafe.Add(p, 4)) }
+func Bits(p unsafe.Pointer) *uint32 { return (*uint32)(unsafe.Add(p, BitsOffset)) }
 
 // Hash returns the address of the entry's hash.
 func Hash(p unsafe.Pointer) *uint32 { return (*uint32)(p) }
