@@ -224,7 +224,7 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 				return dst, true, nil
 			}
 			data, err := json.Marshal(v.Interface())
-			if err == nil && hasReplacement(data) && jsonloss.HasInvalidString(v) {
+			if err == nil && jsonloss.HasReplacement(data) && jsonloss.HasInvalidString(v) {
 				err = errInvalidUTF8
 			}
 			if err == nil && dynamic {
@@ -243,11 +243,6 @@ func jsonEncoder(t reflect.Type, to sqlType) (valueEncoder, error) {
 		}
 		return out, null, err
 	}}, nil
-}
-
-// hasReplacement reports whether json.Marshal may have replaced invalid UTF-8.
-func hasReplacement(data []byte) bool {
-	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.ContainsRune(data, utf8.RuneError)
 }
 
 // valuerEncoder encodes the result of driver.Valuer like a field of the result's type. That type

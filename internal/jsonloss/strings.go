@@ -1,13 +1,21 @@
 package jsonloss
 
 import (
+	"bytes"
+	"encoding/json"
 	"reflect"
 	"unicode/utf8"
 )
 
+// HasReplacement reports whether JSON text contains U+FFFD, which replaces bytes that are not valid
+// UTF-8.
+func HasReplacement(data []byte) bool {
+	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.ContainsRune(data, utf8.RuneError)
+}
+
 // HasInvalidString reports whether JSON may have written a string of v that is not valid UTF-8,
-// and so has replaced a part of it. Call it only if the encoding contains U+FFFD: the walk is slow,
-// and it assumes that a type with a marshaling method writes all of its fields.
+// and so has replaced a part of it. The walk is slow, so call it only if the encoding contains U+FFFD.
+// It examines the unexported fields of a value only if its marshaling method has written U+FFFD.
 func HasInvalidString(v reflect.Value) bool { return stringWalk{}.hasInvalid(v, false) }
 
 // stringWalk holds the pointers, maps and slices that a walk has visited. The fields of a type with
@@ -26,7 +34,16 @@ func (w stringWalk) hasInvalid(v reflect.Value, allFields bool) bool {
 	if !v.IsValid() || !w.firstVisit(v, allFields) {
 		return false
 	}
-	allFields = allFields || marshalsJSON(v.Type())
+	if !allFields && v.CanInterface() && marshalsJSON(v.Type()) {
+		if v.CanAddr() {
+			allFields = writesReplacement(v.Addr())
+		} else {
+			allFields = writesReplacement(v)
+		}
+		if !allFields {
+			return false
+		}
+	}
 	switch v.Kind() {
 	case reflect.String:
 		return !utf8.ValidString(v.String())
@@ -47,6 +64,12 @@ func (w stringWalk) hasInvalid(v reflect.Value, allFields bool) bool {
 		}
 	}
 	return false
+}
+
+// writesReplacement reports whether the JSON encoding of v contains U+FFFD.
+func writesReplacement(v reflect.Value) bool {
+	data, _ := json.Marshal(v.Interface()) // The caller has already encoded v.
+	return HasReplacement(data)
 }
 
 // firstVisit reports whether the walk reaches v for the first time, and records the visit.

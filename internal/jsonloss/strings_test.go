@@ -1,6 +1,7 @@
 package jsonloss
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"reflect"
 	"testing"
@@ -14,6 +15,11 @@ type label struct {
 
 func (l label) MarshalJSON() ([]byte, error) { return json.Marshal(l.text) }
 
+// digest holds binary data in a string.
+type digest struct{ raw string }
+
+func (d digest) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, []byte(d.raw)), nil }
+
 func TestInvalidStrings(t *testing.T) {
 	const invalid = "a\xffb"
 	type record struct {
@@ -21,7 +27,7 @@ func TestInvalidStrings(t *testing.T) {
 		Excluded string `json:"-"`
 		hidden   string
 	}
-	cycle := &label{text: "valid"}
+	cycle := &label{text: "\ufffd"}
 	cycle.next = cycle
 	for name, c := range map[string]struct {
 		record record
@@ -30,6 +36,7 @@ func TestInvalidStrings(t *testing.T) {
 		"replacement character": {record{Data: "\ufffd"}, false},
 		"omitted fields":        {record{Excluded: invalid, hidden: invalid}, false},
 		"cycle":                 {record{Data: cycle}, false},
+		"binary data as text":   {record{Data: []any{digest{invalid}, "\ufffd"}}, false},
 		"element":               {record{Data: []any{nil, [1]string{invalid}}}, true},
 		"map key":               {record{Data: map[string]int{invalid: 1}}, true},
 		"field of a marshaler":  {record{Data: label{text: invalid}}, true},
