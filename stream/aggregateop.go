@@ -88,7 +88,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 	return o.Main.Err()
 }
 
-// add handles any record of the current key.
+// add is the general path for a record of the current key.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 	slice, ok := o.panes.Locate(ts)
 	if !ok {

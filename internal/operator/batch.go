@@ -19,7 +19,7 @@ type batch[K comparable] struct {
 	// entries has the entries of the bound records, of which the first has the index first.
 	entries []unsafe.Pointer
 	first   int
-	// Tick has work at the record nextTick, the lower of nextClock and nextPrefetch.
+	// nextTick is the index at which Tick next does work: the lower of nextClock and nextPrefetch.
 	nextTick, nextClock, nextPrefetch int
 
 	// keys and hashes are those of the whole batch if it is bound in chunks.

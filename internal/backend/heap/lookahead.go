@@ -43,7 +43,7 @@ func (c *core) LookAhead(l *Lookahead, hashes []uint32) bool {
 	return true
 }
 
-// Prefetch starts to load the homes of n keys, beginning at index from, as far as they exist.
+// Prefetch starts to load the homes of n keys, beginning at index from, or fewer at the end.
 func (l *Lookahead) Prefetch(from, n int) {
 	if from < len(l.homes) {
 		memory.Prefetch(l.homes[from:min(from+n, len(l.homes))], l.size)
