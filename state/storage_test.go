@@ -80,6 +80,27 @@ func TestMapShrinks(t *testing.T) {
 	}
 }
 
+// A map that has shrunk may still be stored in pages, and must then grow in pages.
+func TestMapInPagesGrowsAfterShrinking(t *testing.T) {
+	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
+	s.seek(0)
+	const many, few = 5000, 1030
+	for range 2 {
+		for k := range int64(many) {
+			ok(t, h.Put(k, -k))
+		}
+		for k := range int64(many) {
+			v, _, err := h.Get(k)
+			ok(t, err)
+			equals(t, "value", v, -k)
+			if k >= few {
+				ok(t, h.Remove(k))
+			}
+		}
+		equals(t, "in pages", h.c.slot(s.cur.P).paged(), true)
+	}
+}
+
 // The amount that a change copies while a snapshot is pending does not grow with the size of the
 // map.
 func TestChangeOfLargeMapCopiesPages(t *testing.T) {

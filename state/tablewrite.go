@@ -79,7 +79,7 @@ func (t *table) grow(s *slot, a *memory.Arena) {
 	case s.entries == 0:
 		t.resize(s, a, 4)
 	case n < t.capacity(s, a):
-	case n >= small && 2*n*int(t.stride) > maxBlockBytes:
+	case s.paged() || n >= small && 2*n*int(t.stride) > maxBlockBytes:
 		if !s.paged() {
 			t.toPages(s, a)
 		}
