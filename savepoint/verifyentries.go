@@ -15,7 +15,11 @@ import (
 // size.
 func (v *verifier) sections(sc *snapshot.Scanner, at string, g int, op *snapshot.Operator) (uint64, error) {
 	defer sc.Close()
-	seen := map[string]bool{}
+	type sectionID struct {
+		state   string
+		patches bool
+	}
+	seen := map[sectionID]bool{}
 	for {
 		h, err := sc.Next()
 		if errors.Is(err, io.EOF) {
@@ -25,10 +29,11 @@ func (v *verifier) sections(sc *snapshot.Scanner, at string, g int, op *snapshot
 			return 0, err
 		}
 		name := h.State.Name
-		if seen[name] {
+		id := sectionID{name, h.State.Kind == snapshot.MapPatchKind}
+		if seen[id] {
 			v.reportf("%s: state %q appears twice", at, name)
 		}
-		seen[name] = true
+		seen[id] = true
 		if h.State.Kind == snapshot.ChangedKeys || h.State.Kind == snapshot.AllKeys {
 			if err := v.changedKeys(sc, g, op, h); err != nil {
 				if !errors.Is(err, errEntry) {
@@ -62,6 +67,9 @@ func (v *verifier) header(h snapshot.SectionHeader, op *snapshot.Operator) strin
 	}
 	listed := op.States[i]
 	listed.ItemSize = 0
+	if h.State.Kind == snapshot.MapPatchKind && listed.Kind == Map {
+		listed.Kind = h.State.Kind
+	}
 	if op.KeyFormat == nil || h.KeyFormat != *op.KeyFormat || h.State != listed {
 		return "its format differs from the format in " + snapshot.MetadataName
 	}
@@ -117,7 +125,10 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		v.report.Entries++
 		return nil
 	}
-	st := h.State
+	st, patches := h.State, h.State.Kind == snapshot.MapPatchKind
+	if patches {
+		st.Kind = Map
+	}
 	for _, s := range op.States {
 		if s.Name == st.Name {
 			st.ItemSize = s.ItemSize
@@ -151,7 +162,13 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		if err != nil {
 			return err
 		}
-		if err := d.parts(st, value, func(part) bool { return true }); err != nil {
+		if patches {
+			value, err = entriesOfPatch(st, value)
+		}
+		if err == nil {
+			err = d.parts(st, value, func(part) bool { return true })
+		}
+		if err != nil {
 			return fmt.Errorf("%w: entry %d: %w", errEntry, n+1, err)
 		}
 		lastHash = hash
@@ -163,4 +180,13 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 		return fmt.Errorf("%w: found %d, but the section header says %d", errEntry, n, h.Count)
 	}
 	return nil
+}
+
+// entriesOfPatch checks a patch and returns the entries that it puts, as an encoded map.
+func entriesOfPatch(st snapshot.State, patch []byte) ([]byte, error) {
+	m := snapshot.NewMapPatches(st.Key.Size, st.TTL)
+	if err := m.Add(patch); err != nil {
+		return nil, err
+	}
+	return m.Apply([]byte{0})
 }

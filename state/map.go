@@ -215,7 +215,7 @@ func (c *mapCell[K]) adopt(place placement, values converter) {
 	c.f.Format, c.f.Key = c.place.format, c.key.format
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
-	c.f.Convert = c.convert
+	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.table}
 	c.prefetch(c.span)
 	if c.ttl.on() {
 		c.f.Expire = c.expire
@@ -225,7 +225,7 @@ func (c *mapCell[K]) adopt(place placement, values converter) {
 
 func (c *mapCell[K]) layOut() {
 	t := &c.table
-	t.timed = c.ttl.on()
+	t.cur, t.timed = c.cur, c.ttl.on()
 	if t.timed {
 		t.key = timeSize
 	}

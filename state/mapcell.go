@@ -196,12 +196,7 @@ func (c *mapCell[K]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]by
 			return
 		}
 		for ; len(entries) > 0; entries = entries[t.stride:] {
-			e := start(entries)
-			if t.timed {
-				dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(e)))
-			}
-			dst = c.key.appendItem(dst, unsafe.Add(e, t.key), v)
-			dst = c.place.appendItem(dst, unsafe.Add(e, t.val), v)
+			dst = t.appendEntry(dst, start(entries), &c.place, v)
 		}
 	})
 	return dst, nil
@@ -213,7 +208,7 @@ func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	if err != nil {
 		return err
 	}
-	s := c.slot(p)
+	s, entries := c.slot(p), src
 	*s = slot{}
 	for range n {
 		if src, err = c.loadEntry(src, timed, p, a, now); err != nil {
@@ -226,8 +221,12 @@ func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	if err != nil {
 		c.table.drop(s, a)
 		*entry.Bits(p) &^= c.f.Bit
+		return err
 	}
-	return err
+	if s.paged() {
+		mapPatcher{&c.cell, &c.table}.loaded(s, a, entries, n, timed, now)
+	}
+	return nil
 }
 
 var errDuplicateKey = errors.New("duplicate map key")

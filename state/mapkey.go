@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/oldcodec"
-	"github.com/weirstream/weir/internal/snapshot"
 )
 
 // mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
@@ -200,15 +199,4 @@ func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
 		}
 		return m.codec.Append(dst, k)
 	}}, nil
-}
-
-// appendItem appends an entry's key for a snapshot.
-func (m *mapKey[K]) appendItem(dst []byte, at unsafe.Pointer, v memory.View) []byte {
-	switch {
-	case m.word:
-		return binary.LittleEndian.AppendUint64(dst, *(*uint64)(at))[:len(dst)+m.size]
-	case m.size > 0:
-		return append(dst, unsafe.Slice((*byte)(at), m.size)...)
-	}
-	return snapshot.AppendItem(dst, 0, byteStringAt(at).frozen(v))
 }

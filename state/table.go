@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/memory"
 )
 
@@ -37,6 +38,9 @@ type table struct {
 	mul1, mul2 uint64
 	// walks holds the iterations in progress and finished iterations for reuse.
 	walks []*walk
+	cur   *entry.Cursor
+	// removed is a scratch buffer for the key of a removed entry.
+	removed []byte
 }
 
 // small is how many entries a map without index holds.

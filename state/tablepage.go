@@ -8,8 +8,8 @@ import (
 
 // The entries of a large map are stored in pages instead of one block, so that a write during a
 // pending snapshot copies only one page, and growth copies no entries. The block of entries is then
-// a directory: a word with the number of pages, followed by the handle of each page. A snapshot
-// reads only the handles of the pages that its count reaches.
+// a directory: a directoryHead, followed by the handle of each page. A snapshot reads only the log
+// and the handles of the pages that its count reaches.
 
 const (
 	// pageBytes is the maximum size of a page, unless the minimum of 8 entries needs more.
@@ -19,7 +19,16 @@ const (
 	// pagedBit marks a slot whose entries are stored in pages.
 	pagedBit   = 1 << 31
 	handleSize = unsafe.Sizeof(memory.Handle(0))
+	headSize   = unsafe.Sizeof(directoryHead{})
 )
+
+// directoryHead is the start of a directory.
+type directoryHead struct {
+	pages uint32
+	log   changeLog
+}
+
+func headOf(directory unsafe.Pointer) *directoryHead { return (*directoryHead)(directory) }
 
 func (s *slot) paged() bool { return s.sweep&pagedBit != 0 }
 
@@ -35,11 +44,11 @@ func (t *table) perPage() int { return 1 << t.pageShift }
 func (t *table) pageSize() int { return int(t.stride) << t.pageShift }
 
 // pageCount returns the address of a directory's page count.
-func pageCount(directory unsafe.Pointer) *uint32 { return (*uint32)(directory) }
+func pageCount(directory unsafe.Pointer) *uint32 { return &headOf(directory).pages }
 
 // page returns the address of the k-th page handle in a directory.
 func page(directory unsafe.Pointer, k int) *memory.Handle {
-	return (*memory.Handle)(unsafe.Add(directory, uintptr(k+1)*handleSize))
+	return (*memory.Handle)(unsafe.Add(directory, headSize+uintptr(k)*handleSize))
 }
 
 // inPages returns the i-th entry of the map with a directory.
@@ -48,10 +57,13 @@ func (t *table) inPages(directory unsafe.Pointer, a *memory.Arena, i int) unsafe
 	return unsafe.Add(a.At(h), uintptr(i&(t.perPage()-1))*t.stride)
 }
 
-// ownPage makes the page of the i-th entry, e, writable and returns the entry.
+// ownPage makes the page of the i-th entry, e, writable, logs the write and returns the entry.
 func (t *table) ownPage(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Pointer {
+	if t.logs(s, a) {
+		t.logWrite(s, a, i)
+	}
 	k := i >> t.pageShift
-	h := *page(base(s, a), k)
+	h := *page(a.At(s.entries), k)
 	if a.Writable(h) {
 		return e
 	}
@@ -65,7 +77,7 @@ func (t *table) ownPage(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsaf
 
 // ownDirectory makes the directory writable, with room for more pages.
 func (t *table) ownDirectory(s *slot, a *memory.Arena, more int) {
-	used := int(handleSize) * (1 + int(*pageCount(base(s, a))))
+	used := int(headSize) + int(handleSize)*int(*pageCount(base(s, a)))
 	size := used + int(handleSize)*more
 	if a.Writable(s.entries) && size <= a.Cap(s.entries) {
 		return
@@ -82,9 +94,10 @@ func (t *table) ownDirectory(s *slot, a *memory.Arena, more int) {
 // toPages moves the entries of a block to pages.
 func (t *table) toPages(s *slot, a *memory.Arena) {
 	old := s.entries
-	s.entries = a.Alloc(8 * int(handleSize))
+	s.entries = a.Alloc(int(headSize + 8*handleSize))
 	s.sweep |= pagedBit
-	*pageCount(base(s, a)) = 0
+	*headOf(base(s, a)) = directoryHead{log: changeLog{from: t.interval() + 1}}
+	t.cur.LargeMaps = true
 	b := start(a.Bytes(old, 1))
 	for i := 0; i < int(s.count); i += t.perPage() {
 		t.addPage(s, a)
@@ -110,7 +123,7 @@ func (t *table) toBlock(s *slot, a *memory.Arena, n int) {
 // addPage appends an empty page.
 func (t *table) addPage(s *slot, a *memory.Arena) {
 	k := int(*pageCount(base(s, a)))
-	if int(handleSize)*(k+2) > a.Cap(s.entries) {
+	if int(headSize)+int(handleSize)*(k+1) > a.Cap(s.entries) {
 		t.ownDirectory(s, a, k+1)
 	}
 	h := a.Alloc(t.pageSize())
@@ -138,12 +151,14 @@ func (t *table) dropPages(s *slot, a *memory.Arena) {
 	}
 }
 
-// freePages frees all pages and the directory.
+// freePages frees all pages, the log and the directory.
 func (t *table) freePages(s *slot, a *memory.Arena) {
 	d := base(s, a)
 	for k := range int(*pageCount(d)) {
 		a.Free(*page(d, k))
 	}
+	a.Free(headOf(d).log.block)
+	a.Free(headOf(d).log.marks)
 	a.Free(s.entries)
 	s.entries = 0
 }
@@ -155,7 +170,7 @@ func (t *table) runs(s *slot, v memory.View, fn func(entries []byte)) {
 		fn(v.Bytes(s.entries, small+n*stride)[small:])
 		return
 	}
-	d := start(v.Bytes(s.entries, int(handleSize)))
+	d := start(v.Bytes(s.entries, int(headSize)))
 	for i := 0; i < n; i += t.perPage() {
 		fn(v.Bytes(*page(d, i>>t.pageShift), min(t.perPage(), n-i)*stride))
 	}

@@ -54,6 +54,9 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 		*(*byte)(unsafe.Add(base(s, a), i)) = byte(k.hash >> 56)
 	}
 	s.count++
+	if s.paged() && t.logs(s, a) {
+		t.logWrite(s, a, i)
+	}
 	for _, w := range t.walks {
 		if w.s == s {
 			w.inserted(i)
@@ -114,6 +117,10 @@ func (t *table) reindex(s *slot, a *memory.Arena, cells int) {
 func (t *table) remove(s *slot, a *memory.Arena, i int) {
 	t.ownAt(s, a, i)
 	t.ownAt(s, a, int(s.count)-1) // a later insert will overwrite this position
+	if s.paged() && t.logs(s, a) {
+		t.removed = t.appendKey(t.removed[:0], t.at(s, a, i), a.View())
+		t.logRemoval(s, a, t.removed)
+	}
 	if s.index != 0 {
 		hashAt := func(i int) uint64 { return t.keyOf(t.at(s, a, i), a).hash }
 		x := indexOf(s, a)

@@ -85,6 +85,8 @@ type Field struct {
 	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing
 	// if all have. It is nil without a TTL. Any goroutine may call it.
 	Prune func(dst, value []byte, now int64) ([]byte, error)
+	// Patcher encodes the changes of a large map. It is nil for other kinds.
+	Patcher Patcher
 	// Touch prefetches the arena data that the next access will need: it loads from each cache line
 	// and returns the sum, so that a loop over many entries overlaps the cache misses. The field
 	// must be present. Touch is nil if the value is stored inline.
@@ -114,6 +116,12 @@ type Cursor struct {
 	// Timers registers timers of the current key; nil if the operator
 	// declared none.
 	Timers Timers
+	// Snapshots points at the number of the store's newest snapshot. It is nil if the store never
+	// writes patches, and does not change once a value exists.
+	Snapshots *uint32
+	// LargeMaps is set by the first map that becomes large, and stays set. Until then the store need
+	// not ask a Patcher.
+	LargeMaps bool
 }
 
 // Domain is a time domain of timers.

@@ -88,11 +88,13 @@ func (c *Chain) Operators() []string {
 }
 
 // ReadOperator returns the merged state of one operator in key group g: for each key, the entries
-// of the newest file that changed the key. The reader is empty if the operator has no state in g.
+// of the newest file that changed the key, with patches applied. The reader is empty if the operator
+// has no state in g.
 func (c *Chain) ReadOperator(ctx context.Context, g int, operator string) (*GroupReader, error) {
 	r := &GroupReader{Group: g}
 	var newer keyList
 	var sections []mergedSection
+	var patched patchedStates
 	for i := len(c.files) - 1; i >= 0; i-- {
 		f := c.files[i]
 		if len(c.files) == 1 && !f.isDelta {
@@ -100,7 +102,13 @@ func (c *Chain) ReadOperator(ctx context.Context, g int, operator string) (*Grou
 		}
 		p, err := f.part(ctx, g, operator)
 		if err == nil {
+			err = patched.read(p, newer)
+		}
+		if err == nil {
 			err = p.drop(newer, i == len(c.files)-1)
+		}
+		if err == nil && p.whole {
+			p.sections = append(p.sections, patched.sections()...)
 		}
 		if err != nil {
 			return nil, f.wrap(fmt.Errorf("key group %d, operator %s: %w", g, operator, err))
@@ -135,6 +143,8 @@ func (f *FileReader) readIfPresent(ctx context.Context, g int, operator string) 
 // chainPart is the state of one operator and key group in one file.
 type chainPart struct {
 	sections []mergedSection
+	// patches are the sections of kind MapPatchKind.
+	patches []mergedSection
 	// changed lists the keys whose entries in older files are obsolete. whole is true if all
 	// entries in older files are obsolete.
 	changed keyList
@@ -165,6 +175,11 @@ func (f *FileReader) part(ctx context.Context, g int, operator string) (*chainPa
 			}
 		case AllKeys:
 			p.whole = true
+		case MapPatchKind:
+			if !f.hasPatches || p.whole {
+				return nil, malformed("unexpected patches of state %q", h.State.Name)
+			}
+			p.patches = append(p.patches, mergedSection{h, data})
 		case RawKind:
 			p.sections = append(p.sections, mergedSection{h, data})
 		default:

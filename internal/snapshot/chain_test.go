@@ -64,6 +64,9 @@ func putChain(t testing.TB, blobs storage.Blobs, files ...map[int][]section) []F
 			if i > 0 {
 				fw = NewDeltaWriter(w, S2)
 			}
+			if hasPatches(groups) {
+				fw = NewPatchWriter(w, S2)
+			}
 			for _, g := range sortedKeys(groups) {
 				check(t, fw.BeginGroup(g))
 				for _, s := range groups[g] {

@@ -5,8 +5,9 @@
 // operators and lists the data files. A data file holds keyed state as one payload per
 // key group, followed by a footer that indexes the payloads. A payload is a sequence of
 // checksummed and optionally compressed chunks, which hold sections. A section is one
-// state of one operator. A delta is a data file with only the keys that have changed.
-// Checkpoints can share files, which are stored in SharedDir.
+// state of one operator. A delta is a data file with only the keys that have changed; it
+// may hold a patch instead of a large map. Checkpoints can share files, which are stored in
+// SharedDir.
 //
 // # Invariants
 //

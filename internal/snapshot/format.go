@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Version is the newest format version of data files and payloads. Only deltas need it: all other
-// files are written as version 1, which earlier releases can read.
-const Version = 2
+// Version is the newest format version of data files and payloads. Only deltas with patches need
+// it: other files are written as version 1 or 2, which earlier releases can read.
+const Version = 3
 
 // MetadataVersion is the newest format version of _metadata. Metadata that needs none of its
 // features is written as version 1 or 2, which earlier releases can read.
@@ -52,10 +52,11 @@ const (
 
 	flagTTL = 1
 
-	// baseVersion is the format version of files that hold the full state of their key groups, and
-	// changesVersion is the version of deltas.
+	// baseVersion is the format version of files that hold the full state of their key groups,
+	// changesVersion is the version of deltas, and patchesVersion that of deltas that may hold patches.
 	baseVersion    = 1
 	changesVersion = 2
+	patchesVersion = 3
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

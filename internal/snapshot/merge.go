@@ -57,12 +57,12 @@ func merge(a, b mergedSection) (mergedSection, error) {
 
 // sectionCursor iterates over the entries of a section.
 type sectionCursor struct {
-	head        SectionHeader
-	key         hashedKey
-	entry, rest []byte
-	n           int
-	done        bool
-	err         error
+	head               SectionHeader
+	key                hashedKey
+	entry, value, rest []byte
+	n                  int
+	done               bool
+	err                error
 }
 
 func newSectionCursor(s mergedSection) sectionCursor {
@@ -83,7 +83,7 @@ func (c *sectionCursor) advance() {
 	key, behind, err := Item(c.rest, c.head.KeyFormat.Size)
 	after := behind
 	if err == nil {
-		_, after, err = Item(behind, c.head.State.Format.Size)
+		c.value, after, err = Item(behind, c.head.State.Format.Size)
 	}
 	if err != nil {
 		c.err = malformed("entry %d of %d: %v", c.n, c.head.Count, err)

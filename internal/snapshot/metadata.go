@@ -173,6 +173,10 @@ const (
 	AllKeys     = "all-keys"
 )
 
+// MapPatchKind is the kind of a delta's section that holds patches (see MapPatches) to the maps of
+// a state in older files. A Chain applies them and returns no such section.
+const MapPatchKind = "map-patch"
+
 // RawKind is the kind of a keyed State that the user function encodes itself. Each of its sections
 // holds one entry without a key.
 const RawKind = "raw"

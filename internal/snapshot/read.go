@@ -21,8 +21,9 @@ type FileReader struct {
 	name   string
 	want   File
 	groups []groupIndex
-	// isDelta is true if the file applies on top of other files.
-	isDelta bool
+	// isDelta is true if the file applies on top of other files. hasPatches is true if its version
+	// allows patches.
+	isDelta, hasPatches bool
 	// ahead holds prefetched bytes of the file, starting at offset aheadAt.
 	ahead   []byte
 	aheadAt int64
@@ -65,7 +66,8 @@ func (f *FileReader) open(ctx context.Context) error {
 	if err := checkFileHeader(head); err != nil {
 		return err
 	}
-	f.isDelta = binary.LittleEndian.Uint32(head[8:]) == changesVersion
+	version := binary.LittleEndian.Uint32(head[8:])
+	f.isDelta, f.hasPatches = version >= changesVersion, version >= patchesVersion
 	// One read gets the footer of most files.
 	guess := min(f.want.Size, 64<<10)
 	tail, err := f.read(ctx, f.want.Size-guess, guess)

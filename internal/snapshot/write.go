@@ -84,6 +84,9 @@ func (g *GroupWriter) Section(operator string, key codec.Format, st State, count
 	if g.version == baseVersion && isDeltaKind(st.Kind) {
 		return fmt.Errorf("snapshot: a section of kind %s is only allowed in a delta", st.Kind)
 	}
+	if g.version < patchesVersion && st.Kind == MapPatchKind {
+		return fmt.Errorf("snapshot: a section of kind %s is not allowed in a file of version %d", st.Kind, g.version)
+	}
 	if operator != g.operator || len(g.parts) == 0 {
 		// Chunks hold one operator each, so that it can be read alone.
 		g.endChunk()
@@ -241,6 +244,11 @@ func NewFileWriter(w io.Writer, c Compression) *FileWriter { return newFileWrite
 // groups may be omitted. Sections of kind RawKind are read only from the last file of a chain.
 func NewDeltaWriter(w io.Writer, c Compression) *FileWriter {
 	return newFileWriter(w, c, changesVersion)
+}
+
+// NewPatchWriter is like NewDeltaWriter, but also allows sections of kind MapPatchKind.
+func NewPatchWriter(w io.Writer, c Compression) *FileWriter {
+	return newFileWriter(w, c, patchesVersion)
 }
 
 func newFileWriter(w io.Writer, c Compression, version uint32) *FileWriter {

@@ -20,8 +20,9 @@ import (
 var writeGolden = flag.Bool("write-golden", false, "write the snapshots of the present format versions where there are none")
 
 // golden is the directory of the snapshots in the current format versions. They are written once,
-// with -write-golden, and never again.
-var golden = fmt.Sprintf("testdata/golden/data%d-metadata%d", snapshot.Version, snapshot.MetadataVersion)
+// with -write-golden, and never again. Only large maps need version 3 of data files; package
+// savepoint has those snapshots.
+var golden = fmt.Sprintf("testdata/golden/data2-metadata%d", snapshot.MetadataVersion)
 
 // goldenItems returns the job's records: those before the snapshot and one after it.
 func goldenItems(gate *jobtest.Gate) []jobtest.Item[string] {

@@ -198,8 +198,9 @@ func (f *Frozen) Bytes() int64 { return f.bytes }
 
 // EncodeDelta writes the delta of key group g against the earlier snapshot since. It writes a
 // section of kind snapshot.ChangedKeys with all keys that may have changed, ordered by (hash,
-// encoded key), and then the state of those keys as EncodeGroup does. It fails unless
-// CanEncodeDelta(since). Each key group can be encoded only once.
+// encoded key), and then the state of those keys as EncodeGroup does, except that large maps may
+// be patches (see HasPatches). It fails unless CanEncodeDelta(since). Each key group can be encoded
+// only once.
 func (f *Frozen) EncodeDelta(since uint32, g int, w GroupWriter) error {
 	if err := f.encodeChanges(since, g, w); err != nil {
 		return fmt.Errorf("delta of operator %q, key group %d: %w", f.core.operator, g, err)
@@ -233,7 +234,7 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 	if err := f.changedKeys(w); err != nil {
 		return err
 	}
-	return f.sections(w)
+	return f.sections(since, w)
 }
 
 // changedKeys writes the section that merges the keys of the collected entries with the removed

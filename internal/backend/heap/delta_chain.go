@@ -63,6 +63,7 @@ type ChainPart interface {
 	Number() uint32
 	CanEncodeDelta(since uint32) bool
 	Unchanged(since uint32) bool
+	HasPatches() bool
 	EncodeGroup(g int, w GroupWriter) error
 	EncodeDelta(since uint32, g int, w GroupWriter) error
 	Completed(number uint32)
@@ -211,10 +212,13 @@ type chainWriter struct {
 }
 
 func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
-	w := snapshot.NewFileWriter(to, snapshot.S2)
+	newWriter := snapshot.NewFileWriter
 	if c.since != 0 {
-		w = snapshot.NewDeltaWriter(to, snapshot.S2)
+		if newWriter = snapshot.NewDeltaWriter; c.part.HasPatches() {
+			newWriter = snapshot.NewPatchWriter
+		}
 	}
+	w := newWriter(to, snapshot.S2)
 	groups := c.part.Groups()
 	for g := groups.First; g <= groups.Last && err == nil; g++ {
 		if err = context.Cause(ctx); err == nil {

@@ -54,7 +54,7 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 	}
 	f.collect(p, 0)
 	f.order(p)
-	return f.sections(w)
+	return f.sections(0, w)
 }
 
 // begin validates g and returns its capture. A snapshot that is flushed to the tier is not read
@@ -78,10 +78,16 @@ func (f *Frozen) begin(g int) (*capture, error) {
 	return p, nil
 }
 
-// sections writes the values of the collected entries.
-func (f *Frozen) sections(w GroupWriter) error {
+// sections writes the values of the collected entries. If since is not 0, it writes large maps as
+// patches against that snapshot where it can.
+func (f *Frozen) sections(since uint32, w GroupWriter) error {
 	for i, field := range f.core.fields {
-		if err := f.section(field, f.core.states[i], w); err != nil {
+		patched := since != 0 && f.largeMaps && field.Patcher != nil
+		err := f.section(field, f.core.states[i], patched, since, w)
+		if err == nil && patched {
+			err = f.patches(field, f.core.states[i], since, w)
+		}
+		if err != nil {
 			return fmt.Errorf("state %q: %w", field.Name, err)
 		}
 	}
@@ -225,8 +231,9 @@ func (f *Frozen) compare(a, b unsafe.Pointer) int {
 	return bytes.Compare(f.core.encodedKey(a, f.view), f.core.encodedKey(b, f.view))
 }
 
-// section writes the values of one field.
-func (f *Frozen) section(field *entry.Field, st snapshot.State, w GroupWriter) (err error) {
+// section writes the values of one field. If patched is true, it omits the values whose changes
+// since a snapshot can be written as patches.
+func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
 	s, words, count := f.scratch, int(f.core.size/8), 0
 	data, size := s.data[:0], field.Format.Size
 	touched := []*entry.Field{field}
@@ -235,7 +242,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, w GroupWriter) (
 			f.prefetch(touched, i)
 		}
 		e := unsafe.Pointer(&s.entries[i])
-		if !field.Has(e) {
+		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
 			continue
 		}
 		if size > 0 && field.Prune == nil {

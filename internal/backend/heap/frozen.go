@@ -34,6 +34,8 @@ type Frozen struct {
 	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
 	bytes   int64
+	// largeMaps is false if no entry has a large map.
+	largeMaps bool
 	// flush is nil if the tables hold all state.
 	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
@@ -100,6 +102,7 @@ func (c *core) Freeze() *Frozen {
 	c.newest = c.seq
 	c.holders.Add(1)
 	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
+	f.largeMaps = c.cur.LargeMaps
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
 		f.touched = c.delta.touched

@@ -140,6 +140,7 @@ func (c *core) expireRun(t *table, to, mask uint32) {
 		if (c.cache.tier != nil || c.delta.on) && *entry.Bits(p) != bits {
 			c.markChanged(p)
 		}
+		c.markExpired(p)
 		if *entry.Bits(p)&entry.Present == 0 {
 			c.empties = append(c.empties, location{g, pos})
 			c.removeEmpties()

@@ -147,6 +147,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 	}
 	if c.delta.on {
 		*c.metaOf(p) = restoredMeta
+		c.markExpired(p)
 	}
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
 		c.index(&c.domains[d], p)

@@ -20,8 +20,8 @@ type Options struct {
 	Operator string
 	// Fields are the operator's states. New assigns their offsets in the entry.
 	Fields []*entry.Field
-	// Cursor is the cursor that the state handles read. New sets its Arena and, if there are timer
-	// fields, its Timers.
+	// Cursor is the cursor that the state handles read. New sets its Arena, its Snapshots and, if
+	// there are timer fields, its Timers.
 	Cursor *entry.Cursor
 	// MaxParallelism is the operator's number of key groups. Range holds the key groups of this
 	// subtask.
@@ -100,6 +100,8 @@ type core struct {
 
 	fields []*entry.Field
 	states []snapshot.State
+	// maps are the fields with a Patcher.
+	maps []*entry.Field
 	// converters holds the converters of restored states, by state name.
 	converters map[string]*converter
 	decoder    keyDecoder
@@ -216,7 +218,10 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if o.Incremental && !o.Filled {
 		c.startDeltas()
 	}
-	o.Cursor.Arena = c.arena
+	o.Cursor.Arena, o.Cursor.Snapshots = c.arena, nil
+	if o.Tier != nil || o.Incremental {
+		o.Cursor.Snapshots = &c.seq
+	}
 	if err := c.registerFields(o.Fields); err != nil {
 		return err
 	}
@@ -246,6 +251,9 @@ func (c *core) registerFields(fields []*entry.Field) error {
 	for _, f := range fields {
 		if f.Touch != nil {
 			c.touched = append(c.touched, f)
+		}
+		if f.Patcher != nil {
+			c.maps = append(c.maps, f)
 		}
 		if f.TTL && f.Expire != nil && f.Sweep > 0 {
 			c.expiring = append(c.expiring, f)

@@ -45,6 +45,8 @@ type Tier interface {
 
 // Rows receives rows and deletions. It does not retain keys or rows after a call.
 type Rows interface {
+	// Put replaces the row of a key. If IsPatch(row), it appends to the key's row instead, which
+	// must exist; readers then receive the concatenation.
 	Put(key, row []byte) error
 	Delete(key []byte) error
 }
@@ -123,6 +125,7 @@ type tierCache struct {
 	found   []unsafe.Pointer
 	row     []byte
 	rows    rowParser
+	large   largeRows
 	// swept is the row key at which the TTL sweep continues. credit counts the records since the
 	// sweep last ran.
 	swept  []byte

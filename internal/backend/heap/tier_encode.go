@@ -51,7 +51,7 @@ type part struct {
 func NewSections(key codec.Format, layout []snapshot.State) *Sections {
 	s := &Sections{layout: layout, keyBytes: key.Size, parts: make([]part, len(layout))}
 	for _, st := range layout {
-		s.fields = append(s.fields, &entry.Field{Name: st.Name, Kind: entry.Kind(st.Kind), Format: st.Format})
+		s.fields = append(s.fields, &entry.Field{Name: st.Name, Kind: entry.Kind(st.Kind), Format: st.Format, Key: st.Key, TTL: st.TTL})
 	}
 	return s
 }
@@ -63,7 +63,7 @@ func (s *Sections) Add(key, row []byte) error {
 	}
 	key = key[prefixBytes:]
 	r := &s.rows
-	if err := r.open(row); err != nil {
+	if err := r.open(s.fields, row); err != nil {
 		return err
 	}
 	for r.left != 0 {

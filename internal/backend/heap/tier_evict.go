@@ -116,8 +116,13 @@ func (c *core) evictAt(g int, pos uint32) {
 	p := c.at(t, pos)
 	c.preserveAt(g, t, pos)
 	present := *entry.Bits(p) & entry.Present
+	var stored largeRow
+	if b := &c.cache; c.cur.LargeMaps {
+		b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
+		stored = b.large.take(b.keyBuf)
+	}
 	if m := c.metaOf(p); c.changed(m) {
-		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0))
+		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0, stored))
 	}
 	if present != 0 {
 		c.cache.groups[g].partial, c.cache.written = true, true
@@ -131,8 +136,9 @@ func (c *core) evictAt(g int, pos uint32) {
 	c.remove(g, t, pos)
 }
 
-// writeBack adds the row of an entry, or its deletion, to the uncommitted evictions.
-func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool) (err error) {
+// writeBack adds the row of an entry, a patch to its stored row, or its deletion to the uncommitted
+// evictions.
+func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool, stored largeRow) (err error) {
 	b := &c.cache
 	empty := *entry.Bits(p)&entry.Present == 0
 	if empty && !deleted {
@@ -145,7 +151,10 @@ func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool) (err error) {
 	if empty {
 		return b.changes.Delete(b.keyBuf)
 	}
-	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
+	if b.row, err = c.appendPatch(b.row[:0], p, c.arena.View(), stored); err == nil && len(b.row) == 0 {
+		b.row, err = c.appendRow(b.row, p, c.arena.View())
+	}
+	if err != nil {
 		return err
 	}
 	return b.changes.Put(b.keyBuf, b.row)

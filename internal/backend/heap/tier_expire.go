@@ -75,7 +75,7 @@ func (c *core) sweepRow(key, row []byte, mask uint32) error {
 func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 	b := &c.cache
 	r := &b.rows
-	if err := r.open(row); err != nil {
+	if err := r.open(c.fields, row); err != nil {
 		return false, err
 	}
 	present := r.left

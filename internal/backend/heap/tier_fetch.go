@@ -186,7 +186,7 @@ func (c *core) isAbsent(d *domain, r ref) bool {
 	b.keyBuf = appendPrefix(b.keyBuf[:0], int(r.where)+c.groups.First, r.hash)
 	c.panicOnTierError(b.tier.Scan(b.keyBuf, func(_, row []byte) error {
 		l := &b.rows
-		if err := l.open(row); err != nil {
+		if err := l.open(c.fields, row); err != nil {
 			return err
 		}
 		for l.left != 0 {

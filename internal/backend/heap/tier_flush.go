@@ -28,9 +28,10 @@ type dirtyFlush struct {
 	// hot and cold count the dirty entries.
 	hot, cold int
 
-	// begun, err and snap belong to the encoder.
-	begun bool
-	err   error
+	// begun, err, written and snap belong to the encoder.
+	begun   bool
+	err     error
+	written []writtenRow
 	// After the flush, either snap or files holds the snapshot's state.
 	snap  TierSnapshot
 	files TierFiles
@@ -158,16 +159,13 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 	if f.scratch == nil {
 		f.scratch = c.borrow()
 	}
-	cold, hot := Rows(changes), Rows(changes)
+	var overlay Rows
 	if files {
 		f.flush.files = c.cache.tier.Files()
-		hot = f.flush.files.Overlay()
-	}
-	if overlayOnly {
-		cold = hot
+		overlay = f.flush.files.Overlay()
 	}
 	for i := range f.captures {
-		if err := f.writeDirtyGroup(i, cold, hot); err != nil {
+		if err := f.writeDirtyGroup(i, changes, overlay, overlayOnly); err != nil {
 			changes.Abort()
 			return err
 		}
@@ -175,6 +173,10 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 	if err := changes.Commit(); err != nil {
 		return c.tierError(err)
 	}
+	for _, w := range f.flush.written {
+		c.cache.large.set(w.key, w.row)
+	}
+	f.flush.written = nil
 	if f.flush.files != nil {
 		err = f.flush.files.Capture()
 	} else {
@@ -190,8 +192,9 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 // work.
 const yieldRows = 2048
 
-// writeDirtyGroup writes the rows of a key group's dirty entries.
-func (f *Frozen) writeDirtyGroup(i int, cold, hot Rows) (err error) {
+// writeDirtyGroup writes the rows of a key group's dirty entries. overlay is nil unless the
+// snapshot is stored as files.
+func (f *Frozen) writeDirtyGroup(i int, tier, overlay Rows, overlayOnly bool) (err error) {
 	p := &f.captures[i]
 	if p.array == nil {
 		return nil
@@ -207,14 +210,24 @@ func (f *Frozen) writeDirtyGroup(i int, cold, hot Rows) (err error) {
 			runtime.Gosched() // give the stages priority
 		}
 		e := unsafe.Pointer(&s.entries[at])
-		to := cold
-		if c.metaOf(e).changedSince(f.seq) {
-			to = hot
+		hot := c.metaOf(e).changedSince(f.seq)
+		if hot {
 			f.flush.hot++
 		} else {
 			f.flush.cold++
 		}
+		// An entry may go to the overlay only if it stays dirty.
+		to, allowed := tier, Rows(nil)
+		if overlay != nil && (hot || overlayOnly) {
+			to, allowed = overlay, overlay
+		}
 		s.data = c.appendRowKey(s.data[:0], i+c.groups.First, e, f.view)
+		if f.largeMaps && c.hasLargeMap(e, f.view) {
+			if err := f.writeLarge(s.data, e, tier, allowed); err != nil {
+				return fmt.Errorf("snapshot of operator %q, key group %d: %w", c.operator, i+c.groups.First, err)
+			}
+			continue
+		}
 		if *entry.Bits(e)&entry.Present == 0 {
 			err = to.Delete(s.data)
 		} else {

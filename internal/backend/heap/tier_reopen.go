@@ -105,7 +105,7 @@ func (c *core) loadCleanRow(g int, key, row []byte) error {
 func (c *core) indexRowTimers(g int, key, row []byte) error {
 	c.cache.groups[g].partial = true
 	r := &c.cache.rows
-	if err := r.open(row); err != nil {
+	if err := r.open(c.fields, row); err != nil {
 		return err
 	}
 	for r.left != 0 {

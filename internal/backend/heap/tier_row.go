@@ -14,10 +14,17 @@ import (
 // A row is the state of one key as the tier stores it. It starts with the presence bits as a
 // uvarint. Each present field follows in its snapshot encoding, preceded by a 4-byte length if its
 // size varies. A timer field is followed by the 8-byte time of its reference. Native snapshots
-// contain rows, so this format is versioned: see lsm.Reads.
+// contain rows, so this format is versioned: see lsm.SupportsFormat. Patches may follow a row
+// (tier_patch.go).
 
 // appendRow appends the row of a non-empty entry.
 func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	return c.appendFields(dst, p, v, 0, 0)
+}
+
+// appendFields is appendRow, except that the fields with a bit in patched hold their changes since
+// a snapshot.
+func (c *core) appendFields(dst []byte, p unsafe.Pointer, v memory.View, patched, since uint32) ([]byte, error) {
 	present := *entry.Bits(p) & entry.Present
 	dst = binary.AppendUvarint(dst, uint64(present))
 	for _, f := range c.fields {
@@ -29,7 +36,9 @@ func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, e
 			dst = append(dst, 0, 0, 0, 0)
 		}
 		var err error
-		if dst, err = f.Append(dst, p, v); err != nil {
+		if patched&f.Bit != 0 {
+			dst = f.Patcher.AppendPatch(dst, p, v, since)
+		} else if dst, err = f.Append(dst, p, v); err != nil {
 			return nil, fmt.Errorf("state %q: %w", f.Name, err)
 		}
 		if f.Format.Size == 0 {
@@ -67,10 +76,25 @@ type rowParser struct {
 	rest []byte
 	// left holds the presence bits of the fields that are not parsed yet.
 	left uint32
+	// base is the size of the row without its patches.
+	base int
 }
 
-// open starts parsing a row.
-func (r *rowParser) open(row []byte) error {
+// open starts parsing a row, with its patches applied.
+func (r *rowParser) open(fields []*entry.Field, row []byte) (err error) {
+	if r.base = len(row); len(row) > minPatchedRow {
+		if row, r.base, err = foldRow(fields, row); err != nil {
+			return err
+		}
+	}
+	if err = r.start(row); err == nil && r.left == 0 && len(r.rest) > 0 {
+		return errRow // a patch without a row
+	}
+	return err
+}
+
+// start reads the presence bits at the start of row.
+func (r *rowParser) start(row []byte) error {
 	present, n := binary.Uvarint(row)
 	if n <= 0 || present > uint64(entry.Present) {
 		return errRow
@@ -82,6 +106,14 @@ func (r *rowParser) open(row []byte) error {
 // next returns the next value, which belongs to fields[i]. For a timer field, ref is the time of
 // its reference. Call next only while left is not 0.
 func (r *rowParser) next(fields []*entry.Field) (i int, value []byte, ref int64, err error) {
+	if i, value, ref, err = r.cutNext(fields); err == nil && r.left == 0 && len(r.rest) > 0 {
+		return 0, nil, 0, errRow
+	}
+	return i, value, ref, err
+}
+
+// cutNext is like next, but allows bytes after the last value.
+func (r *rowParser) cutNext(fields []*entry.Field) (i int, value []byte, ref int64, err error) {
 	if i = bits.TrailingZeros32(r.left); i >= len(fields) {
 		return 0, nil, 0, errRow
 	}
@@ -117,7 +149,7 @@ func (r *rowParser) cut(f *entry.Field) (value []byte, ref int64, err error) {
 // loadRow fills an empty entry from a row.
 func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 	r := &c.cache.rows
-	if err := r.open(row); err != nil {
+	if err := r.open(c.fields, row); err != nil {
 		return err
 	}
 	for r.left != 0 {
@@ -135,6 +167,9 @@ func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 		}
 	}
 	c.metaOf(p).seq |= inTierBit
+	if c.cur.LargeMaps {
+		c.noteLoaded(p, r.base, len(row))
+	}
 	if c.timed && *entry.Bits(p)&entry.Displaced != 0 {
 		c.reindex(p)
 	}

@@ -27,7 +27,7 @@ func BenchmarkFetch(b *testing.B) {
 	}
 	const rows, batch = 1_000_000, 1024
 	rng := rand.New(rand.NewPCG(1, 2))
-	row := make([]byte, 100)
+	row := bytes.Repeat([]byte{1}, 100)
 	for n, c := 0, t.Change(); n < 2*rows; n++ {
 		i := rng.IntN(rows)
 		binary.LittleEndian.PutUint64(row, uint64(n))
@@ -83,7 +83,7 @@ func BenchmarkChange(b *testing.B) {
 	}
 	const rows, batch = 2_000_000, 256
 	rng := rand.New(rand.NewPCG(1, 2))
-	row := make([]byte, 100)
+	row := bytes.Repeat([]byte{1}, 100)
 	order := rng.Perm(rows)
 	keys := make([][]byte, batch)
 	write := func(number func(i int) int) {

@@ -49,6 +49,10 @@ func (l *bulkLoad) Put(key, row []byte) error {
 	if err := l.ensureWriter(); err != nil {
 		return err
 	}
+	if heap.IsPatch(row) {
+		l.tier.patched.Store(true)
+		return withDiskFullHint(l.w.Merge(key, row))
+	}
 	return withDiskFullHint(l.w.Set(key, row))
 }
 

@@ -20,7 +20,7 @@ const (
 func (t *Tier) Files() heap.TierFiles {
 	t.captures++
 	dir := fmt.Sprintf("%s-captured-%d", t.dir, t.captures)
-	return &capture{tier: t, dir: dir, format: plainFormat, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
+	return &capture{tier: t, dir: dir, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
 }
 
 // capture is a point-in-time copy of a database: a directory with hard links to its files. Pebble's
@@ -36,6 +36,7 @@ type capture struct {
 func (c *capture) Overlay() heap.Rows { return &c.overlay }
 
 func (c *capture) Capture() error {
+	c.format = formatOf(c.overlay.w != nil, c.overlay.patched || c.tier.patched.Load())
 	if err := c.link(); err != nil || c.overlay.w == nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (c *capture) Capture() error {
 	if err != nil {
 		return err
 	}
-	c.files, c.format = append(c.files, f), overlaidFormat
+	c.files = append(c.files, f)
 	fs := c.tier.disk.fs
 	return withDiskFullHint(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
 }

@@ -35,7 +35,7 @@ func TestFetchTogether(t *testing.T) {
 		if i%100 == 0 {
 			size = readerBytes/2 + rng.IntN(readerBytes)
 		}
-		key, row := benchKey(i), bytes.Repeat([]byte{byte(i)}, size)
+		key, row := benchKey(i), bytes.Repeat([]byte{byte(i) | 1}, size)
 		rows[string(key)] = row
 		if err := changes.Put(key, row); err != nil {
 			t.Fatal(err)

@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -27,7 +28,7 @@ func faulty(t *testing.T, before errorfs.InjectorFunc) (*Disk, *Tier) {
 func put(tier *Tier, n int) error {
 	c := tier.Change()
 	for i := range 100 {
-		if err := c.Put(fmt.Appendf(groupKey(1), "%08d", 100*n+i), make([]byte, 1000)); err != nil {
+		if err := c.Put(fmt.Appendf(groupKey(1), "%08d", 100*n+i), bytes.Repeat([]byte{7}, 1000)); err != nil {
 			return errors.Join(err, c.Commit())
 		}
 	}
@@ -207,7 +208,7 @@ func TestCorruptLocalFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 100 {
-		if err := l.Put(fmt.Appendf(groupKey(1), "%08d", i), make([]byte, 1000)); err != nil {
+		if err := l.Put(fmt.Appendf(groupKey(1), "%08d", i), bytes.Repeat([]byte{7}, 1000)); err != nil {
 			t.Fatal(err)
 		}
 	}

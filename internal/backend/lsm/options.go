@@ -7,21 +7,46 @@ import (
 
 const (
 	// plainFormat names the format of a database in a snapshot: rows as package heap writes them,
-	// in files of formatVersion. overlaidFormat also has an overlay.
-	plainFormat    = "pebble/1"
-	overlaidFormat = "pebble/2"
-	formatVersion  = pebble.FormatValueSeparation
+	// in files of formatVersion. overlaidFormat also has an overlay. The other two formats are the
+	// same, except that rows may have patches.
+	plainFormat           = "pebble/1"
+	overlaidFormat        = "pebble/2"
+	patchedFormat         = "pebble/3"
+	patchedOverlaidFormat = "pebble/4"
+	formatVersion         = pebble.FormatValueSeparation
 )
 
+// formatOf returns the oldest format that can describe a database.
+func formatOf(overlaid, patched bool) string {
+	switch {
+	case overlaid && patched:
+		return patchedOverlaidFormat
+	case patched:
+		return patchedFormat
+	case overlaid:
+		return overlaidFormat
+	}
+	return plainFormat
+}
+
+func hasOverlay(format string) bool {
+	return format == overlaidFormat || format == patchedOverlaidFormat
+}
+func hasPatches(format string) bool {
+	return format == patchedFormat || format == patchedOverlaidFormat
+}
+
 // SupportsFormat reports whether this version can read databases of the given format.
-func SupportsFormat(format string) bool { return format == plainFormat || format == overlaidFormat }
+func SupportsFormat(format string) bool {
+	return format == formatOf(hasOverlay(format), hasPatches(format))
+}
 
 // options returns the Pebble options of the database in dir.
 func (d *Disk) options(name, dir string, h *health) *pebble.Options {
 	log := d.o.Logger.With("state", name)
 	o := &pebble.Options{
 		FS: manifestWatchFS{d.fs, dir, h}, Cache: d.cache, FileCache: d.files,
-		DisableWAL: true, FormatMajorVersion: formatVersion,
+		DisableWAL: true, FormatMajorVersion: formatVersion, Merger: newMerger(),
 		// Tier.awaitRoom stalls writes instead of Pebble.
 		MemTableSize: d.memTable(), MemTableStopWritesThreshold: 1 << 20,
 		L0CompactionThreshold: d.l0Threshold(), L0StopWritesThreshold: 1000,

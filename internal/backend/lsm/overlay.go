@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// The overlay of a snapshot holds rows that supersede the rows of its database. It is a data file
-// of package snapshot, not an SSTable: it needs no lookups, and the index and filter are most of
-// the cost of writing an SSTable.
+// The overlay of a snapshot holds rows that supersede the rows of its database, and patches to
+// them. It is a data file of package snapshot, not an SSTable: it needs no lookups, and the index
+// and filter are most of the cost of writing an SSTable.
 
 const (
 	// overlayName is the overlay's name among the files of a database.
@@ -39,6 +39,8 @@ type overlayWriter struct {
 	// rows buffers count rows of group that are not written yet.
 	group, count int
 	rows         []byte
+	// patched is true if a patch was written.
+	patched bool
 }
 
 // Put implements heap.Rows.
@@ -50,6 +52,7 @@ func (o *overlayWriter) Put(key, row []byte) error {
 	}
 	o.rows = snapshot.AppendItem(snapshot.AppendItem(o.rows, 0, key), 0, row)
 	o.count++
+	o.patched = o.patched || heap.IsPatch(row)
 	return nil
 }
 
@@ -162,7 +165,7 @@ func parseOverlayRows(rows []overlayRow, group int, data []byte) (_ []overlayRow
 }
 
 // merger merges the sorted rows of a database with those of its overlay. For equal keys the overlay
-// wins.
+// wins, unless it holds a patch, which is appended to the row.
 type merger struct {
 	over []overlayRow
 	to   func(key, row []byte) error
@@ -174,6 +177,9 @@ func (m *merger) add(key, row []byte) error {
 		order := bytes.Compare(m.over[0].key, key)
 		if order > 0 {
 			break
+		}
+		if order == 0 && heap.IsPatch(m.over[0].row) {
+			m.over[0].row = slices.Concat(row, m.over[0].row)
 		}
 		if err := m.next(); err != nil || order == 0 {
 			return err
@@ -194,6 +200,9 @@ func (m *merger) next() error {
 	r := m.over[0]
 	if m.over = m.over[1:]; len(r.row) == 0 {
 		return nil
+	}
+	if heap.IsPatch(r.row) {
+		return fmt.Errorf("%w: the overlay has a patch for a key without a row", snapshot.ErrMalformed)
 	}
 	return m.to(r.key, r.row)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -35,6 +36,7 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 		return nil, errors.Join(base.wrapCorruption(err), d.fs.RemoveAll(dir))
 	}
 	t.stored = base.nativeFiles()
+	t.patched.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.patched }))
 	if err := t.cut(ctx, groups, base.Groups); err != nil {
 		t.Close()
 		return nil, base.wrapCorruption(err)

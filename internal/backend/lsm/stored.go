@@ -28,6 +28,8 @@ type Stored struct {
 	Overlay *StoredFile
 	// Groups are the key groups for which the database may have rows.
 	Groups keygroup.Range
+	// patched is true if rows may have patches.
+	patched bool
 }
 
 // StoredFile is a file of a Stored.
@@ -42,9 +44,9 @@ type StoredFile struct {
 // of files.
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
 	if !SupportsFormat(n.Format) {
-		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, overlaidFormat)
+		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, patchedOverlaidFormat)
 	}
-	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups}
+	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups, patched: hasPatches(n.Format)}
 	manifests := 0
 	for _, f := range n.Files {
 		file, ok := files[f.File]
@@ -64,8 +66,9 @@ func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[st
 	if manifests != 1 {
 		return nil, fmt.Errorf("%w: the database has %d manifests instead of 1", snapshot.ErrMalformed, manifests)
 	}
-	if (s.Overlay != nil) != (n.Format == overlaidFormat) {
-		return nil, fmt.Errorf("%w: the database has the format %q; format %q, and no other, must have a file %s", snapshot.ErrMalformed, n.Format, overlaidFormat, overlayName)
+	if (s.Overlay != nil) != hasOverlay(n.Format) {
+		return nil, fmt.Errorf("%w: the database has the format %q; formats %q and %q, and no others, must have a file %s",
+			snapshot.ErrMalformed, n.Format, overlaidFormat, patchedOverlaidFormat, overlayName)
 	}
 	return s, nil
 }

@@ -28,6 +28,8 @@ type Tier struct {
 	// requested flush ends.
 	dirty    atomic.Bool
 	flushing <-chan struct{}
+	// patched is true if rows may have patches.
+	patched atomic.Bool
 	// added counts the bytes written since awaitRoom last checked the memtables.
 	added   int
 	filters filters
@@ -101,9 +103,16 @@ type writeBatch struct {
 	b    *pebble.Batch
 }
 
-func (c writeBatch) Put(key, row []byte) error { return c.b.Set(key, row, nil) }
-func (c writeBatch) Delete(key []byte) error   { return c.b.Delete(key, nil) }
-func (c writeBatch) Abort()                    { c.b.Close() }
+func (c writeBatch) Put(key, row []byte) error {
+	if heap.IsPatch(row) {
+		c.tier.patched.Store(true)
+		return c.b.Merge(key, row, nil)
+	}
+	return c.b.Set(key, row, nil)
+}
+
+func (c writeBatch) Delete(key []byte) error { return c.b.Delete(key, nil) }
+func (c writeBatch) Abort()                  { c.b.Close() }
 
 func (c writeBatch) Commit() error {
 	if err := c.tier.awaitRoom(c.b.Len()); err != nil {

@@ -41,7 +41,7 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 		return nil, err
 	}
 	o := &pebble.Options{FS: fs, ReadOnly: true, DisableWAL: true, FormatMajorVersion: formatVersion, Logger: logger{slog.New(slog.DiscardHandler)}}
-	o.DisableTableStats = true
+	o.DisableTableStats, o.Merger = true, newMerger()
 	// The default listener exits the process; here the read's error is enough.
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
 	db, err := pebble.Open(viewDir, o)

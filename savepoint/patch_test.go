@@ -1,0 +1,161 @@
+package savepoint_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+var writeGolden = flag.Bool("write-golden", false, "write the snapshots with patches where there are none")
+
+// pageCount is enough entries for a map to be large.
+const pageCount = 2100
+
+// catalog is a keyed function with a large map. Each record is a command.
+type catalog struct{ pages state.Map[string, int32] }
+
+func newCatalog(r *state.Registry) *catalog { return &catalog{state.MapIn[string, int32](r, "pages")} }
+
+func (c *catalog) Process(ctx *stream.Ctx[string, string], command string) (err error) {
+	switch command {
+	case "fill":
+		for i := range int32(pageCount) {
+			err = errors.Join(err, c.pages.Put(strconv.Itoa(int(i)), i))
+		}
+	case "change":
+		err = errors.Join(c.pages.Remove("1"), c.pages.Put("2", -2), c.pages.Put("new", 7))
+	case "print":
+		ctx.Emit(fmt.Sprint(maps.Collect(c.pages.All())))
+	}
+	return err
+}
+
+func catalogJob(out *collect.Sink[string], filled, changed *jobtest.Gate) func(*stream.Job) {
+	return func(j *stream.Job) {
+		in := jobtest.Script(j, "in", jobtest.R("fill", 0), jobtest.Hold[string](filled),
+			jobtest.R("change", 0), jobtest.Hold[string](changed), jobtest.R("print", 0))
+		stream.To(stream.Process(stream.KeyBy(in, func(string) string { return "k" }), "catalog", newCatalog), "out", out)
+	}
+}
+
+func catalogOptions(t *testing.T, backend embedded.Backend) embedded.Options {
+	o := embedded.Options{StateBackend: backend, Parallelism: 1, MaxParallelism: 4,
+		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true, Retained: 1}}
+	if backend == embedded.LSM {
+		o.LSMMemory, o.LSMDir = 1000, t.TempDir()
+	}
+	return o
+}
+
+// writeCatalog copies the job's final snapshot to the directory to. idle checkpoints follow the
+// change.
+func writeCatalog(t *testing.T, to string, backend embedded.Backend, idle int) {
+	o, filled, changed := catalogOptions(t, backend), jobtest.NewGate(), jobtest.NewGate()
+	j := jobtest.Job(t, o, catalogJob(collect.New[string](), filled, changed))
+	done := make(chan error, 1)
+	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
+	<-filled.Reached()
+	_, err := j.Checkpoint(t.Context())
+	check(t, err)
+	filled.Open()
+	<-changed.Reached()
+	for range idle {
+		_, err := j.Checkpoint(t.Context())
+		check(t, err)
+	}
+	j.Suspend()
+	check(t, <-done)
+	changed.Open()
+	for _, name := range []string{fmt.Sprint("chk-", 2+idle), "shared"} {
+		check(t, os.CopyFS(filepath.Join(to, name), os.DirFS(filepath.Join(o.Checkpoint.Dir, "test", name))))
+	}
+}
+
+// hasFileWith reports whether a file below dir contains text.
+func hasFileWith(t *testing.T, dir, text string) bool {
+	names, err := filepath.Glob(filepath.Join(dir, "*", "*"))
+	check(t, err)
+	return slices.ContainsFunc(names, func(name string) bool {
+		b, err := os.ReadFile(name)
+		return err == nil && bytes.Contains(b, []byte(text))
+	})
+}
+
+// Snapshots with patches, new and checked in, are verified, read and restored into either backend.
+// The checked-in files are written once per version and never rewritten.
+func TestGoldenPatches(t *testing.T) {
+	t.Parallel()
+	want := map[string]int32{"new": 7}
+	for i := range int32(pageCount) {
+		want[strconv.Itoa(int(i))] = i
+	}
+	want["2"] = -2
+	delete(want, "1")
+	for _, c := range []struct {
+		name, version string
+		backend       embedded.Backend
+		idle          int
+	}{
+		{"data3", "WEIRDATA\x03", embedded.Heap, 0},
+		{"pebble3", `"pebble/3"`, embedded.LSM, 4},
+		{"pebble4", `"pebble/4"`, embedded.LSM, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			golden, fresh, copied := filepath.Join("testdata", "golden", c.name), t.TempDir(), t.TempDir()
+			writeCatalog(t, fresh, c.backend, c.idle)
+			if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
+				check(t, os.CopyFS(golden, os.DirFS(fresh)))
+			}
+			check(t, os.CopyFS(copied, os.DirFS(golden)))
+			for _, dir := range []string{fresh, copied} {
+				if !hasFileWith(t, dir, c.version) {
+					t.Fatalf("%s has no file with %q", dir, c.version)
+				}
+				wantCatalog(t, filepath.Join(dir, fmt.Sprint("chk-", 2+c.idle)), want)
+			}
+		})
+	}
+}
+
+func wantCatalog(t *testing.T, path string, want map[string]int32) {
+	t.Helper()
+	if r := intact(t, path); len(r.Unread) > 0 {
+		t.Errorf("%+v", r)
+	}
+	s, err := savepoint.Open(t.Context(), path)
+	check(t, err)
+	got := map[string]any{}
+	for e, err := range s.Entries(t.Context(), "catalog", "pages") {
+		check(t, err)
+		got[fmt.Sprint(e.MapKey)] = e.Value
+	}
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%s has %d entries, want %d, or they differ", path, len(got), len(want))
+	}
+	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
+		o, out, open := catalogOptions(t, backend), collect.New[string](), jobtest.NewGate()
+		o.RestorePath = path
+		open.Open()
+		jobtest.Run(t, o, catalogJob(out, open, open))
+		if !slices.Equal(out.Values(), []string{fmt.Sprint(want)}) {
+			t.Errorf("%s restored into %s has other entries", path, backend)
+		}
+	}
+}
