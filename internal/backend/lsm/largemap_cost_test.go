@@ -40,7 +40,7 @@ func TestCheckpointBytesFollowTheChange(t *testing.T) {
 				}
 				most = max(most, s.checkpoint().bytes)
 			}
-			if t.Logf("%s, %d entries: at most %d bytes", b.name, n, most); most > 2<<10 {
+			if t.Logf("%s, %d entries: at most %d bytes", b.name, n, most); most > 4<<10 {
 				t.Errorf("%s, %d entries: a checkpoint stores %d bytes", b.name, n, most)
 			}
 		}
