@@ -11,12 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
@@ -157,5 +159,32 @@ func wantCatalog(t *testing.T, path string, want map[string]int32) {
 		if !slices.Equal(out.Values(), []string{fmt.Sprint(want)}) {
 			t.Errorf("%s restored into %s has other entries", path, backend)
 		}
+	}
+}
+
+// Each file is intact, but the first file of the chain is empty, so the patch has no map to apply to.
+func TestVerifyFindsAPatchWithoutItsMap(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "golden", "data3"))))
+	name := filepath.Join(dir, "chk-2", snapshot.MetadataName)
+	b, err := os.ReadFile(name)
+	check(t, err)
+	m, err := snapshot.DecodeMetadata(b)
+	check(t, err)
+	var empty bytes.Buffer
+	size, crc, err := snapshot.NewFileWriter(&empty, snapshot.None).Close()
+	check(t, err)
+	base := &m.Files[slices.IndexFunc(m.Files, func(f snapshot.File) bool { return strings.HasSuffix(f.Name, "-0-1") })]
+	base.Size, base.CRC = size, crc
+	check(t, os.WriteFile(filepath.Join(dir, "chk-2", base.Name), empty.Bytes(), 0o600))
+	b, err = snapshot.EncodeMetadata(m)
+	check(t, err)
+	check(t, os.WriteFile(name, b, 0o600))
+
+	r, err := savepoint.Verify(t.Context(), filepath.Dir(name), nil)
+	check(t, err)
+	if len(r.Damage) != 1 || !strings.Contains(r.Damage[0], "patch") {
+		t.Errorf("damage: %q", r.Damage)
 	}
 }

@@ -53,7 +53,7 @@ func Verify(ctx context.Context, path string, progress func(done, total int64)) 
 // VerifyIn is like Verify for a snapshot in any storage. dir is relative to the storage.
 func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress func(done, total int64)) (*Report, error) {
 	m, err := snapshot.Salvage(ctx, blobs, dir)
-	v := &verifier{ctx: ctx, progress: progress, bad: map[string]bool{}, report: &Report{Path: location.Join(blobs.String(), dir), Damage: []string{}}}
+	v := &verifier{ctx: ctx, progress: progress, bad: map[string]bool{}, patched: map[*snapshot.Operator]bool{}, report: &Report{Path: location.Join(blobs.String(), dir), Damage: []string{}}}
 	if errors.Is(err, ErrNotSnapshot) && m == nil && errors.Is(err, storage.ErrNotFound) || errors.Is(err, ErrNewer) {
 		return nil, err
 	}
@@ -76,7 +76,41 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 			return nil, err
 		}
 	}
-	return v.report, v.databases()
+	if err := v.databases(); err != nil {
+		return v.report, err
+	}
+	return v.report, v.chains()
+}
+
+// chains checks that the patches in deltas can be applied to the older files. It adds nothing to
+// the report of a snapshot that has other damage.
+func (v *verifier) chains() error {
+	for i := range v.s.meta.Operators {
+		op := &v.s.meta.Operators[i]
+		for j := range op.Subtasks {
+			if sub := &op.Subtasks[j]; v.patched[op] && len(sub.Deltas) > 0 && len(v.report.Damage) == 0 {
+				if err := v.recordCorruption(v.chain(op, sub)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (v *verifier) chain(op *snapshot.Operator, sub *snapshot.Subtask) error {
+	locations, err := v.s.chainLocations(v.ctx, op, sub)
+	if err != nil {
+		return err
+	}
+	for _, p := range locations {
+		sc, err := p.scan(v.ctx, op.ID) // It merges the files.
+		if err != nil {
+			return err
+		}
+		sc.Close()
+	}
+	return nil
 }
 
 // checkMarker checks the commit marker, if there is one. A marker that does not identify this
@@ -141,7 +175,9 @@ type verifier struct {
 	progress    func(done, total int64)
 	done, total int64
 	// bad is true for the files that failed verification.
-	bad       map[string]bool
+	bad map[string]bool
+	// patched is true for the operators that have a section of patches.
+	patched   map[*snapshot.Operator]bool
 	key, last []byte
 }
 

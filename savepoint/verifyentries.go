@@ -127,7 +127,7 @@ func (v *verifier) entries(sc *snapshot.Scanner, g int, op *snapshot.Operator, h
 	}
 	st, patches := h.State, h.State.Kind == snapshot.MapPatchKind
 	if patches {
-		st.Kind = Map
+		st.Kind, v.patched[op] = Map, true
 	}
 	for _, s := range op.States {
 		if s.Name == st.Name {
