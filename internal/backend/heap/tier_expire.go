@@ -48,19 +48,19 @@ func (c *core) sweepTier(records int) {
 // sweepRow removes the expired state from a row, and deletes the row if nothing remains. A key that
 // has an entry is left to the table's sweep.
 func (c *core) sweepRow(key, row []byte, mask uint32) error {
-	changed, err := c.pruneRow(row, mask)
-	if err != nil || !changed {
+	// The lookup is cheaper than pruning a large row, but not than pruning a small row.
+	if len(row) > minPatchedRow {
+		if cached, err := c.hasEntry(key); err != nil || cached {
+			return err
+		}
+	}
+	if changed, err := c.pruneRow(row, mask); err != nil || !changed {
+		return err
+	}
+	if cached, err := c.hasEntry(key); err != nil || cached {
 		return err
 	}
 	b := &c.cache
-	group := int(binary.BigEndian.Uint16(key)) - c.groups.First
-	hash := binary.BigEndian.Uint32(key[groupBytes:])
-	if err := c.bindKey(key[prefixBytes:]); err != nil {
-		return err
-	}
-	if c.find(&c.tables[group], hash, 0) != nil {
-		return nil
-	}
 	if b.changes == nil {
 		b.changes = b.tier.Change()
 	}
@@ -68,6 +68,15 @@ func (c *core) sweepRow(key, row []byte, mask uint32) error {
 		return b.changes.Delete(key)
 	}
 	return b.changes.Put(key, b.row)
+}
+
+// hasEntry reports whether the key of a row is in the cache.
+func (c *core) hasEntry(rowKey []byte) (bool, error) {
+	if err := c.bindKey(rowKey[prefixBytes:]); err != nil {
+		return false, err
+	}
+	group := int(binary.BigEndian.Uint16(rowKey)) - c.groups.First
+	return c.find(&c.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0) != nil, nil
 }
 
 // pruneRow reports whether a field in mask has expired parts. If so, it sets cache.row to the rest
