@@ -92,7 +92,8 @@ func (t *table) interval() uint32 {
 // they never are, because from is then 1.
 func (t *table) logs(s *slot, a *memory.Arena) bool { return logOf(s, a).from <= t.interval() }
 
-// logWrite logs that position i is written. logs must be true. The directory may move.
+// logWrite logs that position i is written. The caller must check t.logs first. The directory may
+// move.
 func (t *table) logWrite(s *slot, a *memory.Arena, i int) {
 	at, bit := i/8, byte(1)<<(i%8)
 	if l := logOf(s, a); l.interval == t.interval() && l.marks != 0 && at < a.Cap(l.marks) && a.Bytes(l.marks, at+1)[at]&bit != 0 {
@@ -115,8 +116,8 @@ func (t *table) logWrite(s *slot, a *memory.Arena, i int) {
 	a.Bytes(l.marks, at+1)[at] |= bit
 }
 
-// logRemoval logs the removal of a key, which is encoded as an item. logs must be true. The
-// directory may move.
+// logRemoval logs the removal of a key, which is encoded as an item. The caller must check t.logs
+// first. The directory may move.
 func (t *table) logRemoval(s *slot, a *memory.Arena, key []byte) {
 	t.appendRecord(s, a, key, removalBit|uint32(len(key)))
 }

@@ -20,8 +20,8 @@ type Patcher interface {
 	// entries. Both are 0 if the map is not large. They are equal if the changes are not known.
 	Changes(p unsafe.Pointer, v memory.View, since uint32) (changed, total int)
 	// AppendPatch appends a patch (see snapshot.MapPatches) that turns the value of the snapshot
-	// since, and any later value, into the present value. Changes must have returned a changed
-	// below total.
+	// since, and any later value, into the present value. Changes must have returned
+	// changed < total.
 	AppendPatch(dst []byte, p unsafe.Pointer, v memory.View, since uint32) []byte
 }
 

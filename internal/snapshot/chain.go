@@ -145,8 +145,8 @@ type chainPart struct {
 	sections []mergedSection
 	// patches are the sections of kind MapPatchKind.
 	patches []mergedSection
-	// changed lists the keys whose entries in older files are obsolete. whole is true if all
-	// entries in older files are obsolete.
+	// changed lists the keys whose entries in older files are obsolete or patched. whole is true if
+	// all entries in older files are obsolete.
 	changed keyList
 	whole   bool
 }

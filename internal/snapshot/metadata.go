@@ -165,9 +165,10 @@ const (
 	RawParts ListKind = "raw"
 )
 
-// ChangedKeys and AllKeys are the section kinds that only appear in deltas. A ChangedKeys section
-// lists, sorted by (hash, encoded key), the keys of one operator and key group whose entries in
-// older files are obsolete. An AllKeys section has no entries and makes all keys obsolete.
+// ChangedKeys and AllKeys are section kinds that only appear in deltas. A ChangedKeys section lists,
+// sorted by (hash, encoded key), the keys of one operator and key group whose entries in older files
+// are obsolete, unless the delta patches them. An AllKeys section has no entries and makes all keys
+// obsolete.
 const (
 	ChangedKeys = "changed-keys"
 	AllKeys     = "all-keys"

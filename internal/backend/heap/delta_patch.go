@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 )
 
-// A delta holds a patch instead of a large map if the map knows its changes since the delta's
+// A delta holds a patch instead of a large map if the map's log reaches back to the delta's
 // earlier snapshot. The patch is applied to the map in the chain's earlier files. So every change of
 // a large map must mark its entry as changed, even the removal of expired entries.
 

@@ -42,7 +42,7 @@ func IsPatch(row []byte) bool { return len(row) > 0 && row[0] == patchMarker }
 // largeRow describes a row in the tier that may get patches. The zero value stands for any other
 // row.
 type largeRow struct {
-	// since is a snapshot whose state the row has at least reached.
+	// The row is at least as new as the snapshot since.
 	since uint32
 	// base and patches are the sizes of the row and of its patches. overlaid is the total size of
 	// the patches that were written to overlays since.
@@ -53,7 +53,7 @@ type largeRow struct {
 // the same time, but not for the same key: an entry that is being flushed is not evicted.
 //
 // A largeRow may outlive its row if the entry is written while it has no large map. That is
-// harmless: a map that becomes large later does not know its changes since largeRow.since.
+// harmless: the log of a map that becomes large later does not reach back to largeRow.since.
 type largeRows struct {
 	mu   sync.Mutex
 	rows map[string]largeRow
