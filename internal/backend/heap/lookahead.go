@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// Tables of up to cachedTables bytes stay in the CPU's nearest caches, and tables of more than
-	// uncachedTables bytes are mostly in main memory.
-	cachedTables   = 512 << 10
-	uncachedTables = 8 << 20
+	// Tables of up to cachedTables bytes stay in the CPU's nearest caches. With more than
+	// uncachedState bytes in the tables and the arena, most accesses miss them.
+	cachedTables  = 512 << 10
+	uncachedState = 4 << 20
 	// maxPrefetch bounds the bytes that are prefetched for one key.
 	maxPrefetch = 256
 )
@@ -27,7 +27,7 @@ type Lookahead struct {
 // LookAhead fills l for a batch with the given hashes, and reports whether it did. It does not if
 // prefetching would gain nothing, or if the store has a tier, which reads large batches faster.
 func (c *core) LookAhead(l *Lookahead, hashes []uint32) bool {
-	if !memory.CanPrefetch || c.usage.arrays <= uncachedTables || c.cache.tier != nil {
+	if !c.prefetches() || c.cache.tier != nil {
 		return false
 	}
 	c.Release()
@@ -50,13 +50,18 @@ func (l *Lookahead) Prefetch(from, n int) {
 	}
 }
 
+// prefetches reports whether the store is large enough to gain from prefetching.
+func (c *core) prefetches() bool {
+	return memory.CanPrefetch && c.usage.arrays > cachedTables && c.usage.arrays+int64(c.arena.Live()) > uncachedState
+}
+
 // pairBytes returns how much of a home is prefetched. That includes the next position, which is
 // where most other keys are found, and which the removal of an entry reads.
 func (c *core) pairBytes() uintptr { return min(2*c.size, maxPrefetch) }
 
 // prefetchPairs starts to load the positions and the position after each.
 func (c *core) prefetchPairs(positions []unsafe.Pointer) {
-	if c.usage.arrays > uncachedTables {
+	if c.prefetches() {
 		memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(positions))), len(positions)), c.pairBytes())
 	}
 }
