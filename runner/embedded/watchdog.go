@@ -6,21 +6,25 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/memory"
 )
 
 // watchdogInterval is how often a running job looks for conditions to warn about.
 const watchdogInterval = time.Second
 
-// startWatchdog starts the goroutine that logs retries, dropped records and stalls
-// of event time. The returned function stops the goroutine and logs the drops that remain.
+// startWatchdog starts the goroutine that logs retries, dropped records and stalls of event time,
+// and that owns the job's ballast. The returned function stops the goroutine and logs the drops that
+// remain.
 func (j *Job) startWatchdog() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		stalls := stallDetector{log: j.log, operators: map[string]*eventTimeProgress{}}
+		ballast := memory.NewBallast(memory.Limit())
 		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
 			j.checkEventTime(&stalls)
+			ballast.Check()
 		}
 	})
 	return func() {

@@ -1,0 +1,59 @@
+package memory
+
+import (
+	"os"
+	"runtime/metrics"
+)
+
+const (
+	// maxBallast is the size of a ballast, unless that exceeds 1/ballastShare of a memory limit.
+	maxBallast   = 32 << 20
+	ballastShare = 32
+	// frequentCycles is the number of collections between two calls of Check that is too high.
+	frequentCycles = 20
+)
+
+// Ballast keeps the garbage collector from running continuously on a small heap.
+//
+// The collector runs whenever the heap has doubled. State is not on the heap, so a job may have a
+// live heap of a few megabytes while it decodes hundreds of megabytes per second. A Ballast then
+// holds an unused allocation, which raises the threshold without changing a setting of the process.
+// It does nothing if the environment sets GOGC. One goroutine owns a Ballast, and the allocation is
+// freed with it.
+type Ballast struct {
+	cycles uint64
+	limit  int64
+	held   []byte
+}
+
+// NewBallast returns a ballast that holds nothing yet. limit is the result of Limit.
+func NewBallast(limit int64) *Ballast { return &Ballast{cycles: readCollector().cycles, limit: limit} }
+
+// Check allocates the ballast if the heap is small and was collected often since the last call. Call
+// it about once per second.
+func (b *Ballast) Check() {
+	if b.held == nil && os.Getenv("GOGC") == "" {
+		b.observe(readCollector())
+	}
+}
+
+func (b *Ballast) observe(c collector) {
+	size := min(maxBallast, c.limit/ballastShare)
+	if b.limit > 0 {
+		size = min(size, uint64(b.limit)/ballastShare)
+	}
+	// The live heap includes the ballast of another job in this process.
+	if c.cycles-b.cycles >= frequentCycles && c.live < size {
+		b.held = make([]byte, size)
+	}
+	b.cycles = c.cycles
+}
+
+// collector describes the garbage collector: its completed cycles, the live bytes, and GOMEMLIMIT.
+type collector struct{ cycles, live, limit uint64 }
+
+func readCollector() collector {
+	samples := []metrics.Sample{{Name: "/gc/cycles/automatic:gc-cycles"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(samples)
+	return collector{samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64()}
+}
