@@ -115,6 +115,22 @@ type Span struct {
 	Ends bool
 }
 
+// maxTouched is the number of bytes at the start of a span that are prefetched.
+const maxTouched = 512
+
+// PrefetchSpan starts to load what TouchSpans loads of a span, and does not wait for it.
+func (a *Arena) PrefetchSpan(s Span) {
+	if s.Len == 0 {
+		return
+	}
+	first := uintptr(unsafe.Pointer(a.header(s.Block)))
+	if s.Ends {
+		Prefetch([]uintptr{first, first + headerBytes + uintptr(s.Len)}, 1)
+	} else {
+		Prefetch([]uintptr{first}, headerBytes+uintptr(min(s.Len, maxTouched)))
+	}
+}
+
 // TouchSpans prefetches spans and returns the sum of the bytes that it loads. The first cache line
 // of a span also holds the block's header. Of a long span it loads only the start; the processor
 // prefetches the rest by itself while it is read in order.
@@ -122,7 +138,7 @@ type Span struct {
 // The addresses are collected first, so that the loop of loads does nothing else and the most cache
 // misses overlap.
 func (v View) TouchSpans(spans []Span) (sum byte) {
-	const line, most = 64, 512
+	const line, most = 64, maxTouched
 	var room [256]*byte
 	for len(spans) > 0 {
 		lines := room[:0]

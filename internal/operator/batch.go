@@ -8,10 +8,13 @@ import (
 )
 
 // If the store is much larger than the CPU cache, a batch is bound in chunks of chunkRecords. While
-// the operator works on one chunk, Tick prefetches the next chunk, prefetchRecords at a time.
+// the operator works on one chunk, Tick prefetches the entries of the next chunk and the arena blocks
+// of the next records, prefetchRecords at a time.
 const (
 	chunkRecords    = 64
-	prefetchRecords = 8 // a divisor of chunkRecords
+	prefetchRecords = 4 // a divisor of chunkRecords
+	// The arena blocks of a record are prefetched at least spanLead records before it.
+	spanLead = 4
 )
 
 // batch is the position of a keyed operator in its current batch.
@@ -39,9 +42,10 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	b.nextPrefetch = math.MaxInt
 	if !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes) {
 		b.keys, b.hashes, b.nextPrefetch = keys, hashes, 0
-		keys, hashes = keys[:chunkRecords], hashes[:chunkRecords]
+		k.bindChunk(0)
+	} else {
+		k.bind(keys, hashes)
 	}
-	k.bind(keys, hashes, 0)
 	if overdue {
 		if err := k.fireOverdue(times); err != nil {
 			return err
@@ -53,11 +57,21 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	return nil
 }
 
-// bind looks up the entries of consecutive records. first is the index of the first record.
-func (k *Keyed[K]) bind(keys []K, hashes []uint32, first int) {
-	k.running = noUserCode
+// bind looks up the entries of a whole batch.
+func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
 	k.store.Bind(keys, hashes)
-	k.batch.entries, k.batch.first = k.store.Entries(), first
+	k.batch.entries, k.batch.first = k.store.Entries(), 0
+	k.running = keyedCode
+}
+
+// bindChunk looks up the entries of the chunk that begins at the record first.
+func (k *Keyed[K]) bindChunk(first int) {
+	b := &k.batch
+	end := min(first+chunkRecords, len(b.keys))
+	k.running = noUserCode
+	k.store.BindChunk(b.keys[first:end], b.hashes[first:end])
+	k.store.PrefetchSpans(0, spanLead)
+	b.entries, b.first = k.store.Entries(), first
 	k.running = keyedCode
 }
 
@@ -78,10 +92,10 @@ func (k *Keyed[K]) tickAt(i int) {
 	}
 	if i == b.nextPrefetch {
 		if i == b.first+chunkRecords {
-			end := min(i+chunkRecords, len(b.keys))
-			k.bind(b.keys[i:end], b.hashes[i:end], i)
+			k.bindChunk(i)
 		}
 		b.ahead.Prefetch(i+chunkRecords, prefetchRecords)
+		k.store.PrefetchSpans(i-b.first+spanLead, prefetchRecords)
 		b.nextPrefetch += prefetchRecords
 	}
 	b.nextTick = min(b.nextClock, b.nextPrefetch)

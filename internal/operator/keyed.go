@@ -115,7 +115,7 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 
 func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error) {
 	caller := k.running
-	k.bind(keys, hashes, 0)
+	k.bind(keys, hashes)
 	for i, key := range keys {
 		k.Seek(i)
 		if err = fn(key); err != nil {

@@ -12,13 +12,19 @@ import (
 // Bind ends the previous batch and resolves a new batch: afterwards Seek(i) makes the entry of
 // keys[i] current. hashes[i] must be the hash of keys[i]. A missing key gets an entry, which
 // Release removes unless state was written to it. Bind does not retain either slice.
-func (s *Store[K]) Bind(keys []K, hashes []uint32) {
+func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, false) }
+
+// BindChunk is Bind for a caller that calls PrefetchSpans as it works through the keys.
+func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, true) }
+
+func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
 	s.Release()
 	if len(keys) == 0 {
 		return
 	}
 	s.encode(keys)
 	s.core.bind(hashes[:len(keys)])
+	s.core.touchFields(skipSpans)
 	s.core.readTime()
 	s.core.keys = encodedKeys{}
 }
@@ -53,7 +59,6 @@ func (c *core) bind(hashes []uint32) {
 	case c.newest != 0:
 		c.preserveBatch()
 	}
-	c.touchFields()
 }
 
 // locate sets ptrs to the homes of the hashes.
@@ -82,13 +87,16 @@ func (c *core) touch() {
 // cachedArena is the number of live bytes up to which an arena stays in the CPU cache.
 const cachedArena = 128 << 10
 
-// touchFields prefetches the arena blocks of the batch's fields.
-func (c *core) touchFields() {
+// touchFields prefetches the arena blocks of the batch's fields. If skipSpans is true, it omits the
+// fields that PrefetchSpans covers.
+func (c *core) touchFields(skipSpans bool) {
 	if c.arena.Live() <= cachedArena {
 		return
 	}
 	for _, f := range c.touched {
-		c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
+		if !skipSpans || f.Span == nil {
+			c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
+		}
 	}
 }
 

@@ -50,6 +50,18 @@ func (l *Lookahead) Prefetch(from, n int) {
 	}
 }
 
+// PrefetchSpans starts to load the arena blocks of n bound keys, beginning at index from, or fewer at
+// the end.
+func (c *core) PrefetchSpans(from, n int) {
+	for _, f := range c.touched {
+		for i := from; f.Span != nil && i < min(from+n, len(c.ptrs)); i++ {
+			if p := c.ptrs[i]; f.Has(p) {
+				c.arena.PrefetchSpan(f.Span(p, false))
+			}
+		}
+	}
+}
+
 // prefetches reports whether the store is large enough to gain from prefetching.
 func (c *core) prefetches() bool {
 	return memory.CanPrefetch && c.usage.arrays > cachedTables && c.usage.arrays+int64(c.arena.Live()) > uncachedState
