@@ -3,7 +3,9 @@ package funcsink
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +13,9 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -73,5 +77,27 @@ func TestWriteAheadJobIsExactAcrossRestarts(t *testing.T) {
 	want(t, "records", got, all)
 	if repeated := len(s.keys) - len(s.stored); repeated < 3 {
 		t.Errorf("%d batches were repeated, want at least 3", repeated)
+	}
+}
+
+// The function of a write-ahead sink runs in the committer, not in a subtask.
+func TestWriteAheadJobWarnsOfDeadLetters(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	write := func(_ context.Context, batch []int) error {
+		if i := slices.Index(batch, 7); i >= 0 {
+			return Reject(i, errDown)
+		}
+		return nil
+	}
+	discard := DeadLetter(func(context.Context, *connector.RecordError) error { return nil })
+	options := embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: t.TempDir()}}
+	jobtest.Run(t, options, func(job *stream.Job) {
+		stream.To(stream.FromSlice(job, "numbers", []int{6, 7, 8}), "out", WriteAhead(codec.Int(), write, discard))
+	})
+	for _, part := range []string{"records were skipped", "operator=out", "total=1", errDown.Error()} {
+		if !strings.Contains(log.String(), part) {
+			t.Errorf("the log lacks %q:\n%s", part, &log)
+		}
 	}
 }

@@ -17,15 +17,16 @@ import (
 
 // openCommitters creates the committers of the sinks that have one. After an error,
 // Close closes those that were created.
-func (m *Master) openCommitters(attempt *coord.Attempt) error {
+func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) error {
 	m.committers = map[string]stage.Committer{}
 	for _, n := range m.cfg.Graph.Nodes {
 		b, ok := n.Body.(stage.SinkFactory)
 		if !ok {
 			continue
 		}
+		skipped := health.DropsOf(health.WithOperator(ctx, n.ID), health.Skipped)
 		err := worker.Guard(func() error {
-			c, err := b.NewCommitter(committerContext{&m.cfg, attempt, n.ID})
+			c, err := b.NewCommitter(committerContext{&m.cfg, attempt, n.ID, skipped})
 			if c != nil {
 				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat()}
 			}
@@ -56,6 +57,7 @@ type committerContext struct {
 	cfg     *Config
 	attempt *coord.Attempt
 	op      string
+	skipped *health.Drops
 }
 
 func (c committerContext) Logger() *slog.Logger { return c.cfg.Logger.With("operator", c.op) }
@@ -66,7 +68,13 @@ func (c committerContext) Operator() string     { return c.op }
 func (c committerContext) FormerLineages() []connector.FormerLineage {
 	return c.attempt.FormerLineages
 }
-func (c committerContext) Count(name string, n int64) { c.cfg.Count(c.op, name, n) }
+
+func (c committerContext) Count(name string, n int64) {
+	c.cfg.Count(c.op, name, n)
+	if name == connector.SkippedCounter {
+		c.skipped.Add(n)
+	}
+}
 
 func (c committerContext) FirstCheckpoint() int64 { return c.attempt.NextID }
 func (c committerContext) SinkStorage() storage.Blobs {

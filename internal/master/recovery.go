@@ -22,7 +22,7 @@ func (m *Master) Recover(ctx context.Context) error {
 	loaded := false
 	o.Prepare = func(_ context.Context, chosen *coord.Attempt) (map[string]stage.Committer, error) {
 		loaded = true
-		err := m.prepare(chosen)
+		err := m.prepare(ctx, chosen)
 		return m.committers, err
 	}
 	attempt, err := coord.Start(ctx, o)
@@ -41,7 +41,7 @@ func (m *Master) Recover(ctx context.Context) error {
 
 // prepare plans the job for the chosen snapshot and creates the committers. It runs
 // before the choice is recorded, so an incompatible job leaves the restore point as it is.
-func (m *Master) prepare(chosen *coord.Attempt) error {
+func (m *Master) prepare(ctx context.Context, chosen *coord.Attempt) error {
 	err := worker.Guard(func() (err error) {
 		m.plan, m.restored, err = Plan(m.cfg.Graph, chosen.Restored, m.cfg.Plan, m.cfg.Logger)
 		return err
@@ -49,7 +49,7 @@ func (m *Master) prepare(chosen *coord.Attempt) error {
 	if err != nil {
 		return err
 	}
-	return m.openCommitters(chosen)
+	return m.openCommitters(ctx, chosen)
 }
 
 func hasExactlyOnceSink(g *graph.Graph) bool {
