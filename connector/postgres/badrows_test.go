@@ -21,6 +21,9 @@ func TestRealBadRowIsIdentified(t *testing.T) {
 			t.Run(want, func(t *testing.T) {
 				err := mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(item{1, "good"}, item{7, name}, item{3, "good"})
 				wantFatal(t, err, want, "postgres.DeadLetterTable")
+				if m == twoPhaseMode && want == "check constraint" {
+					wantFatal(t, err, "pg_prepared_xacts")
+				}
 				if e, ok := errors.AsType[*connector.RecordError](err); !ok || e.Key != "7" || e.EventTime != 2000 {
 					t.Errorf("got %v", err)
 				}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"unsafe"
@@ -140,7 +141,17 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	}
 	// Earlier rows of the transaction are no longer in memory, so an error fails the attempt.
 	defer p.buffer.reset()
-	return markFatal(p.open.write(ctx, &p.buffer))
+	return notePrepared(markFatal(p.open.write(ctx, &p.buffer)))
+}
+
+// notePrepared extends an error that ends the job. Its remedy is often a change of the table, which
+// would wait for the transactions that other subtasks have prepared for an incomplete checkpoint.
+func notePrepared(err error) error {
+	if !errors.Is(err, connector.ErrFatal) {
+		return err
+	}
+	return fmt.Errorf("%w. Prepared transactions in pg_prepared_xacts can block a change of the table until the next start; "+
+		"you may roll back those of this job whose name ends in a higher number than the checkpoint from which it resumes", err)
 }
 
 func (p *participant) PreCommit(ctx context.Context, _ Transaction) (Transaction, bool, error) {
