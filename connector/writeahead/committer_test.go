@@ -79,7 +79,7 @@ func TestMarkerThatHasGoneBackwards(t *testing.T) {
 	t.Run("while the job runs", func(t *testing.T) {
 		j := newJob(t)
 		a := failOver(j)
-		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover", "whose id is below 1")
+		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover", "again with --fresh")
 		j.wantRows(1)
 	})
 	t.Run("while the job is down", func(t *testing.T) {

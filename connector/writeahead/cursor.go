@@ -64,11 +64,15 @@ func (c *committer) refresh(ctx context.Context, cur *cursor) error {
 // checkMarker returns an error if continuing from the stored marker would leave a gap in the output.
 func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 	if stored < cur.marker {
+		again := fmt.Sprintf("with -s and --rewind from a snapshot whose id is below %d", stored.Checkpoint())
+		if stored.Checkpoint() <= 1 {
+			again = "with --fresh" // No snapshot precedes the first checkpoint.
+		}
 		return fmt.Errorf("the marker %s has gone backwards from %d to %d: the destination has lost published records up to checkpoint %d, "+
 			"as after an asynchronous failover or a restore from a backup, or it is another destination. Recover the destination to its newest state. "+
-			"If that is impossible, delete the directory %s. Then publish the records again with -s and --rewind from a snapshot whose id is below %d, "+
+			"If that is impossible, delete the directory %s. Then publish the records again %s, "+
 			"or start as usual to continue without them, which may need --accept-loss",
-			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), max(1, stored.Checkpoint()))
+			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), again)
 	}
 	// Earlier attempts publish only checkpoints below firstCheckpoint. If a newer attempt has moved
 	// the marker, the engine reports this error as fencing.
