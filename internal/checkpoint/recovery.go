@@ -478,7 +478,7 @@ func (a *Attempt) ResolveSinks(ctx context.Context, committers map[string]stage.
 	stillNewest := func() error { return a.StillNewest(ctx) }
 	for _, op := range sortedKeys(committers) {
 		if err := committers[op].Sweep(ctx, stillNewest); err != nil {
-			return fmt.Errorf("abort the transactions that earlier attempts left open in sink %s: %w", op, err)
+			return fmt.Errorf("prepare sink %s, and abort its open transactions if it has any: %w", op, err)
 		}
 	}
 	killpoint.Reach("resolve.swept")

@@ -158,8 +158,12 @@ func (m *Monitor) checkRetries() {
 	m.mu.Unlock()
 
 	for _, p := range due {
-		m.log.Warn("an operation keeps failing and is being retried", append(operatorAttr(p.Operator),
-			"operation", p.Operation, "address", p.Address, "for", now.Sub(p.Since).Round(time.Second), "failures", p.Failures, "cause", p.Cause)...)
+		attrs := append(operatorAttr(p.Operator), "operation", p.Operation)
+		if p.Address != "" {
+			attrs = append(attrs, "address", p.Address)
+		}
+		m.log.Warn("an operation keeps failing and is being retried", append(attrs,
+			"for", now.Sub(p.Since).Round(time.Second), "failures", p.Failures, "cause", p.Cause)...)
 	}
 	for key := range ended {
 		m.log.Info("an operation is no longer being retried", append(operatorAttr(key.operator), "operation", key.operation)...)
