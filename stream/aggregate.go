@@ -67,13 +67,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 		return &aggregateOp[K, In, Acc, Mid, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec}
 	})
 	f.AcceptSide = spec.acceptSide
-	if set.lateTag != "" {
-		if set.lateType != reflect.TypeFor[In]() {
-			j.failf(n.Site, "operator %q: the tag for late records has the type %v, but the records have the type %v", n.ID, set.lateType, reflect.TypeFor[In]())
-		} else if err := f.DeclareSide(set.lateTag, set.lateSide); err != nil {
-			j.failf(n.Site, "operator %q: %w", n.ID, err)
-		}
-	}
+	set.declareLate(j, f, reflect.TypeFor[In]())
 	n.Body = f
 	return from[Out](j, j.add(n))
 }

@@ -20,6 +20,8 @@ type Job struct {
 	nodes []*graph.Node
 	errs  []error
 	opts  JobOptions
+	// specific holds the settings of the operators that were given a specificOption.
+	specific []*settings
 }
 
 // JobOptions holds the options that are set in code; a zero value means unset. These options take
@@ -106,6 +108,9 @@ func (j *Job) Options() JobOptions { return j.opts }
 func (j *Job) Build() (*graph.Graph, error) {
 	g := &graph.Graph{Job: j.name, Nodes: j.nodes}
 	errs := append([]error(nil), j.errs...)
+	for _, s := range j.specific {
+		errs = append(errs, s.untaken()...)
+	}
 	if err := g.Validate(); err != nil {
 		errs = append(errs, err)
 	}

@@ -1,14 +1,10 @@
 package stream
 
 import (
-	"reflect"
-	"time"
-
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/keygroup"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/state"
 )
 
 // Stream is a stream of records of type T. It is a small value; using it
@@ -30,71 +26,6 @@ type input struct {
 type Keyed[K comparable, T any] struct {
 	stream Stream[T]
 	key    func(T) K
-}
-
-// Option configures an operator. An option that does not apply to the operator is a build error.
-type Option interface{ apply(*settings) }
-
-// settings holds what options change: the node, and values that only some kinds of operator use.
-type settings struct {
-	*graph.Node
-	lateness time.Duration
-	// lateTag is the side output for late records, or "" if there is none. lateType is the tag's
-	// record type.
-	lateTag string
-	// migrations are for the accumulators of an Aggregate.
-	migrations []state.Option
-	lateType   reflect.Type
-	lateSide   func() operator.Side
-	// timerLimit is the value of TimerLimit, or nil for the default.
-	timerLimit *int64
-}
-
-type option func(*settings)
-
-func (o option) apply(s *settings) { o(s) }
-
-// Parallelism sets the number of subtasks of an operator.
-func Parallelism(n int) Option { return option(func(s *settings) { s.Node.Parallelism = n }) }
-
-// Named sets the operator's display name. State is matched by id, so the name may change freely.
-func Named(name string) Option { return option(func(s *settings) { s.Name = name }) }
-
-// ID sets the id of a stateless operator. The default is its kind and its position in the job, such
-// as "map-2".
-func ID(id string) Option { return option(func(s *settings) { s.Node.ID = id }) }
-
-// apply applies the options of an operator that has no windows.
-func apply(j *Job, n *graph.Node, opts []Option) *graph.Node {
-	return applyWithoutWindows(j, n, opts).Node
-}
-
-func applyWithoutWindows(j *Job, n *graph.Node, opts []Option) *settings {
-	s := applyOptions(j, n, opts)
-	if s.lateness != 0 || s.lateTag != "" || len(s.migrations) > 0 {
-		j.failf(n.Site, "AllowedLateness, LateTo and MigrateAccumulator are options of Aggregate; a %s has no windows", n.Kind)
-	}
-	return s
-}
-
-func applyOptions(j *Job, n *graph.Node, opts []Option) *settings {
-	s := &settings{Node: n}
-	n.Site = site()
-	for i, o := range opts {
-		if o == nil {
-			j.failf(n.Site, "option %d of the %s is nil", i+1, n.Kind)
-			continue
-		}
-		o.apply(s)
-	}
-	switch {
-	case s.timerLimit == nil:
-	case *s.timerLimit <= 0:
-		j.failf(n.Site, "TimerLimit(%d): the limit must be positive", *s.timerLimit)
-	case !n.Keyed || n.Kind == "aggregate":
-		j.failf(n.Site, "TimerLimit is an option of a function on a keyed stream; this %s has no timers", n.Kind)
-	}
-	return s
 }
 
 // edges returns the edges through which an operator consumes s.
@@ -182,7 +113,7 @@ func SideOutput[Out, T any](s Stream[Out], tag Tag[T]) Stream[T] {
 	for _, in := range s.inputs {
 		f, ok := in.node.Body.(*operator.Factory)
 		if !ok {
-			s.job.failf(site(), "the %s at %s has no side outputs; only process functions and aggregates have them", in.node.Kind, in.node.Site)
+			s.job.failf(site(), "the %s at %s has no side outputs; use the stream of the operator that emits to the tag", in.node.Kind, in.node.Site)
 			continue
 		}
 		if err := f.DeclareSide(tag.name, operator.NewSide[T]); err != nil {
