@@ -1,8 +1,6 @@
 package nexmark
 
 import (
-	"fmt"
-	"math"
 	"math/bits"
 	"strconv"
 )
@@ -35,6 +33,7 @@ type Generator struct {
 	letters string // random letters
 	words   string // random letters and spaces
 	origins origins
+	prices  priceTable
 }
 
 // New creates a generator. It returns a fatal error if c is invalid.
@@ -59,6 +58,7 @@ func New(c Config) (*Generator, error) {
 	}
 	g.letters, g.words = string(letters), string(words)
 	g.origins = newOrigins(&r)
+	g.prices.fill()
 	return g, nil
 }
 
@@ -66,6 +66,9 @@ func New(c Config) (*Generator, error) {
 // and time.
 func (g *Generator) number(i int64) int64 {
 	n := g.c.OutOfOrder
+	if n == 1 {
+		return i
+	}
 	return i/n*n + i%n*shuffle%n
 }
 
@@ -74,90 +77,102 @@ func (g *Generator) Millis(i int64) int64 { return g.millis(g.number(i)) }
 
 func (g *Generator) millis(id int64) int64 { return g.start + int64(float64(id)*g.delay)/1000 }
 
+// place describes the auction house as of one event.
+type place struct {
+	id, millis int64
+	// lastPerson and lastAuction are the zero-based numbers of the newest person and the newest
+	// auction. lastAuction is -1 if no auction has opened.
+	lastPerson, lastAuction int64
+}
+
 // Event returns the i-th event. Indices start at 0.
-func (g *Generator) Event(i int64) Event {
+func (g *Generator) Event(i int64) (e Event) {
 	id := g.number(i)
 	r := random(g.c.Seed, uint64(id)+1)
-	switch rem := id % g.total; {
-	case rem < int64(g.c.Persons):
-		return Event{Kind: PersonEvent, Person: g.person(id, &r)}
-	case rem < int64(g.c.Persons+g.c.Auctions):
-		return Event{Kind: AuctionEvent, Auction: g.auction(id, &r)}
-	}
-	return Event{Kind: BidEvent, Bid: g.bid(id, &r)}
-}
-
-// lastPerson returns the zero-based number of the newest person as of event id.
-func (g *Generator) lastPerson(id int64) int64 {
-	persons := int64(g.c.Persons)
-	return id/g.total*persons + min(id%g.total, persons-1)
-}
-
-// lastAuction returns the zero-based number of the newest auction as of event id, or -1 if no
-// auction has opened.
-func (g *Generator) lastAuction(id int64) int64 {
 	persons, auctions := int64(g.c.Persons), int64(g.c.Auctions)
-	return id/g.total*auctions + max(-1, min(id%g.total-persons, auctions-1))
+	round := id / g.total
+	rem := id - round*g.total
+	at := place{
+		id: id, millis: g.millis(id),
+		lastPerson:  round*persons + min(rem, persons-1),
+		lastAuction: round*auctions + max(-1, min(rem-persons, auctions-1)),
+	}
+	switch {
+	case rem < persons:
+		e.Kind, e.Person = PersonEvent, g.person(at, &r)
+	case rem < persons+auctions:
+		e.Kind, e.Auction = AuctionEvent, g.auction(at, &r)
+	default:
+		e.Kind = BidEvent
+		g.bid(&e.Bid, at, &r)
+	}
+	return e
 }
 
 // anyPerson picks an active person, or a person who is about to register.
-func (g *Generator) anyPerson(id int64, r *rng) int64 {
-	people := g.lastPerson(id) + 1
+func (g *Generator) anyPerson(at place, r *rng) int64 {
+	people := at.lastPerson + 1
 	active := min(people, int64(g.c.ActivePeople))
 	return people - active + r.below(active+lead)
 }
 
-func (g *Generator) anyAuction(id int64, r *rng) int64 {
-	last := g.lastAuction(id)
-	first := max(last-int64(g.c.InFlight), 0)
-	return first + r.below(last-first+1+lead)
+func (g *Generator) anyAuction(at place, r *rng) int64 {
+	first := max(at.lastAuction-int64(g.c.InFlight), 0)
+	return first + r.below(at.lastAuction-first+1+lead)
 }
 
-func (g *Generator) person(id int64, r *rng) *Person {
+func (g *Generator) person(at place, r *rng) *Person {
 	p := &Person{
-		ID:   firstPerson + g.lastPerson(id),
+		ID:   firstPerson + at.lastPerson,
 		Name: pick(firstNames, r) + " " + pick(lastNames, r), EmailAddress: g.text(7, r) + "@" + g.text(5, r) + ".com",
-		CreditCard: fmt.Sprintf("%04d %04d %04d %04d", r.below(10_000), r.below(10_000), r.below(10_000), r.below(10_000)),
-		City:       pick(cities, r), State: pick(states, r), DateTime: g.millis(id),
+		CreditCard: creditCard(r),
+		City:       pick(cities, r), State: pick(states, r), DateTime: at.millis,
 	}
 	p.Extra = g.extra(8+len(p.Name)+len(p.EmailAddress)+len(p.CreditCard)+len(p.City)+len(p.State), g.c.PersonBytes, r)
 	return p
 }
 
-func (g *Generator) auction(id int64, r *rng) *Auction {
-	seller := g.lastPerson(id) / block * block
+func (g *Generator) auction(at place, r *rng) *Auction {
+	seller := at.lastPerson / block * block
 	if r.below(int64(g.c.HotSellers)) == 0 {
-		seller = g.anyPerson(id, r)
+		seller = g.anyPerson(at, r)
 	}
-	now, initial := g.millis(id), price(r)
+	now, initial := at.millis, g.prices.price(r.float())
 	// On average an auction lasts until InFlight more auctions have opened.
-	horizon := g.millis(id+int64(g.c.InFlight)*g.total/int64(g.c.Auctions)) - now
+	horizon := g.millis(at.id+int64(g.c.InFlight)*g.total/int64(g.c.Auctions)) - now
 	a := &Auction{
-		ID: firstAuction + g.lastAuction(id), ItemName: g.text(20, r), Description: g.text(100, r),
-		InitialBid: initial, Reserve: initial + price(r), DateTime: now, Expires: now + 1 + r.below(max(2*horizon, 1)),
+		ID: firstAuction + at.lastAuction, ItemName: g.text(20, r), Description: g.text(100, r),
+		InitialBid: initial, Reserve: initial + g.prices.price(r.float()), DateTime: now, Expires: now + 1 + r.below(max(2*horizon, 1)),
 		Seller: firstPerson + seller, Category: firstCategory + r.below(categories),
 	}
 	a.Extra = g.extra(8+len(a.ItemName)+len(a.Description)+5*8, g.c.AuctionBytes, r)
 	return a
 }
 
-func (g *Generator) bid(id int64, r *rng) Bid {
-	auction := g.lastAuction(id) / block * block
+func (g *Generator) bid(b *Bid, at place, r *rng) {
+	auction := at.lastAuction / block * block
 	if r.below(int64(g.c.HotAuctions)) == 0 {
-		auction = g.anyAuction(id, r)
+		auction = g.anyAuction(at, r)
 	}
-	bidder := g.lastPerson(id)/block*block + 1 // not the hot seller
+	bidder := at.lastPerson/block*block + 1 // not the hot seller
 	if r.below(int64(g.c.HotBidders)) == 0 {
-		bidder = g.anyPerson(id, r)
+		bidder = g.anyPerson(at, r)
 	}
-	b := Bid{Auction: firstAuction + auction, Bidder: firstPerson + bidder, Price: price(r), DateTime: g.millis(id)}
+	b.Auction, b.Bidder, b.Price, b.DateTime = firstAuction+auction, firstPerson+bidder, g.prices.price(r.float()), at.millis
 	b.Channel, b.URL = g.origins.pick(r)
 	b.Extra = g.extra(4*8, g.c.BidBytes, r)
-	return b
 }
 
-// price returns a log-uniform price between 100 and 100,000,000.
-func price(r *rng) int64 { return int64(math.Round(math.Pow(10, r.float()*6) * 100)) }
+// creditCard returns four groups of four digits.
+func creditCard(r *rng) string {
+	card := []byte("0000 0000 0000 0000")
+	for end := 4; end <= len(card); end += 5 {
+		for n, i := r.below(10_000), end-1; n > 0; n, i = n/10, i-1 {
+			card[i] = byte('0' + n%10)
+		}
+	}
+	return string(card)
+}
 
 func pick(of []string, r *rng) string { return of[r.below(int64(len(of)))] }
 
@@ -183,7 +198,7 @@ func (g *Generator) extra(size, average int, r *rng) string {
 		return ""
 	}
 	missing := int64(average - size)
-	delta := int64(math.Round(float64(missing) * 0.2))
+	delta := (missing + 2) / 5
 	n := missing - delta
 	if delta > 0 {
 		n += r.below(2 * delta)
@@ -216,7 +231,7 @@ func newOrigins(r *rng) origins {
 	return p
 }
 
-func (p origins) pick(r *rng) (channel, url string) {
+func (p *origins) pick(r *rng) (channel, url string) {
 	from := p.other
 	if r.below(2) > 0 {
 		from = p.hot
