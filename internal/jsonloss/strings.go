@@ -2,8 +2,10 @@ package jsonloss
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
 	"reflect"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -51,16 +53,46 @@ func (w stringWalk) hasInvalid(v reflect.Value, allFields bool) bool {
 		return w.hasInvalid(v.Elem(), allFields)
 	case reflect.Slice, reflect.Array, reflect.Map:
 		for key, element := range v.Seq2() {
-			if w.hasInvalid(key, allFields) || w.hasInvalid(element, allFields) {
+			if w.keyHasInvalid(key, allFields) || w.hasInvalid(element, allFields) {
 				return true
 			}
 		}
 	case reflect.Struct:
-		for f, value := range v.Fields() {
-			written := (allFields || f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-"
-			if written && w.hasInvalid(value, allFields) {
+		return w.fieldsHaveInvalid(v, allFields)
+	}
+	return false
+}
+
+// keyHasInvalid examines a map key. JSON never calls its method MarshalJSON, and calls MarshalText
+// only if the key is not a string.
+func (w stringWalk) keyHasInvalid(key reflect.Value, allFields bool) bool {
+	if key.Kind() == reflect.String {
+		return !utf8.ValidString(key.String())
+	}
+	if !allFields && key.CanInterface() && (key.Kind() != reflect.Pointer || !key.IsNil()) {
+		if m, ok := reflect.TypeAssert[encoding.TextMarshaler](key); ok {
+			text, _ := m.MarshalText() // The caller has already encoded the key.
+			return !utf8.Valid(text) || HasReplacement(text) && w.hasInvalid(key, true)
+		}
+	}
+	return w.hasInvalid(key, allFields)
+}
+
+// fieldsHaveInvalid examines the fields of a struct. JSON writes the fields of an embedded struct
+// itself, without calling the marshaling methods of that struct.
+func (w stringWalk) fieldsHaveInvalid(v reflect.Value, allFields bool) bool {
+	for f, value := range v.Fields() {
+		tag := f.Tag.Get("json")
+		if tag == "-" || !allFields && !f.IsExported() && !f.Anonymous {
+			continue
+		}
+		name, _, _ := strings.Cut(tag, ",")
+		if embedded := reflect.Indirect(value); !allFields && f.Anonymous && name == "" && embedded.Kind() == reflect.Struct {
+			if w.firstVisit(value, false) && w.fieldsHaveInvalid(embedded, false) {
 				return true
 			}
+		} else if w.hasInvalid(value, allFields) {
+			return true
 		}
 	}
 	return false
