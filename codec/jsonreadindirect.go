@@ -85,7 +85,7 @@ func (f *planField) readSlice(r *jsonReader, src []byte, i int, at unsafe.Pointe
 			return 0
 		}
 	}
-	list.Cap = list.Len // As with the library, two appends to the list must not share memory.
+	list.Cap = list.Len // Two appends to the list must not share memory.
 	return i
 }
 
@@ -175,7 +175,7 @@ func readBase64(src []byte, i int, at *[]byte) int {
 	if err != nil {
 		return 0
 	}
-	*at = b[:n]
+	*at = b[:n:n]
 	return end + 1
 }
 
