@@ -8,14 +8,20 @@ import "sync/atomic"
 // use.
 type Budget struct {
 	each int64
+	// none is true for a budget of NoBudget bytes.
+	none bool
 	// rest is the unused part of the common half. It is negative if that half is overdrawn.
 	rest atomic.Int64
 }
 
+// NoBudget is the total of a budget whose shares may keep nothing. It is not zero, because zero
+// selects the default in options.
+const NoBudget = 1
+
 // NewBudget returns a budget of total bytes for a number of shares.
 func NewBudget(total int64, shares int) *Budget {
 	n := int64(max(shares, 1))
-	b := &Budget{each: total / 2 / n}
+	b := &Budget{each: total / 2 / n, none: total == NoBudget}
 	b.rest.Store(total - b.each*n)
 	return b
 }
@@ -28,6 +34,9 @@ type Share struct {
 
 // Share returns a new share, with nothing taken.
 func (b *Budget) Share() *Share { return &Share{budget: b} }
+
+// IsNone reports whether the share belongs to a budget of NoBudget bytes.
+func (s *Share) IsNone() bool { return s.budget.none }
 
 // Fits reports whether the share can take n more bytes.
 func (s *Share) Fits(n int64) bool {

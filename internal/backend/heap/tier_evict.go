@@ -197,6 +197,10 @@ func (c *core) trim() {
 		b.share.Add(int64(needed) - b.arena)
 		b.arena = int64(needed)
 	}
+	if b.share.IsNone() {
+		c.evictAll()
+		return
+	}
 	const chunk = 64 << 10
 	reserve := needed / arenaReserve
 	if needed-c.arena.Live() >= reserve || b.share.Fits(int64(max(chunk, reserve))) {
@@ -212,6 +216,19 @@ func (c *core) trim() {
 		}
 		if needed-c.arena.Live() >= reserve {
 			break
+		}
+	}
+	c.commitEvictions()
+}
+
+// evictAll empties the cache, so that the next use of any key reads its row. Without it, the
+// smallest tables would hold all keys of a typical test.
+func (c *core) evictAll() {
+	c.stopDeltas()
+	c.cache.batch += batchStep // the last batch is over
+	for g := range c.tables {
+		if used := c.tables[g].used; used > 0 {
+			c.evict(g, used)
 		}
 	}
 	c.commitEvictions()
