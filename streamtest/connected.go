@@ -11,18 +11,21 @@ import (
 
 // ConnectedHarness is a Harness for a part of a job that has two inputs. Push and PushAt feed the
 // first input; PushSecond and PushSecondAt feed the second. Watermark and End apply to both inputs
-// together.
+// together; WatermarkFirst, WatermarkSecond, EndFirst and EndSecond apply to one.
+//
+// The watermark of an operator that reads both inputs is the earlier of their two watermarks.
+// Watermark leaves an input unchanged that is already further ahead or has ended.
 type ConnectedHarness[A, B, Out any] struct {
 	*Harness[either[A, B], Out]
-	first  func(A) time.Time
-	second func(B) time.Time
+	first      func(A) time.Time
+	second     func(B) time.Time
+	secondFeed *feed[either[A, B]]
 }
 
 // either is a record of one of two inputs.
 type either[A, B any] struct {
-	a      A
-	b      B
-	second bool
+	a A
+	b B
 }
 
 // NewConnected returns a harness for a part of a job that takes two streams; see New. Timestamps
@@ -47,23 +50,14 @@ func NewConnected[A, B, Out any](t testing.TB, pipeline func(first stream.Stream
 	if pipeline == nil {
 		t.Fatal("the pipeline is nil")
 	}
-	h.Harness = newHarness(t, func(in stream.Stream[either[A, B]]) stream.Stream[Out] { return pipeline(split(in)) }, o)
+	h.Harness = newHarness(t, func(c *core, first stream.Stream[either[A, B]]) stream.Stream[Out] {
+		var second stream.Stream[either[A, B]]
+		h.secondFeed, second = addFeed[either[A, B]](c, secondInputID)
+		return pipeline(
+			stream.Map(first, func(v either[A, B]) A { return v.a }, stream.ID("test-first"), stream.Parallelism(1)),
+			stream.Map(second, func(v either[A, B]) B { return v.b }, stream.ID("test-second"), stream.Parallelism(1)))
+	}, o)
 	return h
-}
-
-// split separates the records of the two inputs. It runs in the source's subtask.
-func split[A, B any](in stream.Stream[either[A, B]]) (stream.Stream[A], stream.Stream[B]) {
-	first := stream.FlatMap(in, func(v either[A, B], emit func(A)) {
-		if !v.second {
-			emit(v.a)
-		}
-	}, stream.ID("test-first"), stream.Parallelism(1))
-	second := stream.FlatMap(in, func(v either[A, B], emit func(B)) {
-		if v.second {
-			emit(v.b)
-		}
-	}, stream.ID("test-second"), stream.Parallelism(1))
-	return first, second
 }
 
 // CoProcess returns a harness for a function on two keyed streams. It runs stream.CoProcess
@@ -103,7 +97,7 @@ func (h *ConnectedHarness[A, B, Out]) Push(vals ...A) {
 		if h.first != nil {
 			at = h.first(v)
 		}
-		h.push(either[A, B]{a: v}, at)
+		h.feed.push(h.core, either[A, B]{a: v}, at)
 	}
 }
 
@@ -111,7 +105,7 @@ func (h *ConnectedHarness[A, B, Out]) Push(vals ...A) {
 func (h *ConnectedHarness[A, B, Out]) PushAt(at time.Time, vals ...A) {
 	h.core.t.Helper()
 	for _, v := range vals {
-		h.push(either[A, B]{a: v}, at)
+		h.feed.push(h.core, either[A, B]{a: v}, at)
 	}
 }
 
@@ -124,7 +118,7 @@ func (h *ConnectedHarness[A, B, Out]) PushSecond(vals ...B) {
 		if h.second != nil {
 			at = h.second(v)
 		}
-		h.push(either[A, B]{b: v, second: true}, at)
+		h.secondFeed.push(h.core, either[A, B]{b: v}, at)
 	}
 }
 
@@ -132,8 +126,34 @@ func (h *ConnectedHarness[A, B, Out]) PushSecond(vals ...B) {
 func (h *ConnectedHarness[A, B, Out]) PushSecondAt(at time.Time, vals ...B) {
 	h.core.t.Helper()
 	for _, v := range vals {
-		h.push(either[A, B]{b: v, second: true}, at)
+		h.secondFeed.push(h.core, either[A, B]{b: v}, at)
 	}
+}
+
+// WatermarkFirst advances the event time of the first input to at. It fails the test if at is
+// before the watermark of that input, or if that input has ended.
+func (h *ConnectedHarness[A, B, Out]) WatermarkFirst(at time.Time) {
+	h.core.t.Helper()
+	h.core.watermark("WatermarkFirst", at, h.core.inputs[:1])
+}
+
+// WatermarkSecond is WatermarkFirst for the second input.
+func (h *ConnectedHarness[A, B, Out]) WatermarkSecond(at time.Time) {
+	h.core.t.Helper()
+	h.core.watermark("WatermarkSecond", at, h.core.inputs[1:])
+}
+
+// EndFirst ends the first input, which then no longer holds back event time. Once both inputs have
+// ended, the effect is that of End. EndFirst fails the test if the input has already ended.
+func (h *ConnectedHarness[A, B, Out]) EndFirst() {
+	h.core.t.Helper()
+	h.core.end("EndFirst", h.core.inputs[:1])
+}
+
+// EndSecond is EndFirst for the second input.
+func (h *ConnectedHarness[A, B, Out]) EndSecond() {
+	h.core.t.Helper()
+	h.core.end("EndSecond", h.core.inputs[1:])
 }
 
 // Restore calls Harness.Restore and returns h.

@@ -14,8 +14,11 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// inputID is the id of the source of a harness.
-const inputID = "test-input"
+// inputID and secondInputID are the ids of the sources of a harness.
+const (
+	inputID       = "test-input"
+	secondInputID = "test-second-input"
+)
 
 // core is the part of a harness that does not depend on its type parameters.
 type core struct {
@@ -25,6 +28,10 @@ type core struct {
 	opts  options
 	blobs storage.Blobs
 	clock clock
+	// inputs has one element, or two for a ConnectedHarness.
+	inputs []*input
+	// lsmDir is created when the lsm backend is first used.
+	lsmDir string
 	// outputs are the ids of the sinks that fill outputs.
 	outputs map[string]bool
 
@@ -33,8 +40,6 @@ type core struct {
 	// run is nil before the first step, and after a failure or Close.
 	run    *embedded.Stepped
 	trying int
-	// ending is true once the input has ended.
-	ending bool
 	// busy is true while the code under test may be running.
 	busy   bool
 	failed bool
@@ -141,19 +146,41 @@ func (c *core) start(from *Snapshot) {
 	if from != nil {
 		o.From = &from.stored
 	}
+	if c.opts.backend == stream.LSM {
+		o.LSMDir = c.localDir()
+	}
 	c.work(func() (err error) {
 		c.run, err = embedded.NewStepped(c.graph, o)
 		return err
 	})
 	c.failed = false
-	if from == nil {
-		split, err := json.Marshal(feedSplit{})
-		if err != nil {
-			c.t.Fatal(err)
+	split, err := json.Marshal(feedSplit{})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, in := range c.inputs {
+		if !in.ended {
+			c.run.Assign(in.id, 0, split)
 		}
-		c.run.Assign(inputID, 0, split)
 	}
 	c.runUntilIdle()
+}
+
+// localDir returns the directory of the lsm backend.
+func (c *core) localDir() string {
+	if c.lsmDir == "" {
+		c.lsmDir = c.t.TempDir()
+		c.t.Cleanup(c.close) // cleanups run in reverse order, so the job stops before the directory goes
+	}
+	return c.lsmDir
+}
+
+// close stops the harness for good.
+func (c *core) close() {
+	c.t.Helper()
+	c.checkIdle("Close")
+	c.closed = true
+	c.stop()
 }
 
 // endRounds limits the work of a step after the input has ended. Event time is then at its maximum,
@@ -164,7 +191,7 @@ const endRounds = 5
 func (c *core) runUntilIdle() {
 	c.t.Helper()
 	c.work(func() error {
-		if c.ending {
+		if c.ended() {
 			return c.run.SettleWithin(endRounds)
 		}
 		return c.run.Settle()

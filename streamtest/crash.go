@@ -3,6 +3,8 @@ package streamtest
 import (
 	"fmt"
 	"math/rand/v2"
+
+	"github.com/weirstream/weir/stream"
 )
 
 // Crash is a RunOption that injects a crash into one attempt of a job, that is, one run between
@@ -89,6 +91,7 @@ func (c Crash) draw(left, every int64) Crash {
 type runConfig struct {
 	// parallelism applies to the next attempt. 0 selects the parallelism that the job's code sets.
 	parallelism int
+	backend     stream.StateBackend
 	every       int64
 	crashes     []Crash
 	optionErrors

@@ -2,7 +2,6 @@ package streamtest
 
 import (
 	"fmt"
-	"math"
 	"reflect"
 	"testing"
 	"time"
@@ -38,26 +37,28 @@ func New[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) stream.S
 	if err := o.checkUnusedTimestamps(reflect.TypeFor[In]()); err != nil {
 		t.Fatal(err)
 	}
-	h := newHarness(t, pipeline, o)
+	if pipeline == nil {
+		t.Fatal("the pipeline is nil")
+	}
+	h := newHarness(t, func(_ *core, in stream.Stream[In]) stream.Stream[Out] { return pipeline(in) }, o)
 	h.timestamp = of
 	return h
 }
 
-func newHarness[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) stream.Stream[Out], o options) *Harness[In, Out] {
+func newHarness[In, Out any](t testing.TB, pipeline func(*core, stream.Stream[In]) stream.Stream[Out], o options) *Harness[In, Out] {
 	t.Helper()
-	h := &Harness[In, Out]{Output: &Output[Out]{t: t, name: "the output"}, feed: &feed[In]{wm: math.MinInt64}}
+	h := &Harness[In, Out]{Output: &Output[Out]{t: t, name: "the output"}}
 	h.core = &core{t: t, job: stream.NewJob("test"), opts: o, clock: clockAt(time.Unix(0, 0)), blobs: mem.New(), outputs: map[string]bool{}}
+	var in stream.Stream[In]
+	h.feed, in = addFeed[In](h.core, inputID)
+	h.out = pipeline(h.core, in)
 	if o.from != nil {
 		h.core.clock = o.from.clock
-		h.resume(o.from)
+		h.core.resume(o.from)
 	}
 	if o.start != nil {
 		h.core.clock = clockAt(*o.start)
 	}
-	if pipeline == nil {
-		t.Fatal("the pipeline is nil")
-	}
-	h.out = pipeline(stream.FromWith(h.core.job, inputID, h.feed, []stream.Option{stream.Parallelism(1)}, h.feed.strategy()))
 	if reflect.ValueOf(h.out).IsZero() {
 		t.Fatal("the pipeline returned a zero Stream; it must return the stream that it derives from its input")
 	}
@@ -71,12 +72,6 @@ func newHarness[In, Out any](t testing.TB, pipeline func(in stream.Stream[In]) s
 func output[T any](c *core, s stream.Stream[T], id string, to *Output[T]) {
 	stream.To(s, id, sink[T]{to})
 	c.outputs[id] = true
-}
-
-// resume resets the input to the state that it has after a restore of from.
-func (h *Harness[In, Out]) resume(from *Snapshot) {
-	h.feed.wm, h.feed.ended, h.core.ending = math.MinInt64, from.ended, from.ended
-	h.feed.records, h.feed.times = nil, nil
 }
 
 // Process returns a harness for a function on a keyed stream. It runs stream.Process with the id
@@ -125,7 +120,7 @@ func (h *Harness[In, Out]) Push(vals ...In) {
 		if h.timestamp != nil {
 			at = h.timestamp(v)
 		}
-		h.push(v, at)
+		h.feed.push(h.core, v, at)
 	}
 }
 
@@ -134,18 +129,8 @@ func (h *Harness[In, Out]) Push(vals ...In) {
 func (h *Harness[In, Out]) PushAt(at time.Time, vals ...In) {
 	h.core.t.Helper()
 	for _, v := range vals {
-		h.push(v, at)
+		h.feed.push(h.core, v, at)
 	}
-}
-
-func (h *Harness[In, Out]) push(v In, at time.Time) {
-	h.core.t.Helper()
-	h.core.ensureRunning("Push")
-	if h.feed.ended {
-		h.core.t.Fatal("Push after End: the input has ended, in this harness or in the restored snapshot; push before End, or Restore a snapshot taken before End")
-	}
-	h.feed.put(v, at)
-	h.core.runUntilIdle()
 }
 
 // Watermark advances event time to at, declaring that no more records with a time at or before it
@@ -153,16 +138,7 @@ func (h *Harness[In, Out]) push(v In, at time.Time) {
 // before the current watermark, or after End.
 func (h *Harness[In, Out]) Watermark(at time.Time) {
 	h.core.t.Helper()
-	h.core.ensureRunning("Watermark")
-	wm := at.UnixMilli()
-	switch {
-	case h.feed.ended:
-		h.core.t.Fatal("Watermark after End: event time is already at its maximum")
-	case wm < h.feed.wm:
-		h.core.t.Fatalf("Watermark(%s) is before the current watermark %s; event time cannot go backward", formatMillis(wm), formatMillis(h.feed.wm))
-	}
-	h.feed.wm = wm
-	h.core.runUntilIdle()
+	h.core.watermark("Watermark", at, h.core.inputs)
 }
 
 // Now returns the time of the virtual wall clock, which drives processing-time timers and state
@@ -186,12 +162,7 @@ func (h *Harness[In, Out]) AdvanceClock(d time.Duration) {
 // taken after End does not run EndInput again.
 func (h *Harness[In, Out]) End() {
 	h.core.t.Helper()
-	h.core.ensureRunning("End")
-	if h.feed.ended {
-		h.core.t.Fatal("End was called twice: the input has already ended, in this harness or in the restored snapshot")
-	}
-	h.feed.ended, h.core.ending = true, true
-	h.core.runUntilIdle()
+	h.core.end("End", h.core.inputs)
 }
 
 // Try calls steps and returns the job's error instead of failing the test, or nil if the job did
@@ -241,9 +212,7 @@ func (h *Harness[In, Out]) Counter(name string) (sum int64) {
 // repeated calls do nothing.
 func (h *Harness[In, Out]) Close() {
 	h.core.t.Helper()
-	h.core.checkIdle("Close")
-	h.core.closed = true
-	h.core.stop()
+	h.core.close()
 }
 
 // failure is the panic value that carries a job's error to Try.

@@ -2,20 +2,86 @@ package streamtest
 
 import (
 	"errors"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
 
-// feed is the source of a harness. Its single reader runs on the test's goroutine and emits the
-// records added with put.
+// input is the part of a feed that does not depend on the type of its records.
+type input struct {
+	id string
+	// times are the event times of the records that wait to be emitted.
+	times []int64
+	wm    int64
+	ended bool
+}
+
+// ended reports whether all inputs have ended.
+func (c *core) ended() bool { return len(unended(c.inputs)) == 0 }
+
+func unended(inputs []*input) []*input {
+	return slices.DeleteFunc(slices.Clone(inputs), func(in *input) bool { return in.ended })
+}
+
+// resume resets the inputs to the state that they have after a restore of from.
+func (c *core) resume(from *Snapshot) {
+	for i, in := range c.inputs {
+		in.times, in.wm, in.ended = nil, math.MinInt64, from.ended[min(i, len(from.ended)-1)]
+	}
+}
+
+// watermark raises the watermarks of the inputs to at. step names the caller in messages.
+func (c *core) watermark(step string, at time.Time, inputs []*input) {
+	c.t.Helper()
+	c.ensureRunning(step)
+	inputs = unended(inputs)
+	if len(inputs) == 0 {
+		c.t.Fatalf("%s after End: event time is already at its maximum", step)
+	}
+	wm, current := at.UnixMilli(), int64(math.MaxInt64)
+	for _, in := range inputs {
+		current = min(current, in.wm)
+	}
+	if wm < current {
+		c.t.Fatalf("%s(%s) is before the current watermark %s; event time cannot go backward", step, formatMillis(wm), formatMillis(current))
+	}
+	for _, in := range inputs {
+		in.wm = max(in.wm, wm)
+	}
+	c.runUntilIdle()
+}
+
+// end ends the inputs. step names the caller in messages.
+func (c *core) end(step string, inputs []*input) {
+	c.t.Helper()
+	c.ensureRunning(step)
+	if len(unended(inputs)) == 0 {
+		c.t.Fatalf("%s was called twice: the input has already ended, in this harness or in the restored snapshot", step)
+	}
+	for _, in := range inputs {
+		in.ended = true
+	}
+	c.runUntilIdle()
+}
+
+// feed is a source of a harness. Its single reader runs on the test's goroutine and emits the
+// records added with push.
 type feed[T any] struct {
+	input
+	// records holds a waiting record for each element of times. Further elements are stale.
 	records []T
-	times   []int64
-	wm      int64
-	ended   bool
+}
+
+// addFeed adds a source with the given id to the job of a harness.
+func addFeed[T any](c *core, id string) (*feed[T], stream.Stream[T]) {
+	f := &feed[T]{input: input{id: id, wm: math.MinInt64}}
+	c.inputs = append(c.inputs, &f.input)
+	return f, stream.FromWith(c.job, id, f, []stream.Option{stream.Parallelism(1)}, f.strategy())
 }
 
 // feedSplit is the only split of a feed.
@@ -46,23 +112,32 @@ type testWatermark[T any] struct{ feed *feed[T] }
 func (w testWatermark[T]) OnBatch(vals []T, _ []int64) (int, bool) { return len(vals), false }
 func (w testWatermark[T]) Current() int64                          { return w.feed.wm }
 
-// put adds a record. The zero Time means that it has no event time.
-func (f *feed[T]) put(v T, at time.Time) {
-	millis := connector.NoTimestamp
-	if !at.IsZero() {
-		millis = at.UnixMilli()
+// push sends a record through the job. The zero Time means that it has no event time.
+func (f *feed[T]) push(c *core, v T, at time.Time) {
+	c.t.Helper()
+	c.ensureRunning("Push")
+	if f.ended {
+		c.t.Fatal("Push after End: the input has ended, in this harness or in the restored snapshot; push before End, or Restore a snapshot taken before End")
 	}
-	f.records, f.times = append(f.records, v), append(f.times, millis)
+	f.records, f.times = append(f.records[:len(f.times)], v), append(f.times, eventMillis(at))
+	c.runUntilIdle()
+}
+
+// eventMillis returns the event time of a record as the engine represents it.
+func eventMillis(at time.Time) int64 {
+	if at.IsZero() {
+		return connector.NoTimestamp
+	}
+	return at.UnixMilli()
 }
 
 type feedReader[T any] struct {
-	feed   *feed[T]
-	splits []feedSplit
+	feed *feed[T]
 }
 
 func (r *feedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	f := r.feed
-	if len(f.records) == 0 {
+	if len(f.times) == 0 {
 		if f.ended {
 			return connector.End, nil
 		}
@@ -76,10 +151,11 @@ func (r *feedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error)
 	return connector.More, nil
 }
 
-func (r *feedReader[T]) AddSplits(s []feedSplit) error { r.splits = append(r.splits, s...); return nil }
+// Snapshot stores no split, because every start assigns it again. A snapshot therefore fits a
+// harness with any number of inputs.
+func (r *feedReader[T]) Snapshot(int64) ([]feedSplit, error) { return nil, nil }
 
-func (r *feedReader[T]) Snapshot(int64) ([]feedSplit, error) { return r.splits, nil }
-
+func (r *feedReader[T]) AddSplits([]feedSplit) error     { return nil }
 func (r *feedReader[T]) Start() error                    { return nil }
 func (r *feedReader[T]) NoMoreSplits() error             { return nil }
 func (r *feedReader[T]) HandleEvent(any) error           { return nil }

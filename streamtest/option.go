@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/stream"
 )
 
 // Option configures a Harness.
@@ -24,6 +26,7 @@ type SharedOption interface {
 // options is the configuration of a harness.
 type options struct {
 	parallelism, maxParallelism int
+	backend                     stream.StateBackend
 	// start is the time given with StartAt, or nil.
 	start *time.Time
 	from  *Snapshot
@@ -62,6 +65,25 @@ func (p parallelism) checked(r *optionErrors) int {
 // least 1. The default is 1 for a harness. For Run and Survives it is the parallelism that the
 // job's code sets, or 1.
 func Parallelism(n int) SharedOption { return parallelism(n) }
+
+type backend stream.StateBackend
+
+func (b backend) forHarness(o *options) { o.backend = b.checked(&o.optionErrors) }
+func (b backend) forRun(s *runConfig)   { s.backend = b.checked(&s.optionErrors) }
+
+func (b backend) checked(r *optionErrors) stream.StateBackend {
+	is := stream.StateBackend(b)
+	if is != stream.Heap && is != stream.LSM {
+		r.reject("Backend(%q): the backend must be stream.Heap or stream.LSM", is)
+	}
+	return is
+}
+
+// Backend selects where keyed state is kept. The default is stream.Heap, whatever the job's code
+// sets. With stream.LSM the backend has no cache: the state of a key is written to a database in a
+// temporary directory of the test after each batch of records or timers, and is read from there
+// when it is next used. Passed to Harness.Restore, Backend changes the backend of the harness.
+func Backend(b stream.StateBackend) SharedOption { return backend(b) }
 
 // MaxParallelism sets the number of key groups. n must be at least 1. The default is the same as
 // for a job: 128, or more for a large parallelism.

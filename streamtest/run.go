@@ -1,6 +1,7 @@
 package streamtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
@@ -69,7 +71,7 @@ func Survives[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], opt
 func runWithoutCrashes[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], s runConfig) ([]T, int64) {
 	t.Helper()
 	out := collect.NewExactlyOnce[T]()
-	job := makeJob(t, build, out, s.parallelism, mem.New(), nil)
+	job := makeJob(t, build, out, s, mem.New(), nil)
 	if err := job.Run(t.Context()); err != nil {
 		t.Fatalf("the job failed: %v", err)
 	}
@@ -90,7 +92,7 @@ func runWithCrashes[T any](t testing.TB, build func(*stream.Job) stream.Stream[T
 			crash = s.crashes[i].draw(left, s.every)
 		}
 		p := newPace(crash.record)
-		job := makeJob(t, build, out, s.parallelism, blobs, p)
+		job := makeJob(t, build, out, s, blobs, p)
 		covered, crashed, err := drive(t.Context(), job, p, s.every, crash)
 		if err != nil {
 			t.Fatalf("attempt %d: the job failed: %v", i+1, err)
@@ -128,7 +130,7 @@ func reportUnreached(t testing.TB, crashes []Crash, start int, emitted int64) {
 }
 
 // makeJob builds a job that writes to out. If p is not nil, it paces the job's sources.
-func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], parallelism int, blobs storage.Blobs, p *pace) *embedded.Job {
+func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], config runConfig, blobs storage.Blobs, p *pace) *embedded.Job {
 	t.Helper()
 	if build == nil {
 		t.Fatal("the build function is nil")
@@ -149,16 +151,17 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 		}
 	}
 	code := j.Options()
-	if parallelism == 0 {
-		parallelism = code.Parallelism
-	}
 	const never = 24 * time.Hour // drive triggers all checkpoints.
-	job, err := embedded.New(g, embedded.Options{
-		Parallelism: parallelism, MaxParallelism: code.MaxParallelism, Storage: blobs,
+	o := embedded.Options{
+		Parallelism: cmp.Or(config.parallelism, code.Parallelism), MaxParallelism: code.MaxParallelism, Storage: blobs,
 		Checkpoint: checkpoint.Options{Interval: never}, Restart: checkpoint.None{},
 		BufferTimeout: code.BufferTimeout, WatermarkInterval: code.WatermarkInterval, RuntimeMode: code.RuntimeMode,
 		Logger: logger(t),
-	})
+	}
+	if config.backend == stream.LSM {
+		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, memory.NoBudget, t.TempDir()
+	}
+	job, err := embedded.New(g, o)
 	if err != nil {
 		t.Fatal(err)
 	}

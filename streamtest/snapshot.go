@@ -6,8 +6,8 @@ import "github.com/weirstream/weir/runner/embedded"
 // checkpoint. Pass it to Harness.Restore or From.
 type Snapshot struct {
 	stored embedded.StoredSnapshot
-	// ended is true if the input had ended when the snapshot was taken.
-	ended bool
+	// ended is true for each input that had ended when the snapshot was taken.
+	ended []bool
 	clock clock
 }
 
@@ -22,12 +22,16 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 		stored, err = h.core.run.Snapshot(h.core.snapshots)
 		return err
 	})
-	return &Snapshot{stored: *stored, ended: h.feed.ended, clock: h.core.clock}
+	s := &Snapshot{stored: *stored, clock: h.core.clock}
+	for _, in := range h.core.inputs {
+		s.ended = append(s.ended, in.ended)
+	}
+	return s
 }
 
 // Restore stops the job as a failure would, restarts it from a snapshot, and returns h. All
 // functions are created again, so they lose everything that they hold outside of state. Pass
-// Parallelism to restore with a different parallelism.
+// Parallelism to restore with a different parallelism, or Backend to change the backend.
 //
 // The watermark is reset, as in a job whose sources restart. The wall clock keeps its time, or
 // moves forward to the time of the snapshot if that is later. Records that were already emitted
@@ -48,7 +52,7 @@ func (h *Harness[In, Out]) Restore(from *Snapshot, opts ...SharedOption) *Harnes
 		h.core.t.Fatalf("Restore: %v", err)
 	}
 	h.core.stop()
-	h.resume(from)
+	h.core.resume(from)
 	if h.core.clock.time().Before(from.clock.time()) {
 		h.core.clock = from.clock
 	}

@@ -36,8 +36,8 @@ type Stepped struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	pool   *memory.Pool
-	// wiring is nil if the subtasks could not be built. The worker needs no Close,
-	// because all state is in memory.
+	// worker and wiring are nil if they could not be built.
+	worker *worker.Worker
 	wiring *wiring
 	// pending is the snapshot in progress.
 	pending pendingSnapshot
@@ -61,6 +61,8 @@ type SteppedOptions struct {
 	From *StoredSnapshot
 	// Blobs is the storage to which snapshots are written.
 	Blobs storage.Blobs
+	// LSMDir, if not empty, selects the lsm backend, with this local directory and without a cache.
+	LSMDir string
 	// Now is the wall clock in milliseconds since the epoch.
 	Now func() int64
 	// Logger receives the log. If it is nil, the log is discarded.
@@ -101,17 +103,20 @@ func (s *Stepped) open(g *graph.Graph) error {
 	if err != nil {
 		return err
 	}
-	w, err := worker.New(worker.Config{
+	c := worker.Config{
 		Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, Plan: plan, Stepped: true, Now: s.opts.Now, Pool: s.pool,
 		BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval, Logger: o.Logger, OperatorLogger: o.Logger,
 		Blobs: mem.New(), FirstCheckpoint: 1,
-	})
-	if err != nil {
+	}
+	if s.opts.LSMDir != "" {
+		c.LSM = &worker.LSMConfig{Dir: s.opts.LSMDir, Memory: memory.NoBudget}
+	}
+	if s.worker, err = worker.New(c); err != nil {
 		return err
 	}
 	out := newWiring(plan)
 	newQueue := func(_, _ *worker.SubtaskConfig, _ int) queue { return &fifo{} }
-	if err := (wirer{worker: w, from: restored, reporter: steppedReporter{s}, newQueue: newQueue}).wire(s.ctx, out.ids, out); err != nil {
+	if err := (wirer{worker: s.worker, from: restored, reporter: steppedReporter{s}, newQueue: newQueue}).wire(s.ctx, out.ids, out); err != nil {
 		return err
 	}
 	s.wiring = out
@@ -274,6 +279,9 @@ func (s *Stepped) Close() error {
 		}
 	}
 	s.cancel(errDone)
+	if s.worker != nil {
+		s.worker.Close()
+	}
 	if n := s.pool.InUse(); n != 0 {
 		errs = append(errs, fmt.Errorf("%d bytes of state memory were not given back", n))
 	}
