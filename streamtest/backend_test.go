@@ -198,3 +198,19 @@ func (f *numberer) Process(ctx *stream.Ctx[string, string], v string) error {
 	ctx.Emit(fmt.Sprint(v, n+1))
 	return errors.Join(err, f.n.Set(n+1))
 }
+
+func TestLateRecordsAndCountersWithTwoInputs(t *testing.T) {
+	onBothBackends(t, func(t *testing.T, backend streamtest.SharedOption) {
+		h := streamtest.NewConnected(t, func(first, second stream.Stream[string]) stream.Stream[string] {
+			return perTenSeconds(stream.Union(first, second))
+		}, backend, streamtest.Parallelism(2))
+		h.WatermarkFirst(at(10))
+		h.PushAt(at(1), "a") // not late, because the second input holds back event time
+		h.WatermarkSecond(at(10))
+		h.PushSecondAt(at(2), "a")
+		h.Expect(fmt.Sprint("a", at(0).Unix(), ":1"))
+		if late, other := h.Late(), h.Counter("recordsInNoWindow"); late != 1 || other != 0 {
+			t.Errorf("%d records are late, and %d are in no window", late, other)
+		}
+	})
+}

@@ -20,6 +20,9 @@ const (
 	secondInputID = "test-second-input"
 )
 
+// outputID is the id of the sink that collects the output which a test checks.
+const outputID = "test-output"
+
 // core is the part of a harness that does not depend on its type parameters.
 type core struct {
 	t     testing.TB

@@ -87,7 +87,7 @@ func (c Crash) draw(left, every int64) Crash {
 	return c
 }
 
-// runConfig is the configuration of Run and Survives.
+// runConfig is the configuration of Run, Survives and Start.
 type runConfig struct {
 	// parallelism applies to the next attempt. 0 selects the parallelism that the job's code sets.
 	parallelism int
@@ -111,14 +111,19 @@ func CheckpointEvery(n int) RunOption {
 	})
 }
 
+// apply applies opt. i is its position in the argument list, for error messages.
+func (s *runConfig) apply(i int, opt RunOption) {
+	if opt == nil {
+		s.reject("option %d is nil", i+1)
+		return
+	}
+	opt.forRun(s)
+}
+
 func runConfigOf(opts []RunOption) (runConfig, error) {
 	var s runConfig
 	for i, o := range opts {
-		if o == nil {
-			s.reject("option %d is nil", i+1)
-			continue
-		}
-		o.forRun(&s)
+		s.apply(i, o)
 	}
 	for _, c := range s.crashes {
 		if err := c.check(); err != nil {

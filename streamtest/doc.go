@@ -10,12 +10,12 @@
 //
 // Process and ProcessUnkeyed take a function, as stream.Process does. New takes any part of a job.
 // CoProcess, KeyedBroadcastProcess, BroadcastProcess and NewConnected are their counterparts for
-// two inputs.
+// two inputs, each of which has its own watermark and can end on its own.
 //
-// A harness runs the real engine: its planner, its operators on the heap backend, its routing by
-// key group and its stage loop. It only leaves out the goroutines. All work happens on the test's
-// goroutine during a step, and when the step returns, every record that it caused is in the
-// outputs. Tests are therefore deterministic.
+// A harness runs the real engine: its planner, its operators, its state backends (see Backend), its
+// routing by key group and its stage loop. It only leaves out the goroutines. All work happens on
+// the test's goroutine during a step, and when the step returns, every record that it caused is in
+// the outputs. Tests are therefore deterministic.
 //
 // The steps are Push, PushAt, Watermark, AdvanceClock, End, Snapshot, Restore and Rescale. Both
 // clocks are virtual and move only in a step. Watermark advances event time. AdvanceClock advances
@@ -46,6 +46,15 @@
 // memory. It returns the records that the job emitted. Survives runs the job a second time with
 // injected crashes (AtRecord, AfterCheckpoint, AtRandom), optionally with a different parallelism
 // after each crash, and compares the records of the two runs.
+//
+// Start runs a whole job in the background while the test feeds it through a Source:
+//
+//	in := streamtest.NewSource[Click](t)
+//	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[Click] { return dedupe(in.Stream(j, "clicks")) })
+//	in.Push(a, b, a)
+//	job.Expect(a, b)
+//
+// The Job waits for output, takes checkpoints, crashes, stops and restores.
 //
 // # Failures
 //

@@ -62,7 +62,7 @@ func newHarness[In, Out any](t testing.TB, pipeline func(*core, stream.Stream[In
 	if reflect.ValueOf(h.out).IsZero() {
 		t.Fatal("the pipeline returned a zero Stream; it must return the stream that it derives from its input")
 	}
-	output(h.core, h.out, "test-output", h.Output)
+	output(h.core, h.out, outputID, h.Output)
 	h.core.build()
 	t.Cleanup(h.Close)
 	return h

@@ -81,7 +81,7 @@ type feed[T any] struct {
 func addFeed[T any](c *core, id string) (*feed[T], stream.Stream[T]) {
 	f := &feed[T]{input: input{id: id, wm: math.MinInt64}}
 	c.inputs = append(c.inputs, &f.input)
-	return f, stream.FromWith(c.job, id, f, []stream.Option{stream.Parallelism(1)}, f.strategy())
+	return f, stream.FromWith(c.job, id, f, []stream.Option{stream.Parallelism(1)}, fixedWatermark[T](&f.wm))
 }
 
 // feedSplit is the only split of a feed.
@@ -102,15 +102,15 @@ func (f *feed[T]) NewReader(connector.ReaderContext) (connector.Reader[T, feedSp
 	return &feedReader[T]{feed: f}, nil
 }
 
-// strategy returns a watermark strategy that forwards the watermark set by the test.
-func (f *feed[T]) strategy() watermark.Strategy[T] {
-	return watermark.Custom(func() watermark.Generator[T] { return testWatermark[T]{f} }, nil)
+// fixedWatermark returns a watermark strategy that forwards the value of *millis.
+func fixedWatermark[T any](millis *int64) watermark.Strategy[T] {
+	return watermark.Custom(func() watermark.Generator[T] { return testWatermark[T]{millis} }, nil)
 }
 
-type testWatermark[T any] struct{ feed *feed[T] }
+type testWatermark[T any] struct{ millis *int64 }
 
 func (w testWatermark[T]) OnBatch(vals []T, _ []int64) (int, bool) { return len(vals), false }
-func (w testWatermark[T]) Current() int64                          { return w.feed.wm }
+func (w testWatermark[T]) Current() int64                          { return *w.millis }
 
 // push sends a record through the job. The zero Time means that it has no event time.
 func (f *feed[T]) push(c *core, v T, at time.Time) {

@@ -17,7 +17,7 @@ type Option interface{ forHarness(*options) }
 // RunOption configures Run or Survives. Every Crash is a RunOption.
 type RunOption interface{ forRun(*runConfig) }
 
-// SharedOption is an option that is valid both for a Harness and for Run and Survives.
+// SharedOption is an option that is valid for a Harness and for Run, Survives and Start.
 type SharedOption interface {
 	Option
 	RunOption
@@ -62,8 +62,8 @@ func (p parallelism) checked(r *optionErrors) int {
 }
 
 // Parallelism sets the number of subtasks of every operator that does not set its own. n must be at
-// least 1. The default is 1 for a harness. For Run and Survives it is the parallelism that the
-// job's code sets, or 1.
+// least 1. The default is 1 for a harness. For Run, Survives and Start it is the parallelism that
+// the job's code sets, or 1.
 func Parallelism(n int) SharedOption { return parallelism(n) }
 
 type backend stream.StateBackend
@@ -82,7 +82,7 @@ func (b backend) checked(r *optionErrors) stream.StateBackend {
 // Backend selects where keyed state is kept. The default is stream.Heap, whatever the job's code
 // sets. With stream.LSM the backend has no cache: the state of a key is written to a database in a
 // temporary directory of the test after each batch of records or timers, and is read from there
-// when it is next used. Passed to Harness.Restore, Backend changes the backend of the harness.
+// when it is next used. Passed to Restore, Backend changes the backend.
 func Backend(b stream.StateBackend) SharedOption { return backend(b) }
 
 // MaxParallelism sets the number of key groups. n must be at least 1. The default is the same as

@@ -132,6 +132,25 @@ func reportUnreached(t testing.TB, crashes []Crash, start int, emitted int64) {
 // makeJob builds a job that writes to out. If p is not nil, it paces the job's sources.
 func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], config runConfig, blobs storage.Blobs, p *pace) *embedded.Job {
 	t.Helper()
+	j, s := describe(t, build)
+	stream.To(s, outputID, out)
+	g, o := plan(t, j, config, blobs)
+	for _, n := range g.Nodes {
+		if err := paceSource(n, p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	job, err := embedded.New(g, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return job
+}
+
+// describe calls a test's build function with a new job, and returns the job and the stream that
+// the test checks.
+func describe[T any](t testing.TB, build func(*stream.Job) stream.Stream[T]) (*stream.Job, stream.Stream[T]) {
+	t.Helper()
 	if build == nil {
 		t.Fatal("the build function is nil")
 	}
@@ -140,32 +159,30 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 	if reflect.ValueOf(s).IsZero() {
 		t.Fatal("the build function returned a zero Stream; it must return the stream whose records the test checks")
 	}
-	stream.To(s, "test-output", out)
+	return j, s
+}
+
+// plan returns the graph of a job and the options for one attempt, which does not restart and takes
+// checkpoints only on request.
+func plan(t testing.TB, j *stream.Job, config runConfig, blobs storage.Blobs) (*graph.Graph, embedded.Options) {
+	t.Helper()
 	g, err := j.Build()
 	if err != nil {
 		t.Fatalf("the job cannot be built: %v", err)
 	}
-	for _, n := range g.Nodes {
-		if err := paceSource(n, p); err != nil {
-			t.Fatal(err)
-		}
-	}
 	code := j.Options()
-	const never = 24 * time.Hour // drive triggers all checkpoints.
+	// The first periodic checkpoint comes at a random point of the interval, but after MinPause.
+	const never = 24 * time.Hour
 	o := embedded.Options{
 		Parallelism: cmp.Or(config.parallelism, code.Parallelism), MaxParallelism: code.MaxParallelism, Storage: blobs,
-		Checkpoint: checkpoint.Options{Interval: never}, Restart: checkpoint.None{},
+		Checkpoint: checkpoint.Options{Interval: never, MinPause: never}, Restart: checkpoint.None{},
 		BufferTimeout: code.BufferTimeout, WatermarkInterval: code.WatermarkInterval, RuntimeMode: code.RuntimeMode,
 		Logger: logger(t),
 	}
 	if config.backend == stream.LSM {
 		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, memory.NoBudget, t.TempDir()
 	}
-	job, err := embedded.New(g, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return job
+	return g, o
 }
 
 // paceSource checks that a source is bounded and, if p is not nil, puts it under the control of p.

@@ -129,7 +129,7 @@ func (c *Core) complete(p *pending) {
 func (c *Core) subsume(id int64) {
 	for _, p := range slices.Clone(c.pending) {
 		if p.id < id && p.kind != snapshot.Savepoint {
-			c.abort(p, errSubsumed, true)
+			c.abort(p, ErrSubsumed, true)
 		}
 	}
 }

@@ -29,8 +29,8 @@ var (
 	ErrNoSavepointDir = errors.New("no savepoint directory: name one, or set a default (execution.checkpointing.savepoint-dir)")
 	// ErrTimeout is the cause of a snapshot that exceeded the checkpoint timeout.
 	ErrTimeout = errors.New("timed out")
-	// errSubsumed aborts a checkpoint when a later checkpoint is published first.
-	errSubsumed = errors.New("a later checkpoint was written first")
+	// ErrSubsumed aborts a checkpoint when a later checkpoint is published first.
+	ErrSubsumed = errors.New("a later checkpoint was written first")
 	// errRegionFailed aborts the snapshots in progress when a region fails.
 	errRegionFailed = errors.New("a region of the job failed and is restarting")
 	// errIDTaken aborts a snapshot whose id another attempt has used.

@@ -344,7 +344,7 @@ func (d *driver) aborted(a NotifyAborted) {
 	delete(d.published, a.ID)
 	d.forget(b)
 	d.cfg.Host.CheckpointAborted(a.ID)
-	if errors.Is(a.Reason, errSubsumed) || errors.Is(a.Reason, ErrCanceled) {
+	if errors.Is(a.Reason, ErrSubsumed) || errors.Is(a.Reason, ErrCanceled) {
 		d.cfg.Logger.Debug("snapshot aborted", "id", a.ID, "kind", b.Kind, "reason", a.Reason)
 		return
 	}
