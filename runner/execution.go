@@ -133,6 +133,15 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 
 // run implements Run. Tests pass their own engine.
 func run(ctx context.Context, name string, build func(*stream.Job), o options, newEngine engineMaker) error {
+	x, err := newExecution(name, build, o, newEngine)
+	if err == nil {
+		_, err = x.run(ctx)
+	}
+	return err
+}
+
+// newExecution builds and configures a job for Run or Start. The caller must call run.
+func newExecution(name string, build func(*stream.Job), o options, newEngine engineMaker) (*execution, error) {
 	logger := o.logger
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
@@ -146,12 +155,11 @@ func run(ctx context.Context, name string, build func(*stream.Job), o options, n
 		err = r.check(j)
 	}
 	if err != nil {
-		return fmt.Errorf("job %s: %w", name, redact.Error(err))
+		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
 	x, err := j.start(startOptions{logger: logger, registerer: o.registerer, reset: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss, newEngine: newEngine})
 	if err != nil {
-		return fmt.Errorf("job %s: %w", name, redact.Error(err))
+		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
-	_, err = x.run(ctx)
-	return err
+	return x, nil
 }

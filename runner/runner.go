@@ -1,5 +1,6 @@
 // Package runner runs Weir jobs. [Main] turns a job into a command-line program with commands,
-// flags and signal handling. [Run] runs a job inside an existing program.
+// flags and signal handling. [Run] runs a job inside an existing program, and [Start] does
+// so in the background, with a [Handle] that takes checkpoints and savepoints and stops the job.
 //
 // Options come from these sources, in increasing order of precedence: defaults, a configuration
 // file, the environment, the job's build function, [Option] values, and flags.
@@ -62,7 +63,7 @@ func Run(ctx context.Context, name string, build func(*stream.Job), opts ...Opti
 // ErrCanceled is returned by [Run] if the job was cancelled over HTTP.
 var ErrCanceled = errors.New("the job was cancelled over HTTP")
 
-// Option configures [Main] or [Run].
+// Option configures [Main], [Run] or [Start]. Start treats every option as Run does.
 type Option func(*options)
 
 type options struct {

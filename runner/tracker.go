@@ -45,16 +45,23 @@ type tracker struct {
 	keep bool
 	// more has capacity 1 and signals that events are queued.
 	more chan struct{}
+	// started is closed and replaced when an attempt starts.
+	started chan struct{}
+	// failure is the job's last failure. down counts the failures since the attempt started, less
+	// the regions that have restarted.
+	failure error
+	down    int
 }
 
 func newTracker(keep bool) *tracker {
-	return &tracker{counts: counts{State: starting}, keep: keep, more: make(chan struct{}, 1)}
+	return &tracker{counts: counts{State: starting}, keep: keep, more: make(chan struct{}, 1), started: make(chan struct{})}
 }
 
 func (t *tracker) event(e embedded.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(e)
+	t.trackRecovery(e)
 	if !t.keep {
 		return
 	}
@@ -90,6 +97,36 @@ func (t *tracker) count(e embedded.Event) {
 	case embedded.Suspended:
 		c.State = suspended
 	}
+}
+
+func (t *tracker) trackRecovery(e embedded.Event) {
+	switch e.Kind {
+	case embedded.Started:
+		close(t.started)
+		t.started, t.down = make(chan struct{}), 0
+	case embedded.Failed, embedded.RegionFailed:
+		t.failure = e.Err
+		t.down++
+	case embedded.RegionRestarted:
+		t.down--
+	}
+}
+
+// nextStart returns a channel that is closed when the next attempt starts.
+func (t *tracker) nextStart() <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.started
+}
+
+// unrecovered returns the last failure if the job or one of its regions has not restarted since.
+func (t *tracker) unrecovered() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.down <= 0 {
+		return nil
+	}
+	return t.failure
 }
 
 // become changes the state, except that a suspending job stays suspending until it ends.
