@@ -31,7 +31,7 @@ func unended(inputs []*input) []*input {
 // resume resets the inputs to the state that they have after a restore of from.
 func (c *core) resume(from *Snapshot) {
 	for i, in := range c.inputs {
-		in.times, in.wm, in.ended = nil, math.MinInt64, from.ended[min(i, len(from.ended)-1)]
+		in.times, in.wm, in.ended = nil, math.MinInt64, from.ended[i]
 	}
 }
 

@@ -6,8 +6,9 @@ import "github.com/weirstream/weir/runner/embedded"
 // checkpoint. Pass it to Harness.Restore or From.
 type Snapshot struct {
 	stored embedded.StoredSnapshot
-	// ended is true for each input that had ended when the snapshot was taken.
-	ended []bool
+	// ended is true for each input that had ended when the snapshot was taken. The only input
+	// of a Harness fills both elements.
+	ended [2]bool
 	clock clock
 }
 
@@ -23,8 +24,8 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 		return err
 	})
 	s := &Snapshot{stored: *stored, clock: h.core.clock}
-	for _, in := range h.core.inputs {
-		s.ended = append(s.ended, in.ended)
+	for i := range s.ended {
+		s.ended[i] = h.core.inputs[min(i, len(h.core.inputs)-1)].ended
 	}
 	return s
 }
