@@ -1,0 +1,89 @@
+package stream
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/state"
+)
+
+// Reduce keeps one value per key and emits it after every record, with the event time of that
+// record. The first record of a key becomes its value. For each further record b, the value a
+// becomes f(a, b). All subtasks share f, which may change and return a, but must not change b.
+//
+// In batch mode Reduce emits only the final value of each key, when the input ends, with the
+// greatest event time of the key's records.
+//
+// T is any type that state.ValueIn can store; see RecordCodec and MigrateRecords. The state grows
+// with the number of keys, unless you pass TimeToLive.
+func Reduce[K comparable, T any](s Keyed[K, T], id string, f func(a, b T) T, opts ...Option) Stream[T] {
+	j := s.stream.job
+	set := applyWithoutWindows(j, runningNode(id, "reduce", keyedEdges(s)), opts)
+	if f == nil {
+		j.failf(set.Site, "operator %q: the reduce function is nil", id)
+	}
+	stored, immutable := set.recordOptions(reflect.TypeFor[T]()), reduceImmutable(reflect.TypeFor[T]())
+	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, T] {
+		return &reduceFold[K, T]{f: f, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
+	})
+}
+
+// reduceFold is the runningFold of Reduce.
+type reduceFold[K comparable, T any] struct {
+	f     func(a, b T) T
+	value state.Value[T]
+	// immutable is true if f cannot change anything that a T refers to.
+	immutable bool
+	// latest is the value after the last add.
+	latest T
+}
+
+func (r *reduceFold[K, T]) add(v *T) (bool, error) {
+	old, ok, err := r.value.Lookup()
+	if err != nil {
+		return false, err
+	}
+	if !ok {
+		r.latest = *v
+		return true, r.value.Set(r.latest)
+	}
+	r.latest = r.f(old, *v)
+	if r.immutable && reduceSameMemory(unsafe.Pointer(&old), unsafe.Pointer(&r.latest), unsafe.Sizeof(old)) {
+		return true, nil // f has returned the stored value, which need not be encoded again.
+	}
+	return true, r.value.Set(r.latest)
+}
+
+func (r *reduceFold[K, T]) result(_ K, out *T, added bool) (ok bool, err error) {
+	if added {
+		*out = r.latest
+		return true, nil
+	}
+	*out, ok, err = r.value.Lookup()
+	return ok, err
+}
+
+func reduceSameMemory(a, b unsafe.Pointer, size uintptr) bool {
+	return bytes.Equal(unsafe.Slice((*byte)(a), size), unsafe.Slice((*byte)(b), size))
+}
+
+// reduceImmutable reports whether a value of type t refers only to memory that cannot change.
+func reduceImmutable(t reflect.Type) bool {
+	switch {
+	case t == reflect.TypeFor[time.Time]():
+		return true
+	case t.Kind() == reflect.Array:
+		return reduceImmutable(t.Elem())
+	case t.Kind() == reflect.Struct:
+		for f := range t.Fields() {
+			if !reduceImmutable(f.Type) {
+				return false
+			}
+		}
+		return true
+	}
+	return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
+}
