@@ -102,3 +102,24 @@ func (a *quantile[T]) Result(acc *[]byte) (float64, bool) {
 	}
 	return a.scale.quantile(b, n, a.qs[0]), true
 }
+
+// QuantileOf is Quantile for numbers of any type, which it converts to float64. Each of the four
+// quantile aggregators restores the accumulators of the others.
+func QuantileOf[T any, N Number](q float64, of func(T) N, opts ...Option) Aggregator[T, []byte, float64] {
+	a := newQuantilesOf([]float64{q}, of, opts)
+	return &quantile[T]{a}
+}
+
+// QuantilesOf is Quantiles for numbers of any type, which it converts to float64.
+func QuantilesOf[T any, N Number](qs []float64, of func(T) N, opts ...Option) Aggregator[T, []byte, []float64] {
+	a := newQuantilesOf(slices.Clone(qs), of, opts)
+	return &a
+}
+
+func newQuantilesOf[T any, N Number](qs []float64, of func(T) N, opts []Option) quantiles[T] {
+	a := newQuantiles(qs, func(v T) float64 { return float64(of(v)) }, opts)
+	if of == nil {
+		a.err = errors.Join(a.err, errors.New("quantile: the function that returns the number is nil"))
+	}
+	return a
+}
