@@ -1,0 +1,88 @@
+package agg
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/fixed"
+)
+
+// fieldPart is a Field without its type parameters. It does not change after Into returns.
+type fieldPart struct {
+	// name is the path of the field in the result, and offset and size locate it.
+	name         string
+	offset, size uintptr
+	// acc is the type of the accumulator. layout is nil if that is a []byte.
+	acc    reflect.Type
+	layout *fixed.Layout
+	kind   string
+	err    error
+
+	// These functions call the aggregator. skipped may be nil.
+	init    func(acc unsafe.Pointer)
+	merge   func(acc, other unsafe.Pointer) error
+	result  func(acc, dst unsafe.Pointer) bool
+	skipped func(acc unsafe.Pointer) int64
+}
+
+// newFieldPart describes an aggregator and its field. address returns the address of the field in a
+// result.
+func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, address func(unsafe.Pointer) unsafe.Pointer) *fieldPart {
+	p := &fieldPart{size: field.Size(), acc: acc, kind: kind}
+	p.err = errors.Join(invalid, p.locate(result, field, address))
+	if acc == reflect.TypeFor[[]byte]() {
+		return p
+	}
+	var err error
+	if p.layout, err = fixed.Of(acc); err != nil {
+		p.err = errors.Join(p.err, fmt.Errorf("accumulator: %w; keep it in a []byte", err))
+	} else {
+		p.kind += " " + p.layout.String()
+	}
+	return p
+}
+
+// locate sets the name and the offset of the field.
+func (p *fieldPart) locate(result, field reflect.Type, address func(unsafe.Pointer) unsafe.Pointer) (err error) {
+	invalid := fmt.Errorf("its function must return the address of a field of the %v that it is given, without following a pointer", result)
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%w; it panicked: %v", invalid, r)
+		}
+	}()
+	probe := reflect.New(result).UnsafePointer()
+	p.offset = uintptr(address(probe)) - uintptr(probe)
+	path, _ := fieldPath(result, field, p.offset)
+	if p.name = strings.TrimPrefix(path, "."); p.name == "" {
+		return invalid
+	}
+	return nil
+}
+
+// fieldPath returns the path, such as ".Price.Max", of the value of type field at an offset in t.
+func fieldPath(t, field reflect.Type, offset uintptr) (path string, ok bool) {
+	switch {
+	case offset >= t.Size():
+	case t.Kind() == reflect.Struct && t != field:
+		for f := range t.Fields() {
+			if path, ok := fieldPath(f.Type, field, offset-f.Offset); ok { // A negative offset wraps around.
+				return "." + f.Name + path, true
+			}
+		}
+	case t.Kind() == reflect.Array && t != field:
+		size := t.Elem().Size()
+		if path, ok := fieldPath(t.Elem(), field, offset%size); ok {
+			return fmt.Sprintf("[%d]%s", offset/size, path), true
+		}
+	default:
+		return "", offset == 0 && reflect.PointerTo(t).ConvertibleTo(reflect.PointerTo(field))
+	}
+	return "", false
+}
+
+func (p *fieldPart) overlaps(o *fieldPart) bool {
+	return p.offset < o.offset+o.size && o.offset < p.offset+p.size
+}

@@ -1,0 +1,123 @@
+package agg
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/alias"
+)
+
+// Field is an aggregate of records of type In and the field of the struct R that receives its
+// result. Into and IntoPointer create it.
+type Field[In, R any] struct {
+	part *fieldPart
+	add  func(acc unsafe.Pointer, in In) error
+}
+
+// Into assigns the result of a to a field of R, for Fields. field must return the address of that
+// field, which may be in a nested struct or array, but not behind a pointer. It is called once. If a
+// has no result, the field is zero.
+func Into[R, In, Acc, Out any](field func(*R) *Out, a Aggregator[In, Acc, Out]) Field[In, R] {
+	return newField(field, a, func(dst *Out, result Out) { *dst = result })
+}
+
+// IntoPointer is Into for a field that is nil if a has no result, as for the average of no values.
+func IntoPointer[R, In, Acc, Out any](field func(*R) **Out, a Aggregator[In, Acc, Out]) Field[In, R] {
+	return newField(field, a, func(dst **Out, result Out) { *dst = &result })
+}
+
+func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, Out], assign func(*F, Out)) Field[In, R] {
+	if field == nil || a == nil {
+		return Field[In, R]{part: &fieldPart{err: errors.New("its function or its aggregator is nil")}}
+	}
+	p := newFieldPart(reflect.TypeFor[R](), reflect.TypeFor[F](), reflect.TypeFor[Acc](), a.Kind(), Err(a),
+		func(r unsafe.Pointer) unsafe.Pointer { return unsafe.Pointer(field((*R)(r))) })
+	p.init = func(acc unsafe.Pointer) {
+		var zero Acc
+		*(*Acc)(acc) = zero
+		a.Init((*Acc)(acc))
+	}
+	p.merge = func(acc, other unsafe.Pointer) error { return a.Merge((*Acc)(acc), (*Acc)(other)) }
+	detach := alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
+	p.result = func(acc, dst unsafe.Pointer) bool {
+		from := (*Acc)(acc)
+		if detach { // The copy is shallow: the bytes of a flat accumulator belong to the caller.
+			own := *from
+			from = &own
+		}
+		result, ok := a.Result(from)
+		if ok {
+			assign((*F)(dst), result)
+		}
+		return ok
+	}
+	if s, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
+		p.skipped = func(acc unsafe.Pointer) int64 { return s.Skipped((*Acc)(acc)) }
+	}
+	return Field[In, R]{p, func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
+}
+
+// Fields computes several aggregates of one input, and returns them as the fields of a struct:
+//
+//	agg.Fields(
+//		agg.Into(func(s *Stats) *int64 { return &s.Bids }, agg.Count[Bid]()),
+//		agg.Into(func(s *Stats) *float64 { return &s.Mean }, agg.Avg(Bid.Amount)),
+//	)
+//
+// Other fields are zero. There is a result if at least one aggregate has a result. A field that is
+// assigned twice is an error. The number of skipped values is the sum over the aggregates.
+//
+// The order of the arguments may change across a restore. A restore refuses a field that is added,
+// removed or renamed, or that has another aggregator.
+func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
+	a := &fieldsAggregator[In, R]{}
+	parts := make([]*fieldPart, len(fields))
+	for i, f := range fields {
+		parts[i] = f.part
+	}
+	a.set = newFieldSet(reflect.TypeFor[R](), parts)
+	for _, m := range a.set.members {
+		a.adds = append(a.adds, fields[m.argument].add)
+	}
+	return a
+}
+
+type fieldsAggregator[In, R any] struct {
+	set *fieldSet
+	// adds is in the order of set.members.
+	adds []func(acc unsafe.Pointer, in In) error
+}
+
+func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }
+func (a *fieldsAggregator[In, R]) Kind() string                   { return a.set.kind }
+func (*fieldsAggregator[In, R]) Init(acc *[]byte)                 { *acc = (*acc)[:0] }
+func (a *fieldsAggregator[In, R]) Merge(acc, other *[]byte) error { return a.set.merge(acc, *other) }
+func (a *fieldsAggregator[In, R]) Skipped(acc *[]byte) int64      { return a.set.skipped(*acc) }
+
+func (a *fieldsAggregator[In, R]) Add(acc *[]byte, in In) error {
+	s := a.set
+	f := s.frame()
+	defer s.release(f)
+	if err := s.openOrInit(acc, f.accs); err != nil {
+		return err
+	}
+	for i, add := range a.adds {
+		if err := add(f.accs[i], in); err != nil {
+			return fmt.Errorf("field %s: %w", s.members[i].name, err)
+		}
+	}
+	*acc = s.store(*acc, f.accs)
+	return nil
+}
+
+func (a *fieldsAggregator[In, R]) Result(acc *[]byte) (out R, ok bool) {
+	f := a.set.frame()
+	defer a.set.release(f)
+	r := (*R)(f.result)
+	*r = out
+	ok = a.set.fill(*acc, f)
+	out, *r = *r, out
+	return out, ok
+}

@@ -1,0 +1,250 @@
+package agg
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"unsafe"
+)
+
+// fieldSet is the part of Fields that has no type parameters.
+//
+// The accumulator is empty before the first record. Afterwards it holds the accumulators of the
+// members in order: one of fixed size in its layout, and a flat one as its length, its capacity and
+// that many bytes. The spare capacity lets each flat accumulator grow in place.
+type fieldSet struct {
+	// members are sorted by name.
+	members []fieldMember
+	result  reflect.Type
+	kind    string
+	err     error
+	// skips is true if a member can skip values.
+	skips  bool
+	frames sync.Pool
+}
+
+type fieldMember struct {
+	*fieldPart
+	// argument is the member's index among the arguments of Fields.
+	argument int
+}
+
+// flatHeader is the size of the length and the capacity (uint32 each) of a flat member.
+const flatHeader = 8
+
+var errFields = errors.New("the accumulator is not a valid list of fields")
+
+func newFieldSet(result reflect.Type, parts []*fieldPart) *fieldSet {
+	s := &fieldSet{result: result}
+	var errs []error
+	if len(parts) == 0 {
+		errs = append(errs, errors.New("agg.Fields has no arguments; pass at least one agg.Into"))
+	}
+	for i, p := range parts {
+		if err := s.check(p); err != nil {
+			errs = append(errs, fmt.Errorf("argument %d of agg.Fields: %w", i+1, err))
+			continue
+		}
+		s.members, s.skips = append(s.members, fieldMember{p, i}), s.skips || p.skipped != nil
+	}
+	slices.SortFunc(s.members, func(a, b fieldMember) int { return strings.Compare(a.name, b.name) })
+	var kinds []string
+	for _, m := range s.members {
+		kinds = append(kinds, m.name+": "+m.kind)
+	}
+	s.kind, s.err = "fields("+strings.Join(kinds, ", ")+")", errors.Join(errs...)
+	return s
+}
+
+// check returns an error if p cannot become a member.
+func (s *fieldSet) check(p *fieldPart) error {
+	if p == nil {
+		return errors.New("it is a zero Field; create it with agg.Into")
+	}
+	if p.err != nil {
+		return p.err
+	}
+	for _, m := range s.members {
+		if m.overlaps(p) {
+			return fmt.Errorf("argument %d already assigns the field %s; give each aggregate a field of its own", m.argument+1, m.name)
+		}
+	}
+	return nil
+}
+
+// fieldFrame holds the decoded accumulators of the members and a result during a call. Subtasks
+// share a fieldSet, so frames come from a pool.
+type fieldFrame struct {
+	accs, others []unsafe.Pointer
+	result       unsafe.Pointer
+}
+
+func (s *fieldSet) frame() *fieldFrame {
+	if f, ok := s.frames.Get().(*fieldFrame); ok {
+		return f
+	}
+	f := &fieldFrame{result: reflect.New(s.result).UnsafePointer()}
+	for _, m := range s.members {
+		f.accs, f.others = append(f.accs, reflect.New(m.acc).UnsafePointer()), append(f.others, reflect.New(m.acc).UnsafePointer())
+	}
+	return f
+}
+
+// release returns a frame to the pool, without its views of state memory.
+func (s *fieldSet) release(f *fieldFrame) {
+	for i, m := range s.members {
+		if m.layout == nil {
+			*(*[]byte)(f.accs[i]), *(*[]byte)(f.others[i]) = nil, nil
+		}
+	}
+	s.frames.Put(f)
+}
+
+// open decodes the members into accs. A flat member is a view of src that cannot grow into the next.
+func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
+	for i, m := range s.members {
+		if m.layout != nil {
+			size := m.layout.Size()
+			if len(src) < size || m.layout.Load(accs[i], src[:size]) != nil {
+				return errFields
+			}
+			src = src[size:]
+			continue
+		}
+		if len(src) < flatHeader {
+			return errFields
+		}
+		length, capacity := uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:]))
+		if src = src[flatHeader:]; length > capacity || capacity > uint64(len(src)) {
+			return errFields
+		}
+		*(*[]byte)(accs[i]), src = src[:length:capacity], src[capacity:]
+	}
+	if len(src) > 0 {
+		return errFields
+	}
+	return nil
+}
+
+// openOrInit is open for an accumulator that may be empty. Then it initializes the members.
+func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
+	if len(*acc) > 0 {
+		return s.open(*acc, accs)
+	}
+	size := 0
+	for i, m := range s.members {
+		if m.init(accs[i]); m.layout != nil {
+			size += m.layout.Size()
+		} else {
+			size += flatHeader
+		}
+	}
+	*acc = slices.Grow(*acc, size)[:size]
+	clear(*acc)
+	return nil
+}
+
+// store writes the members back into the accumulator from which they were opened.
+func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
+	at := 0
+	for i, m := range s.members {
+		if m.layout != nil {
+			at += len(m.layout.Append(dst[at:at], accs[i]))
+			continue
+		}
+		b, capacity := *(*[]byte)(accs[i]), int(binary.LittleEndian.Uint32(dst[at+4:]))
+		if len(b) > capacity {
+			return s.rebuild(dst, accs, i, at)
+		}
+		binary.LittleEndian.PutUint32(dst[at:], uint32(len(b)))
+		if at += flatHeader; len(b) > 0 && &b[0] != &dst[at] {
+			copy(dst[at:], b)
+		}
+		at += capacity
+	}
+	return dst
+}
+
+// rebuild is store for the members from the index first on, which begins at the offset at and has
+// outgrown its capacity. It writes to new memory, because later members may be views of old.
+func (s *fieldSet) rebuild(old []byte, accs []unsafe.Pointer, first, at int) []byte {
+	size := at
+	for i, m := range s.members[first:] {
+		if m.layout != nil {
+			size += m.layout.Size()
+		} else {
+			size += flatHeader + flatCapacity(len(*(*[]byte)(accs[first+i])))
+		}
+	}
+	dst := append(make([]byte, 0, size), old[:at]...)
+	for i, m := range s.members[first:] {
+		if m.layout != nil {
+			dst = m.layout.Append(dst, accs[first+i])
+			continue
+		}
+		b := *(*[]byte)(accs[first+i])
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b)))
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(flatCapacity(len(b))))
+		dst = append(dst, b...)[:len(dst)+flatCapacity(len(b))]
+	}
+	return dst
+}
+
+// flatCapacity returns the capacity to reserve for a flat member of a length.
+func flatCapacity(length int) int { return length + length/4 + 32 }
+
+func (s *fieldSet) merge(acc *[]byte, other []byte) error {
+	if len(other) == 0 {
+		return nil
+	}
+	f := s.frame()
+	defer s.release(f)
+	if err := s.open(other, f.others); err != nil {
+		return err
+	}
+	if err := s.openOrInit(acc, f.accs); err != nil {
+		return err
+	}
+	for i, m := range s.members {
+		if err := m.merge(f.accs[i], f.others[i]); err != nil {
+			return fmt.Errorf("field %s: %w", m.name, err)
+		}
+	}
+	*acc = s.store(*acc, f.accs)
+	return nil
+}
+
+// fill assigns the results of the members to the fields of f.result, and reports whether there is any.
+func (s *fieldSet) fill(acc []byte, f *fieldFrame) (ok bool) {
+	if len(acc) == 0 {
+		return false
+	}
+	if err := s.open(acc, f.accs); err != nil {
+		panic(unreadable(s.kind, err))
+	}
+	for i, m := range s.members {
+		ok = m.result(f.accs[i], unsafe.Add(f.result, m.offset)) || ok
+	}
+	return ok
+}
+
+func (s *fieldSet) skipped(acc []byte) (n int64) {
+	if !s.skips || len(acc) == 0 {
+		return 0
+	}
+	f := s.frame()
+	defer s.release(f)
+	if s.open(acc, f.accs) != nil {
+		return 0
+	}
+	for i, m := range s.members {
+		if m.skipped != nil {
+			n += m.skipped(f.accs[i])
+		}
+	}
+	return n
+}
