@@ -1,9 +1,10 @@
 // Package agg provides aggregators, which compute a result incrementally from the records of a
 // window or of an aggregating state.
 //
-// [Count], [Sum], [SumFloat], [Avg], [Min], [Max] and [TopN] are exact. [Quantile], [Quantiles] and
-// [Distinct] are approximate; [Accuracy] sets their error. [Reduce] applies your own function, and
-// [Pair] combines two aggregators. For anything else, implement [Aggregator].
+// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [Top] and [TopFunc] are exact. [QuantileOf],
+// [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their error. [Reduce] applies your
+// own function, and [Fields] combines several aggregators into a struct. For anything else,
+// implement [Aggregator].
 package agg
 
 // Aggregator folds records of type In into an accumulator and reads a result from it.

@@ -1,0 +1,131 @@
+// Package tiebreak orders the values of any type by their contents. A ranking uses this order for
+// records of equal rank, so that its result does not depend on the order in which they arrive.
+package tiebreak
+
+import (
+	"cmp"
+	"reflect"
+	"time"
+	"unsafe"
+)
+
+// Order compares the values at a and b, and returns a result as cmp.Compare does. It is safe for
+// concurrent use.
+type Order func(a, b unsafe.Pointer) int
+
+// Of returns the ascending order of the values of t. Structs are compared field by field, arrays and
+// slices element by element, and pointers by their targets. false and nil come first. Maps,
+// interfaces and fields with the tag avro:"-" are ignored.
+func Of(t reflect.Type) Order { return compiler{}.order(t) }
+
+// compiler holds the orders of the types seen so far, which ends the recursion of a recursive type.
+type compiler map[reflect.Type]*Order
+
+func (c compiler) order(t reflect.Type) Order {
+	if o, ok := c[t]; ok {
+		return func(a, b unsafe.Pointer) int { return (*o)(a, b) }
+	}
+	o := new(Order)
+	c[t] = o
+	*o = c.compile(t)
+	return *o
+}
+
+func (c compiler) compile(t reflect.Type) Order {
+	if t == reflect.TypeFor[time.Time]() {
+		return func(a, b unsafe.Pointer) int { return (*time.Time)(a).Compare(*(*time.Time)(b)) }
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		return c.fields(t)
+	case reflect.Array:
+		element, size, n := c.order(t.Elem()), t.Elem().Size(), t.Len()
+		return func(a, b unsafe.Pointer) int { return elements(element, a, b, size, n) }
+	case reflect.Slice:
+		element, size := c.order(t.Elem()), t.Elem().Size()
+		return func(a, b unsafe.Pointer) int {
+			x, y := *(*[]byte)(a), *(*[]byte)(b) // All slices have the same header.
+			first, second := unsafe.Pointer(unsafe.SliceData(x)), unsafe.Pointer(unsafe.SliceData(y))
+			return cmp.Or(elements(element, first, second, size, min(len(x), len(y))), cmp.Compare(len(x), len(y)))
+		}
+	case reflect.Pointer:
+		target := c.order(t.Elem())
+		return func(a, b unsafe.Pointer) int {
+			x, y := *(*unsafe.Pointer)(a), *(*unsafe.Pointer)(b)
+			switch {
+			case x == y:
+				return 0
+			case x == nil:
+				return -1
+			case y == nil:
+				return 1
+			}
+			return target(x, y)
+		}
+	}
+	return scalarOrder(t.Kind())
+}
+
+func (c compiler) fields(t reflect.Type) Order {
+	type field struct {
+		offset uintptr
+		order  Order
+	}
+	var fields []field
+	for f := range t.Fields() {
+		if f.Name != "_" && f.Tag.Get("avro") != "-" && f.Type.Size() > 0 {
+			fields = append(fields, field{f.Offset, c.order(f.Type)})
+		}
+	}
+	return func(a, b unsafe.Pointer) int {
+		for _, f := range fields {
+			if r := f.order(unsafe.Add(a, f.offset), unsafe.Add(b, f.offset)); r != 0 {
+				return r
+			}
+		}
+		return 0
+	}
+}
+
+func elements(o Order, a, b unsafe.Pointer, size uintptr, n int) int {
+	for i := range uintptr(n) {
+		if r := o(unsafe.Add(a, i*size), unsafe.Add(b, i*size)); r != 0 {
+			return r
+		}
+	}
+	return 0
+}
+
+func scalarOrder(k reflect.Kind) Order {
+	switch k {
+	case reflect.Int:
+		return scalar[int]
+	case reflect.Int8:
+		return scalar[int8]
+	case reflect.Int16:
+		return scalar[int16]
+	case reflect.Int32:
+		return scalar[int32]
+	case reflect.Int64:
+		return scalar[int64]
+	case reflect.Uint, reflect.Uintptr:
+		return scalar[uint]
+	case reflect.Uint8, reflect.Bool:
+		return scalar[uint8]
+	case reflect.Uint16:
+		return scalar[uint16]
+	case reflect.Uint32:
+		return scalar[uint32]
+	case reflect.Uint64:
+		return scalar[uint64]
+	case reflect.Float32:
+		return scalar[float32]
+	case reflect.Float64:
+		return scalar[float64]
+	case reflect.String:
+		return scalar[string]
+	}
+	return func(_, _ unsafe.Pointer) int { return 0 }
+}
+
+func scalar[T cmp.Ordered](a, b unsafe.Pointer) int { return cmp.Compare(*(*T)(a), *(*T)(b)) }
