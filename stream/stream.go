@@ -19,6 +19,8 @@ type input struct {
 	node      *graph.Node
 	tag       string
 	partition graph.Partition
+	// custom creates the writers of the edge if partition is graph.Custom.
+	custom stage.EdgeFactory
 }
 
 // Keyed is a stream whose records have a key. The state and the timers of a function on it are
@@ -33,6 +35,9 @@ func edges[T any](s Stream[T]) []graph.Edge {
 	es := make([]graph.Edge, len(s.inputs))
 	for i, in := range s.inputs {
 		es[i] = graph.Edge{From: in.node, Tag: in.tag, Partition: in.partition, Body: stage.SpreadEdge[T]{}}
+		if in.partition == graph.Custom {
+			es[i].Body = in.custom
+		}
 	}
 	return es
 }

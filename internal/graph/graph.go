@@ -14,6 +14,10 @@ const (
 	Rebalance Partition = "rebalance"
 	// Broadcast sends every record to every subtask.
 	Broadcast Partition = "broadcast"
+	// Custom sends a record to the subtask that a function of the user selects.
+	Custom Partition = "custom"
+	// Global sends every record to subtask 0.
+	Global Partition = "global"
 )
 
 // Role is the role of a node.

@@ -143,7 +143,7 @@ func (v *validation) edges(nodes []*Node) {
 				v.at(n, "input %d is sink %q (%s), which has no output", i, e.From.Label(), site(e.From))
 			}
 			switch e.Partition {
-			case Forward, Hash, Rebalance, Broadcast:
+			case Forward, Hash, Rebalance, Broadcast, Custom, Global:
 			default:
 				v.at(n, "input %d has unknown partition %q", i, e.Partition)
 			}

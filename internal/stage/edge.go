@@ -208,13 +208,18 @@ func (w *hashWriter[K, T]) Control(e Element) {
 }
 
 // SpreadEdge sends batches without looking at the records: to the subtask of
-// the same index (forward), to each in turn (rebalance) or to all (broadcast).
+// the same index (forward), to each in turn (rebalance), to all (broadcast) or
+// to the first (global).
 type SpreadEdge[T any] struct{}
 
 // NewWriter implements EdgeFactory.
 func (SpreadEdge[T]) NewWriter(p graph.Partition, targets []Channel, subtask, _ int) (Writer, error) {
+	first := subtask % len(targets)
+	if p == graph.Global {
+		first = 0
+	}
 	return &spreadWriter[T]{
-		channels: targets, partition: p, next: subtask % len(targets),
+		channels: targets, partition: p, next: first,
 		free:  &freeList[Rows[T]]{pointers: hasPointers[T](), max: freeLimit(targets)},
 		limit: targets[0].BatchCapacity(BatchLimit[T]()),
 	}, nil
