@@ -1,0 +1,43 @@
+package tiebreak
+
+import (
+	"cmp"
+	"reflect"
+	"testing"
+	"time"
+	"unsafe"
+)
+
+type node struct {
+	Omitted int `avro:"-"`
+	Ignored map[string]int
+	Flag    bool
+	At      time.Time
+	Pair    [2]int8
+	Words   []string
+	Next    *node
+}
+
+func TestOrder(t *testing.T) {
+	east := time.FixedZone("east", 3600)
+	ascending := []node{
+		{Omitted: 9, Ignored: map[string]int{"a": 1}, Pair: [2]int8{0, -1}},
+		{},
+		{Next: &node{}},
+		{Next: &node{Flag: true}},
+		{Words: []string{"aa"}},
+		{Words: []string{"aa", ""}},
+		{Words: []string{"b"}},
+		{At: time.Unix(1, 0).In(east)},
+		{At: time.Unix(2, 0).UTC()},
+		{Flag: true},
+	}
+	order := Of(reflect.TypeFor[node]())
+	for i := range ascending {
+		for j := range ascending {
+			if got := order(unsafe.Pointer(&ascending[i]), unsafe.Pointer(&ascending[j])); got != cmp.Compare(i, j) {
+				t.Errorf("values %d and %d: %d", i, j, got)
+			}
+		}
+	}
+}
