@@ -1,0 +1,2 @@
+// Package aggregates tests the running aggregates, Dedupe and partitioning of package stream.
+package aggregates

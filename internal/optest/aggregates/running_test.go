@@ -1,0 +1,75 @@
+package aggregates
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+)
+
+func TestNaNIsCountedOnce(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids { return stream.Union(summary(in), top(in, 2)) })
+	nan, one := bid{Key: "a", Price: -1}, bid{Key: "a", Price: 1}
+	h.Push(nan, one)
+	wantSame(t, h.Take(), statsNote("a", stats{1, 0, []bid{nan}}), statsNote("a", stats{2, 1, []bid{one}}), topNote("a", []bid{one}))
+	if n := h.Counter("valuesLeftOut"); n != 2 {
+		t.Errorf("%d values left out, want one for each operator", n)
+	}
+}
+
+// A function that changes a slice in place returns the same bytes as it was given.
+func TestReduceStoresChangesBehindPointers(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids {
+		lists := stream.KeyBy(stream.Map(in, func(b bid) []int64 { return []int64{b.Price} }), func([]int64) string { return "" })
+		sums := stream.Reduce(lists, "sum", func(a, b []int64) []int64 { a[0] += b[0]; return a })
+		return stream.Map(sums, func(sum []int64) bid { return bid{Price: sum[0]} })
+	})
+	h.Push(bid{Price: 1}, bid{Price: 2}, bid{Price: 4})
+	h.Expect(bid{Price: 1}, bid{Price: 3}, bid{Price: 7})
+}
+
+func TestRecordCodecMayReplaceTheDefault(t *testing.T) {
+	json := stream.RecordCodec(codec.JSON[bid]())
+	h := streamtest.New(t, func(in bids) bids { return stream.Union(highest(in, json), top(in, 1, json)) })
+	two, one := bid{Key: "a", Price: 2}, bid{Key: "a", Price: 1}
+	h.Push(two)
+	h = streamtest.New(t, func(in bids) bids { return stream.Union(highest(in), top(in, 1)) }, streamtest.From(h.Snapshot()))
+	h.Push(one)
+	h.Expect(two)
+}
+
+func TestRestoreRefusesChangedParameters(t *testing.T) {
+	for want, pipeline := range map[string]func(in bids, n int) bids{
+		"the length of a ranking cannot change": func(in bids, n int) bids { return top(in, n) },
+		"in event time cannot change":           func(in bids, n int) bids { return inEventTime(in, time.Duration(n)*time.Second) },
+	} {
+		h := streamtest.New(t, func(in bids) bids { return pipeline(in, 1) }, streamtest.Timestamps(bid.time))
+		h.Push(bid{Key: "a"})
+		h = streamtest.New(t, func(in bids) bids { return pipeline(in, 2) }, streamtest.From(h.Snapshot()))
+		wantError(t, h.Try(h.End), want, "another id")
+	}
+}
+
+func TestBatchModeEmitsFinalResults(t *testing.T) {
+	var in, want []bid
+	for i := range int64(60) {
+		in = append(in, bid{Key: fmt.Sprint(i % 3), Price: i * 7 % 60, At: 1000 - i})
+	}
+	for _, key := range []string{"0", "1", "2"} {
+		own := slices.DeleteFunc(slices.Clone(in), func(b bid) bool { return b.Key != key })
+		want = append(want, best(own, 1)[0], topNote(key, best(own, 2)))
+	}
+	for _, backend := range []stream.StateBackend{stream.Heap, stream.LSM} {
+		got := streamtest.Survives(t, func(j *stream.Job) bids {
+			j.RuntimeMode(stream.Batch)
+			s := stream.FromSlice(j, "in", in, watermark.Monotonous(bid.time))
+			return stream.Union(highest(s, stream.TimeToLive(time.Millisecond)), top(s, 2))
+		}, streamtest.Backend(backend), streamtest.AtRecord(30).Then(2))
+		wantSame(t, got, want...)
+	}
+}
