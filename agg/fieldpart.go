@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/fixed"
 )
+
+// unalignedAccess is true if the processor can use a number at any address.
+const unalignedAccess = runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64"
 
 // fieldPart is a Field without its type parameters. It does not change after Into returns.
 type fieldPart struct {
@@ -18,8 +22,10 @@ type fieldPart struct {
 	// acc is the type of the accumulator. layout is nil if that is a []byte.
 	acc    reflect.Type
 	layout *fixed.Layout
-	kind   string
-	err    error
+	// inPlace is true if the aggregator works directly on the encoded accumulator.
+	inPlace bool
+	kind    string
+	err     error
 
 	// These functions call the aggregator. skipped may be nil.
 	init    func(acc unsafe.Pointer)
@@ -41,6 +47,7 @@ func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, a
 		p.err = errors.Join(p.err, fmt.Errorf("accumulator: %w; keep it in a []byte", err))
 	} else {
 		p.kind += " " + p.layout.String()
+		p.inPlace = p.layout.Plain() && unalignedAccess
 	}
 	return p
 }

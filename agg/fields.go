@@ -67,7 +67,8 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 //	)
 //
 // Other fields are zero. There is a result if at least one aggregate has a result. A field that is
-// assigned twice is an error. The number of skipped values is the sum over the aggregates.
+// assigned twice is an error. The number of skipped values is the sum over the aggregates. If
+// one aggregate returns an error for a record, others may already have added that record.
 //
 // The order of the arguments may change across a restore. A restore refuses a field that is added,
 // removed or renamed, or that has another aggregator.

@@ -22,6 +22,7 @@ type report struct {
 	Slowest []click
 	Users   int64
 	Other   *report
+	Span    []int64
 }
 
 func (c click) user() string  { return c.User }
@@ -101,6 +102,27 @@ func TestJ09OverflowNamesTheField(t *testing.T) {
 	err := a.Add(run(t, a, click{N: math.MaxInt64}), click{N: 1})
 	if !errors.Is(err, ErrOverflow) || !strings.Contains(err.Error(), "field Sum") {
 		t.Error(err)
+	}
+}
+
+// span has an accumulator that is not zero when empty, and a result that points into it.
+type span struct{}
+
+func (span) Init(acc *[2]int64)                   { *acc = [2]int64{math.MaxInt64, math.MinInt64} }
+func (span) Result(acc *[2]int64) ([]int64, bool) { return acc[:], true }
+func (span) Kind() string                         { return "span" }
+func (s span) Add(acc *[2]int64, c click) error   { return s.Merge(acc, &[2]int64{c.N, c.N}) }
+func (span) Merge(acc, other *[2]int64) error {
+	*acc = [2]int64{min(acc[0], other[0]), max(acc[1], other[1])}
+	return nil
+}
+
+func TestResultsOfFieldsDoNotChange(t *testing.T) {
+	a := Fields(reportFields()[5], Into(func(r *report) *[]int64 { return &r.Span }, span{}))
+	acc := run(t, a, click{N: 3}, click{N: 5})
+	got, _ := a.Result(acc)
+	if err := a.Add(acc, click{N: 9}); err != nil || !slices.Equal(got.Span, []int64{3, 5}) {
+		t.Errorf("%v, %v", got.Span, err)
 	}
 }
 

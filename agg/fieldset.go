@@ -97,7 +97,9 @@ func (s *fieldSet) frame() *fieldFrame {
 // release returns a frame to the pool, without its views of state memory.
 func (s *fieldSet) release(f *fieldFrame) {
 	for i, m := range s.members {
-		if m.layout == nil {
+		if m.inPlace {
+			f.accs[i], f.others[i] = nil, nil
+		} else if m.layout == nil {
 			*(*[]byte)(f.accs[i]), *(*[]byte)(f.others[i]) = nil, nil
 		}
 	}
@@ -109,7 +111,12 @@ func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
 	for i, m := range s.members {
 		if m.layout != nil {
 			size := m.layout.Size()
-			if len(src) < size || m.layout.Load(accs[i], src[:size]) != nil {
+			if len(src) < size {
+				return errFields
+			}
+			if m.inPlace {
+				accs[i] = unsafe.Pointer(&src[0])
+			} else if m.layout.Load(accs[i], src[:size]) != nil {
 				return errFields
 			}
 			src = src[size:]
@@ -136,8 +143,8 @@ func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
 		return s.open(*acc, accs)
 	}
 	size := 0
-	for i, m := range s.members {
-		if m.init(accs[i]); m.layout != nil {
+	for _, m := range s.members {
+		if m.layout != nil {
 			size += m.layout.Size()
 		} else {
 			size += flatHeader
@@ -145,13 +152,21 @@ func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
 	}
 	*acc = slices.Grow(*acc, size)[:size]
 	clear(*acc)
-	return nil
+	err := s.open(*acc, accs)
+	for i := 0; err == nil && i < len(accs); i++ {
+		s.members[i].init(accs[i])
+	}
+	return err
 }
 
 // store writes the members back into the accumulator from which they were opened.
 func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
 	at := 0
 	for i, m := range s.members {
+		if m.inPlace {
+			at += m.layout.Size()
+			continue
+		}
 		if m.layout != nil {
 			at += len(m.layout.Append(dst[at:at], accs[i]))
 			continue
