@@ -44,11 +44,15 @@ func (m *model) highest(b bid, expires bool) []bid {
 }
 
 func (m *model) summary(b bid, expires bool) []bid {
-	all, sum := m.remember(b, expires), 0.0
+	return []bid{statsNote(b.Key, expectedStats(m.remember(b, expires)))}
+}
+
+func expectedStats(all []bid) stats {
+	sum := 0.0
 	for _, b := range all {
 		sum += b.score()
 	}
-	return []bid{statsNote(b.Key, stats{int64(len(all)), sum / float64(len(all)), best(all, 1)})}
+	return stats{int64(len(all)), sum / float64(len(all)), best(all, 1)}
 }
 
 func (m *model) top(b bid, expires bool) []bid {
