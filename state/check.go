@@ -100,6 +100,9 @@ func undeclaredError(operator, name, stored string) error {
 // changedError returns the error, with a remedy, for a state whose declaration is incompatible with
 // the snapshot.
 func changedError(operator, name, stored, declared string, cause error) error {
+	if _, ok := errors.AsType[entry.Refusal](cause); ok {
+		return fmt.Errorf("operator %q: %w: state %q is stored as %s and declared as %s: %w", operator, ErrIncompatible, name, stored, declared, cause)
+	}
 	what := "convert it with state.Migrate, declare the new type as a second state under another name, or restore with the old declaration"
 	if errors.Is(cause, entry.ErrKind) || errors.Is(cause, errMapKey) {
 		what = "declare the new type as a second state under another name, or restore with the old declaration"

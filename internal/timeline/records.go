@@ -1,0 +1,90 @@
+package timeline
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/state"
+)
+
+// Records is a Timeline of records of type T.
+type Records[T any] struct {
+	// Line is a named field, because embedding would compile each of its methods for every T.
+	Line   *Timeline
+	values entry.Values[T]
+	// If shares is true, cache holds recently decoded records, so that a record with many partners
+	// is decoded once. It is allocated by the first Get.
+	shares  bool
+	cache   *[cacheSlots]T
+	decoded T
+}
+
+const (
+	cacheBits  = 9
+	cacheSlots = 1 << cacheBits
+	// maxCached bounds the bytes of a cached record, both encoded and as a Go value.
+	maxCached = 4 << 10
+)
+
+func cacheSlot(h memory.Handle) uint32 { return uint32(h) * 0x9e3779b1 >> (32 - cacheBits) }
+
+// Declare declares a timeline in r, whose handles are bound to cur. The options are those of a map
+// state, without a TTL.
+func Declare[T any](r *state.Registry, cur *entry.Cursor, c Config, opts ...state.Option) *Records[T] {
+	l, t := newTimeline(cur, c), reflect.TypeFor[T]()
+	values := state.EncodedMapIn[T](r, l.field, opts...)
+	l.checkDetail(c.Changed)
+	return &Records[T]{Line: l, values: values, shares: t.Size() <= maxCached && immutable(t)}
+}
+
+// Add adds a copy of *v after the records with the same or an earlier time.
+func (r *Records[T]) Add(time, note int64, v *T) error {
+	b, err := r.values.Encode(v)
+	if err != nil {
+		return err
+	}
+	return r.Line.add(r.Line.cur.P, r.Line.cur.Arena, time, note, b)
+}
+
+// Get returns the record of an item. The pointer is valid until the next call, and the caller must
+// not write through it. A copy of the value belongs to the caller.
+func (r *Records[T]) Get(it *Item) (*T, error) {
+	l, v, slot := r.Line, &r.decoded, cacheSlot(it.block)
+	if l.cached[slot] == it.block {
+		return &r.cache[slot], nil
+	}
+	caches := r.shares && it.size <= maxCached
+	if caches {
+		if r.cache == nil {
+			r.cache = new([cacheSlots]T)
+		}
+		v, l.cached[slot] = &r.cache[slot], 0
+	}
+	*v = *new(T)
+	err := r.values.Decode(it.bytes(l.cur.Arena), v)
+	if caches && err == nil {
+		l.cached[slot] = it.block
+	}
+	return v, err
+}
+
+// immutable reports whether copies of a value of type t share no memory that can be changed.
+func immutable(t reflect.Type) bool {
+	switch {
+	case t.Kind() == reflect.String || t == reflect.TypeFor[time.Time]():
+		return true
+	case t.Kind() == reflect.Array:
+		return immutable(t.Elem())
+	case t.Kind() == reflect.Struct:
+		for f := range t.Fields() {
+			if !immutable(f.Type) {
+				return false
+			}
+		}
+		return true
+	}
+	return !alias.HasPointers(t)
+}
