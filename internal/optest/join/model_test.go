@@ -49,8 +49,7 @@ func compareWithModel(t *testing.T, rng *rand.Rand, join joiner, states []string
 				want, wm = m.advance(wm, to), to
 			}
 		default:
-			backend := []stream.StateBackend{stream.Heap, stream.Heap, stream.LSM}[rng.IntN(3)]
-			h.Restore(h.Snapshot(), streamtest.Parallelism(1+rng.IntN(3)), streamtest.Backend(backend))
+			restore(h, rng)
 		}
 		got := take(h)
 		slices.Sort(got)
@@ -61,6 +60,12 @@ func compareWithModel(t *testing.T, rng *rand.Rand, join joiner, states []string
 			expectKeys(t, h, states, slices.Compact(slices.Sorted(slices.Values(m.keys(wm))))...)
 		}
 	}
+}
+
+// restore restores a new snapshot with a random parallelism and backend.
+func restore(h *harness, rng *rand.Rand) {
+	backend := []stream.StateBackend{stream.Heap, stream.Heap, stream.LSM}[rng.IntN(3)]
+	h.Restore(h.Snapshot(), streamtest.Parallelism(1+rng.IntN(3)), streamtest.Backend(backend))
 }
 
 func forSeeds(t *testing.T, n uint64, test func(t *testing.T, seed uint64, rng *rand.Rand)) {

@@ -1,0 +1,190 @@
+package join
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+var temporalStates = []string{"records", "versions"}
+
+func temporal(isLeft bool, retention time.Duration, opts ...stream.Option) joiner {
+	opts = append([]stream.Option{stream.DeleteWhen(rec.deleted)}, opts...)
+	return func(c inputs) stream.Stream[string] {
+		if isLeft {
+			return stream.LeftTemporalJoin(c, "join", retention, left, opts...)
+		}
+		return stream.TemporalJoin(c, "join", retention, inner, opts...)
+	}
+}
+
+func TestRecordGetsTheVersionOfItsTime(t *testing.T) {
+	h := start(t, temporal(true, 10*ms))
+	h.Push(r("a", 40), r("a", 39), r("a", 20), r("a", 15), r("a", 14), r("a", 10), r("a", 9))
+	h.PushSecond(r("v", 30), r("del", 20), r("v", 15), r("v", 10), r("again", 15))
+	h.WatermarkFirst(at(100))
+	expect(t, h)
+	h.WatermarkSecond(at(15))
+	expect(t, h, "a9+- @9", "a10+v10 @10", "a14+v10 @14", "a15+again15 @15")
+	h.WatermarkSecond(at(40))
+	expect(t, h, "a20+- @20", "a39+v30 @39", "a40+- @40")
+	expectKeys(t, h, temporalStates)
+}
+
+func TestInnerTemporalJoinCountsUnmatchedRecords(t *testing.T) {
+	h := start(t, temporal(false, stream.KeepForever))
+	h.Push(r("a", 1), r("a", 1e12))
+	h.PushSecond(r("v", 2))
+	h.End()
+	if h.Expect("a1000000000000+v2"); h.Counter("recordsUnmatched") != 1 {
+		t.Errorf("%d unmatched records, want 1", h.Counter("recordsUnmatched"))
+	}
+}
+
+func TestLateVersionAppliesToLaterRecords(t *testing.T) {
+	h := start(t, temporal(true, time.Hour, keepLate...))
+	late := streamtest.Side(h.Harness, lateSecond)
+	h.PushSecond(r("v", 1))
+	h.Watermark(at(10))
+	h.PushSecond(r("v", 5), r("v", 3))
+	late.Expect(r("v", 5), r("v", 3))
+	h.Push(r("a", 10), r("a", 9))
+	expect(t, h, "a10+v5 @10")
+	h.PushSecond(r("del", 12))
+	h.Watermark(at(20))
+	h.PushSecond(r("v", 11)) // It is from before the deletion.
+	h.Push(r("a", 20))
+	if expect(t, h, "a20+- @20"); h.Late() != 4 {
+		t.Errorf("%d late records, want 4", h.Late())
+	}
+}
+
+func TestRestoreChangesTheRetention(t *testing.T) {
+	onBothBackends(t, func(t *testing.T, backend streamtest.Option) {
+		old := start(t, temporal(false, stream.KeepForever), backend)
+		old.PushSecond(r("v", 1), rec{2, "gone", 1})
+		old.Watermark(at(5))
+
+		h := start(t, temporal(true, 10*ms), backend, streamtest.From(old.Snapshot()))
+		h.Push(r("a", 10), r("a", 11))
+		short := h.Snapshot()
+		h.Watermark(at(11))
+		expect(t, h, "a10+v1 @10", "a11+- @11")
+		expectKeys(t, h, temporalStates)
+
+		h = start(t, temporal(true, 20*ms), backend, streamtest.From(short))
+		h.Watermark(at(20))
+		expect(t, h, "a10+v1 @10", "a11+v1 @11")
+		expectKeys(t, h, temporalStates, 1, 2)
+		h.Watermark(at(21))
+		expectKeys(t, h, temporalStates)
+	})
+}
+
+func TestInvalidTemporalJoins(t *testing.T) {
+	for want, join := range map[string]joiner{
+		"the retention 0s: it must be at least 1ms, or stream.KeepForever": temporal(false, 0),
+		"the function of DeleteWhen is nil":                                temporal(false, ms, stream.DeleteWhen[rec](nil)),
+		"but the second stream has the type join.rec":                      temporal(false, ms, stream.DeleteWhen(func(string) bool { return false })),
+		"ExclusiveLower is an option of interval joins":                    temporal(false, ms, stream.ExclusiveLower()),
+	} {
+		expectError(t, buildError(join), "temporal_test.go:", want)
+	}
+	h := start(t, temporal(false, ms))
+	expectError(t, h.Try(func() { h.PushAt(time.Time{}, r("a", 0)) }), "first stream: record has no timestamp")
+	h = start(t, temporal(false, ms))
+	expectError(t, h.Try(func() { h.PushSecondAt(time.Time{}, r("v", 0)) }), "second stream: record has no timestamp")
+}
+
+type temporalModel struct {
+	left              bool
+	retention         int64 // 0 for none
+	records, versions []rec
+}
+
+// newest returns the last version of a key at or before a time, or nil.
+func (m *temporalModel) newest(key, t int64) (newest *rec) {
+	for i, v := range m.versions {
+		if v.Key == key && v.At <= t && (newest == nil || v.At >= newest.At) {
+			newest = &m.versions[i]
+		}
+	}
+	return newest
+}
+
+func (m *temporalModel) expired(v *rec, t int64) bool {
+	return m.retention > 0 && t >= v.At+m.retention
+}
+
+func (m *temporalModel) join(a rec) []string {
+	v := m.newest(a.Key, a.At)
+	if v != nil && (v.deleted() || m.expired(v, a.At)) {
+		v = nil
+	}
+	if v == nil && !m.left {
+		return nil
+	}
+	return []string{timed(left(a, v), a.At)}
+}
+
+// forgetDeleted models that without a retention, nothing remains of a deleted key.
+func (m *temporalModel) forgetDeleted(wm int64) {
+	var kept []rec
+	for _, v := range m.versions {
+		if m.retention > 0 || v.At > wm || !m.newest(v.Key, wm).deleted() {
+			kept = append(kept, v)
+		}
+	}
+	m.versions = kept
+}
+
+func (m *temporalModel) push(input int, v rec, wm int64) (results []string, late bool) {
+	switch {
+	case input == 1:
+		m.versions = append(m.versions, v)
+		m.forgetDeleted(wm)
+		return nil, v.At <= wm
+	case v.At == wm:
+		return m.join(v), false
+	}
+	m.records = append(m.records, v)
+	return nil, v.At < wm
+}
+
+func (m *temporalModel) advance(from, to int64) (results []string) {
+	for _, a := range m.records {
+		if from < a.At && a.At <= to {
+			results = append(results, m.join(a)...)
+		}
+	}
+	m.forgetDeleted(to)
+	return results
+}
+
+func (m *temporalModel) keys(wm int64) (keys []int64) {
+	for _, a := range m.records {
+		if a.At > wm {
+			keys = append(keys, a.Key)
+		}
+	}
+	for _, v := range m.versions {
+		if !m.expired(&v, wm) {
+			keys = append(keys, v.Key)
+		}
+	}
+	return keys
+}
+
+func TestTemporalJoinsAgainstModel(t *testing.T) {
+	forSeeds(t, 15, func(t *testing.T, seed uint64, rng *rand.Rand) {
+		m, retention := &temporalModel{left: seed%2 == 0}, stream.KeepForever
+		if seed%3 > 0 {
+			m.retention = 1 + rng.Int64N(15)
+			retention = time.Duration(m.retention) * ms
+		}
+		compareWithModel(t, rng, temporal(m.left, retention, keepLate...), temporalStates, m)
+	})
+}

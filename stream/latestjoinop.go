@@ -1,0 +1,204 @@
+package stream
+
+import (
+	"fmt"
+	"math"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/state"
+)
+
+// latestJoinOp is the operator of the latest joins. A key has either a value or waiting records. The
+// time of a waiting record is that of its arrival, and its note is its event time.
+//
+// A key has timers only while records wait: a processing-time timer for the end of the first
+// record's wait, and an event timer at the final watermark. That timer releases the records at the
+// end of the input, while the windows downstream are still open.
+type latestJoinOp[K comparable, A, B, Out any] struct {
+	joinOp[K, Out]
+	spec       *latestSpec
+	join       func(*A, *B) Out
+	isDeletion func(B) bool
+	waiting    *timeline.Records[A]
+	latest     state.Value[B]
+	// value holds the value that is being joined, which would otherwise be allocated.
+	value   B
+	results latestResults
+	// now is the processing time of the current batch of the first input.
+	now int64
+}
+
+// latestResults assigns the times of results, and reports the records that give none.
+type latestResults struct {
+	// sent is at least the last watermark that the operator has passed on.
+	sent              int64
+	raised, unmatched *atomic.Int64
+	drops             *health.Drops
+}
+
+func newLatestResults(c *stage.Context, watermark int64) latestResults {
+	return latestResults{
+		sent: watermark, raised: c.Metrics.Counter("resultTimesRaised"), unmatched: c.Metrics.Counter(lookupUnmatched),
+		drops: health.DropsOf(c.Context, health.Skipped),
+	}
+}
+
+// time returns the event time of the result for a record at ts.
+func (r *latestResults) time(ts int64) int64 {
+	if ts > r.sent || ts == connector.NoTimestamp {
+		return ts
+	}
+	r.raised.Add(1)
+	return joinShift(r.sent, 1)
+}
+
+func (r *latestResults) describeUnmatched(key string, ts int64, wait lookupSpan) {
+	r.drops.SetExample(describeRecord(key, ts), fmt.Sprintf("the second stream had no value for its key (wait: %v); "+
+		"wait longer with stream.WaitForValue, or keep such records with stream.LeftLatestJoin", wait))
+}
+
+func (o *latestJoinOp[K, A, B, Out]) Input() any { return o }
+
+// ReceiveKeyed implements stage.KeyedReceiver for the first input.
+func (o *latestJoinOp[K, A, B, Out]) ReceiveKeyed(b *stage.KeyedRows[K, A]) error {
+	o.now = o.Context.Now()
+	return joinReceiver[K, A, Out]{&o.joinOp, o.addRecord}.ReceiveKeyed(b)
+}
+
+// SecondInput implements stage.TwoInput.
+func (o *latestJoinOp[K, A, B, Out]) SecondInput() any {
+	return joinReceiver[K, B, Out]{&o.joinOp, o.addValue}
+}
+
+func (o *latestJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
+	r := o.spec.registry.Bind(&o.Cursor)
+	o.waiting, o.latest = declareLatestStates[A, B](o.spec, r, &o.Cursor)
+	if err := r.Err(); err != nil {
+		return err
+	}
+	o.Main.CountInto(&c.Metrics.RecordsOut)
+	// Windowed restores the watermark, as the windows downstream do.
+	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
+	o.results = newLatestResults(c, o.Watermark)
+	if err != nil || c.Restore == nil || !o.waiting.Line.ChangedSince(c.Restore.States) {
+		return err
+	}
+	return o.EachKey(func(K) error { // The wait has changed.
+		o.scheduleWaiting()
+		return nil
+	})
+}
+
+// Advance implements stage.Operator.
+func (o *latestJoinOp[K, A, B, Out]) Advance(wm int64, budget int) (more bool, err error) {
+	if more, err = o.joinOp.Advance(wm, budget); !more {
+		o.results.sent = max(o.results.sent, wm)
+	}
+	return more, err
+}
+
+// Snapshot implements stage.Operator. The kit stores no watermark during the final advance, but the
+// records that still wait then need the last one.
+func (o *latestJoinOp[K, A, B, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.joinOp.Snapshot(b)
+	if sent := o.results.sent; part.Watermark == nil && sent > math.MinInt64 && sent < math.MaxInt64 {
+		part.Watermark = &sent
+	}
+	return part, err
+}
+
+func (o *latestJoinOp[K, A, B, Out]) addRecord(a *A, ts int64) (err error) {
+	var found bool
+	switch o.value, found, err = o.latest.Lookup(); {
+	case err != nil:
+		return err
+	case found:
+		o.emit(a, &o.value, ts)
+		return nil
+	case o.spec.wait == 0:
+		o.emit(a, nil, ts)
+		return nil
+	}
+	if err := o.waiting.Add(o.now, ts, a); err != nil {
+		return err
+	}
+	o.schedule(entry.EventTime, math.MaxInt64)
+	o.scheduleWaiting()
+	return nil
+}
+
+func (o *latestJoinOp[K, A, B, Out]) addValue(b *B, _ int64) error {
+	if o.isDeletion != nil && o.isDeletion(*b) {
+		return o.latest.Clear()
+	}
+	if err := o.latest.Set(*b); err != nil || o.waiting.Line.Len() == 0 {
+		return err
+	}
+	return o.release(math.MaxInt64, true)
+}
+
+// emit emits the result for a record. b is nil if there is no value.
+func (o *latestJoinOp[K, A, B, Out]) emit(a *A, b *B, ts int64) {
+	if b != nil || o.spec.left {
+		o.Main.Emit(o.join(a, b), o.results.time(ts))
+		return
+	}
+	o.results.unmatched.Add(1)
+	if o.results.drops.NeedsExample() {
+		o.results.describeUnmatched(o.Key(), ts, o.spec.wait)
+	}
+	o.results.drops.Add(1)
+}
+
+// release ends the wait of the records that arrived up to and including a time. If hasValue is true,
+// each is joined with a copy of its own of the value that has just been stored.
+func (o *latestJoinOp[K, A, B, Out]) release(through int64, hasValue bool) error {
+	line := o.waiting.Line
+	for it := line.First(); it != nil && it.Time <= through; it = line.Next() {
+		a, err := o.waiting.Get(it)
+		var b *B
+		if hasValue && err == nil {
+			b = &o.value
+			*b, err = o.latest.Get() // The clock of the TTL does not move during a record.
+		}
+		if err != nil {
+			return err
+		}
+		o.emit(a, b, it.Note)
+	}
+	if line.RemoveThrough(through); line.Len() > 0 {
+		o.scheduleWaiting()
+		return nil
+	}
+	for _, domain := range [...]entry.Domain{entry.EventTime, entry.ProcessingTime} {
+		if at, set := o.NextTimer(domain); set {
+			o.Cursor.Timers.Delete(domain, at)
+		}
+	}
+	return nil
+}
+
+// scheduleWaiting sets the timer for the end of the first record's wait.
+func (o *latestJoinOp[K, A, B, Out]) scheduleWaiting() {
+	if it := o.waiting.Line.First(); it != nil {
+		if at, ok := o.spec.wait.after(it.Time); ok {
+			o.schedule(entry.ProcessingTime, at)
+		}
+	}
+}
+
+func (o *latestJoinOp[K, A, B, Out]) onTimer(_ K, domain entry.Domain, at int64) error {
+	if domain == entry.ProcessingTime {
+		at = joinShift(at, -int64(o.spec.wait))
+	}
+	if err := o.release(at, false); err != nil {
+		return o.FailKey(err)
+	}
+	return nil
+}
