@@ -1,0 +1,49 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+)
+
+var sample = options{"testdata/orders.jsonl", "testdata/payments.jsonl"}
+
+func TestOrdersAreJoinedWithTheirPayments(t *testing.T) {
+	var out strings.Builder
+	jobtest.Run(t, embedded.Options{Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
+	want := []string{
+		`{"order":"R&D é","payment":"p5"}` + "\n",
+		`{"order":"at-once","payment":"p2"}` + "\n",
+		`{"order":"last-moment","payment":"p8"}` + "\n",
+		`{"order":"never","payment":null}` + "\n",
+		`{"order":"too-early","payment":null}` + "\n",
+		`{"order":"too-late","payment":null}` + "\n",
+		`{"order":9007199254740993,"payment":3}` + "\n",
+		`{"order":9007199254740993,"payment":4}` + "\n",
+	}
+	if got := slices.Sorted(strings.Lines(out.String())); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestBatchModeGivesSameOutput(t *testing.T) {
+	jobtest.SameInBatch(t, sample.results)
+}
+
+func TestPaymentWithoutAnIDFailsTheJob(t *testing.T) {
+	o := options{sample.orders, filepath.Join(t.TempDir(), "payments.jsonl")}
+	if err := os.WriteFile(o.payments, []byte(`{"order":"at-once","at":"2026-03-01T12:01:00Z"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) })
+	if err := job.Run(t.Context()); err == nil || !strings.Contains(err.Error(), `has no "id"`) {
+		t.Errorf("the error is %v", err)
+	}
+}
