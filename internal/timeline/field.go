@@ -86,13 +86,13 @@ func (l *Timeline) ChangedSince(stored []snapshot.State) bool {
 }
 
 func (l *Timeline) clear(p unsafe.Pointer, a *memory.Arena) {
-	l.remove(p, a, math.MaxInt64, math.MaxUint64)
+	l.remove(p, a, math.MaxInt64, math.MaxUint32)
 }
 
 // appendTo encodes a timeline as a map: the count, then the key and the value of each record.
 func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	t := l.tree(p)
-	dst = binary.AppendUvarint(dst, t.count)
+	dst = binary.AppendUvarint(dst, uint64(t.count))
 	var time int64
 	var seq uint64
 	eachLeaf(v, t.root, t.height, func(items []Item) {
@@ -109,7 +109,7 @@ func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 			case Number:
 				dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Note))
 			}
-			dst = snapshot.AppendItem(dst, l.field.ItemSize, v.Bytes(it.block, int(it.size)))
+			dst = snapshot.AppendItem(dst, l.field.ItemSize, it.frozen(v))
 		}
 	})
 	return dst, nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/memory"
 	"github.com/weirstream/weir/state"
 )
 
@@ -29,7 +28,9 @@ const (
 	maxCached = 4 << 10
 )
 
-func cacheSlot(h memory.Handle) uint32 { return uint32(h) * 0x9e3779b1 >> (32 - cacheBits) }
+func (at location) cacheSlot() uint32 {
+	return (uint32(at.block) ^ at.extent) * 0x9e3779b1 >> (32 - cacheBits)
+}
 
 // Declare declares a timeline in r, whose handles are bound to cur. The options are those of a map
 // state, without a TTL.
@@ -52,21 +53,22 @@ func (r *Records[T]) Add(time, note int64, v *T) error {
 // Get returns the record of an item. The pointer is valid until the next call, and the caller must
 // not write through it. A copy of the value belongs to the caller.
 func (r *Records[T]) Get(it *Item) (*T, error) {
-	l, v, slot := r.Line, &r.decoded, cacheSlot(it.block)
-	if l.cached[slot] == it.block {
+	l, v, slot := r.Line, &r.decoded, it.cacheSlot()
+	if l.cached[slot] == it.location {
 		return &r.cache[slot], nil
 	}
-	caches := r.shares && it.size <= maxCached
+	src := it.bytes(l.cur.Arena)
+	caches := r.shares && len(src) <= maxCached
 	if caches {
 		if r.cache == nil {
 			r.cache = new([cacheSlots]T)
 		}
-		v, l.cached[slot] = &r.cache[slot], 0
+		v, l.cached[slot] = &r.cache[slot], location{}
 	}
 	*v = *new(T)
-	err := r.values.Decode(it.bytes(l.cur.Arena), v)
+	err := r.values.Decode(src, v)
 	if caches && err == nil {
-		l.cached[slot] = it.block
+		l.cached[slot] = it.location
 	}
 	return v, err
 }

@@ -21,8 +21,8 @@ type Timeline struct {
 	note  NoteKind
 	// path is the position, from the leaf at index 0 up to the root.
 	path [maxDepth]step
-	// cached holds the block of each record in the cache of Records, or 0.
-	cached [cacheSlots]memory.Handle
+	// cached holds the location of each record in the cache of Records, or the zero location.
+	cached [cacheSlots]location
 }
 
 // step is a position in the items of a node.
@@ -104,9 +104,9 @@ func (l *Timeline) SetNote(note int64) *Item {
 func (l *Timeline) RemoveFirst() { l.remove(l.cur.P, l.cur.Arena, math.MaxInt64, 1) }
 
 // RemoveThrough removes the records up to and including a time.
-func (l *Timeline) RemoveThrough(time int64) { l.remove(l.cur.P, l.cur.Arena, time, math.MaxUint64) }
+func (l *Timeline) RemoveThrough(time int64) { l.remove(l.cur.P, l.cur.Arena, time, math.MaxUint32) }
 
-func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limit uint64) {
+func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limit uint32) {
 	if !l.field.Has(p) {
 		return
 	}
@@ -121,23 +121,18 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 	if len(record) > math.MaxInt32 {
 		return fmt.Errorf("a record takes %d bytes; a join stores at most %d per record", len(record), math.MaxInt32)
 	}
-	it := Item{Time: time, Note: note, block: a.Alloc(len(record)), size: uint32(len(record))}
-	copy(it.bytes(a), record)
-	// Every block that a lookup can ask for has passed here, so freeing need not touch the cache.
-	if c := &l.cached[cacheSlot(it.block)]; *c == it.block {
-		*c = 0
-	}
 	t := l.tree(p)
 	if !l.field.Has(p) {
 		*t = tree{}
 	}
-	t.add(a, it)
+	at := t.tail.store(a, record, t.count)
+	// Every location that Get can ask for has passed here, so a removal need not touch the cache.
+	if c := &l.cached[at.cacheSlot()]; *c == at {
+		*c = location{}
+	}
+	t.add(a, Item{time, note, at})
 	*entry.Bits(p) |= l.field.Bit
 	return nil
-}
-
-func (it *Item) bytes(a *memory.Arena) []byte {
-	return unsafe.Slice((*byte)(a.At(it.block)), it.size)
 }
 
 // span returns the root, which every access reads.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 	"unsafe"
@@ -109,6 +110,9 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 	}
 	for i := range int64(steps) {
 		v := record{next(i, rng), 0, strconv.FormatInt(i, 10)}
+		if rng.IntN(50) == 0 {
+			v.value = strings.Repeat(v.value, rng.IntN(1200)) // from empty to larger than a segment
+		}
 		r.add(t, v)
 		model = slices.Insert(model, index(v.time+1), v)
 		height = max(height, r.Line.tree(r.cur.P).height)
@@ -160,7 +164,7 @@ func TestNodesStayHalfFull(t *testing.T) {
 	for i := range int64(n) {
 		r.add(t, record{time: 2*n - i})
 	}
-	if perRecord := r.cur.Arena.Live() / n; perRecord > 16+3*itemSize {
+	if perRecord := r.cur.Arena.Live() / n; perRecord > 3*itemSize {
 		t.Errorf("%d bytes per empty record", perRecord)
 	}
 }

@@ -10,10 +10,11 @@ import (
 type Item struct {
 	// Time orders the records. Note is for the operator.
 	Time, Note int64
-	// block is the encoded record of size bytes, or the child.
-	block memory.Handle
-	size  uint32
+	// The location of a child has only a block.
+	location
 }
+
+func child(time int64, h memory.Handle) Item { return Item{Time: time, location: location{block: h}} }
 
 const (
 	fanout = 64
@@ -92,7 +93,8 @@ type tree struct {
 	root memory.Handle
 	// height is the number of levels above the leaves.
 	height uint32
-	count  uint64
+	count  uint32
+	tail   tail
 }
 
 // add inserts a record after all records with the same time.
@@ -102,7 +104,7 @@ func (t *tree) add(a *memory.Arena, it Item) {
 		return
 	}
 	if sibling := insert(a, &t.root, t.height, it, true); sibling.block != 0 {
-		t.root = newNode(a, 8, Item{block: t.root}, sibling)
+		t.root = newNode(a, 8, child(0, t.root), sibling)
 		t.height++
 	}
 }
@@ -148,11 +150,11 @@ func place(a *memory.Arena, h *memory.Handle, i int, it Item, last bool) (siblin
 // split is place for a full node. Records that arrive in order leave full nodes behind them.
 func split(a *memory.Arena, h *memory.Handle, i int, it Item, last bool) (sibling Item) {
 	if last && i == fanout {
-		return Item{Time: it.Time, block: newNode(a, fanout, it)}
+		return child(it.Time, newNode(a, fanout, it))
 	}
 	const half = fanout / 2
 	n := nodeAt(a, *h)
-	sibling = Item{Time: n.items()[half].Time, block: newNode(a, fanout, n.items()[half:]...)}
+	sibling = child(n.items()[half].Time, newNode(a, fanout, n.items()[half:]...))
 	n.end = half
 	if i <= half {
 		place(a, h, i, it, false)
@@ -164,8 +166,8 @@ func split(a *memory.Arena, h *memory.Handle, i int, it Item, last bool) (siblin
 
 // remove removes the first records, up to and including a time and at most limit of them. A tree
 // that becomes empty has no root.
-func (t *tree) remove(a *memory.Arena, through int64, limit uint64) {
-	t.count -= removeBelow(a, &t.root, t.height, through, limit)
+func (t *tree) remove(a *memory.Arena, through int64, limit uint32) {
+	t.count -= t.removeBelow(a, &t.root, t.height, through, limit)
 	for t.root != 0 && t.height > 0 {
 		items := nodeAt(a, t.root).items()
 		if len(items) > 1 {
@@ -178,20 +180,18 @@ func (t *tree) remove(a *memory.Arena, through int64, limit uint64) {
 }
 
 // removeBelow is remove for the node *h. If the node becomes empty, it is freed and *h becomes 0.
-func removeBelow(a *memory.Arena, h *memory.Handle, height uint32, through int64, limit uint64) (removed uint64) {
+func (t *tree) removeBelow(a *memory.Arena, h *memory.Handle, height uint32, through int64, limit uint32) (removed uint32) {
 	items := nodeAt(a, *h).items()
 	// gone is the number of items to remove, and next is the child after them.
 	gone, next := 0, memory.Handle(0)
 	if height == 0 {
-		removed = min(uint64(after(items, through)), limit)
+		removed = min(uint32(after(items, through)), limit)
 		gone = int(removed)
-		for i := range gone {
-			a.Free(items[i].block)
-		}
+		t.tail.release(a, items[:gone])
 	} else {
 		for ; gone < len(items); gone++ {
 			next = items[gone].block
-			if removed += removeBelow(a, &next, height-1, through, limit-removed); next != 0 {
+			if removed += t.removeBelow(a, &next, height-1, through, limit-removed); next != 0 {
 				break
 			}
 		}
