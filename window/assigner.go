@@ -6,6 +6,8 @@ import (
 	"iter"
 	"math"
 	"time"
+
+	"github.com/weirstream/weir/internal/windowkind"
 )
 
 var (
@@ -22,9 +24,9 @@ const exact = 1 << 52
 // noTimestamp is the event time of a record that has none.
 const noTimestamp int64 = math.MinInt64
 
-// Assigner assigns event times to windows of a fixed size that start at regular intervals. Create
-// it with Tumbling or Sliding; invalid arguments are reported when the job is built. An Assigner is
-// immutable and safe for concurrent use.
+// Assigner assigns records to windows. Create it with a function of this package; invalid
+// arguments are reported when the job is built. An Assigner is immutable and safe for concurrent
+// use.
 type Assigner struct{ *shape }
 
 // shape is behind a pointer so that passing an Assigner costs nothing.
@@ -33,11 +35,15 @@ type shape struct {
 	// cut is the offset from the start of a window at which an earlier window ends. It is 0 if
 	// windows end only where other windows start.
 	cut int64
-	// lowest and highest bound the event times that can be assigned.
+	// lowest and highest bound the event times that can be assigned to tumbling or sliding windows.
+	// For the other kinds the range is empty, so that the range check also selects the kind.
 	lowest, highest int64
 	// perMilli is the number of slides in a millisecond.
 	perMilli float64
 	err      error
+	spec     windowkind.Spec
+	// zone is the time zone of days and months.
+	zone *time.Location
 }
 
 // Option configures an Assigner.
@@ -46,12 +52,55 @@ type Option func(*shape) error
 // Offset shifts all windows by d, which may be negative. Its magnitude must be less than the slide
 // (for tumbling windows, the size). By default windows are aligned to the epoch in UTC. For
 // example, Tumbling(24*time.Hour, Offset(-8*time.Hour)) yields the days of a time zone eight hours
-// ahead of UTC. The offset is fixed and does not follow daylight-saving time.
+// ahead of UTC. The offset is fixed and does not follow daylight-saving time; see Days.
+// Offset applies to Tumbling, Sliding and Cumulative.
 func Offset(d time.Duration) Option {
 	return func(a *shape) (err error) {
 		a.offset, err = millis("window offset", d)
 		return err
 	}
+}
+
+// ProcessingTime assigns each record by the wall clock at its arrival instead of by its event time.
+// A window fires when the clock reaches its end, and no record is late. Windows that are open when
+// the input ends do not fire, except in batch mode or with EmitPartialAtEnd. The option does not
+// apply to count windows.
+func ProcessingTime() Option {
+	return func(a *shape) error {
+		a.spec.Processing = true
+		return nil
+	}
+}
+
+// EmitPartialAtEnd makes incomplete count windows and open processing-time windows fire when the
+// input ends or the job is drained. It does not apply to event-time windows, which always fire
+// then.
+func EmitPartialAtEnd() Option {
+	return func(a *shape) error {
+		a.spec.Partial = true
+		return nil
+	}
+}
+
+// apply applies options and checks that they suit the kind of the windows.
+func (a *shape) apply(opts []Option) error {
+	for i, o := range opts {
+		if o == nil {
+			return fmt.Errorf("window option %d is nil", i+1)
+		}
+		if err := o(a); err != nil {
+			return err
+		}
+	}
+	switch s := a.spec; {
+	case a.offset != 0 && s.Kind != windowkind.Periodic && s.Kind != windowkind.Cumulative:
+		return errors.New("window.Offset applies only to tumbling, sliding and cumulative windows")
+	case s.Processing && !s.Timed():
+		return errors.New("window.ProcessingTime does not apply to count windows")
+	case s.Partial && s.EventTime():
+		return errors.New("window.EmitPartialAtEnd applies only to count and processing-time windows; event-time windows always fire at the end of the input")
+	}
+	return nil
 }
 
 // Tumbling returns an assigner of consecutive, non-overlapping windows. size must be a positive
@@ -83,10 +132,8 @@ func (a *shape) set(size, slide time.Duration, opts []Option) (err error) {
 	if a.slide <= 0 {
 		return fmt.Errorf("window slide %v: it must be positive", slide)
 	}
-	for _, o := range opts {
-		if err := o(a); err != nil {
-			return err
-		}
+	if err := a.apply(opts); err != nil {
+		return err
 	}
 	if a.offset <= -a.slide || a.offset >= a.slide {
 		return fmt.Errorf("window offset %v: it must be shorter than the %v between two windows",
@@ -110,34 +157,26 @@ func millis(what string, d time.Duration) (int64, error) {
 // method may be called.
 func (a Assigner) Err() error {
 	if a.shape == nil {
-		return errors.New("no window is given; use window.Tumbling or window.Sliding")
+		return errors.New("no window is given; use a function of package window, such as window.Tumbling")
 	}
 	return a.err
 }
 
-// Size returns the length of a window in milliseconds.
+// Spec returns the kind of the windows and its parameters.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (a Assigner) Spec() windowkind.Spec { return a.spec }
+
+// Size returns the length of a tumbling or sliding window, or of the longest cumulative window, in
+// milliseconds. It returns 0 for the other kinds.
 func (a Assigner) Size() int64 { return a.size }
 
-// Slide returns the distance between the starts of two consecutive windows in milliseconds.
+// Slide returns the distance between the ends of two consecutive tumbling, sliding or cumulative
+// windows in milliseconds. It returns 0 for the other kinds.
 func (a Assigner) Slide() int64 { return a.slide }
 
 // Offset returns the shift of the windows in milliseconds.
 func (a Assigner) Offset() int64 { return a.offset }
-
-// String names the assigner and its parameters, as a snapshot stores it:
-// "tumbling(10s)", "sliding(1h0m0s,1m0s)", "tumbling(24h0m0s,offset=5h0m0s)".
-func (a Assigner) String() string {
-	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
-	args := ms(a.size).String()
-	name := "tumbling"
-	if a.size != a.slide {
-		name, args = "sliding", args+","+ms(a.slide).String()
-	}
-	if a.offset != 0 {
-		args += ",offset=" + ms(a.offset).String()
-	}
-	return name + "(" + args + ")"
-}
 
 // Check returns nil if ts can be assigned to windows. Otherwise it returns an error that wraps
 // ErrNoTimestamp or ErrOutOfRange.
@@ -147,19 +186,20 @@ func (a Assigner) Check(ts int64) error {
 	switch {
 	case ts == noTimestamp:
 		return fmt.Errorf("%w: event-time windows need one; give the source a timestamp assigner", ErrNoTimestamp)
-	case ts < a.lowest || ts > a.highest:
+	case (ts < a.lowest || ts > a.highest) && !a.inOtherRange(ts):
 		return fmt.Errorf("%w: %d ms is too far from the epoch for %v windows", ErrOutOfRange, ts, a)
 	}
 	return nil
 }
 
 // Slice returns the slice that contains ts. ok is false if ts belongs to no window, because it is
-// in a gap between windows or Check rejects it.
+// in a gap between windows or Check rejects it. Sessions, count windows and the global window have
+// no slices and no fixed ends, so for them ok is false here and in the methods that return ends.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) Slice(ts int64) (s Span, ok bool) {
 	if ts < a.lowest || ts > a.highest {
-		return Span{}, false
+		return a.otherSlice(ts)
 	}
 	start := a.lastStart(ts)
 	switch edge := start + a.cut; {
@@ -184,6 +224,9 @@ func (a Assigner) SliceStart(ts int64) (start int64, ok bool) {
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (a Assigner) MaxSlices() int {
+	if a.slide == 0 {
+		return 1
+	}
 	n := a.size / a.slide
 	if a.cut == 0 {
 		return int(n)
@@ -192,11 +235,15 @@ func (a Assigner) MaxSlices() int {
 }
 
 // Windows iterates over the windows that cover ts, in ascending order. It yields nothing if ts
-// belongs to no window.
+// belongs to no window, or if the windows depend on the records, as sessions and count windows do.
 func (a Assigner) Windows(ts int64) iter.Seq[Span] {
 	return func(yield func(Span) bool) {
+		if a.spec.Kind == windowkind.Global {
+			yield(Forever())
+			return
+		}
 		first, last, ok := a.ends(ts)
-		for end := first; ok && end <= last; end += a.slide {
+		for end := first; ok && end <= last; end += max(a.slide, 1) {
 			if !yield(a.Ending(end)) {
 				return
 			}
@@ -207,7 +254,12 @@ func (a Assigner) Windows(ts int64) iter.Seq[Span] {
 // Ending returns the window that ends at end, which must be the end of a window.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (a Assigner) Ending(end int64) Span { return Span{end - a.size, end} }
+func (a Assigner) Ending(end int64) Span {
+	if a.spec.Kind != windowkind.Periodic {
+		return a.otherEnding(end)
+	}
+	return Span{end - a.size, end}
+}
 
 // FirstEnd returns the earliest end of a window that covers ts. That window covers the whole slice
 // of ts.
@@ -253,7 +305,7 @@ func (a Assigner) Late(ts, watermark, lateness int64) bool {
 // ends returns the first and the last end of the windows that cover ts.
 func (a *shape) ends(ts int64) (first, last int64, ok bool) {
 	if ts < a.lowest || ts > a.highest {
-		return 0, 0, false
+		return a.otherEnds(ts)
 	}
 	start := a.lastStart(ts)
 	into := ts - start

@@ -1,14 +1,20 @@
-// Package window defines event-time windows.
+// Package window defines windows and the triggers that make them fire.
 //
-// A job calls [Tumbling] or [Sliding], optionally with [Offset], and passes the resulting
-// [Assigner] to package stream. Each result comes with the [Span] of its window. The deprecated
-// names belong to the engine.
+// A job creates an [Assigner] and passes it to a window operator of package stream. Each result
+// comes with the [Span] of its window. The deprecated names belong to the engine.
 //
-// Windows are half-open intervals of milliseconds since the epoch: a record whose timestamp equals
-// the end of a window belongs to the next window.
+//   - [Tumbling], [Sliding] and [Cumulative] windows have fixed bounds, which [Offset] shifts.
+//   - [Days] and [Months] follow the calendar of a time zone.
+//   - [Session] and [SessionBy] windows end after a gap without records.
+//   - [Count] and [SlidingCount] windows end after a number of records.
+//   - The [Global] window never ends, and needs a [Trigger].
+//
+// Windows follow event time unless they have the option [ProcessingTime]. They are half-open
+// intervals of milliseconds since the epoch: a record whose timestamp equals the end of a window
+// belongs to the next window.
 //
 // Overlapping windows share their contents. An assigner cuts time into slices at every window start
 // and end. Each window is therefore a whole number of slices, and a record belongs to exactly one
 // slice, however many windows cover it. The engine keeps one accumulator per slice and merges a
-// window's accumulators when the window fires.
+// window's accumulators when the window fires. With a Trigger, each window has its own contents.
 package window

@@ -2,36 +2,138 @@ package window
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/windowkind"
 )
 
-// Parse is the inverse of Assigner.String.
+// The arguments that stand for options and for the function of SessionBy.
+const (
+	offsetPrefix   = "offset="
+	processingText = "processing-time"
+	partialText    = "partial-at-end"
+	gapPerRecord   = "per-record"
+)
+
+// String names the assigner and its parameters, as a snapshot stores it: "tumbling(10s)",
+// "sliding(1h0m0s,1m0s)", "tumbling(24h0m0s,offset=5h0m0s)", "cumulative(1h0m0s,1m0s)",
+// "days(Europe/Paris)", "session(10s,processing-time)", "session(per-record)", "count(4,2)",
+// "count(3,partial-at-end)", "global()". It returns "invalid" if Err returns an error.
+func (a Assigner) String() string {
+	if a.Err() != nil {
+		return "invalid"
+	}
+	name, args := a.arguments()
+	if a.offset != 0 {
+		args += "," + offsetPrefix + duration(a.offset).String()
+	}
+	if a.spec.Processing {
+		args += "," + processingText
+	}
+	if a.spec.Partial {
+		args += "," + partialText
+	}
+	return name + "(" + args + ")"
+}
+
+// arguments returns the name of the kind, and the arguments without the options.
+func (a *shape) arguments() (name, args string) {
+	s := a.spec
+	switch s.Kind {
+	case windowkind.Cumulative:
+		return "cumulative", fmt.Sprintf("%v,%v", duration(a.size), duration(a.slide))
+	case windowkind.Days:
+		return "days", a.zone.String()
+	case windowkind.Months:
+		return "months", a.zone.String()
+	case windowkind.Session:
+		if s.GapOf != nil {
+			return "session", gapPerRecord
+		}
+		return "session", duration(s.Gap).String()
+	case windowkind.Count:
+		if s.Length == s.Step {
+			return "count", fmt.Sprint(s.Length)
+		}
+		return "count", fmt.Sprintf("%d,%d", s.Length, s.Step)
+	case windowkind.Global:
+		return "global", ""
+	}
+	if a.size == a.slide {
+		return "tumbling", duration(a.size).String()
+	}
+	return "sliding", fmt.Sprintf("%v,%v", duration(a.size), duration(a.slide))
+}
+
+// Parse is the inverse of Assigner.String. It fails for SessionBy, and for a time zone that
+// time.LoadLocation does not find.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func Parse(text string) (Assigner, error) {
 	name, rest, _ := strings.Cut(text, "(")
-	args, ok := strings.CutSuffix(rest, ")")
-	parts := strings.Split(args, ",")
-	var opts []Option
-	if last := parts[len(parts)-1]; strings.HasPrefix(last, "offset=") {
-		d, err := time.ParseDuration(strings.TrimPrefix(last, "offset="))
-		ok = ok && err == nil
-		opts, parts = append(opts, Offset(d)), parts[:len(parts)-1]
+	args, closed := strings.CutSuffix(rest, ")")
+	parts, opts := cutOptions(strings.Split(args, ","))
+	if a := parseKind(name, parts, opts); closed && a.shape != nil {
+		return a, a.Err()
 	}
-	durations := make([]time.Duration, len(parts))
-	for i, p := range parts {
-		var err error
-		durations[i], err = time.ParseDuration(p)
-		ok = ok && err == nil
+	return Assigner{}, fmt.Errorf("invalid window assigner %q: want a result of Assigner.String, such as tumbling(SIZE) or sliding(SIZE,SLIDE)", text)
+}
+
+// cutOptions removes the valid options from the end of a list of arguments.
+func cutOptions(parts []string) (rest []string, opts []Option) {
+	last := func(suffix string) bool { return len(parts) > 1 && parts[len(parts)-1] == suffix }
+	if last(partialText) {
+		parts, opts = parts[:len(parts)-1], append(opts, EmitPartialAtEnd())
 	}
+	if last(processingText) {
+		parts, opts = parts[:len(parts)-1], append(opts, ProcessingTime())
+	}
+	if text, ok := strings.CutPrefix(parts[len(parts)-1], offsetPrefix); ok {
+		if d, err := time.ParseDuration(text); err == nil {
+			parts, opts = parts[:len(parts)-1], append(opts, Offset(d))
+		}
+	}
+	return parts, opts
+}
+
+// parseKind returns the zero Assigner if the name or the arguments are malformed.
+func parseKind(name string, parts []string, opts []Option) Assigner {
+	d, n := parseAll(parts, time.ParseDuration), parseAll(parts, strconv.Atoi)
 	switch {
-	case ok && name == "tumbling" && len(durations) == 1:
-		a := Tumbling(durations[0], opts...)
-		return a, a.Err()
-	case ok && name == "sliding" && len(durations) == 2:
-		a := Sliding(durations[0], durations[1], opts...)
-		return a, a.Err()
+	case name == "tumbling" && len(d) == 1:
+		return Tumbling(d[0], opts...)
+	case name == "sliding" && len(d) == 2:
+		return Sliding(d[0], d[1], opts...)
+	case name == "cumulative" && len(d) == 2:
+		return Cumulative(d[0], d[1], opts...)
+	case name == "session" && len(d) == 1:
+		return Session(d[0], opts...)
+	case name == "count" && (len(n) == 1 || len(n) == 2):
+		return SlidingCount(n[0], n[len(n)-1], opts...)
+	case name == "global" && len(parts) == 1 && parts[0] == "" && opts == nil:
+		return Global()
+	case name == "days" || name == "months":
+		zones := parseAll(parts, time.LoadLocation)
+		if len(zones) == 1 && name == "days" {
+			return Days(zones[0], opts...)
+		}
+		if len(zones) == 1 {
+			return Months(zones[0], opts...)
+		}
 	}
-	return Assigner{}, fmt.Errorf("invalid window assigner %q: want tumbling(SIZE) or sliding(SIZE,SLIDE), with an optional offset=DURATION argument", text)
+	return Assigner{}
+}
+
+// parseAll returns nil unless all parts can be parsed.
+func parseAll[T any](parts []string, parse func(string) (T, error)) (values []T) {
+	for _, p := range parts {
+		v, err := parse(p)
+		if err != nil {
+			return nil
+		}
+		values = append(values, v)
+	}
+	return values
 }

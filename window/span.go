@@ -10,6 +10,9 @@ import (
 // milliseconds since the epoch.
 type Span struct{ Start, End int64 }
 
+// Forever returns the span of the global window and of count windows, which contains all times.
+func Forever() Span { return Span{math.MinInt64, math.MaxInt64} }
+
 // StartTime returns the first instant of the window, in UTC.
 func (s Span) StartTime() time.Time { return time.UnixMilli(s.Start).UTC() }
 
@@ -31,6 +34,9 @@ func (s Span) Expiry(lateness int64) int64 { return expiry(s.End, lateness) }
 
 // String formats the span in UTC.
 func (s Span) String() string {
+	if s == Forever() {
+		return "[forever)"
+	}
 	const layout = "2006-01-02T15:04:05.999Z"
 	return fmt.Sprintf("[%s,%s)", s.StartTime().Format(layout), s.EndTime().Format(layout))
 }

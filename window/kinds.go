@@ -1,0 +1,128 @@
+package window
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/internal/windowkind"
+)
+
+// Cumulative returns an assigner of growing windows. Time is divided into periods of the given
+// size. The windows of a period all start with the period, and one of them ends after each step.
+// For example, Cumulative(24*time.Hour, time.Hour) yields the total of the day so far, every hour.
+// step must be a positive whole number of milliseconds, and size a multiple of step.
+func Cumulative(size, step time.Duration, opts ...Option) Assigner {
+	return newOther(windowkind.Cumulative, opts, func(a *shape) (err error) {
+		if a.size, err = positiveMillis("window size", size); err != nil {
+			return err
+		}
+		if a.slide, err = positiveMillis("window step", step); err != nil {
+			return err
+		}
+		if a.size%a.slide != 0 {
+			return fmt.Errorf("window size %v: it must be a multiple of the step %v", size, step)
+		}
+		if a.offset <= -a.size || a.offset >= a.size {
+			return fmt.Errorf("window offset %v: it must be shorter than the size %v", duration(a.offset), size)
+		}
+		return nil
+	})
+}
+
+// Days returns an assigner of the calendar days of a time zone. A day on which the clocks change is
+// shorter or longer than 24 hours.
+func Days(zone *time.Location, opts ...Option) Assigner {
+	return newCalendar(windowkind.Days, zone, opts)
+}
+
+// Months returns an assigner of the calendar months of a time zone.
+func Months(zone *time.Location, opts ...Option) Assigner {
+	return newCalendar(windowkind.Months, zone, opts)
+}
+
+func newCalendar(kind windowkind.Kind, zone *time.Location, opts []Option) Assigner {
+	return newOther(kind, opts, func(a *shape) error {
+		if a.zone = zone; zone == nil {
+			return errors.New("the time zone of the windows is nil; use time.UTC or time.LoadLocation")
+		}
+		return nil
+	})
+}
+
+// Session returns an assigner of sessions. A record at time t opens the window [t, t+gap), and the
+// windows of a key that overlap or touch are merged. Two records that are exactly gap apart are
+// therefore in one session, and a session ends gap after its last record. gap must be a positive
+// whole number of milliseconds.
+//
+// A record is late only if it joins no session that is still kept and its own window has expired.
+func Session(gap time.Duration, opts ...Option) Assigner {
+	return newOther(windowkind.Session, opts, func(a *shape) (err error) {
+		a.spec.Gap, err = positiveMillis("session gap", gap)
+		return err
+	})
+}
+
+// SessionBy is Session with a gap for each record. T must be the type of the operator's records.
+// The function must be safe for concurrent use. Its result is truncated to milliseconds, and a gap
+// of less than a millisecond fails the job.
+func SessionBy[T any](gap func(T) time.Duration, opts ...Option) Assigner {
+	return sessionBy(gap, reflect.TypeFor[T](), opts)
+}
+
+func sessionBy(gap any, records reflect.Type, opts []Option) Assigner {
+	return newOther(windowkind.Session, opts, func(a *shape) error {
+		if reflect.ValueOf(gap).IsNil() {
+			return errors.New("the gap function of SessionBy is nil")
+		}
+		a.spec.GapOf, a.spec.Records = gap, records
+		return nil
+	})
+}
+
+// Count returns an assigner of windows of n consecutive records of a key, in order of arrival. n
+// must be positive. The records need no event time, and the span of each window is Forever. The
+// records of an incomplete window stay in state; see EmitPartialAtEnd.
+func Count(n int, opts ...Option) Assigner { return SlidingCount(n, n, opts...) }
+
+// SlidingCount is like Count, but a window ends after every slide records of a key and holds the
+// last size records, or fewer at the beginning. Both must be positive.
+func SlidingCount(size, slide int, opts ...Option) Assigner {
+	return newOther(windowkind.Count, opts, func(a *shape) error {
+		if size <= 0 {
+			return fmt.Errorf("window of %d records: the number must be positive", size)
+		}
+		if slide <= 0 {
+			return fmt.Errorf("window slide of %d records: it must be positive", slide)
+		}
+		a.spec.Length, a.spec.Step = int64(size), int64(slide)
+		return nil
+	})
+}
+
+// Global returns an assigner that puts all records of a key into one window, whose span is Forever.
+// The records need no event time. The operator needs the option stream.Trigger, and keeps the
+// contents until the trigger purges them.
+func Global() Assigner {
+	return newOther(windowkind.Global, nil, func(*shape) error { return nil })
+}
+
+// newOther returns an assigner that is neither tumbling nor sliding. set runs after the options.
+func newOther(kind windowkind.Kind, opts []Option, set func(*shape) error) Assigner {
+	a := &shape{spec: windowkind.Spec{Kind: kind}, lowest: math.MaxInt64, highest: math.MinInt64}
+	if a.err = a.apply(opts); a.err == nil {
+		a.err = set(a)
+	}
+	return Assigner{a}
+}
+
+func positiveMillis(what string, d time.Duration) (int64, error) {
+	if d <= 0 {
+		return 0, fmt.Errorf("%s %v: it must be positive", what, d)
+	}
+	return millis(what, d)
+}
+
+func duration(millis int64) time.Duration { return time.Duration(millis) * time.Millisecond }
