@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"fmt"
 	"reflect"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// AllowedLateness keeps each window of an Aggregate for d after its end. A record that is late by
+// AllowedLateness keeps each event-time window for d after its end. A record that is late by
 // less than d makes its windows fire again immediately, with the updated result. The default is 0.
 func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
@@ -36,40 +35,66 @@ func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 	return option(func(s *settings) { s.migrations = append(s.migrations, state.Migrate(convert)) })
 }
 
-// Aggregate computes an aggregate per key and event-time window. The id identifies the windows in
-// snapshots.
+// Aggregate computes an aggregate per key and window. The id identifies the windows in snapshots.
 //
-// A window fires when the watermark reaches its last millisecond. The operator then calls emit with
-// the key, the window and the result, and emits the returned record with that millisecond as its
-// event time. A window without records emits nothing. A record that is too late for all its windows
-// is dropped and counted; see AllowedLateness and LateTo. A record without an event time fails the
-// job.
+// An event-time window fires when the watermark reaches its last millisecond. The operator then
+// calls emit with the key, the window and the result, and emits the returned record with that
+// millisecond as its event time. A window without records emits nothing. A record that is too late
+// for all its windows is dropped and counted; see AllowedLateness and LateTo. A record without an
+// event time fails the job.
+//
+// Package window describes when the other windows fire; see also Trigger. The result of a
+// processing-time window has its last millisecond as its event time. The result of a count window
+// or the global window has the event time of the key's last record, if that record has one. Both
+// are raised to just after the watermark if they would be late.
 func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
-	n := &graph.Node{
-		ID: id, Kind: "aggregate", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s),
-		EventTime: graph.UsesEventTime,
-	}
-	set := applyOptions(s.stream.job, n, opts)
-	n.Options = map[string]string{"window": w.String(), "aggregate": a.Kind(), "allowed lateness": set.lateness.String()}
+	j, records := s.stream.job, reflect.TypeFor[In]()
+	d := declareWindows(j, id, "aggregate", keyedEdges(s), w, opts, records)
+	d.require(emit != nil, "emit")
 	spec := &aggregateSpec[K, In, Acc, Mid, Out]{
-		windows: w, agg: a, emit: emit, lateness: set.lateness, lateTag: set.lateTag, migrations: set.migrations,
+		windows: w, agg: a, emit: emit, lateness: d.Lateness, lateTag: d.set.lateTag, migrations: d.set.migrations,
 	}
-	j := s.stream.job
-	if emit == nil {
-		j.failf(n.Site, "operator %q: emit is nil", n.ID)
+	if d.require(a != nil, "the aggregator"); a != nil {
+		d.check(agg.Err(a))
+		d.Kind, d.Accumulator, d.Convert, d.Incremental = a.Kind(), reflect.TypeFor[Acc](), spec.convert, true
+		d.set.Options["aggregate"] = d.Kind
 	}
-	states, err := spec.declare()
-	if err != nil {
-		j.failf(n.Site, "operator %q: %w", n.ID, err)
+	d.check(state.CheckMigrations[Acc](spec.migrations...))
+	if !d.usesPanes() {
+		return from[Out](j, d.add(newWindowFactory[K](d, spec.bind), records))
 	}
+	_, states, err := spec.newPanes()
+	d.check(err)
 	f := operator.NewKeyedFactory(states, func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &aggregateOp[K, In, Acc, Mid, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec}
 	})
-	f.AcceptSide = spec.acceptSide
-	set.declareLate(j, f, reflect.TypeFor[In]())
-	n.Body = f
-	return from[Out](j, j.add(n))
+	return from[Out](j, d.add(f, records))
+}
+
+// AggregateAll is Aggregate for a stream without keys. The operator has one subtask, which receives
+// all records. For a large stream, aggregate by key first.
+func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assigner,
+	a agg.Aggregator[In, Acc, Mid], emit func(w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
+	var keyed func(NoKey, window.Span, Mid) Out
+	if emit != nil {
+		keyed = func(_ NoKey, w window.Span, result Mid) Out { return emit(w, result) }
+	}
+	out := Aggregate(windowsWithoutKey(s), id, w, a, keyed, opts...)
+	limitWindowsToOneSubtask(s.job, out.inputs[0].node)
+	return out
+}
+
+// windowsWithoutKey gives all records of a stream the same key.
+func windowsWithoutKey[T any](s Stream[T]) Keyed[NoKey, T] {
+	return Keyed[NoKey, T]{stream: s, key: func(T) NoKey { return NoKey{} }}
+}
+
+func limitWindowsToOneSubtask(j *Job, n *graph.Node) {
+	if n.Parallelism != 0 && n.Parallelism != 1 {
+		j.failf(n.Site, "operator %q: Parallelism(%d): windows without a key have one subtask; use KeyBy to distribute them", n.ID, n.Parallelism)
+	}
+	n.Parallelism = 1
 }
 
 // aggregateSpec is the declaration of an Aggregate. All subtasks share it.
@@ -83,40 +108,19 @@ type aggregateSpec[K comparable, In, Acc, Mid, Out any] struct {
 	migrations []state.Option
 }
 
-// declare validates the aggregate and returns its states.
-func (s *aggregateSpec[K, In, Acc, Mid, Out]) declare() (operator.States, error) {
-	if err := agg.Err(s.agg); err != nil {
-		return operator.States{}, err
-	}
-	if err := state.CheckMigrations[Acc](s.migrations...); err != nil {
-		return operator.States{}, err
-	}
-	_, states, err := s.newPanes()
-	return states, err
+// convert returns the conversion of stored accumulators; see pane.Config.
+func (s *aggregateSpec[K, In, Acc, Mid, Out]) convert(stored codec.Format, same bool) (int, entry.Conversion, error) {
+	return state.Accumulator(stored, same, s.agg.Init, s.migrations...)
 }
 
 // newPanes returns the store of window slices, and the states of an operator that uses it.
 func (s *aggregateSpec[K, In, Acc, Mid, Out]) newPanes() (*pane.Store[Acc], operator.States, error) {
 	p, err := pane.New(pane.Config[Acc]{
 		Name: "windows", Windows: s.windows, Lateness: s.lateness,
-		Kind: s.agg.Kind(), Init: s.agg.Init, Merge: s.agg.Merge,
-		Convert: func(stored codec.Format, same bool) (int, entry.Conversion, error) {
-			return state.Accumulator(stored, same, s.agg.Init, s.migrations...)
-		},
+		Kind: s.agg.Kind(), Init: s.agg.Init, Merge: s.agg.Merge, Convert: s.convert,
 	})
 	if err != nil {
 		return nil, operator.States{}, err
 	}
 	return p, operator.FieldStates([]*entry.Field{p.Field()}, entry.EventTime), nil
-}
-
-// acceptSide refuses tags to which nothing would ever be emitted.
-func (s *aggregateSpec[K, In, Acc, Mid, Out]) acceptSide(tag string) error {
-	switch {
-	case s.lateTag == "":
-		return fmt.Errorf("nothing is emitted to tag %q: the option LateTo is missing", tag)
-	case tag != s.lateTag:
-		return fmt.Errorf("nothing is emitted to tag %q: the tag for late records is %q", tag, s.lateTag)
-	}
-	return nil
 }

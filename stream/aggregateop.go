@@ -1,13 +1,11 @@
 package stream
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/operator"
@@ -16,8 +14,9 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// aggregateOp is the operator of Aggregate. It keeps the slices of a key's windows in the
-// key's entry, and one timer per key: for the next window to fire or slice to expire.
+// aggregateOp is the operator of Aggregate for tumbling and sliding event-time windows with the
+// default trigger. It keeps the slices of a key's windows in the key's entry, and one timer per key:
+// for the next window to fire or slice to expire.
 type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	operator.Keyed[K]
 	operator.Outputs[Out]
@@ -135,10 +134,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
 		o.drops.skipped.Add(1)
 		return nil
 	}
-	if errors.Is(err, window.ErrNoTimestamp) || ts == connector.NoTimestamp {
-		return o.Fail(fmt.Errorf("%w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)", err))
-	}
-	return o.Fail(err)
+	return o.Fail(withWindowTimeRemedy(err))
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
@@ -14,10 +15,12 @@ import (
 type windowDrops struct {
 	// late is nil if late records go to a side output with a consumer.
 	late, skipped *health.Drops
+	// lateOption is the option that sends the late records to a side output.
+	lateOption string
 }
 
 func newWindowDrops(c *stage.Context, lateConsumed bool) windowDrops {
-	d := windowDrops{skipped: health.DropsOf(c.Context, health.Skipped)}
+	d := windowDrops{skipped: health.DropsOf(c.Context, health.Skipped), lateOption: "LateTo"}
 	if !lateConsumed {
 		d.late = health.DropsOf(c.Context, health.Late)
 	}
@@ -26,7 +29,7 @@ func newWindowDrops(c *stage.Context, lateConsumed bool) windowDrops {
 
 func (d windowDrops) describeLate(key any, ts, watermark int64) {
 	d.late.SetExample(describeRecord(key, ts), fmt.Sprintf("its windows had closed at the watermark %s; "+
-		"raise the bound of the watermark strategy, use stream.AllowedLateness, or keep such records with stream.LateTo and stream.SideOutput", humanize.EventTime(watermark)))
+		"raise the bound of the watermark strategy, use stream.AllowedLateness, or keep such records with stream.%s and stream.SideOutput", humanize.EventTime(watermark), d.lateOption))
 }
 
 func (d windowDrops) describeGap(key any, ts int64) {
@@ -35,6 +38,14 @@ func (d windowDrops) describeGap(key any, ts int64) {
 
 func (d windowDrops) describeLeftOut(key any, w window.Span) {
 	d.skipped.SetExample(fmt.Sprintf("key %v in window %v", key, w), "the aggregate leaves out values that are not numbers")
+}
+
+// withWindowTimeRemedy adds the remedy to an error about a record without an event time.
+func withWindowTimeRemedy(err error) error {
+	if errors.Is(err, window.ErrNoTimestamp) {
+		return fmt.Errorf("%w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)", err)
+	}
+	return err
 }
 
 // describeRecord identifies a record by its key and its event time.
