@@ -43,6 +43,9 @@ type Node struct {
 	Stateful  bool
 	Keyed     bool
 	EventTime EventTime
+	// Asynchronous is true if the operator is a stage.Asynchronous. It heads its stage, and its
+	// operator lists are the columns of one table, which a restore must not separate.
+	Asynchronous bool
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.

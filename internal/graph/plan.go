@@ -49,7 +49,7 @@ func (s *Stage) Head() *Node { return s.Nodes[0] }
 // its parallelism.
 //
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
-// parallelism. Otherwise it is the head of a new stage.
+// parallelism, and is not asynchronous. Otherwise it is the head of a new stage.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	p := &Plan{Job: g.Job}
 	home := make(map[*Node]*Stage, len(g.Nodes))
@@ -83,7 +83,7 @@ func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 
 // chain returns the stage that n joins, or nil.
 func chain(n *Node, parallelism int, home map[*Node]*Stage) *Stage {
-	if len(n.Inputs) != 1 || n.Inputs[0].Partition != Forward {
+	if len(n.Inputs) != 1 || n.Inputs[0].Partition != Forward || n.Asynchronous {
 		return nil
 	}
 	if s := home[n.Inputs[0].From]; s.Parallelism == parallelism {

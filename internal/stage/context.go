@@ -48,6 +48,8 @@ type Context struct {
 	Alignment *alignment.Groups
 	// Batch is true if event time does not advance until the input ends.
 	Batch bool
+	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
+	Stepped bool
 	// PollLimit, if positive, limits the records of one poll of a source to fewer than a full
 	// batch.
 	PollLimit int

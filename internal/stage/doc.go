@@ -11,7 +11,8 @@
 // the Post methods, and receives snapshots and the end of the input through Host.
 //
 // Each step of a task handles the control messages, then fires due processing-time timers,
-// continues an advance of event time, or reads one element from an input or the source.
+// continues an advance of event time, or reads one element from an input or the source. If the
+// first operator is Asynchronous, the step lets it emit results before it reads.
 //
 // # Invariants
 //
@@ -21,6 +22,11 @@
 //   - Records keep their order within a channel. A Writer flushes before it forwards a
 //     watermark or a barrier.
 //   - A watermark is forwarded only after every operator has fired its timers up to it.
+//   - An Asynchronous operator holds back watermarks, the idle status and the end of the
+//     input until it has emitted the results of all earlier records. The rest of the chain
+//     and the outputs see only what it has released. Barriers are not held back.
+//   - While that operator is not ready, it receives only records that are ahead of a late
+//     barrier. The upstream sources are then not polled until it is ready again; see Gate.
 //   - At a barrier, operators only freeze their state. The host encodes and stores the
 //     parts on other goroutines, and must release them.
 //   - In exactly-once mode, a channel that has delivered a barrier is not read until all
@@ -28,6 +34,6 @@
 //   - A task outlives the end of its input, and keeps taking part in checkpoints until its
 //     context ends.
 //
-// pace.go bounds the work that is ahead of a barrier, and advance.go lets a barrier pass
-// while timers fire.
+// pace.go bounds the work that is ahead of a barrier, advance.go lets a barrier pass while
+// timers fire, and async.go lets a barrier pass while an operator is not ready.
 package stage

@@ -12,6 +12,9 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if t.done || t.stopped {
 		return noInput, nil
 	}
+	if t.Gate.isClosed() && !t.source.Pending() { // A barrier waits for the pending records.
+		return full, nil
+	}
 	st, forward, err := t.source.Poll()
 	if err != nil {
 		return worked, err
@@ -89,7 +92,7 @@ func (t *Task) pollInputs() (outcome, error) {
 func (t *Task) receive(ch int, e Element) error {
 	switch e.Kind {
 	case Data:
-		if t.advancing {
+		if t.advancing || t.async != nil { // The pace of an Asynchronous operator is that of its results.
 			t.pacer.readAhead(e.Batch.Len())
 		} else {
 			t.pacer.Handled(e.Batch.Len())
@@ -99,21 +102,25 @@ func (t *Task) receive(ch int, e Element) error {
 		return err
 	case Watermark:
 		t.combiner.Advance(ch, e.Time)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+		return t.inputTime()
 	case Idle:
 		t.combiner.SetIdle(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+		return t.inputTime()
 	case Active:
 		t.combiner.SetActive(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+		return t.inputTime()
 	case End:
 		t.ended[ch] = true
 		if t.allEnded() {
+			if t.async != nil {
+				t.async.ended = true
+				return nil
+			}
 			t.closing = true
 			return t.beginAdvance(math.MaxInt64)
 		}
 		t.combiner.Ended(ch)
-		return t.eventTime(t.combiner.Watermark(), t.combiner.Idle())
+		return t.inputTime()
 	case CheckpointBarrier:
 		v := t.align.barrier(ch, e.Barrier)
 		if v.unblock {
@@ -128,6 +135,16 @@ func (t *Task) receive(ch int, e Element) error {
 		}
 	}
 	return nil
+}
+
+// inputTime applies a change of the inputs' combined event time.
+func (t *Task) inputTime() error {
+	wm, idle := t.combiner.Watermark(), t.combiner.Idle()
+	if t.async != nil {
+		t.fence(wm, idle)
+		return nil
+	}
+	return t.eventTime(wm, idle)
 }
 
 // allEnded reports whether every input has ended.

@@ -65,10 +65,18 @@ func (t *Task) Firing() string {
 }
 
 // NextTimer returns the earliest wall-clock time, in milliseconds, at which a processing-time timer
-// may be due. Calling Work at that time makes progress.
+// or an Asynchronous operator may be due. Calling Work at that time makes progress.
 func (t *Task) NextTimer() (millis int64, ok bool) {
-	if t.outputClosed() || t.Batch {
+	if t.outputClosed() {
 		return 0, false
+	}
+	if t.async != nil {
+		if d, due := t.async.Due(); due {
+			millis, ok = t.Now()+(d+time.Millisecond-1).Milliseconds(), true
+		}
+	}
+	if t.Batch {
+		return millis, ok
 	}
 	for _, op := range t.Operators {
 		if at, has := op.NextProcessingTime(); has && (!ok || at < millis) {

@@ -40,6 +40,10 @@ type TaskConfig struct {
 	// Intake is shared with the queues of Inputs. If it is nil, the sizes of batches
 	// do not depend on time.
 	Intake *Intake
+	// Gate is the gate of the task's source. Upstream are the gates that the task closes while its
+	// Asynchronous operator works off the records that a barrier has forced in. Both may be nil.
+	Gate     *Gate
+	Upstream []*Gate
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.
@@ -69,6 +73,8 @@ type Task struct {
 	pacer    *Pacer
 	// interruptible is the first operator, or nil if it does not implement the interface.
 	interruptible Interruptible
+	// async is nil unless the first operator is Asynchronous.
+	async *asyncHead
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
 	firingSince time.Time
 
@@ -105,6 +111,12 @@ func NewTask(c TaskConfig) *Task {
 	}
 	t.heads = receivers(&c)
 	t.interruptible, _ = c.Operators[0].(Interruptible)
+	if op, ok := c.Operators[0].(Asynchronous); ok {
+		t.async = &asyncHead{Asynchronous: op}
+	}
+	if c.Gate != nil {
+		c.Gate.source.Store(c.Waker)
+	}
 	if c.Intake != nil {
 		t.pacer = &Pacer{intake: c.Intake}
 	}
@@ -173,6 +185,9 @@ func (t *Task) open() error {
 }
 
 func (t *Task) close(failed func(*Context, error)) {
+	if t.async != nil {
+		t.holdSources(false)
+	}
 	for i, op := range t.Operators {
 		if err := closeOperator(op); err != nil {
 			failed(t.Contexts[i], err)
@@ -187,6 +202,7 @@ const (
 	worked  outcome = iota
 	noInput         // nothing to read
 	full            // an output has no room
+	pending         // an Asynchronous operator needs results before the task can go on
 )
 
 func (t *Task) loop(ctx context.Context) error {
@@ -230,7 +246,7 @@ func (t *Task) loop(ctx context.Context) error {
 			continue
 		}
 		if !preparedToWait {
-			if o == noInput {
+			if o != full {
 				if err := t.flush(now); err != nil {
 					return err
 				}
@@ -259,6 +275,11 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	t.Waker.CancelWait()
 	t.last = time.Now()
 	waited := int64(t.last.Sub(now))
+	if o == pending {
+		// The calls are this task's work: it is the bottleneck, and its pace must reflect them.
+		t.Load.Busy.Add(waited)
+		return
+	}
 	if o == full {
 		t.held = true
 		t.Load.BackPressured.Add(waited)
@@ -294,6 +315,9 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	}
 	if t.source != nil {
 		d = max(t.WatermarkInterval, time.Millisecond)
+	}
+	if t.async != nil {
+		d = t.asyncSleep(d)
 	}
 	if t.Batch {
 		return d
@@ -349,6 +373,9 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 	}
 	if t.source != nil {
 		return t.pollSource(now)
+	}
+	if t.async != nil {
+		return t.stepAsync(now)
 	}
 	return t.pollInputs()
 }

@@ -27,7 +27,11 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	for i, s := range op.Subtasks {
 		lists[i] = s.Lists
 	}
-	out.Lists = rescale.Redistribute(lists, parallelism)[subtask]
+	if n.Asynchronous {
+		out.Lists = columnsFor(lists, subtask, parallelism)
+	} else {
+		out.Lists = rescale.Redistribute(lists, parallelism)[subtask]
+	}
 	if r.sourcesKnown {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
@@ -36,6 +40,22 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	out.Keyed = keyed.read
 	return out
+}
+
+// columnsFor returns a subtask's share of lists whose elements belong together by position. Each
+// list is redistributed on its own, so that lists of equal length are cut and assigned alike.
+func columnsFor(old [][]snapshot.ListState, subtask, parallelism int) (share []snapshot.ListState) {
+	if len(old) == 0 {
+		return nil
+	}
+	for _, list := range old[0] {
+		column := make([][]snapshot.ListState, len(old))
+		for i := range old {
+			column[i] = []snapshot.ListState{rescale.PartOf(old[i], list)}
+		}
+		share = append(share, rescale.Redistribute(column, parallelism)[subtask]...)
+	}
+	return share
 }
 
 // storedStateCount returns the number of keyed states that the snapshot holds for an operator,

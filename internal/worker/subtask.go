@@ -64,6 +64,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
+		Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID],
 	}
 	ops := map[*graph.Node]stage.Operator{}
 	for _, n := range s.stage.Nodes {
@@ -103,7 +104,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
-		Alignment:   &w.alignment, Pool: cfg.Pool,
+		Alignment:   &w.alignment, Pool: cfg.Pool, Stepped: cfg.Stepped,
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {

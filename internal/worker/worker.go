@@ -37,7 +37,8 @@ type Config struct {
 	Pool *memory.Pool
 	// LSM selects the lsm backend. If it is nil, all state is in memory.
 	LSM *LSMConfig
-	// Stepped makes a subtask write its snapshots on the goroutine that drives it.
+	// Stepped makes a subtask write its snapshots on the goroutine that drives it. See also
+	// stage.Context.Stepped.
 	Stepped bool
 	// OnFlush is called before dirty state is flushed to the local disk, a step that
 	// cannot report its progress, and done is called afterwards. It may be nil.
@@ -64,6 +65,7 @@ type Worker struct {
 	shared sharedFiles
 	// alignment holds the groups in which sources align their watermarks.
 	alignment alignment.Groups
+	gates     gates
 	// disk is nil if all state is in memory.
 	disk *lsm.Disk
 }
@@ -74,7 +76,7 @@ func New(c Config) (*Worker, error) {
 	if c.OnFlush == nil {
 		c.OnFlush = func() func() { return func() {} }
 	}
-	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}}
+	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}, gates: newGates(c.Plan)}
 	for _, s := range c.Plan.Stages {
 		w.stages[s.ID] = s
 		for i := range s.Parallelism {

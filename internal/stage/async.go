@@ -1,0 +1,176 @@
+package stage
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// Asynchronous is an operator whose results arrive later, from other goroutines, which then call
+// Context.Wake. It heads its stage and has one input.
+//
+// The operator only queues the records that it receives, and emits only in Emit. It must accept
+// records even if it is not ready, and must store all queued records in a snapshot.
+type Asynchronous interface {
+	// Ready reports whether the operator wants more records.
+	Ready() bool
+	// Fence queues a watermark of the input after the records received so far. A watermark that
+	// is not above the previous one has no effect.
+	Fence(wm int64)
+	// Emit emits at most limit results and returns their number. It stops after the first fence
+	// that no record precedes any more.
+	Emit(limit int) (n int, err error)
+	// Released returns the last fence that Emit has passed, or math.MinInt64. empty is true if
+	// neither a record nor a fence is queued.
+	Released() (wm int64, empty bool)
+	// Due returns the time after which Emit must be called even without a wake-up.
+	Due() (d time.Duration, ok bool)
+}
+
+// asyncHead is the input side of a task whose first operator is Asynchronous. The event time, the
+// idle status and the end of the task itself are those of the operator's output.
+type asyncHead struct {
+	Asynchronous
+	// idle and ended describe the inputs. They take effect when the operator is empty.
+	idle, ended bool
+	// holding is true while the task keeps TaskConfig.Upstream closed.
+	holding bool
+}
+
+// stepAsync emits results and reads input. It does both, so that a steady flow of results cannot
+// delay a barrier.
+func (t *Task) stepAsync(now time.Time) (outcome, error) {
+	did, err := t.emitResults()
+	if err != nil {
+		return worked, err
+	}
+	ready := t.async.Ready()
+	if ready {
+		t.holdSources(false)
+		o, err := t.pollInputs()
+		if err != nil {
+			return worked, err
+		}
+		did = did || o == worked
+	}
+	if !ready || t.anyBarrierIsLate(now) {
+		if took, err := t.readForBarrier(now); took || err != nil {
+			return worked, err
+		}
+	}
+	switch {
+	case did:
+		return worked, nil
+	case (!ready || t.async.ended) && !t.outputClosed():
+		return pending, nil
+	}
+	return noInput, nil
+}
+
+// emitResults passes on results, and then the change of event time that they have held back. It
+// reports whether it did either.
+func (t *Task) emitResults() (did bool, err error) {
+	if t.outputClosed() {
+		return false, nil
+	}
+	n, err := t.async.Emit(t.pacer.PollLimit())
+	if err != nil {
+		return true, err
+	}
+	t.pacer.Handled(n)
+	wm, empty := t.async.Released()
+	if empty && t.async.ended {
+		t.closing = true
+		return true, t.beginAdvance(math.MaxInt64)
+	}
+	idle := empty && t.async.idle
+	if wm <= t.wm && idle == t.idle {
+		return n > 0, nil
+	}
+	// The results must precede the idle status, which flushes only the writers.
+	if err := t.flushOperators(); err != nil {
+		return true, err
+	}
+	return true, t.eventTime(wm, idle)
+}
+
+// fence passes a change of the inputs' event time to the operator. The active status is forwarded
+// at once, because it must precede the next result.
+func (t *Task) fence(wm int64, idle bool) {
+	t.async.Fence(wm)
+	if t.async.idle = idle; t.idle && !idle && !t.outputClosed() {
+		t.idleNext = false
+		t.setIdle(false)
+	}
+}
+
+// readAheadLimit bounds the elements that one step of readForBarrier takes from an input. It
+// exceeds what a channel normally holds, because a chained operator can make every step slow.
+const readAheadLimit = 32
+
+// readForBarrier reads what must not wait for the operator: control elements, and the batches ahead
+// of a late barrier. It keeps any other batch for later, and reports whether it has read anything.
+//
+// Records are read ahead no sooner than during an advance. An upstream task that is firing timers
+// therefore lets the barrier pass at the same time, and does not empty its state into the queue.
+func (t *Task) readForBarrier(now time.Time) (took bool, err error) {
+	for i := range t.Inputs {
+		for n := 0; n < readAheadLimit && !t.blocked[i]; n++ {
+			e, ok := t.poll(i)
+			if !ok {
+				break
+			}
+			if e.Kind == Data {
+				if !t.barrierIsLate(i, now) {
+					t.kept[i] = keptElement{e, true}
+					break
+				}
+				t.holdSources(true)
+			}
+			if err := t.receive(i, e); err != nil {
+				return true, err
+			}
+			took = true
+		}
+	}
+	return took, nil
+}
+
+// anyBarrierIsLate reports whether an announced barrier has been incomplete for maxBarrierWait.
+func (t *Task) anyBarrierIsLate(now time.Time) bool {
+	return slices.ContainsFunc(t.expected, func(b expectedBarrier) bool {
+		return now.Sub(b.since) >= maxBarrierWait && !t.align.isResolved(b.id)
+	})
+}
+
+// holdSources closes or opens the gates of the upstream sources. Without them, each barrier would
+// move the refilled queues into an operator that may never catch up.
+func (t *Task) holdSources(hold bool) {
+	if t.async.holding == hold {
+		return
+	}
+	t.async.holding = hold
+	for _, g := range t.Upstream {
+		if hold {
+			g.close()
+		} else {
+			g.open()
+		}
+	}
+}
+
+// asyncSleep shortens a sleep of d so that it ends when the operator is due, or when a barrier
+// after a kept batch becomes late.
+func (t *Task) asyncSleep(d time.Duration) time.Duration {
+	if due, ok := t.async.Due(); ok {
+		d = min(d, due)
+	}
+	for _, b := range t.expected {
+		for i := range t.kept {
+			if t.kept[i].ok && t.align.awaits(i, b.id) {
+				d = min(d, maxBarrierWait-time.Since(b.since))
+			}
+		}
+	}
+	return max(d, 0)
+}

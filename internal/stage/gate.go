@@ -1,0 +1,25 @@
+package stage
+
+import "sync/atomic"
+
+// Gate lets downstream tasks stop the polling of one source subtask. To the source, a closed gate
+// is an output without room. The zero value is open, and a gate outlives a restart of its region.
+type Gate struct {
+	// holders is the number of tasks that keep the gate closed.
+	holders atomic.Int32
+	source  atomic.Pointer[Waker]
+}
+
+func (g *Gate) close() { g.holders.Add(1) }
+
+func (g *Gate) open() {
+	if g.holders.Add(-1) > 0 {
+		return
+	}
+	if w := g.source.Load(); w != nil {
+		w.Wake()
+	}
+}
+
+// isClosed is false for a nil gate.
+func (g *Gate) isClosed() bool { return g != nil && g.holders.Load() > 0 }
