@@ -1,0 +1,20 @@
+// Package async is the part of stream.AsyncMap that needs no type parameter: the queue of records,
+// the goroutines that call the user's function, retries and timeouts.
+//
+// A record waits until a slot is free, runs on a goroutine of its own, is resolved, and is emitted.
+// It is in the queue, and so in every snapshot, until it is emitted.
+//
+// # Invariants
+//
+//   - All methods of Queue run on the goroutine of the stage.
+//   - A record is resolved exactly once, under its lock: by its goroutine, or by the queue if the
+//     function ignores the timeout. An attempt begins under the same lock, and only before that.
+//   - The goroutine of a record makes all attempts and enforces the timeout, so back-pressure on
+//     the stage changes no outcome.
+//   - A slot is free only after the goroutine has ended. At most Config.Limit calls therefore run,
+//     even if some ignore their context.
+//   - A call that ends because the subtask ends has no outcome.
+//   - Close waits for all goroutines.
+//
+// If the host is stepped, the goroutines run one at a time on a virtual clock; see virtual.go.
+package async

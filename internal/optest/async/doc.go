@@ -1,0 +1,2 @@
+// Package async holds the tests of stream.AsyncMap.
+package async

@@ -1,0 +1,181 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/async"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/state"
+)
+
+// declareAsyncState declares the records of an AsyncMap and their event times. The lists have the
+// same length, and hold elements only during a snapshot or a restore.
+func declareAsyncState[A any](r *state.Registry, opts []state.Option) (state.OperatorList[A], state.OperatorList[int64]) {
+	return state.OperatorListIn[A](r, "records", opts...), state.OperatorListIn[int64](r, "event-times")
+}
+
+// asyncBase is the part of an asyncMapper without type parameters.
+type asyncBase struct {
+	operator.Base
+	// Queue is nil until the operator has been opened.
+	*async.Queue
+	spec     *asyncSpec
+	registry *state.Registry
+	times    state.OperatorList[int64]
+}
+
+// restoreLists fills the lists from the snapshot, if there is one.
+func (o *asyncBase) restoreLists() error {
+	r := o.Context.Restore
+	if r == nil {
+		return nil
+	}
+	o.EnterUserCode() // codecs and migrations
+	err := o.registry.RestoreLists(r.Lists)
+	o.LeaveUserCode()
+	return err
+}
+
+// restoreFence queues the watermark that the snapshot has held back. The sources may be quiet, so
+// that no other watermark would follow.
+func (o *asyncBase) restoreFence() {
+	if r := o.Context.Restore; r != nil && r.Interrupted && r.Watermark != nil && !o.Context.Batch {
+		o.Fence(*r.Watermark)
+	}
+}
+
+func (o *asyncBase) lengthError(records int) error {
+	return o.Fail(fmt.Errorf("%w: the snapshot holds %d records but %d event times; it was not written by AsyncMap", state.ErrIncompatible, records, o.times.Len()))
+}
+
+// snapshotLists encodes the lists and adds the watermark.
+func (o *asyncBase) snapshotLists() (part stage.Part, err error) {
+	o.EnterUserCode() // the codec
+	part.Lists, err = o.registry.SnapshotLists()
+	o.LeaveUserCode()
+	part.Watermark, part.Interrupted = o.StoredWatermark()
+	return part, err
+}
+
+// failureError returns the error for a failure that no side output takes.
+func (o *asyncBase) failureError(millis int64, failure async.Outcome) error {
+	remedy := "to keep the job running, send failures to a side output with stream.AsyncFailuresTo"
+	if o.spec.failures.newSide != nil {
+		remedy = fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", o.spec.failures.name)
+	}
+	if errors.Is(failure.Err, ErrAsyncTimeout) {
+		remedy = "stream.AsyncTimeout sets the timeout; " + remedy
+	}
+	return fmt.Errorf("the asynchronous function failed for %s in attempt %d of %d: %w; %s",
+		describeRecord(NoKey{}, millis), failure.Attempts, o.spec.config.Attempts, failure.Err, remedy)
+}
+
+// Close implements stage.Operator.
+func (o *asyncBase) Close() error {
+	if o.Queue != nil {
+		o.Queue.Close()
+	}
+	return nil
+}
+
+// asyncMapper is the operator of AsyncMap.
+type asyncMapper[A, B any] struct {
+	asyncBase
+	operator.Outputs[B]
+	f       func(context.Context, A) (B, error)
+	records state.OperatorList[A]
+	// failures is nil unless the side output has a consumer.
+	failures *stage.Emitter[AsyncFailure[A]]
+}
+
+// asyncRecord implements async.Record.
+type asyncRecord[A, B any] struct {
+	f      func(context.Context, A) (B, error)
+	in     A
+	out    B
+	millis int64
+}
+
+func (r *asyncRecord[A, B]) Invoke(ctx context.Context) (err error) {
+	r.out, err = r.f(ctx, r.in)
+	return err
+}
+
+func (o *asyncMapper[A, B]) Input() any { return o }
+
+func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
+	o.Context, o.registry = c, o.spec.registry.Bind(new(entry.Cursor))
+	o.Main.CountInto(&c.Metrics.RecordsOut)
+	if e, ok := o.Sides[o.spec.failures.name].(*stage.Emitter[AsyncFailure[A]]); ok && e.Connected() {
+		o.failures = e
+	}
+	o.records, o.times = declareAsyncState[A](o.registry, o.spec.stored)
+	if err := o.restoreLists(); err != nil {
+		return err
+	}
+	if o.records.Len() != o.times.Len() {
+		return o.lengthError(o.records.Len())
+	}
+	o.Queue = async.NewQueue(c, o.spec.config, o)
+	o.add(o.records.Get(), o.times.Get())
+	o.clearLists()
+	o.restoreFence()
+	return nil
+}
+
+func (o *asyncMapper[A, B]) Receive(b *stage.Rows[A]) error {
+	o.CountIn(len(b.Vals))
+	o.add(b.Vals, b.Times)
+	return nil
+}
+
+func (o *asyncMapper[A, B]) add(vals []A, times []int64) {
+	for i := range vals {
+		o.Add(&asyncRecord[A, B]{f: o.f, in: vals[i], millis: times[i]})
+	}
+}
+
+// Emit implements stage.Asynchronous.
+func (o *asyncMapper[A, B]) Emit(limit int) (int, error) {
+	n, err := o.Queue.Emit(limit)
+	if err != nil {
+		return n, o.Fail(err)
+	}
+	return n, o.Main.Err()
+}
+
+// Deliver implements async.Output.
+func (o *asyncMapper[A, B]) Deliver(record async.Record, outcome async.Outcome) {
+	if r := record.(*asyncRecord[A, B]); outcome.Err == nil {
+		o.Main.Emit(r.out, r.millis)
+	} else {
+		o.failures.Emit(AsyncFailure[A]{r.in, outcome.Err, outcome.Attempts}, r.millis)
+	}
+}
+
+// CheckFailure implements async.Output.
+func (o *asyncMapper[A, B]) CheckFailure(record async.Record, outcome async.Outcome) error {
+	if o.failures != nil {
+		return nil
+	}
+	return o.failureError(record.(*asyncRecord[A, B]).millis, outcome)
+}
+
+func (o *asyncMapper[A, B]) Snapshot(*stage.Barrier) (stage.Part, error) {
+	defer o.clearLists()
+	for _, record := range o.Records() {
+		r := record.(*asyncRecord[A, B])
+		o.records.Add(r.in)
+		o.times.Add(r.millis)
+	}
+	return o.snapshotLists()
+}
+
+func (o *asyncMapper[A, B]) clearLists() {
+	o.records.Clear()
+	o.times.Clear()
+}
