@@ -4,7 +4,8 @@
 //
 // One subtask makes calls that only wait, while the job writes checkpoints to a temporary directory.
 // The possible rate is limit/latency. The command prints the rate and its share of the possible rate
-// for ordered and for unordered results, and exits with code 1 if a share is below -min.
+// for ordered and for unordered results, and exits with code 1 if a share is below -min. The
+// reference line shows how much the machine's timers and scheduler alone lose.
 package main
 
 import (
@@ -15,6 +16,8 @@ import (
 	"log/slog"
 	"os"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -53,6 +56,8 @@ func (o options) run() error {
 		return errors.New("-latency and -duration must be positive")
 	}
 	possible := float64(o.limit) / o.latency.Seconds()
+	plain := o.plainGoroutines()
+	fmt.Printf("%-9s  %.0f calls/s, %.1f %% of the possible %.0f, with goroutines and no job\n", "reference", plain, 100*plain/possible, possible)
 	var errs []error
 	for _, mode := range []struct {
 		name string
@@ -91,6 +96,31 @@ func (o options) call(ctx context.Context, r request) (response, error) {
 	}
 }
 
+// plainGoroutines returns the rate of as many goroutines as the limit that do nothing but call.
+func (o options) plainGoroutines() float64 {
+	ctx, cancel := context.WithCancel(context.Background())
+	var calls atomic.Int64
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defer cancel()
+	for range o.limit {
+		callers.Go(func() {
+			for _, err := o.call(ctx, request{}); err == nil; _, err = o.call(ctx, request{}) {
+				calls.Add(1)
+			}
+		})
+	}
+	return o.rate(calls.Load)
+}
+
+// rate returns how fast a count grows after the warm-up, per second.
+func (o options) rate(count func() int64) float64 {
+	time.Sleep(warmUp)
+	before, begin := count(), time.Now()
+	time.Sleep(o.duration)
+	return float64(count()-before) / time.Since(begin).Seconds()
+}
+
 // measure returns the results per second that reach the sink, and the job's last status.
 func (o options) measure(opts []stream.Option) (rate float64, last embedded.Status, err error) {
 	dir, err := os.MkdirTemp("", "weir-async")
@@ -118,11 +148,8 @@ func (o options) measure(opts []stream.Option) (rate float64, last embedded.Stat
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- e.Run(ctx) }()
-	time.Sleep(warmUp)
-	before, begin := e.Status().RecordsOut, time.Now()
-	time.Sleep(o.duration)
+	rate = o.rate(func() int64 { return e.Status().RecordsOut })
 	last = e.Status()
-	rate = float64(last.RecordsOut-before) / time.Since(begin).Seconds()
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		return 0, last, fmt.Errorf("the job ended early: %w", err)
