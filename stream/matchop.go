@@ -1,0 +1,186 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/cep"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/pattern"
+)
+
+// matchOp is the operator of Match. A key has at most one timer: at its earliest waiting record or
+// deadline, or else at the end of the input if it holds matches. Each timer handles exactly its own
+// millisecond, so the results do not depend on the steps in which the watermark advances.
+type matchOp[K comparable, T, Out any] struct {
+	operator.Keyed[K]
+	operator.Outputs[Out]
+	matchHost[T]
+	spec    *matchSpec
+	emit    func(K, pattern.Match[T]) Out
+	matcher *cep.Matcher
+	// late and timedOut are nil without a consumer. drops is nil unless late is.
+	late     *stage.Emitter[T]
+	timedOut *stage.Emitter[pattern.Match[T]]
+	drops    *health.Drops
+
+	// key is that of the timer that fires, and resultTime is the earliest time of its results.
+	key        K
+	resultTime int64
+	// sent is the last watermark before the final one that the operator has passed on.
+	sent int64
+}
+
+func (o *matchOp[K, T, Out]) Input() any { return o }
+
+func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
+	r := o.spec.registry.Bind(&o.Cursor)
+	o.declare(r, o.spec)
+	if err := r.Err(); err != nil {
+		return err
+	}
+	o.steps, o.matcher = o.spec.program.Steps, cep.NewMatcher(o.spec.program, o)
+	o.Main.CountInto(&c.Metrics.RecordsOut)
+	if e, ok := o.Sides[o.spec.lateTag].(*stage.Emitter[T]); ok && e.Connected() {
+		o.late = e
+	} else {
+		o.drops = health.DropsOf(c.Context, health.Late)
+	}
+	if e, ok := o.Sides[o.spec.timeouts.tag].(*stage.Emitter[pattern.Match[T]]); ok && e.Connected() {
+		o.timedOut = e
+	}
+	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
+	o.sent = o.Watermark
+	return err
+}
+
+// ReceiveKeyed implements stage.KeyedReceiver.
+func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
+	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
+		return err
+	}
+	for i, at := range b.Times[:len(b.Vals)] {
+		o.Tick(i)
+		o.Seek(i)
+		if at == connector.NoTimestamp {
+			return o.Fail(errMatchNeedsTime)
+		}
+		if closed := max(o.Watermark, o.matchedUntil()); at <= closed {
+			o.tooLate(b.Keys[i], b.Vals[i], at, closed)
+			continue
+		}
+		if o.check(o.records.Put(o.enqueue(at), b.Vals[i])); o.err != nil {
+			return o.FailKey(o.err)
+		}
+		if next, set := o.NextTimer(entry.EventTime); !set || at < next {
+			if set {
+				o.Cursor.Timers.Delete(entry.EventTime, next)
+			}
+			o.SetTimer(entry.EventTime, at)
+		}
+	}
+	o.EndBatch()
+	return o.Main.Err()
+}
+
+var errMatchNeedsTime = errors.New("a record has no event time, which a pattern needs " +
+	"(pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)")
+
+func (o *matchOp[K, T, Out]) tooLate(key K, v T, at, closed int64) {
+	o.Context.Metrics.Late.Add(1)
+	if o.late != nil {
+		o.late.Emit(v, at)
+		return
+	}
+	if o.drops.NeedsExample() {
+		describeLateForMatch(o.drops, key, at, closed)
+	}
+	o.drops.Add(1)
+}
+
+func describeLateForMatch(d *health.Drops, key any, at, closed int64) {
+	d.SetExample(describeRecord(key, at), fmt.Sprintf("the records up to %s had been matched; "+
+		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput", humanize.EventTime(closed)))
+}
+
+// Advance implements stage.Operator.
+func (o *matchOp[K, T, Out]) Advance(wm int64, budget int) (more bool, err error) {
+	if wm < math.MaxInt64 {
+		o.sent = max(o.sent, wm)
+	}
+	return o.Keyed.Advance(wm, budget)
+}
+
+// onTimer ends the partial matches whose deadline has come, matches the records of the timer's time,
+// and sets the key's next timer.
+func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
+	m := o.matcher
+	o.key, o.resultTime = key, at
+	o.load(&m.Progress)
+	m.Expire(at)
+	for i := range o.dequeue(at) {
+		id := cep.RecordID{Time: at, Index: i}
+		if o.current = o.Record(id); o.err != nil {
+			break
+		}
+		m.Accept(id)
+		if len(m.Partials)+len(m.Held) > o.spec.limit {
+			o.check(tooManyPartialMatches(&m.Progress, o.spec.limit, at))
+		}
+	}
+	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
+		m.Expire(at)
+		o.resultTime = o.sent + 1
+		m.Finish()
+	}
+	o.store(&m.Progress, at)
+	if next, ok := o.nextTimer(m); ok {
+		o.SetTimer(entry.EventTime, next)
+	}
+	if o.err != nil {
+		return o.FailKey(o.err)
+	}
+	return nil
+}
+
+// nextTimer returns the time of the key's timer, given its progress in m.
+func (s *matchState) nextTimer(m *cep.Matcher) (at int64, ok bool) {
+	at, ok = s.nextTime()
+	if deadline, has := m.Deadline(); has && (!ok || deadline < at) {
+		return deadline, true
+	}
+	if !ok && len(m.Held) > 0 {
+		return math.MaxInt64, true
+	}
+	return at, ok
+}
+
+func tooManyPartialMatches(p *cep.Progress, limit int, at int64) error {
+	return fmt.Errorf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s: "+
+		"end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches",
+		len(p.Partials), len(p.Held), limit, humanize.EventTime(at), humanize.EventTime(p.Partials[0].First.Time))
+}
+
+// Matched implements cep.Host.
+func (o *matchOp[K, T, Out]) Matched(c cep.Chain) {
+	if m, ok := o.read(c); ok {
+		at := max(o.resultTime, m.Records[len(m.Records)-1].Time.UnixMilli())
+		o.Main.Emit(o.emit(o.key, m), at)
+	}
+}
+
+// TimedOut implements cep.Host.
+func (o *matchOp[K, T, Out]) TimedOut(c cep.Chain) {
+	if o.timedOut == nil {
+		return
+	}
+	if m, ok := o.read(c); ok {
+		o.timedOut.Emit(m, o.resultTime)
+	}
+}
