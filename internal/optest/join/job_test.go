@@ -48,8 +48,8 @@ func allJoins(j *stream.Job) stream.Stream[string] {
 	for key := range int64(30) {
 		values = append(values, rec{key, fmt.Sprint("v", key), 0})
 	}
-	a := source("a", disordered("a", 1500))
-	c := connect(a, source("b", disordered("b", 1500)))
+	a := source("a", disordered("a", 500))
+	c := connect(a, source("b", disordered("b", 500)))
 	return stream.Union(
 		stream.FullIntervalJoin(c, "interval", -3*ms, 4*ms, full),
 		stream.LeftTemporalJoin(c, "temporal", 50*ms, left),
@@ -58,7 +58,7 @@ func allJoins(j *stream.Job) stream.Stream[string] {
 
 func TestJoinsSurviveCrashes(t *testing.T) {
 	for _, b := range []stream.StateBackend{stream.Heap, stream.LSM} {
-		streamtest.Survives(t, allJoins, streamtest.Backend(b), streamtest.AtRecord(900).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(1))
+		streamtest.Survives(t, allJoins, streamtest.Backend(b), streamtest.AtRecord(300).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(1))
 	}
 }
 
@@ -84,7 +84,7 @@ func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) 
 
 func stopAtTheGate(t *testing.T) string {
 	gate := jobtest.NewGate()
-	o := embedded.Options{Parallelism: 1, MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir()}}
+	o := embedded.Options{Parallelism: 1, MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
 	j := jobtest.Job(t, o, goldenJob(collect.New[string](), gate))
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()

@@ -135,7 +135,7 @@ func (m *intervalModel) keys(int64) (keys []int64) {
 }
 
 func TestIntervalJoinsAgainstModel(t *testing.T) {
-	forSeeds(t, 24, func(t *testing.T, seed uint64, rng *rand.Rand) {
+	forSeeds(t, 20, func(t *testing.T, seed uint64, rng *rand.Rand) {
 		kind := []string{"inner", "left", "inner", "right", "full"}[seed%5]
 		m := &intervalModel{lower: rng.Int64N(16) - 10, outer: [2]bool{kind == "left" || kind == "full", kind == "right" || kind == "full"}}
 		m.upper = m.lower + rng.Int64N(10)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -106,11 +107,15 @@ func expectError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-// buildError returns the error of a job with a join.
-func buildError(join joiner) error {
+// build builds a job with a join.
+func build(join joiner) (*graph.Graph, error) {
 	j := stream.NewJob("test")
 	stream.Print(join(connect(stream.FromSlice(j, "a", []rec{}), stream.FromSlice(j, "b", []rec{}))), "out")
-	_, err := j.Build()
+	return j.Build()
+}
+
+func buildError(join joiner) error {
+	_, err := build(join)
 	return err
 }
 
