@@ -227,8 +227,10 @@ func (c *core) evictAll() {
 	c.stopDeltas()
 	c.cache.batch += batchStep // the last batch is over
 	for g := range c.tables {
-		if used := c.tables[g].used; used > 0 {
-			c.evict(g, used)
+		// Evicting a displaced entry adds a timer reference. If that happened after every step of an
+		// advance, the advance might never end.
+		if t := &c.tables[g]; t.used > 0 && t.displaced == 0 {
+			c.evict(g, t.used)
 		}
 	}
 	c.commitEvictions()
