@@ -182,14 +182,14 @@ func TestCheckpointsPassAFullQueueWithoutGrowingIt(t *testing.T) {
 			r := start(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
 				stream.To(stream.AsyncMap(shape(j, 1e12), "lookup", until(nil), stream.AsyncLimit(5), longTimeout), "out", collect.New[int64]())
 			})
-			var queued []int64
+			var read []int64
 			for range 12 {
-				elapse(t, time.Second)
 				r.checkpoint()
-				queued = append(queued, r.operator("lookup").RecordsIn)
+				elapse(t, time.Second)
+				read = append(read, r.Status().RecordsIn)
 			}
-			if queued[11] != queued[3] {
-				t.Errorf("the queues keep growing: %v", queued)
+			if read[11] != read[1] {
+				t.Errorf("the sources keep reading: %v", read)
 			}
 			r.cancel()
 			r.promptly("canceling", func() error { <-r.done; return nil })
