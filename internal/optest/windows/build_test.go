@@ -1,0 +1,68 @@
+package windows
+
+import (
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+func buildError(op operator, w window.Assigner, opts ...stream.Option) error {
+	j := stream.NewJob("test")
+	stream.To(op(stream.FromSlice(j, "in", []rec{{}}), "windows", w, opts...), "out", connector.Discard[string]())
+	_, err := j.Build()
+	return err
+}
+
+func TestInvalidDeclarations(t *testing.T) {
+	second, processing := window.Tumbling(time.Second), window.Tumbling(time.Second, window.ProcessingTime())
+	for _, c := range []struct {
+		w    window.Assigner
+		opt  stream.Option
+		want string
+	}{
+		{window.Assigner{}, stream.Trigger(window.CountTrigger(1)), "no window is given"},
+		{window.Session(0), nil, "session gap 0s: it must be positive"},
+		{window.SessionBy(func(int) time.Duration { return ms }), nil, "takes a int, but the records have the type windows.rec"},
+		{window.Global(), nil, "would never fire"},
+		{window.Count(2), stream.Trigger(window.CountTrigger(1)), "count windows take no trigger"},
+		{second, stream.Trigger(nil), "the trigger is nil"},
+		{second, stream.Trigger(window.Purging(nil)), "Purging is nil"},
+		{second, stream.Trigger(window.Purging(window.CountTrigger(0))), "CountTrigger(0)"},
+		{second, stream.Trigger(window.EarlyEventTime(0)), "trigger interval 0s"},
+		{window.Session(ms), stream.AllowedLateness(-ms), "allowed lateness -1ms"},
+		{processing, stream.AllowedLateness(ms), "AllowedLateness is an option of event-time windows"},
+	} {
+		opts := []stream.Option{stream.Named("windows")}
+		if c.opt != nil {
+			opts = append(opts, c.opt)
+		}
+		for _, o := range operators {
+			expectError(t, buildError(o.op, c.w, opts...), "rig_test.go:", `operator "windows"`, c.want)
+		}
+	}
+	expectError(t, buildError(apply, processing, stream.LateTo(lateTag)), "needs event-time windows")
+	expectError(t, buildError(coGroup, second, stream.LateTo(lateTag)), "use LateFirstTo and LateSecondTo")
+	expectError(t, buildError(apply, second, stream.MigrateAccumulator(bitsOfList)), "use MigrateRecords")
+	expectError(t, buildError(func(in stream.Stream[rec], id string, w window.Assigner, _ ...stream.Option) stream.Stream[string] {
+		return stream.Apply[string, rec, string](stream.KeyBy(in, keyOf), id, w, nil)
+	}, second), "the function is nil")
+}
+
+func TestGapOfARecordMustBePositive(t *testing.T) {
+	h := newRig(t, aggregateFixed, window.SessionBy(gapOf))
+	expectError(t, h.Try(func() { h.push(1, 1) }), "key k", "returns 0s")
+}
+
+// bitsOfList converts the accumulator of idList to that of idSet.
+func bitsOfList(list []byte) (bits idBits, err error) {
+	ids, _ := idList{}.Result(&list)
+	for _, id := range ids {
+		if err := (idSet{}).Add(&bits, rec{ID: id}); err != nil {
+			return bits, err
+		}
+	}
+	return bits, nil
+}

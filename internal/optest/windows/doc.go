@@ -1,0 +1,2 @@
+// Package windows tests the window operators of package stream.
+package windows
