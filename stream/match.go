@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/internal/cep"
+	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/pattern"
@@ -40,7 +41,7 @@ func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern
 	if emit == nil {
 		j.failf(n.Site, "operator %q: emit is nil", n.ID)
 	}
-	new(matchHost[T]).declare(spec.registry, spec)
+	new(matchHost[T]).declare(spec.registry, new(entry.Cursor), spec)
 	f := operator.NewKeyedFactory(operator.RegistryStates(spec.registry), func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &matchOp[K, T, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec, emit: emit}
 	})

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/cep"
+	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/timeline"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 )
@@ -12,36 +14,45 @@ import (
 // evaluates the conditions. With the methods of matchOp that emit results, it implements cep.Host.
 type matchHost[T any] struct {
 	matchState
-	records state.Map[cep.RecordID, T]
-	steps   []cep.Step
+	// A record waits for the watermark in waiting, and moves to captured if a step captures it.
+	waiting  *timeline.Records[T]
+	captured state.Map[cep.RecordID, T]
+	steps    []cep.Step
 	// current is the record that is being matched.
-	current T
+	current *T
 }
 
-func (h *matchHost[T]) declare(r *state.Registry, spec *matchSpec) {
+func (h *matchHost[T]) declare(r *state.Registry, cursor *entry.Cursor, spec *matchSpec) {
 	h.matchState.declare(r, spec.pattern)
-	h.records = state.MapIn[cep.RecordID, T](r, "records", spec.records...)
+	h.waiting = timeline.Declare[T](r, cursor, timeline.Config{Name: "waiting records"}, spec.records...)
+	h.captured = state.MapIn[cep.RecordID, T](r, "captured records", spec.records...)
 }
 
-// Record reads a stored record. pattern.Captures calls it.
+// Record reads a captured record. pattern.Captures calls it.
 func (h *matchHost[T]) Record(id cep.RecordID) T {
-	v, found, err := h.records.Get(id)
+	v, found, err := h.captured.Get(id)
 	h.require(found, err)
 	return v
 }
 
-// AddUses implements cep.Host.
-func (h *matchHost[T]) AddUses(id cep.RecordID, n int32) {
-	if !h.addUses(id, n) {
-		h.check(h.records.Remove(id))
+// KeepRecord implements cep.Host.
+func (h *matchHost[T]) KeepRecord(id cep.RecordID, captures int32) {
+	h.check(h.captured.Put(id, *h.current))
+	h.check(h.uses.Put(id, captures))
+}
+
+// ReleaseRecord implements cep.Host.
+func (h *matchHost[T]) ReleaseRecord(id cep.RecordID) {
+	if !h.removeUse(id) {
+		h.check(h.captured.Remove(id))
 	}
 }
 
 // Is implements cep.Host.
-func (h *matchHost[T]) Is(step int) bool { return h.steps[step].Is.(func(T) bool)(h.current) }
+func (h *matchHost[T]) Is(step int) bool { return h.steps[step].Is.(func(T) bool)(*h.current) }
 
 // Until implements cep.Host.
-func (h *matchHost[T]) Until(step int) bool { return h.steps[step].Until.(func(T) bool)(h.current) }
+func (h *matchHost[T]) Until(step int) bool { return h.steps[step].Until.(func(T) bool)(*h.current) }
 
 // Where implements cep.Host.
 func (h *matchHost[T]) Where(step int, earlier cep.Chain) bool {
@@ -59,7 +70,7 @@ func (h *matchHost[T]) UntilWhere(step int, earlier cep.Chain) bool {
 }
 
 func (h *matchHost[T]) test(condition any, earlier cep.Chain) bool {
-	return h.err == nil && condition.(func(T, pattern.Captures[T]) bool)(h.current, pattern.Captures[T](earlier))
+	return h.err == nil && condition.(func(T, pattern.Captures[T]) bool)(*h.current, pattern.Captures[T](earlier))
 }
 
 // read returns the records of a chain. ok is false if any state has failed.

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/humanize"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/timeline"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -41,7 +42,7 @@ func (o *matchOp[K, T, Out]) Input() any { return o }
 
 func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
 	r := o.spec.registry.Bind(&o.Cursor)
-	o.declare(r, o.spec)
+	o.declare(r, &o.Cursor, o.spec)
 	if err := r.Err(); err != nil {
 		return err
 	}
@@ -75,7 +76,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 			o.tooLate(b.Keys[i], b.Vals[i], at, closed)
 			continue
 		}
-		if o.check(o.records.Put(o.enqueue(at), b.Vals[i])); o.err != nil {
+		if o.check(o.waiting.Add(at, 0, &b.Vals[i])); o.err != nil {
 			return o.FailKey(o.err)
 		}
 		if next, set := o.NextTimer(entry.EventTime); !set || at < next {
@@ -124,15 +125,17 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 	o.key, o.resultTime = key, at
 	o.load(&m.Progress)
 	m.Expire(at)
-	for i := range o.dequeue(at) {
-		id := cep.RecordID{Time: at, Index: i}
-		if o.current = o.Record(id); o.err != nil {
+	waiting := o.waiting.Line
+	for id, it := (cep.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
+		var err error
+		o.current, err = o.waiting.Get(it)
+		if o.check(err); o.err != nil {
 			break
 		}
 		m.Accept(id)
-		if len(m.Partials)+len(m.Held) > o.spec.limit {
-			o.check(tooManyPartialMatches(&m.Progress, o.spec.limit, at))
-		}
+		waiting.RemoveFirst()
+		id.Index++
+		o.check(checkMatchLimits(&m.Progress, o.spec.limit, id))
 	}
 	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
 		m.Expire(at)
@@ -140,7 +143,7 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 		m.Finish()
 	}
 	o.store(&m.Progress, at)
-	if next, ok := o.nextTimer(m); ok {
+	if next, ok := nextMatchTimer(m, waiting); ok {
 		o.SetTimer(entry.EventTime, next)
 	}
 	if o.err != nil {
@@ -149,9 +152,11 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 	return nil
 }
 
-// nextTimer returns the time of the key's timer, given its progress in m.
-func (s *matchState) nextTimer(m *cep.Matcher) (at int64, ok bool) {
-	at, ok = s.nextTime()
+// nextMatchTimer returns the time of a key's timer, given its progress in m and its waiting records.
+func nextMatchTimer(m *cep.Matcher, waiting *timeline.Timeline) (at int64, ok bool) {
+	if first := waiting.First(); first != nil {
+		at, ok = first.Time, true
+	}
 	if deadline, has := m.Deadline(); has && (!ok || deadline < at) {
 		return deadline, true
 	}
@@ -161,10 +166,18 @@ func (s *matchState) nextTimer(m *cep.Matcher) (at int64, ok bool) {
 	return at, ok
 }
 
-func tooManyPartialMatches(p *cep.Progress, limit int, at int64) error {
+// checkMatchLimits returns an error if a key has too many partial matches, or if the id of its next
+// record would not fit a cep.CaptureID.
+func checkMatchLimits(p *cep.Progress, limit int, next cep.RecordID) error {
+	if next.Index > math.MaxInt32 {
+		return fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(next.Time))
+	}
+	if len(p.Partials)+len(p.Held) <= limit {
+		return nil
+	}
 	return fmt.Errorf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s: "+
 		"end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches",
-		len(p.Partials), len(p.Held), limit, humanize.EventTime(at), humanize.EventTime(p.Partials[0].First.Time))
+		len(p.Partials), len(p.Held), limit, humanize.EventTime(next.Time), humanize.EventTime(p.Partials[0].First.Time))
 }
 
 // Matched implements cep.Host.

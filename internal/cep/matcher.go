@@ -19,8 +19,10 @@ type Host interface {
 	Capture(id CaptureID) Capture
 	SetCapture(id CaptureID, c Capture)
 	RemoveCapture(id CaptureID)
-	// AddUses adds n to the number of a record's captures, and removes the record if that is then 0.
-	AddUses(id RecordID, n int32)
+	// KeepRecord stores the current record, which has a positive number of captures. ReleaseRecord is
+	// called when one of them is removed, and removes the record with the last.
+	KeepRecord(id RecordID, captures int32)
+	ReleaseRecord(id RecordID)
 
 	// Matched and TimedOut receive the results. The chain is valid only during the call.
 	Matched(c Chain)
@@ -113,7 +115,9 @@ func (m *Matcher) Accept(id RecordID) {
 	m.spare = old
 	start := Partial{First: id, Waiting: m.program.first, Step: -1}
 	m.offer(&start, m.program.first, Chain{matcher: m}, true)
-	m.host.AddUses(id, m.captures)
+	if m.captures > 0 {
+		m.host.KeepRecord(id, m.captures)
+	}
 	m.emitHeld()
 }
 
@@ -237,7 +241,7 @@ func (m *Matcher) addReferences(id CaptureID, n int64) {
 			return
 		}
 		m.host.RemoveCapture(id)
-		m.host.AddUses(id.Record(), -1)
+		m.host.ReleaseRecord(id.Record())
 		if c.Position == 0 {
 			return
 		}
