@@ -1,0 +1,2 @@
+// Package patterns tests stream.Match and package pattern.
+package patterns
