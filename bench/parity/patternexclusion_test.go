@@ -1,0 +1,130 @@
+package parity
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/cep/ceptest"
+)
+
+// exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
+// or Flink's output contradicts the pattern. docs/patterns.md has an example of each reason. The model
+// in internal/optest/patterns checks these patterns too.
+func exclusion(p ceptest.Pattern) string {
+	for i, s := range p.Steps {
+		if s.Negated() {
+			continue
+		}
+		negated := p.Steps[i+1:]
+		if n := slices.IndexFunc(negated, func(s ceptest.Step) bool { return !s.Negated() }); n >= 0 {
+			negated = negated[:n]
+		}
+		if why := excludedStep(s, negated, p.Steps[i+1+len(negated):]); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// excludedStep is exclusion for a step, the negated steps that follow it, and the steps after those.
+func excludedStep(s ceptest.Step, negated, rest []ceptest.Step) string {
+	notNext, notFollowedBy := 0, 0
+	for _, n := range negated {
+		if n.Link == "NotNext" {
+			notNext++
+		} else {
+			notFollowedBy++
+		}
+	}
+	optional := 0
+	for optional < len(rest) && rest[optional].Optional {
+		optional++
+	}
+	reachable := rest[:min(optional+1, len(rest))]
+	greedy := s.Greedy && s.Varies()
+	switch {
+	case s.Until != 0 && s.Max != 0:
+		return "Flink refuses Until on a bounded repetition"
+	case s.Greedy && len(negated) == 0 && optional > 0:
+		return "Flink refuses an optional step after a greedy step"
+	case notNext > 0 && len(rest) > 0 && optional == len(rest):
+		return "before optional steps only, Flink applies NotNext to the captured record instead of the next"
+	case notFollowedBy > 0 && len(rest) == 0 && s.Varies():
+		return "a match that ends with NotFollowedBy times out in Flink unless some record follows the repetition"
+	case notFollowedBy > 0 && len(negated) > 1 && s.Min > 0, notFollowedBy > 1 && len(rest) == 0:
+		return "Flink ignores some of several negated steps"
+	case notFollowedBy > 0 && (isRelaxedRange(s) || slices.ContainsFunc(reachable, isRelaxedRange) || optional > 1):
+		return "an ignored record changes where NotFollowedBy applies in Flink"
+	case greedy && len(rest) > 0 && (notNext > 0 || optional > 0):
+		return "an ignored record ends the effect of Greedy in Flink, or the match is lost"
+	case notFollowedBy > 0 && optional > 0 && rest[0].Greedy && rest[0].Varies():
+		return "after NotFollowedBy, Greedy has no effect in Flink while the optional step is empty"
+	case greedy && s.Until != 0 && len(rest) > 0 && rest[0].Link != "Next":
+		return "after an ignored record, Until does not end the effect of Greedy in Flink"
+	}
+	return ""
+}
+
+func isRelaxedRange(s ceptest.Step) bool { return s.Min < s.Max && s.Inner != "Consecutive" }
+
+// step returns a step that accepts the records of one letter.
+func step(link, letter string, refine ceptest.Step) ceptest.Step {
+	refine.Link, refine.Name, refine.Is = link, letter, 1<<strings.Index(letters, letter)
+	return refine
+}
+
+const letters = "abcx"
+
+// defects holds the examples of docs/patterns.md, with the matches of both engines. The ids of the
+// records count from 1.
+var defects = func() []defect {
+	type s = ceptest.Step
+	a, notB, thenC := step("Begin", "a", s{}), step("NotFollowedBy", "b", s{}), step("FollowedBy", "c", s{})
+	return []defect{
+		{[]s{a, step("NotNext", "b", s{}), step("FollowedBy", "c", s{Optional: true})}, "abax", "a1, a3", "a3"},
+		{[]s{step("Begin", "a", s{Min: 1}), notB}, "a", "", "a1"},
+		{[]s{a, notB, step("NotFollowedBy", "c", s{})}, "ab", "a1", ""},
+		{[]s{step("Begin", "a", s{Min: 1, Max: 2}), notB, thenC}, "axbac", "a1 a4 c5, a4 c5", "a4 c5"},
+		{[]s{step("Begin", "a", s{Min: 1, Greedy: true}), step("NotNext", "b", s{}), thenC}, "axac", "a1 a3 c4, a1 c4, a3 c4", "a1 a3 c4, a3 c4"},
+		{[]s{step("Begin", "a", s{Min: 1, Greedy: true, Until: notB.Is}), thenC}, "axbac", "a4 c5", "a1 c5, a4 c5"},
+		{[]s{a, notB, step("FollowedBy", "c", s{Min: 1, Optional: true, Greedy: true}), {Link: "Next", Name: "d", Is: thenC.Is}}, "ac", "a1 d2", ""},
+	}
+}()
+
+type defect struct {
+	steps              []ceptest.Step
+	input, flink, weir string
+}
+
+// defectCase checks that the reasons for the exclusions still hold.
+func defectCase(_ *rand.Rand, i int) testCase {
+	d := defects[i%len(defects)]
+	p := ceptest.Pattern{Steps: d.steps, Within: 10}
+	var actions []action
+	for i, letter := range d.input {
+		actions = append(actions, action{Time: int64(i + 1), Record: &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}})
+	}
+	actions = append(actions, action{Time: 100})
+	return testCase{Operator: "pattern", Spec: p, Actions: actions, compare: func(t *testing.T, flink []output) (_, _ []output) {
+		if exclusion(p) == "" {
+			t.Error("the pattern is not excluded")
+		}
+		if weir, flink := matchTexts(runPattern(t, p, actions)), matchTexts(flink); weir != d.weir || flink != d.flink {
+			t.Errorf("%v on %s: Weir gives %q and Flink %q, want %q and %q", p.Build(), d.input, weir, flink, d.weir, d.flink)
+		}
+		return nil, nil
+	}}
+}
+
+func matchTexts(outputs []output) string {
+	var texts []string
+	for _, o := range outputs {
+		if o.Channel == "main" {
+			texts = append(texts, o.Text)
+		}
+	}
+	slices.Sort(texts)
+	return strings.Join(texts, ", ")
+}
