@@ -69,14 +69,14 @@ func (c *call) resolve(err error) bool {
 	return true
 }
 
-// ended is the report of a goroutine that has ended.
+// ended is the report of a call that has ended.
 type ended struct {
 	call *call
 	// crash describes a panic or a call of runtime.Goexit, also one after the timeout.
 	crash error
 }
 
-// run is the goroutine of a record. ctx ends at the timeout, or with the subtask.
+// run resolves a record on its goroutine. ctx ends at the timeout, or with the subtask.
 func (q *Queue) run(ctx context.Context, c *call) {
 	report := ended{call: c, crash: errGoexit}
 	defer func() {

@@ -11,7 +11,7 @@
 //     function ignores the timeout. An attempt begins under the same lock, and only before that.
 //   - The goroutine of a record makes all attempts and enforces the timeout, so back-pressure on
 //     the stage changes no outcome.
-//   - A slot is free only after the goroutine has ended. At most Config.Limit calls therefore run,
+//   - A slot is free only after the function has returned. At most Config.Limit calls therefore run,
 //     even if some ignore their context.
 //   - A call that ends because the subtask ends has no outcome.
 //   - Close waits for all goroutines.

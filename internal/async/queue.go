@@ -83,9 +83,10 @@ func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64,
 	}
 	q.ctx, q.cancel = context.WithCancel(c.Context)
-	q.clock = realTime{time.Now()}
 	if c.Stepped {
 		q.clock = newVirtualTime(c.Now)
+	} else {
+		q.clock = realTime{time.Now(), make(chan func())}
 	}
 	q.monitor = newMonitor(q.ctx, c, q.clock.now)
 	return q
@@ -200,7 +201,7 @@ func (q *Queue) start() (n int, err error) {
 	return n, nil
 }
 
-// report is the last action of a record's goroutine.
+// report is the last action of run.
 func (q *Queue) report(e ended) {
 	q.mu.Lock()
 	q.reports = append(q.reports, e)
@@ -208,7 +209,7 @@ func (q *Queue) report(e ended) {
 	q.wake()
 }
 
-// takeReports frees the slots of the goroutines that have ended, and returns their reports, which
+// takeReports frees the slots of the calls that have ended, and returns their reports, which
 // are valid until the next call.
 func (q *Queue) takeReports() []ended {
 	q.mu.Lock()
@@ -218,7 +219,7 @@ func (q *Queue) takeReports() []ended {
 	return q.spare
 }
 
-// collect handles the goroutines that have ended, and the calls that ignore their timeout.
+// collect handles the calls that have ended, and the calls that ignore their timeout.
 func (q *Queue) collect(reports []ended) error {
 	defer clear(reports)
 	for _, e := range reports {
@@ -304,7 +305,8 @@ func (q *Queue) release() bool {
 	return true
 }
 
-// Close cancels the calls and waits until they have returned. It logs a wait that takes long.
+// Close cancels the calls and waits until they have returned. It logs a wait that takes long. Call
+// it once.
 func (q *Queue) Close() {
 	q.cancel()
 	q.clock.stop()

@@ -22,20 +22,34 @@ type scheduler interface {
 	stop()
 }
 
-// realTime is the scheduler of a running job. Its goroutines need no help.
-type realTime struct{ origin time.Time }
+// realTime is the scheduler of a running job. It reuses its goroutines, because a new goroutine
+// would grow its stack again in every call.
+type realTime struct {
+	origin time.Time
+	// idle has no buffer, so a send succeeds only if a goroutine is waiting for work.
+	idle chan func()
+}
 
 func (r realTime) now() time.Duration        { return time.Since(r.origin) }
 func (realTime) resume() error               { return nil }
 func (realTime) next() (time.Duration, bool) { return 0, false }
-func (realTime) stop()                       {}
+func (r realTime) stop()                     { close(r.idle) }
 
-func (realTime) start(ctx context.Context, group *sync.WaitGroup, timeout time.Duration, run func(context.Context)) error {
+func (r realTime) start(ctx context.Context, group *sync.WaitGroup, timeout time.Duration, run func(context.Context)) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	group.Go(func() {
+	first := func() {
 		defer cancel()
 		run(ctx)
-	})
+	}
+	select {
+	case r.idle <- first:
+	default:
+		group.Go(func() {
+			for work := first; work != nil; work = <-r.idle {
+				work()
+			}
+		})
+	}
 	return nil
 }
 
