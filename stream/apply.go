@@ -23,14 +23,14 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 	j, in := s.stream.job, reflect.TypeFor[In]()
 	d := declareWindows(j, id, "apply", keyedEdges(s), w, opts, in)
 	d.require(f != nil, "the function")
-	d.holdRecords(reflect.TypeFor[windowing.Range]())
+	d.holdRecords(reflect.TypeFor[windowing.Run]())
 	stored := d.set.recordOptions(in)
 	bind := func(h *windowHost, r *state.Registry) {
 		out := newWindowResults[Out](h)
 		records := windowing.NewRecords[In](r, "records", h.engine.Table, 0, stored)
 		input := newWindowInput[K](h, records.Add)
 		h.inputs = []windowReceiver{input}
-		h.contents = bufferedWindows{windowing.Buffers{records.Buffer()}, &out.at, func(w window.Span, i, j int) error {
+		h.contents = bufferedWindows{windowing.Buffers{records.Buffer}, &out.at, func(w window.Span, i, j int) error {
 			all, err := records.Get(i, j)
 			if err != nil {
 				return err

@@ -47,7 +47,7 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 	job, typeA, typeB := c.first.stream.job, reflect.TypeFor[A](), reflect.TypeFor[B]()
 	d := declareWindows(job, id, kind, twoInputs(keyedEdges(c.first), keyedEdges(c.second)), w, opts, typeA, typeB)
 	d.require(f != nil, "the function")
-	d.holdRecords(reflect.TypeFor[windowing.Ranges]())
+	d.holdRecords(reflect.TypeFor[windowing.Runs]())
 	storedA, storedB := d.set.recordOptions(typeA), d.set.recordOptions(typeB)
 	bind := func(h *windowHost, r *state.Registry) {
 		out := newWindowResults[Out](h)
@@ -56,8 +56,8 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 		input := newWindowInput[K](h, first.Add)
 		h.inputs = append(h.inputs, input)
 		h.inputs = append(h.inputs, newWindowInput[K](h, second.Add))
-		h.contents = bufferedWindows{windowing.Buffers{first.Buffer(), second.Buffer()}, &out.at, func(w window.Span, i, j int) error {
-			if inner && (first.Count(i, j) == 0 || second.Count(i, j) == 0) {
+		h.contents = bufferedWindows{windowing.Buffers{first.Buffer, second.Buffer}, &out.at, func(w window.Span, i, j int) error {
+			if inner && (first.Buffer.Count(i, j) == 0 || second.Buffer.Count(i, j) == 0) {
 				return nil
 			}
 			as, err := first.Get(i, j)

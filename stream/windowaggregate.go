@@ -110,7 +110,7 @@ func (a *windowAggregate[K, In, Acc, Mid, Out]) Merge(row int) error {
 }
 
 // Release implements windowing.Contents.
-func (a *windowAggregate[K, In, Acc, Mid, Out]) Release(int, int) error { return nil }
+func (a *windowAggregate[K, In, Acc, Mid, Out]) Release(int, int) {}
 
 // Emit implements windowing.Contents.
 func (a *windowAggregate[K, In, Acc, Mid, Out]) Emit(w window.Span, i, j int, at int64) error {

@@ -89,10 +89,10 @@ func (s *windowSpec) usesPanes() bool {
 	return s.valid && s.Trigger == nil && s.Windows.Spec().Kind == windowkind.Periodic && s.Windows.Spec().EventTime()
 }
 
-// holdRecords declares that the windows hold all their records. ranges is the type that locates
+// holdRecords declares that the windows hold all their records. runs is the type that locates
 // them.
-func (s *windowSpec) holdRecords(ranges reflect.Type) {
-	s.Kind, s.Accumulator = "records", ranges
+func (s *windowSpec) holdRecords(runs reflect.Type) {
+	s.Kind, s.Accumulator = "records", runs
 	if len(s.set.migrations) > 0 {
 		s.check(fmt.Errorf("MigrateAccumulator is an option of Aggregate; this %s stores records, so use MigrateRecords", s.set.Kind))
 	}

@@ -14,12 +14,12 @@ import (
 
 // Contents gives a meaning to the accumulators of a Table. Its arguments are indexes of rows.
 type Contents interface {
-	// Init makes a zero accumulator empty. id differs from the ids of the key's other rows.
+	// Init makes a zero accumulator empty. The ids of a key's rows ascend.
 	Init(row int, id int64)
 	// Merge merges the next row into a row. The engine then removes the next row without Release.
 	Merge(row int) error
 	// Release frees what the rows from i to j-1 hold outside the table.
-	Release(i, j int) error
+	Release(i, j int)
 	// Emit emits the result of a window that consists of the rows from i to j-1, with an event time.
 	Emit(w window.Span, i, j int, at int64) error
 }
@@ -256,8 +256,8 @@ func (e *Engine) setOpen(row int, open bool) {
 	}
 }
 
-// insert adds an empty row. Its id is its last millisecond, which is in no other row if rows are
-// merged, and is the last millisecond of no other row if they are not.
+// insert adds an empty row. Its id is its last millisecond. Rows that grow or merge never overlap
+// and keep containing their ids, so the ids ascend.
 func (e *Engine) insert(row int, w window.Span) {
 	e.Table.insert(row, w)
 	e.contents.Init(row, w.End-1)
@@ -279,9 +279,7 @@ func (e *Engine) drop(i, j int) error {
 	if i == j {
 		return nil
 	}
-	if err := e.contents.Release(i, j); err != nil {
-		return err
-	}
+	e.contents.Release(i, j)
 	if e.Table.remove(i, j); e.keepsLatest && e.Table.len() == 0 {
 		return e.latest.Clear()
 	}

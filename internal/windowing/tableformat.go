@@ -46,17 +46,19 @@ func newTable(cur *entry.Cursor, acc reflect.Type) (*Table, error) {
 	return t, nil
 }
 
+// rowsIn returns the memory of the rows of an entry, read through a view.
+func (t *Table) rowsIn(p unsafe.Pointer, v memory.View) []byte {
+	h := t.head(p)
+	if h.block == 0 {
+		return t.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
+	}
+	return v.Bytes(h.block, int(h.first+h.count)*int(t.rowSize))[int(h.first)*int(t.rowSize):]
+}
+
 // appendField implements entry.Field.Append.
 func (t *Table) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	h := t.head(p)
-	var rows []byte
-	if h.block == 0 {
-		rows = t.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
-	} else {
-		rows = v.Bytes(h.block, int(h.first+h.count)*int(t.rowSize))[int(h.first)*int(t.rowSize):]
-	}
-	dst = binary.AppendUvarint(dst, uint64(h.count))
-	for ; len(rows) > 0; rows = rows[t.rowSize:] {
+	dst = binary.AppendUvarint(dst, uint64(t.head(p).count))
+	for rows := t.rowsIn(p, v); len(rows) > 0; rows = rows[t.rowSize:] {
 		w, acc := (*window.Span)(unsafe.Pointer(&rows[0])), unsafe.Pointer(&rows[spanSize])
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.Start))
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.End))

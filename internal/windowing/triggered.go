@@ -260,9 +260,7 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error
 		}
 	}
 	if action&window.Purge != 0 {
-		if err := g.contents.Release(row, row+1); err != nil {
-			return err
-		}
+		g.contents.Release(row, row+1)
 		s.Records = 0
 		g.Table.reset(row)
 		g.contents.Init(row, w.End-1)

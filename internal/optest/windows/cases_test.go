@@ -313,7 +313,7 @@ func TestApplyKeepsTheOrderOfRecords(t *testing.T) {
 		}, opts...)
 	}
 	h := newRig(t, inOrder, window.Session(5*ms))
-	for _, at := range []int64{10, 9, 8, 0, 18, 4, 14} { // The shorter session is first the earlier one, then the later one.
+	for _, at := range []int64{10, 9, 8, 0, 18, 4, 14} {
 		h.push(at, at)
 	}
 	h.watermark(30)

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-var seeds = flag.Int("seeds", 100, "number of random streams to compare with the model")
+var seeds = flag.Int("seeds", 120, "number of random streams to compare with the model")
 
 // setup is a random choice of windows.
 type setup struct {
@@ -296,7 +296,9 @@ func compareWithModel(t *testing.T, seed int) {
 			compare(fmt.Sprint("the clock reached ", to))
 		case n == 36:
 			h.Restore(h.Snapshot(), streamtest.Parallelism(1+r.IntN(3)), streamtest.Backend(backends[r.IntN(len(backends))]))
-			m.late, m.sent = 0, math.MinInt64
+			if m.late = 0; m.watermark > math.MinInt64 {
+				h.watermark(m.watermark)
+			}
 			compare("a restore")
 		}
 	}

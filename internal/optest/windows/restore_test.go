@@ -162,9 +162,9 @@ func expectEntries(t *testing.T, path string) {
 	check(t, err)
 	for _, c := range []struct{ operator, state, want string }{
 		{"sessions", "windows", "[{Start 0} {End 5}]=[{Bits [2 0 0 0]} {N 1}];[{Start 8} {End 13}]=[{Bits [4 0 0 0]} {N 1}];"},
-		{"count", "windows", "[{Start 0} {End 2}]=[{Window 0} {From 0} {To 2}];"},
+		{"count", "windows", "[{Start 0} {End 2}]=[{ID 0} {Records 2}];"},
 		{"count", "latest", "<nil>=8;"},
-		{"triggered", "second", "[{Window 19} {Index 0}]=[{Key k} {ID 1} {Gap 0}];"},
+		{"triggered", "second", "[{Run 19} {Index 0}]=[{Key k} {ID 1} {Gap 0}];"},
 		{"triggered", "triggers", "[{Start 0} {End 20}]=[{EventTimer 9223372036854775807} {ProcessingTimer 9223372036854775807} {Records 2} {Unfired 2} {State [2 0]}];"},
 	} {
 		got := ""

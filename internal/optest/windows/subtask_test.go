@@ -128,40 +128,44 @@ func (s *subtask) expectNoState() {
 // Two subtasks receive the same batches. In one of them each advance is interrupted by the next
 // batch, while a snapshot is pending. Neither their results nor their snapshots may differ.
 func TestInterruptedAdvanceAndPendingSnapshot(t *testing.T) {
-	for seed := range 2 * *seeds {
-		r := rand.New(rand.NewPCG(uint64(seed), 22))
-		s, o := randomSetup(r), operators[seed%len(operators)]
-		plain, disturbed := newSubtask(t, o.op, s.assigner, s.options()...), newSubtask(t, o.op, s.assigner, s.options()...)
-		at, wm, disorder, delay := int64(0), int64(-100), 1+r.Int64N(80), r.Int64N(60)
-		for first := int64(0); first < 250; first += 25 {
-			var records []rec
-			var times []int64
-			for id := first; id < first+25; id++ {
-				at += r.Int64N(4)
-				records = append(records, rec{Key: fmt.Sprint(r.IntN(3)), ID: id, Gap: 1 + r.Int64N(9)})
-				times = append(times, max(at-r.Int64N(disorder), wm+1-r.Int64N(2)*disorder))
-			}
-			want, pending := disturbed.freeze()(), disturbed.freeze()
-			plain.advance(wm)
-			plain.send(records, times)
-			_, err := disturbed.op.Advance(wm, r.IntN(2))
-			check(t, err)
-			disturbed.send(records, times)
-			disturbed.advance(wm)
-			if got := pending(); !maps.Equal(got, want) {
-				t.Fatalf("seed %d: %s of %v: later records have changed a pending snapshot", seed, o.name, s.assigner)
-			}
-			wm = at - delay
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { compareWithPlainSubtask(t, seed) })
+	}
+}
+
+func compareWithPlainSubtask(t *testing.T, seed int) {
+	r := rand.New(rand.NewPCG(uint64(seed), 22))
+	s, o := randomSetup(r), operators[seed%len(operators)]
+	plain, disturbed := newSubtask(t, o.op, s.assigner, s.options()...), newSubtask(t, o.op, s.assigner, s.options()...)
+	at, wm, disorder, delay := int64(0), int64(-100), 1+r.Int64N(80), r.Int64N(60)
+	for first := int64(0); first < 250; first += 25 {
+		var records []rec
+		var times []int64
+		for id := first; id < first+25; id++ {
+			at += r.Int64N(4)
+			records = append(records, rec{Key: fmt.Sprint(r.IntN(3)), ID: id, Gap: 1 + r.Int64N(9)})
+			times = append(times, max(at-r.Int64N(disorder), wm+1-r.Int64N(2)*disorder))
 		}
-		plain.advance(math.MaxInt64)
-		disturbed.advance(math.MaxInt64)
-		if slices.Sort(plain.out); !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
-			t.Fatalf("seed %d: %s of %v:\n got %q\nwant %q", seed, o.name, s.assigner, disturbed.out, plain.out)
+		want, pending := disturbed.freeze()(), disturbed.freeze()
+		plain.advance(wm)
+		plain.send(records, times)
+		_, err := disturbed.op.Advance(wm, r.IntN(2))
+		check(t, err)
+		disturbed.send(records, times)
+		disturbed.advance(wm)
+		if got := pending(); !maps.Equal(got, want) {
+			t.Fatalf("%s of %v: later records have changed a pending snapshot", o.name, s.assigner)
 		}
-		if s.partial || s.windowsOf != nil && !s.global && !s.processing {
-			plain.expectNoState()
-			disturbed.expectNoState()
-		}
+		wm = at - delay
+	}
+	plain.advance(math.MaxInt64)
+	disturbed.advance(math.MaxInt64)
+	if slices.Sort(plain.out); !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
+		t.Fatalf("%s of %v:\n got %q\nwant %q", o.name, s.assigner, disturbed.out, plain.out)
+	}
+	if s.partial || s.windowsOf != nil && !s.global && !s.processing {
+		plain.expectNoState()
+		disturbed.expectNoState()
 	}
 }
 

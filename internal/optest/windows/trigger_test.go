@@ -130,3 +130,25 @@ func TestEarlyResultsByTheWallClock(t *testing.T) {
 	h.End()
 	h.Expect("k[0,3600000)[1]", "k[0,3600000)[1 2]", "k[0,3600000)[1 2 3]")
 }
+
+// untilLogout is the trigger of docs/windows.md. The id 0 is a logout.
+type untilLogout struct{ window.Trigger }
+
+func (t untilLogout) OnRecord(c *window.TriggerContext) (window.Action, error) {
+	if r, ok := window.RecordOf[rec](c); ok && r.ID == 0 {
+		return window.FireAndPurge, nil
+	}
+	return t.Trigger.OnRecord(c)
+}
+
+func (untilLogout) Kind() string { return "until-logout" }
+
+func TestTriggerThatEmbedsAnother(t *testing.T) {
+	h := newRig(t, apply, window.Session(5*ms), stream.Trigger(untilLogout{window.EventTimeTrigger()}))
+	h.push(1, 0)
+	h.push(0, 2)
+	h.Expect("k[0,7)[0 1]")
+	h.push(2, 4)
+	h.End()
+	h.Expect("k[0,9)[2]")
+}
