@@ -37,7 +37,7 @@ func (s *aggregateSpec[K, In, Acc, Mid, Out]) bind(h *windowHost, _ *state.Regis
 	h.contents, h.inputs = a, []windowReceiver{a}
 }
 
-func (a *windowAggregate[K, In, Acc, Mid, Out]) open(c *stage.Context) { a.in.open(c) }
+func (a *windowAggregate[K, In, Acc, Mid, Out]) Open(c *stage.Context) { a.in.Open(c) }
 
 // ReceiveKeyed implements stage.KeyedReceiver.
 func (a *windowAggregate[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {

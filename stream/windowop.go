@@ -53,7 +53,7 @@ func newWindowOutputs[Out any](h *windowHost) *stage.Emitter[Out] {
 }
 
 // windowReceiver is a stage.KeyedReceiver without its types.
-type windowReceiver interface{ open(c *stage.Context) }
+type windowReceiver interface{ Open(c *stage.Context) }
 
 // windowOp is the operator of all windows that aggregateOp does not run.
 type windowOp[K comparable] struct {
@@ -84,7 +84,7 @@ func (o *windowOp[K]) Open(c *stage.Context) error {
 	h.engine.Bind(o, h.contents, &o.Watermark)
 	h.main.CountInto(&c.Metrics.RecordsOut)
 	for _, in := range h.inputs {
-		in.open(c)
+		in.Open(c)
 	}
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: h.states, OnTimer: o.onTimer, Windowed: true})
 }
@@ -169,7 +169,7 @@ func newWindowInput[K comparable, In any](h *windowHost, store func(row int, v I
 	return in
 }
 
-func (in *windowInput[K, In]) open(c *stage.Context) {
+func (in *windowInput[K, In]) Open(c *stage.Context) {
 	in.drops = newWindowDrops(c, in.late != nil && in.late.Connected())
 	if len(in.op.host.inputs) == 2 {
 		in.drops.lateOption = lateInputOptions[in.index]

@@ -81,7 +81,8 @@ func (c *Config) triggerDetail() string {
 	return triggerPrefix + c.Trigger.Kind()
 }
 
-var errChanged = errors.New("the windows and the trigger of an operator cannot change, except for the gap of sessions")
+const errChanged entry.Refusal = "the windows and the trigger of an operator cannot change, except for the gap of sessions; " +
+	"restore with the old declaration, or give the operator another id"
 
 // conversion implements entry.Field.Convert.
 func (e *Engine) conversion(stored snapshot.State) (entry.Conversion, error) {
