@@ -1,0 +1,30 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+)
+
+func TestSessionsArePrintedAsJSONLines(t *testing.T) {
+	want := []string{
+		`{"user":"ann","start":"2026-03-01T12:00:00Z","end":"2026-03-01T13:00:30Z","clicks":3}`,
+		`{"user":"ann","start":"2026-03-01T14:00:00Z","end":"2026-03-01T14:30:00Z","clicks":1}`,
+		`{"user":"ben","start":"2026-03-01T12:10:00Z","end":"2026-03-01T12:40:00Z","clicks":1}`,
+		`{"user":"ben","start":"2026-03-01T12:40:00.001Z","end":"2026-03-01T13:10:00.001Z","clicks":1}`,
+		`{"user":"eve","start":"2026-03-01T12:31:30Z","end":"2026-03-01T13:01:30Z","clicks":1}`,
+	}
+	for _, mode := range []stream.RuntimeMode{stream.Streaming, stream.Batch} {
+		o := options{input: "testdata/clicks.jsonl"}
+		var out strings.Builder
+		jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
+		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", mode, got, want)
+		}
+	}
+}
