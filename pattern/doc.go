@@ -13,6 +13,5 @@
 // Every record can begin a match, and a record can be part of several matches. A skip strategy, such
 // as [Pattern.SkipPastLast], removes matches that overlap.
 //
-// A condition must be deterministic and safe for concurrent use, and must not modify its record. How
-// often it is called for a record is not defined.
+// A condition must be deterministic and safe for concurrent use, and must not modify its record.
 package pattern
