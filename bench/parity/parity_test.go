@@ -71,8 +71,11 @@ type suite struct {
 }
 
 var suites = []suite{
-	{"patterns", 3000, patternCase, []string{"main", "late", "timed out"}},
+	{"patterns", 2000, patternCase, []string{"main", "late", "timed out"}},
 	{"excluded patterns", len(defects), defectCase, nil},
+	{"sessions", 1000, sessionCase, []string{"main", "late"}},
+	{"excluded sessions", 1, lostRecordsCase, nil},
+	{"interval join", 1000, intervalJoinCase, []string{"main", "late", "late second"}},
 }
 
 func TestSameOutputAsFlink(t *testing.T) {

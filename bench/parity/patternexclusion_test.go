@@ -111,14 +111,14 @@ func defectCase(_ *rand.Rand, i int) testCase {
 		if exclusion(p) == "" {
 			t.Error("the pattern is not excluded")
 		}
-		if weir, flink := matchTexts(runPattern(t, p, actions)), matchTexts(flink); weir != d.weir || flink != d.flink {
+		if weir, flink := mainTexts(runPattern(t, p, actions)), mainTexts(flink); weir != d.weir || flink != d.flink {
 			t.Errorf("%v on %s: Weir gives %q and Flink %q, want %q and %q", p.Build(), d.input, weir, flink, d.weir, d.flink)
 		}
 		return nil, nil
 	}}
 }
 
-func matchTexts(outputs []output) string {
+func mainTexts(outputs []output) string {
 	var texts []string
 	for _, o := range outputs {
 		if o.Channel == "main" {
