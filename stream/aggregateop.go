@@ -39,6 +39,11 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	// onTime is empty, or a slice whose records are not too late and make no window fire again at
 	// the watermark of the current batch.
 	onTime window.Span
+	// reopens is true if a slice may have fired all its windows at a higher watermark than the
+	// present one, which a restore has lowered. Every record must then schedule its slice. onTimeDue
+	// is the result of due for onTime.
+	reopens   bool
+	onTimeDue int64
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Input() any { return o }
@@ -50,6 +55,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
+	o.reopens = c.Restore != nil && o.lateness > 0
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if s, ok := o.Sides[o.spec.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])
@@ -75,6 +81,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 			if acc := inline.Find(o.Cursor.P, o.onTime.Start); acc != nil {
 				if err := o.spec.agg.Add((*Acc)(acc), vals[i]); err != nil {
 					return o.FailKey(err)
+				}
+				if o.reopens {
+					o.fireBy(o.onTimeDue)
 				}
 				continue
 			}
@@ -106,13 +115,15 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 		return o.FailKey(err)
 	}
 	o.panes.Keep()
-	if o.panes.Len() != had {
+	if o.panes.Len() != had || o.reopens {
 		o.schedule(start)
 	}
 	if o.lateness > 0 && o.Watermark >= start {
 		return o.refire(key, ts)
 	}
-	o.onTime = slice
+	if o.onTime = slice; o.reopens {
+		o.onTimeDue, _ = o.due(start)
+	}
 	return nil
 }
 
@@ -148,13 +159,16 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
 	}
 }
 
-// schedule sets the key's timer for a new slice. If the key has an earlier timer, that timer
+// schedule sets the key's timer for a slice. If the key has an earlier timer, that timer
 // schedules the slice when it fires.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
-	at, ok := o.due(start)
-	if !ok {
-		return
+	if at, ok := o.due(start); ok {
+		o.fireBy(at)
 	}
+}
+
+// fireBy makes sure that the key has a timer at or before at.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) fireBy(at int64) {
 	if next, set := o.NextTimer(entry.EventTime); !set || at < next {
 		o.SetTimer(entry.EventTime, at)
 	}

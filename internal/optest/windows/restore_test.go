@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -127,7 +128,12 @@ func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) 
 
 func stopAtGate(t *testing.T) string {
 	gate := jobtest.NewGate()
-	j := jobtest.Job(t, embedded.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir()}}, goldenJob(collect.New[string](), gate))
+	return saveAtGate(t, gate, goldenJob(collect.New[string](), gate))
+}
+
+// saveAtGate runs a job until its source reaches the gate, and stops it with a savepoint.
+func saveAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) string {
+	j := jobtest.Job(t, embedded.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir()}}, build)
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
 	<-gate.Reached()
@@ -175,5 +181,29 @@ func expectEntries(t *testing.T, path string) {
 		if got != c.want {
 			t.Errorf("%s/%s holds %s, want %s", c.operator, c.state, got, c.want)
 		}
+	}
+}
+
+// A new source lifts the stored watermark, so its records are on time for windows that have fired.
+func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
+	record := func(key string, id int64) jobtest.Item[rec] { return jobtest.R(rec{Key: key, ID: id}, 1) }
+	for _, w := range []window.Assigner{window.Tumbling(5 * ms), window.Session(4 * ms)} {
+		eachOperator(t, func(t *testing.T, op operator) {
+			out, gate := collect.New[string](), jobtest.NewGate()
+			job := func(source string, items ...jobtest.Item[rec]) func(*stream.Job) {
+				return func(j *stream.Job) {
+					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(time.Second)), "out", out)
+				}
+			}
+			path := saveAtGate(t, gate, job("old", record("a", 1), record("b", 2), jobtest.WM[rec](10), jobtest.Hold[rec](gate)))
+			if got := out.Values(); len(got) != 2 {
+				t.Fatalf("before the restore: got %q, want two results", got)
+			}
+			jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}, job("new", record("a", 3), record("b", 4)))
+			got := slices.Sorted(slices.Values(out.Values()[2:]))
+			if len(got) != 2 || !strings.HasSuffix(got[0], "[1 3]") || !strings.HasSuffix(got[1], "[2 4]") {
+				t.Errorf("%v: got %q, want the updated results of both keys", w, got)
+			}
+		})
 	}
 }
