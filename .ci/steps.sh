@@ -38,13 +38,14 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,file,filesink,funcsink,hybrid,kafka,ratelimit,splitreader,twophase,writeahead}
-  ./internal/{checkpoint,exchange,master,memory,rest/server,stage,storage,worker}
+  ./internal/{checkpoint,exchange,master,memory,optest/async,rest/server,stage,storage,worker}
   ./runner/...
 )
 backend_packages=(./internal/backend/{heap,lsm})
 
 step_race() {
   go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
+  go test -race -run 'Fed|Feed|Source' ./streamtest # Its other tests use a single goroutine.
   # Most tests of the backends use a single goroutine.
   go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedFlush|InTheBackground' "${backend_packages[@]}"
 }
@@ -129,6 +130,10 @@ step_examples() {
   "$bin/ownmeters" run --checkpoint-dir "$work/ownmeters"
   "$bin/orderprices" run --checkpoint-dir "$work/orderprices"
   "$bin/logfiles" run
+  "$bin/sessions" run --input examples/sessions/testdata/clicks.jsonl
+  "$bin/orderpayments" run
+  "$bin/cardtesting" run
+  "$bin/enrich" run
   "$bin/bootstrap" seed examples/bootstrap/testdata/balances.csv "$work/accounts"
   "$bin/bootstrap" run -s "$work/accounts" --checkpoint-dir "$work/bootstrap"
   "$bin/bootstrap" repair "$work/accounts" "$work/repaired"
@@ -191,6 +196,12 @@ step_interop() {
   scripts/python.sh install
   run_without_skips "$work/interop.log" env WEIR_PYTHON="$PWD/scripts/python.sh" go test -count=1 -v -run ^TestInterop "${packages[@]}"
   grep -e '^--- PASS' "$work/interop.log" || fail "no test compared Weir with another library"
+}
+
+step_flink_parity() {
+  need java default-jdk-headless javac default-jdk-headless mvn maven
+  WEIR_FLINK_PARITY=1 go -C bench test -count=1 -timeout 20m ./parity
+  HEAP=-Xmx1g go -C bench run ./nexmark -compare -events 300000 # The rates of so few events mean nothing.
 }
 
 # Suites that the steps share.
