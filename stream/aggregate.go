@@ -20,17 +20,18 @@ func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
 }
 
-// LateTo sends the records that are too late for all their windows to a side output instead of
-// dropping them; read it with SideOutput. The metric of late records still counts them.
+// LateTo sends late records to a side output instead of dropping them; read it with SideOutput. It
+// is an option of windows, of Match and of Dedupe in event time. A record is late for windows if it
+// is too late for all of them. The metric of late records still counts such records.
 func LateTo[In any](tag Tag[In]) Option {
 	return option(func(s *settings) {
 		s.lateTag, s.lateType, s.lateSide = tag.name, reflect.TypeFor[In](), operator.NewSide[In]
 	})
 }
 
-// MigrateAccumulator lets an Aggregate restore accumulators that were stored with another type or
-// by another aggregator. convert turns a stored accumulator into one of the current type. The rules
-// of state.Migrate apply.
+// MigrateAccumulator lets an Aggregate, AggregateAll or RunningAggregate restore accumulators that
+// were stored with another type or by another aggregator. convert turns a stored accumulator into
+// one of the current type. The rules of state.Migrate apply.
 func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 	return option(func(s *settings) { s.migrations = append(s.migrations, state.Migrate(convert)) })
 }

@@ -1,10 +1,17 @@
 // Package stream is the API in which a job is written: sources, transformations, keyed
-// state, event-time windows and sinks.
+// state, windows, joins and sinks.
 //
-// A job begins with [From] and ends with [To]. Between them are stateless transformations
-// ([Map], [Filter], [FlatMap], [Union]) and, after [KeyBy], operators with state: [Process]
-// for a function with state and timers, [CoProcess] for such a function on two streams, and
-// [Aggregate] for windows. Every transformation is a function that takes the stream first.
+// A job begins with [From] and ends with [To]. Every transformation between them is a
+// function that takes the stream first. Most operators with state need [KeyBy] before them,
+// and those with two inputs need [Connect].
+//
+//   - Without state: [Map], [Filter], [FlatMap], [Union].
+//   - Calls to a service: [AsyncMap].
+//   - Running results: [Reduce], [RunningAggregate], [RunningTop], [Dedupe].
+//   - Windows: [Aggregate], [Apply], [AggregateAll], [ApplyAll].
+//   - Joins: [IntervalJoin], [TemporalJoin], [LatestJoin], [WindowJoin], [CoGroup].
+//   - Sequences of records: [Match].
+//   - Functions with their own state and timers: [Process], [CoProcess].
 //
 // # Building and running
 //

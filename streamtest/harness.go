@@ -193,8 +193,8 @@ func (h *Harness[In, Out]) Late() int64 {
 }
 
 // Counter returns the value of a named counter, summed over all operators and subtasks, since the
-// harness started or was last restored. It returns 0 for an unknown name. The engine's own counters
-// are processingTimersDropped, recordsInNoWindow and valuesLeftOut.
+// harness started or was last restored. It returns 0 for an unknown name. It also reads the
+// counters of the built-in operators, such as processingTimersDropped and duplicatesDropped.
 func (h *Harness[In, Out]) Counter(name string) (sum int64) {
 	h.core.t.Helper()
 	return h.core.sum(func(s embedded.Subtask) (n int64) {
