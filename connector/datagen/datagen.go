@@ -14,8 +14,9 @@ import (
 // Sequence is a source whose record i is gen(i). Each split stores its next index, so a restore
 // resumes at exactly the right record. It implements [connector.Source].
 type Sequence[T any] struct {
-	n       int64
-	gen     func(i int64) T
+	n int64
+	// fill computes the records from the index first on, step apart.
+	fill    func(records []T, first, step int64)
 	options options
 }
 
@@ -65,12 +66,28 @@ func Interleaved() Option { return func(o *options) { o.interleave = true } }
 // gen must depend only on i. Several subtasks call it concurrently, and it is called again for the
 // same i after a failure.
 func Source[T any](n int64, gen func(i int64) T, opts ...Option) *Sequence[T] {
-	s := &Sequence[T]{n: n, gen: gen}
+	s := Batches(n, func(records []T, i, step int64) {
+		for j := range records {
+			records[j] = gen(i)
+			i += step
+		}
+	}, opts...)
+	if gen == nil {
+		s.options.err = fmt.Errorf("datagen: the generator function passed to Source is nil")
+	}
+	return s
+}
+
+// Batches is like [Source], but fill computes many records in place, which is faster for large
+// records. It must set records[j] to the record with the index first + j*step. The slice holds
+// earlier records, so fill must overwrite every field, and must not keep the slice.
+func Batches[T any](n int64, fill func(records []T, first, step int64), opts ...Option) *Sequence[T] {
+	s := &Sequence[T]{n: n, fill: fill}
 	for _, opt := range opts {
 		opt(&s.options)
 	}
-	if gen == nil {
-		s.options.err = fmt.Errorf("datagen: the generator function passed to Source is nil")
+	if fill == nil {
+		s.options.err = fmt.Errorf("datagen: the function passed to Batches is nil")
 	}
 	return s
 }
@@ -106,7 +123,7 @@ func (s *Sequence[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T
 	if s.options.err != nil {
 		return nil, s.options.err
 	}
-	r := &reader[T]{ctx: ctx, gen: s.gen, millis: s.options.millis, slice: -1}
+	r := &reader[T]{ctx: ctx, gen: s.fill, millis: s.options.millis, slice: -1}
 	if s.options.single {
 		r.slice = s.n
 	}

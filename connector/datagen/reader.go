@@ -9,7 +9,7 @@ import (
 // reader generates the records of its splits round-robin, one batch of one split per poll.
 type reader[T any] struct {
 	ctx    connector.ReaderContext
-	gen    func(int64) T
+	gen    func(records []T, first, step int64)
 	millis func(int64) int64
 	limit  *limiter
 	splits []activeSplit
@@ -100,18 +100,13 @@ func (r *reader[T]) fill(out *connector.Output[T], i, step int64, k int) {
 	out.Times = slices.Grow(out.Times, k)
 	times := out.Times[len(out.Times) : len(out.Times)+k]
 
-	gen := r.gen
-	at := i
-	for j := range vals {
-		vals[j] = gen(at)
-		at += step
-	}
+	r.gen(vals, i, step)
 	if r.millis == nil {
 		for j := range times {
 			times[j] = connector.NoTimestamp
 		}
 	} else {
-		at = i
+		at := i
 		for j := range times {
 			times[j] = r.millis(at)
 			at += step

@@ -1,9 +1,6 @@
 package nexmark
 
-import (
-	"math/bits"
-	"strconv"
-)
+import "slices"
 
 const (
 	firstPerson, firstAuction, firstCategory = 1000, 1000, 10
@@ -32,7 +29,9 @@ type Generator struct {
 	start   int64
 	letters string // random letters
 	words   string // random letters and spaces
-	origins origins
+	// spaces has a bit for each space in words. Unlike words, it fits in the CPU cache.
+	spaces  [textSize / 8]byte
+	origins []origin
 	prices  priceTable
 }
 
@@ -54,6 +53,7 @@ func New(c Config) (*Generator, error) {
 	for i := range words {
 		if words[i] = byte('a' + r.below(26)); r.below(13) == 0 {
 			words[i] = ' '
+			g.spaces[i/8] |= 1 << (i % 8)
 		}
 	}
 	g.letters, g.words = string(letters), string(words)
@@ -86,82 +86,121 @@ type place struct {
 }
 
 // Event returns the i-th event. Indices start at 0.
-func (g *Generator) Event(i int64) (e Event) {
-	id := g.number(i)
-	r := random(g.c.Seed, uint64(id)+1)
-	persons, auctions := int64(g.c.Persons), int64(g.c.Auctions)
-	round := id / g.total
-	rem := id - round*g.total
-	at := place{
-		id: id, millis: g.millis(id),
-		lastPerson:  round*persons + min(rem, persons-1),
-		lastAuction: round*auctions + max(-1, min(rem-persons, auctions-1)),
-	}
-	switch {
-	case rem < persons:
-		e.Kind, e.Person = PersonEvent, g.person(at, &r)
-	case rem < persons+auctions:
-		e.Kind, e.Auction = AuctionEvent, g.auction(at, &r)
-	default:
-		e.Kind = BidEvent
-		g.bid(&e.Bid, at, &r)
-	}
-	return e
+func (g *Generator) Event(i int64) Event {
+	var e [1]Event
+	g.fill(e[:], i, 1)
+	return e[0]
 }
 
-// anyPerson picks an active person, or a person who is about to register.
-func (g *Generator) anyPerson(at place, r *rng) int64 {
+// chunk is the number of events that fill computes together.
+const chunk = 64
+
+// unfinishedBid is a bid without its origin and its price. The first is a likely cache miss and the
+// second a long chain of dependent instructions. In a loop of their own, those of several bids overlap.
+type unfinishedBid struct {
+	event, origin int32
+	price         uint64 // a random number
+}
+
+// fill sets the events to those from the index i on, step apart.
+func (g *Generator) fill(events []Event, i, step int64) {
+	var unfinished [chunk]unfinishedBid
+	for part := range slices.Chunk(events, chunk) {
+		for _, u := range g.begin(part, i, step, unfinished[:0]) {
+			b, from := &part[u.event].Bid, &g.origins[u.origin]
+			b.Channel, b.URL, b.Price = from.channel, from.url, g.prices.price(unit(u.price))
+		}
+		i += chunk * step
+	}
+}
+
+// begin is fill without the parts of bids that it appends to unfinished.
+func (g *Generator) begin(events []Event, i, step int64, unfinished []unfinishedBid) []unfinishedBid {
+	persons, auctions := int64(g.c.Persons), int64(g.c.Auctions)
+	for j := range events {
+		e, id := &events[j], g.number(i+int64(j)*step)
+		r := random(g.c.Seed, uint64(id)+1)
+		round := id / g.total
+		rem := id - round*g.total
+		at := place{
+			id: id, millis: g.millis(id),
+			lastPerson:  round*persons + min(rem, persons-1),
+			lastAuction: round*auctions + max(-1, min(rem-persons, auctions-1)),
+		}
+		switch {
+		case rem < persons:
+			*e = Event{Kind: PersonEvent, Person: g.person(at, r)}
+		case rem < persons+auctions:
+			*e = Event{Kind: AuctionEvent, Auction: g.auction(at, r)}
+		default:
+			e.Kind, e.Person, e.Auction = BidEvent, nil, nil
+			origin, price := g.bid(&e.Bid, at, r)
+			unfinished = append(unfinished, unfinishedBid{int32(j), int32(origin), price})
+		}
+	}
+	return unfinished
+}
+
+// anyPerson maps a random number to an active person, or a person who is about to register.
+func (g *Generator) anyPerson(at place, random uint64) int64 {
 	people := at.lastPerson + 1
 	active := min(people, int64(g.c.ActivePeople))
-	return people - active + r.below(active+lead)
+	return people - active + scale(random, active+lead)
 }
 
-func (g *Generator) anyAuction(at place, r *rng) int64 {
+func (g *Generator) anyAuction(at place, random uint64) int64 {
 	first := max(at.lastAuction-int64(g.c.InFlight), 0)
-	return first + r.below(at.lastAuction-first+1+lead)
+	return first + scale(random, at.lastAuction-first+1+lead)
 }
 
-func (g *Generator) person(at place, r *rng) *Person {
+func (g *Generator) person(at place, numbers rng) *Person {
+	r := &numbers
 	p := &Person{
 		ID:   firstPerson + at.lastPerson,
 		Name: pick(firstNames, r) + " " + pick(lastNames, r), EmailAddress: g.text(7, r) + "@" + g.text(5, r) + ".com",
 		CreditCard: creditCard(r),
 		City:       pick(cities, r), State: pick(states, r), DateTime: at.millis,
 	}
-	p.Extra = g.extra(8+len(p.Name)+len(p.EmailAddress)+len(p.CreditCard)+len(p.City)+len(p.State), g.c.PersonBytes, r)
+	p.Extra = g.extra(8+len(p.Name)+len(p.EmailAddress)+len(p.CreditCard)+len(p.City)+len(p.State), g.c.PersonBytes, numbers)
 	return p
 }
 
-func (g *Generator) auction(at place, r *rng) *Auction {
+func (g *Generator) auction(at place, numbers rng) *Auction {
+	r := &numbers
 	seller := at.lastPerson / block * block
 	if r.below(int64(g.c.HotSellers)) == 0 {
-		seller = g.anyPerson(at, r)
+		seller = g.anyPerson(at, r.next())
 	}
-	now, initial := at.millis, g.prices.price(r.float())
+	now, initial := at.millis, g.prices.price(unit(r.next()))
 	// On average an auction lasts until InFlight more auctions have opened.
 	horizon := g.millis(at.id+int64(g.c.InFlight)*g.total/int64(g.c.Auctions)) - now
 	a := &Auction{
 		ID: firstAuction + at.lastAuction, ItemName: g.text(20, r), Description: g.text(100, r),
-		InitialBid: initial, Reserve: initial + g.prices.price(r.float()), DateTime: now, Expires: now + 1 + r.below(max(2*horizon, 1)),
+		InitialBid: initial, Reserve: initial + g.prices.price(unit(r.next())), DateTime: now, Expires: now + 1 + r.below(max(2*horizon, 1)),
 		Seller: firstPerson + seller, Category: firstCategory + r.below(categories),
 	}
-	a.Extra = g.extra(8+len(a.ItemName)+len(a.Description)+5*8, g.c.AuctionBytes, r)
+	a.Extra = g.extra(8+len(a.ItemName)+len(a.Description)+5*8, g.c.AuctionBytes, numbers)
 	return a
 }
 
-func (g *Generator) bid(b *Bid, at place, r *rng) {
-	auction := at.lastAuction / block * block
-	if r.below(int64(g.c.HotAuctions)) == 0 {
-		auction = g.anyAuction(at, r)
-	}
-	bidder := at.lastPerson/block*block + 1 // not the hot seller
-	if r.below(int64(g.c.HotBidders)) == 0 {
-		bidder = g.anyPerson(at, r)
-	}
-	b.Auction, b.Bidder, b.Price, b.DateTime = firstAuction+auction, firstPerson+bidder, g.prices.price(r.float()), at.millis
-	b.Channel, b.URL = g.origins.pick(r)
-	b.Extra = g.extra(4*8, g.c.BidBytes, r)
+// bid makes its random choices without branches, which the processor could not predict. A choice
+// that is not hot uses up a second random number.
+func (g *Generator) bid(b *Bid, at place, r rng) (origin int64, price uint64) {
+	hot := min(scale(r.ahead(1), int64(g.c.HotAuctions)), 1)
+	b.Auction = firstAuction + choose(hot, at.lastAuction/block*block, g.anyAuction(at, r.ahead(2)))
+	r = r.skip(2 - hot)
+
+	hot = min(scale(r.ahead(1), int64(g.c.HotBidders)), 1)
+	b.Bidder = firstPerson + choose(hot, at.lastPerson/block*block+1, g.anyPerson(at, r.ahead(2))) // not the hot seller
+	r = r.skip(2 - hot)
+
+	hot = scale(r.ahead(2), 2)
+	b.DateTime, b.Extra = at.millis, g.extra(4*8, g.c.BidBytes, r.skip(3))
+	return choose(hot, 0, hotOrigins) + scale(r.ahead(3), choose(hot, hotOrigins, otherOrigins)), r.ahead(1)
 }
+
+// choose returns ifOne if bit is 1, and ifZero if it is 0.
+func choose(bit, ifOne, ifZero int64) int64 { return ifZero + (ifOne-ifZero)&-bit }
 
 // creditCard returns four groups of four digits.
 func creditCard(r *rng) string {
@@ -181,19 +220,21 @@ func pick(of []string, r *rng) string { return of[r.below(int64(len(of)))] }
 func (g *Generator) text(most int64, r *rng) string {
 	n := minString + r.below(most-minString)
 	from := r.below(textSize - most)
-	s := g.words[from : from+n]
-	for s != "" && s[0] == ' ' {
-		s = s[1:]
+	end := from + n
+	for from < end && g.isSpace(from) {
+		from++
 	}
-	for s != "" && s[len(s)-1] == ' ' {
-		s = s[:len(s)-1]
+	for from < end && g.isSpace(end-1) {
+		end--
 	}
-	return s
+	return g.words[from:end]
 }
+
+func (g *Generator) isSpace(i int64) bool { return g.spaces[i/8]&(1<<(i%8)) != 0 }
 
 // extra returns padding that brings an event of size bytes to average bytes, plus or minus a fifth
 // of the difference.
-func (g *Generator) extra(size, average int, r *rng) string {
+func (g *Generator) extra(size, average int, r rng) string {
 	if size > average {
 		return ""
 	}
@@ -201,52 +242,9 @@ func (g *Generator) extra(size, average int, r *rng) string {
 	delta := (missing + 2) / 5
 	n := missing - delta
 	if delta > 0 {
-		n += r.below(2 * delta)
+		n += scale(r.ahead(1), 2*delta)
+		r = r.skip(1)
 	}
-	from := r.below(textSize)
+	from := scale(r.ahead(1), textSize)
 	return g.letters[from : from+n]
-}
-
-// origins holds the channels and URLs of bids. Half of all bids come from the four hot channels.
-type origins struct{ hot, other []origin }
-
-type origin struct{ channel, url string }
-
-func newOrigins(r *rng) origins {
-	url := func() string {
-		return "https://www.nexmark.com/" + path(r) + "/" + path(r) + "/" + path(r) + "/item.htm?query=1"
-	}
-	var p origins
-	for _, name := range []string{"Google", "Facebook", "Baidu", "Apple"} {
-		p.hot = append(p.hot, origin{name, url()})
-	}
-	for i := range 10_000 {
-		u := url()
-		if r.below(10) > 0 {
-			reversed := int32(bits.Reverse32(uint32(i)))
-			u += "&channel_id=" + strconv.Itoa(int(max(reversed, -reversed)))
-		}
-		p.other = append(p.other, origin{"channel-" + strconv.Itoa(i), u})
-	}
-	return p
-}
-
-func (p *origins) pick(r *rng) (channel, url string) {
-	from := p.other
-	if r.below(2) > 0 {
-		from = p.hot
-	}
-	at := from[r.below(int64(len(from)))]
-	return at.channel, at.url
-}
-
-// path returns a random segment of a URL path.
-func path(r *rng) string {
-	part := make([]byte, minString+r.below(5-minString))
-	for i := range part {
-		if part[i] = byte('a' + r.below(26)); r.below(13) == 0 {
-			part[i] = '_'
-		}
-	}
-	return string(part)
 }

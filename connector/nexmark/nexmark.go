@@ -194,7 +194,7 @@ func Source(c Config, opts ...datagen.Option) *Events {
 		n = -1
 	}
 	opts = append([]datagen.Option{datagen.Interleaved(), datagen.Millis(g.Millis)}, opts...)
-	return &Events{datagen.Source(n, g.Event, opts...), nil}
+	return &Events{datagen.Batches(n, g.fill, opts...), nil}
 }
 
 // NewEnumerator creates the enumerator. It returns a fatal error if the configuration is invalid.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"math/bits"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -294,12 +295,22 @@ func TestHighestBids(t *testing.T) {
 	}
 }
 
-func BenchmarkEvent(b *testing.B) {
-	g := generator(b, Config{})
-	b.ReportAllocs()
-	for i := range b.N {
-		sink = g.Event(int64(i))
+// A source reuses the memory of its batches.
+func TestFillOverwritesEarlierEvents(t *testing.T) {
+	g, events := generator(t, Config{}), make([]Event, 100)
+	g.fill(events, 0, 1)
+	g.fill(events, 7, 3)
+	for j, got := range events {
+		if want := g.Event(7 + 3*int64(j)); !reflect.DeepEqual(got, want) {
+			t.Errorf("event %d is %+v, want %+v", j, got, want)
+		}
 	}
 }
 
-var sink Event
+func BenchmarkEvent(b *testing.B) {
+	g, events := generator(b, Config{}), make([]Event, 256)
+	b.ReportAllocs()
+	for i := 0; i < b.N; i += len(events) {
+		g.fill(events, int64(i), 1)
+	}
+}

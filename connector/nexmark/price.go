@@ -28,7 +28,8 @@ func (t *priceTable) price(u float64) int64 {
 	x := u * priceDecades * priceSteps
 	i := int(x)
 	f := (x - float64(i)) * (math.Ln10 / priceSteps)
-	y := t[i]*(1+f*(1+f*(1.0/2+f*(1.0/6+f*(1.0/24+f*(1.0/120)))))) + 0.5
+	f2 := f * f
+	y := t[i]*((1+f)+f2*((1.0/2+f*(1.0/6))+f2*(1.0/24+f*(1.0/120)))) + 0.5
 	rounded := int64(y)
 	if rest := y - float64(rounded); rest < priceMargin || rest > 1-priceMargin {
 		return exactPrice(u)

@@ -17,7 +17,7 @@ func TestPriceTableEqualsTheFormula(t *testing.T) {
 	check(math.Nextafter(1, 0))
 	r := random(1, 1)
 	for range 100_000 {
-		u := r.float()
+		u := unit(r.next())
 		check(u)
 		// The next value is as close as possible to a price at which the rounding changes.
 		check(math.Log10((float64(exactPrice(u*0.99))+0.5)/100) / priceDecades)

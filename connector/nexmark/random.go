@@ -9,24 +9,31 @@ type rng struct{ state uint64 }
 const gamma = 0x9e3779b97f4a7c15
 
 // random returns the generator for an event.
-func random(seed, event uint64) rng {
-	s := rng{seed*gamma ^ event}
-	return rng{s.next()}
-}
+func random(seed, event uint64) rng { return rng{rng{seed*gamma ^ event}.ahead(1)} }
 
-func (s *rng) next() uint64 {
-	s.state += gamma
-	z := s.state
+// ahead returns the result of the nth call of next from now, without advancing.
+func (s rng) ahead(n int64) uint64 {
+	z := s.skip(n).state
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// below returns a number that is uniform in [0, n), with a bias of at most n/2^64.
-func (s *rng) below(n int64) int64 {
-	hi, _ := bits.Mul64(s.next(), uint64(n))
+// skip returns the generator after n calls of next.
+func (s rng) skip(n int64) rng { return rng{s.state + uint64(n)*gamma} }
+
+func (s *rng) next() uint64 {
+	s.state += gamma
+	return s.ahead(0)
+}
+
+func (s *rng) below(n int64) int64 { return scale(s.next(), n) }
+
+// scale maps a random number to one that is uniform in [0, n), with a bias of at most n/2^64.
+func scale(random uint64, n int64) int64 {
+	hi, _ := bits.Mul64(random, uint64(n))
 	return int64(hi)
 }
 
-// float returns a number that is uniform in [0, 1).
-func (s *rng) float() float64 { return float64(s.next()>>11) / (1 << 53) }
+// unit maps a random number to one that is uniform in [0, 1).
+func unit(random uint64) float64 { return float64(int64(random>>11)) / (1 << 53) }
