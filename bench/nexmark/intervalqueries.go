@@ -29,7 +29,11 @@ type categoryPrice struct{ Category, Average int64 }
 // categoryAverage is q4: per category, the average of the highest prices of its auctions.
 func categoryAverage(in events, out *collector) {
 	terms := stream.Map(auctions(in), func(a nexmark.Auction) term { return term{a.ID, a.Category, a.Expires} })
-	offers := stream.Map(bids(in), func(b nexmark.Bid) offer { return offer{b.Auction, b.Price, b.DateTime} })
+	offers := stream.FlatMap(in, func(e nexmark.Event, emit func(offer)) {
+		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+			emit(offer{b.Auction, b.Price, b.DateTime})
+		}
+	})
 	both := stream.Connect(
 		stream.KeyBy(terms, func(t term) int64 { return t.Auction }),
 		stream.KeyBy(offers, func(o offer) int64 { return o.Auction }))

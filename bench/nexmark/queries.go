@@ -10,7 +10,7 @@ import (
 )
 
 // The queries use only the public API. bench/flink/src/main/java/nexmark has the same queries, with
-// the same steps, for Flink.
+// the same steps except in q15, for Flink.
 
 type events = stream.Stream[nexmark.Event]
 
@@ -70,8 +70,10 @@ type shortBid struct {
 
 // passThrough is q0: five fields of every bid.
 func passThrough(in events, out *collector) {
-	rows := stream.Map(bids(in), func(b nexmark.Bid) shortBid {
-		return shortBid{b.Auction, b.Bidder, b.Price, b.DateTime, b.Extra}
+	rows := stream.FlatMap(in, func(e nexmark.Event, emit func(shortBid)) {
+		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+			emit(shortBid{b.Auction, b.Bidder, b.Price, b.DateTime, b.Extra})
+		}
 	})
 	appends(rows, out, func(b shortBid) hash {
 		return hash(0).ints(b.Auction, b.Bidder, b.Price, b.DateTime).texts(b.Extra)

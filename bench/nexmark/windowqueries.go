@@ -21,8 +21,12 @@ func hashCount(c windowCount) hash { return hash(0).ints(c.ID, c.Start, c.End, c
 // hotItems is q5: every 2 seconds, the auctions with the most bids in the last 10 seconds.
 func hotItems(in events, out *collector) {
 	const slide = 2 * time.Second
-	ids := stream.KeyBy(stream.Map(bids(in), auctionOf), identity)
-	counts := stream.Aggregate(ids, "counts", window.Sliding(10*time.Second, slide), agg.Count[int64](), countOf)
+	ids := stream.FlatMap(in, func(e nexmark.Event, emit func(int64)) {
+		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+			emit(b.Auction)
+		}
+	})
+	counts := stream.Aggregate(stream.KeyBy(ids, identity), "counts", window.Sliding(10*time.Second, slide), agg.Count[int64](), countOf)
 	rows := stream.ApplyAll(counts, "hottest", window.Tumbling(slide), func(_ window.Span, all []windowCount, emit func(windowCount)) error {
 		var most int64
 		for _, c := range all {
@@ -77,6 +81,11 @@ func newUsers(in events, out *collector) {
 
 // userSessions is q11: the number of bids in each session of a bidder, with a gap of 10 seconds.
 func userSessions(in events, out *collector) {
-	bidders := stream.KeyBy(stream.Map(bids(in), func(b nexmark.Bid) int64 { return b.Bidder }), identity)
-	appends(stream.Aggregate(bidders, "sessions", window.Session(10*time.Second), agg.Count[int64](), countOf), out, hashCount)
+	bidders := stream.FlatMap(in, func(e nexmark.Event, emit func(int64)) {
+		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+			emit(b.Bidder)
+		}
+	})
+	rows := stream.Aggregate(stream.KeyBy(bidders, identity), "sessions", window.Session(10*time.Second), agg.Count[int64](), countOf)
+	appends(rows, out, hashCount)
 }

@@ -71,7 +71,7 @@ func (w workload) onFlink(ctx context.Context) (rate float64, d digest, err erro
 	cmd.Stderr = os.Stderr
 	printed, err := cmd.Output()
 	if err != nil {
-		return 0, d, fmt.Errorf("run Flink with %s, which needs Java 17 or newer, Maven and 6 GB of memory: %w", script, err)
+		return 0, d, fmt.Errorf("run Flink with %s, which needs Java 17 or newer, Maven and 11 GB of memory: %w", script, err)
 	}
 	text := strings.TrimSpace(string(printed))
 	last := text[strings.LastIndexByte(text, '\n')+1:]

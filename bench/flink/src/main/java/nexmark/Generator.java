@@ -127,7 +127,7 @@ public final class Generator {
     double exponent = (next() >>> 11) * 0x1p-53 * 6, x = exponent * PRICE_STEPS;
     int i = (int) x;
     double f = (x - i) * (2.302585092994046 / PRICE_STEPS);
-    double y = prices[i] * (1 + f * (1 + f * (1.0 / 2 + f * (1.0 / 6 + f * (1.0 / 24 + f * (1.0 / 120)))))) + 0.5;
+    double f2 = f * f, y = prices[i] * ((1 + f) + f2 * ((1.0 / 2 + f * (1.0 / 6)) + f2 * (1.0 / 24 + f * (1.0 / 120)))) + 0.5;
     long rounded = (long) y;
     return y - rounded < 1e-4 || y - rounded > 1 - 1e-4 ? Math.round(StrictMath.pow(10, exponent) * 100) : rounded;
   }
