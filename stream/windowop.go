@@ -31,6 +31,8 @@ type windowHost struct {
 
 	// earliest is a slice of math.MinInt64.
 	earliest []int64
+	// ended is true once the input has ended.
+	ended bool
 }
 
 // windowOutputs is an operator.Outputs without its type.
@@ -86,7 +88,26 @@ func (o *windowOp[K]) Open(c *stage.Context) error {
 	for _, in := range h.inputs {
 		in.Open(c)
 	}
-	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: h.states, OnTimer: o.onTimer, Windowed: true})
+	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: h.states, OnTimer: o.onTimer, Windowed: true})
+	h.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
+	return err
+}
+
+// Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
+// final advance, but results that are raised above the watermark need it until the input has ended.
+func (o *windowOp[K]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	h := o.host
+	if sent := h.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !h.ended && !h.spec.Windows.Spec().EventTime() {
+		part.Watermark = &sent
+	}
+	return part, err
+}
+
+// EndInput implements stage.Operator.
+func (o *windowOp[K]) EndInput() error {
+	o.host.ended = true
+	return o.Keyed.EndInput()
 }
 
 func (o *windowOp[K]) onTimer(key K, domain entry.Domain, at int64) error {
@@ -120,7 +141,7 @@ func (o *windowOp[K]) Advance(wm int64, budget int) (more bool, err error) {
 		more, err = o.ProcessingTime(math.MaxInt64, budget)
 	}
 	if !more && wm < math.MaxInt64 {
-		h.engine.Sent = wm
+		h.engine.Sent = max(h.engine.Sent, wm) // Restarted sources send lower watermarks.
 	}
 	return more, err
 }

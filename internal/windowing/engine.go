@@ -61,8 +61,8 @@ type strategy interface {
 // Engine runs the windows of one operator in one subtask. Its methods work on the current key.
 type Engine struct {
 	Table *Table
-	// Now is the wall clock, which never decreases. Sent is the watermark that the operator has
-	// passed on. The operator keeps both current.
+	// Now is the wall clock, which never decreases. Sent is the highest watermark before the final one
+	// that the operator has passed on or restored. The operator keeps both current.
 	Now, Sent int64
 	// Flushing is true while the processing-time windows fire because the input has ended.
 	Flushing bool

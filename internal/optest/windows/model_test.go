@@ -296,9 +296,7 @@ func compareWithModel(t *testing.T, seed int) {
 			compare(fmt.Sprint("the clock reached ", to))
 		case n == 36:
 			h.Restore(h.Snapshot(), streamtest.Parallelism(1+r.IntN(3)), streamtest.Backend(backends[r.IntN(len(backends))]))
-			if m.late = 0; m.watermark > math.MinInt64 {
-				h.watermark(m.watermark)
-			}
+			m.late = 0
 			compare("a restore")
 		}
 	}
