@@ -16,6 +16,10 @@ import (
 
 // AllowedLateness keeps each event-time window for d after its end. A record that is late by
 // less than d makes its windows fire again immediately, with the updated result. The default is 0.
+//
+// A restore that raises d reopens the windows that had expired under the old value but have not
+// under the new one. A late record makes such a window fire with a result that can lack its earlier
+// records, because their state has been removed.
 func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
 }

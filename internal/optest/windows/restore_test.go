@@ -79,6 +79,22 @@ func TestGapAndLatenessMayChange(t *testing.T) {
 	})
 }
 
+// This is the example of docs/windows.md.
+func TestHigherLatenessReopensExpiredWindows(t *testing.T) {
+	eachOperator(t, func(t *testing.T, op operator) {
+		w := window.Sliding(20*ms, 10*ms)
+		h := newRig(t, op, w)
+		h.push(1, 5)
+		h.push(2, 15)
+		h.watermark(20)
+		h.Expect("k[-10,10)[1]", "k[0,20)[1 2]")
+		h = h.successor(op, w, stream.AllowedLateness(60*ms))
+		h.push(3, 16)
+		h.End()
+		h.Expect("k[0,20)[2 3]", "k[10,30)[2 3]")
+	})
+}
+
 func TestMigrateAccumulatorOfSessions(t *testing.T) {
 	h := newRig(t, aggregateFlat, window.Session(5*ms))
 	h.push(1, 0)
