@@ -84,6 +84,7 @@ func (o *windowOp[K]) SecondInput() any { return o.host.inputs[1] }
 func (o *windowOp[K]) Open(c *stage.Context) error {
 	h := o.host
 	h.engine.Bind(o, h.contents, &o.Watermark)
+	h.engine.Batch = c.Batch
 	h.main.CountInto(&c.Metrics.RecordsOut)
 	for _, in := range h.inputs {
 		in.Open(c)

@@ -64,6 +64,10 @@ type TriggerContext struct {
 	// An event timer that is set at or before the watermark fires with the next watermark. A timer
 	// in the window's own time domain does not fire before the start of the window. Once the input
 	// has ended, a new event timer of the global window is moved to its last millisecond.
+	//
+	// In batch mode, the pending processing timer of an event-time or global window fires once,
+	// after the window's event timers and with Now at least its time. A processing timer that it
+	// sets is ignored.
 	EventTimer, ProcessingTimer int64
 
 	record any

@@ -66,6 +66,8 @@ type Engine struct {
 	Now, Sent int64
 	// Flushing is true while the processing-time windows fire because the input has ended.
 	Flushing bool
+	// Batch is true in batch mode, in which processing timers fire only after the input has ended.
+	Batch bool
 
 	config   *Config
 	spec     windowkind.Spec

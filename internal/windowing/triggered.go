@@ -166,8 +166,7 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 			}
 		}
 		if domain == g.domain && g.removal(w) <= at {
-			g.host.CountUnfired(s.Unfired)
-			kept, err = false, g.forget(row)
+			kept, err = false, g.expire(row, &s)
 		} else if due {
 			kept, err = g.keep(row, &s)
 		}
@@ -183,6 +182,21 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 	return next, nil
 }
 
+// expire removes a window whose time is over.
+func (g *triggered) expire(row int, s *triggerRow) error {
+	if g.firesOnce() && s.ProcessingTimer != window.NoTimer {
+		if err := g.fireRow(row, s, entry.ProcessingTime, s.ProcessingTimer); err != nil {
+			return err
+		}
+	}
+	g.host.CountUnfired(s.Unfired)
+	return g.forget(row)
+}
+
+// firesOnce reports whether a pending processing timer fires once at the end of its window, and
+// cannot set another. The timers of processing-time windows instead run until the window ends.
+func (g *triggered) firesOnce() bool { return g.Batch && !g.spec.Processing }
+
 // fireRow runs the trigger for the timer of a window.
 func (g *triggered) fireRow(row int, s *triggerRow, domain entry.Domain, at int64) error {
 	w := g.Table.span(row)
@@ -195,7 +209,10 @@ func (g *triggered) fireRow(row int, s *triggerRow, domain entry.Domain, at int6
 		action, err = g.trigger.OnEventTime(c)
 	} else {
 		earliest, set = g.completedEventTime(), &c.ProcessingTimer
-		action, err = g.trigger.OnProcessingTime(c)
+		c.Now = max(c.Now, at) // In batch mode the clock has not reached the timer.
+		if action, err = g.trigger.OnProcessingTime(c); g.firesOnce() {
+			c.ProcessingTimer = window.NoTimer
+		}
 	}
 	if err == nil && *set <= at {
 		err = fmt.Errorf("the timer at %s is set again to %s; set it to a later time", humanize.EventTime(at), humanize.EventTime(*set))
