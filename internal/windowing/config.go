@@ -57,11 +57,22 @@ func (c *Config) Check() error {
 		return fmt.Errorf("allowed lateness %v: it must be a whole number of milliseconds, not negative", c.Lateness)
 	case c.Lateness != 0 && !spec.EventTime():
 		return fmt.Errorf("AllowedLateness is an option of event-time windows; no record is late for %v", c.Windows)
-	case spec.Kind == windowkind.Global && (c.Trigger == nil || c.Trigger == window.ProcessingTimeTrigger()):
+	case spec.Kind == windowkind.Global && (c.Trigger == nil || waitsForWallClockEnd(c.Trigger)):
 		return errors.New("the global window would never fire; pass stream.Trigger a trigger such as window.CountTrigger, " +
 			"or window.EventTimeTrigger to fire once at the end of the input")
 	}
 	return nil
+}
+
+// waitsForWallClockEnd reports whether t is window.ProcessingTimeTrigger, within any number of
+// window.Purging. The Kind alone does not tell, because a trigger inherits it from one that it embeds.
+func waitsForWallClockEnd(t window.Trigger) bool {
+	for known := window.ProcessingTimeTrigger(); len(known.Kind()) <= len(t.Kind()); known = window.Purging(known) {
+		if t == known {
+			return true
+		}
+	}
+	return false
 }
 
 // The parts of the detail of the state "windows" are "KIND in WINDOWS" and " by TRIGGER".

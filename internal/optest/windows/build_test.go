@@ -27,6 +27,9 @@ func TestInvalidDeclarations(t *testing.T) {
 		{window.Session(0), nil, "session gap 0s: it must be positive"},
 		{window.SessionBy(func(int) time.Duration { return ms }), nil, "takes a int, but the records have the type windows.rec"},
 		{window.Global(), nil, "would never fire"},
+		{window.Global(), stream.Trigger(window.ProcessingTimeTrigger()), "would never fire"},
+		{window.Global(), stream.Trigger(window.Purging(window.ProcessingTimeTrigger())), "would never fire"},
+		{window.Global(), stream.Trigger(window.Purging(window.Purging(window.ProcessingTimeTrigger()))), "would never fire"},
 		{window.Count(2), stream.Trigger(window.CountTrigger(1)), "count windows take no trigger"},
 		{second, stream.Trigger(nil), "the trigger is nil"},
 		{second, stream.Trigger(window.Purging(nil)), "Purging is nil"},
@@ -49,6 +52,10 @@ func TestInvalidDeclarations(t *testing.T) {
 	expectError(t, buildError(func(in stream.Stream[rec], id string, w window.Assigner, _ ...stream.Option) stream.Stream[string] {
 		return stream.Apply[string, rec, string](stream.KeyBy(in, keyOf), id, w, nil)
 	}, second), "the function is nil")
+}
+
+func TestGlobalWindowAcceptsATriggerThatEmbedsTheProcessingTimeTrigger(t *testing.T) {
+	check(t, buildError(apply, window.Global(), stream.Trigger(window.Purging(untilLogout{window.ProcessingTimeTrigger()}))))
 }
 
 func TestGapOfARecordMustBePositive(t *testing.T) {
