@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/window"
 )
 
 // windowHost is the part of a windowOp that does not depend on the type of the key.
@@ -33,6 +35,8 @@ type windowHost struct {
 	earliest []int64
 	// ended is true once the input has ended.
 	ended bool
+	// unfired reports the records that are in no result of their window.
+	unfired *health.Drops
 }
 
 // windowOutputs is an operator.Outputs without its type.
@@ -84,7 +88,7 @@ func (o *windowOp[K]) SecondInput() any { return o.host.inputs[1] }
 func (o *windowOp[K]) Open(c *stage.Context) error {
 	h := o.host
 	h.engine.Bind(o, h.contents, &o.Watermark)
-	h.engine.Batch = c.Batch
+	h.engine.Batch, h.unfired = c.Batch, health.DropsOf(c.Context, health.Skipped)
 	h.main.CountInto(&c.Metrics.RecordsOut)
 	for _, in := range h.inputs {
 		in.Open(c)
@@ -107,8 +111,19 @@ func (o *windowOp[K]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 
 // EndInput implements stage.Operator.
 func (o *windowOp[K]) EndInput() error {
-	o.host.ended = true
-	return o.Keyed.EndInput()
+	h := o.host
+	h.ended = true
+	if err := o.Keyed.EndInput(); err != nil || !h.engine.OutlivesInput() {
+		return err
+	}
+	err := o.EachKey(func(key K) error {
+		o.key = key
+		return h.engine.CountRemaining()
+	})
+	if err != nil {
+		return o.Fail(err)
+	}
+	return nil
 }
 
 func (o *windowOp[K]) onTimer(key K, domain entry.Domain, at int64) error {
@@ -120,10 +135,31 @@ func (o *windowOp[K]) onTimer(key K, domain entry.Domain, at int64) error {
 }
 
 // CountUnfired implements windowing.Host.
-func (o *windowOp[K]) CountUnfired(n int64) {
-	if n > 0 {
-		o.Context.Metrics.Counter("recordsNeverFired").Add(n)
+func (o *windowOp[K]) CountUnfired(w window.Span, n int64) {
+	if n == 0 {
+		return
 	}
+	o.Context.Metrics.Counter("recordsNeverFired").Add(n)
+	if o.host.unfired.NeedsExample() {
+		o.host.describeUnfired(o.key, w)
+	}
+	o.host.unfired.Add(n)
+}
+
+func (h *windowHost) describeUnfired(key any, w window.Span) {
+	records, cause := "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"
+	if key != (NoKey{}) {
+		records = fmt.Sprintf("key %v", key)
+	}
+	switch {
+	case w != window.Forever():
+		records += fmt.Sprintf(" in window %v", w)
+	case h.spec.Trigger == nil:
+		cause = "the input ended before the count window was complete; use window.EmitPartialAtEnd to emit such windows"
+	default:
+		cause = "the input ended before the trigger of the global window fired for them; use a trigger that also fires at the end of the input"
+	}
+	h.unfired.SetExample(records, cause)
 }
 
 // begin starts a batch. The overdue timers of all its keys fire first, because even a record after

@@ -15,8 +15,9 @@ import (
 
 // Trigger sets when the windows of an operator fire, instead of at their end. It applies to all
 // windows except count windows. Each window then has its own contents, so a record costs work and
-// state in each sliding or cumulative window that covers it. If a window is removed with records
-// that are in none of its results, the counter recordsNeverFired counts them.
+// state in each sliding or cumulative window that covers it. If a window is removed, or the input
+// ends, with records that are in none of the window's results, the job logs them as skipped and
+// counts them in recordsNeverFired.
 func Trigger(t window.Trigger) Option {
 	return specificOption{name: "Trigger", owners: "window operators", value: t}
 }

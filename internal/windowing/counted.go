@@ -74,3 +74,10 @@ func (c counted) fire(entry.Domain, int64) (next int64, err error) {
 	}
 	return window.NoTimer, c.drop(0, t.len())
 }
+
+// unfired returns the number of records in the incomplete window that no result includes. The key
+// must have a row.
+func (c counted) unfired() int64 {
+	fresh, gap := c.Table.span(c.Table.len()-1).End%c.spec.Step, max(c.spec.Step-c.spec.Length, 0)
+	return max(fresh-gap, 0)
+}

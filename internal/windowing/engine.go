@@ -36,8 +36,9 @@ type Input interface {
 type Host interface {
 	// NextTimer returns the earliest timer of the current key.
 	NextTimer(domain entry.Domain) (at int64, ok bool)
-	// CountUnfired reports that a window is removed with n records that are in none of its results.
-	CountUnfired(n int64)
+	// CountUnfired reports that a window is removed, or the input has ended, with n records that are
+	// in none of the window's results.
+	CountUnfired(w window.Span, n int64)
 }
 
 // Outcome is what has happened to a record.
@@ -196,6 +197,28 @@ func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 		}
 		at = next
 	}
+}
+
+// OutlivesInput reports whether windows without bounds in time can remain at the end of the input.
+func (e *Engine) OutlivesInput() bool { return !e.spec.Timed() && !e.spec.Partial }
+
+// CountRemaining reports the records of the current key that are in no result. The input must have
+// ended, and OutlivesInput must be true. The window stays in state, so that a later run can continue it.
+func (e *Engine) CountRemaining() error {
+	if e.Table.len() == 0 {
+		return nil
+	}
+	switch s := e.strategy.(type) {
+	case counted:
+		e.host.CountUnfired(window.Forever(), s.unfired())
+	case *triggered:
+		row, err := s.stateOf(window.Forever())
+		if err != nil {
+			return err
+		}
+		e.host.CountUnfired(window.Forever(), row.Unfired)
+	}
+	return nil
 }
 
 // arm moves the key's timer to at, unless it is set to an earlier time.

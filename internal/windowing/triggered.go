@@ -189,7 +189,7 @@ func (g *triggered) expire(row int, s *triggerRow) error {
 			return err
 		}
 	}
-	g.host.CountUnfired(s.Unfired)
+	g.host.CountUnfired(g.Table.span(row), s.Unfired)
 	return g.forget(row)
 }
 
