@@ -37,11 +37,11 @@ type reduceFold[K comparable, T any] struct {
 	value state.Value[T]
 	// immutable is true if f cannot change anything that a T refers to.
 	immutable bool
-	// latest is the value after the last add.
+	// latest is the value after the last Add.
 	latest T
 }
 
-func (r *reduceFold[K, T]) add(v *T) (bool, error) {
+func (r *reduceFold[K, T]) Add(v *T) (bool, error) {
 	old, ok, err := r.value.Lookup()
 	if err != nil {
 		return false, err
@@ -57,7 +57,7 @@ func (r *reduceFold[K, T]) add(v *T) (bool, error) {
 	return true, r.value.Set(r.latest)
 }
 
-func (r *reduceFold[K, T]) result(_ K, out *T, added bool) (ok bool, err error) {
+func (r *reduceFold[K, T]) Result(_ K, out *T, added bool) (ok bool, err error) {
 	if added {
 		*out = r.latest
 		return true, nil

@@ -49,11 +49,11 @@ type runningAggregateFold[K comparable, In, Acc, Mid, Out any] struct {
 	emit func(K, Mid) Out
 }
 
-func (r *runningAggregateFold[K, In, Acc, Mid, Out]) add(v *In) (bool, error) {
+func (r *runningAggregateFold[K, In, Acc, Mid, Out]) Add(v *In) (bool, error) {
 	return true, r.acc.Add(*v)
 }
 
-func (r *runningAggregateFold[K, In, Acc, Mid, Out]) result(key K, out *Out, _ bool) (bool, error) {
+func (r *runningAggregateFold[K, In, Acc, Mid, Out]) Result(key K, out *Out, _ bool) (bool, error) {
 	result, ok, err := r.acc.Get()
 	if ok {
 		*out = r.emit(key, result)

@@ -22,11 +22,11 @@ import (
 
 // runningFold is the state of a running operator in one subtask. Its methods use the current key.
 type runningFold[K comparable, In, Out any] interface {
-	// add folds v into the state, and reports whether the key has a new result.
-	add(v *In) (changed bool, err error)
-	// result stores the key's result in out, and reports whether there is one. If added is true,
-	// the call directly follows an add that has returned true.
-	result(key K, out *Out, added bool) (ok bool, err error)
+	// Add folds v into the state, and reports whether the key has a new result.
+	Add(v *In) (changed bool, err error)
+	// Result stores the key's result in out, and reports whether there is one. If added is true,
+	// the call directly follows an Add that has returned true.
+	Result(key K, out *Out, added bool) (ok bool, err error)
 }
 
 // runningEnv is what a runningFold is created with.
@@ -114,7 +114,7 @@ func (o *runningOp[K, In, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	for i := range b.Vals {
 		o.Tick(i)
 		o.Seek(i)
-		changed, err := o.fold.add(&b.Vals[i])
+		changed, err := o.fold.Add(&b.Vals[i])
 		if o.env.skipped != 0 {
 			o.env.reportSkipped(o.Context, o.Key, b.Times[i])
 		}
@@ -146,7 +146,7 @@ func runningPostpone(cursor *entry.Cursor, pending *state.Value[int64], ts int64
 }
 
 func (o *runningOp[K, In, Out]) emit(key K, ts int64, added bool) error {
-	ok, err := o.fold.result(key, &o.out, added)
+	ok, err := o.fold.Result(key, &o.out, added)
 	if ok {
 		o.Main.Emit(o.out, ts)
 	}

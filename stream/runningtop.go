@@ -100,7 +100,7 @@ func (r *runningTopFold[K, T, Out]) outranks(a, b *T) bool {
 	return r.spec.ties(unsafe.Pointer(a), unsafe.Pointer(b)) < 0
 }
 
-func (r *runningTopFold[K, T, Out]) add(v *T) (bool, error) {
+func (r *runningTopFold[K, T, Out]) Add(v *T) (bool, error) {
 	if r.spec.skip != nil && r.spec.skip(*v) {
 		*r.skipped++
 		return false, nil
@@ -138,7 +138,7 @@ func (r *runningTopFold[K, T, Out]) enters(v *T) (bool, error) {
 	return r.outranks(v, &r.lowest), nil
 }
 
-func (r *runningTopFold[K, T, Out]) result(key K, out *Out, added bool) (ok bool, err error) {
+func (r *runningTopFold[K, T, Out]) Result(key K, out *Out, added bool) (ok bool, err error) {
 	top := r.ranking
 	if r.ranking = nil; !added {
 		if top, err = r.list.Get(); err != nil || len(top) == 0 {

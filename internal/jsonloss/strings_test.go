@@ -60,7 +60,7 @@ func TestInvalidStrings(t *testing.T) {
 		"string key with a method": {record{Data: map[hexID]int{invalid: 1}}, true},
 		"binary key as text":       {record{Data: map[HexName]string{{invalid}: "\ufffd"}}, false},
 		"text of a key":            {record{Data: map[rawKey]int{{invalid}: 1}}, true},
-		"embedded marshaler":       {record{Data: ambiguous{HexName: HexName{invalid}}}, true},
+		"embedded marshaler":       {record{Data: ambiguous{HexName{invalid}, ""}}, true},
 		"field of a marshaler":     {record{Data: label{text: invalid}}, true},
 	} {
 		if got := HasInvalidString(reflect.ValueOf(&c.record)); got != c.want {
