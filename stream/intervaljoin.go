@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/timeline"
 	"github.com/weirstream/weir/state"
@@ -124,7 +123,7 @@ func newIntervalSpec(j *Job, set *settings, kind intervalKind, lower, upper time
 	} else if s.lower > s.upper {
 		j.failf(n.Site, "operator %q: with exclusive bounds, no millisecond is between %v and %v; widen the interval", n.ID, lower, upper)
 	}
-	n.EventTime = graph.UsesEventTime
+	requireJoinEventTime(j, n)
 	n.Options = map[string]string{"join": kind.name, "interval": s.interval()}
 	return s
 }

@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -27,6 +28,45 @@ func joinNode(id, kind string, first, second []graph.Edge) *graph.Node {
 func checkJoinFunction(j *Job, n *graph.Node, isNil bool) {
 	if isNil {
 		j.failf(n.Site, "operator %q: the join function is nil", n.ID)
+	}
+}
+
+// sourceShare tells how many of a set of sources have a property.
+type sourceShare uint8
+
+const (
+	noSource sourceShare = iota
+	someSources
+	allSources
+)
+
+// untimedSources returns the share of the sources upstream of the edges that use watermark.NoEventTime.
+func untimedSources(edges []graph.Edge) sourceShare {
+	sources := (&graph.Node{Role: graph.Operator, Inputs: edges}).Sources()
+	all := len(sources)
+	switch len(slices.DeleteFunc(sources, func(s *graph.Node) bool { return s.EventTime == graph.NoEventTime })) {
+	case all:
+		return noSource
+	case 0:
+		return allSources
+	}
+	return someSources
+}
+
+// requireJoinEventTime declares a join in event time. It records a build error if one stream takes no
+// part in event time: the join would not wait for it, and its results would depend on the order of
+// arrival. The graph refuses a join of two such streams.
+func requireJoinEventTime(j *Job, n *graph.Node) {
+	n.EventTime = graph.UsesEventTime
+	if untimedSources(n.Inputs) != someSources {
+		return
+	}
+	for input, name := range joinInputNames {
+		edges := slices.DeleteFunc(slices.Clone(n.Inputs), func(e graph.Edge) bool { return e.Second != (input == 1) })
+		if untimedSources(edges) == allSources {
+			j.failf(n.Site, "operator %q: the %s stream uses watermark.NoEventTime, but this join needs the watermarks of both streams; "+
+				"use a strategy such as watermark.Bounded, with Idle if the stream is often quiet, or use stream.LatestJoin", n.ID, name)
+		}
 	}
 }
 

@@ -28,7 +28,9 @@ import (
 // durations may change at a restore.
 //
 // A result has the event time of its record, if the record has one. If the watermark has reached
-// that time, the result has the watermark + 1 ms instead, and is counted in resultTimesRaised.
+// that time, the result has the watermark + 1 ms instead, and is counted in resultTimesRaised. The
+// join passes on the lower watermark of its streams, so give a second stream without watermarks
+// watermark.NoEventTime if windows or event timers follow.
 //
 // The options are WaitForValue, DeleteWhen, RecordCodec and MigrateRecords.
 func LatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, ttl time.Duration,
@@ -54,6 +56,8 @@ func WaitForValue(d time.Duration) Option {
 type latestSpec struct {
 	left bool
 	wait lookupSpan
+	// untimed is the share of the sources that use watermark.NoEventTime.
+	untimed sourceShare
 	// waiting and value are the options of the two states.
 	waiting, value []state.Option
 	registry       *state.Registry
@@ -90,6 +94,7 @@ func newLatestSpec(j *Job, set *settings, left bool, ttl time.Duration, first, s
 		j.failf(n.Site, "operator %q: LateTo does not apply to a latest join, for which no record is late", n.ID)
 	}
 	s := &latestSpec{left: left, waiting: set.recordOptions(first), value: set.recordOptions(second), registry: state.NewRegistry(n.ID)}
+	s.untimed = untimedSources(n.Inputs)
 	life := newLookupSpan(j, n, "the time to live", ttl, time.Millisecond)
 	if life != lookupForever {
 		s.value = append(slices.Clip(s.value), state.TTL(ttl))

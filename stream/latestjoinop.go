@@ -19,7 +19,8 @@ import (
 //
 // A key has timers only while records wait: a processing-time timer for the end of the first
 // record's wait, and an event timer at the final watermark. That timer releases the records at the
-// end of the input, while the windows downstream are still open.
+// end of the input, while the windows downstream are still open. The kit therefore gets the final
+// watermark only when the inputs have ended; see stage.EndAware.
 type latestJoinOp[K comparable, A, B, Out any] struct {
 	joinOp[K, Out]
 	spec       *latestSpec
@@ -32,11 +33,33 @@ type latestJoinOp[K comparable, A, B, Out any] struct {
 	results latestResults
 	// now is the processing time of the current batch of the first input.
 	now int64
+	end latestEnd
+}
+
+// latestEnd is the progress of a latest join towards the end of its input.
+type latestEnd struct {
+	// ended is true once both inputs have ended, and passed once an advance to the final watermark is
+	// complete. logged is true once the operator has logged that it holds that watermark back.
+	ended, passed, logged bool
+	// waitingKeys is the number of keys with waiting records, if counted is true. After a restore they
+	// are counted only on demand, because that reads all keys.
+	waitingKeys int
+	counted     bool
+}
+
+// holds reports whether records wait, and logs that once.
+func (e *latestEnd) holds(c *stage.Context) bool {
+	if e.waitingKeys > 0 && !e.logged {
+		e.logged = true
+		c.Logger.Info("records wait for a value from a stream without event time; the last windows after the join stay open "+
+			"until no record waits, which stream.WaitForValue bounds", "keys", e.waitingKeys)
+	}
+	return e.waitingKeys > 0
 }
 
 // latestResults assigns the times of results, and reports the records that give none.
 type latestResults struct {
-	// sent is at least the last watermark that the operator has passed on.
+	// sent is at least the last watermark before the final one that the operator has passed on.
 	sent              int64
 	raised, unmatched *atomic.Int64
 	drops             *health.Drops
@@ -51,11 +74,11 @@ func newLatestResults(c *stage.Context, watermark int64) latestResults {
 
 // time returns the event time of the result for a record at ts.
 func (r *latestResults) time(ts int64) int64 {
-	if ts > r.sent || ts == connector.NoTimestamp {
+	if ts > r.sent || ts == connector.NoTimestamp || r.sent >= math.MaxInt64-1 {
 		return ts
 	}
 	r.raised.Add(1)
-	return joinShift(r.sent, 1)
+	return r.sent + 1
 }
 
 func (r *latestResults) describeUnmatched(key string, ts int64, wait lookupSpan) {
@@ -85,7 +108,7 @@ func (o *latestJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	// Windowed restores the watermark, as the windows downstream do.
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
-	o.results = newLatestResults(c, o.Watermark)
+	o.results, o.end.counted = newLatestResults(c, o.Watermark), c.Restore == nil
 	if err != nil || c.Restore == nil || !o.waiting.Line.ChangedSince(c.Restore.States) {
 		return err
 	}
@@ -95,21 +118,53 @@ func (o *latestJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 	})
 }
 
+// HoldsFinalWatermark implements stage.EndAware.
+func (o *latestJoinOp[K, A, B, Out]) HoldsFinalWatermark() (bool, error) {
+	switch {
+	case o.spec.untimed == noSource || o.Context.Batch:
+		return true, nil // The end of the inputs follows.
+	case o.spec.untimed == allSources:
+		return false, nil // The results take no part in event time either.
+	case !o.end.counted:
+		o.end.waitingKeys, o.end.counted = 0, true
+		err := o.EachKey(func(K) error {
+			o.end.waitingKeys += min(o.waiting.Line.Len(), 1)
+			return nil
+		})
+		if err != nil {
+			return false, o.Fail(err)
+		}
+	}
+	return o.end.holds(o.Context), nil
+}
+
+// InputsEnded implements stage.EndAware.
+func (o *latestJoinOp[K, A, B, Out]) InputsEnded() { o.end.ended = true }
+
+// Announce implements stage.Interruptible.
+func (o *latestJoinOp[K, A, B, Out]) Announce(wm int64) {
+	if wm < math.MaxInt64 || o.end.ended {
+		o.joinOp.Announce(wm)
+	}
+}
+
 // Advance implements stage.Operator.
 func (o *latestJoinOp[K, A, B, Out]) Advance(wm int64, budget int) (more bool, err error) {
-	if more, err = o.joinOp.Advance(wm, budget); !more {
+	if wm < math.MaxInt64 || o.end.ended {
+		more, err = o.joinOp.Advance(wm, budget)
+	}
+	if wm == math.MaxInt64 {
+		o.end.passed = o.end.passed || !more
+	} else if !more {
 		o.results.sent = max(o.results.sent, wm)
 	}
 	return more, err
 }
 
-// Snapshot implements stage.Operator. The kit stores no watermark during the final advance, but the
-// records that still wait then need the last one.
+// Snapshot implements stage.Operator.
 func (o *latestJoinOp[K, A, B, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.joinOp.Snapshot(b)
-	if sent := o.results.sent; part.Watermark == nil && sent > math.MinInt64 && sent < math.MaxInt64 {
-		part.Watermark = &sent
-	}
+	storeSentWatermark(&part, o.results.sent, o.end.passed)
 	return part, err
 }
 
@@ -127,6 +182,9 @@ func (o *latestJoinOp[K, A, B, Out]) addRecord(a *A, ts int64) (err error) {
 	}
 	if err := o.waiting.Add(o.now, ts, a); err != nil {
 		return err
+	}
+	if o.waiting.Line.Len() == 1 {
+		o.end.waitingKeys++
 	}
 	o.schedule(entry.EventTime, math.MaxInt64)
 	o.scheduleWaiting()
@@ -160,6 +218,7 @@ func (o *latestJoinOp[K, A, B, Out]) emit(a *A, b *B, ts int64) {
 // each is joined with a copy of its own of the value that has just been stored.
 func (o *latestJoinOp[K, A, B, Out]) release(through int64, hasValue bool) error {
 	line := o.waiting.Line
+	waited := min(line.Len(), 1)
 	for it := line.First(); it != nil && it.Time <= through; it = line.Next() {
 		a, err := o.waiting.Get(it)
 		var b *B
@@ -176,6 +235,7 @@ func (o *latestJoinOp[K, A, B, Out]) release(through int64, hasValue bool) error
 		o.scheduleWaiting()
 		return nil
 	}
+	o.end.waitingKeys -= waited
 	for _, domain := range [...]entry.Domain{entry.EventTime, entry.ProcessingTime} {
 		if at, set := o.NextTimer(domain); set {
 			o.Cursor.Timers.Delete(domain, at)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/timeline"
 	"github.com/weirstream/weir/state"
@@ -83,7 +82,7 @@ func newTemporalSpec(j *Job, set *settings, left bool, retention time.Duration, 
 		left: left, retention: newLookupSpan(j, n, "the retention", retention, time.Millisecond),
 		records: [2][]state.Option{set.recordOptions(first), set.recordOptions(second)}, registry: state.NewRegistry(n.ID),
 	}
-	n.EventTime = graph.UsesEventTime
+	requireJoinEventTime(j, n)
 	n.Options = map[string]string{"join": lookupKind(left), "retention": s.retention.String()}
 	return s
 }

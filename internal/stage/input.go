@@ -116,7 +116,10 @@ func (t *Task) receive(ch int, e Element) error {
 				t.async.ended = true
 				return nil
 			}
-			t.closing = true
+			if t.endAware != nil {
+				t.endAware.InputsEnded()
+			}
+			t.closing, t.finalPending = true, false
 			return t.beginAdvance(math.MaxInt64)
 		}
 		t.combiner.Ended(ch)
@@ -143,6 +146,9 @@ func (t *Task) inputTime() error {
 	if t.async != nil {
 		t.fence(wm, idle)
 		return nil
+	}
+	if t.endAware != nil && wm > t.wm && wm == math.MaxInt64 {
+		wm, t.finalPending = t.wm, true
 	}
 	return t.eventTime(wm, idle)
 }

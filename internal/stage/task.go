@@ -73,6 +73,10 @@ type Task struct {
 	pacer    *Pacer
 	// interruptible is the first operator, or nil if it does not implement the interface.
 	interruptible Interruptible
+	// endAware is the first operator, or nil if it does not implement the interface. finalPending is
+	// true while the inputs' final watermark waits for it.
+	endAware     EndAware
+	finalPending bool
 	// async is nil unless the first operator is Asynchronous.
 	async *asyncHead
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
@@ -111,6 +115,7 @@ func NewTask(c TaskConfig) *Task {
 	}
 	t.heads = receivers(&c)
 	t.interruptible, _ = c.Operators[0].(Interruptible)
+	t.endAware, _ = c.Operators[0].(EndAware)
 	if op, ok := c.Operators[0].(Asynchronous); ok {
 		t.async = &asyncHead{Asynchronous: op}
 	}
@@ -376,6 +381,11 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 	}
 	if t.async != nil {
 		return t.stepAsync(now)
+	}
+	if t.finalPending && !t.outputClosed() {
+		if released, err := t.releaseFinalWatermark(); released || err != nil {
+			return worked, err
+		}
 	}
 	return t.pollInputs()
 }
