@@ -36,6 +36,8 @@ type matchOp[K comparable, T, Out any] struct {
 	resultTime int64
 	// sent is the last watermark before the final one that the operator has passed on.
 	sent int64
+	// passedFinal is true once the advance to the final watermark is complete.
+	passedFinal bool
 }
 
 func (o *matchOp[K, T, Out]) Input() any { return o }
@@ -115,7 +117,16 @@ func (o *matchOp[K, T, Out]) Advance(wm int64, budget int) (more bool, err error
 	if wm < math.MaxInt64 {
 		o.sent = max(o.sent, wm)
 	}
-	return o.Keyed.Advance(wm, budget)
+	more, err = o.Keyed.Advance(wm, budget)
+	o.passedFinal = wm == math.MaxInt64 && !more
+	return more, err
+}
+
+// Snapshot implements stage.Operator.
+func (o *matchOp[K, T, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	storeSentWatermark(&part, o.sent, o.passedFinal)
+	return part, err
 }
 
 // onTimer ends the partial matches whose deadline has come, matches the records of the timer's time,

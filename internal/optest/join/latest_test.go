@@ -84,6 +84,16 @@ func TestWaitEndsWithTheInput(t *testing.T) {
 	expectCounter(t, h, "processingTimersDropped", 0)
 }
 
+func TestResultFollowsTheRestoredWatermark(t *testing.T) {
+	h := start(t, latest(false, time.Hour))
+	h.Push(r("a", 1))
+	h.Watermark(at(50))
+	h.Rescale(2).Watermark(at(5))
+	h.Rescale(1).Watermark(at(6))
+	h.PushSecond(r("v", 0))
+	expect(t, h, "a1+v0 @51")
+}
+
 func TestRestoreChangesTheWait(t *testing.T) {
 	onBothBackends(t, func(t *testing.T, backend streamtest.Option) {
 		waitFor := func(d time.Duration, opts ...streamtest.Option) *harness {
