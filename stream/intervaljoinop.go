@@ -90,8 +90,8 @@ func (o *intervalJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
 }
 
-// addFirst stores the record before it calls the user's function, which may change what the record
-// refers to.
+// addFirst stores the record and joins it with its partners. The user's function may change and keep
+// what its arguments refer to, so each call gets a decoded copy unless the type is immutable.
 func (o *intervalJoinOp[K, A, B, Out]) addFirst(a *A, ts int64) error {
 	own, other := &o.sides[0], &o.sides[1]
 	if ts < o.Watermark || ts == connector.NoTimestamp {
@@ -107,6 +107,9 @@ func (o *intervalJoinOp[K, A, B, Out]) addFirst(a *A, ts int64) error {
 			it = other.line.SetNote(1)
 		}
 		b, err := o.second.Get(it)
+		if err == nil && !o.first.Immutable {
+			a, err = o.first.Added()
+		}
 		if err != nil {
 			return err
 		}
@@ -131,6 +134,9 @@ func (o *intervalJoinOp[K, A, B, Out]) addSecond(b *B, ts int64) error {
 			it = other.line.SetNote(1)
 		}
 		a, err := o.first.Get(it)
+		if err == nil && !o.second.Immutable {
+			b, err = o.second.Added()
+		}
 		if err != nil {
 			return err
 		}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"reflect"
 	"slices"
-	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/state"
 )
 
@@ -25,7 +25,7 @@ func Reduce[K comparable, T any](s Keyed[K, T], id string, f func(a, b T) T, opt
 	if f == nil {
 		j.failf(set.Site, "operator %q: the reduce function is nil", id)
 	}
-	stored, immutable := set.recordOptions(reflect.TypeFor[T]()), reduceImmutable(reflect.TypeFor[T]())
+	stored, immutable := set.recordOptions(reflect.TypeFor[T]()), alias.Immutable(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, T] {
 		return &reduceFold[K, T]{f: f, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
 	})
@@ -68,22 +68,4 @@ func (r *reduceFold[K, T]) Result(_ K, out *T, added bool) (ok bool, err error) 
 
 func reduceSameMemory(a, b unsafe.Pointer, size uintptr) bool {
 	return bytes.Equal(unsafe.Slice((*byte)(a), size), unsafe.Slice((*byte)(b), size))
-}
-
-// reduceImmutable reports whether a value of type t refers only to memory that cannot change.
-func reduceImmutable(t reflect.Type) bool {
-	switch {
-	case t == reflect.TypeFor[time.Time]():
-		return true
-	case t.Kind() == reflect.Array:
-		return reduceImmutable(t.Elem())
-	case t.Kind() == reflect.Struct:
-		for f := range t.Fields() {
-			if !reduceImmutable(f.Type) {
-				return false
-			}
-		}
-		return true
-	}
-	return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
 }

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"reflect"
 	"slices"
+	"time"
 	"unsafe"
 )
 
@@ -26,6 +27,24 @@ func HasPointers(t reflect.Type) bool {
 		return false
 	}
 	return t.Kind() > reflect.Complex128
+}
+
+// Immutable reports whether copies of a value of type t share no memory that can be changed.
+func Immutable(t reflect.Type) bool {
+	switch {
+	case t.Kind() == reflect.String || t == reflect.TypeFor[time.Time]():
+		return true
+	case t.Kind() == reflect.Array:
+		return Immutable(t.Elem())
+	case t.Kind() == reflect.Struct:
+		for f := range t.Fields() {
+			if !Immutable(f.Type) {
+				return false
+			}
+		}
+		return true
+	}
+	return !HasPointers(t)
 }
 
 // Possible reports whether a value of type out can point into an accumulator of

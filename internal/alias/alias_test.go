@@ -56,3 +56,22 @@ func TestWithin(t *testing.T) {
 		}
 	}
 }
+
+func TestImmutable(t *testing.T) {
+	t.Parallel()
+	type record struct {
+		N int64
+		S string
+	}
+	for _, c := range []struct {
+		v    any
+		want bool
+	}{
+		{int64(0), true}, {[2]string{}, true}, {record{}, true}, {struct{ At time.Time }{}, true},
+		{[]byte{}, false}, {&record{}, false}, {struct{ M map[int]int }{}, false}, {[1]struct{ V any }{}, false},
+	} {
+		if got := Immutable(reflect.TypeOf(c.v)); got != c.want {
+			t.Errorf("%T: got %v, want %v", c.v, got, c.want)
+		}
+	}
+}

@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"reflect"
-	"time"
 
 	"github.com/weirstream/weir/internal/alias"
 	"github.com/weirstream/weir/internal/entry"
@@ -12,8 +11,10 @@ import (
 // Records is a Timeline of records of type T.
 type Records[T any] struct {
 	// Line is a named field, because embedding would compile each of its methods for every T.
-	Line   *Timeline
-	values entry.Values[T]
+	Line *Timeline
+	// Immutable is true if copies of a record share no memory that can be changed.
+	Immutable bool
+	values    entry.Values[T]
 	// If shares is true, cache holds recently decoded records, so that a record with many partners
 	// is decoded once. It is allocated by the first Get.
 	shares  bool
@@ -38,7 +39,8 @@ func Declare[T any](r *state.Registry, cur *entry.Cursor, c Config, opts ...stat
 	l, t := newTimeline(cur, c), reflect.TypeFor[T]()
 	values := state.EncodedMapIn[T](r, l.field, opts...)
 	l.checkDetail(c.Changed)
-	return &Records[T]{Line: l, values: values, shares: t.Size() <= maxCached && immutable(t)}
+	immutable := alias.Immutable(t)
+	return &Records[T]{Line: l, Immutable: immutable, values: values, shares: immutable && t.Size() <= maxCached}
 }
 
 // Add adds a copy of *v after the records with the same or an earlier time.
@@ -49,6 +51,9 @@ func (r *Records[T]) Add(time, note int64, v *T) error {
 	}
 	return r.Line.add(r.Line.cur.P, r.Line.cur.Arena, time, note, b)
 }
+
+// Added is Get for the record of the last Add, which must not have been removed.
+func (r *Records[T]) Added() (*T, error) { return r.Get(&r.Line.added) }
 
 // Get returns the record of an item. The pointer is valid until the next call, and the caller must
 // not write through it. A copy of the value belongs to the caller.
@@ -71,22 +76,4 @@ func (r *Records[T]) Get(it *Item) (*T, error) {
 		l.cached[slot] = it.location
 	}
 	return v, err
-}
-
-// immutable reports whether copies of a value of type t share no memory that can be changed.
-func immutable(t reflect.Type) bool {
-	switch {
-	case t.Kind() == reflect.String || t == reflect.TypeFor[time.Time]():
-		return true
-	case t.Kind() == reflect.Array:
-		return immutable(t.Elem())
-	case t.Kind() == reflect.Struct:
-		for f := range t.Fields() {
-			if !immutable(f.Type) {
-				return false
-			}
-		}
-		return true
-	}
-	return !alias.HasPointers(t)
 }

@@ -23,6 +23,8 @@ type Timeline struct {
 	path [maxDepth]step
 	// cached holds the location of each record in the cache of Records, or the zero location.
 	cached [cacheSlots]location
+	// added is the record that was added last.
+	added Item
 }
 
 // step is a position in the items of a node.
@@ -130,7 +132,8 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 	if c := &l.cached[at.cacheSlot()]; *c == at {
 		*c = location{}
 	}
-	t.add(a, Item{time, note, at})
+	l.added = Item{time, note, at}
+	t.add(a, l.added)
 	*entry.Bits(p) |= l.field.Bit
 	return nil
 }

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"math"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/entry"
@@ -166,20 +164,6 @@ func TestNodesStayHalfFull(t *testing.T) {
 	}
 	if perRecord := r.cur.Arena.Live() / n; perRecord > 3*itemSize {
 		t.Errorf("%d bytes per empty record", perRecord)
-	}
-}
-
-func TestOnlyImmutableRecordsAreShared(t *testing.T) {
-	for _, c := range []struct {
-		v    any
-		want bool
-	}{
-		{int64(0), true}, {[2]string{}, true}, {record{}, true}, {struct{ At time.Time }{}, true},
-		{[]byte{}, false}, {&record{}, false}, {struct{ M map[int]int }{}, false}, {[1]struct{ V any }{}, false},
-	} {
-		if got := immutable(reflect.TypeOf(c.v)); got != c.want {
-			t.Errorf("%T: got %v, want %v", c.v, got, c.want)
-		}
 	}
 }
 
