@@ -101,7 +101,8 @@ type Restore struct {
 	// Splits are the encoded splits of this subtask.
 	Splits      [][]byte
 	SplitFormat *codec.Format
-	// Watermark is the minimum over the old subtasks, nil if none was stored.
+	// Watermark is the minimum over the old subtasks, nil if none was stored. An Asynchronous
+	// operator gets its own if its input is distributed as before.
 	Watermark *int64
 	// Interrupted is true if every subtask must resume an advance to Watermark.
 	Interrupted bool

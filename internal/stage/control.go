@@ -45,6 +45,9 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 	for i, op := range t.Operators {
 		p, err := op.Snapshot(b)
 		p.Operator, p.Ended = t.Contexts[i].Operator, t.done || t.Contexts[i].EndedBeforeRestore()
+		if i == 0 && t.async != nil && t.idle {
+			p.Watermark, p.Interrupted = nil, true
+		}
 		parts = append(parts, p)
 		if err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 		return nil
 	}
 	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: inputEnded(op, subtask, parallelism)}
-	if b, ok := n.Body.(stage.SourceFactory); !ok || !b.ReassignSplits() {
+	if !reassignsSplits(n) {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}
 	if op.KeyFormat != nil {
@@ -32,7 +32,9 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	} else {
 		out.Lists = rescale.Redistribute(lists, parallelism)[subtask]
 	}
-	if r.sourcesKnown {
+	if r.sourcesKnown && n.Asynchronous {
+		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
+	} else if r.sourcesKnown {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
 	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.storedStateCount(n.ID) {
@@ -40,6 +42,12 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	out.Keyed = keyed.read
 	return out
+}
+
+// reassignsSplits reports whether n is a source whose splits may move to other subtasks at any restore.
+func reassignsSplits(n *graph.Node) bool {
+	b, ok := n.Body.(stage.SourceFactory)
+	return ok && b.ReassignSplits()
 }
 
 // columnsFor returns a subtask's share of lists whose elements belong together by position. Each
@@ -102,8 +110,11 @@ func inputEnded(op *snapshot.Operator, subtask, parallelism int) bool {
 // subtasks can resume. In at-least-once mode a subtask may have been far behind the others,
 // so the lowest watermark is a safe target only if every subtask has one.
 func interrupted(op *snapshot.Operator) bool {
-	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted }) &&
-		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
+	return anyInterrupted(op) && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
+}
+
+func anyInterrupted(op *snapshot.Operator) bool {
+	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted })
 }
 
 // watermark returns the watermark with which a subtask starts: as a rule the lowest one. In
@@ -119,6 +130,21 @@ func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *i
 		return op.Subtasks[subtask].Watermark
 	}
 	return nil
+}
+
+// heldWatermark returns the watermark of an asynchronous subtask, and whether the subtask must pass it
+// on. It must if any subtask has held one back, because the next stage takes the minimum.
+//
+// A subtask's own watermark is safe only if it reads the same splits as before. Otherwise it gets the
+// lowest of the subtasks that were neither idle nor at their end.
+func heldWatermark(n *graph.Node, op *snapshot.Operator, subtask, parallelism int) (wm *int64, held bool) {
+	active := &snapshot.Operator{Subtasks: slices.DeleteFunc(slices.Clone(op.Subtasks), func(s snapshot.Subtask) bool {
+		return s.Ended || s.Interrupted && s.Watermark == nil // See stage.Part.Interrupted.
+	})}
+	if len(op.Subtasks) == parallelism && !slices.ContainsFunc(n.Sources(), reassignsSplits) {
+		return op.Subtasks[subtask].Watermark, anyInterrupted(active)
+	}
+	return lowestWatermark(active), interrupted(active)
 }
 
 func lowestWatermark(op *snapshot.Operator) *int64 {
