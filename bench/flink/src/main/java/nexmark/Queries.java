@@ -19,10 +19,8 @@ import org.apache.flink.streaming.api.datastream.*;
 import org.apache.flink.streaming.api.functions.KeyedProcessFunction;
 import org.apache.flink.streaming.api.functions.co.*;
 import org.apache.flink.streaming.api.functions.windowing.*;
-import org.apache.flink.streaming.api.operators.*;
 import org.apache.flink.streaming.api.windowing.assigners.*;
 import org.apache.flink.streaming.api.windowing.windows.TimeWindow;
-import org.apache.flink.streaming.runtime.streamrecord.StreamRecord;
 import org.apache.flink.util.Collector;
 
 /** The queries of bench/nexmark, with the same steps except in q15. The Go code describes each query. */
@@ -261,70 +259,48 @@ public final class Queries {
         }).sinkTo(new Digest<>(null, u -> texts(ints(0, u.f0, u.f1), u.f2)));
   }
 
-  // q15
+  // q15 has one keyed function, which is faster on Flink than the parallel steps of the Go query.
 
   public static class DayStatistics { public long day; public long[] bids = new long[4], bidders = new long[4], auctions = new long[4]; }
 
-  private static void count(long[] counts, long bands) {
-    for (int i = 0; i < counts.length; i++) counts[i] += bands >> i & 1;
-  }
-
   private static void dailyStatistics(DataStream<Event> in) {
-    // The fields are the day, the auction or the negated bidder, and the set of bands.
-    DataStream<Tuple3<Long, Long, Long>> participations = in.flatMap((Event e, Collector<Tuple3<Long, Long, Long>> out) -> {
-      Bid b = e.bid;
-      if (b == null) return;
-      Long day = b.dateTime / 86_400_000, bands = b.price < 10_000 ? 3L : b.price < 1_000_000 ? 5L : 9L;
-      out.collect(Tuple3.of(day, b.auction, bands));
-      out.collect(Tuple3.of(day, -b.bidder, bands));
-    }, TUPLE(LONG, LONG, LONG));
-    TypeInformation<Tuple2<Long, Long>> key = TUPLE(LONG, LONG);
-    participations.transform("bids", Types.POJO(DayStatistics.class), new BidCounter())
-        .union(participations.keyBy(p -> Tuple2.of(p.f0, p.f1), key).process(new NewcomerFinder()))
-        .keyBy(s -> s.day, LONG).reduce((s, other) -> {
-          for (int i = 0; i < s.bids.length; i++) {
-            s.bids[i] += other.bids[i];
-            s.bidders[i] += other.bidders[i];
-            s.auctions[i] += other.auctions[i];
-          }
-          return s;
-        }).sinkTo(new Digest<>(s -> s.day, s -> ints(ints(ints(ints(0, s.day), s.bids), s.bidders), s.auctions)));
+    DataStream<Tuple4<Long, Long, Long, Long>> days = bids(in,
+        b -> Tuple4.of(b.dateTime / 86_400_000, b.auction, b.bidder, b.price), TUPLE(LONG, LONG, LONG, LONG));
+    days.keyBy(b -> b.f0, LONG).process(new DayCounter())
+        .sinkTo(new Digest<>(s -> s.day, s -> ints(ints(ints(ints(0, s.day), s.bids), s.bidders), s.auctions)));
   }
 
-  private static class NewcomerFinder extends KeyedProcessFunction<Tuple2<Long, Long>, Tuple3<Long, Long, Long>, DayStatistics> {
-    transient ValueState<Long> seen;
+  /** Emits the object that it keeps in state, which the chained sink reads before the next record. */
+  private static class DayCounter extends KeyedProcessFunction<Long, Tuple4<Long, Long, Long, Long>, DayStatistics> {
+    transient ValueState<DayStatistics> statistics;
+    transient MapState<Long, Integer> bidders, auctions;
 
-    @Override public void open(OpenContext c) { seen = getRuntimeContext().getState(new ValueStateDescriptor<>("seen", LONG)); }
-
-    @Override public void processElement(Tuple3<Long, Long, Long> p, Context c, Collector<DayStatistics> out) throws Exception {
-      Long stored = seen.value();
-      long old = stored == null ? 0 : stored;
-      if ((p.f2 & ~old) == 0) return;
-      DayStatistics change = new DayStatistics();
-      change.day = p.f0;
-      count(p.f1 < 0 ? change.bidders : change.auctions, p.f2 & ~old);
-      out.collect(change);
-      seen.update(old | p.f2);
-    }
-  }
-
-  private static class BidCounter extends AbstractStreamOperator<DayStatistics> implements OneInputStreamOperator<Tuple3<Long, Long, Long>, DayStatistics> {
-    transient DayStatistics unsent;
-
-    @Override public void open() { unsent = new DayStatistics(); }
-    @Override public void prepareSnapshotPreBarrier(long checkpoint) { finish(); }
-
-    @Override public void finish() {
-      if (unsent.bids[0] > 0) output.collect(new StreamRecord<>(unsent));
-      unsent = new DayStatistics();
+    @Override public void open(OpenContext c) {
+      statistics = getRuntimeContext().getState(new ValueStateDescriptor<>("statistics", DayStatistics.class));
+      bidders = getRuntimeContext().getMapState(new MapStateDescriptor<>("bidders", LONG, Types.INT));
+      auctions = getRuntimeContext().getMapState(new MapStateDescriptor<>("auctions", LONG, Types.INT));
     }
 
-    @Override public void processElement(StreamRecord<Tuple3<Long, Long, Long>> record) {
-      Tuple3<Long, Long, Long> p = record.getValue();
-      if (p.f1 < 0) return;
-      if (unsent.day != p.f0 || unsent.bids[0] == 1000) finish();
-      unsent.day = p.f0;
-      count(unsent.bids, p.f2);
+    @Override public void processElement(Tuple4<Long, Long, Long, Long> b, Context c, Collector<DayStatistics> out) throws Exception {
+      DayStatistics s = statistics.value();
+      if (s == null) s = new DayStatistics();
+      int band = b.f3 < 10_000 ? 1 : b.f3 < 1_000_000 ? 2 : 3;
+      s.day = b.f0;
+      s.bids[0]++;
+      s.bids[band]++;
+      countOnce(bidders, b.f2, band, s.bidders);
+      countOnce(auctions, b.f1, band, s.auctions);
+      statistics.update(s);
+      out.collect(s);
+    }
+
+    private static void countOnce(MapState<Long, Integer> counted, Long id, int band, long[] counts) throws Exception {
+      Integer seen = counted.get(id);
+      int bits = seen == null ? 0 : seen;
+      if ((bits & (1 << band)) != 0) return;
+      if (seen == null) counts[0]++;
+      counts[band]++;
+      counted.put(id, bits | (1 << band));
     }
   }
 
