@@ -33,8 +33,9 @@ type windowHost struct {
 
 	// earliest is a slice of math.MinInt64.
 	earliest []int64
-	// ended is true once the input has ended.
-	ended bool
+	end      windowEnd
+	// finished is true once the windows have handled the end of the input.
+	finished bool
 	// unfired reports the records that are in no result of their window.
 	unfired *health.Drops
 }
@@ -103,7 +104,7 @@ func (o *windowOp[K]) Open(c *stage.Context) error {
 func (o *windowOp[K]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
 	h := o.host
-	if sent := h.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !h.ended && !h.spec.Windows.Spec().EventTime() {
+	if sent := h.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !h.finished && !h.spec.Windows.Spec().EventTime() {
 		part.Watermark = &sent
 	}
 	return part, err
@@ -112,7 +113,7 @@ func (o *windowOp[K]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 // EndInput implements stage.Operator.
 func (o *windowOp[K]) EndInput() error {
 	h := o.host
-	h.ended = true
+	h.finished = true
 	if err := o.Keyed.EndInput(); err != nil || !h.engine.OutlivesInput() {
 		return err
 	}
@@ -169,9 +170,25 @@ func (o *windowOp[K]) begin(keys []K, hashes []uint32) error {
 	return o.BeginBatch(keys, hashes, o.host.earliestTimes(len(keys)))
 }
 
+// HoldsFinalWatermark implements stage.EndAware.
+func (o *windowOp[K]) HoldsFinalWatermark() (bool, error) { return o.host.end.holds(o.Context), nil }
+
+// InputsEnded implements stage.EndAware.
+func (o *windowOp[K]) InputsEnded() { o.host.end.ended = true }
+
+// Announce implements stage.Interruptible.
+func (o *windowOp[K]) Announce(wm int64) {
+	if !o.host.end.hides(wm) {
+		o.Keyed.Announce(wm)
+	}
+}
+
 // Advance implements stage.Operator.
 func (o *windowOp[K]) Advance(wm int64, budget int) (more bool, err error) {
 	h := o.host
+	if h.end.hides(wm) {
+		return false, nil
+	}
 	h.readClock(o.Context)
 	more, err = o.Keyed.Advance(wm, budget)
 	if spec := h.spec.Windows.Spec(); !more && err == nil && wm == math.MaxInt64 && spec.Processing && spec.Partial {

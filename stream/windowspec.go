@@ -31,6 +31,8 @@ type windowSpec struct {
 	valid bool
 	// lateTags holds the side output for the late records of each input, or "".
 	lateTags [2]string
+	// untimed is the share of the sources upstream that take no part in event time.
+	untimed sourceShare
 	// registry holds the states that were declared when the job was built.
 	registry *state.Registry
 }
@@ -41,7 +43,7 @@ func declareWindows(j *Job, id, kind string, inputs []graph.Edge, w window.Assig
 	n := &graph.Node{ID: id, Kind: kind, Role: graph.Operator, Stateful: true, Keyed: true, Inputs: inputs}
 	set := applyOptions(j, n, opts)
 	s := &windowSpec{Config: windowing.Config{Windows: w, Lateness: set.lateness}, job: j, set: set, valid: true}
-	s.lateTags[0] = set.lateTag
+	s.lateTags[0], s.untimed = set.lateTag, untimedSources(inputs)
 	n.Options = map[string]string{"window": w.String()}
 	trigger, triggered := set.take("Trigger")
 	if s.check(w.Err()); !s.valid {
@@ -111,6 +113,7 @@ func (s *windowSpec) newHost(op any, r *state.Registry, cur *entry.Cursor, sides
 		return nil, err
 	}
 	h := &windowHost{spec: s, engine: engine, sides: sides, op: op}
+	h.end = windowEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	bind(h, r)
 	h.states = operator.FieldStates(append([]*entry.Field{engine.Field()}, r.Fields()...), engine.Domains()...)
 	return h, nil

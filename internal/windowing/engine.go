@@ -318,7 +318,7 @@ func (e *Engine) emit(w window.Span, i, j int, last int64) error {
 	if e.spec.Timed() {
 		at = w.MaxTimestamp()
 	}
-	if !e.spec.EventTime() && at != connector.NoTimestamp && at <= e.Sent && e.Sent < math.MaxInt64 {
+	if !e.spec.EventTime() && at != connector.NoTimestamp && at <= e.Sent && e.Sent < math.MaxInt64-1 {
 		at = e.Sent + 1
 	}
 	if err := e.contents.Emit(w, i, j, at); err != nil {

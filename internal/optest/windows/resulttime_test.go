@@ -58,6 +58,7 @@ func TestWatermarkIsStoredUntilTheInputHasEnded(t *testing.T) {
 		}
 		s.send([]rec{{ID: 1}}, []int64{5})
 		s.advance(100)
+		s.op.(stage.EndAware).InputsEnded()
 		_, err := s.op.Advance(math.MaxInt64, 0)
 		check(t, err)
 		if wm := stored(); wm == nil || *wm != 100 {

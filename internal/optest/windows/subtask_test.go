@@ -158,8 +158,12 @@ func compareWithPlainSubtask(t *testing.T, seed int) {
 		}
 		wm = at - delay
 	}
-	plain.advance(math.MaxInt64)
-	disturbed.advance(math.MaxInt64)
+	for _, each := range []*subtask{plain, disturbed} {
+		if op, ok := each.op.(stage.EndAware); ok {
+			op.InputsEnded()
+		}
+		each.advance(math.MaxInt64)
+	}
 	if slices.Sort(plain.out); !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
 		t.Fatalf("%s of %v:\n got %q\nwant %q", o.name, s.assigner, disturbed.out, plain.out)
 	}
