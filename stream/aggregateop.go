@@ -55,7 +55,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
-	o.reopens = c.Restore != nil && o.lateness > 0
+	// Without a restored watermark, the slices that an earlier lateness has retained are open too.
+	o.reopens = c.Restore != nil && (o.lateness > 0 || c.Restore.Watermark == nil)
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if s, ok := o.Sides[o.spec.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])

@@ -149,7 +149,13 @@ func stopAtGate(t *testing.T) string {
 
 // saveAtGate runs a job until its source reaches the gate, and stops it with a savepoint.
 func saveAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) string {
-	j := jobtest.Job(t, embedded.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir()}}, build)
+	return continueToGate(t, embedded.Options{}, gate, build)
+}
+
+// continueToGate is saveAtGate with options, such as a snapshot to restore.
+func continueToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job)) string {
+	o.MaxParallelism, o.Checkpoint = 2, checkpoint.Options{Dir: t.TempDir()}
+	j := jobtest.Job(t, o, build)
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
 	<-gate.Reached()
@@ -200,25 +206,39 @@ func expectEntries(t *testing.T, path string) {
 	}
 }
 
-// A new source lifts the stored watermark, so its records are on time for windows that have fired.
+// A new source lifts the stored watermark, so its records are on time for windows that have fired,
+// also if the new job allows no lateness.
 func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 	record := func(key string, id int64) jobtest.Item[rec] { return jobtest.R(rec{Key: key, ID: id}, 1) }
 	for _, w := range []window.Assigner{window.Tumbling(5 * ms), window.Session(4 * ms)} {
 		eachOperator(t, func(t *testing.T, op operator) {
-			out, gate := collect.New[string](), jobtest.NewGate()
-			job := func(source string, items ...jobtest.Item[rec]) func(*stream.Job) {
+			job := func(source string, lateness time.Duration, out *collect.Sink[string], items ...jobtest.Item[rec]) func(*stream.Job) {
 				return func(j *stream.Job) {
-					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(time.Second)), "out", out)
+					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
 				}
 			}
-			path := saveAtGate(t, gate, job("old", record("a", 1), record("b", 2), jobtest.WM[rec](10), jobtest.Hold[rec](gate)))
+			out, gate := collect.New[string](), jobtest.NewGate()
+			path := saveAtGate(t, gate, job("old", time.Second, out, record("a", 1), record("b", 2), jobtest.WM[rec](10), jobtest.Hold[rec](gate)))
 			if got := out.Values(); len(got) != 2 {
 				t.Fatalf("before the restore: got %q, want two results", got)
 			}
-			jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}, job("new", record("a", 3), record("b", 4)))
-			got := slices.Sorted(slices.Values(out.Values()[2:]))
-			if len(got) != 2 || !strings.HasSuffix(got[0], "[1 3]") || !strings.HasSuffix(got[1], "[2 4]") {
-				t.Errorf("%v: got %q, want the updated results of both keys", w, got)
+			for _, lateness := range []time.Duration{time.Second, 0} {
+				out, gate = collect.New[string](), jobtest.NewGate()
+				o := embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}
+				o.RestorePath = continueToGate(t, o, gate,
+					job("new", lateness, out, record("a", 3), record("b", 4), jobtest.WM[rec](10), jobtest.Hold[rec](gate)))
+				got := slices.Sorted(slices.Values(out.Values()))
+				if len(got) != 2 || !strings.HasSuffix(got[0], "[1 3]") || !strings.HasSuffix(got[1], "[2 4]") {
+					t.Errorf("%v, lateness %v: got %q, want the updated results of both keys", w, lateness, got)
+				}
+				want := "[1 3 5]"
+				if out = collect.New[string](); lateness == 0 {
+					want = "[5]" // The window has been removed.
+				}
+				jobtest.Run(t, o, job("third", lateness, out, record("a", 5)))
+				if got := out.Values(); len(got) != 1 || !strings.HasSuffix(got[0], want) {
+					t.Errorf("%v, lateness %v: got %q after the second restore, want %s", w, lateness, got, want)
+				}
 			}
 		})
 	}
