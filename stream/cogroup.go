@@ -14,7 +14,8 @@ import (
 //
 // Windows follow the lower of the two watermarks. Sessions and count windows are formed from the
 // records of both streams together, and window.SessionBy needs streams of the same type. Use
-// LateFirstTo and LateSecondTo instead of LateTo.
+// LateFirstTo and LateSecondTo instead of LateTo. With event-time windows, a stream that uses only
+// watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first []A, second []B, emit func(Out)) error, opts ...Option) Stream[Out] {
 	return groupWindows(c, id, "co-group", w, f, false, opts)
@@ -47,6 +48,9 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 	job, typeA, typeB := c.first.stream.job, reflect.TypeFor[A](), reflect.TypeFor[B]()
 	d := declareWindows(job, id, kind, twoInputs(keyedEdges(c.first), keyedEdges(c.second)), w, opts, typeA, typeB)
 	d.require(f != nil, "the function")
+	if d.valid && w.Spec().EventTime() {
+		requireJoinEventTime(job, d.set.Node)
+	}
 	d.holdRecords(reflect.TypeFor[windowing.Runs]())
 	storedA, storedB := d.set.recordOptions(typeA), d.set.recordOptions(typeB)
 	bind := func(h *windowHost, r *state.Registry) {

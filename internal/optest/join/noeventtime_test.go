@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
 )
 
 // stamper adds the event time to each result, and marks those at or before the watermark.
@@ -149,5 +150,19 @@ func TestEventTimeJoinsRefuseAStreamWithoutEventTime(t *testing.T) {
 			_, err := j.Build()
 			expectError(t, err, want)
 		}
+	}
+}
+
+func TestOnlyEventTimeWindowJoinsRefuseAStreamWithoutEventTime(t *testing.T) {
+	with, without := watermark.Monotonous(rec.time), watermark.NoEventTime[rec]()
+	for name, s := range map[string][2]watermark.Strategy[rec]{"first": {without, with}, "second": {with, without}} {
+		build := func(w window.Assigner) error {
+			j, source := stream.NewJob("test"), datagen.FromSlice([]rec{})
+			stream.Print(stream.WindowJoin(connect(stream.From(j, "a", source, s[0]), stream.From(j, "b", source, s[1])), "join", w, inner), "out")
+			_, err := j.Build()
+			return err
+		}
+		expectError(t, build(window.Tumbling(ms)), "the "+name+" stream uses watermark.NoEventTime")
+		check(t, build(window.Tumbling(ms, window.ProcessingTime())))
 	}
 }
