@@ -17,8 +17,9 @@ type Part struct {
 	// Committables are those that a sink has prepared at this barrier.
 	Committables [][]byte
 	Watermark    *int64
-	// Interrupted is true if timers up to Watermark have yet to fire. Without a Watermark it marks an
-	// idle Asynchronous operator, which must not limit the watermark that a restore passes on.
+	// Interrupted is true if timers up to Watermark have yet to fire. Without a Watermark it marks a
+	// subtask that must not limit the watermark of a restore: it has reached the final watermark but
+	// has not ended, or it is an idle Asynchronous operator.
 	Interrupted bool
 	// Ended is true if all input precedes the barrier and has been processed.
 	Ended bool

@@ -120,9 +120,10 @@ func anyInterrupted(op *snapshot.Operator) bool {
 // watermark returns the watermark with which a subtask starts: as a rule the lowest one. In
 // at-least-once mode the others may have read past the barrier while one subtask had no
 // watermark yet, and its replayed records must not be late. Each subtask then keeps its own
-// watermark, or none after rescaling, which can repeat a window but loses no record.
+// watermark, or none after rescaling, which can repeat a window but loses no record. A subtask that
+// has reached the final watermark stores none either, but is not behind; see stage.Part.Interrupted.
 func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
-	behind := slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil && !s.Ended })
+	behind := slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil && !s.Ended && !s.Interrupted })
 	switch {
 	case !behind || !r.atLeastOnce:
 		return lowestWatermark(op)

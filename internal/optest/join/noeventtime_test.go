@@ -166,3 +166,37 @@ func TestOnlyEventTimeWindowJoinsRefuseAStreamWithoutEventTime(t *testing.T) {
 		check(t, build(window.Tumbling(ms, window.ProcessingTime())))
 	}
 }
+
+// At the snapshot, only the subtask with the waiting record holds the final watermark back.
+func TestAWaitingRecordIsNotLateAfterRescaling(t *testing.T) {
+	for _, mode := range []checkpoint.Mode{checkpoint.ExactlyOnce, checkpoint.AtLeastOnce} {
+		t.Run(fmt.Sprint(mode), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, out, dir, done := streamtest.NewSource[rec](t), collect.New[string](), t.TempDir(), make(chan error, 1)
+				run := func(parallelism int) *embedded.Job {
+					o := embedded.Options{
+						Parallelism: parallelism, StateBackend: embedded.Heap,
+						Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour, Mode: mode},
+					}
+					job := jobtest.Job(t, o, func(j *stream.Job) {
+						a := jobtest.Script(j, "a", jobtest.R(r("a", 5), 5), jobtest.WM[rec](5000))
+						results := latest(true, time.Hour, stream.WaitForValue(time.Minute))(connect(a, b.Stream(j, "b", watermark.NoEventTime[rec]())))
+						stream.To(stream.ProcessUnkeyed(results, "stamp", func(*state.Registry) stamper { return stamper{} }), "out", out)
+					})
+					go func() { done <- job.Run(t.Context()) }()
+					backoff.Sleep(t.Context(), time.Second)
+					return job
+				}
+				run(2).Suspend()
+				check(t, <-done)
+				run(3)
+				b.Push(r("v", 0))
+				b.End()
+				check(t, <-done)
+				if got, want := out.Values(), []string{"a5+v0 @5001"}; !slices.Equal(got, want) {
+					t.Errorf("got %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
