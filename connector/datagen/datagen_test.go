@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -285,7 +286,7 @@ func TestPollDoesNotAllocate(t *testing.T) {
 }
 
 func benchReader() (*reader[int64], *connector.Output[int64]) {
-	r := &reader[int64]{gen: identity}
+	r := &reader[int64]{gen: Source(0, identity).fill}
 	_ = r.AddSplits(makeSplits(-1, 1, false, false))
 	return r, connector.NewOutput[int64](1024)
 }
@@ -332,4 +333,10 @@ func FuzzEnumeration(f *testing.F) {
 			t.Fatalf("%+v came back as %+v, %v", e, back, err)
 		}
 	})
+}
+
+func TestBatchesNeedsAFunction(t *testing.T) {
+	if _, err := Batches[int64](1, nil).NewReader(nil); err == nil || !strings.Contains(err.Error(), "passed to Batches is nil") {
+		t.Errorf("the error is %v", err)
+	}
 }
