@@ -34,14 +34,16 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 
 	// If located is true, slice is the start of the previous record's slice, and expiry is
 	// the watermark from which a record of that slice is too late for all its windows.
-	slice, expiry int64
-	located       bool
+	// lastDue is the time at which the last of those windows fires.
+	slice, expiry, lastDue int64
+	located                bool
 	// onTime is empty, or a slice whose records are not too late and make no window fire again at
 	// the watermark of the current batch.
 	onTime window.Span
 	// reopens is true if a slice may have fired all its windows at a higher watermark than the
-	// present one, which a restore has lowered. Every record must then schedule its slice. onTimeDue
-	// is the result of due for onTime.
+	// present one, which a restore has lowered. Each record then makes sure that the last window of
+	// its slice fires. Earlier windows are left alone, because they may have lost their other slices.
+	// onTimeDue is the value of lastDue for onTime.
 	reopens   bool
 	onTimeDue int64
 }
@@ -116,21 +118,21 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 		return o.FailKey(err)
 	}
 	o.panes.Keep()
-	if o.panes.Len() != had || o.reopens {
+	if o.panes.Len() != had {
 		o.schedule(start)
+	} else if o.reopens && o.lastDue > o.Watermark {
+		o.fireBy(o.lastDue)
 	}
 	if o.lateness > 0 && o.Watermark >= start {
 		return o.refire(key, ts)
 	}
-	if o.onTime = slice; o.reopens {
-		o.onTimeDue, _ = o.due(start)
-	}
+	o.onTime, o.onTimeDue = slice, o.lastDue
 	return nil
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
 	end, _ := o.windows.LastEnd(start)
-	o.slice, o.located = start, true
+	o.slice, o.lastDue, o.located = start, end-1, true
 	o.expiry = window.Span{End: end}.Expiry(o.lateness)
 }
 
@@ -160,7 +162,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
 	}
 }
 
-// schedule sets the key's timer for a slice. If the key has an earlier timer, that timer
+// schedule sets the key's timer for a new slice. If the key has an earlier timer, that timer
 // schedules the slice when it fires.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
 	if at, ok := o.due(start); ok {
