@@ -22,9 +22,10 @@ type windowEnd struct {
 func (e *windowEnd) hides(wm int64) bool { return wm == math.MaxInt64 && !e.eventTime && !e.ended }
 
 // holds reports whether the final watermark must wait for the end of the inputs, because it would make
-// all further results late. It need not if the results take no part in event time.
+// all further results late. It need not if the results take no part in event time, except in batch
+// mode, where no record may be late.
 func (e *windowEnd) holds(c *stage.Context) bool {
-	if e.eventTime || e.untimed == allSources {
+	if e.eventTime || e.untimed == allSources && !c.Batch {
 		return false
 	}
 	if e.untimed == someSources && !c.Batch && !e.logged {
