@@ -57,8 +57,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
-	// Without a restored watermark, the slices that an earlier lateness has retained are open too.
-	o.reopens = c.Restore != nil && (o.lateness > 0 || c.Restore.Watermark == nil)
+	// A snapshot tells neither the lateness that has retained its slices nor the highest watermark that
+	// they have seen.
+	o.reopens = c.Restore != nil
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if s, ok := o.Sides[o.spec.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])

@@ -259,3 +259,30 @@ func TestANewSourceDoesNotReopenAnExpiredSlidingWindow(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// The second run stores a watermark before the end of windows that the first run has fired and kept.
+func TestARecordReopensAFiredWindowBehindARestoredWatermark(t *testing.T) {
+	record := func(key string, id int64) jobtest.Item[rec] { return jobtest.R(rec{Key: key, ID: id}, 3) }
+	for _, w := range []window.Assigner{window.Tumbling(5 * ms), window.Sliding(10*ms, 5*ms), window.Session(4 * ms)} {
+		eachOperator(t, func(t *testing.T, op operator) {
+			var out *collect.Sink[string]
+			job := func(source string, lateness time.Duration, items ...jobtest.Item[rec]) func(*stream.Job) {
+				out = collect.New[string]()
+				return func(j *stream.Job) {
+					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
+				}
+			}
+			o, gate := embedded.Options{Parallelism: 1, AllowNonRestoredState: true}, jobtest.NewGate()
+			o.RestorePath = saveAtGate(t, gate, job("old", time.Second, record("a", 1), record("b", 2), jobtest.WM[rec](20), jobtest.Hold[rec](gate)))
+			gate = jobtest.NewGate()
+			o.RestorePath = continueToGate(t, o, gate, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate)))
+			gate.Open()
+			jobtest.Run(t, o, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate), record("a", 3), record("b", 4)))
+			for _, want := range []string{"[1 3]", "[2 4]"} {
+				if got := out.Values(); !strings.Contains(strings.Join(got, ""), want) {
+					t.Errorf("%v: got %q, want a result with %s", w, got, want)
+				}
+			}
+		})
+	}
+}
