@@ -63,6 +63,9 @@ func declareWindows(j *Job, id, kind string, inputs []graph.Edge, w window.Assig
 	if spec.EventTime() {
 		n.EventTime, n.Options["allowed lateness"] = graph.UsesEventTime, set.lateness.String()
 	}
+	if s.valid && s.FiresEarlyInEventTime() {
+		n.EventTime = graph.UsesEventTime
+	}
 	for _, t := range records {
 		if spec.GapOf != nil && spec.Records != t {
 			s.check(fmt.Errorf("the gap function of SessionBy takes a %v, but the records have the type %v", spec.Records, t))

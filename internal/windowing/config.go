@@ -57,17 +57,28 @@ func (c *Config) Check() error {
 		return fmt.Errorf("allowed lateness %v: it must be a whole number of milliseconds, not negative", c.Lateness)
 	case c.Lateness != 0 && !spec.EventTime():
 		return fmt.Errorf("AllowedLateness is an option of event-time windows; no record is late for %v", c.Windows)
-	case spec.Kind == windowkind.Global && (c.Trigger == nil || waitsForWallClockEnd(c.Trigger)):
+	case spec.Kind == windowkind.Global && (c.Trigger == nil || isTrigger(c.Trigger, window.ProcessingTimeTrigger())):
 		return errors.New("the global window would never fire; pass stream.Trigger a trigger such as window.CountTrigger, " +
 			"or window.EventTimeTrigger to fire once at the end of the input")
 	}
 	return nil
 }
 
-// waitsForWallClockEnd reports whether t is window.ProcessingTimeTrigger, within any number of
-// window.Purging. The Kind alone does not tell, because a trigger inherits it from one that it embeds.
-func waitsForWallClockEnd(t window.Trigger) bool {
-	for known := window.ProcessingTimeTrigger(); len(known.Kind()) <= len(t.Kind()); known = window.Purging(known) {
+// FiresEarlyInEventTime reports whether the trigger is window.EarlyEventTime, which needs watermarks
+// with windows of any kind.
+func (c *Config) FiresEarlyInEventTime() bool {
+	if c.Trigger == nil {
+		return false
+	}
+	kind := c.Trigger.Kind() // It ends with the interval in parentheses.
+	interval, err := time.ParseDuration(strings.TrimRight(kind[strings.LastIndex(kind, "(")+1:], ")"))
+	return err == nil && isTrigger(c.Trigger, window.EarlyEventTime(interval))
+}
+
+// isTrigger reports whether t is the built-in trigger known, within any number of window.Purging. The
+// Kind alone does not tell, because a trigger inherits it from one that it embeds.
+func isTrigger(t, known window.Trigger) bool {
+	for ; len(known.Kind()) <= len(t.Kind()); known = window.Purging(known) {
 		if t == known {
 			return true
 		}

@@ -141,6 +141,30 @@ func TestWindowsStayOpenUntilASourceWithoutEventTimeEnds(t *testing.T) {
 	}
 }
 
+func TestEarlyEventTimeNeedsASourceWithEventTime(t *testing.T) {
+	build := func(op operator, w window.Assigner, trigger window.Trigger, union bool) error {
+		j := stream.NewJob("test")
+		in := streamtest.NewSource[rec](t).Stream(j, "untimed", watermark.NoEventTime[rec]())
+		if union {
+			in = stream.Union(in, streamtest.NewSource[rec](t).Stream(j, "timed"))
+		}
+		stream.To(op(in, "windows", w, stream.Trigger(trigger)), "out", collect.New[string]())
+		_, err := j.Build()
+		return err
+	}
+	early := window.EarlyEventTime(90 * time.Second)
+	eachOperator(t, func(t *testing.T, op operator) {
+		for _, w := range []window.Assigner{window.Global(), window.Tumbling(time.Hour, window.ProcessingTime())} {
+			for _, trigger := range []window.Trigger{early, window.Purging(early)} {
+				expectError(t, build(op, w, trigger, false), "rig_test.go:", "all its sources use watermark.NoEventTime", `give source "untimed" a strategy`)
+				check(t, build(op, w, trigger, true))
+			}
+			check(t, build(op, w, window.EarlyProcessingTime(time.Second), false))
+			check(t, build(op, w, untilLogout{early}, false)) // It also fires for records.
+		}
+	})
+}
+
 func TestNoResultIsRaisedToTheHighestTime(t *testing.T) {
 	h := newRig(t, aggregateFixed, window.Count(1))
 	h.watermark(math.MaxInt64 - 1)
