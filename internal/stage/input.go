@@ -148,9 +148,20 @@ func (t *Task) inputTime() error {
 		return nil
 	}
 	if t.endAware != nil && wm > t.wm && wm == math.MaxInt64 {
-		wm, t.finalPending = t.wm, true
+		wm, t.finalPending = t.beforeFinalWatermark(), true
 	}
 	return t.eventTime(wm, idle)
+}
+
+// beforeFinalWatermark returns the event time while the final watermark is held back. It includes the
+// first operator's restored watermark, because the sources that had sent it may have ended and then do
+// not send it again. Batch mode has no watermark but the final one.
+func (t *Task) beforeFinalWatermark() int64 {
+	if t.interruptible == nil || t.Batch {
+		return t.wm
+	}
+	restored, _ := t.interruptible.Overdue()
+	return max(t.wm, restored)
 }
 
 // allEnded reports whether every input has ended.

@@ -189,7 +189,11 @@ func TestAWaitingRecordIsNotLateAfterRescaling(t *testing.T) {
 				}
 				run(2).Suspend()
 				check(t, <-done)
-				run(3)
+				for _, o := range run(3).Status().Operators {
+					if o.ID == "stamp" && o.Watermark != 5000 {
+						t.Errorf("the watermark after the join is %d, want the restored one, 5000", o.Watermark)
+					}
+				}
 				b.Push(r("v", 0))
 				b.End()
 				check(t, <-done)

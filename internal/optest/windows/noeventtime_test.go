@@ -171,3 +171,27 @@ func TestNoResultIsRaisedToTheHighestTime(t *testing.T) {
 	h.push(1, 5)
 	h.expectTimed("k[1]@5")
 }
+
+// The source with event time has ended before the snapshot, so it sends only the final watermark after
+// the restore.
+func TestTheWatermarkBeforeAHeldFinalOneIsSentAfterARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		untimed, dir, done := streamtest.NewSource[rec](t), t.TempDir(), make(chan error, 1)
+		for _, parallelism := range []int{1, 1, 2} {
+			o := embedded.Options{Parallelism: parallelism, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}}
+			job := jobtest.Job(t, o, func(j *stream.Job) {
+				in := stream.Union(untimed.Stream(j, "untimed", watermark.NoEventTime[rec]()), jobtest.Script(j, "timed", jobtest.WM[rec](100)))
+				stream.To(aggregateFixed(in, "windows", window.Count(5)), "out", collect.New[string]())
+			})
+			go func() { done <- job.Run(t.Context()) }()
+			backoff.Sleep(t.Context(), time.Second)
+			for _, op := range job.Status().Operators {
+				if op.ID == "out" && op.Watermark != 100 {
+					t.Errorf("parallelism %d: the watermark after the windows is %d, want 100", parallelism, op.Watermark)
+				}
+			}
+			job.Suspend()
+			check(t, <-done)
+		}
+	})
+}
