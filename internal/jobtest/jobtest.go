@@ -88,3 +88,27 @@ func Run(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 	}
 	return job
 }
+
+// StopAtGate runs a job until a source reaches the gate, stops it with a savepoint and returns the
+// savepoint's path. Checkpoints are kept in memory unless o has a directory for them.
+func StopAtGate(t testing.TB, o embedded.Options, gate *Gate, build func(*stream.Job)) string {
+	t.Helper()
+	if o.Checkpoint.Dir == "" {
+		o.Checkpoint.Dir = checkpoint.Memory
+	}
+	job, done := Job(t, o, build), make(chan error, 1)
+	go func() { done <- job.Run(t.Context()) }()
+	select {
+	case <-gate.Reached():
+	case err := <-done:
+		t.Fatalf("the job ended before the gate: %v", err)
+	}
+	path, err := job.StopWithSavepoint(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

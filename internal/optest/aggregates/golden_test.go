@@ -1,23 +1,17 @@
 package aggregates
 
 import (
-	"context"
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/optest/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
-
-var writeGolden = flag.Bool("write-golden", false, "write the snapshot if there is none")
 
 var (
 	a5, a7, a6 = bid{"a", 5, "x", 300}, bid{"a", 7, "y", 100}, bid{"a", 6, "z", 400}
@@ -36,24 +30,12 @@ func goldenJob(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
 // stopInBatchMode returns a savepoint in which all running results are pending.
 func stopInBatchMode(t *testing.T) string {
 	gate := jobtest.NewGate()
-	o := embedded.Options{MaxParallelism: 2, RuntimeMode: stream.Batch, Checkpoint: checkpoint.Options{Dir: t.TempDir()}}
-	j := jobtest.Job(t, o, goldenJob(collect.New[bid](), gate))
-	done := make(chan error, 1)
-	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
-	<-gate.Reached()
-	path, err := j.StopWithSavepoint(t.Context(), t.TempDir())
-	check(t, err)
-	check(t, <-done)
-	return path
+	return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenJob(collect.New[bid](), gate))
 }
 
-// The checked-in snapshot is written once and never rewritten.
 func TestGoldenSnapshot(t *testing.T) {
-	golden, fresh, copied := filepath.Join("testdata", "golden", "batch1"), stopInBatchMode(t), t.TempDir()
-	if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
-		check(t, os.CopyFS(golden, os.DirFS(fresh)))
-	}
-	check(t, os.CopyFS(copied, os.DirFS(golden)))
+	fresh := stopInBatchMode(t)
+	copied := golden.Copy(t, "testdata/golden/batch1", func() string { return fresh })
 	for _, path := range []string{fresh, copied} {
 		wantEntries(t, path)
 		for _, mode := range []stream.RuntimeMode{stream.Batch, stream.Streaming} {

@@ -3,12 +3,9 @@ package async
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/optest/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
@@ -446,10 +444,7 @@ func TestSurvivesCrashesAndRescaling(t *testing.T) {
 	})
 }
 
-var writeGolden = flag.Bool("write-golden", false, "write the snapshot in testdata if there is none")
-
 func TestGoldenSnapshot(t *testing.T) {
-	const golden = "testdata/queue1"
 	synctest.Test(t, func(t *testing.T) {
 		gate, out := jobtest.NewGate(), collect.New[int64]()
 		job := func(f function) func(*stream.Job) {
@@ -458,17 +453,14 @@ func TestGoldenSnapshot(t *testing.T) {
 				stream.To(stream.AsyncMap(in, "lookup", f), "out", out)
 			}
 		}
-		if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
-			r := start(t, embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, job(until(nil)))
+		copied := golden.Copy(t, "testdata/queue1", func() string {
+			r := start(t, embedded.Options{}, job(until(nil)))
 			path, err := r.StopWithSavepoint(t.Context(), t.TempDir())
-			if err := errors.Join(err, r.wait(), os.CopyFS(golden, os.DirFS(path))); err != nil {
+			if err := errors.Join(err, r.wait()); err != nil {
 				t.Fatal(err)
 			}
-		}
-		copied := filepath.Join(t.TempDir(), "savepoint")
-		if err := os.CopyFS(copied, os.DirFS(golden)); err != nil {
-			t.Fatal(err)
-		}
+			return path
+		})
 		s, err := savepoint.Open(t.Context(), copied)
 		if err != nil {
 			t.Fatal(err)

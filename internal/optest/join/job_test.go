@@ -1,21 +1,17 @@
 package join
 
 import (
-	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/optest/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
@@ -64,8 +60,6 @@ func TestJoinsSurviveCrashes(t *testing.T) {
 
 func TestBatchModeGivesSameResults(t *testing.T) { jobtest.SameInBatch(t, allJoins) }
 
-var writeGolden = flag.Bool("write-golden", false, "write the checked-in snapshot if there is none")
-
 // goldenJob fills every state of the joins before the gate.
 func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) {
 	return func(j *stream.Job) {
@@ -84,26 +78,13 @@ func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) 
 
 func stopAtTheGate(t *testing.T) string {
 	gate := jobtest.NewGate()
-	o := embedded.Options{Parallelism: 1, MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
-	j := jobtest.Job(t, o, goldenJob(collect.New[string](), gate))
-	done := make(chan error, 1)
-	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
-	<-gate.Reached()
-	path, err := j.StopWithSavepoint(t.Context(), t.TempDir())
-	check(t, err)
-	check(t, <-done)
-	return path
+	return jobtest.StopAtGate(t, embedded.Options{Parallelism: 1, MaxParallelism: 2}, gate, goldenJob(collect.New[string](), gate))
 }
 
-// The checked-in snapshot is written once and never rewritten.
 func TestGoldenSnapshot(t *testing.T) {
-	golden, copied := filepath.Join("testdata", "golden", "joins1"), t.TempDir()
 	fresh := stopAtTheGate(t)
-	if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
-		check(t, os.CopyFS(golden, os.DirFS(fresh)))
-	}
+	copied := golden.Copy(t, "testdata/golden/joins1", func() string { return fresh })
 	expectEntries(t, fresh)
-	check(t, os.CopyFS(copied, os.DirFS(golden)))
 	expectEntries(t, copied)
 
 	out, gate := collect.New[string](), jobtest.NewGate()

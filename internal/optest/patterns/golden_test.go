@@ -1,26 +1,19 @@
 package patterns
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/optest/golden"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
-
-var writeGolden = flag.Bool("write-golden", false, "write the stored snapshot if it is missing")
-
-const golden = "testdata/golden/v1"
 
 // goldenJob has all states of a Match when it reaches the gate: the match of the records 2 and 3 is
 // held behind the partial match of record 1, and the records 4 and 5 wait for the watermark.
@@ -39,33 +32,16 @@ func goldenJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) 
 	}
 }
 
-func writeGoldenSnapshot(t *testing.T) {
-	gate := jobtest.NewGate()
-	job := jobtest.Job(t, embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, goldenJob(gate, collect.New[string]()))
-	done := make(chan error, 1)
-	go func() { done <- job.Run(t.Context()) }()
-	<-gate.Reached()
-	path, err := job.StopWithSavepoint(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(golden, os.DirFS(path)); err != nil {
-		t.Fatal(err)
-	}
+func goldenSnapshot(t *testing.T) string {
+	return golden.Copy(t, "testdata/golden/v1", func() string {
+		gate := jobtest.NewGate()
+		return jobtest.StopAtGate(t, embedded.Options{}, gate, goldenJob(gate, collect.New[string]()))
+	})
 }
 
 func TestGoldenSnapshotRestores(t *testing.T) {
-	if _, err := os.Stat(golden); err != nil && *writeGolden {
-		writeGoldenSnapshot(t)
-	}
 	for _, o := range []embedded.Options{{StateBackend: embedded.Heap}, {StateBackend: embedded.LSM, LSMDir: t.TempDir()}} {
-		o.RestorePath, o.Checkpoint.Dir = filepath.Join(t.TempDir(), "snapshot"), t.TempDir()
-		if err := os.CopyFS(o.RestorePath, os.DirFS(golden)); err != nil {
-			t.Fatal(err)
-		}
+		o.RestorePath, o.Checkpoint.Dir = goldenSnapshot(t), t.TempDir()
 		gate, out := jobtest.NewGate(), collect.New[string]()
 		gate.Open()
 		jobtest.Run(t, o, goldenJob(gate, out))
@@ -74,7 +50,7 @@ func TestGoldenSnapshotRestores(t *testing.T) {
 }
 
 func TestGoldenSnapshotIsReadable(t *testing.T) {
-	s, err := savepoint.Open(t.Context(), golden)
+	s, err := savepoint.Open(t.Context(), goldenSnapshot(t))
 	if err != nil {
 		t.Fatal(err)
 	}

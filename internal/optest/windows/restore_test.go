@@ -1,21 +1,17 @@
 package windows
 
 import (
-	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/optest/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
@@ -23,8 +19,6 @@ import (
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
 )
-
-var writeGolden = flag.Bool("write-golden", false, "write the snapshot if there is none")
 
 // successor returns a harness that starts from a snapshot of r.
 func (r rig) successor(op operator, w window.Assigner, opts ...stream.Option) rig {
@@ -154,24 +148,13 @@ func saveAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) strin
 
 // continueToGate is saveAtGate with options, such as a snapshot to restore.
 func continueToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job)) string {
-	o.MaxParallelism, o.Checkpoint = 2, checkpoint.Options{Dir: t.TempDir()}
-	j := jobtest.Job(t, o, build)
-	done := make(chan error, 1)
-	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
-	<-gate.Reached()
-	path, err := j.StopWithSavepoint(t.Context(), t.TempDir())
-	check(t, err)
-	check(t, <-done)
-	return path
+	o.MaxParallelism = 2
+	return jobtest.StopAtGate(t, o, gate, build)
 }
 
-// The checked-in snapshot is written once and never rewritten.
 func TestGoldenSnapshot(t *testing.T) {
-	golden, fresh, copied := filepath.Join("testdata", "golden", "windows1"), stopAtGate(t), t.TempDir()
-	if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
-		check(t, os.CopyFS(golden, os.DirFS(fresh)))
-	}
-	check(t, os.CopyFS(copied, os.DirFS(golden)))
+	fresh := stopAtGate(t)
+	copied := golden.Copy(t, "testdata/golden/windows1", func() string { return fresh })
 	want := []string{"k[0,10)[1 2 3]", "k[0,13)[1 2 3]", "k[0,20)[1 2 3]", "k[0,5)[1 3]", "k[1 2 3]"}
 	for path, mode := range map[string]stream.RuntimeMode{fresh: stream.Batch, copied: stream.Streaming} {
 		expectEntries(t, path)
