@@ -20,7 +20,7 @@ type settings struct {
 	// lateTag is the side output for late records, or "" if there is none. lateType is the tag's
 	// record type.
 	lateTag string
-	// migrations are for the accumulators of an Aggregate.
+	// migrations are for the accumulators of an aggregate.
 	migrations []state.Option
 	lateType   reflect.Type
 	lateSide   func() operator.Side
@@ -88,7 +88,7 @@ func apply(j *Job, n *graph.Node, opts []Option) *graph.Node {
 func applyWithoutWindows(j *Job, n *graph.Node, opts []Option) *settings {
 	s := applyOptions(j, n, opts)
 	if s.lateness != 0 || s.lateTag != "" || len(s.migrations) > 0 {
-		j.failf(n.Site, "AllowedLateness, LateTo and MigrateAccumulator are options of Aggregate; a %s has no windows", n.Kind)
+		j.failf(n.Site, "AllowedLateness, LateTo and MigrateAccumulator are options of windows and of some other stateful operators; none applies to this %s", n.Kind)
 	}
 	return s
 }
