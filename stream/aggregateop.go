@@ -40,12 +40,9 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	// onTime is empty, or a slice whose records are not too late and make no window fire again at
 	// the watermark of the current batch.
 	onTime window.Span
-	// reopens is true if a slice may have fired all its windows at a higher watermark than the
-	// present one, which a restore has lowered. Each record then makes sure that the last window of
-	// its slice fires. Earlier windows are left alone, because they may have lost their other slices.
 	// onTimeDue is the value of lastDue for onTime.
-	reopens   bool
 	onTimeDue int64
+	restored  bool
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Input() any { return o }
@@ -57,9 +54,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
-	// A snapshot tells neither the lateness that has retained its slices nor the highest watermark that
-	// they have seen.
-	o.reopens = c.Restore != nil
+	o.restored = c.Restore != nil
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if s, ok := o.Sides[o.spec.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])
@@ -86,7 +81,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 				if err := o.spec.agg.Add((*Acc)(acc), vals[i]); err != nil {
 					return o.FailKey(err)
 				}
-				if o.reopens {
+				if o.reopens(o.onTime.Start) {
 					o.fireBy(o.onTimeDue)
 				}
 				continue
@@ -121,7 +116,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 	o.panes.Keep()
 	if o.panes.Len() != had {
 		o.schedule(start)
-	} else if o.reopens && o.lastDue > o.Watermark {
+	} else if o.reopens(start) && o.lastDue > o.Watermark {
 		o.fireBy(o.lastDue)
 	}
 	if o.lateness > 0 && o.Watermark >= start {
@@ -129,6 +124,17 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 	}
 	o.onTime, o.onTimeDue = slice, o.lastDue
 	return nil
+}
+
+// reopens reports whether a slice of the current key may have fired all its windows at a higher
+// watermark than the present one, which a restore has lowered. Each record then makes sure that the
+// last window of the slice fires. Earlier windows are left alone, because they may have lost their
+// other slices.
+//
+// This applies to every restored slice, because a snapshot tells neither the lateness that has
+// retained its slices nor the highest watermark that they have seen.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) reopens(start int64) bool {
+	return o.restored && o.panes.MaybeLoaded(start)
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {

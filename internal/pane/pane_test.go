@@ -347,6 +347,26 @@ func TestGoldenSnapshot(t *testing.T) {
 	}
 }
 
+func TestSlicesAfterTheLoadedOnesAreKnownToBeNew(t *testing.T) {
+	stored, k := newKey(t, sumConfig, window.Tumbling(10*ms), 0), newKey(t, sumConfig, window.Tumbling(10*ms), 0)
+	if k.MaybeLoaded(-20) {
+		t.Error("a slice counts as loaded before the first load")
+	}
+	for _, start := range []int64{-10, -20} { // The second key is older than the first.
+		stored.Expire(math.MaxInt64)
+		*stored.At(start)++
+		if err := k.field.Load(stored.encode(t, stored.mem, stored.cur.Arena.View()), false, k.cur.P, k.cur.Arena, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	*k.At(0)++
+	for start, want := range map[int64]bool{-20: true, -10: true, 0: false} {
+		if got := k.MaybeLoaded(start); got != want {
+			t.Errorf("MaybeLoaded(%d) is %v", start, got)
+		}
+	}
+}
+
 func TestW23HugeJump(t *testing.T) {
 	k := newKey(t, sumConfig, window.Tumbling(time.Second), 0)
 	*k.At(0) = 1

@@ -69,6 +69,11 @@ func (s *Store[Acc]) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena,
 	return nil
 }
 
+// MaybeLoaded reports whether the current key's slice that starts at start may come from a snapshot.
+// It is false for slices that are newer than all that the backend has loaded so far. A backend that
+// keeps its state on disk also loads the slices that it has evicted.
+func (s *Store[Acc]) MaybeLoaded(start int64) bool { return start <= s.newestLoaded }
+
 func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
 	last := int64(math.MinInt64)
 	for i := range count {
@@ -79,7 +84,7 @@ func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memo
 		if at, ok := s.windows.SliceStart(start); !ok || at != start || start <= last {
 			return nil, fmt.Errorf("invalid slice start for %v: after %d comes %d", s.windows, last, start)
 		}
-		last = start
+		last, s.newestLoaded = start, max(s.newestLoaded, start)
 		acc, rest, err := s.cut(src[startSize:])
 		if err != nil {
 			return nil, err

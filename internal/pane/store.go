@@ -3,6 +3,7 @@ package pane
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"time"
 	"unsafe"
@@ -62,6 +63,8 @@ type Store[Acc any] struct {
 	span window.Span
 	// partials is nil if all windows have few slices. Then no key has a cache.
 	partials *partials
+	// newestLoaded is the latest start of a slice that the field has loaded, for any key.
+	newestLoaded int64
 
 	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
 	// flat slice. other and merged are scratch values of Window.
@@ -89,6 +92,7 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 	if err := errors.Join(c.Windows.Err(), checkLateness(c.Lateness)); err != nil {
 		return nil, err
 	}
+	s.newestLoaded = math.MinInt64
 	schema := "bytes"
 	if t := reflect.TypeFor[Acc](); t == reflect.TypeFor[[]byte]() {
 		s.flat, s.size = true, startSize+unsafe.Sizeof(bytesRef{})

@@ -260,10 +260,12 @@ func TestARecordReopensAFiredWindowBehindARestoredWatermark(t *testing.T) {
 			gate = jobtest.NewGate()
 			o.RestorePath = continueToGate(t, o, gate, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate)))
 			gate.Open()
-			jobtest.Run(t, o, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate), record("a", 3), record("b", 4)))
-			for _, want := range []string{"[1 3]", "[2 4]"} {
-				if got := out.Values(); !strings.Contains(strings.Join(got, ""), want) {
-					t.Errorf("%v: got %q, want a result with %s", w, got, want)
+			for _, o.StateBackend = range []embedded.Backend{embedded.Heap, embedded.LSM} {
+				jobtest.Run(t, o, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate), record("a", 3), record("b", 4)))
+				for _, want := range []string{"[1 3]", "[2 4]"} {
+					if got := out.Values(); !strings.Contains(strings.Join(got, ""), want) {
+						t.Errorf("%v, %v: got %q, want a result with %s", w, o.StateBackend, got, want)
+					}
 				}
 			}
 		})
