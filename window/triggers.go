@@ -8,7 +8,8 @@ import (
 
 // EventTimeTrigger returns the default trigger of event-time windows. It fires when the watermark
 // reaches the last millisecond of the window, and again for each record within the allowed
-// lateness. It fires the global window once, at the end of the input.
+// lateness. It fires the global window once, at the end of the input. With processing-time windows
+// it is a build error.
 func EventTimeTrigger() Trigger { return endTrigger{} }
 
 // ProcessingTimeTrigger returns the default trigger of processing-time windows. It fires when the

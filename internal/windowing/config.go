@@ -60,6 +60,9 @@ func (c *Config) Check() error {
 	case spec.Kind == windowkind.Global && (c.Trigger == nil || isTrigger(c.Trigger, window.ProcessingTimeTrigger())):
 		return errors.New("the global window would never fire; pass stream.Trigger a trigger such as window.CountTrigger, " +
 			"or window.EventTimeTrigger to fire once at the end of the input")
+	case spec.Processing && c.Trigger != nil && isTrigger(c.Trigger, window.EventTimeTrigger()):
+		return fmt.Errorf("window.EventTimeTrigger does not suit %v: the wall clock removes these windows without waiting for the watermark; "+
+			"use window.ProcessingTimeTrigger, or event-time windows", c.Windows)
 	}
 	return nil
 }

@@ -30,6 +30,8 @@ func TestInvalidDeclarations(t *testing.T) {
 		{window.Global(), stream.Trigger(window.ProcessingTimeTrigger()), "would never fire"},
 		{window.Global(), stream.Trigger(window.Purging(window.ProcessingTimeTrigger())), "would never fire"},
 		{window.Global(), stream.Trigger(window.Purging(window.Purging(window.ProcessingTimeTrigger()))), "would never fire"},
+		{processing, stream.Trigger(window.EventTimeTrigger()), "EventTimeTrigger does not suit tumbling(1s,processing-time)"},
+		{window.Session(ms, window.ProcessingTime()), stream.Trigger(window.Purging(window.EventTimeTrigger())), "EventTimeTrigger does not suit"},
 		{window.Count(2), stream.Trigger(window.CountTrigger(1)), "count windows take no trigger"},
 		{second, stream.Trigger(nil), "the trigger is nil"},
 		{second, stream.Trigger(window.Purging(nil)), "Purging is nil"},

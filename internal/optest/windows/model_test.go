@@ -90,6 +90,9 @@ func randomSetup(r *rand.Rand) (s setup) {
 	}
 	if s.global || r.IntN(2) == 0 {
 		triggers := []window.Trigger{window.CountTrigger(2), window.EarlyEventTime(3 * ms), window.EarlyProcessingTime(4 * ms), window.EventTimeTrigger()}
+		if s.processing {
+			triggers[3] = window.ProcessingTimeTrigger()
+		}
 		if s.trigger = triggers[r.IntN(len(triggers))]; r.IntN(2) == 0 {
 			s.trigger = window.Purging(s.trigger)
 		}
