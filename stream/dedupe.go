@@ -215,7 +215,7 @@ func (o *dedupeOp[K, T]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 	return o.Main.Err()
 }
 
-var errDedupeNoTime = fmt.Errorf("%w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)", window.ErrNoTimestamp)
+var errDedupeNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, noTimestampRemedy)
 
 func (o *dedupeOp[K, T]) tooLate(v T, ts int64) {
 	o.Context.Metrics.Late.Add(1)

@@ -40,10 +40,14 @@ func (d windowDrops) describeLeftOut(key any, w window.Span) {
 	d.skipped.SetExample(fmt.Sprintf("key %v in window %v", key, w), "the aggregate leaves out values that are not numbers")
 }
 
+// noTimestampRemedy ends the errors about a record without an event time.
+const noTimestampRemedy = "(pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded; " +
+	"if there is one, its function may have returned the zero time.Time, for example for a missing field)"
+
 // withWindowTimeRemedy adds the remedy to an error about a record without an event time.
 func withWindowTimeRemedy(err error) error {
 	if errors.Is(err, window.ErrNoTimestamp) {
-		return fmt.Errorf("%w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)", err)
+		return fmt.Errorf("%w %s", err, noTimestampRemedy)
 	}
 	return err
 }

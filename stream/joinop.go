@@ -145,8 +145,7 @@ var joinInputNames = [2]string{"first", "second"}
 
 // joinNoTimestamp returns the error for a record of an input that has no event time.
 func joinNoTimestamp(input int) error {
-	return fmt.Errorf("%s stream: %w (pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)",
-		joinInputNames[input], window.ErrNoTimestamp)
+	return fmt.Errorf("%s stream: %w %s", joinInputNames[input], window.ErrNoTimestamp, noTimestampRemedy)
 }
 
 // joinLate reports the late records of one input of a join.

@@ -92,8 +92,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 	return o.Main.Err()
 }
 
-var errMatchNeedsTime = errors.New("a record has no event time, which a pattern needs " +
-	"(pass stream.From a watermark strategy that assigns timestamps, for example watermark.Bounded)")
+var errMatchNeedsTime = errors.New("a record has no event time, which a pattern needs " + noTimestampRemedy)
 
 func (o *matchOp[K, T, Out]) tooLate(key K, v T, at, closed int64) {
 	o.Context.Metrics.Late.Add(1)

@@ -185,7 +185,7 @@ func (a Assigner) Offset() int64 { return a.offset }
 func (a Assigner) Check(ts int64) error {
 	switch {
 	case ts == noTimestamp:
-		return fmt.Errorf("%w: event-time windows need one; give the source a timestamp assigner", ErrNoTimestamp)
+		return fmt.Errorf("%w: event-time windows need one", ErrNoTimestamp)
 	case (ts < a.lowest || ts > a.highest) && !a.inOtherRange(ts):
 		return fmt.Errorf("%w: %d ms is too far from the epoch for %v windows", ErrOutOfRange, ts, a)
 	}

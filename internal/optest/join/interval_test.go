@@ -233,7 +233,7 @@ func TestStoredRecordsAreMigrated(t *testing.T) {
 
 func TestIntervalJoinNeedsEventTimes(t *testing.T) {
 	h := start(t, interval("inner", 0, ms))
-	expectError(t, h.Try(func() { h.PushSecondAt(time.Time{}, r("b", 0)) }), "second stream: record has no timestamp", "watermark.Bounded")
+	expectError(t, h.Try(func() { h.PushSecondAt(time.Time{}, r("b", 0)) }), "second stream: record has no timestamp", "watermark.Bounded", "zero time.Time")
 }
 
 func TestInvalidIntervalJoins(t *testing.T) {

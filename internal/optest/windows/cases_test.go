@@ -230,6 +230,7 @@ func TestW27RecordWithoutTimestamp(t *testing.T) {
 			h := newRig(t, op, c.w, c.opts...)
 			h.push(0, 0)
 			err := h.Try(func() { h.pushIDs(1, 1) })
+			expectError(t, err, "zero time.Time")
 			if !errors.Is(err, window.ErrNoTimestamp) {
 				t.Errorf("%v: error %v, want ErrNoTimestamp", c.w, err)
 			}
