@@ -11,10 +11,12 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner"
@@ -36,6 +38,20 @@ type attempt struct {
 	Approved bool      `json:"approved"`
 }
 
+// attemptCodec decodes a line and checks it. The source adds the file and the position to an error.
+type attemptCodec struct{ codec.Codec[attempt] }
+
+func (d attemptCodec) Decode(line []byte) (attempt, error) {
+	a, err := d.Codec.Decode(line)
+	switch {
+	case err != nil:
+		return a, err
+	case a.At.IsZero():
+		return a, errors.New(`the record has no "at"`)
+	}
+	return a, nil
+}
+
 func isDeclined(a attempt) bool { return !a.Approved }
 func isApproved(a attempt) bool { return a.Approved }
 
@@ -52,7 +68,7 @@ func (a alert) String() string {
 
 func (o *options) alerts(job *stream.Job) stream.Stream[alert] {
 	// The file is one split, so that it is read in order.
-	source := file.Source(o.input, file.JSONLines[attempt](), file.SplitSize(0))
+	source := file.Source(o.input, file.LinesOf(attemptCodec{codec.JSON[attempt]()}), file.SplitSize(0))
 	attempts := stream.From(job, "attempts", source, watermark.Bounded(time.Minute, func(a attempt) time.Time { return a.At }))
 	// Consecutive and Next allow no approval between the declines, and give one alert per approval.
 	cardTesting := pattern.Begin("declines", isDeclined).Times(3).Consecutive().

@@ -1,9 +1,16 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -22,5 +29,21 @@ func TestAlerts(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
+	for field, line := range map[string]string{"at": `{"card":"4242","cents":100}`} {
+		path := filepath.Join(t.TempDir(), "bad.jsonl")
+		if err := os.WriteFile(path, []byte("\n\n"+line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o := options{path}
+		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { stream.Print(o.alerts(job), "alert") }).Run(t.Context())
+		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: the error is %v, want %s", line, err, want)
+			}
+		}
 	}
 }

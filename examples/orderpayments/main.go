@@ -3,7 +3,8 @@
 //
 //	go run ./examples/orderpayments run --orders orders.jsonl --payments payments.jsonl
 //
-// Both files hold JSON lines that are out of order by at most a minute. An id is a string or a number.
+// Both files hold JSON lines that are out of order by at most a minute. An id is a string or a number,
+// and the ids 1 and "1" differ.
 //
 //	{"id":"o1","at":"2026-03-01T12:00:00Z"}
 //	{"id":7,"order":"o1","at":"2026-03-01T12:04:00Z"}
@@ -17,12 +18,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/runner"
@@ -56,10 +58,18 @@ func keyOf(id json.RawMessage) string {
 	return string(id)
 }
 
-// checkID refuses an event whose id would be printed as null.
-func checkID(e event) (event, error) {
-	if len(e.ID) == 0 || string(e.ID) == "null" {
-		return e, fmt.Errorf(`the record at %s has no "id"`, e.At.Format(time.RFC3339Nano))
+// eventCodec decodes a line and checks it. The source adds the file and the position to an error.
+type eventCodec struct{ codec.Codec[event] }
+
+func (d eventCodec) Decode(line []byte) (event, error) {
+	e, err := d.Codec.Decode(line)
+	switch {
+	case err != nil:
+		return e, err
+	case e.At.IsZero():
+		return e, errors.New(`the record has no "at"`)
+	case len(e.ID) == 0 || string(e.ID) == "null": // Such an id would be printed as null.
+		return e, errors.New(`the record has no "id"`)
 	}
 	return e, nil
 }
@@ -79,9 +89,9 @@ func newResult(order event, payment *event) result {
 
 // read reads a file in one subtask, which keeps the order of its lines.
 func read(job *stream.Job, id, path string) stream.Stream[event] {
-	events := stream.FromWith(job, id, file.Source(path, file.JSONLines[event]()), []stream.Option{stream.Parallelism(1)},
+	source := file.Source(path, file.LinesOf(eventCodec{codec.JSON[event]()}))
+	return stream.FromWith(job, id, source, []stream.Option{stream.Parallelism(1)},
 		watermark.Bounded(time.Minute, func(e event) time.Time { return e.At }))
-	return stream.TryMap(events, checkID, stream.ID("check-"+id), stream.Parallelism(1))
 }
 
 func (o *options) results(job *stream.Job) stream.Stream[result] {

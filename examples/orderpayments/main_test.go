@@ -37,13 +37,18 @@ func TestBatchModeGivesSameOutput(t *testing.T) {
 	jobtest.SameInBatch(t, sample.results)
 }
 
-func TestPaymentWithoutAnIDFailsTheJob(t *testing.T) {
-	o := options{sample.orders, filepath.Join(t.TempDir(), "payments.jsonl")}
-	if err := os.WriteFile(o.payments, []byte(`{"order":"at-once","at":"2026-03-01T12:01:00Z"}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) })
-	if err := job.Run(t.Context()); err == nil || !strings.Contains(err.Error(), `has no "id"`) {
-		t.Errorf("the error is %v", err)
+func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
+	for field, line := range map[string]string{"id": `{"order":"at-once","at":"2026-03-01T12:01:00Z"}`, "at": `{"id":1,"order":"at-once"}`} {
+		path := filepath.Join(t.TempDir(), "bad.jsonl")
+		if err := os.WriteFile(path, []byte("\n\n"+line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o := options{sample.orders, path}
+		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: the error is %v, want %s", line, err, want)
+			}
+		}
 	}
 }

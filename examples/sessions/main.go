@@ -16,12 +16,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"io"
 	"os"
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/runner"
@@ -49,6 +51,28 @@ type click struct {
 	At   time.Time `json:"at"`
 }
 
+// clickCodec decodes a line and checks it. The source adds the file and the position to an error.
+type clickCodec struct{ codec.Codec[click] }
+
+func (d clickCodec) Decode(line []byte) (click, error) {
+	c, err := d.Codec.Decode(line)
+	switch {
+	case err != nil:
+		return c, err
+	case c.At.IsZero():
+		return c, errors.New(`the record has no "at"`)
+	case c.User == "" && !hasUser(line):
+		return c, errors.New(`the record has no "user"`)
+	}
+	return c, nil
+}
+
+// hasUser distinguishes an empty name from a missing one.
+func hasUser(line []byte) bool {
+	var c struct{ User *string }
+	return json.Unmarshal(line, &c) == nil && c.User != nil
+}
+
 type session struct {
 	User   string    `json:"user"`
 	Start  time.Time `json:"start"`
@@ -57,8 +81,9 @@ type session struct {
 }
 
 func (o *options) sessions(job *stream.Job) stream.Stream[session] {
+	source := file.Source(o.input, file.LinesOf(clickCodec{codec.JSON[click]()}))
 	// One subtask reads the file, which keeps the order of its lines.
-	clicks := stream.FromWith(job, "clicks", file.Source(o.input, file.JSONLines[click]()), []stream.Option{stream.Parallelism(1)},
+	clicks := stream.FromWith(job, "clicks", source, []stream.Option{stream.Parallelism(1)},
 		watermark.Bounded(disorder, func(c click) time.Time { return c.At }))
 	byUser := stream.KeyBy(clicks, func(c click) string { return c.User })
 	return stream.Aggregate(byUser, "sessions", window.Session(gap), agg.Count[click](),

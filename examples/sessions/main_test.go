@@ -1,10 +1,13 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -25,6 +28,22 @@ func TestSessionsArePrintedAsJSONLines(t *testing.T) {
 		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", mode, got, want)
+		}
+	}
+}
+
+func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
+	for field, line := range map[string]string{"user": `{"at":"2026-03-01T12:01:00Z"}`, "at": `{"user":"ann"}`} {
+		path := filepath.Join(t.TempDir(), "bad.jsonl")
+		if err := os.WriteFile(path, []byte("\n\n"+line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o := options{path}
+		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: the error is %v, want %s", line, err, want)
+			}
 		}
 	}
 }
