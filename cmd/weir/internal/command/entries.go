@@ -53,6 +53,7 @@ func (p *Program) entries(ctx context.Context, s *savepoint.Snapshot, in inspect
 	case "parquet":
 		out = newParquet(w, columns)
 	default:
+		columns = textColumnsOf(op, st)
 		out = newStreamingTable(w, columns)
 	}
 	if err != nil {

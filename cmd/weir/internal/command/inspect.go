@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/savepoint"
 )
@@ -113,7 +116,8 @@ func writeInfo(w io.Writer, info *savepoint.Info) {
 			if s.Keyed() {
 				groups = strconv.Itoa(s.Groups)
 			}
-			states.add(nil, op.ID+"/"+s.Name, s.Kind, typeText(s), strconv.FormatInt(s.Count, 10), humanize.BinarySize(s.Bytes), groups)
+			text, notes := typeText(s)
+			states.add(notes, op.ID+"/"+s.Name, s.Kind, text, strconv.FormatInt(s.Count, 10), humanize.BinarySize(s.Bytes), groups)
 		}
 		for _, s := range op.Splits {
 			splits.add(nil, op.ID, strconv.Itoa(s.Subtask), cell(s.Value))
@@ -162,24 +166,62 @@ func ended(op savepoint.Operator) string {
 	}
 }
 
-// typeText describes the type of a state.
-func typeText(s savepoint.State) string {
-	text := formatText(s.Format)
+// maxTypeWidth is the greatest width of the type column, in runes.
+const maxTypeWidth = 60
+
+// quantileKind matches the Kind of a quantile sketch, whose argument is easily mistaken for the quantile.
+var quantileKind = regexp.MustCompile(`\bquantile\(([0-9.e-]+)\)`)
+
+// typeText describes the type of a state. notes holds the state's detail, unless text includes it.
+func typeText(s savepoint.State) (text string, notes []string) {
+	fits := func(text string) bool { return utf8.RuneCountInString(text) <= maxTypeWidth }
+	if text = storedType(s, formatText); !fits(text) {
+		text = storedType(s, shortFormatText)
+	}
+	if !fits(text) {
+		text = string([]rune(text)[:maxTypeWidth-1]) + "…"
+	}
+	if s.Detail == "" {
+		return text, nil
+	}
+	detail := quantileKind.ReplaceAllString(s.Detail, "quantile(accuracy $1)")
+	if (s.Kind == savepoint.Slices || s.Kind == savepoint.Aggregating) && !s.TTL && fits(text+", "+detail) {
+		return text + ", " + detail, nil
+	}
+	return text, []string{printable.Line(detail)}
+}
+
+// storedType describes the keys and values of a state, each with describe.
+func storedType(s savepoint.State, describe func(codec.Format) string) string {
+	text := describe(s.Format)
 	switch s.Kind {
 	case savepoint.EventTimers, savepoint.ProcessingTimers:
 		text = "time"
 	case savepoint.Slices:
-		text = s.Format.Schema + ", " + s.Detail
-	case savepoint.Aggregating:
-		text += ", " + s.Detail
+		text = describe(savepoint.AccumulatorFormat(s))
 	}
-	if s.MapKeyFormat != nil {
-		text = formatText(*s.MapKeyFormat) + " to " + text
+	if key := s.MapKeyFormat; key != nil {
+		if strings.HasPrefix(key.Schema, "struct{") { // The id of such a key may omit the names of the fields.
+			key = &codec.Format{ID: "struct", Version: key.Version, Schema: key.Schema}
+		}
+		text = describe(*key) + " to " + text
 	}
 	if s.TTL {
 		text += ", with TTL"
 	}
 	return text
+}
+
+// shortFormatText is formatText without the types of a struct's fields.
+func shortFormatText(f codec.Format) string {
+	if fields, ok := strings.CutPrefix(f.Schema, "struct{"); ok {
+		names := splitOutsideBrackets(strings.TrimSuffix(fields, "}"), ';')
+		for i, field := range names {
+			names[i], _, _ = strings.Cut(strings.TrimSpace(field), " ")
+		}
+		f.Schema = "{" + strings.Join(names, ", ") + "}"
+	}
+	return formatText(f)
 }
 
 // formatText describes a codec format. For Avro it shows only the record and field names, because

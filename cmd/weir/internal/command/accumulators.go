@@ -1,0 +1,146 @@
+package command
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/savepoint"
+)
+
+// readAccumulator decodes an accumulator of agg.Fields, agg.Top or agg.TopFunc, as
+// docs/format/aggregates.md describes it. It returns other values and invalid bytes unchanged.
+func readAccumulator(kind string, v any) any {
+	src, flat := v.([]byte)
+	name, rest, _ := strings.Cut(kind, "(")
+	arguments, closed := strings.CutSuffix(rest, ")")
+	if !flat || !closed {
+		return v
+	}
+	switch name {
+	case "fields":
+		if r, ok := readFields(arguments, src); ok {
+			return r
+		}
+	case "ranking":
+		if r, ok := readRanking(strings.SplitN(arguments, ",", 3), src); ok {
+			return r
+		}
+	}
+	return v
+}
+
+// readFields decodes the members, each of which is described as "NAME: KIND" or "NAME: KIND LAYOUT".
+func readFields(members string, src []byte) (r codec.Record, ok bool) {
+	for _, member := range splitOutsideBrackets(members, ',') {
+		name, kind, _ := strings.Cut(strings.TrimSpace(member), ": ")
+		words := splitOutsideBrackets(kind, ' ')
+		layout := savepoint.AccumulatorFormat(savepoint.State{Format: codec.Format{Schema: words[len(words)-1]}})
+		var value any
+		if size := codec.FixedSize(layout); len(words) > 1 && size > 0 {
+			if size > len(src) {
+				return nil, false
+			}
+			value, src = decodeOrKeep(layout, src[:size]), src[size:]
+		} else {
+			length, capacity, rest, ok := cutSizes(src)
+			if !ok || length > capacity || capacity > uint64(len(rest)) {
+				return nil, false
+			}
+			value, src = readAccumulator(kind, rest[:length]), rest[capacity:]
+		}
+		r = append(r, codec.Field{Name: name, Value: hexIfBytes(value)})
+	}
+	return r, len(src) == 0
+}
+
+// readRanking returns the entries of a ranking, the highest first. arguments are the size, the type
+// of the score and the format of the records.
+func readRanking(arguments []string, src []byte) (entries []any, ok bool) {
+	const skippedSize, headerSize = 8, 12
+	if len(arguments) != 3 || len(src) < headerSize {
+		return nil, false
+	}
+	count := binary.LittleEndian.Uint32(src[skippedSize:])
+	entries = []any{}
+	for src = src[headerSize:]; len(src) > 0; {
+		score, record, rest, ok := cutSizes(src)
+		if !ok || score+record > uint64(len(rest)) {
+			return nil, false
+		}
+		var entry codec.Record
+		if arguments[1] != "func" {
+			entry = codec.Record{{Name: "score", Value: hexIfBytes(readScore(arguments[1], rest[:score]))}}
+		}
+		// A format with a schema is stored with only a checksum of it, and has no decoder.
+		value := decodeOrKeep(codec.Format{ID: arguments[2], Version: 1}, rest[score:score+record])
+		entries, src = append(entries, append(entry, codec.Field{Name: "record", Value: hexIfBytes(value)})), rest[score+record:]
+	}
+	slices.Reverse(entries)
+	return entries, uint64(len(entries)) == uint64(count)
+}
+
+func readScore(kind string, src []byte) any {
+	const sign = 1 << 63
+	if kind == "string" {
+		return string(src)
+	}
+	if len(src) != 8 {
+		return src
+	}
+	switch bits := binary.BigEndian.Uint64(src); {
+	case kind == "int":
+		return int64(bits ^ sign)
+	case kind == "uint":
+		return bits
+	case bits&sign == 0:
+		return math.Float64frombits(^bits)
+	default:
+		return math.Float64frombits(bits ^ sign)
+	}
+}
+
+// cutSizes reads two uint32 from the start of src.
+func cutSizes(src []byte) (first, second uint64, rest []byte, ok bool) {
+	if len(src) < 8 {
+		return 0, 0, nil, false
+	}
+	return uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:])), src[8:], true
+}
+
+// decodeOrKeep returns the decoded value, or src if it cannot be decoded.
+func decodeOrKeep(f codec.Format, src []byte) any {
+	if decode, ok := codec.Untyped(f); ok {
+		if v, err := decode(src); err == nil {
+			return v
+		}
+	}
+	return src
+}
+
+// hexIfBytes keeps bytes inside a record from being shown in base64.
+func hexIfBytes(v any) any {
+	if b, ok := v.([]byte); ok {
+		return hex.EncodeToString(b)
+	}
+	return v
+}
+
+// splitOutsideBrackets splits text at each separator that no kind of bracket encloses.
+func splitOutsideBrackets(text string, separator byte) (parts []string) {
+	depth, from := 0, 0
+	for i := range len(text) {
+		switch c := text[i]; {
+		case c == '(' || c == '[' || c == '{':
+			depth++
+		case c == ')' || c == ']' || c == '}':
+			depth--
+		case c == separator && depth == 0:
+			parts, from = append(parts, text[from:i]), i+1
+		}
+	}
+	return append(parts, text[from:])
+}
