@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ type Job struct {
 	opts  JobOptions
 	// specific holds the settings of the operators that were given a specificOption.
 	specific []*settings
+	// wireCodecs is graph.Graph.WireCodecs.
+	wireCodecs map[reflect.Type]any
 }
 
 // JobOptions holds the options that are set in code; a zero value means unset. These options take
@@ -106,7 +109,7 @@ func (j *Job) Options() JobOptions { return j.opts }
 // Build validates the job and returns its graph, which programs should treat as opaque. The error
 // joins all mistakes, each with its file and line.
 func (j *Job) Build() (*graph.Graph, error) {
-	g := &graph.Graph{Job: j.name, Nodes: j.nodes}
+	g := &graph.Graph{Job: j.name, Nodes: j.nodes, WireCodecs: j.wireCodecs}
 	errs := append([]error(nil), j.errs...)
 	for _, s := range j.specific {
 		errs = append(errs, s.untaken()...)

@@ -41,6 +41,9 @@ type sinkFactory[T, C any] struct{ sink connector.Sink[T, C] }
 func (b sinkFactory[T, C]) NewOperator() stage.Operator  { return &sinkOp[T, C]{sink: b.sink} }
 func (b sinkFactory[T, C]) Delivery() connector.Delivery { return b.sink.Delivery() }
 
+// Connector implements stage.ConnectorFactory.
+func (b sinkFactory[T, C]) Connector() any { return b.sink }
+
 func (b sinkFactory[T, C]) NewCommitter(c connector.CommitterContext) (stage.Committer, error) {
 	inner, err := b.sink.NewCommitter(c)
 	if err != nil || inner == nil {

@@ -67,6 +67,9 @@ func (b sourceFactory[T, S, E]) EnumeratorFormat() codec.Format {
 	return b.src.EnumeratorCodec().Format()
 }
 
+// Connector implements stage.ConnectorFactory.
+func (b sourceFactory[T, S, E]) Connector() any { return b.src }
+
 // CanRewind implements connector.Rewinder.
 func (b sourceFactory[T, S, E]) CanRewind() bool {
 	r, ok := b.src.(connector.Rewinder)

@@ -115,6 +115,11 @@ func (s *Sink[T]) publish(records []Record[T]) {
 // [NewExactlyOnce].
 func (s *Sink[T]) Delivery() connector.Delivery { return s.delivery }
 
+// InProcess implements [connector.ProcessBound]. It returns true.
+func (s *Sink[T]) InProcess() (reason string, ok bool) {
+	return "it keeps its records in the memory of the process", true
+}
+
 // CommittableCodec returns the codec of committables.
 func (s *Sink[T]) CommittableCodec() codec.Codec[Committable] { return committableCodec{} }
 

@@ -1,5 +1,7 @@
 package graph
 
+import "reflect"
+
 // Partition selects how records are distributed over the subtasks of the
 // consumer.
 type Partition string
@@ -78,6 +80,8 @@ type Graph struct {
 	// Job is the job's name, under which its snapshots are stored.
 	Job   string
 	Nodes []*Node
+	// WireCodecs holds the codecs of stream.WireCodec, each a wire.Custom.
+	WireCodecs map[reflect.Type]any
 }
 
 // Label returns the node's name, or its id if it has no name.

@@ -7,7 +7,31 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/graph"
 )
+
+// ConnectorFactory is the factory of a source or a sink.
+type ConnectorFactory interface {
+	// Connector returns the connector.Source or connector.Sink, for its optional interfaces.
+	Connector() any
+}
+
+// connectorOf returns the connector of n, or nil if it has none.
+func connectorOf(n *graph.Node) any {
+	if f, ok := n.Body.(ConnectorFactory); ok {
+		return f.Connector()
+	}
+	return nil
+}
+
+// InProcess reports whether n is a connector that works only if the whole job runs in one process.
+// reason says why, as a clause such as "it keeps its records in memory".
+func InProcess(n *graph.Node) (reason string, ok bool) {
+	if c, bound := connectorOf(n).(connector.ProcessBound); bound {
+		return c.InProcess()
+	}
+	return "", false
+}
 
 // SourceFactory is the factory of a source.
 type SourceFactory interface {

@@ -1,0 +1,47 @@
+package stream
+
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/wire"
+)
+
+// WireCodec sets how values of type T travel between the processes of a job, as on Flink. It applies
+// to records and keys of that type, and to values of that type inside other types. Most types need
+// none: it is for types that hold an interface, a function, a channel or a lock, or that refer to
+// themselves. docs/wire.md has the rules.
+//
+// The receiver gets what c decodes, so c must keep all that later operators need. A nil value
+// arrives as nil without a call of c. The codec is not used for state, nor in a job that runs in one
+// process unless it runs with --check-wire.
+//
+// A nil codec and a second codec for one type are build errors.
+func WireCodec[T any](j *Job, c codec.Codec[T]) {
+	if c == nil {
+		j.failf(site(), "WireCodec: the codec is nil")
+		return
+	}
+	j.addWireCodec(reflect.TypeFor[T](), c.Format(), wire.Custom{
+		Site:   site(),
+		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return c.Append(dst, *(*T)(p)) },
+		Decode: func(src []byte, p unsafe.Pointer) (err error) {
+			*(*T)(p), err = c.Decode(src)
+			return err
+		},
+	})
+}
+
+func (j *Job) addWireCodec(t reflect.Type, f codec.Format, c wire.Custom) {
+	if first, ok := j.wireCodecs[t].(wire.Custom); ok {
+		j.failf(c.Site, "WireCodec: type %v already has a codec from %s; remove one of the calls", t, first.Site)
+		return
+	}
+	if j.wireCodecs == nil {
+		j.wireCodecs = map[reflect.Type]any{}
+	}
+	c.Format = fmt.Sprintf("%q version %d", f.ID, f.Version)
+	j.wireCodecs[t] = c
+}
