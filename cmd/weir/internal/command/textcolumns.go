@@ -56,7 +56,7 @@ func textColumnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 		convert(value, withTimes("Time"))
 	case "match/partial matches", "match/held matches":
 		convert(value, withTimes("Time"))
-	case "match/matched until", "reduce/pending", "running-aggregate/pending", "running-top/pending":
+	case "match/matched until", "async-map/event-times", "reduce/pending", "running-aggregate/pending", "running-top/pending":
 		convert(value, asTime)
 	case "dedupe/passed map": // The map key follows from the time.
 		convert(value, asTime)

@@ -18,6 +18,7 @@ var operatorSnapshots = map[string]string{
 	"joins":      "../../../../internal/optest/join/testdata/golden/joins1",
 	"patterns":   "../../../../internal/optest/patterns/testdata/golden/v1",
 	"aggregates": "../../../../internal/optest/aggregates/testdata/golden/batch1",
+	"async":      "../../../../internal/optest/async/testdata/queue1",
 }
 
 func TestInspectExplainsBuiltInOperators(t *testing.T) {
@@ -37,6 +38,7 @@ func TestInspectExplainsBuiltInOperators(t *testing.T) {
 		{"patterns", "match/partial matches", "text", `{"First":{"Time":"1970-01-01T00:00:00.001Z"`},
 		{"patterns", "match/waiting records", "text", `{"Time":"1970-01-01T00:00:00.004Z"`},
 		{"patterns", "match/matched until", "text", "7 1970-01-01T00:00:00.003Z"},
+		{"async", "lookup/event-times", "text", "0 0 1970-01-01T00:00:00"},
 		{"aggregates", "in-event-time/passed", "text", "key time a 1970-01-01T00:00:00.3Z"},
 		{"aggregates", "in-event-time/passed", "csv", "key,map_key,value a,0,300"},
 		{"aggregates", "summary/accumulator", "text", `{"Best":[{"score":7,"record":"02610e0279c801"}],"Count":2,"Mean":{"Sum":12,"N":2,"NaN":0}}`},
