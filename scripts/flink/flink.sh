@@ -11,18 +11,19 @@
 #   flink.sh stop DIR                 stops the cluster and keeps its logs
 #   flink.sh kill DIR PROCESS         kills a process with SIGKILL
 #   flink.sh restart DIR PROCESS      starts a process again, and does not wait for it
-#   flink.sh cut DIR PROCESS          disconnects a TaskManager's network namespace
-#   flink.sh mend DIR PROCESS         connects it again
+#   flink.sh partition DIR [PROCESS]  disconnects a TaskManager from the cluster or, without
+#                                     PROCESS, the TaskManagers from each other
+#   flink.sh reconnect DIR            ends all partitions
 #
-# The processes are jobmanager-1, taskmanager-1 and taskmanager-2. Each has its process id in
-# DIR/PROCESS/pid and its log in DIR/PROCESS/log. The options are:
+# The processes are jobmanager-1, taskmanager-1 and taskmanager-2. DIR/PROCESS holds the
+# process id (pid), the log (log) and the standard output (out) of each. The options are:
 #
 #   ha                high availability. Adds zookeeper, which is part of Flink's
 #                     distribution, and jobmanager-2, with its REST API on PORT + 1
 #   adaptive          the adaptive scheduler
 #   namespaces        each TaskManager in its own network namespace, named in
 #                     DIR/PROCESS/namespace. The cluster listens on a private bridge, except
-#                     for the REST API. Needs root and iproute2
+#                     for the REST API. Needs root and iproute2. Partitions need this option
 #   application=JAR   an application cluster that runs JAR
 #
 # Needs Java 17 or newer, curl, and python3 with pip. FLINK_DIST is where Flink is kept
@@ -133,6 +134,7 @@ rootLogger.level = INFO
 rootLogger.appenderRef.console.ref = console
 appender.console.name = console
 appender.console.type = CONSOLE
+appender.console.target = SYSTEM_ERR
 appender.console.layout.type = PatternLayout
 appender.console.layout.pattern = %d{HH:mm:ss,SSS} %-5p %c{1} - %m%n
 CONF
@@ -168,9 +170,9 @@ CONF
   printf '%q ' exec nohup "${command[@]}" > "$own/command"
 }
 
-# bridge creates the bridge that connects the namespaces, and sets address. The addresses are
+# add_bridge creates the bridge that connects the namespaces, and sets address. The addresses are
 # in the range that RFC 2544 reserves for tests.
-bridge() {
+add_bridge() {
   address=198.18.$((port % 256)).1
   [ -z "$(ip route show root "${address%.*}.0/24")" ] || fail "the network ${address%.*}.0/24 is in use: choose another port"
   ip link add "weir$port" type bridge || fail "creating a bridge failed: the option namespaces needs root and iproute2"
@@ -193,7 +195,7 @@ isolate() { # PROCESS
 }
 
 launch() { # DIR PROCESS
-  bash "$1/$2/command" < /dev/null >> "$1/$2/log" 2>&1 &
+  bash "$1/$2/command" < /dev/null >> "$1/$2/out" 2>> "$1/$2/log" &
   echo $! > "$1/$2/pid"
 }
 
@@ -237,7 +239,7 @@ start() { # DIR [PORT] [OPTION...]
   stop "$dir" # A cluster that was killed leaves its namespaces.
   for process in $(processes_in "$dir"); do rm -rf "${dir:?}/$process"; done
   trap 'stop "$dir"' EXIT # stop all processes if one fails to start
-  [ -z "$namespaces" ] || bridge
+  [ -z "$namespaces" ] || add_bridge
   for process in "${processes[@]}"; do prepare "$process"; done
   for process in "${processes[@]}"; do launch "$dir" "$process"; done
   await "$dir" "$port"
@@ -278,15 +280,18 @@ control() { # COMMAND DIR PROCESS
       if pid=$(pid_of "$2" "$3"); then fail "$3 in $2 is already running as process $pid: kill it first"; fi
       launch "$2" "$3"
       ;;
-    cut | mend)
-      [ -f "$2/$3/namespace" ] || fail "$3 in $2 has no network namespace: start the cluster with the option namespaces"
-      if [ "$1" = cut ]; then
-        ip link set "$(cat "$2/$3/namespace")" nomaster
-      else
-        ip link set "$(cat "$2/$3/namespace")" master "$(cat "$2/bridge")"
-      fi
-      ;;
+    partition) ip link set "$(cat "$2/$3/namespace")" nomaster ;;
   esac
+}
+
+# set_links attaches the links of all namespaces to the bridge. Isolated links reach the
+# JobManager, but not each other.
+set_links() { # DIR on|off
+  local link
+  for link in $(cat "$1"/*/namespace); do
+    ip link set "$link" master "$(cat "$1/bridge")"
+    ip link set "$link" type bridge_slave isolated "$2"
+  done
 }
 
 command=${1:-}
@@ -306,10 +311,19 @@ case $command in
     [ -d "$1" ] || { echo "there is nothing to stop in $1" >&2; exit 0; }
     stop "$(full "$1")"
     ;;
-  kill | restart | cut | mend)
+  kill | restart)
     [ $# -eq 2 ] || usage "$command: $# arguments"
     [ -d "$1" ] || fail "there is no directory $1"
     control "$command" "$(full "$1")" "$2"
+    ;;
+  partition | reconnect)
+    [ $# -eq 1 ] || [ "$command $#" = 'partition 2' ] || usage "$command: $# arguments"
+    [ -f "$1/bridge" ] || fail "$1 has no cluster that was started with the option namespaces"
+    case "$command $#" in
+      'partition 2') control partition "$(full "$1")" "$2" ;;
+      'partition 1') set_links "$1" on ;;
+      *) set_links "$1" off ;;
+    esac
     ;;
   '') usage ;;
   *) usage "there is no command $command" ;;
