@@ -28,6 +28,12 @@ type campaign struct {
 	feeder   *feeder
 	output   output
 	dir      string
+	// checkpointDir is the local path of the checkpoint directory.
+	checkpointDir string
+	// onDisk selects the lsm backend.
+	onDisk bool
+	// flags are further flags of the job.
+	flags []string
 	// shared makes the victims run without the directory lock.
 	shared      bool
 	atLeastOnce bool
@@ -50,6 +56,7 @@ func newCampaign(t *testing.T, seed uint64, n int) *campaign {
 func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	t.Helper()
 	c := &campaign{T: t, random: rand.New(rand.NewPCG(seed, 0x6b69_6c6c)), dir: t.TempDir(), interval: 100 * time.Millisecond}
+	c.checkpointDir, c.onDisk = filepath.Join(c.dir, "checkpoints"), *onDisk
 	c.address, c.names = startBroker(t)
 	kind, ok := sinkKinds[*sinkName]
 	if !ok {
@@ -61,10 +68,17 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	return c
 }
 
-func (c *campaign) checkpoints() string { return filepath.Join(c.dir, "checkpoints") }
-
 // local returns the location of the state on local disk, if the job uses the disk.
 func (c *campaign) local() string { return filepath.Join(c.dir, "state") }
+
+// jobFlags returns the flags that job.define declares.
+func (c *campaign) jobFlags() []string {
+	return append([]string{
+		"-servers", c.address, "-records", fmt.Sprint(len(c.readings)),
+		"-in", c.names.in, "-numbered", c.names.numbered, "-totals", c.names.totals,
+		"-sink", *sinkName, "-target", c.output.target(), "-transaction-timeout", c.transactionTimeout.String(),
+	}, c.flags...)
+}
 
 // start starts the job. point is the kill point at which it dies or pauses.
 func (c *campaign) start(point string) *process {
@@ -73,17 +87,12 @@ func (c *campaign) start(point string) *process {
 	if parallelism == 0 {
 		parallelism = 1 + c.random.IntN(4)
 	}
-	args := []string{
-		"-dir", c.checkpoints(), "-servers", c.address, "-records", fmt.Sprint(len(c.readings)),
-		"-in", c.names.in, "-numbered", c.names.numbered, "-totals", c.names.totals,
-		"-parallelism", fmt.Sprint(parallelism), "-interval", c.interval.String(),
-		"-sink", *sinkName, "-target", c.output.target(), "-transaction-timeout", c.transactionTimeout.String(),
-	}
+	args := append(c.jobFlags(), "-dir", c.checkpointDir, "-parallelism", fmt.Sprint(parallelism), "-interval", c.interval.String())
 	c.output.observe()
 	if c.shared {
 		args = append(args, "-shared")
 	}
-	if *onDisk {
+	if c.onDisk {
 		args = append(args, "-local", c.local())
 	}
 	if c.atLeastOnce {
@@ -208,9 +217,15 @@ func (c *campaign) faults() []fault {
 func (c *campaign) conclude() {
 	c.Helper()
 	c.finish(2)
-	if _, err := os.Stat(c.local()); *onDisk != (err == nil) {
-		c.Errorf("state on local disk: want %v, and its directory: %v", *onDisk, err)
+	if _, err := os.Stat(c.local()); c.onDisk != (err == nil) {
+		c.Errorf("state on local disk: want %v, and its directory: %v", c.onDisk, err)
 	}
+	c.wantExact()
+}
+
+// wantExact checks the output and the checkpoint directory of a job that has finished.
+func (c *campaign) wantExact() {
+	c.Helper()
 	c.wantNothingLeft()
 	faults := c.faults()
 	for i, f := range faults {

@@ -81,13 +81,14 @@ type timedRun struct {
 
 func newTimedRun(t *testing.T, args ...string) *timedRun {
 	r := &timedRun{campaign: &campaign{T: t, dir: t.TempDir()}, partitions: partitions, want: map[[2]int64]int64{}}
+	r.checkpointDir = filepath.Join(r.dir, "checkpoints")
 	r.fake, r.address, r.names = startCluster(t)
 	r.producer = connect(t, r.address, kgo.DefaultProduceTopic(r.names.in), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.UnknownTopicRetries(-1), kgo.MaxBufferedRecords(1<<20), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
 	r.feedFor(feedEvery)
 	// With three subtasks one has two partitions, and a fifth partition goes to a subtask that has one.
-	r.process = launch(t, filepath.Join(r.dir, "log"), "", append(args, "-dir", r.checkpoints(), "-servers", r.address,
+	r.process = launch(t, filepath.Join(r.dir, "log"), "", append(args, "-dir", r.checkpointDir, "-servers", r.address,
 		"-in", r.names.in, "-numbered", r.names.numbered, "-totals", r.names.totals, "-parallelism", "3", "-interval", "500ms")...)
 	for started := false; !started; r.feedFor(feedEvery) {
 		e := r.process.within(time.Millisecond)

@@ -20,6 +20,7 @@ import (
 
 const (
 	partitions = 4
+	keys       = 200
 	windowSize = time.Second
 	disorder   = 2 * time.Second
 )
@@ -58,11 +59,16 @@ func (errAsked) Error() string { return "failure asked for" }
 type counter struct {
 	n    state.Value[int64]
 	fail *atomic.Bool
+	// delay is the time that each record takes.
+	delay time.Duration
 }
 
 func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
 	if c.fail.CompareAndSwap(true, false) {
 		return errAsked{}
+	}
+	if c.delay > 0 {
+		<-time.After(c.delay)
 	}
 	n, err := c.n.Get()
 	if err != nil {
@@ -88,6 +94,12 @@ type job struct {
 	// idle and awaitDiscovery are options of the watermark strategy.
 	idle           time.Duration
 	awaitDiscovery bool
+	// disconnected gives each output its own source, so that the job consists of two pipelines.
+	disconnected bool
+	// allState passes the readings through every kind of state before they are numbered.
+	allState bool
+	// delay is the time that numbering a reading takes.
+	delay time.Duration
 }
 
 func (j *job) define(f *flag.FlagSet) {
@@ -102,6 +114,9 @@ func (j *job) define(f *flag.FlagSet) {
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
 	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")
 	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
+	f.BoolVar(&j.disconnected, "disconnected", false, "read the input once for each output")
+	f.BoolVar(&j.allState, "all-state", false, "use timers and list, union and broadcast state")
+	f.DurationVar(&j.delay, "delay", 0, "time to number a reading")
 }
 
 func (j *job) brokers() kafka.ClientOption { return kafka.Brokers(strings.Split(j.servers, ",")...) }
@@ -118,10 +133,19 @@ func (j *job) build(s *stream.Job) {
 	if j.awaitDiscovery {
 		times = times.AwaitDiscovery()
 	}
-	in := stream.From(s, "in", kafka.Source(j.in, codec.JSON[reading](), source...), times)
-	keyed := stream.KeyBy(in, reading.key)
-	count := func(r *state.Registry) *counter { return &counter{state.ValueIn[int64](r, "n"), &j.fail} }
-	numbers := stream.Process(keyed, "count", count)
+	read := func(id string) stream.Keyed[int64, reading] {
+		return stream.KeyBy(stream.From(s, id, kafka.Source(j.in, codec.JSON[reading](), source...), times), reading.key)
+	}
+	keyed := read("in")
+	toNumber := keyed
+	if j.disconnected {
+		toNumber = read("in-again")
+	}
+	if j.allState {
+		toNumber = throughAllState(s, toNumber)
+	}
+	count := func(r *state.Registry) *counter { return &counter{state.ValueIn[int64](r, "n"), &j.fail, j.delay} }
+	numbers := stream.Process(toNumber, "count", count)
 	totals := stream.Aggregate(keyed, "total", window.Tumbling(windowSize), agg.Sum(reading.value),
 		func(key int64, w window.Span, sum int64) total { return total{key, w.Start, sum} })
 	j.addSinks(numbers, totals)
@@ -139,7 +163,7 @@ func (j *job) ends() map[string]map[int32]int64 {
 // newReadings makes n readings with event times that are out of order within
 // bounds, deterministically.
 func newReadings(n int, random interface{ Int64N(int64) int64 }) []reading {
-	const keys, step = 200, 5
+	const step = 5
 	rs := make([]reading, n)
 	for i := range rs {
 		// A few keys have most of the records.

@@ -17,8 +17,8 @@ import (
 // only _metadata may exist.
 func (c *campaign) wantNothingLeft() {
 	c.Helper()
-	blobs, referred := file.New(c.checkpoints()), map[string]bool{}
-	root := os.DirFS(c.checkpoints())
+	blobs, referred := file.New(c.checkpointDir), map[string]bool{}
+	root := os.DirFS(c.checkpointDir)
 	found, err := fs.Glob(root, "*/chk-*/"+snapshot.MetadataName)
 	if err != nil || len(found) == 0 {
 		c.Fatalf("no checkpoint is left: %v", err)
@@ -41,12 +41,12 @@ func (c *campaign) wantNothingLeft() {
 	if err := snapshot.Verify(c.Context(), blobs, at, newest); err != nil {
 		c.Error(err)
 	}
-	left, err := filepath.Glob(filepath.Join(c.checkpoints(), "*", "shared", "*"))
+	left, err := filepath.Glob(filepath.Join(c.checkpointDir, "*", "shared", "*"))
 	if err != nil {
 		c.Fatal(err)
 	}
 	for _, full := range left {
-		name, err := filepath.Rel(c.checkpoints(), full)
+		name, err := filepath.Rel(c.checkpointDir, full)
 		if err != nil {
 			c.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func (c *campaign) wantNothingLeft() {
 	if segments, _ := fs.Glob(root, "*/sinks/*/log/[^.]*"); len(segments) > 0 { // The storage removes temporary files by their age.
 		c.Errorf("the write-ahead logs still hold %v", segments)
 	}
-	if *onDisk && len(referred) == 0 {
+	if c.onDisk && len(referred) == 0 {
 		c.Error("the state is on disk, but the last checkpoint has no shared file")
 	}
 }

@@ -129,7 +129,7 @@ func (s *soak) take(at time.Duration) {
 // measure sums the files of the checkpoint directory, which may change meanwhile.
 func (s *soak) measure(v *sample) {
 	s.Helper()
-	err := filepath.WalkDir(s.checkpoints(), func(path string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(s.checkpointDir, func(path string, e fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil

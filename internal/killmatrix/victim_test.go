@@ -40,11 +40,15 @@ const (
 	stopSignal      = syscall.SIGUSR2 // with savepoint
 )
 
-// TestMain also lets the test binary run as the victim, the child process that is killed.
+// TestMain also lets the test binary run as the victim, the child process that is killed, and as
+// the program that the Flink tests submit.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "victim" {
 		v := new(victim)
 		os.Exit(v.main(os.Args[2:]))
+	}
+	if len(os.Args) > 1 && (os.Args[1] == "run" || os.Args[1] == "flink") {
+		new(program).main()
 	}
 	code := m.Run()
 	if account := all.String(); account != "" {

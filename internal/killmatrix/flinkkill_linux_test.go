@@ -1,0 +1,183 @@
+package killmatrix
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var (
+	flinkKills      = flag.Int("flink-kills", 30, "how many workers, TaskManagers and masters to kill on Flink")
+	jobManagerKills = flag.Int("jobmanager-kills", 5, "how often to kill Flink's JobManager")
+)
+
+// newFlinkCampaign starts to write an input that lasts for about the given number of seconds.
+func newFlinkCampaign(t *testing.T, seconds int) *campaign {
+	t.Helper()
+	c := newCampaign(t, *seed, seconds*usualRate)
+	c.interval = 200 * time.Millisecond
+	return c
+}
+
+func signalAll(s syscall.Signal, pids ...int) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, s) // The process may have ended.
+	}
+}
+
+// killOnFlink kills a random worker, TaskManager or master. A third of the kills interrupt the
+// recovery from the previous kill.
+func (c *campaign) killOnFlink(j *flinkJob) {
+	c.Helper()
+	if c.random.IntN(3) > 0 {
+		j.awaitCheckpoints(2)
+	}
+	<-time.After(c.life())
+	c.output.observe()
+	role := []string{workerRole, workerRole, masterRole, "TaskManager"}[c.random.IntN(4)]
+	if role == "TaskManager" {
+		j.cluster.awaitTaskManagers()
+		workers := j.awaitChildren(workerRole)
+		process := workers[c.random.IntN(len(workers))].parent
+		c.Logf("killing %s after checkpoint %d", process, j.newest().ID)
+		j.cluster.script("kill", process)
+		j.cluster.script("restart", process)
+	} else {
+		children := j.awaitChildren(role)
+		child := children[c.random.IntN(len(children))]
+		c.Logf("killing %+v after checkpoint %d", child, j.newest().ID)
+		signalAll(syscall.SIGKILL, child.pid)
+	}
+	all.kills.Add(1)
+}
+
+func TestFlinkKills(t *testing.T) {
+	f := startFlink(t)
+	c := newFlinkCampaign(t, 30+5**flinkKills)
+	j := c.submit(f, 3)
+	j.awaitCheckpoints(1)
+	for range *flinkKills {
+		c.killOnFlink(j)
+	}
+	j.awaitCheckpoints(2)
+	c.concludeOn(j)
+}
+
+// The master and a worker die at each step between a barrier and the end of its commit, and of the
+// recovery that follows.
+func TestFlinkCommitPath(t *testing.T) {
+	needKillPoints(t)
+	f := startFlink(t)
+	c := newFlinkCampaign(t, 150)
+	j := c.submit(f, 2)
+	for _, k := range []struct {
+		role, label string
+		count       int
+	}{
+		{workerRole, "precommit.flush", 3}, {workerRole, "precommit.done", 3}, {workerRole, "snapshot.written", 5},
+		{masterRole, "snapshot.trigger", 3}, {masterRole, "metadata.store", 3}, {masterRole, "metadata.stored", 3},
+		{masterRole, "metadata.reread", 3}, {masterRole, "complete.notified", 3},
+		{masterRole, "commit.send", 9}, {masterRole, "commit.sent", 9}, {masterRole, "commit.end", 5},
+		{masterRole, "start.claimed", 1}, {masterRole, "start.recorded", 1}, {masterRole, "resolve.committed", 1}, {masterRole, "resolve.swept", 1},
+	} {
+		if !reachable(k.label) {
+			continue
+		}
+		// The restart after the kill starts the process that takes the kill point.
+		attempt := j.awaitCheckpoints(2).Attempt
+		point := filepath.Join(f.dir, k.role)
+		if err := os.WriteFile(point, fmt.Appendf(nil, "%s,%d", k.label, k.count), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		signalAll(syscall.SIGKILL, j.awaitChildren(k.role)[0].pid)
+		t.Logf("%s at %s", k.role, k.label)
+		j.awaitRecovery(attempt + 1)
+		all.kills.Add(2)
+		all.at(k.label)
+	}
+	c.concludeOn(j)
+}
+
+func TestFlinkJobManagerKills(t *testing.T) {
+	f := startFlink(t, "ha")
+	c := newFlinkCampaign(t, 30+20**jobManagerKills)
+	j := c.submit(f, 3)
+	for range *jobManagerKills {
+		attempt := j.awaitCheckpoints(2).Attempt
+		<-time.After(c.life())
+		leader := j.awaitChildren(masterRole)[0].parent
+		t.Logf("killing %s in attempt %d", leader, attempt)
+		f.script("kill", leader)
+		f.script("restart", leader)
+		all.kills.Add(1)
+		j.awaitRecovery(attempt)
+	}
+	c.concludeOn(j)
+}
+
+// A JobManager that resumes after it has lost its lease does not disturb its successor, whether or
+// not its master was paused with it.
+func TestFlinkLostLease(t *testing.T) {
+	f := startFlink(t, "ha")
+	c := newFlinkCampaign(t, 120)
+	j := c.submit(f, 3)
+	for _, withMaster := range []bool{true, false} {
+		attempt := j.awaitCheckpoints(2).Attempt
+		<-time.After(c.life())
+		old := j.awaitChildren(masterRole)[0]
+		paused := []int{f.pid(old.parent)}
+		if withMaster {
+			paused = append(paused, old.pid)
+		}
+		signalAll(syscall.SIGSTOP, paused...)
+		j.awaitRecovery(attempt)
+		attempt = j.awaitCheckpoints(2).Attempt
+		signalAll(syscall.SIGCONT, paused...)
+		j.await("the end of the old master", func() bool { return !slices.Contains(f.children(masterRole), old) })
+		if now := j.awaitCheckpoints(10).Attempt; now != attempt {
+			t.Errorf("the old JobManager has ended attempt %d of its successor; the attempt is now %d", attempt, now)
+		}
+		all.zombies.Add(1)
+		// Flink may exit when it finds that its session has expired.
+		if !exists(fmt.Sprintf("/proc/%d/exe", paused[0])) {
+			f.script("restart", old.parent)
+		}
+	}
+	c.concludeOn(j)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// A failure in one of two disconnected pipelines restarts both, as one new attempt.
+func TestFlinkDisconnectedPipelines(t *testing.T) {
+	f := startFlink(t)
+	c := newFlinkCampaign(t, 40)
+	c.flags = []string{"-disconnected"}
+	j := c.submit(f, 2)
+	const failures = 3
+	first := j.awaitCheckpoints(1).Attempt
+	for range failures {
+		attempt := j.awaitCheckpoints(2).Attempt
+		<-time.After(c.life())
+		for _, worker := range j.awaitChildren(workerRole) {
+			signalAll(failSignal, worker.pid)
+		}
+		j.awaitRecovery(attempt)
+	}
+	if last := j.awaitCheckpoints(2).Attempt; last != first+failures {
+		t.Errorf("attempt %d after %d failures in attempt %d", last, failures, first)
+	}
+	if got := strings.Join(j.failures(), "\n"); !strings.Contains(got, errAsked{}.Error()) {
+		t.Errorf("Flink does not show the operator's error:\n%s", got)
+	}
+	c.concludeOn(j)
+}
