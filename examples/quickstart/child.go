@@ -21,12 +21,13 @@ type event struct {
 	RecordsIn  int64  `json:"records_in"`
 	Checkpoint int64  `json:"checkpoint"`
 	Error      string `json:"error"`
+	JobID      string `json:"job_id"`
 }
 
 // history summarizes the job's events across all its processes.
 type history struct {
 	starts, kills int
-	// failures counts the errors after which the job restarted within its process.
+	// failures counts the errors after which the job restarted within its process, or on Flink.
 	failures    int
 	checkpoints int
 	// last is the id of the newest checkpoint. sinceFailure and sinceStart count the checkpoints
@@ -35,6 +36,8 @@ type history struct {
 	// readEarlier is the number of records that earlier processes reported reading, and readCurrent
 	// the number that the current process has read.
 	readEarlier, readCurrent int64
+	// runsOnFlink is true from the submission of the job until its end.
+	runsOnFlink bool
 }
 
 func (h *history) records() int64 { return h.readEarlier + h.readCurrent }
@@ -42,9 +45,13 @@ func (h *history) records() int64 { return h.readEarlier + h.readCurrent }
 // restarts returns the number of restarts within a process plus the number of process restarts.
 func (h *history) restarts() int { return h.failures + max(0, h.starts-1) }
 
-// child runs the job as a child process and tracks its events.
+// child runs the job as a child process and tracks its events. With Flink, the process submits the
+// job and prints the same events.
 type child struct {
-	args    []string
+	args []string
+	// flink is the URL of the cluster, or "".
+	flink   string
+	work    string
 	logFile string
 	// fail aborts the run if the process exits unexpectedly.
 	fail context.CancelCauseFunc
@@ -61,15 +68,20 @@ type child struct {
 
 // newChild prepares the command line that runs this executable as the job.
 func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, logf func(string, ...any)) *child {
+	command := []string{"job", "run"}
+	if o.flink != "" {
+		command = []string{"job", "flink", "submit", o.flink}
+	}
 	return &child{
-		args: []string{
-			"job", "run", "--output", "json", "--log-level", "info",
+		args: append(command,
+			"--output", "json", "--log-level", "info",
 			"--parallelism", fmt.Sprint(o.parallelism),
 			"--checkpoint-dir", filepath.Join(work, "checkpoints"),
 			"--bootstrap-servers", b.servers,
 			"--clicks", b.topics.clicks, "--results", b.topics.results, "--late", b.topics.late,
 			"--error-file", filepath.Join(work, "error-raised"),
-		},
+		),
+		flink: o.flink, work: work,
 		logFile: filepath.Join(work, "job.log"),
 		fail:    fail, logf: logf,
 		changed: make(chan struct{}),
@@ -129,6 +141,11 @@ func (c *child) handleEvent(e event) {
 	c.update(func(h *history) {
 		h.readCurrent = max(h.readCurrent, e.RecordsIn)
 		switch e.Event {
+		case "submitted":
+			h.runsOnFlink = true
+			c.logf("job        submitted to Flink at %s as job %s", c.flink, e.JobID)
+		case "end":
+			h.runsOnFlink = false
 		case "checkpoint":
 			h.checkpoints++
 			h.sinceFailure++
@@ -139,7 +156,11 @@ func (c *child) handleEvent(e event) {
 		case "restarting":
 			h.failures++
 			h.sinceFailure = 0
-			c.logf("job        restarting within its process")
+			if c.flink == "" {
+				c.logf("job        restarting within its process")
+			} else {
+				c.logf("job        restarting on Flink")
+			}
 		case "started":
 			if e.Checkpoint > 0 {
 				c.logf("job        restored from checkpoint %d", e.Checkpoint)
@@ -190,11 +211,16 @@ func (c *child) kill() error {
 	return nil
 }
 
-// suspend sends SIGTERM, which makes the job take a final snapshot, and waits for the process to
-// exit.
-func (c *child) suspend(ctx context.Context) error {
+// suspend makes the job take a final snapshot, by SIGTERM or through Flink, and waits for the
+// process to exit.
+func (c *child) suspend(ctx context.Context) (err error) {
 	c.expectExit()
-	if err := c.process.Process.Signal(syscall.SIGTERM); err != nil {
+	if c.flink == "" {
+		err = c.process.Process.Signal(syscall.SIGTERM)
+	} else {
+		err = c.flinkCommand(ctx, "stop", filepath.Join(c.work, "savepoints"))
+	}
+	if err != nil {
 		return fmt.Errorf("suspending the job: %w", err)
 	}
 	select {
@@ -211,15 +237,16 @@ func (c *child) suspend(ctx context.Context) error {
 // expectExit records that the driver is about to stop the process.
 func (c *child) expectExit() { c.update(func(*history) { c.exitExpected = true }) }
 
-// stop kills the process if it is still running.
-func (c *child) stop() {
+// stop kills the process if it is still running, and cancels the job that it leaves on Flink.
+func (c *child) stop() error {
 	if c.process == nil {
-		return
+		return nil
 	}
 	c.expectExit()
 	// Kill fails if the process has already exited.
 	_ = c.process.Process.Kill()
 	<-c.ended
+	return c.cancelOnFlink()
 }
 
 func describe(err error) string {

@@ -8,6 +8,9 @@
 // Kafka broker, produces the clicks, runs the job as a child process, injects the failures, and
 // compares the output with an independent computation. With the first argument "job" it runs the
 // job, an ordinary runner.Main program: see job.go, and try "quickstart job help run".
+//
+// With --flink URL, the driver submits the same job to an Apache Flink cluster on this machine, and
+// kills one of the job's worker processes.
 package main
 
 import (
@@ -28,6 +31,7 @@ type options struct {
 	records     int
 	seed        uint64
 	servers     string
+	flink       string
 	parallelism int
 	json        bool
 	keep        bool
@@ -38,6 +42,7 @@ func (o *options) define(f *flag.FlagSet) {
 	f.IntVar(&o.records, "records", 1_000_000, "number of clicks to produce, at least 1000")
 	f.Uint64Var(&o.seed, "seed", 1, "random seed for the clicks and for the time of the kill")
 	f.StringVar(&o.servers, "bootstrap-servers", "", "use the Kafka cluster at HOST:PORT instead of an in-process broker")
+	f.StringVar(&o.flink, "flink", "", "run the job on the Flink cluster with the REST API at this `URL`; the cluster must run on this machine")
 	f.IntVar(&o.parallelism, "parallelism", 2, "number of subtasks per operator")
 	f.BoolVar(&o.json, "json", false, "print the verdict as a JSON object on the last line of standard output")
 	f.BoolVar(&o.keep, "keep", false, "keep the checkpoints, the job's log and, with --bootstrap-servers, the topics")
@@ -57,7 +62,11 @@ func (o *options) check() error {
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == "job" {
 		os.Args = append(os.Args[:1], os.Args[2:]...)
-		new(job).main()
+		if isFlinkWorker(os.Args[1:]) {
+			new(job).workerMain()
+		} else {
+			new(job).main()
+		}
 		return
 	}
 	var o options
@@ -100,11 +109,11 @@ func drive(ctx context.Context, o *options, out io.Writer) (*report, error) {
 
 	s.child = newChild(s.broker, o, work, fail, s.logf)
 	got, err := s.prepareAndRun(ctx)
-	s.child.stop()
+	err = errors.Join(err, s.child.stop())
 	if err != nil {
 		return nil, fmt.Errorf("%w\n(the checkpoints and the job's log are in %s)", err, work)
 	}
-	r := newReport(newVerdict(s.want, got.results, got.late), s.child.currentHistory(), len(s.traffic.clicks)+len(s.traffic.closing)+len(s.traffic.late), time.Since(began))
+	r := newReport(newVerdict(s.want, got.results, got.late), s.child.currentHistory(), o.flink != "", len(s.traffic.clicks)+len(s.traffic.closing)+len(s.traffic.late), time.Since(began))
 	return r, errors.Join(r.write(out, o.json), s.cleanUp(work, r.exact()))
 }
 

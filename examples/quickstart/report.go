@@ -20,12 +20,13 @@ type report struct {
 	Seconds     float64 `json:"seconds"`
 
 	history  history
+	onFlink  bool
 	produced int
 }
 
-func newReport(v *verdict, h history, produced int, took time.Duration) *report {
+func newReport(v *verdict, h history, onFlink bool, produced int, took time.Duration) *report {
 	return &report{
-		verdict: v, history: h, produced: produced,
+		verdict: v, history: h, onFlink: onFlink, produced: produced,
 		Restarts: h.restarts(), Kills: h.kills, Checkpoints: h.checkpoints,
 		Seconds: math.Round(took.Seconds()*10) / 10,
 	}
@@ -51,8 +52,13 @@ func (r *report) writeTable(w io.Writer) error {
 		fmt.Fprintf(t, "  %s\t%9s\t%s\n", name, thousands(n), note)
 	}
 	fmt.Fprintln(t)
-	row("operator errors", r.history.failures, "the job restarted within its process")
-	row("kills", r.Kills, "SIGKILL, followed by the same command")
+	if r.onFlink {
+		row("operator errors", r.history.failures-r.Kills, "Flink restarted the job")
+		row("kills", r.Kills, "SIGKILL of a worker process; Flink restarted the job")
+	} else {
+		row("operator errors", r.history.failures, "the job restarted within its process")
+		row("kills", r.Kills, "SIGKILL, followed by the same command")
+	}
 	row("restarts", r.Restarts, "")
 	row("checkpoints", r.Checkpoints, "completed")
 	row("records replayed", r.replayed(), "read again after a restart (lower bound)")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -48,7 +49,9 @@ func (s *scenario) firstCheckpoint(ctx context.Context) error {
 	if err := s.child.start(); err != nil {
 		return err
 	}
-	s.logf("job        started as process %d, parallelism %d", s.child.process.Process.Pid, s.options.parallelism)
+	if s.options.flink == "" {
+		s.logf("job        started as process %d, parallelism %d", s.child.process.Process.Pid, s.options.parallelism)
+	}
 	if err := s.produce(ctx, 0, 25); err != nil {
 		return err
 	}
@@ -56,7 +59,7 @@ func (s *scenario) firstCheckpoint(ctx context.Context) error {
 }
 
 // injectError produces the part of the input that contains the marked click, and waits until the
-// job has restarted in its process and completed another checkpoint.
+// job has restarted and completed another checkpoint.
 func (s *scenario) injectError(ctx context.Context) error {
 	if err := s.produce(ctx, 25, 50); err != nil {
 		return err
@@ -65,7 +68,7 @@ func (s *scenario) injectError(ctx context.Context) error {
 }
 
 // crash kills the job while clicks are being produced, after a random delay of up to two checkpoint
-// intervals. It then runs the same command again.
+// intervals.
 func (s *scenario) crash(ctx context.Context) error {
 	produced := make(chan error, 1)
 	go func() { produced <- s.produce(ctx, 50, 90) }()
@@ -76,6 +79,15 @@ func (s *scenario) crash(ctx context.Context) error {
 		<-produced
 		return context.Cause(ctx)
 	}
+	kill := s.killAndStart
+	if s.options.flink != "" {
+		kill = s.child.killWorker
+	}
+	return errors.Join(kill(ctx), <-produced)
+}
+
+// killAndStart kills the job's process, and runs the same command again.
+func (s *scenario) killAndStart(context.Context) error {
 	if err := s.child.kill(); err != nil {
 		return err
 	}
@@ -85,7 +97,7 @@ func (s *scenario) crash(ctx context.Context) error {
 		return err
 	}
 	s.logf("job        started again with the same command, as process %d", s.child.process.Process.Pid)
-	return <-produced
+	return nil
 }
 
 // produceRest produces the clicks that were held back so that the crash happens before the end of
