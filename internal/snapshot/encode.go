@@ -87,6 +87,9 @@ func DecodeMetadata(b []byte) (*Metadata, error) {
 	return m, nil
 }
 
+// flinkMagic begins the _metadata file of Flink.
+const flinkMagic = "\x49\x60\x67\x2d"
+
 // checkMetadata verifies the checksum in the last line and returns the JSON before it.
 func checkMetadata(b []byte) ([]byte, error) {
 	at := max(len(b)-crcLineSize, 0)
@@ -98,6 +101,9 @@ func checkMetadata(b []byte) ([]byte, error) {
 				ErrChecksum, want[len(crcLine):crcLineSize-1], last[len(crcLine):crcLineSize-1])
 		}
 		return body, nil
+	}
+	if bytes.HasPrefix(b, []byte(flinkMagic)) {
+		return nil, fmt.Errorf("%w: it is a savepoint or checkpoint of Flink. If a Weir job took the savepoint PATH on Flink, its state is in the directory PATH-weir: use that path", ErrNotSnapshot)
 	}
 	if len(b) > 0 && b[0] != '{' {
 		return nil, fmt.Errorf("%w: it does not begin with \"{\"", ErrNotSnapshot)
