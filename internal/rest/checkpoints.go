@@ -1,5 +1,7 @@
 package rest
 
+import "encoding/json"
+
 // Checkpoints is the response of GET /jobs/:jobid/checkpoints.
 type Checkpoints struct {
 	Counts  Counts       `json:"counts"`
@@ -90,6 +92,21 @@ type Range struct {
 	P95  int64 `json:"p95"`
 	P99  int64 `json:"p99"`
 	P999 int64 `json:"p999"`
+}
+
+// UnmarshalJSON also accepts Flink's percentiles, which are fractions, or "NaN" if there are no
+// values. It truncates the former and reads the latter as 0.
+func (r *Range) UnmarshalJSON(data []byte) error {
+	var fields map[string]any
+	if err := json.Unmarshal(data, &fields); err != nil {
+		return err
+	}
+	get := func(name string) int64 {
+		f, _ := fields[name].(float64)
+		return int64(f)
+	}
+	*r = Range{get("min"), get("avg"), get("max"), get("p50"), get("p90"), get("p95"), get("p99"), get("p999")}
+	return nil
 }
 
 // CheckpointConfig is the response of GET /jobs/:jobid/checkpoints/config.

@@ -13,31 +13,40 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/redact"
 )
 
-// Client calls the REST API of a job. It is safe for concurrent use. Each request times out after
-// 30 seconds.
+// Client calls the REST API of a job or of a Flink cluster. It is safe for concurrent use. Each
+// request, except those of Send, times out after 30 seconds.
 type Client struct {
+	// base has no credentials, so that no message shows them.
 	base string
+	user *url.Userinfo
 	http *http.Client
 }
 
 // NewClient returns a client for the server at base, which is a URL such as "http://127.0.0.1:8081"
-// or just HOST:PORT. It does not connect.
+// or just HOST:PORT. It does not connect. Credentials in the URL are sent by basic authentication.
 func NewClient(base string) (*Client, error) {
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("invalid job address %q: must be HOST:PORT or http://HOST:PORT", base)
+		return nil, fmt.Errorf("invalid job address %q: must be HOST:PORT or http://HOST:PORT", redact.URL(base))
 	}
-	return &Client{base: strings.TrimSuffix(base, "/"), http: &http.Client{
+	user := u.User
+	u.User, u.Fragment = nil, "" // A link to Flink's dashboard has a fragment.
+	return &Client{base: strings.TrimSuffix(u.String(), "/"), user: user, http: &http.Client{
 		// A client usually makes only a few requests, so connections are not reused.
 		Transport: &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment},
-		Timeout:   30 * time.Second,
 	}}, nil
 }
+
+// Address returns the server's URL without credentials.
+func (c *Client) Address() string { return c.base }
+
+const requestTimeout = 30 * time.Second
 
 // RefusedError is the error for a response whose status is not 2xx.
 type RefusedError struct {
@@ -52,8 +61,8 @@ func (e *RefusedError) Error() string { return e.Text }
 // maxResponseBytes limits the size of a response. A job has at most a few hundred vertices.
 const maxResponseBytes = 64 << 20
 
-// call sends a request, with body as JSON unless it is nil, and decodes the response into out.
-func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
+// Call sends a request, with body as JSON unless it is nil, and decodes the response into out.
+func (c *Client) Call(ctx context.Context, method, path string, body, out any) error {
 	var sent io.Reader
 	if body != nil {
 		data, err := json.Marshal(body)
@@ -62,11 +71,23 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 		}
 		sent = bytes.NewReader(data)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.base+path, sent)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return c.Send(ctx, method, path, "application/json", sent, out)
+}
+
+// Send sends a request with a body of any type and decodes the response into out. Only ctx limits
+// its duration.
+func (c *Client) Send(ctx context.Context, method, path, contentType string, body io.Reader, out any) error {
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Content-Type", contentType)
+	if c.user != nil {
+		password, _ := c.user.Password()
+		req.SetBasicAuth(c.user.Username(), password)
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return err
@@ -80,7 +101,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 		return refused(resp, data)
 	}
 	if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("%s%s did not return the response of a Weir job: %w", c.base, path, err)
+		return fmt.Errorf("%s%s did not return the response of a Weir job or a Flink cluster: %w", c.base, path, err)
 	}
 	return nil
 }
@@ -96,19 +117,19 @@ func refused(resp *http.Response, data []byte) error {
 
 // Jobs returns a summary of the server's jobs.
 func (c *Client) Jobs(ctx context.Context) (doc JobsOverview, err error) {
-	err = c.call(ctx, http.MethodGet, "/jobs/overview", nil, &doc)
+	err = c.Call(ctx, http.MethodGet, "/jobs/overview", nil, &doc)
 	return doc, err
 }
 
 // Job returns the details of a job.
 func (c *Client) Job(ctx context.Context, id string) (doc Job, err error) {
-	err = c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &doc)
+	err = c.Call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &doc)
 	return doc, err
 }
 
 // Checkpoints returns the checkpoint statistics and history of a job.
 func (c *Client) Checkpoints(ctx context.Context, id string) (doc Checkpoints, err error) {
-	err = c.call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id)+"/checkpoints", nil, &doc)
+	err = c.Call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id)+"/checkpoints", nil, &doc)
 	return doc, err
 }
 
@@ -138,19 +159,19 @@ func (c *Client) Checkpoint(ctx context.Context, id string, r CheckpointRequest)
 
 func (c *Client) trigger(ctx context.Context, id, what string, body any) (string, error) {
 	var doc Accepted
-	err := c.call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(id)+"/"+what, body, &doc)
+	err := c.Call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(id)+"/"+what, body, &doc)
 	return doc.RequestID, err
 }
 
 // Status returns the current status of an operation.
 func (c *Client) Status(ctx context.Context, id string, kind Kind, trigger string) (doc TriggerStatus, err error) {
-	err = c.call(ctx, http.MethodGet, fmt.Sprintf("/jobs/%s/%s/%s", url.PathEscape(id), kind, url.PathEscape(trigger)), nil, &doc)
+	err = c.Call(ctx, http.MethodGet, fmt.Sprintf("/jobs/%s/%s/%s", url.PathEscape(id), kind, url.PathEscape(trigger)), nil, &doc)
 	return doc, err
 }
 
 // Cancel requests that the job end without a snapshot. It does not wait; see WaitForEnd.
 func (c *Client) Cancel(ctx context.Context, id string) error {
-	return c.call(ctx, http.MethodPatch, "/jobs/"+url.PathEscape(id)+"?mode=cancel", nil, &Empty{})
+	return c.Call(ctx, http.MethodPatch, "/jobs/"+url.PathEscape(id)+"?mode=cancel", nil, &Empty{})
 }
 
 // The polling interval of Wait and WaitForEnd grows from firstPoll to lastPoll.
@@ -180,7 +201,10 @@ func (c *Client) Wait(ctx context.Context, id string, kind Kind, trigger string)
 // state that it saw, or "" if it saw none.
 func (c *Client) WaitForEnd(ctx context.Context, id string) (state JobState, err error) {
 	for delay := backoff.New(firstPoll, lastPoll); ; {
-		job, failure := c.Job(ctx, id)
+		var job struct { // Job cannot hold Flink's metrics, which may be "NaN".
+			State JobState `json:"state"`
+		}
+		failure := c.Call(ctx, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, &job)
 		switch {
 		case ctx.Err() != nil:
 			return state, context.Cause(ctx)
