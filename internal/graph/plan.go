@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/weirstream/weir/internal/keygroup"
@@ -51,19 +52,33 @@ func (s *Stage) Head() *Node { return s.Nodes[0] }
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
 // parallelism, and is not asynchronous. Otherwise it is the head of a new stage.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
+	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
+	return g.plan(of, of, maxParallelism)
+}
+
+// PlanScalable is like Plan, but its stages are the same for every parallelism, so that a cluster
+// can rescale them one by one. A node that sets its own parallelism never shares a stage with a node
+// that does not. byStage overrides the parallelism of the stages whose IDs it contains.
+func (g *Graph) PlanScalable(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
+	return g.plan(
+		func(n *Node) int { return n.Parallelism },
+		func(head *Node) int { return cmp.Or(byStage[head.ID], head.Parallelism, parallelism) },
+		maxParallelism)
+}
+
+// plan chains only nodes of the same class. parallelism is called for the head of each stage.
+func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int) (*Plan, error) {
 	p := &Plan{Job: g.Job}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {
-		par := n.Parallelism
-		if par == 0 {
-			par = parallelism
-		}
-		if s := chain(n, par, home); s != nil {
+		if chainable(n) && class(n) == class(n.Inputs[0].From) {
+			s := home[n.Inputs[0].From]
 			s.Nodes = append(s.Nodes, n)
 			home[n] = s
 			continue
 		}
+		par := parallelism(n)
 		s := &Stage{ID: n.ID, Nodes: []*Node{n}, Parallelism: par, MaxParallelism: maxParallelism}
 		if maxParallelism == 0 {
 			s.MaxParallelism = keygroup.DefaultMax(par)
@@ -81,15 +96,9 @@ func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	return p, nil
 }
 
-// chain returns the stage that n joins, or nil.
-func chain(n *Node, parallelism int, home map[*Node]*Stage) *Stage {
-	if len(n.Inputs) != 1 || n.Inputs[0].Partition != Forward || n.Asynchronous {
-		return nil
-	}
-	if s := home[n.Inputs[0].From]; s.Parallelism == parallelism {
-		return s
-	}
-	return nil
+// chainable reports whether the input of n allows it to join the stage of its producer.
+func chainable(n *Node) bool {
+	return len(n.Inputs) == 1 && n.Inputs[0].Partition == Forward && !n.Asynchronous
 }
 
 // connect adds the edges between stages. Only heads have such edges, because the single input of
