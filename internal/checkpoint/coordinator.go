@@ -34,7 +34,7 @@ type Coordinator struct {
 		acks    []Ack
 		status  Status
 		targets map[int64]target
-		// savepoints are the storages that savepoints are written to, by path.
+		// savepoints are the storages that savepoints are written to, by parent directory.
 		savepoints map[string]storage.Blobs
 	}
 }
@@ -99,6 +99,10 @@ func (c *Coordinator) Decline(t stage.TaskID, id int64, err error) {
 	c.post(func(d *driver) { d.decline(t, id, err) })
 }
 
+// Withdraw aborts a snapshot whose barrier the host has not sent and will never send. That does not
+// count as a failure.
+func (c *Coordinator) Withdraw(id int64) { c.post(func(d *driver) { d.withdraw(id) }) }
+
 // Ended reports that a task has processed all of its input. The task still takes part in
 // checkpoints.
 func (c *Coordinator) Ended(t stage.TaskID) { c.post(func(d *driver) { d.step(Ended{t}) }) }
@@ -161,13 +165,14 @@ func (c *Coordinator) openTarget(path string) error {
 	case c.cfg.OpenDir == nil:
 		return fmt.Errorf("savepoint to %s: %w", path, ErrOff)
 	}
-	blobs, err := c.cfg.OpenDir(path)
+	parent, _ := c.cfg.savepointDir(path, 0)
+	blobs, err := c.cfg.OpenDir(parent)
 	if err != nil {
 		return fmt.Errorf("savepoint to %s: %w", path, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.savepoints[path] = blobs
+	c.mu.savepoints[parent] = blobs
 	return nil
 }
 

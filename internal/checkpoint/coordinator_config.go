@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/stage"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // Host connects the coordinator to the running tasks. Its methods are called from the coordinator's
@@ -48,6 +49,9 @@ type Config struct {
 	Committers map[string]stage.Committer
 	// OpenDir opens the parent directory of a savepoint. If it is nil, savepoints are refused.
 	OpenDir func(path string) (storage.Blobs, error)
+	// ExactSavepointPaths makes Request.Path the directory of the savepoint itself, which must not
+	// exist, instead of its parent.
+	ExactSavepointPaths bool
 	// Now is the wall clock in ms since the epoch. Default: the system's.
 	Now func() int64
 	// Logger receives the coordinator's log. Nil discards it.
@@ -144,6 +148,16 @@ type Status struct {
 
 func (c *Config) off() bool {
 	return c.Blobs == nil || c.Options.Dir == "" && c.Options.Interval == 0
+}
+
+// savepointDir returns the parent directory and the name of savepoint id, which was requested at path.
+func (c *Config) savepointDir(path string, id int64) (parent, name string) {
+	if c.ExactSavepointPaths {
+		if parent, name, err := location.Split(path); err == nil {
+			return parent, name
+		}
+	}
+	return path, snapshot.SavepointDir(c.Job, id)
 }
 
 func (c *Config) ensureDefaults() {

@@ -148,6 +148,10 @@ func (c *Core) handle(ev Event) {
 		if p := c.find(e.ID); p != nil && p.waiting[e.Task] {
 			c.failed(p, fmt.Errorf("declined by %s: %w", taskName(e.Task), e.Err), true)
 		}
+	case Withdrawn:
+		if p := c.find(e.ID); p != nil {
+			c.abort(p, ErrWithdrawn, true)
+		}
 	case EnumeratorFailed:
 		if c.find(e.ID) != nil {
 			c.fail(fmt.Errorf("snapshot %d: %w", e.ID, e.Err))

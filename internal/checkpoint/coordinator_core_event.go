@@ -31,6 +31,8 @@ var (
 	ErrTimeout = errors.New("timed out")
 	// ErrSubsumed aborts a checkpoint when a later checkpoint is published first.
 	ErrSubsumed = errors.New("a later checkpoint was written first")
+	// ErrWithdrawn aborts a snapshot whose barrier the host has not sent.
+	ErrWithdrawn = errors.New("its barrier was withdrawn before it was sent")
 	// errRegionFailed aborts the snapshots in progress when a region fails.
 	errRegionFailed = errors.New("a region of the job failed and is restarting")
 	// errIDTaken aborts a snapshot whose id another attempt has used.
@@ -84,6 +86,8 @@ type (
 		ID   int64
 		Err  error
 	}
+	// Withdrawn reports that the host will never send a barrier.
+	Withdrawn struct{ ID int64 }
 	// EnumeratorFailed reports that a source's enumerator could not be snapshotted.
 	EnumeratorFailed struct {
 		ID  int64
@@ -204,6 +208,7 @@ func (e Acked) String() string { return fmt.Sprintf("acked %d by %s", e.ID, task
 func (e Declined) String() string {
 	return fmt.Sprintf("declined %d by %s: %v", e.ID, taskName(e.Task), e.Err)
 }
+func (e Withdrawn) String() string { return fmt.Sprintf("withdrawn %d", e.ID) }
 func (e EnumeratorFailed) String() string {
 	return fmt.Sprintf("enumerator failed %d: %v", e.ID, e.Err)
 }

@@ -245,9 +245,10 @@ func (d *driver) target(a Trigger) target {
 	if a.Barrier.Kind != snapshot.Savepoint {
 		return target{blobs: d.cfg.Blobs, dir: snapshot.CheckpointDir(d.cfg.Job, id), path: d.pathOf(id, "")}
 	}
+	parent, name := d.cfg.savepointDir(a.Path, id)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return target{blobs: d.mu.savepoints[a.Path], dir: snapshot.SavepointDir(d.cfg.Job, id), path: d.pathOf(id, a.Path), external: true}
+	return target{blobs: d.mu.savepoints[parent], dir: name, path: d.pathOf(id, a.Path), external: true}
 }
 
 func (d *driver) prepared(t stage.TaskID, id int64, op string, format *codec.Format, committables [][]byte) {
@@ -302,6 +303,19 @@ func (d *driver) decline(t stage.TaskID, id int64, err error) {
 	d.step(Declined{t, id, err})
 }
 
+func (d *driver) withdraw(id int64) {
+	b := d.barriers[id]
+	if b == nil {
+		return
+	}
+	clear(b.missing) // no task will answer
+	if b.dead {
+		d.forget(b)
+		return
+	}
+	d.step(Withdrawn{id})
+}
+
 // forget removes the target of a snapshot that has ended, and its remaining state once all tasks
 // have answered.
 func (d *driver) forget(b *barrier) {
@@ -344,7 +358,7 @@ func (d *driver) aborted(a NotifyAborted) {
 	delete(d.published, a.ID)
 	d.forget(b)
 	d.cfg.Host.CheckpointAborted(a.ID)
-	if errors.Is(a.Reason, ErrSubsumed) || errors.Is(a.Reason, ErrCanceled) {
+	if errors.Is(a.Reason, ErrSubsumed) || errors.Is(a.Reason, ErrCanceled) || errors.Is(a.Reason, ErrWithdrawn) {
 		d.cfg.Logger.Debug("snapshot aborted", "id", a.ID, "kind", b.Kind, "reason", a.Reason)
 		return
 	}
@@ -386,11 +400,12 @@ func (d *driver) withPath(err error) error {
 	return &UncommittedError{ID: u.ID, Path: d.pathOf(u.ID, u.Path), Err: u.Err}
 }
 
-// pathOf returns the user-facing path of a snapshot. parent is the parent directory of a savepoint,
-// or "" for a checkpoint.
-func (d *driver) pathOf(id int64, parent string) string {
-	if parent != "" {
-		return location.Join(parent, snapshot.SavepointDir(d.cfg.Job, id))
+// pathOf returns the user-facing path of a snapshot. requested is the Request.Path of a
+// savepoint, or "" for a checkpoint.
+func (d *driver) pathOf(id int64, requested string) string {
+	if requested != "" {
+		parent, name := d.cfg.savepointDir(requested, id)
+		return location.Join(parent, name)
 	}
 	return d.cfg.Blobs.String() + "/" + snapshot.CheckpointDir(d.cfg.Job, id)
 }

@@ -208,7 +208,7 @@ func (l *ledger) checkTailLocked(ctx context.Context) error {
 var errLedgerGone = errors.New("the job's directory was deleted or replaced while the job was running")
 
 func fencedBy(c Record, attempt int64) error {
-	return fmt.Errorf("%w (attempt %d by pid %d on host %s; this is attempt %d)", ErrFenced, c.Attempt, c.PID, c.Host, attempt)
+	return fenceError{fmt.Errorf("%w (attempt %d by pid %d on host %s; this is attempt %d)", ErrFenced, c.Attempt, c.PID, c.Host, attempt), c.Process}
 }
 
 // history returns the history of the records that were read so far.

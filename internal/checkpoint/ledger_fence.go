@@ -26,3 +26,25 @@ func (l *ledger) wrapIfFenced(ctx context.Context, attempt int64, err error) err
 	}
 	return err
 }
+
+// fenceError is ErrFenced together with the Process of the newer claim.
+type fenceError struct {
+	error
+	process string
+}
+
+func (e fenceError) Unwrap() error { return e.error }
+
+// FencedBy reports whether err says that a claim with this StartOptions.Process has fenced the attempt.
+func FencedBy(err error, process string) bool {
+	var f fenceError
+	return errors.As(err, &f) && f.process == process
+}
+
+// NewestRecord returns the name, in the checkpoint storage, of the newest ledger record that the
+// attempt knows. Another process can read it to confirm that it uses the same storage.
+func (a *Attempt) NewestRecord() string {
+	a.ledger.mu.Lock()
+	defer a.ledger.mu.Unlock()
+	return a.ledger.name(a.ledger.countLocked())
+}

@@ -59,7 +59,8 @@ type StartOptions struct {
 	Host string
 	PID  int
 	// Process distinguishes processes with the same Host and PID, as in containers. A caller that
-	// uses After must set it to a random value that is constant for the process.
+	// uses After must set it to a random value that is constant for the process. The processes that
+	// a cluster starts for one job share a value, and count as one process.
 	Process string
 	// Now is the wall clock in ms since the epoch. Default: the system's.
 	Now func() int64
@@ -279,7 +280,7 @@ func describeOrigin(from origin) string {
 
 // newClaim returns this attempt's claim, given the ledger's current history.
 func (s *recovery) newClaim(h *history) (Record, error) {
-	if c := h.claims[h.claimed]; s.After > 0 && c.Attempt > s.After && (c.Host != s.Host || c.PID != s.PID || c.Process != s.Process) {
+	if c := h.claims[h.claimed]; s.After > 0 && c.Attempt > s.After && !s.madeClaim(c) {
 		return Record{}, fencedBy(c, s.After)
 	}
 	if h.claimed < s.After {
@@ -299,6 +300,11 @@ func (s *recovery) newClaim(h *history) (Record, error) {
 		r.Request = s.req.stored()
 	}
 	return r, nil
+}
+
+// madeClaim reports whether a claim is of an earlier attempt of this process.
+func (o *StartOptions) madeClaim(c Record) bool {
+	return c.Process == o.Process && (o.Process != "" || c.Host == o.Host && c.PID == o.PID)
 }
 
 // choose selects the snapshot to restore and loads it.

@@ -61,7 +61,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 	}
 	c.refuse(checkOperators(r, g))
 	c.Notes = append(c.Notes, conversionNotes(r, g)...)
-	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
+	plan, err := o.stages(g)
 	if err != nil {
 		return err
 	}

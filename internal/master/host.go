@@ -25,23 +25,30 @@ type enumeratorReport = func(source string, state []byte, f codec.Format, err er
 
 // Trigger implements coord.Host. It sends a copy of the barrier that has its Target set.
 func (h coordinatorHost) Trigger(b *stage.Barrier, report enumeratorReport) {
-	sent := *b
+	own := *b
 	// The coordinator registers the target just before this call, on the same goroutine.
-	sent.Target.Blobs, sent.Target.Dir, _ = h.coordinator.Target(b.ID)
-	h.gate.enter(func() { h.pass(&sent, report) })
+	own.Target.Blobs, own.Target.Dir, _ = h.coordinator.Target(b.ID)
+	send := func(sent func()) { h.gate.enter(func() { h.pass(&own, report, sent) }) }
+	if h.cfg.Dispatch == nil {
+		send(func() {})
+		return
+	}
+	h.cfg.Dispatch(&own, send)
 }
 
 // pass snapshots the enumerators, sends the barrier, releases the events that the
 // enumerators have sent since their snapshots, and then leaves the gate.
-func (h coordinatorHost) pass(b *stage.Barrier, report enumeratorReport) {
+func (h coordinatorHost) pass(b *stage.Barrier, report enumeratorReport, sent func()) {
 	if len(h.enumerators) == 0 {
 		h.links.Load().SendBarrier(h.plan, b)
+		sent()
 		h.gate.leave()
 		return
 	}
 	released := after(len(h.enumerators), h.gate.leave)
 	snapshotted := after(len(h.enumerators), func() {
 		h.links.Load().SendBarrier(h.plan, b)
+		sent()
 		for _, e := range h.enumerators {
 			e.awaited.Add(1)
 			e.release(func() {

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/worker"
 )
 
-// Config describes an attempt. All fields are required.
+// Config describes an attempt. All fields but Dispatch and ExactSavepointPaths are required.
 type Config struct {
 	Graph      *graph.Graph
 	Plan       PlanOptions
@@ -29,9 +29,15 @@ type Config struct {
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
 	Observe func(storage.Blobs) storage.Blobs
-	// OpenDir and OnEvent are as in coord.Config.
-	OpenDir func(path string) (storage.Blobs, error)
-	OnEvent func(coord.Notice)
+	// OpenDir, ExactSavepointPaths and OnEvent are as in coord.Config.
+	OpenDir             func(path string) (storage.Blobs, error)
+	ExactSavepointPaths bool
+	OnEvent             func(coord.Notice)
+	// Dispatch lets the host choose when a barrier leaves. It must not block. The host may change b
+	// until it calls send, and must send barriers in the order of their IDs. A barrier that it will
+	// never send goes to coord.Coordinator.Withdraw. The master calls sent, from any goroutine, when
+	// all links have the barrier. If Dispatch is nil, barriers leave at once.
+	Dispatch func(b *stage.Barrier, send func(sent func()))
 	// Count adds n to a counter of a sink's committer.
 	Count  func(operator, name string, n int64)
 	Logger *slog.Logger
@@ -103,7 +109,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		Attempt: m.attempt, Options: m.cfg.Checkpoint, Job: m.cfg.Graph.Job, Blobs: m.cfg.Observe(m.cfg.Start.Blobs),
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
-		Seed: rand.Uint64(),
+		Seed: rand.Uint64(), ExactSavepointPaths: m.cfg.ExactSavepointPaths,
 	})
 	return err
 }

@@ -16,7 +16,16 @@ import (
 type PlanOptions struct {
 	// Parallelism and MaxParallelism are as in graph.Graph.Plan.
 	Parallelism, MaxParallelism int
+	// ByStage, if it is not nil, selects graph.Graph.PlanScalable.
+	ByStage map[string]int
 	worker.RestoreOptions
+}
+
+func (o PlanOptions) stages(g *graph.Graph) (*graph.Plan, error) {
+	if o.ByStage != nil {
+		return g.PlanScalable(o.Parallelism, o.ByStage, o.MaxParallelism)
+	}
+	return g.Plan(o.Parallelism, o.MaxParallelism)
 }
 
 // Plan divides the job into stages and validates it against the snapshot from. If from
@@ -24,7 +33,7 @@ type PlanOptions struct {
 // set the location of the Restored. All incompatibilities are returned together, as one
 // fatal error (see coord.Fatal). Dropped and converted states are logged.
 func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logger) (*graph.Plan, *worker.Restored, error) {
-	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
+	plan, err := o.stages(g)
 	if err != nil || from == nil {
 		return plan, nil, err
 	}
