@@ -15,7 +15,7 @@ import (
 // aligned.
 type aligner struct {
 	watermark.Alignment
-	member *alignment.Member
+	member alignment.Member
 	// limit is the alignment limit with which the splits were last compared.
 	limit int64
 	// dueSplits is true if splits may have advanced since that comparison.

@@ -14,6 +14,23 @@ import (
 	"sync/atomic"
 )
 
+// Joiner admits source subtasks to groups, which may be in another process.
+type Joiner interface {
+	// Join adds a member to the named group. Until its first report, the member holds back the others.
+	// drift is in milliseconds. wake is called, from any goroutine, when Limit has risen.
+	Join(name string, drift int64, wake func()) Member
+}
+
+// Member is a source subtask in a group.
+type Member interface {
+	// Report sets the member's watermark and whether it is idle.
+	Report(watermark int64, idle bool)
+	// Leave ends the membership. Calls after the first do nothing.
+	Leave()
+	// Limit returns the watermark up to which the member may read. Any goroutine may call it.
+	Limit() int64
+}
+
 // Groups holds the alignment groups of one attempt. It is safe for concurrent use.
 type Groups struct {
 	mu     sync.Mutex
@@ -24,11 +41,11 @@ type Groups struct {
 // report interval.
 type group struct {
 	mu      sync.Mutex
-	members map[*Member]int64
+	members map[*member]int64
 }
 
-// Member is a source subtask in a group. It is not safe for concurrent use.
-type Member struct {
+// member is a Member of a group in this process.
+type member struct {
 	group *group
 	drift int64
 	wake  func()
@@ -39,40 +56,36 @@ type Member struct {
 // notYet is the watermark of a member before its first report.
 const notYet = math.MinInt64
 
-// Join adds a member to the named group. Until its first report, the member holds back the others.
-// drift is in milliseconds. wake is called, from any goroutine, when Limit has risen.
-func (g *Groups) Join(name string, drift int64, wake func()) *Member {
+// Join implements Joiner.
+func (g *Groups) Join(name string, drift int64, wake func()) Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.groups == nil {
 		g.groups = map[string]*group{}
 	}
 	if g.groups[name] == nil {
-		g.groups[name] = &group{members: map[*Member]int64{}}
+		g.groups[name] = &group{members: map[*member]int64{}}
 	}
-	m := &Member{group: g.groups[name], drift: drift, wake: wake}
+	m := &member{group: g.groups[name], drift: drift, wake: wake}
 	m.set(notYet)
 	return m
 }
 
-// Report sets the member's watermark and whether it is idle.
-func (m *Member) Report(watermark int64, idle bool) {
+func (m *member) Report(watermark int64, idle bool) {
 	if idle {
 		watermark = math.MaxInt64
 	}
 	m.set(watermark)
 }
 
-// Leave ends the membership. Calls after the first do nothing.
-func (m *Member) Leave() {
+func (m *member) Leave() {
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
 	delete(m.group.members, m)
 	m.group.updateLimits()
 }
 
-// Limit returns the watermark up to which the member may read.
-func (m *Member) Limit() int64 {
+func (m *member) Limit() int64 {
 	others := m.others.Load()
 	if others > math.MaxInt64-m.drift {
 		return math.MaxInt64
@@ -80,7 +93,7 @@ func (m *Member) Limit() int64 {
 	return others + m.drift
 }
 
-func (m *Member) set(watermark int64) {
+func (m *member) set(watermark int64) {
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
 	m.group.members[m] = watermark
@@ -91,7 +104,7 @@ func (m *Member) set(watermark int64) {
 // for which it has risen. The caller holds g.mu.
 func (g *group) updateLimits() {
 	least, second := int64(math.MaxInt64), int64(math.MaxInt64)
-	var last *Member
+	var last *member
 	for m, w := range g.members {
 		if w < least {
 			least, second, last = w, least, m

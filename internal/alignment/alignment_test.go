@@ -10,10 +10,10 @@ import (
 func TestLimit(t *testing.T) {
 	var groups alignment.Groups
 	woken := map[string]int{}
-	join := func(name string, drift int64) *alignment.Member {
+	join := func(name string, drift int64) alignment.Member {
 		return groups.Join("g", drift, func() { woken[name]++ })
 	}
-	want := func(what string, m *alignment.Member, limit int64) {
+	want := func(what string, m alignment.Member, limit int64) {
 		t.Helper()
 		if got := m.Limit(); got != limit {
 			t.Errorf("%s: the limit is %d, want %d", what, got, limit)

@@ -178,6 +178,10 @@ func (f *Frontier) Emitted() int64 {
 func (f *Frontier) Released() (watermark int64, limited, idle bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.releasedLocked()
+}
+
+func (f *Frontier) releasedLocked() (watermark int64, limited, idle bool) {
 	limited = f.discovers && f.released == f.bound && f.bound < f.reached
 	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !f.inFlight()
 }

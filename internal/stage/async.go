@@ -152,9 +152,9 @@ func (t *Task) holdSources(hold bool) {
 	t.async.holding = hold
 	for _, g := range t.Upstream {
 		if hold {
-			g.close()
+			g.Close()
 		} else {
-			g.open()
+			g.Open()
 		}
 	}
 }

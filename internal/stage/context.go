@@ -45,7 +45,7 @@ type Context struct {
 	// unless the operator is a source.
 	ToEnumerator func(ReaderMessage)
 	// Alignment is where the sources of the attempt align their watermarks.
-	Alignment *alignment.Groups
+	Alignment alignment.Joiner
 	// Batch is true if event time does not advance until the input ends.
 	Batch bool
 	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
@@ -58,7 +58,7 @@ type Context struct {
 	// WatermarkInterval is how often a source that has nothing to read is polled.
 	WatermarkInterval time.Duration
 	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
-	Frontier *frontier.Frontier
+	Frontier frontier.Shared
 	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.
 	CheckpointInterval, CheckpointTimeout int64
 	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.

@@ -51,7 +51,13 @@ type Barrier struct {
 	Target struct {
 		Blobs storage.Blobs
 		Dir   string
+		// Location is the directory or URL of Blobs, or "" for the checkpoint storage. Only a host
+		// whose subtasks run in other processes sets it.
+		Location string
 	}
+	// Carrier and Completed belong to such a host too. Carrier is the cluster's checkpoint that
+	// follows the barrier, and Completed is the newest completed checkpoint. 0 means none.
+	Carrier, Completed int64
 }
 
 // Batch is a batch of records with its types erased.

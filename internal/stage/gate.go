@@ -10,9 +10,18 @@ type Gate struct {
 	source  atomic.Pointer[Waker]
 }
 
-func (g *Gate) close() { g.holders.Add(1) }
+// GateControl closes and opens gates, which may be in another process. A holder calls the methods
+// alternately, beginning with Close. They do not block.
+type GateControl interface {
+	Close()
+	Open()
+}
 
-func (g *Gate) open() {
+// Close adds a holder.
+func (g *Gate) Close() { g.holders.Add(1) }
+
+// Open removes a holder.
+func (g *Gate) Open() {
 	if g.holders.Add(-1) > 0 {
 		return
 	}

@@ -28,15 +28,15 @@ func (s *endless) Poll() (connector.Status, bool, error) {
 func TestClosedGateStopsASourceAfterItsPendingRecords(t *testing.T) {
 	source, gate := &endless{rest: 2}, &Gate{}
 	task := NewTask(TaskConfig{Operators: []Operator{source}, Waker: NewWaker(), Gate: gate})
-	gate.close()
-	gate.close()
+	gate.Close()
+	gate.Close()
 	task.Waker.PrepareWait()
-	gate.open()
+	gate.Open()
 	task.steps(t, 5)
 	if source.polls != 2 || len(task.Waker.C) != 0 {
 		t.Errorf("with one holder left: %d polls and %d wake-ups, want 2 and 0", source.polls, len(task.Waker.C))
 	}
-	gate.open()
+	gate.Open()
 	task.steps(t, 5)
 	if source.polls != 7 || len(task.Waker.C) != 1 {
 		t.Errorf("with the gate open: %d polls and %d wake-ups, want 7 and 1", source.polls, len(task.Waker.C))

@@ -43,7 +43,7 @@ type TaskConfig struct {
 	// Gate is the gate of the task's source. Upstream are the gates that the task closes while its
 	// Asynchronous operator works off the records that a barrier has forced in. Both may be nil.
 	Gate     *Gate
-	Upstream []*Gate
+	Upstream []GateControl
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.

@@ -10,39 +10,46 @@ import (
 type gates struct {
 	// own is indexed by source subtask, and upstream by asynchronous subtask.
 	own      map[stage.TaskID]*stage.Gate
-	upstream map[stage.TaskID][]*stage.Gate
+	upstream map[stage.TaskID][]stage.GateControl
 }
 
 func newGates(p *graph.Plan) gates {
-	g := gates{own: map[stage.TaskID]*stage.Gate{}, upstream: map[stage.TaskID][]*stage.Gate{}}
+	g := gates{own: map[stage.TaskID]*stage.Gate{}, upstream: map[stage.TaskID][]stage.GateControl{}}
 	for _, s := range p.Stages {
 		if !s.Head().Asynchronous {
 			continue
 		}
 		for i := range s.Parallelism {
-			g.upstream[stage.TaskID{Stage: s.ID, Subtask: i}] = g.collect(nil, graph.Task{Stage: s, Subtask: i}, map[graph.Task]bool{})
+			id := stage.TaskID{Stage: s.ID, Subtask: i}
+			for _, source := range UpstreamSources(graph.Task{Stage: s, Subtask: i}) {
+				if g.own[source] == nil {
+					g.own[source] = &stage.Gate{}
+				}
+				g.upstream[id] = append(g.upstream[id], g.own[source])
+			}
 		}
 	}
 	return g
 }
 
-// collect appends the gates of t and of the subtasks upstream of t that are not in seen.
-func (g gates) collect(found []*stage.Gate, t graph.Task, seen map[graph.Task]bool) []*stage.Gate {
+// UpstreamSources returns the source subtasks whose records can reach t.
+func UpstreamSources(t graph.Task) []stage.TaskID {
+	return collectSources(nil, t, map[graph.Task]bool{})
+}
+
+// collectSources appends the sources among t and the subtasks upstream of t that are not in seen.
+func collectSources(found []stage.TaskID, t graph.Task, seen map[graph.Task]bool) []stage.TaskID {
 	if seen[t] {
 		return found
 	}
 	seen[t] = true
 	if t.Stage.Head().Role == graph.Source {
-		id := stage.TaskID{Stage: t.Stage.ID, Subtask: t.Subtask}
-		if g.own[id] == nil {
-			g.own[id] = &stage.Gate{}
-		}
-		return append(found, g.own[id])
+		return append(found, stage.TaskID{Stage: t.Stage.ID, Subtask: t.Subtask})
 	}
 	for _, e := range t.Stage.Inputs {
 		for from := range e.From.Parallelism {
 			if e.Partition != graph.Forward || from == t.Subtask {
-				found = g.collect(found, graph.Task{Stage: e.From, Subtask: from}, seen)
+				found = collectSources(found, graph.Task{Stage: e.From, Subtask: from}, seen)
 			}
 		}
 	}

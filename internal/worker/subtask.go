@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync"
 
+	"github.com/weirstream/weir/internal/alignment"
 	"github.com/weirstream/weir/internal/frontier"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/health"
@@ -32,7 +33,18 @@ type SubtaskConfig struct {
 	Metrics map[string]*stage.Metrics
 	// Frontier is the event time that the subtasks of the stage's source share. It is
 	// nil if the stage has no source.
-	Frontier *frontier.Frontier
+	Frontier frontier.Shared
+	// Peers is nil if all subtasks run in this process.
+	Peers *Peers
+}
+
+// Peers connects a subtask with the subtasks of other processes.
+type Peers struct {
+	// Alignment is as in stage.Context.
+	Alignment alignment.Joiner
+	// Gate and Upstream are as in stage.TaskConfig.
+	Gate     *stage.Gate
+	Upstream []stage.GateControl
 }
 
 // Output is a subtask's writer for an edge to another stage.
@@ -60,11 +72,14 @@ type Subtask struct {
 // and reads no state. The end of ctx interrupts the restore, the operators and the
 // writing of snapshots. An ID may be used again once its previous subtask has ended.
 func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, error) {
-	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.files[c.ID]}
+	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
+	if c.Peers == nil {
+		c.Peers = &Peers{Alignment: &w.alignment, Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID]}
+	}
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
-		Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID],
+		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream,
 	}
 	ops := map[*graph.Node]stage.Operator{}
 	for _, n := range s.stage.Nodes {
@@ -104,7 +119,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
-		Alignment:   &w.alignment, Pool: cfg.Pool, Stepped: cfg.Stepped,
+		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped,
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {

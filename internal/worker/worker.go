@@ -2,6 +2,7 @@ package worker
 
 import (
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -37,6 +38,9 @@ type Config struct {
 	Pool *memory.Pool
 	// LSM selects the lsm backend. If it is nil, all state is in memory.
 	LSM *LSMConfig
+	// Slot is true if the process runs at most one subtask of each stage. Every SubtaskConfig must
+	// then have Peers.
+	Slot bool
 	// Stepped makes a subtask write its snapshots on the goroutine that drives it. See also
 	// stage.Context.Stepped.
 	Stepped bool
@@ -61,13 +65,15 @@ type LSMConfig struct {
 type Worker struct {
 	cfg    Config
 	stages map[string]*graph.Stage
-	files  map[stage.TaskID]*taskFiles
 	shared sharedFiles
-	// alignment holds the groups in which sources align their watermarks.
+	// alignment and gates connect the subtasks that have no Peers.
 	alignment alignment.Groups
 	gates     gates
 	// disk is nil if all state is in memory.
 	disk *lsm.Disk
+
+	mu    sync.Mutex
+	files map[stage.TaskID]*taskFiles
 }
 
 // New returns a worker, and opens the local disk if the job needs it. Close must
@@ -76,18 +82,28 @@ func New(c Config) (*Worker, error) {
 	if c.OnFlush == nil {
 		c.OnFlush = func() func() { return func() {} }
 	}
-	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}, gates: newGates(c.Plan)}
+	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}}
+	if !c.Slot {
+		w.gates = newGates(c.Plan)
+	}
 	for _, s := range c.Plan.Stages {
 		w.stages[s.ID] = s
-		for i := range s.Parallelism {
-			writer := snapshot.Writer{Lineage: c.Lineage, Attempt: c.Attempt, Stage: s.ID, Subtask: i}
-			w.files[stage.TaskID{Stage: s.ID, Subtask: i}] = &taskFiles{uploads: snapshot.NewUploads(writer, c.SharedFiles)}
-		}
 	}
 	if err := w.openDisk(); err != nil {
 		return nil, err
 	}
 	return w, nil
+}
+
+// filesOf returns the files of a subtask. A subtask that replaces another gets the same files.
+func (w *Worker) filesOf(id stage.TaskID) *taskFiles {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.files[id] == nil {
+		writer := snapshot.Writer{Lineage: w.cfg.Lineage, Attempt: w.cfg.Attempt, Stage: id.Stage, Subtask: id.Subtask}
+		w.files[id] = &taskFiles{uploads: snapshot.NewUploads(writer, w.cfg.SharedFiles)}
+	}
+	return w.files[id]
 }
 
 // openDisk opens the local disk if the job has keyed state and uses the lsm backend.
@@ -98,7 +114,10 @@ func (w *Worker) openDisk() (err error) {
 	stores := 0
 	for _, s := range w.cfg.Plan.Stages {
 		for _, n := range s.Nodes {
-			if n.Keyed {
+			switch {
+			case n.Keyed && w.cfg.Slot:
+				stores++
+			case n.Keyed:
 				stores += s.Parallelism
 			}
 		}
