@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/backoff"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/stall"
 )
 
 // watchdogInterval is how often a running job looks for conditions to warn about.
@@ -19,11 +20,11 @@ func (j *Job) startWatchdog() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		stalls := stallDetector{log: j.log, operators: map[string]*eventTimeProgress{}}
+		stalls := stall.NewDetector(j.log)
 		ballast := memory.NewBallast(memory.Limit())
 		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
-			j.checkEventTime(&stalls)
+			j.checkEventTime(stalls)
 			ballast.Check()
 		}
 	})
@@ -34,13 +35,15 @@ func (j *Job) startWatchdog() (stop func()) {
 	}
 }
 
-func (j *Job) checkEventTime(d *stallDetector) {
+func (j *Job) checkEventTime(d *stall.Detector) {
 	j.mu.Lock()
 	a := j.current
 	j.mu.Unlock()
 	var stalls []Problem
 	if a != nil && !j.batch {
-		stalls = d.check(j.graph, a.wiring.Load().metrics, time.Now())
+		for _, s := range d.Check(j.graph, a.wiring.Load().metrics, time.Now()) {
+			stalls = append(stalls, Problem{Kind: EventTimeStalled, Operator: s.Operator, Since: s.Since, Message: "event time stands still: " + s.Cause})
+		}
 	}
 	j.stalls.Store(&stalls)
 }

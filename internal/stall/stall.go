@@ -1,4 +1,5 @@
-package embedded
+// Package stall finds operators whose event time stands still, and names the cause.
+package stall
 
 import (
 	"cmp"
@@ -20,11 +21,24 @@ const (
 	maxStallInterval = 10 * time.Minute
 )
 
-// stallDetector finds operators with windows or event timers whose event time
-// stands still although records arrive. It belongs to the watchdog's goroutine.
-type stallDetector struct {
+// Detector finds operators with windows or event timers whose event time stands still although
+// records arrive. It is not safe for concurrent use.
+type Detector struct {
 	log       *slog.Logger
 	operators map[string]*eventTimeProgress
+}
+
+// NewDetector returns a detector that logs its warnings to log.
+func NewDetector(log *slog.Logger) *Detector {
+	return &Detector{log: log, operators: map[string]*eventTimeProgress{}}
+}
+
+// Stall is an operator whose event time stands still.
+type Stall struct {
+	Operator string
+	Since    time.Time
+	// Cause names the source or split that holds event time, with a remedy.
+	Cause string
 }
 
 type eventTimeProgress struct {
@@ -37,10 +51,10 @@ type eventTimeProgress struct {
 	stalled  bool
 }
 
-// check logs the warnings that are due and returns the current stalls. metrics are
+// Check logs the warnings that are due and returns the current stalls. metrics are
 // those of the running attempt, by operator and subtask.
-func (d *stallDetector) check(g *graph.Graph, metrics map[string][]*stage.Metrics, now time.Time) []Problem {
-	var problems []Problem
+func (d *Detector) Check(g *graph.Graph, metrics map[string][]*stage.Metrics, now time.Time) []Stall {
+	var stalls []Stall
 	for _, n := range g.Nodes {
 		if n.EventTime != graph.UsesEventTime {
 			continue
@@ -60,14 +74,14 @@ func (d *stallDetector) check(g *graph.Graph, metrics map[string][]*stage.Metric
 			d.log.Warn("records arrive but event time stands still, so no window or event timer fires",
 				"operator", n.ID, "watermark", humanize.EventTime(p.watermark), "for", now.Sub(p.since).Round(time.Second), "cause", cause)
 		}
-		problems = append(problems, Problem{Kind: EventTimeStalled, Operator: n.ID, Since: p.since, Message: "event time stands still: " + cause})
+		stalls = append(stalls, Stall{Operator: n.ID, Since: p.since, Cause: cause})
 	}
-	return problems
+	return stalls
 }
 
 // update records the progress of an operator and reports whether records have
 // arrived since the last call.
-func (d *stallDetector) update(operator string, subtasks []*stage.Metrics, now time.Time) (p *eventTimeProgress, arrived bool) {
+func (d *Detector) update(operator string, subtasks []*stage.Metrics, now time.Time) (p *eventTimeProgress, arrived bool) {
 	watermark, records := int64(math.MaxInt64), int64(0)
 	for _, m := range subtasks {
 		watermark, records = min(watermark, m.Watermark.Load()), records+m.RecordsIn.Load()
