@@ -1,0 +1,71 @@
+package io.weirstream.flink;
+
+import java.lang.reflect.Method;
+import java.net.URI;
+import java.util.concurrent.CompletableFuture;
+import org.apache.flink.core.execution.SavepointFormatType;
+import org.apache.flink.core.fs.Path;
+import org.apache.flink.runtime.checkpoint.CheckpointProperties;
+import org.apache.flink.runtime.checkpoint.PendingCheckpoint;
+import org.apache.flink.runtime.checkpoint.SavepointType;
+import org.apache.flink.runtime.operators.coordination.OperatorCoordinator;
+import org.apache.flink.runtime.state.filesystem.FsCheckpointStorageLocation;
+
+/** What the relay needs from the internals of Flink's checkpoint coordinator. */
+record FlinkCheckpoints(OperatorCoordinator.Context context) {
+    /** The constants are in the order of frame.Purpose in Go. */
+    enum Purpose {
+        CHECKPOINT,
+        SAVEPOINT,
+        STOP,
+        DRAIN
+    }
+
+    /**
+     * What a checkpoint of Flink is for.
+     *
+     * @param path where Weir's savepoint goes, or "" for a checkpoint
+     */
+    record Request(Purpose purpose, boolean nativeFormat, String path) {}
+
+    /** Begins a checkpoint. The future fails if the checkpoint does. */
+    CompletableFuture<?> trigger() {
+        return context.getCheckpointCoordinator().triggerCheckpoint(false);
+    }
+
+    /** Describes a checkpoint for which Flink is asking the operator coordinators. */
+    Request describe(long id) throws ReflectiveOperationException, WeirFailure {
+        PendingCheckpoint pending = context.getCheckpointCoordinator().getPendingCheckpoints().get(id);
+        if (pending == null) {
+            throw new WeirFailure("checkpoint " + id + " is no longer pending");
+        }
+        Method properties = PendingCheckpoint.class.getDeclaredMethod("getProps");
+        properties.setAccessible(true);
+        if (!(((CheckpointProperties) properties.invoke(pending)).getCheckpointType()
+                instanceof SavepointType type)) {
+            return new Request(Purpose.CHECKPOINT, false, "");
+        }
+        if (!(pending.getCheckpointStorageLocation() instanceof FsCheckpointStorageLocation location)) {
+            throw new WeirFailure("the savepoint is not written to a file system: name a directory");
+        }
+        Purpose stop = type.shouldDrain() ? Purpose.DRAIN : Purpose.STOP;
+        return new Request(
+                type.isSynchronous() ? stop : Purpose.SAVEPOINT,
+                type.getFormatType() == SavepointFormatType.NATIVE,
+                beside(location.getCheckpointDirectory()));
+    }
+
+    /**
+     * Returns the place of Weir's savepoint in Weir's notation. It is not inside Flink's directory,
+     * which Flink deletes if its savepoint fails after Weir's has been committed.
+     */
+    static String beside(Path directory) {
+        URI uri = directory.toUri();
+        String scheme = uri.getScheme();
+        if (scheme == null || scheme.equals("file")) {
+            return uri.getPath() + "-weir";
+        }
+        String authority = uri.getAuthority() == null ? "" : uri.getAuthority();
+        return scheme.replaceFirst("^s3[ap]$", "s3") + "://" + authority + uri.getRawPath() + "-weir";
+    }
+}

@@ -1,0 +1,41 @@
+package io.weirstream.flink;
+
+import org.apache.flink.api.common.operators.MailboxExecutor;
+import org.apache.flink.metrics.Counter;
+import org.apache.flink.runtime.memory.OpaqueMemoryResource;
+import org.apache.flink.streaming.runtime.tasks.StreamTask;
+import org.apache.flink.streaming.runtime.tasks.mailbox.TaskMailbox;
+
+/** What an operator needs from the internals of its task. */
+record FlinkTask(StreamTask<?, ?> task) {
+    /**
+     * Returns an executor whose yield also runs operator events, unlike that of an operator. That is
+     * safe in a task with inputs, because its checkpoints begin in the input and not in a mail.
+     */
+    MailboxExecutor allMail() {
+        return task.getMailboxExecutorFactory().createExecutor(TaskMailbox.MIN_PRIORITY);
+    }
+
+    /** Returns the worker of the slot, which ends with its last lease. It gets the managed memory. */
+    OpaqueMemoryResource<Child> leaseWorker(JobPlan plan) throws Exception {
+        return task.getEnvironment()
+                .getMemoryManager()
+                .getSharedMemoryResourceForManagedMemory(
+                        "weir-worker-" + task.getEnvironment().getJobID(),
+                        bytes -> new Child(plan, "worker", bytes),
+                        1.0);
+    }
+
+    /** Fails the task. Any thread may call it. */
+    void fail(Throwable cause) {
+        task.getEnvironment().failExternally(cause);
+    }
+
+    Counter recordsIn() {
+        return task.getEnvironment().getMetricGroup().getIOMetricGroup().getNumRecordsInCounter();
+    }
+
+    Counter recordsOut() {
+        return task.getEnvironment().getMetricGroup().getIOMetricGroup().getNumRecordsOutCounter();
+    }
+}

@@ -1,0 +1,122 @@
+package io.weirstream.flink;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.Serializable;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/** The content of weir/plan.properties, which the Go side writes. */
+record JobPlan(Properties properties) implements Serializable {
+    /**
+     * A stage of the job.
+     *
+     * @param parallelism 0 for Flink's default parallelism
+     * @param maxParallelism 0 if it is not set
+     */
+    record Stage(String id, String name, String description, int parallelism, int maxParallelism) {}
+
+    /** An edge between two stages, which are given by their indexes. */
+    record Edge(int from, int to) {}
+
+    private static final String FLINK_PREFIX = "flink.";
+
+    static JobPlan load() throws IOException {
+        try (InputStream in = resource("plan.properties")) {
+            return read(in);
+        }
+    }
+
+    static JobPlan read(InputStream in) throws IOException {
+        Properties properties = new Properties();
+        properties.load(new InputStreamReader(in, StandardCharsets.UTF_8));
+        JobPlan plan = new JobPlan(properties);
+        if (plan.number("protocol") != Frame.VERSION) {
+            throw new IOException(
+                    "the plan is of another version of Weir: write the jar again with JOB flink jar");
+        }
+        return plan;
+    }
+
+    /** Opens a file in the folder weir of the job jar. */
+    static InputStream resource(String name) throws IOException {
+        InputStream in = JobPlan.class.getResourceAsStream("/weir/" + name);
+        if (in == null) {
+            throw new IOException(
+                    "the jar has no weir/" + name + ": write it with JOB flink jar");
+        }
+        return in;
+    }
+
+    String name() {
+        return text("name");
+    }
+
+    String fingerprint() {
+        return text("fingerprint");
+    }
+
+    /** Returns the arguments that precede the word flink on the command line of a child. */
+    List<String> arguments() {
+        return IntStream.range(0, number("args")).mapToObj(i -> text("arg." + i)).toList();
+    }
+
+    /** Returns the path of a binary that is installed on the cluster, or "". */
+    String installedBinary() {
+        return properties.getProperty("binary", "");
+    }
+
+    /** Returns the parent of the private directories of children. */
+    String directory() {
+        String directory = properties.getProperty("directory", "");
+        return directory.isEmpty() ? System.getProperty("java.io.tmpdir") : directory;
+    }
+
+    List<Stage> stages() {
+        return IntStream.range(0, number("stages")).mapToObj(this::stage).toList();
+    }
+
+    private Stage stage(int index) {
+        String p = "stage." + index + ".";
+        return new Stage(
+                text(p + "id"),
+                text(p + "name"),
+                text(p + "description"),
+                number(p + "parallelism"),
+                number(p + "max-parallelism"));
+    }
+
+    List<Edge> edges() {
+        return IntStream.range(0, number("edges"))
+                .mapToObj(i -> new Edge(number("edge." + i + ".from"), number("edge." + i + ".to")))
+                .toList();
+    }
+
+    /** Returns the Flink settings that follow from the options of the job. */
+    Map<String, String> flinkSettings() {
+        Map<String, String> settings = new TreeMap<>();
+        for (String key : properties.stringPropertyNames()) {
+            if (key.startsWith(FLINK_PREFIX)) {
+                settings.put(key.substring(FLINK_PREFIX.length()), text(key));
+            }
+        }
+        return settings;
+    }
+
+    private String text(String key) {
+        String value = properties.getProperty(key);
+        if (value == null) {
+            throw new IllegalArgumentException("weir/plan.properties has no key " + key);
+        }
+        return value;
+    }
+
+    private int number(String key) {
+        return Integer.parseInt(text(key));
+    }
+}
