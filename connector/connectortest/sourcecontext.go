@@ -2,6 +2,7 @@ package connectortest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -61,8 +62,32 @@ func (c enumeratorContext[T, S, E]) SendEvent(subtask int, event any) error {
 	if err != nil {
 		return err
 	}
+	if event, err = throughCodec(c.run.source, event); err != nil {
+		return err
+	}
 	rd.idle = false
 	return rd.reader.HandleEvent(event)
+}
+
+// throughCodec returns the event as it arrives in another process, or unchanged if the source has
+// no codec for it.
+func throughCodec(source, event any) (any, error) {
+	c, ok := source.(connector.EventCodec)
+	if !ok {
+		return event, nil
+	}
+	data, err := c.AppendEvent(nil, event)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return event, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("AppendEvent of a %T: %w", event, err)
+	}
+	decoded, err := c.DecodeEvent(data)
+	if err != nil {
+		return nil, fmt.Errorf("DecodeEvent of a %T: %w", event, err)
+	}
+	return decoded, nil
 }
 
 // reader returns the reader of a subtask, or an error if it is not registered.
@@ -158,7 +183,13 @@ func (c readerContext[T, S, E]) RequestSplit() {
 }
 
 func (c readerContext[T, S, E]) SendEvent(event any) {
-	c.postIfAlive(func() error { return c.run.enumerator.HandleSourceEvent(c.subtask, event) })
+	event, err := throughCodec(c.run.source, event)
+	c.postIfAlive(func() error {
+		if err != nil {
+			return err
+		}
+		return c.run.enumerator.HandleSourceEvent(c.subtask, event)
+	})
 }
 
 // postIfAlive queues f, which runs unless the reader has failed in the meantime.

@@ -2,11 +2,13 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"io/fs"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/codec"
@@ -41,6 +43,15 @@ type sink[T any] struct {
 	mu    sync.Mutex
 	w     io.Writer
 	label string
+}
+
+// InProcess implements connector.ProcessBound.
+func (s *sink[T]) InProcess() (reason string, ok bool) {
+	switch s.w.(type) {
+	case *bytes.Buffer, *strings.Builder:
+		return "it writes to a buffer in the memory of the process", true
+	}
+	return "", false
 }
 
 func (s *sink[T]) Delivery() connector.Delivery { return connector.AtLeastOnce }

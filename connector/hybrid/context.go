@@ -60,7 +60,7 @@ func (c *innerContext) NoMoreSplits(subtask int) error {
 }
 
 func (c *innerContext) SendEvent(subtask int, event any) error {
-	return c.outer.SendEvent(subtask, customEvent{c.member, event})
+	return c.outer.SendEvent(subtask, customEvent{c.member, c.began, event})
 }
 
 func (c *innerContext) SetGauge(name, split string, value int64) {
@@ -126,6 +126,7 @@ func (c typedContext[S]) Assign(subtask int, splits ...S) error {
 type readerContext struct {
 	connector.ReaderContext
 	member int
+	began  []byte // the member's start position
 }
 
 func (c readerContext) RequestSplit() {
@@ -133,7 +134,7 @@ func (c readerContext) RequestSplit() {
 }
 
 func (c readerContext) SendEvent(event any) {
-	c.ReaderContext.SendEvent(customEvent{c.member, event})
+	c.ReaderContext.SendEvent(customEvent{c.member, c.began, event})
 }
 
 func (c readerContext) SetGauge(name, split string, value int64) {

@@ -28,6 +28,8 @@ type (
 	// customEvent wraps an event of a member's reader or enumerator.
 	customEvent struct {
 		member int
-		event  any
+		// position is the start position of the member, without which its codec may not exist.
+		position []byte
+		event    any
 	}
 )

@@ -42,7 +42,7 @@ type Switch[T any, S connector.Split, E any] struct {
 	Position func(ctx context.Context, handed []byte) ([]byte, error)
 	// Source creates the source that starts at position. It must return an equivalent source for
 	// the same position. It is called for the enumerator and for each reader in every attempt, and
-	// must not block.
+	// for each of the source's events that crosses processes. It must not block.
 	Source func(position []byte) (connector.Source[T, S, E], error)
 	// Endless must be true if and only if the source is unbounded. An unbounded source must be the
 	// last in the chain.
@@ -88,6 +88,17 @@ func (s *Source[T]) ReassignSplits() bool {
 		}
 	}
 	return false
+}
+
+// InProcess implements [connector.ProcessBound]. It reports whether any source is bound to its
+// process. A source that is created at the switch is assumed not to be.
+func (s *Source[T]) InProcess() (reason string, ok bool) {
+	for _, m := range s.members {
+		if reason, ok = m.inProcess(); ok {
+			return reason, true
+		}
+	}
+	return "", false
 }
 
 // SplitCodec returns a codec for the splits of all sources.

@@ -13,6 +13,7 @@ type member[T any] interface {
 	bounded() bool
 	rewinds() bool
 	reassigns() bool
+	inProcess() (reason string, ok bool)
 	// position determines the start position of the source.
 	position(ctx context.Context, handed []byte) ([]byte, error)
 	open(position []byte) (openedSource[T], error)
@@ -25,6 +26,8 @@ type openedSource[T any] interface {
 	// enumerator creates the enumerator, and restores it from state unless state is nil.
 	enumerator(ctx *innerContext, state *State) (memberEnumerator, error)
 	ReassignSplits() bool
+	// connector returns the source, for its optional interfaces.
+	connector() any
 	reader(ctx connector.ReaderContext, b beginEvent) (memberReader[T], error)
 }
 
@@ -81,6 +84,15 @@ func (fixed[T]) position(context.Context, []byte) ([]byte, error) { return nil, 
 func (f fixed[T]) open([]byte) (openedSource[T], error)           { return f.source, nil }
 func (f fixed[T]) describe(s Split) string                        { return f.source.describe(s) }
 
+func (f fixed[T]) inProcess() (reason string, ok bool) {
+	if bound, has := f.source.connector().(connector.ProcessBound); has {
+		return bound.InProcess()
+	}
+	return "", false
+}
+
+func (s typed[T, S, E]) connector() any { return s.Source }
+
 func (s typed[T, S, E]) describe(split Split) string { return position(s.SplitCodec(), split) }
 
 func (s typed[T, S, E]) CanRewind() bool {
@@ -102,6 +114,9 @@ func (s switched[T, S, E]) bounded() bool { return !s.Endless }
 // splits therefore go to the enumerator, which asks the source then.
 func (s switched[T, S, E]) rewinds() bool   { return true }
 func (s switched[T, S, E]) reassigns() bool { return true }
+
+// inProcess cannot ask the source either.
+func (s switched[T, S, E]) inProcess() (reason string, ok bool) { return "", false }
 
 // describe names only the format, because the source does not exist yet.
 func (s switched[T, S, E]) describe(split Split) string { return "as a " + split.Format }

@@ -95,7 +95,7 @@ func (r *reader[T]) begin(b beginEvent) error {
 	if err != nil {
 		return r.fail(err)
 	}
-	if r.inner, err = src.reader(readerContext{r.ctx, b.member}, b); err != nil {
+	if r.inner, err = src.reader(readerContext{r.ctx, b.member, b.position}, b); err != nil {
 		return r.fail(err)
 	}
 	if err := r.inner.Start(); err != nil {

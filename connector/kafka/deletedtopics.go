@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -14,6 +15,24 @@ func (c *sourceConfig) toleratesDeletion(topic string) bool {
 // splitReturned is the event with which a reader returns the split of a deleted topic. The
 // enumerator confirms the deletion by discovery before it forgets the split.
 type splitReturned struct{ split Split }
+
+// AppendEvent implements [connector.EventCodec].
+func (s *TopicSource[T]) AppendEvent(dst []byte, event any) ([]byte, error) {
+	back, ok := event.(splitReturned)
+	if !ok {
+		return dst, fmt.Errorf("kafka source: an event of type %T is not its own: %w", event, errors.ErrUnsupported)
+	}
+	return appendSplit(dst, back.split), nil
+}
+
+// DecodeEvent implements [connector.EventCodec].
+func (s *TopicSource[T]) DecodeEvent(src []byte) (any, error) {
+	split, err := splitCodec{}.Decode(src)
+	if err != nil {
+		return nil, err
+	}
+	return splitReturned{split}, nil
+}
 
 // dropDeletedTopics ends the splits of the topics that err reports as deleted or recreated, if the
 // source tolerates that. It reports whether it has handled err.

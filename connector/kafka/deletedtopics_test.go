@@ -134,3 +134,15 @@ func TestSplitReturnedInError(t *testing.T) {
 		}
 	}
 }
+
+func TestReturnedSplitCrossesProcesses(t *testing.T) {
+	var source TopicSource[string]
+	want := splitReturned{Split{Topic: "t", TopicID: kadm.TopicID{1}, Partition: 2, Next: 7, Stop: NoStop, LeaderEpoch: 3}}
+	data, err := source.AppendEvent(nil, want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := source.DecodeEvent(data); err != nil || got != want {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}

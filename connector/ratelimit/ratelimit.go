@@ -3,6 +3,8 @@
 package ratelimit
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -81,6 +83,35 @@ func (s *Source[T, S, E]) CanRewind() bool {
 func (s *Source[T, S, E]) ReassignSplits() bool {
 	r, ok := s.source.(connector.SplitReassigner)
 	return ok && r.ReassignSplits()
+}
+
+// InProcess implements connector.ProcessBound for the source.
+func (s *Source[T, S, E]) InProcess() (reason string, ok bool) {
+	if bound, has := s.source.(connector.ProcessBound); has {
+		return bound.InProcess()
+	}
+	return "", false
+}
+
+// AppendEvent implements connector.EventCodec for the source. If the source has no EventCodec, the
+// error wraps errors.ErrUnsupported.
+func (s *Source[T, S, E]) AppendEvent(dst []byte, event any) ([]byte, error) {
+	if c, ok := s.source.(connector.EventCodec); ok {
+		return c.AppendEvent(dst, event)
+	}
+	return dst, errNoEventCodec(s.source)
+}
+
+// DecodeEvent implements connector.EventCodec for the source.
+func (s *Source[T, S, E]) DecodeEvent(src []byte) (any, error) {
+	if c, ok := s.source.(connector.EventCodec); ok {
+		return c.DecodeEvent(src)
+	}
+	return nil, errNoEventCodec(s.source)
+}
+
+func errNoEventCodec(source any) error {
+	return fmt.Errorf("%T has no EventCodec: %w", source, errors.ErrUnsupported)
 }
 
 type reader[T any, S connector.Split] struct {
