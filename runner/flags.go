@@ -33,15 +33,15 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 	inv := &invocation{command: command, flags: flag.NewFlagSet(command, flag.ContinueOnError), own: flag.NewFlagSet(command, flag.ContinueOnError)}
 	inv.output = "text"
 	inv.flags.SetOutput(io.Discard)
+	for _, define := range own {
+		define(inv.own)
+	}
 	for _, r := range inv.flagSpecs() {
 		for _, name := range []string{r.long, r.short} {
 			if name != "" {
 				r.declare(name)
 			}
 		}
-	}
-	for _, define := range own {
-		define(inv.own)
 	}
 	var errs []error
 	inv.own.VisitAll(func(f *flag.Flag) {
@@ -63,7 +63,7 @@ type flagSpec struct {
 func (inv *invocation) flagSpecs() []flagSpec {
 	var rows []flagSpec
 	for _, o := range config.Options() {
-		if o.Flag == "" {
+		if o.Flag == "" || o.FlagYields && inv.own.Lookup(o.Flag) != nil {
 			continue
 		}
 		help := o.Help

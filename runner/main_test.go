@@ -183,6 +183,11 @@ func TestOwnFlags(t *testing.T) {
 	if h := newHarness(build, maker, clash); h.run([]string{"run"}) != exitUsage || !strings.Contains(h.err.String(), "--http conflicts with a built-in flag of run") {
 		t.Errorf("clash: %s", h.err.String())
 	}
+	var mine string
+	older := Flags(func(f *flag.FlagSet) { f.StringVar(&mine, "check-wire", "", "") })
+	if h := newHarness(build, maker, older); h.run([]string{"graph", "--check-wire", "x"}) != exitDone || mine != "x" {
+		t.Errorf("a flag of the job must replace a newer built-in flag: %s", h.err.String())
+	}
 }
 
 func TestExitCodes(t *testing.T) {

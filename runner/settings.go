@@ -223,6 +223,7 @@ func (j *job) engineOptions() embedded.Options {
 		HeapMemory:            config.Get[int64](j.values, config.HeapMemory),
 		LSMMemory:             config.Get[int64](j.values, config.LSMMemory),
 		LSMDir:                j.text(config.LSMDir),
+		CheckWire:             config.Get[bool](j.values, config.CheckWire),
 		StopTimeout:           cmp.Or(j.duration(config.StopTimeout), -1), // The engine replaces 0 with its default.
 	}
 }

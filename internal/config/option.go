@@ -21,6 +21,9 @@ type Option struct {
 	// Flag and Short are the long and one-letter names of the option's flag, and Arg is the
 	// placeholder for its value in the help. Options without a flag are set with -D KEY=VALUE.
 	Flag, Short, Arg string
+	// FlagYields is true if a flag of the job with the same name replaces the option's flag. Each flag
+	// that is added after a release needs it, because jobs may use its name.
+	FlagYields bool
 	// Old lists deprecated keys, which are accepted with a warning.
 	Old []string
 	// Note, if not empty, is a warning that is issued whenever the option is set.

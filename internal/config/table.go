@@ -10,6 +10,7 @@ const (
 	Parallelism       = "parallelism.default"
 	MaxParallelism    = "pipeline.max-parallelism"
 	WatermarkInterval = "pipeline.auto-watermark-interval"
+	CheckWire         = "pipeline.check-wire"
 	RuntimeMode       = "execution.runtime-mode"
 	BufferTimeout     = "execution.buffer-timeout.interval"
 
@@ -110,6 +111,8 @@ var options = append([]*Option{
 		Help:     "How often sources emit watermarks."},
 	{Key: RuntimeMode, Kind: choice(Streaming, Batch, Automatic), Default: Streaming, Flag: "runtime-mode", Arg: "MODE",
 		Help: "STREAMING, BATCH or AUTOMATIC. BATCH needs bounded sources: event time does not advance until they end, and results are emitted once, at the end. AUTOMATIC selects BATCH if all sources are bounded."},
+	{Key: CheckWire, Kind: boolean(), Default: "false", Flag: "check-wire", FlagYields: true,
+		Help: "Encode and decode all records between stages and all events of sources, to find out in one process whether they could travel between processes, as on Flink. The job is slower."},
 	{Key: BufferTimeout, Kind: duration(1e6), Default: "10 ms", Old: []string{"execution.buffer-timeout"},
 		Specials: []Special{{Text: "0", Means: "1 ms"}, {Text: "-1", Note: "a batch never waits without a limit, so the default timeout applies"}},
 		Help:     "Maximum time that a record waits for its batch to fill. 0 means 1 ms."},

@@ -41,6 +41,8 @@ type attempt struct {
 	rewiring sync.Mutex
 	// now is the wall clock of the tasks, in milliseconds.
 	now func() int64
+	// wireCheck is nil without Options.CheckWire.
+	wireCheck *wireCheck
 
 	// ctx is the context of everything that runs. It ends some time after parent.
 	parent, ctx context.Context
@@ -59,6 +61,9 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 	if j.batch { // processing time does not advance in batch mode
 		start := j.now()
 		a.now = func() int64 { return start }
+	}
+	if o.CheckWire {
+		a.wireCheck = &wireCheck{j.graph, a.fail}
 	}
 	a.master = master.New(master.Config{
 		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint,
@@ -146,7 +151,7 @@ func (a *attempt) prepare() (err error) {
 			Replaceable: slices.ContainsFunc(a.regions, func(r *region) bool { return r.restartsAlone && r.hasStage(id) }),
 		}
 	}
-	err = a.master.Connect(w.links(w.ids), sources)
+	err = a.master.Connect(a.wireCheck.links(w.links(w.ids), a.stages), sources)
 	a.coordinator = a.master.Coordinator()
 	return err
 }

@@ -88,6 +88,9 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	o.Restart = checkpoint.DefaultRestart(o.Restart, o.Checkpoint.Interval > 0)
 	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover), o.resolveBackend(memory.Limit()))
 	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
+	if err == nil && o.CheckWire {
+		err = checkWireTypes(g, plan)
+	}
 	errs = append(errs, err)
 	if err := errors.Join(errs...); err != nil {
 		return nil, err

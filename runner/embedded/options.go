@@ -91,6 +91,10 @@ type Options struct {
 	// temporary files.
 	LSMMemory int64
 	LSMDir    string
+	// CheckWire encodes and decodes every batch between stages and every event of a source, as a
+	// job in several processes does. New then refuses records that cannot cross processes, and a
+	// value or an event that cannot be encoded fails the job without a restart.
+	CheckWire bool
 	// Schemes are the storages for URLs that are given in place of directories.
 	Schemes []storage.Scheme
 	// Storage overrides the storage that Checkpoint.Dir names.

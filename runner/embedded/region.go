@@ -62,7 +62,7 @@ func (r *region) hasStage(id string) bool {
 func (r *region) wire(out *wiring, from *worker.Restored) error {
 	ctx := r.ctx
 	return wirer{
-		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.regionRun}, paced: true,
+		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.regionRun}, paced: true, check: r.attempt.wireCheck,
 		newQueue: func(producer, consumer *worker.SubtaskConfig, width int) queue {
 			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, width, ctx.Done())
 		},
@@ -179,7 +179,7 @@ func (r *region) replace(ctx context.Context, from *worker.Restored, id int64) e
 	if err := r.wire(next, from); err != nil {
 		return err
 	}
-	if err := a.master.Replace(ctx, next.links(r.Tasks), from, id); err != nil {
+	if err := a.master.Replace(ctx, a.wireCheck.links(next.links(r.Tasks), a.stages), from, id); err != nil {
 		return err
 	}
 	a.wiring.Store(next)

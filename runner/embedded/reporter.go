@@ -35,5 +35,11 @@ func (r reporter) Fail(err error) {
 }
 
 func (r reporter) ToEnumerator(source string, m stage.ReaderMessage) {
-	r.attempt.master.ToEnumerator(source, m)
+	a, ok := r.attempt, true
+	if !m.Request {
+		m.Event, ok = a.wireCheck.event(a.stages[source].Head(), m.Event)
+	}
+	if ok {
+		a.master.ToEnumerator(source, m)
+	}
 }

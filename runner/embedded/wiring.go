@@ -96,6 +96,8 @@ type wirer struct {
 	newQueue func(producer, consumer *worker.SubtaskConfig, width int) queue
 	// paced is true if the sizes of batches may depend on time.
 	paced bool
+	// check is nil without Options.CheckWire.
+	check *wireCheck
 }
 
 // wire builds the subtasks ids and puts them into out. They must exchange no records
@@ -169,6 +171,10 @@ func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.Subta
 			q := w.newQueue(producer, consumer, width)
 			targets = append(targets, q)
 			consumer.Inputs, consumer.Second = append(consumer.Inputs, q), append(consumer.Second, e.Edge.Second)
+		}
+		targets, err := w.check.channels(e, targets)
+		if err != nil {
+			return err
 		}
 		writer, err := factory.NewWriter(e.Partition, targets, p, e.To.MaxParallelism)
 		if err != nil {
