@@ -148,10 +148,14 @@ func (p *program) live(inv *invocation, j *job) bool {
 	return !slices.ContainsFunc(j.graph.Nodes, func(n *graph.Node) bool { return n.Kind == "print" })
 }
 
-func newLogger(w io.Writer, j *job, quiet bool) *slog.Logger {
-	var level slog.Level
+func (j *job) logLevel() (level slog.Level) {
 	// The option table accepts only valid levels.
 	_ = level.UnmarshalText([]byte(j.text(config.LogLevel)))
+	return level
+}
+
+func newLogger(w io.Writer, j *job, quiet bool) *slog.Logger {
+	level := j.logLevel()
 	if quiet {
 		level = max(level, slog.LevelWarn)
 	}

@@ -26,6 +26,10 @@ type invocation struct {
 	acceptLoss    int64
 	output        string
 	quiet         bool
+
+	// operand is the URL of flink submit or the FILE of flink jar.
+	operand string
+	flink   flinkFlags
 }
 
 // newInvocation declares the flags of a command, those of the job included.
@@ -49,7 +53,11 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 			errs = append(errs, fmt.Errorf("the job's flag --%s conflicts with a built-in flag of %s; rename it", f.Name, command))
 			return
 		}
-		inv.flags.Var(f.Value, f.Name, f.Usage)
+		value := f.Value
+		if inv.shipsJob() {
+			value = recordedValue{value, f.Name, &inv.flink.typed}
+		}
+		inv.flags.Var(value, f.Name, f.Usage)
 	})
 	return inv, errors.Join(errs...)
 }
@@ -67,7 +75,9 @@ func (inv *invocation) flagSpecs() []flagSpec {
 			continue
 		}
 		help := o.Help
-		if o.Default != "" {
+		if o.Key == config.Parallelism && inv.shipsJob() {
+			help += " Default: the cluster's parallelism.default."
+		} else if o.Default != "" {
 			help += " Default " + o.Default + "."
 		} else {
 			help += " Default: " + o.DefaultText + "."
@@ -96,6 +106,9 @@ func (inv *invocation) flagSpecs() []flagSpec {
 	}
 	if inv.command == "check" {
 		return append(rows, flagSpec{"output", "", "FORMAT", "Output format: text or json. Default text.", text(&inv.output)})
+	}
+	if inv.shipsJob() {
+		rows = append(inv.flinkFlagSpecs(), rows...)
 	}
 	return append(rows,
 		flagSpec{"rewind", "", "", "Allow --restore to use a snapshot that is older than committed output. That output is written again. The job rewinds to a given snapshot only once, so a supervisor can safely repeat the flags; use --rewind=2 to rewind to it a second time.", inv.declareOccurrence(&inv.rewind)},
@@ -159,6 +172,10 @@ func (inv *invocation) setAcceptLoss(text string) error {
 func (inv *invocation) parse(args []string) error {
 	args = splitD(args)
 	err := inv.flags.Parse(args)
+	if err == nil && inv.shipsJob() && inv.flags.NArg() > 0 {
+		inv.operand, args = inv.flags.Arg(0), inv.flags.Args()[1:]
+		err = inv.flags.Parse(args)
+	}
 	if inv.keyErr != nil {
 		return inv.keyErr
 	}
@@ -166,7 +183,7 @@ func (inv *invocation) parse(args []string) error {
 		if errors.Is(err, flag.ErrHelp) {
 			return err
 		}
-		return errors.New(strings.Replace(err.Error(), "flag provided but not defined: -", "unknown flag -", 1))
+		return flagError(err)
 	}
 	if inv.flags.NArg() > 0 {
 		if i := len(args) - inv.flags.NArg(); i >= 2 && args[i-2] == "-D" && len(inv.entries) > 0 { // It may be a part of a password.
@@ -182,6 +199,11 @@ func (inv *invocation) parse(args []string) error {
 		return fmt.Errorf("--output %q: must be one of %s", inv.output, strings.Join(allowed, ", "))
 	}
 	return nil
+}
+
+// flagError rewords an error of package flag.
+func flagError(err error) error {
+	return errors.New(strings.Replace(err.Error(), "flag provided but not defined: -", "unknown flag -", 1))
 }
 
 // splitD turns -Dkey.name=value, as Flink's command line writes it, into two
@@ -216,8 +238,9 @@ Usage:
   %[1]s run [flags]      run the job until its input ends or it is stopped
   %[1]s graph [flags]    show the plan and every option with its value and origin
   %[1]s check -s PATH    check that the job can restore a snapshot (read-only)
+  %[1]s flink COMMAND    run the job on an Apache Flink cluster
   %[1]s version          print the versions of the job and of Weir
-  %[1]s help [topic]     help on run, graph, check, version or options
+  %[1]s help [topic]     help on run, graph, check, flink, version or options
 
 A signal (Ctrl-C, SIGTERM) stops the job with a final snapshot; run the same
 command to resume from it. A second signal exits immediately, which is also safe.
@@ -227,14 +250,26 @@ Exit codes: 0 finished or stopped, 1 failed, 2 usage error, 130 second signal.
 
 func (inv *invocation) writeHelp(w io.Writer, name string) {
 	what := "run the job until its input ends or it is stopped"
+	usage := inv.command
 	switch inv.command {
+	case flinkSubmit:
+		usage += " URL"
+		what = "submit the job to the Flink session cluster at URL, print its id and follow it. A signal only ends this command; the job continues. Options and flags are shipped with the job, but other environment variables and local files are not"
+	case flinkJar:
+		usage += " FILE"
+		what = "write the job with its options and flags as a jar, for Flink's application mode or its Kubernetes operator. Other environment variables and local files are not included"
 	case "graph":
 		what = "show the plan and every option with its value and origin"
 	case "check":
 		what = "check whether the job, with these flags, can restore the snapshot given by -s. If it cannot, list all reasons and exit with code 1. The check opens no connector, claims nothing and writes nothing"
 	}
-	fmt.Fprintf(w, "Usage: %s %s [flags]\n\n%s\nFlags:\n", name, inv.command, wrap(strings.ToUpper(what[:1])+what[1:]+".", ""))
+	fmt.Fprintf(w, "Usage: %s %s [flags]\n\n%s\nFlags:\n", name, usage, wrap(strings.ToUpper(what[:1])+what[1:]+".", ""))
 	for _, r := range inv.flagSpecs() {
+		// These flags are declared only so that they can be refused with a reason, or ignored.
+		if inv.shipsJob() && slices.Contains([]string{"standby", "http", "log-format"}, r.long) ||
+			inv.command == flinkJar && (r.long == "output" || r.long == "quiet") {
+			continue
+		}
 		left := "    "
 		if r.short != "" {
 			left = "-" + r.short

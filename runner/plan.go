@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/internal/config"
 	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/redact"
 )
 
@@ -23,7 +22,7 @@ func (p *program) showGraph(inv *invocation) int {
 		p.report("the job cannot run with this configuration", j.configErr)
 	}
 	for _, w := range j.warnings() {
-		fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, printable.Text(redact.Text(w)))
+		p.warn(w)
 	}
 	var err error
 	switch inv.output {

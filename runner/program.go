@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/internal/printable"
 	"github.com/weirstream/weir/internal/redact"
@@ -39,6 +40,12 @@ type program struct {
 	http string
 	// runtimeDirs are the directories in which the job registers for discovery.
 	runtimeDirs []string
+	// stdin is read only by a child on Flink.
+	stdin io.Reader
+	// leadingArgs precede the flink command on the original command line.
+	leadingArgs []string
+	// flinkPoll is the time between two requests to a cluster. 0 selects the default.
+	flinkPoll time.Duration
 }
 
 // run executes the command in args and returns the exit code.
@@ -56,6 +63,8 @@ func (p *program) run(args []string) int {
 		return p.withFlags(command, rest, p.showGraph)
 	case "check":
 		return p.withFlags(command, rest, p.checkRestore)
+	case "flink":
+		return p.flink(rest)
 	case "version", "-version", "--version":
 		return p.version(rest)
 	case "help", "-h", "-help", "--help":
@@ -64,7 +73,7 @@ func (p *program) run(args []string) int {
 	if strings.HasPrefix(command, "-") {
 		return p.misuse("", "flag %s must come after the command; write: %s %s", command, p.name, strings.Join(commandFirst(args), " "))
 	}
-	return p.misuse("", "unknown command %q; commands are run, graph, check, version and help", command)
+	return p.misuse("", "unknown command %q; commands are run, graph, check, flink, version and help", command)
 }
 
 // commandFirst moves the command to the front of args, or adds "run" if args have no command.
@@ -90,12 +99,14 @@ func (p *program) help(args []string) int {
 			return p.misuse("", "%v", err)
 		}
 		inv.writeHelp(p.stdout, p.name)
+	case "flink":
+		return p.flink(slices.Concat(args[1:min(2, len(args))], []string{"--help"}))
 	case "version":
 		return p.version([]string{"--help"})
 	case "options":
 		writeOptions(p.stdout)
 	default:
-		return p.misuse("", "unknown help topic %q; topics are run, graph, check, version and options", topic)
+		return p.misuse("", "unknown help topic %q; topics are run, graph, check, flink, version and options", topic)
 	}
 	return exitDone
 }
@@ -130,11 +141,10 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 	if file == "" {
 		file = p.opts.configFile
 	}
-	environ := p.environ
-	if p.opts.environ != nil {
-		environ = p.opts.environ
-	}
-	j, err := prepare(p.name, p.build, settings{configFile: file, environ: environ, calls: p.opts.entries, flags: inv.entries, http: p.http})
+	j, err := prepare(p.name, p.build, settings{
+		configFile: file, environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
+		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(),
+	})
 	var wrongJob buildError
 	switch {
 	case errors.As(err, &wrongJob):
@@ -145,6 +155,14 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 		return nil, exitUsage
 	}
 	return j, exitDone
+}
+
+// environment returns the variables from which options are read.
+func (p *program) environment() []string {
+	if p.opts.environ != nil {
+		return p.opts.environ
+	}
+	return p.environ
 }
 
 // report prints an error to stderr. A multi-line error is indented below the heading.

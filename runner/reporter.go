@@ -134,7 +134,11 @@ func status(c counts, s sample, in, out float64) string {
 		parts = append(parts, dropped)
 	}
 	if c.Checkpoints > 0 {
-		parts = append(parts, fmt.Sprintf("%s, last %d took %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), c.LastID, humanize.Duration(c.LastDuration), humanize.Size(c.LastBytes)))
+		text := fmt.Sprintf("%s, last %d took %s", humanize.Count(c.Checkpoints, "checkpoint"), c.LastID, humanize.Duration(c.LastDuration))
+		if c.LastBytes != unknownSize {
+			text += ", " + humanize.Size(c.LastBytes)
+		}
+		parts = append(parts, text)
 	}
 	if c.Failed > 0 {
 		parts = append(parts, humanize.Count(c.Failed, "failed checkpoint"))
@@ -183,7 +187,8 @@ type progressLine struct {
 	Job  string    `json:"job"`
 	// Event is standing by, taking over, started, checkpoint, checkpoint
 	// failed, failed, restarting, region failed, region restarted, progress
-	// (every second) or end (the last line).
+	// (every second) or end (the last line). On Flink, the first line is
+	// submitted, and the last is detached if the command ends before the job.
 	Event    string   `json:"event"`
 	State    jobState `json:"state"`
 	Attempt  int64    `json:"attempt"`
@@ -207,16 +212,24 @@ type progressLine struct {
 	// FinishedBefore is true if an earlier run had already finished the job.
 	FinishedBefore bool   `json:"finished_before,omitempty"`
 	Error          string `json:"error,omitempty"`
+	// These fields are set only on Flink: Dashboard in the submitted event, and Savepoint in the end
+	// event of a job that was stopped.
+	JobID     string `json:"job_id,omitempty"`
+	Dashboard string `json:"dashboard,omitempty"`
+	Savepoint string `json:"savepoint,omitempty"`
 }
 
 func (r *reporter) line(event string, s sample, in, out float64) progressLine {
-	c := r.x.tracker.snapshot()
+	return newProgressLine(r.name, event, r.x.tracker.snapshot(), s, in, out)
+}
+
+func newProgressLine(job, event string, c counts, s sample, in, out float64) progressLine {
 	return progressLine{
-		Time: s.at.UTC(), Job: r.name, Event: event, State: c.State, Attempt: c.Attempt, Restarts: c.Restarts,
+		Time: s.at.UTC(), Job: job, Event: event, State: c.State, Attempt: c.Attempt, Restarts: c.Restarts,
 		RecordsIn: s.in, RecordsOut: s.out, RecordsInPerSecond: in, RecordsOutPerSecond: out,
 		RecordsLate: s.late, RecordsSkipped: s.skipped, Problems: s.problems,
 		Checkpoints: c.Checkpoints, CheckpointsFailed: c.Failed,
-		Checkpoint: c.LastID, CheckpointMS: float64(c.LastDuration) / 1e6, Bytes: c.LastBytes,
+		Checkpoint: c.LastID, CheckpointMS: float64(c.LastDuration) / 1e6, Bytes: max(0, c.LastBytes),
 	}
 }
 

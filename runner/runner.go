@@ -28,10 +28,14 @@ import (
 // the process. Call it from a program's main function. name identifies the job, its snapshots and
 // its metrics. build is called once, and must only describe the job.
 //
-// The commands are run, graph, check, version and help. The exit code is 0 if the job finished, was
-// suspended or was cancelled, 1 if it failed, 2 for an invalid command line or configuration, and
-// 130 if a second signal ended the process immediately. The first SIGINT or SIGTERM suspends the
-// job: it takes a final snapshot, and running the same command again resumes from that snapshot.
+// The commands are run, graph, check, flink, version and help. The exit code is 0 if the job
+// finished, was suspended or was cancelled, 1 if it failed, 2 for an invalid command line or
+// configuration, and 130 if a second signal ended the process immediately. The first SIGINT or
+// SIGTERM suspends the job: it takes a final snapshot, and running the same command again resumes
+// from that snapshot.
+//
+// The flink command runs the job on an Apache Flink cluster. The cluster starts the same program
+// again, with the arguments that preceded the word flink, and each of those processes calls build.
 //
 // By default a running job serves its REST API on the loopback interface, so that the weir command
 // can find it, take savepoints, and stop or cancel it. The --http flag changes the address or
@@ -44,6 +48,7 @@ func Main(name string, build func(*stream.Job), opts ...Option) {
 		environ: os.Environ(), stdout: os.Stdout, stderr: os.Stderr,
 		signals: signals, width: stderrWidth, newEngine: newEmbedded,
 		http: defaultHTTP, runtimeDirs: discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")),
+		stdin: os.Stdin, leadingArgs: leadingArgs(startArgs, os.Args[1:]),
 	}
 	os.Exit(p.run(os.Args[1:]))
 }
@@ -176,8 +181,8 @@ func WithHTTP(addr string) Option {
 	return func(o *options) { o.set(config.HTTPAddress, addr, "runner.WithHTTP") }
 }
 
-// Flags adds the job's own flags to the commands run, graph and check. define declares the flags,
-// which are parsed before build is called. Run ignores this option.
+// Flags adds the job's own flags to the commands run, graph, check, flink submit and flink jar.
+// define declares the flags, which are parsed before build is called. Run ignores this option.
 func Flags(define func(*flag.FlagSet)) Option {
 	return func(o *options) { o.flags = append(o.flags, define) }
 }

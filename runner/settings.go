@@ -28,6 +28,10 @@ type settings struct {
 	calls, flags []config.Entry
 	// http is the default of http.address, "" for no server.
 	http string
+	// onFlink is true if the job is for a cluster, and atSubmit if this process is not a part of it.
+	onFlink, atSubmit bool
+	// shippedFile and shippedEnviron are the options from the file and the environment at submit.
+	shippedFile, shippedEnviron []config.Entry
 }
 
 // job is a job that is built and configured, but does not run yet.
@@ -75,7 +79,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if s.configFile != "" {
 		errs = append(errs, values.ReadFile(s.configFile))
 	}
-	errs = append(errs, values.Environ(s.environ))
+	errs = append(errs, values.Apply(config.File, s.shippedFile), values.Environ(s.environ), values.Apply(config.Environment, s.shippedEnviron))
 	described := stream.NewJob(name)
 	if err := describe(described, build); err != nil {
 		return nil, buildError{err}
@@ -85,7 +89,14 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		values.Apply(config.Code, s.calls),
 		values.Apply(config.Flag, s.flags))
 	values.Resolve()
-	errs = append(errs, values.SetDefault(config.Parallelism, itoa(runtime.GOMAXPROCS(0))))
+	parallelism := runtime.GOMAXPROCS(0)
+	if s.onFlink {
+		parallelism = 1 // It only validates the plan: the cluster chooses the default.
+	}
+	errs = append(errs, values.SetDefault(config.Parallelism, itoa(parallelism)))
+	if s.atSubmit && passwordIsOnCluster(values) {
+		errs = append(errs, values.SetDefault(config.KafkaPassword, "set on the cluster"))
+	}
 	if s.http != "" {
 		errs = append(errs, values.SetDefault(config.HTTPAddress, s.http))
 	}

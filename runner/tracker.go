@@ -32,8 +32,11 @@ type counts struct {
 	Checkpoints, Failed int64
 	LastID              int64
 	LastDuration        time.Duration
-	LastBytes           int64
+	LastBytes           int64 // may be unknownSize
 }
+
+// unknownSize is the size of a checkpoint on Flink, whose statistics do not include Weir's state.
+const unknownSize = -1
 
 // tracker derives a job's state from its events. The engine may call event from any goroutine, and
 // event does not block.

@@ -1,0 +1,172 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/flink"
+	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/rest"
+)
+
+// controlRequest is a parsed command flink savepoint, flink stop or flink cancel.
+type controlRequest struct {
+	command       string
+	client        flink.Client
+	dir           string
+	drain, native bool
+	output        string
+}
+
+// controlResult is the JSON output of a controlRequest.
+type controlResult struct {
+	Job   string `json:"job"`
+	JobID string `json:"job_id"`
+	// Path is Weir's savepoint, and FlinkPath the savepoint of Flink that points to it.
+	Path      string `json:"path,omitempty"`
+	FlinkPath string `json:"flink_path,omitempty"`
+	// State is Flink's final state of the job, for stop and cancel.
+	State rest.JobState `json:"state,omitempty"`
+}
+
+// parse reads the arguments. For --help it writes the usage to help and returns flag.ErrHelp.
+func (r *controlRequest) parse(name string, args []string, help io.Writer) error {
+	flags := flag.NewFlagSet(r.command, flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.StringVar(&r.output, "output", "text", "Output `FORMAT`: text or json. Default text.")
+	usage, what, most := "URL", "End the job without a snapshot. Its checkpoints are kept.", 1
+	if r.command != "cancel" {
+		usage, most = "URL [DIR]", 2
+		what = "Take a savepoint under DIR and print its path. DIR defaults to execution.checkpointing.savepoint-dir of the job or the cluster. Flink and the job must both be able to write to it."
+		flags.BoolVar(&r.native, "native", false, "Use the files of the lsm backend without re-encoding them.")
+	}
+	if r.command == "stop" {
+		what = "Stop the job. " + what
+		flags.BoolVar(&r.drain, "drain", false, "End the input first, so that all windows and event-time timers fire. Use it to end a job permanently.")
+	}
+	var operands []string
+	err := flags.Parse(args)
+	for ; err == nil && flags.NArg() > 0; err = flags.Parse(flags.Args()[1:]) {
+		operands = append(operands, flags.Arg(0))
+	}
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprintf(help, "Usage: %s flink %s %s [flags]\n\n%s\nFlags:\n", name, r.command, usage, wrap(what, ""))
+		flags.VisitAll(func(f *flag.Flag) {
+			arg, text := flag.UnquoteUsage(f)
+			fmt.Fprintf(help, "      %s\n%s", strings.TrimSpace(dashes(f.Name)+" "+arg), wrap(text, "        "))
+		})
+		return err
+	case err != nil:
+		return flagError(err)
+	case len(operands) == 0:
+		return fmt.Errorf("missing the address of the cluster: %s flink %s %s", name, r.command, usage)
+	case len(operands) > most:
+		return fmt.Errorf("unexpected argument %q", redact.URL(operands[most]))
+	case r.output != "text" && r.output != "json":
+		return fmt.Errorf("--output %q: must be one of text, json", r.output)
+	}
+	if r.client, err = flink.NewClient(operands[0]); err == nil && len(operands) > 1 {
+		r.dir, err = clusterPath(operands[1])
+	}
+	return err
+}
+
+// controlOnFlink runs the command flink savepoint, flink stop or flink cancel.
+func (p *program) controlOnFlink(command string, args []string) int {
+	r := &controlRequest{command: command}
+	if err := r.parse(p.name, args, p.stdout); errors.Is(err, flag.ErrHelp) {
+		return exitDone
+	} else if err != nil {
+		return p.misuse("flink "+command, "%v", err)
+	}
+	ctx, stop := p.untilSignal()
+	defer stop()
+	result, err := p.control(ctx, r)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		p.report("flink "+command, fmt.Errorf("%w: stopped waiting; a request that the cluster has received continues: see %s", context.Cause(ctx), r.client.Address()))
+		return exitInterrupted
+	case err != nil:
+		p.report("flink "+command+" failed", err)
+		return exitFailed
+	case r.output == "json":
+		err = json.NewEncoder(p.stdout).Encode(result)
+	case command == "cancel":
+		fmt.Fprintf(p.stderr, "%s: the job is %s\n", p.name, result.State)
+	default:
+		_, err = fmt.Fprintln(p.stdout, result.Path)
+		fmt.Fprintf(p.stderr, "%s: Flink's savepoint, which points to this one, is %s\n", p.name, result.FlinkPath)
+	}
+	if err != nil {
+		p.report("writing the result", err)
+		return exitFailed
+	}
+	return exitDone
+}
+
+func (p *program) control(ctx context.Context, r *controlRequest) (result controlResult, err error) {
+	result.Job = p.name
+	if result.JobID, err = r.client.Find(ctx, p.name); err != nil {
+		return result, err
+	}
+	if r.command == "cancel" {
+		err = flink.Explain(r.client.Cancel(ctx, result.JobID))
+	} else {
+		result.FlinkPath, err = r.savepoint(ctx, result.JobID)
+		result.Path = flink.WeirSavepoint(result.FlinkPath)
+	}
+	// A job that is submitted next must not find this one still running.
+	for err == nil && r.command != "savepoint" {
+		if result.State, err = r.client.State(ctx, result.JobID); err != nil && result.Path != "" {
+			// A cluster in application mode ends together with its job.
+			p.warn("the savepoint is complete, but the job's final state is unknown: " + err.Error())
+			return result, nil
+		} else if err != nil {
+			return result, fmt.Errorf("the cluster accepted the request, but the job's final state is unknown: %w", err)
+		}
+		if result.State.Ended() {
+			break
+		}
+		if !backoff.Sleep(ctx, cmp.Or(p.flinkPoll, flink.PollInterval/5)) {
+			err = context.Cause(ctx)
+		}
+	}
+	return result, err
+}
+
+// savepoint takes a savepoint, or stops the job with one, and returns the location of Flink's.
+func (r *controlRequest) savepoint(ctx context.Context, id string) (string, error) {
+	format := rest.Canonical
+	if r.native {
+		format = rest.Native
+	}
+	var trigger string
+	var err error
+	if dir := flink.Directory(r.dir); r.command == "stop" {
+		trigger, err = r.client.Stop(ctx, id, rest.StopRequest{TargetDirectory: dir, Drain: r.drain, FormatType: format})
+	} else {
+		trigger, err = r.client.Savepoint(ctx, id, rest.SavepointRequest{TargetDirectory: dir, FormatType: format})
+	}
+	var refused *rest.RefusedError
+	if err = flink.Explain(err); r.dir == "" && errors.As(err, &refused) && strings.Contains(refused.Text, "savepoint-dir") {
+		return "", fmt.Errorf("the cluster has no default directory for savepoints: add DIR after the URL (%w)", err)
+	} else if err != nil {
+		return "", err
+	}
+	op, err := r.client.Wait(ctx, id, rest.KindSavepoint, trigger)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("the result is unknown; see %s: %w", r.client.Dashboard(id), flink.Explain(err))
+	case op.FailureCause != nil:
+		return "", errors.New(flink.RootCause(op.FailureCause.StackTrace))
+	}
+	return op.Location, nil
+}

@@ -1,0 +1,221 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/flink"
+	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/rest"
+)
+
+// submit runs the command flink submit.
+func (p *program) submit(inv *invocation) int {
+	if inv.operand == "" {
+		return p.misuse(flinkSubmit, "missing the address of the cluster: %s flink submit URL", p.name)
+	}
+	client, err := flink.NewClient(inv.operand)
+	if err != nil {
+		return p.misuse(flinkSubmit, "%v", err)
+	}
+	jar, code := p.pack(inv)
+	if code != exitDone {
+		return code
+	}
+	ctx, stop := p.untilSignal()
+	defer stop()
+	f := &follower{program: p, screen: &console{w: p.stderr}, quiet: inv.quiet}
+	if inv.output == "json" {
+		f.json = p.stdout
+	}
+	f.note("submitting to %s", client.Address())
+	if f.id, err = client.Submit(ctx, jar, p.warn); err != nil {
+		p.report("the job cannot be submitted", err)
+		if ctx.Err() != nil {
+			return exitInterrupted
+		}
+		return exitFailed
+	}
+	watcher := client.Watch(f.id, jar.Plan.Graph)
+	f.submitted(watcher.Status(), client.Dashboard(f.id))
+	if inv.flink.detach {
+		return exitDone
+	}
+	err = f.follow(ctx, watcher)
+	status := watcher.Status()
+	switch {
+	case err != nil && ctx.Err() != nil:
+		f.write(f.line("detached", status))
+		fmt.Fprintf(f.screen, "%[1]s: %[2]v: detached; the job continues on the cluster. To end it, run: %[1]s flink stop %[3]s DIR, or %[1]s flink cancel %[3]s\n", p.name, context.Cause(ctx), client.Address())
+		return exitDone
+	case err != nil:
+		l := f.line("detached", status)
+		l.Error = redact.Text(err.Error())
+		f.write(l)
+		p.report("cannot follow the job", err)
+		return exitFailed
+	}
+	return f.end(status)
+}
+
+// follower reports the progress of a job on Flink, in the formats of reporter.
+type follower struct {
+	program *program
+	screen  *console
+	// json, if not nil, receives one JSON object per line, in place of the text on screen.
+	json  io.Writer
+	quiet bool
+	id    string
+
+	began time.Time
+	// changed is the last sample whose counts differed from those before it. Flink samples metrics
+	// less often than they are polled, so the rates in and out span the last change.
+	changed sample
+	in, out float64
+	// printed is the last progress line of the text output, and printedAt its time.
+	printed   string
+	printedAt time.Time
+}
+
+// staleRates is the time without a change after which the rates are zero. It exceeds the default
+// interval at which Flink samples metrics.
+const staleRates = 15 * time.Second
+
+func (f *follower) note(format string, args ...any) {
+	if !f.quiet && f.json == nil {
+		fmt.Fprintf(f.screen, "%s: %s\n", f.program.name, redact.Text(fmt.Sprintf(format, args...)))
+	}
+}
+
+// submitted prints the job's id to standard output, where a script can read it.
+func (f *follower) submitted(s flink.Status, dashboard string) {
+	f.began = time.Now()
+	f.changed.at, f.printedAt = f.began, f.began
+	l := f.line("submitted", s)
+	l.Dashboard = dashboard
+	f.write(l)
+	if f.json == nil {
+		fmt.Fprintln(f.program.stdout, f.id)
+	}
+	f.note("submitted; the dashboard is at %s", dashboard)
+}
+
+// follow reports until the job has ended, ctx ends or the cluster is lost.
+func (f *follower) follow(ctx context.Context, w *flink.Watcher) error {
+	for {
+		events, err := w.Poll(ctx)
+		for _, e := range events {
+			f.event(e)
+		}
+		if err != nil || w.Status().State.Ended() {
+			return err
+		}
+		f.progress(w.Status())
+		if !backoff.Sleep(ctx, cmp.Or(f.program.flinkPoll, flink.PollInterval)) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (f *follower) event(e flink.Event) {
+	if e.Kind == flink.Warning {
+		f.program.warn(e.Text)
+		return
+	}
+	l := f.line(string(e.Kind), e.Status)
+	l.Checkpoint, l.CheckpointMS, l.Error = e.Checkpoint, float64(e.Duration)/1e6, redact.Text(e.Text)
+	f.write(l)
+	switch e.Kind {
+	case flink.Started:
+		f.note("running")
+	case flink.Restarting:
+		f.note("restarting")
+	case flink.Failed:
+		f.program.report("failure", errors.New(e.Text))
+	case flink.CheckpointFailed:
+		f.program.warn(fmt.Sprintf("checkpoint %d failed: %s", e.Checkpoint, e.Text))
+	}
+}
+
+func (f *follower) progress(s flink.Status) {
+	now := sampleOf(s)
+	if now.in != f.changed.in || now.out != f.changed.out {
+		f.in, f.out = rates(f.changed, now)
+		f.changed = now
+	} else if now.at.Sub(f.changed.at) > staleRates {
+		f.in, f.out = 0, 0
+	}
+	f.write(f.line("progress", s))
+	if text := status(countsOf(s), now, f.in, f.out); text != f.printed && now.at.Sub(f.printedAt) >= plainEvery {
+		f.note("%s", text)
+		f.printed, f.printedAt = text, now.at
+	}
+}
+
+// end prints the final summary and returns the exit code.
+func (f *follower) end(s flink.Status) int {
+	now := sampleOf(s)
+	f.in, f.out = rates(sample{at: f.began}, now)
+	l := f.line("end", s)
+	failure := cmp.Or(s.Failure, "Flink reports no cause; see the JobManager's log")
+	if s.State == rest.Failed {
+		l.Error = redact.Text(failure)
+	}
+	l.Savepoint = s.StopSavepoint
+	f.write(l)
+	text := fmt.Sprintf("%s after %s: ", l.State, humanize.Duration(now.at.Sub(f.began)))
+	if now.in > 0 {
+		text += fmt.Sprintf("at least %s in, %s out, ", humanize.Count(now.in, "record"), humanize.Thousands(now.out))
+	}
+	if dropped := now.dropped(); dropped != "" {
+		text += dropped + ", "
+	}
+	text += humanize.Count(s.Checkpoints, "checkpoint") + ", " + humanize.Count(s.Restarts, "restart")
+	if s.StopSavepoint != "" {
+		text += "; stopped with the savepoint " + s.StopSavepoint
+	}
+	f.note("%s", text)
+	if s.State == rest.Failed {
+		f.program.report("the job failed", errors.New(failure))
+		return exitFailed
+	}
+	return exitDone
+}
+
+func sampleOf(s flink.Status) sample {
+	return sample{at: time.Now(), in: s.Records.In, out: s.Records.Out, late: s.Records.Late}
+}
+
+func countsOf(s flink.Status) counts {
+	state := map[rest.JobState]jobState{
+		rest.Initializing: starting, rest.Running: running, rest.Restarting: restarting,
+		rest.Finished: finished, rest.Canceled: cancelled, rest.Failed: failed,
+	}[s.State]
+	return counts{
+		State: state, Attempt: s.Starts, Restarts: s.Restarts, Checkpoints: s.Checkpoints, Failed: s.FailedCheckpoints,
+		LastID: s.LastCheckpoint, LastDuration: s.LastDuration, LastBytes: unknownSize,
+	}
+}
+
+func (f *follower) line(event string, s flink.Status) progressLine {
+	l := newProgressLine(f.program.name, event, countsOf(s), sampleOf(s), f.in, f.out)
+	l.JobID = f.id
+	return l
+}
+
+// write writes l if the output is JSON.
+func (f *follower) write(l progressLine) {
+	if f.json == nil {
+		return
+	}
+	if err := json.NewEncoder(f.json).Encode(l); err != nil {
+		f.program.warn("writing progress: " + err.Error())
+	}
+}
