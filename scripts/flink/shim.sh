@@ -36,5 +36,5 @@ if [ "$1" = build ]; then
   exit
 fi
 compile java/test "$work/test"
-java -ea -cp "$flink:$work/main:$work/test" io.weirstream.flink.ShimTest testdata
+java -ea -XX:TieredStopAtLevel=1 -cp "$flink:$work/main:$work/test:testdata" io.weirstream.flink.ShimTest testdata
 cmp -s "$work/shim.jar" shim.jar || { echo "shim.jar does not match its source: run scripts/flink/shim.sh build" >&2; exit 1; }
