@@ -233,3 +233,24 @@ func TestWarnings(t *testing.T) {
 		t.Errorf("warnings: %q", w)
 	}
 }
+
+func TestPlanScalableKeepsItsStages(t *testing.T) {
+	source := &Node{ID: "in", Role: Source}
+	parse := &Node{ID: "parse", Inputs: in(source, Forward)}
+	pair := &Node{ID: "pair", Parallelism: 2, Inputs: in(parse, Forward)}
+	sink := &Node{ID: "out", Role: Sink, Parallelism: 2, Inputs: in(pair, Forward)}
+	g := &Graph{Job: "job", Nodes: []*Node{source, parse, pair, sink}}
+	for _, c := range []struct {
+		byStage map[string]int
+		first   int
+		edge    Partition
+	}{{nil, 2, Forward}, {map[string]int{"in": 5}, 5, Rebalance}} {
+		p, err := g.PlanScalable(2, c.byStage, 0)
+		if err != nil || len(p.Stages) != 2 {
+			t.Fatalf("%v: got %+v, %v", c.byStage, p, err)
+		}
+		if a, b := p.Stages[0], p.Stages[1]; a.Parallelism != c.first || b.ID != "pair" || b.Parallelism != 2 || b.Inputs[0].Partition != c.edge {
+			t.Errorf("%v: got %+v and %+v", c.byStage, a, b)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package checkpoint
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/snapshot"
+)
+
+func TestWithdrawnBarrierIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := launch(t, newStore(), checkpoint.Options{}, source, sink0, sink1)
+		answer := make(chan error, 1)
+		go func() {
+			_, err := j.trigger(Request{Kind: snapshot.Checkpoint})
+			answer <- err
+		}()
+		synctest.Wait()
+		j.c.Withdraw(1)
+		if err := <-answer; !errors.Is(err, ErrWithdrawn) {
+			t.Errorf("the request ended with %v", err)
+		}
+		synctest.Wait()
+		if s := j.c.Status(); s.Failed != 0 || s.InProgress != 0 || len(j.notices) > 0 || len(j.c.driver.barriers) > 0 {
+			t.Errorf("status %+v, notices %v, barriers %v", s, j.notices, j.c.driver.barriers)
+		}
+		clear(j.silent)
+		j.checkpoint()
+		j.wantEvents("aborted 1", "complete 2")
+		j.crash()
+	})
+}
+
+func TestExactSavepointPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := prepare(t, newStore(), checkpoint.Options{})
+		j.c.cfg.ExactSavepointPaths = true
+		j.run()
+		r, err := j.trigger(Request{Kind: snapshot.Savepoint, Path: "/saved/here"})
+		if err != nil || r.Path != "/saved/here" {
+			t.Fatalf("got %+v, %v", r, err)
+		}
+		if m := j.load("saved/here"); m.ID != r.ID || m.Kind != snapshot.Savepoint {
+			t.Errorf("metadata: %+v", m)
+		}
+		j.crash()
+	})
+}
+
+func TestProcessesOfOneClusterJobShareTheirClaims(t *testing.T) {
+	blobs := newStore()
+	start := func(process string, pid int, after int64) (*Attempt, error) {
+		return Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, Process: process, PID: pid, After: after})
+	}
+	first, err := start("a", 1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := blobs.Get(t.Context(), first.NewestRecord()); err != nil {
+		t.Errorf("the newest record: %v", err)
+	}
+	if _, err := start("a", 2, 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := first.WrapIfFenced(t.Context(), errors.New("failed")); !FencedBy(err, "a") || FencedBy(err, "b") {
+		t.Errorf("the first attempt ended with %v", err)
+	}
+	third, err := start("a", 3, first.Number)
+	if err != nil {
+		t.Fatalf("a restart after a claim of the same job: %v", err)
+	}
+	if _, err := start("b", 4, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := start("a", 5, third.Number); !FencedBy(err, "b") {
+		t.Errorf("a restart after a claim of another job: %v", err)
+	}
+}
