@@ -108,11 +108,16 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 		m.begin.parallelism[stage.ID], subtasks = int(n), subtasks+int(n)
 		m.links = append(m.links, m.newLinks(i, stage, int(n)))
 	}
-	job.Restore = m.begin.request(job.Restore)
+	asked := job.Restore
+	job.Restore = m.begin.request(asked)
+	replaced := job.Restore != asked
 	if m.opener, err = job.prepare(); err != nil {
 		return nil, err
 	}
 	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
+	if m.begin.after == 0 && replaced && (asked.Path != "" || asked.Fresh) {
+		m.log.Warn("ignoring -s and --fresh, because the cluster restores a savepoint or an earlier run of this job", "savepoint", m.begin.savepoint)
+	}
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
 	m.ready, m.closed = make(chan struct{}, subtasks), make(chan struct{}, subtasks)

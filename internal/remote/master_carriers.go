@@ -15,8 +15,13 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// wantPause is the delay before the master asks again for a carrier that was unavailable.
-const wantPause = 200 * time.Millisecond
+const (
+	// wantPause is the delay before the master asks again for a carrier that was unavailable.
+	wantPause = 200 * time.Millisecond
+	// warnEvery is the number of unavailable carriers in a row that causes a warning. A few are
+	// normal, because the cluster may still be starting its tasks when the attempt begins.
+	warnEvery = 50
+)
 
 // carrier is a checkpoint or savepoint of the cluster.
 type carrier struct {
@@ -63,8 +68,9 @@ type carriers struct {
 	// asked is true from Want until its answer.
 	asked bool
 	retry *time.Timer
-	// complaint is the last reason for Unavailable that was logged.
-	complaint string
+	// unanswered counts the Unavailable frames since the last carrier.
+	unanswered int
+	// completed is the newest completed checkpoint.
 	completed int64
 }
 
@@ -156,9 +162,8 @@ func (c *carriers) unavailable(reason string) {
 	if !c.asked || !c.running {
 		return
 	}
-	if reason != c.complaint {
-		c.complaint = reason
-		c.log.Warn("the cluster did not begin a checkpoint; asking again", "error", reason)
+	if c.unanswered++; c.unanswered%warnEvery == 0 {
+		c.log.Warn("the cluster does not begin a checkpoint; asking again", "tries", c.unanswered, "error", reason)
 	}
 	if c.retry != nil {
 		c.retry.Stop()
@@ -181,7 +186,7 @@ func (c *carriers) arrived(arrival *carrier) {
 	}
 	c.open = arrival
 	if arrival.purpose == frame.Checkpoint {
-		c.asked, c.complaint = false, ""
+		c.asked, c.unanswered = false, 0
 		if len(c.waiting) > 0 {
 			c.load(c.waiting[0])
 			c.waiting = c.waiting[1:]
