@@ -9,8 +9,13 @@ import (
 	"github.com/weirstream/weir/internal/stage"
 )
 
-// checkWireTypes returns an error for each edge of the plan whose records cannot cross processes.
-func checkWireTypes(g *graph.Graph, plan *graph.Plan) error {
+// checkWireTypes returns an error for each edge whose records cannot cross processes. It uses the
+// stages of a cluster, which has every edge of an embedded run, and may have more.
+func checkWireTypes(g *graph.Graph, o Options) error {
+	plan, err := g.PlanScalable(o.Parallelism, nil, o.MaxParallelism)
+	if err != nil {
+		return err
+	}
 	var errs []error
 	for _, s := range plan.Stages {
 		for _, e := range s.Inputs {

@@ -89,7 +89,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover), o.resolveBackend(memory.Limit()))
 	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
 	if err == nil && o.CheckWire {
-		err = checkWireTypes(g, plan)
+		err = checkWireTypes(g, o)
 	}
 	errs = append(errs, err)
 	if err := errors.Join(errs...); err != nil {
