@@ -15,8 +15,8 @@ import (
 // Version is the minor release of Flink that the shim is built for.
 const Version = "2.3"
 
-// masterVertex is a part of the name of a vertex that every Weir job has.
-const masterVertex = "Weir master"
+// masterVertex is a part of the name that the shim gives to the first vertex of every job.
+const masterVertex = "Weir -> master"
 
 // Client calls the REST API of a cluster. It is safe for concurrent use. Its errors and links never
 // contain the credentials of the cluster's URL.
@@ -53,7 +53,7 @@ func Explain(err error) error {
 	}
 	text := refused.Text
 	if _, trace, ok := strings.Cut(text, "<Exception on server side:\n"); ok {
-		text = trace
+		text = strings.TrimSuffix(trace, "End of exception on server side>")
 	}
 	return &rest.RefusedError{Code: refused.Code, Text: RootCause(text)}
 }

@@ -10,7 +10,7 @@ import (
 var traces = map[string]string{
 	"no trace": "no trace",
 	"org.apache.flink.runtime.JobException: Recovery is suppressed\n\tat a.B.c(B.java:1)\n" +
-		"Caused by: org.apache.flink.util.SerializedThrowable: io.weirstream.flink.WeirException: main.go: panic\n\t/src/main.go:7\n\tat a.B.c(B.java:1)\n" +
+		"Caused by: org.apache.flink.util.SerializedThrowable: io.weirstream.flink.WeirFailure: main.go: panic\n\t/src/main.go:7\n\tat a.B.c(B.java:1)\n" +
 		"Caused by: java.io.IOException: Broken pipe\n\t... 3 more\n": "main.go: panic\n\t/src/main.go:7",
 	"a.Outer: x\n\tat a.B.c(B.java:1)\n\tSuppressed: a.Other: y\n\tCaused by: a.Hidden: z\nCaused by: java.io.IOException: reset\n\t... 3 more": "IOException: reset",
 	"java.lang.NullPointerException\n\tat a.B.c(B.java:1)": "NullPointerException",
