@@ -161,6 +161,7 @@ func TestHelp(t *testing.T) {
 	})
 	for args, file := range map[string]string{
 		"help": "help.txt", "help run": "help-run.txt", "run --help": "help-run.txt", "graph -h": "help-graph.txt", "help check": "help-check.txt", "help options": "help-options.txt",
+		"help flink": "help-flink.txt", "help flink submit": "help-flink-submit.txt", "flink stop -h": "help-flink-stop.txt",
 	} {
 		h := newHarness(buildPipe, nil, own)
 		if code := h.run(strings.Fields(args)); code != exitDone {

@@ -31,13 +31,20 @@ func TestReleasedFlags(t *testing.T) {
 		call, key, _ := strings.Cut(line, " -> ")
 		words := strings.Fields(call)
 		for command := range strings.SplitSeq(words[0], ",") {
+			command = strings.ReplaceAll(command, ":", " ")
 			h := newHarness(buildPipe, nil)
-			if code := h.run([]string{command, "--help"}); code != exitDone {
+			if code := h.run(append(strings.Fields(command), "--help")); code != exitDone {
 				t.Fatalf("command %s: %s", command, h.err.String())
 			}
 			if command == "version" { // It has its own flags and runs no job.
 				if code := h.run(words); code != exitDone {
 					t.Errorf("%s: %s", line, h.err.String())
+				}
+				continue
+			}
+			if sub, ok := strings.CutPrefix(command, "flink "); ok && command != flinkSubmit && command != flinkJar {
+				if err := (&controlRequest{command: sub}).parse("job", words[1:], nil); err != nil {
+					t.Errorf("%s: %s: %v", line, command, err)
 				}
 				continue
 			}
