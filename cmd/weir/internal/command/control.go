@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/rest"
 )
 
@@ -119,6 +120,9 @@ func (p *Program) findAmong(ctx context.Context, r *request, operands []string, 
 // directory makes dir absolute for the job's process. A relative path refers to this process's
 // working directory, so it is rejected if the job may run on another machine.
 func (r *request) directory(dir string) (string, error) {
+	if r.job.onFlink {
+		dir = flink.Directory(flink.LocalPath(dir))
+	}
 	if dir == "" || strings.Contains(dir, "://") || filepath.IsAbs(dir) {
 		return dir, nil
 	}
@@ -142,8 +146,10 @@ type outcome struct {
 	ID      string `json:"id"`
 	Trigger string `json:"trigger"`
 	// Status is IN_PROGRESS for a detached operation.
-	Status       string `json:"status"`
-	Path         string `json:"path,omitempty"`
+	Status string `json:"status"`
+	Path   string `json:"path,omitempty"`
+	// FlinkPath is the savepoint of Flink that points to Path, if the job runs on Flink.
+	FlinkPath    string `json:"flink_path,omitempty"`
 	CheckpointID int64  `json:"checkpoint_id,omitempty"`
 	Error        string `json:"error,omitempty"`
 	// Class is the kind of error, such as uncommitted, ending or timeout.
@@ -157,7 +163,7 @@ func (p *Program) runOperation(ctx context.Context, r *request, what string, kin
 	if trigger == "" {
 		var err error
 		if trigger, err = begin(newTrigger()); err != nil {
-			return fmt.Errorf("%s of job %s: %w", what, r.job.Name, err)
+			return fmt.Errorf("%s of job %s: %w", what, r.job.Name, r.job.explain(err))
 		}
 	}
 	o := outcome{Job: r.job.Name, ID: r.job.ID, Trigger: trigger, Status: rest.TriggerInProgress}
@@ -169,11 +175,17 @@ func (p *Program) runOperation(ctx context.Context, r *request, what string, kin
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s of job %s: stopped waiting, but the operation continues; to wait for it again, run: weir %s %s --trigger %s", what, r.job.Name, what, r.job.ID, trigger)
 	case err != nil:
-		return fmt.Errorf("%s of job %s: the result is unknown (weir checkpoints DIR lists the job's snapshots): %w", what, r.job.Name, err)
+		return fmt.Errorf("%s of job %s: the result is unknown (weir checkpoints DIR lists the job's snapshots): %w", what, r.job.Name, r.job.explain(err))
 	}
 	o.Status, o.Path, o.CheckpointID = rest.TriggerCompleted, op.Location, op.CheckpointID
+	if r.job.onFlink && op.Location != "" {
+		o.Path, o.FlinkPath = flink.WeirSavepoint(op.Location), op.Location
+	}
 	if op.FailureCause != nil {
 		o.Error, o.Class = op.FailureCause.StackTrace, op.FailureCause.Class
+		if r.job.onFlink {
+			o.Error, o.Class = flink.RootCause(o.Error), "error"
+		}
 		if r.output == "json" {
 			err = p.writeJSON(o)
 		}
@@ -184,6 +196,14 @@ func (p *Program) runOperation(ctx context.Context, r *request, what string, kin
 		result = fmt.Sprint(o.CheckpointID)
 	}
 	return p.printOutcome(r, o, result)
+}
+
+// explain shortens the Java stack trace in an error of a Flink cluster to its cause.
+func (j runningJob) explain(err error) error {
+	if j.onFlink {
+		return flink.Explain(err)
+	}
+	return err
 }
 
 // printOutcome prints only result, which suits scripts, or the whole outcome as JSON.
@@ -279,7 +299,7 @@ func (p *Program) cancel(ctx context.Context, args []string) error {
 		return err
 	}
 	if err := r.job.client.Cancel(ctx, r.job.ID); err != nil {
-		return fmt.Errorf("cancel job %s: %w", r.job.Name, err)
+		return fmt.Errorf("cancel job %s: %w", r.job.Name, r.job.explain(err))
 	}
 	state := rest.Canceling
 	if !r.detached {

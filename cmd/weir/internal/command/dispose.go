@@ -7,6 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/discovery"
 	"github.com/weirstream/weir/internal/disposal"
+	"github.com/weirstream/weir/internal/flink"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/rest"
 )
 
@@ -54,11 +56,15 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 // checkRunning returns an error if a running job needs the savepoint.
 func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) error {
 	if w.address != "" {
-		if _, err := rest.NewClient(w.address); err != nil {
+		client, err := rest.NewClient(w.address)
+		if err != nil {
 			return usageError{err}
 		}
+		if flink.Serves(ctx, client) {
+			return misuse("%s is a Flink cluster, which does not know the savepoints that Weir's jobs need: replace --address by --checkpoint-dir with the job's checkpoint directory", client.Address())
+		}
 		return disposal.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, path, func(e discovery.Entry, err error) error {
-			return fmt.Errorf("query %s: %w", e.URL, err)
+			return fmt.Errorf("query %s: %w", redact.URL(e.URL), err)
 		})
 	}
 	processes, err := discovery.List(p.RuntimeDirs)

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/redact"
 	"github.com/weirstream/weir/internal/rest"
 )
 
@@ -19,13 +21,15 @@ type runningJob struct {
 	// url is the address of the job's REST API. pid is 0 if the job was found through --address.
 	url string
 	pid int
+	// onFlink is true if url is that of a Flink cluster.
+	onFlink bool
 }
 
 // addressFlag is the --address flag, which selects where to look for jobs.
 type addressFlag struct{ address string }
 
 func (w *addressFlag) declare(f *flags) {
-	f.text(&w.address, "address", "URL", "Address of the job's REST API, HOST:PORT. Default: find the current user's jobs on this machine.")
+	f.text(&w.address, "address", "URL", "Address of the job's REST API or of its Flink cluster, HOST:PORT. Default: find the current user's jobs on this machine.")
 }
 
 // jobs returns the jobs that respond. A job that is registered but does not respond is usually
@@ -58,13 +62,35 @@ func jobsAt(ctx context.Context, e discovery.Entry) ([]runningJob, error) {
 	if err != nil {
 		return nil, usageError{err}
 	}
+	e.URL = redact.URL(e.URL)
 	doc, err := client.Jobs(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("query %s: %w", e.URL, err)
 	}
+	if e.PID == 0 && flink.Serves(ctx, client) {
+		return jobsOnFlink(ctx, flink.Client{Client: client})
+	}
 	var found []runningJob
 	for _, j := range doc.Jobs {
 		found = append(found, runningJob{JobSummary: j, client: client, url: e.URL, pid: e.PID})
+	}
+	return found, nil
+}
+
+// jobsOnFlink returns the Weir jobs of a cluster that have not ended.
+func jobsOnFlink(ctx context.Context, cluster flink.Client) ([]runningJob, error) {
+	jobs, err := cluster.ActiveJobs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("query %s: %w", cluster.Address(), err)
+	}
+	var found []runningJob
+	for _, j := range jobs {
+		switch foreign, err := cluster.IsForeign(ctx, j.ID); {
+		case err != nil:
+			return nil, fmt.Errorf("query job %s at %s: %w", j.Name, cluster.Address(), err)
+		case !foreign:
+			found = append(found, runningJob{JobSummary: j, client: cluster.Client, url: cluster.Address(), onFlink: true})
+		}
 	}
 	return found, nil
 }
@@ -82,7 +108,7 @@ func (p *Program) findJob(ctx context.Context, w addressFlag, name string, activ
 	}
 	at := "on this machine for the current user"
 	if w.address != "" {
-		at = "at " + w.address
+		at = "at " + redact.URL(w.address)
 	}
 	switch {
 	case len(found) == 1:
@@ -166,6 +192,9 @@ func (p *Program) list(ctx context.Context, args []string) error {
 			continue
 		}
 		l.Checkpoints, l.LastCheckpoint, l.LastSavepoint = c.Counts, c.Latest.Completed, c.Latest.Savepoint
+		if j.onFlink && l.LastSavepoint != nil {
+			l.LastSavepoint.Path = flink.WeirSavepoint(l.LastSavepoint.Path)
+		}
 		jobs = append(jobs, l)
 	}
 	if f.output == "json" {
