@@ -46,11 +46,25 @@ func (m *masterAttempt) prepareSavepoint(c *carrier) (coord.Request, error) {
 	if err != nil {
 		return r, err
 	}
-	w := &witness{ID: c.id, Location: parent, Name: name + ".witness", Content: []byte(rand.Text())}
-	if err := m.showWitness(w); err != nil {
+	if err = m.checkUnused(parent, name); err == nil {
+		err = m.showWitness(&witness{ID: c.id, Location: parent, Name: name + ".witness", Content: []byte(rand.Text())})
+	}
+	if err != nil {
 		return r, fmt.Errorf("savepoint to %s: %w", c.path, err)
 	}
 	return r, m.carriers.requesting(c, parent, name)
+}
+
+// checkUnused refuses a directory that holds files. The coordinator would answer a used directory by
+// trying the next ID, without end, because the ID does not change the path.
+func (m *masterAttempt) checkUnused(parent, name string) error {
+	blobs, err := m.opener.Open(m.ctx, parent)
+	if err != nil {
+		return err
+	}
+	return blobs.List(m.ctx, name+"/", func(string, int64) error {
+		return errors.New("the directory is not empty: ask for the savepoint again, which chooses a new directory")
+	})
 }
 
 // showWitness writes a witness, waits until every subtask has read it, and deletes it.
