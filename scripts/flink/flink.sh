@@ -73,6 +73,8 @@ jobmanager.rpc.address: $address
 jobmanager.bind-host: $address
 jobmanager.rpc.port: $((port + 2))
 jobmanager.memory.heap.size: 384m
+pekko.startup-timeout: 120 s
+pekko.ask.timeout: 60 s
 heartbeat.interval: 500 ms
 heartbeat.timeout: 15 s
 cluster.registration.max-timeout: 500 ms
