@@ -228,6 +228,7 @@ func TestFlinkControl(t *testing.T) {
 		return response{body: `{"status":{"id":"COMPLETED"},"operation":` + operation + `}`}
 	}
 	routes := map[string]response{
+		"GET /jobs/J/config": {body: `{"execution-config":{"user-config":{"weir.savepoint-dir":"file:///default"}}}`},
 		"GET /jobs/overview": sameName, "PATCH /jobs/J": {body: `{}`}, "GET /jobs/J/status": {body: `{"status":"FINISHED"}`},
 		"POST /jobs/J/stop": {body: `{"request-id":"T"}`}, "GET /jobs/J/savepoints/T": done(`{"location":"file:/data/savepoint-1"}`),
 		"POST /jobs/J/savepoints": {body: `{"request-id":"F"}`}, "GET /jobs/J/savepoints/F": done(`{"failure-cause":{"stack-trace":"` + weirTrace + `"}}`),
@@ -240,6 +241,9 @@ func TestFlinkControl(t *testing.T) {
 	}
 	h, code = c.run(t, newHarness(nil, nil), "savepoint", c.url)
 	wantOutput(t, h, code, exitFailed, `flink savepoint failed: operator "count": boom`)
+	if body, _ := c.body("POST /jobs/J/savepoints"); !strings.Contains(body, "file:///default") {
+		t.Errorf("sent %s, without the job's default directory", body)
+	}
 	h, code = c.run(t, newHarness(nil, nil), "cancel", c.url, "--output", "json")
 	wantOutput(t, h, code, exitDone, `{"job":"test-job","job_id":"J","state":"FINISHED"}`)
 	h, code = c.run(t, newHarness(nil, nil), "cancel", c.url, "/data")

@@ -148,16 +148,19 @@ func (r *controlRequest) savepoint(ctx context.Context, id string) (string, erro
 	if r.native {
 		format = rest.Native
 	}
+	dir, err := r.client.SavepointDir(ctx, id, r.dir)
+	if err != nil {
+		return "", err
+	}
 	var trigger string
-	var err error
-	if dir := flink.Directory(r.dir); r.command == "stop" {
+	if r.command == "stop" {
 		trigger, err = r.client.Stop(ctx, id, rest.StopRequest{TargetDirectory: dir, Drain: r.drain, FormatType: format})
 	} else {
 		trigger, err = r.client.Savepoint(ctx, id, rest.SavepointRequest{TargetDirectory: dir, FormatType: format})
 	}
 	var refused *rest.RefusedError
-	if err = flink.Explain(err); r.dir == "" && errors.As(err, &refused) && strings.Contains(refused.Text, "savepoint-dir") {
-		return "", fmt.Errorf("the cluster has no default directory for savepoints: add DIR after the URL (%w)", err)
+	if err = flink.Explain(err); dir == "" && errors.As(err, &refused) && strings.Contains(refused.Text, "savepoint-dir") {
+		return "", errors.New("neither the job nor the cluster has a default directory for savepoints: add DIR after the URL")
 	} else if err != nil {
 		return "", err
 	}

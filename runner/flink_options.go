@@ -206,9 +206,8 @@ func (j *job) flinkSettings() (map[string]string, error) {
 	}
 	dir, err := clusterPath(j.text(config.SavepointDir))
 	if dir != "" {
-		// Flink would take the parameters of a URL for a part of the path.
-		dir, _, _ = strings.Cut(dir, "?")
-		s[config.SavepointDir] = flink.Directory(dir)
+		key, value := flink.SavepointDirSetting(dir)
+		s[key] = value
 	}
 	return s, err
 }

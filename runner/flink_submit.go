@@ -75,8 +75,8 @@ type follower struct {
 	id    string
 
 	began time.Time
-	// changed is the last sample whose counts differed from those before it. Flink samples metrics
-	// less often than they are polled, so the rates in and out span the last change.
+	// changed is the sample at which the rates in and out were last computed. Flink samples metrics
+	// less often than they are polled, so the rates span at least plainEvery and end with a change.
 	changed sample
 	in, out float64
 	// printed is the last progress line of the text output, and printedAt its time.
@@ -146,10 +146,10 @@ func (f *follower) event(e flink.Event) {
 
 func (f *follower) progress(s flink.Status) {
 	now := sampleOf(s)
-	if now.in != f.changed.in || now.out != f.changed.out {
+	if age := now.at.Sub(f.changed.at); age >= plainEvery && (now.in != f.changed.in || now.out != f.changed.out) {
 		f.in, f.out = rates(f.changed, now)
 		f.changed = now
-	} else if now.at.Sub(f.changed.at) > staleRates {
+	} else if age > staleRates {
 		f.in, f.out = 0, 0
 	}
 	f.write(f.line("progress", s))

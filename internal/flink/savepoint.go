@@ -1,6 +1,8 @@
 package flink
 
 import (
+	"context"
+	"encoding/json"
 	"regexp"
 	"strings"
 )
@@ -14,6 +16,33 @@ func WeirSavepoint(location string) string {
 		path += "?" + query
 	}
 	return path
+}
+
+// savepointDirParameter is the job parameter that holds the job's default directory for savepoints.
+// Flink's REST API knows only the cluster's default, so a client must send the job's.
+const savepointDirParameter = "weir.savepoint-dir"
+
+// SavepointDirSetting returns the option of Flink that records the job's default directory for
+// savepoints.
+func SavepointDirSetting(dir string) (key, value string) {
+	dir, _, _ = strings.Cut(dir, "?")                                                 // Flink would take the parameters for a part of the path.
+	data, _ := json.Marshal(map[string]string{savepointDirParameter: Directory(dir)}) // Strings always encode.
+	return "pipeline.global-job-parameters", string(data)
+}
+
+// SavepointDir returns dir as Flink needs it. If dir is "", it returns the job's default directory
+// for savepoints, or "" if the job has none.
+func (c Client) SavepointDir(ctx context.Context, id, dir string) (string, error) {
+	if dir != "" {
+		return Directory(dir), nil
+	}
+	var doc struct {
+		Execution struct {
+			Parameters map[string]string `json:"user-config"`
+		} `json:"execution-config"`
+	}
+	err := c.get(ctx, jobPath(id)+"/config", &doc)
+	return doc.Execution.Parameters[savepointDirParameter], err
 }
 
 // savepointName matches the name that Flink gives to the directory of a savepoint.

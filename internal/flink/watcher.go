@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -86,8 +87,8 @@ type Watcher struct {
 	// that event and the next start.
 	restartDue, restartTold bool
 	// reported holds the ids and trigger times of the ended checkpoints in Flink's history.
-	reported          map[[2]int64]bool
-	completed, failed runningTotal
+	reported  map[[2]int64]bool
+	completed runningTotal
 	// unreachable, unknown and waiting count consecutive polls.
 	unreachable, unknown, waiting int
 	warnedOfMetrics               bool
@@ -132,13 +133,13 @@ func (w *Watcher) Poll(ctx context.Context) ([]Event, error) {
 		w.warn("the cluster reports on the job again")
 		w.unreachable, w.unknown = 0, 0
 	}
-	if w.status.Starts > 0 {
-		w.noteCheckpoints(checkpoints)
+	if failures := exceptions.History.Entries; w.status.Starts > 0 && len(failures) > 0 {
+		w.noteCheckpoints(checkpoints, failures[0].Timestamp)
 	}
 	w.noteFailures(exceptions.History.Entries)
 	w.noteDeployment(job, checkpoints.Latest.Restored)
 	if w.status.Starts > 0 || ended(job.State) {
-		w.noteCheckpoints(checkpoints)
+		w.noteCheckpoints(checkpoints, math.MaxInt64)
 	}
 	w.noteWaiting(ctx, job)
 	if ended(job.State) {
@@ -231,21 +232,20 @@ func (w *Watcher) noteDeployment(job jobDetails, restored *rest.Restored) {
 	w.emit(e)
 }
 
-// noteCheckpoints reports the checkpoints that have ended. Flink's history is short, so the totals
-// may grow by more than the number of events.
-func (w *Watcher) noteCheckpoints(doc rest.Checkpoints) {
+// noteCheckpoints reports the ended checkpoints that were triggered before the cluster's time until.
+// Flink's history is short, so the total may grow by more than the number of events.
+func (w *Watcher) noteCheckpoints(doc rest.Checkpoints, until int64) {
 	if len(doc.History) == 0 {
 		return
 	}
 	w.status.Checkpoints += w.completed.advance(doc.Counts.Completed)
-	w.status.FailedCheckpoints += w.failed.advance(doc.Counts.Failed)
 	before := w.reported
 	w.reported = map[[2]int64]bool{}
 	for _, c := range slices.SortedFunc(slices.Values(doc.History), func(a, b rest.Checkpoint) int { return cmp.Compare(a.ID, b.ID) }) {
-		if c.Status == rest.CheckpointInProgress {
+		key := [2]int64{c.ID, c.Triggered}
+		if c.Status == rest.CheckpointInProgress || c.Triggered >= until && !before[key] {
 			continue
 		}
-		key := [2]int64{c.ID, c.Triggered}
 		w.reported[key] = true
 		switch {
 		case before[key]:
@@ -253,6 +253,8 @@ func (w *Watcher) noteCheckpoints(doc rest.Checkpoints) {
 			w.status.LastCheckpoint, w.status.LastDuration = c.ID, time.Duration(c.Duration)*time.Millisecond
 			w.emit(Event{Kind: Checkpoint, Checkpoint: c.ID, Duration: w.status.LastDuration})
 		default:
+			// Flink's own count includes requests that it refused while the tasks were starting.
+			w.status.FailedCheckpoints++
 			w.emit(Event{Kind: CheckpointFailed, Checkpoint: c.ID, Text: c.FailureDescription})
 		}
 	}

@@ -119,9 +119,9 @@ func (p *Program) findAmong(ctx context.Context, r *request, operands []string, 
 
 // directory makes dir absolute for the job's process. A relative path refers to this process's
 // working directory, so it is rejected if the job may run on another machine.
-func (r *request) directory(dir string) (string, error) {
-	if r.job.onFlink {
-		dir = flink.Directory(flink.LocalPath(dir))
+func (r *request) directory(ctx context.Context, dir string) (string, error) {
+	if local := flink.LocalPath(dir); r.job.onFlink && (local == "" || strings.HasPrefix(local, "/")) {
+		return flink.Client{Client: r.job.client}.SavepointDir(ctx, r.job.ID, local)
 	}
 	if dir == "" || strings.Contains(dir, "://") || filepath.IsAbs(dir) {
 		return dir, nil
@@ -235,7 +235,7 @@ func (p *Program) savepoint(ctx context.Context, args []string) error {
 	if err := p.findAmong(ctx, r, operands, 2); err != nil {
 		return err
 	}
-	dir, err := r.directory(strings.Join(operands[1:], ""))
+	dir, err := r.directory(ctx, strings.Join(operands[1:], ""))
 	if err != nil {
 		return err
 	}
@@ -259,7 +259,7 @@ func (p *Program) stop(ctx context.Context, args []string) error {
 	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
 		return err
 	}
-	dir, err := r.directory(dir)
+	dir, err := r.directory(ctx, dir)
 	if err != nil {
 		return err
 	}
