@@ -1,5 +1,6 @@
 package io.weirstream.flink;
 
+import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.net.URI;
 import java.util.concurrent.CompletableFuture;
@@ -9,7 +10,9 @@ import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.PendingCheckpoint;
 import org.apache.flink.runtime.checkpoint.SavepointType;
 import org.apache.flink.runtime.operators.coordination.OperatorCoordinator;
+import org.apache.flink.runtime.state.CheckpointStorageLocation;
 import org.apache.flink.runtime.state.filesystem.FsCheckpointStorageLocation;
+import org.apache.flink.runtime.state.memory.PersistentMetadataCheckpointStorageLocation;
 
 /** What the relay needs from the internals of Flink's checkpoint coordinator. */
 record FlinkCheckpoints(OperatorCoordinator.Context context) {
@@ -45,14 +48,25 @@ record FlinkCheckpoints(OperatorCoordinator.Context context) {
                 instanceof SavepointType type)) {
             return new Request(Purpose.CHECKPOINT, false, "");
         }
-        if (!(pending.getCheckpointStorageLocation() instanceof FsCheckpointStorageLocation location)) {
-            throw new WeirFailure("the savepoint is not written to a file system: name a directory");
-        }
         Purpose stop = type.shouldDrain() ? Purpose.DRAIN : Purpose.STOP;
         return new Request(
                 type.isSynchronous() ? stop : Purpose.SAVEPOINT,
                 type.getFormatType() == SavepointFormatType.NATIVE,
-                beside(location.getCheckpointDirectory()));
+                beside(directory(pending.getCheckpointStorageLocation())));
+    }
+
+    /** Returns the directory of a savepoint. Its class depends on the cluster's checkpoint storage. */
+    private static Path directory(CheckpointStorageLocation location)
+            throws ReflectiveOperationException, WeirFailure {
+        if (location instanceof FsCheckpointStorageLocation files) {
+            return files.getCheckpointDirectory();
+        }
+        if (!(location instanceof PersistentMetadataCheckpointStorageLocation)) {
+            throw new WeirFailure("the savepoint is not written to a file system: name a directory");
+        }
+        Field directory = PersistentMetadataCheckpointStorageLocation.class.getDeclaredField("checkpointDirectory");
+        directory.setAccessible(true);
+        return (Path) directory.get(location);
     }
 
     /**
