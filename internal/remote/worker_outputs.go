@@ -114,10 +114,11 @@ func (c *channel) Push(e stage.Element) {
 	}
 	body, err := c.encode(e)
 	if err == nil && len(body) > frame.MaxBody {
-		err = fmt.Errorf("a batch has %d bytes, and the limit is %d: make the records smaller", len(body), frame.MaxBody)
+		err = fmt.Errorf("edge %s -> %s: a batch has %d bytes, and the limit is %d: make the records smaller",
+			c.edge.Producer.ID, c.edge.Consumer.ID, len(body), frame.MaxBody)
 	}
 	if err != nil {
-		c.subtask.fail(fmt.Errorf("edge %s -> %s: %w", c.edge.Producer.ID, c.edge.Consumer.ID, err))
+		c.subtask.fail(err) // The errors of the codec name the edge.
 		return
 	}
 	if cap(body) <= overdraft {
