@@ -50,11 +50,16 @@ func (c *campaign) runFlags(parallelism int) []string {
 	return flags
 }
 
-// submit runs the campaign's job on a cluster.
+// submit runs the campaign's job on a cluster. By default the jar holds no binary, which saves
+// unpacking the binary at each restart.
 func (c *campaign) submit(f *flinkCluster, parallelism int, flags ...string) *flinkJob {
 	c.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		c.Fatal(err)
+	}
 	c.output.observe()
-	return f.submit(c.T, os.Args[0], c.checkpointDir, append(c.runFlags(parallelism), flags...)...)
+	return f.submit(c.T, self, c.checkpointDir, slices.Concat(c.runFlags(parallelism), []string{"--installed-binary", self}, flags)...)
 }
 
 // submit starts the submit command of a program, which follows the job until the test ends.

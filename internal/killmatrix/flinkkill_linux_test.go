@@ -42,7 +42,6 @@ func (c *campaign) killOnFlink(j *flinkJob) {
 	c.output.observe()
 	role := []string{workerRole, workerRole, masterRole, "TaskManager"}[c.random.IntN(4)]
 	if role == "TaskManager" {
-		j.cluster.awaitTaskManagers()
 		workers := j.awaitChildren(workerRole)
 		process := workers[c.random.IntN(len(workers))].parent
 		c.Logf("killing %s after checkpoint %d", process, j.newest().ID)

@@ -148,7 +148,6 @@ func TestFlinkMoves(t *testing.T) {
 			c.killOnFlink(j)
 			j.awaitCheckpoints(3)
 			location = j.stop(false)
-			f.awaitTaskManagers()
 
 			c.checkpointDir = t.TempDir()
 			c.feeder.rest(t)

@@ -42,7 +42,7 @@ func TestFlinkPartitions(t *testing.T) {
 	}
 	c.checkpointDir = filepath.Join(*s3Dir, "data", bucket, "weir")
 	// Each TaskManager has four slots. The job must fit on one of them.
-	j := c.submit(f, 4, "--checkpoint-dir", "s3://"+bucket+"/weir?endpoint=http://"+s3Address, "-Dexecution.checkpointing.timeout=10s")
+	j := c.submit(f, 4, "--installed-binary=", "--checkpoint-dir", "s3://"+bucket+"/weir?endpoint=http://"+s3Address, "-Dexecution.checkpointing.timeout=10s")
 
 	// No checkpoint can complete while the TaskManagers cannot reach each other.
 	attempt := j.awaitCheckpoints(3).Attempt

@@ -157,7 +157,7 @@ CONF
       main=(org.apache.flink.runtime.taskexecutor.TaskManagerRunner --configDir "$own")
       ;;
   esac
-  [ -n "${FLINK_BENCHMARK:-}" ] || jvm+=(-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData)
+  [ -n "${FLINK_BENCHMARK:-}" ] || jvm+=(-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote)
   # shellcheck disable=SC2207 # a list of words
   local command=(java "${jvm[@]}" $(opens) "-Djava.io.tmpdir=$own/tmp" "-Dlog.file=$own/log"
     "-Dlog4j.configurationFile=file:$own/log4j-console.properties" -cp "$home/lib/*" "${main[@]}")
