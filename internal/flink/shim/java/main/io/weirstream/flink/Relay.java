@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import org.apache.flink.runtime.operators.coordination.OperatorCoordinator.Context;
 import org.apache.flink.runtime.operators.coordination.OperatorCoordinator.SubtaskGateway;
 import org.apache.flink.util.ExceptionUtils;
@@ -35,6 +37,8 @@ final class Relay implements MasterProcess.Listener {
 
     // These fields describe the current attempt.
     private final Map<Address, SubtaskGateway> gateways = new HashMap<>();
+    /** The futures of the events that no subtask has confirmed. */
+    private final Set<CompletableFuture<?>> deliveries = ConcurrentHashMap.newKeySet();
     /** The master is null until all subtasks run, and after it has finished. */
     private MasterProcess master;
     /** The newest carrier, or null. Flink begins one at a time. */
@@ -85,6 +89,9 @@ final class Relay implements MasterProcess.Listener {
     synchronized void endAttempt() {
         closeMaster();
         gateways.clear();
+        // The next checkpoint waits for all earlier events. Flink holds back the events that follow a
+        // checkpoint, and never resolves them if it restarts the subtask during that checkpoint.
+        deliveries.forEach(delivery -> delivery.complete(null));
         stop = 0;
     }
 
@@ -143,7 +150,7 @@ final class Relay implements MasterProcess.Listener {
         }
         Frame.Fields f = frame.fields();
         switch (frame.type()) {
-            case Frame.CONTROL -> gateways.get(new Address(f.number(), f.number())).sendEvent(frame);
+            case Frame.CONTROL -> send(new Address(f.number(), f.number()), frame);
             case Frame.RELEASE, Frame.METRICS -> toMasterVertex(frame);
             case Frame.RECORDED -> recorded = f.number();
             case Frame.WANT -> trigger(from);
@@ -164,7 +171,13 @@ final class Relay implements MasterProcess.Listener {
     }
 
     private void toMasterVertex(Frame frame) {
-        gateways.get(new Address(MASTER, 0)).sendEvent(frame);
+        send(new Address(MASTER, 0), frame);
+    }
+
+    private void send(Address to, Frame frame) {
+        CompletableFuture<?> delivery = gateways.get(to).sendEvent(frame);
+        deliveries.add(delivery);
+        delivery.whenComplete((result, failure) -> deliveries.remove(delivery));
     }
 
     private void trigger(MasterProcess asking) {
