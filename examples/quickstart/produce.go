@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -40,8 +41,8 @@ func (p *producer) produce(ctx context.Context, cs []packedClick) error {
 			}
 		})
 	}
-	if err := p.client.Flush(ctx); err != nil {
-		return fmt.Errorf("producing: %w", err)
+	if err := p.client.Flush(ctx); err != nil || ctx.Err() != nil {
+		return fmt.Errorf("producing: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	if first != nil {
 		return fmt.Errorf("producing: %w", first)
