@@ -19,7 +19,7 @@ var seeds = flag.Int("seeds", 1, "number of seeds for each state backend in Test
 
 // injectedFailure matches the failures that the faults cause. Any other failure is a defect, which a
 // restart would hide.
-var injectedFailure = regexp.MustCompile(`^the connection to |lost or reordered a control message|fenced`)
+var injectedFailure = regexp.MustCompile(`^the connection to |fenced`)
 
 // saboteur injects random faults, and releases a part of the input with each carrier.
 type saboteur struct {
@@ -70,33 +70,31 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 				c.Interval, c.MaxConcurrent, c.TolerableFailures = 2*time.Millisecond, 1+s.random.IntN(3), checkpoint.Unlimited
 				c.Incremental = backend == "incremental"
 				f.job.LSM, f.job.LSMDir, f.job.LSMMemory = backend == "lsm", t.TempDir(), 1000
-				e := f.start()
-				e.requestSavepoints()
-				e.finish()
+				f.runWithRequests(frame.Checkpoint, frame.Savepoint, frame.Savepoint, frame.Stop)
+				f.host.JobID = "second"
+				f.runWithRequests(frame.Checkpoint, frame.Savepoint)
 				f.wantCountsAndSums(in.end)
 				f.wantIntactCheckpoints(in)
-				for _, failure := range e.Failures() {
-					if !injectedFailure.MatchString(failure.Message) {
-						t.Errorf("attempt %d: %s", failure.Attempt, failure.Message)
-					}
-				}
 			})
 		}
 	}
 }
 
-// requestSavepoints asks for savepoints and checkpoints until the job ends. Any of them may fail.
-func (e *execution) requestSavepoints() {
-	for n := 0; ; n++ {
-		select {
-		case <-e.ended:
-			return
-		case <-time.After(40 * time.Millisecond):
+// runWithRequests runs the job until it ends, and makes the requests in turn. Any request may fail.
+func (f *fixture) runWithRequests(purposes ...frame.Purpose) {
+	e := f.start()
+	for n := 0; e.runsAfter(20 * time.Millisecond); n++ {
+		name := fmt.Sprint(f.host.JobID, n)
+		if purpose := purposes[n%len(purposes)]; purpose == frame.Checkpoint {
+			_ = e.Request(purpose, "")
+		} else if e.Request(purpose, "save://bucket/"+name) == nil {
+			f.wantIntact(storage.Sub(f.savepoints.blobs, "bucket"), name)
 		}
-		if n%2 == 0 {
-			_ = e.Request(frame.Checkpoint, "")
-		} else if name := fmt.Sprint(n); e.Request(frame.Savepoint, "save://bucket/"+name) == nil {
-			e.wantIntact(storage.Sub(e.savepoints.blobs, "bucket"), name)
+	}
+	e.finish()
+	for _, failure := range e.Failures() {
+		if !injectedFailure.MatchString(failure.Message) {
+			f.Errorf("attempt %d: %s", failure.Attempt, failure.Message)
 		}
 	}
 }

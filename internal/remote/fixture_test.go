@@ -171,11 +171,19 @@ func (e *execution) finish() {
 func (e *execution) await(what string, condition func() bool) {
 	e.Helper()
 	for !condition() {
-		select {
-		case <-e.ended:
+		if !e.runsAfter(2 * time.Millisecond) {
 			e.Fatalf("the job has ended before %s: %v", what, e.err)
-		case <-time.After(2 * time.Millisecond):
 		}
+	}
+}
+
+// runsAfter reports whether the job still runs after a pause.
+func (e *execution) runsAfter(pause time.Duration) bool {
+	select {
+	case <-e.ended:
+		return false
+	case <-time.After(pause):
+		return true
 	}
 }
 
