@@ -11,12 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/pane"
 	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/windowing"
 	"github.com/weirstream/weir/window"
 )
 
 // aggregateOp is the operator of Aggregate for tumbling and sliding event-time windows with the
 // default trigger. It keeps the slices of a key's windows in the key's entry, and one timer per key:
-// for the next window to fire or slice to expire.
+// for the next window to fire or slice to expire. See windowing.Marks for the exception.
 type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	operator.Keyed[K]
 	operator.Outputs[Out]
@@ -34,15 +35,17 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 
 	// If located is true, slice is the start of the previous record's slice, and expiry is
 	// the watermark from which a record of that slice is too late for all its windows.
-	// lastDue is the time at which the last of those windows fires.
-	slice, expiry, lastDue int64
-	located                bool
+	// firstDue is the time at which the first of those windows fires. Only marks need it.
+	slice, expiry, firstDue int64
+	located                 bool
 	// onTime is empty, or a slice whose records are not too late and make no window fire again at
 	// the watermark of the current batch.
 	onTime window.Span
-	// onTimeDue is the value of lastDue for onTime.
+	// onTimeDue is the value of firstDue for onTime.
 	onTimeDue int64
-	restored  bool
+	// marks is nil unless the operator is restored. A snapshot does not tell whether its slices have
+	// seen a higher watermark than the restored one.
+	marks *windowing.Marks
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) Input() any { return o }
@@ -54,7 +57,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
-	o.restored = c.Restore != nil
+	if c.Restore != nil {
+		o.marks = &windowing.Marks{Timers: &o.Keyed, Cursor: &o.Cursor}
+	}
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if s, ok := o.Sides[o.spec.lateTag]; ok {
 		o.late = s.(*stage.Emitter[In])
@@ -81,8 +86,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 				if err := o.spec.agg.Add((*Acc)(acc), vals[i]); err != nil {
 					return o.FailKey(err)
 				}
-				if o.reopens(o.onTime.Start) {
-					o.fireBy(o.onTimeDue)
+				// The first record of a slice that is not from a snapshot has scheduled all its windows.
+				if o.marks != nil && o.panes.MaybeLoaded(o.onTime.Start) && !o.marks.Needless(o.onTimeDue) {
+					o.mark(o.onTime.Start)
 				}
 				continue
 			}
@@ -109,37 +115,46 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 		o.tooLate(key, v, ts)
 		return nil
 	}
+	marked := o.marks != nil && !o.marks.Needless(o.firstDue) && o.mark(start)
 	had := o.panes.Len()
 	if err := o.spec.agg.Add(o.panes.At(start), v); err != nil {
 		return o.FailKey(err)
 	}
 	o.panes.Keep()
-	if o.panes.Len() != had {
+	if o.panes.Len() != had && !marked {
 		o.schedule(start)
-	} else if o.reopens(start) && o.lastDue > o.Watermark {
-		o.fireBy(o.lastDue)
 	}
 	if o.lateness > 0 && o.Watermark >= start {
 		return o.refire(key, ts)
 	}
-	o.onTime, o.onTimeDue = slice, o.lastDue
+	o.onTime, o.onTimeDue = slice, o.firstDue
 	return nil
 }
 
-// reopens reports whether a slice of the current key may have fired all its windows at a higher
-// watermark than the present one, which a restore has lowered. Each record then makes sure that the
-// last window of the slice fires. Earlier windows are left alone, because they may have lost their
-// other slices.
-//
-// This applies to every restored slice, because a snapshot tells neither the lateness that has
-// retained its slices nor the highest watermark that they have seen.
-func (o *aggregateOp[K, In, Acc, Mid, Out]) reopens(start int64) bool {
-	return o.restored && o.panes.MaybeLoaded(start)
+// mark marks the windows of a slice that are ahead of the watermark, if the current key needs marks,
+// and reports whether it does. A new slice must not be stored yet.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) mark(start int64) bool {
+	completed, due := min(o.Watermark, math.MaxInt64-1)+1, int64(math.MaxInt64)
+	if end, ok := o.panes.NextEnd(completed); ok {
+		due = end - 1
+	}
+	if !o.marks.Use(due) {
+		return false
+	}
+	if first, ok := o.windows.EndAfter(start, completed); ok {
+		last, _ := o.windows.LastEnd(start)
+		o.marks.Add(first-1, last-1, o.windows.Slide())
+	}
+	return true
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
 	end, _ := o.windows.LastEnd(start)
-	o.slice, o.lastDue, o.located = start, end-1, true
+	o.slice, o.located = start, true
+	if o.marks != nil {
+		first, _ := o.windows.FirstEnd(start)
+		o.firstDue = first - 1
+	}
 	o.expiry = window.Span{End: end}.Expiry(o.lateness)
 }
 
@@ -172,13 +187,10 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {
 // schedule sets the key's timer for a new slice. If the key has an earlier timer, that timer
 // schedules the slice when it fires.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) schedule(start int64) {
-	if at, ok := o.due(start); ok {
-		o.fireBy(at)
+	at, ok := o.due(start)
+	if !ok {
+		return
 	}
-}
-
-// fireBy makes sure that the key has a timer at or before at.
-func (o *aggregateOp[K, In, Acc, Mid, Out]) fireBy(at int64) {
 	if next, set := o.NextTimer(entry.EventTime); !set || at < next {
 		o.SetTimer(entry.EventTime, at)
 	}
@@ -254,6 +266,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(key K, _ entry.Domain, at in
 		}
 	}
 	o.panes.Expire(at)
+	if o.marks != nil && o.marks.Fired() {
+		return nil
+	}
 	next, ok := o.panes.NextEnd(at + 1)
 	next--
 	if o.lateness > 0 {

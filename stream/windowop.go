@@ -88,7 +88,7 @@ func (o *windowOp[K]) SecondInput() any { return o.host.inputs[1] }
 
 func (o *windowOp[K]) Open(c *stage.Context) error {
 	h := o.host
-	h.engine.Bind(o, h.contents, &o.Watermark)
+	h.engine.Bind(o, h.contents, &o.Watermark, c.Restore != nil)
 	h.engine.Batch, h.unfired = c.Batch, health.DropsOf(c.Context, health.Skipped)
 	h.main.CountInto(&c.Metrics.RecordsOut)
 	for _, in := range h.inputs {

@@ -10,6 +10,10 @@ func (k *Keyed[K]) NextTimer(domain entry.Domain) (at int64, ok bool) {
 	return k.store.NextTimer(domain)
 }
 
+// LaterTimers returns the current key's timers in a domain after the earliest one, in ascending order.
+// The result is for reading only, and valid until the key's state or timers change.
+func (k *Keyed[K]) LaterTimers(domain entry.Domain) []int64 { return k.store.LaterTimers(domain) }
+
 // Advance implements stage.Operator.
 func (k *Keyed[K]) Advance(wm int64, budget int) (more bool, err error) {
 	k.Announce(wm)

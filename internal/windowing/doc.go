@@ -15,7 +15,8 @@
 //
 //   - The rows of a key have ascending ends and starts that never decrease.
 //   - A key has at most one timer per time domain. It is at or before the next time at which the key
-//     has work, so a record that postpones that work does not touch the timer.
+//     has work, so a record that postpones that work does not touch the timer. The exception is a key
+//     with Marks, after a restore that has lowered the watermark.
 //   - Before Engine.Add or Engine.Shortcut, the operator has fired the key's event timers up to the
 //     watermark.
 //

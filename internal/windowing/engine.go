@@ -34,8 +34,7 @@ type Input interface {
 
 // Host is the operator that runs an Engine.
 type Host interface {
-	// NextTimer returns the earliest timer of the current key.
-	NextTimer(domain entry.Domain) (at int64, ok bool)
+	TimerReader
 	// CountUnfired reports that a window is removed, or the input has ended, with n records that are
 	// in none of the window's results.
 	CountUnfired(w window.Span, n int64)
@@ -84,6 +83,8 @@ type Engine struct {
 	contents  Contents
 	host      Host
 	watermark *int64
+	// marks is nil unless the operator is restored and has event-time windows with the default trigger.
+	marks *Marks
 }
 
 // New returns an engine for a valid configuration. It declares its states, except for the field of
@@ -135,9 +136,13 @@ func (e *Engine) Field() *entry.Field { return e.Table.field }
 // Domains returns the time domains of the timers.
 func (e *Engine) Domains() []entry.Domain { return e.domains }
 
-// Bind connects the engine to its operator. watermark points to the operator's event time.
-func (e *Engine) Bind(host Host, contents Contents, watermark *int64) {
+// Bind connects the engine to its operator. watermark points to the operator's event time. restored
+// is true if the operator starts from a snapshot.
+func (e *Engine) Bind(host Host, contents Contents, watermark *int64, restored bool) {
 	e.host, e.contents, e.watermark = host, contents, watermark
+	if restored && e.spec.EventTime() && e.config.Trigger == nil {
+		e.marks = &Marks{Timers: host, Cursor: e.Table.cur}
+	}
 }
 
 // HasShortcut reports whether Shortcut may be called.
@@ -181,13 +186,14 @@ func (e *Engine) Add(in Input, ts, gap int64) (Outcome, error) {
 
 // OnTimer handles a timer of the current key and sets the next one.
 func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
+	mark := e.marks != nil && e.marks.Fired()
 	if e.Table.len() == 0 {
 		return nil
 	}
 	e.Table.head(e.Table.cur.P).open = false
 	for {
 		next, err := e.strategy.fire(domain, at)
-		if err != nil || next == window.NoTimer {
+		if err != nil || mark || next == window.NoTimer {
 			return err
 		}
 		// In batch mode the store ignores the processing-time timers that a timer sets.

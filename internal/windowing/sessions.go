@@ -14,9 +14,16 @@ func (s sessions) add(in Input, t, _, gap int64) (Outcome, error) {
 		return InNoWindow, err
 	}
 	own, now := window.Span{Start: t, End: t + gap}, s.clock()
+	marked, err := s.usesMarks(now)
+	if err != nil {
+		return Added, err
+	}
 	row, after := s.touching(own)
 	if row == after && s.expiry(own.End) <= now {
 		return Late, nil
+	}
+	for i := row; marked && i < after; i++ {
+		s.marks.remove(s.due(s.Table.span(i).End))
 	}
 	w, err := s.join(own, row, after)
 	if err != nil {
@@ -26,14 +33,40 @@ func (s sessions) add(in Input, t, _, gap int64) (Outcome, error) {
 		return Added, err
 	}
 	onTime := s.due(w.End) > now
-	if s.setOpen(row, onTime); onTime {
+	s.setOpen(row, onTime && !marked) // A mark must move with the end of its session.
+	switch {
+	case onTime && marked:
+		s.marks.Add(s.due(w.End), s.due(w.End), 1)
+		return Added, nil
+	case onTime:
 		s.arm(s.domain, s.due(w.End))
 		return Added, nil
+	case !marked:
+		// If a restore has lowered the lateness, the session may be kept beyond its expiry. A timer at
+		// or before the watermark could make it fire again.
+		s.arm(s.domain, max(s.expiry(w.End), s.completed(now)))
 	}
-	// If a restore has lowered the lateness, the session may be kept beyond its expiry. A timer at
-	// or before the watermark could make it fire again.
-	s.arm(s.domain, max(s.expiry(w.End), s.completed(now)))
 	return Added, s.emit(w, row, row+1, 0)
+}
+
+// usesMarks reports whether the key needs marks. Such a key has no timers for expiry, so usesMarks
+// removes its expired sessions before a record can join them.
+func (s sessions) usesMarks(now int64) (bool, error) {
+	if s.marks == nil {
+		return false, nil
+	}
+	t, due := s.Table, int64(window.NoTimer)
+	if row := t.search(s.completed(now)); row < t.len() {
+		due = s.due(t.span(row).End)
+	}
+	if !s.marks.Use(due) {
+		return false, nil
+	}
+	n := 0
+	for n < t.len() && s.expiry(t.span(n).End) <= now {
+		n++
+	}
+	return true, s.drop(0, n)
 }
 
 func (s sessions) fire(_ entry.Domain, at int64) (next int64, err error) {

@@ -53,7 +53,11 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 	if s.expiry(s.lastEnd) <= now {
 		return Late, nil
 	}
+	marked := s.marks != nil && !s.marks.Needless(s.due(s.firstEnd)) && s.mark(now)
 	row := s.Table.search(t)
+	if s.compacts && s.marks != nil && row < s.Table.len() {
+		s.narrow(row, now)
+	}
 	if row == s.Table.len() || s.Table.span(row).Start > t {
 		s.insert(row, s.slice)
 	}
@@ -61,16 +65,45 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 		return Added, err
 	}
 	onTime := s.due(s.firstEnd) > now
-	if s.setOpen(row, onTime); onTime {
-		s.arm(s.domain, s.due(s.firstEnd))
-		return Added, nil
+	if s.setOpen(row, onTime); !onTime {
+		return Added, s.refire(now, marked)
 	}
-	return Added, s.refire(now)
+	if !marked {
+		s.arm(s.domain, s.due(s.firstEnd))
+	}
+	return Added, nil
+}
+
+// mark marks the windows of the current slice that are not complete, if the key needs marks, and
+// reports whether it does.
+func (s *sliced) mark(now int64) bool {
+	due := int64(math.MaxInt64)
+	if s.Table.len() > 0 {
+		if end, ok := s.nextEnd(s.completed(now)); ok {
+			due = s.due(end)
+		}
+	}
+	if !s.marks.Use(due) {
+		return false
+	}
+	if end, ok := s.endAfter(s.slice, s.completed(now)); ok {
+		s.marks.Add(s.due(end), s.due(s.lastEnd), s.windows.Slide())
+	}
+	return true
+}
+
+// narrow reduces a compacted row to its last slice if a restore has reopened a window of the current
+// slice that ends within the row. The row's records had expired for that window.
+func (s *sliced) narrow(row int, now int64) {
+	w := s.Table.span(row)
+	if last := w.End - s.windows.Slide(); w.Start < last && s.slice.End <= last && s.expiry(last) > now {
+		s.Table.setSpan(row, window.Span{Start: last, End: w.End})
+	}
 }
 
 // refire emits the complete windows of the current slice that have not expired, and sets the timer
-// for the slice.
-func (s *sliced) refire(now int64) error {
+// for the slice unless its key has marks.
+func (s *sliced) refire(now int64, marked bool) error {
 	expired := max(s.completed(now), math.MinInt64+s.lateness) - s.lateness
 	end, ok := s.endAfter(s.slice, expired)
 	for ; ok && s.due(end) <= now; end, ok = s.endAfter(s.slice, end) {
@@ -78,9 +111,11 @@ func (s *sliced) refire(now int64) error {
 			return err
 		}
 	}
-	if ok {
+	switch {
+	case marked:
+	case ok:
 		s.arm(s.domain, s.due(end))
-	} else {
+	default:
 		s.arm(s.domain, s.expiry(s.lastEnd))
 	}
 	return nil
@@ -119,13 +154,12 @@ func (s *sliced) emitEnding(end int64) error {
 	if !s.overlap {
 		return s.emit(s.Table.span(j-1), j-1, j, 0)
 	}
-	// A window that ends within a compacted row had expired before a restore lowered the watermark
-	// or raised the lateness.
-	if j < s.Table.len() && s.Table.span(j).Start < end {
+	w := s.windows.Ending(end)
+	i := s.Table.search(w.Start)
+	if i == j { // The window ends within a compacted row, so its records have expired.
 		return nil
 	}
-	w := s.windows.Ending(end)
-	return s.emit(w, s.Table.search(w.Start), j, 0)
+	return s.emit(w, i, j, 0)
 }
 
 // nextEnd returns the earliest end greater than after of a window that covers a row.

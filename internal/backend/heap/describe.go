@@ -21,3 +21,13 @@ func (c *core) NextTimer(at entry.Domain) (millis int64, ok bool) {
 	}
 	return (*timers)(d.field.At(p)).next, true
 }
+
+// LaterTimers returns the current key's timers in a domain after the earliest one, in ascending order.
+// The result is for reading only, and valid until the key's state or timers change.
+func (c *core) LaterTimers(at entry.Domain) []int64 {
+	d, p := c.timersOf(at)
+	if !d.field.Has(p) {
+		return nil
+	}
+	return (*timers)(d.field.At(p)).more(c.arena)
+}

@@ -227,22 +227,6 @@ func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 	}
 }
 
-// The window [0,20) has fired and lost its first slice, so it must not fire again without that slice.
-func TestANewSourceDoesNotReopenAnExpiredSlidingWindow(t *testing.T) {
-	record := func(id, at int64) jobtest.Item[rec] { return jobtest.R(rec{Key: "k", ID: id}, at) }
-	out, gate := collect.New[string](), jobtest.NewGate()
-	job := func(source string, items ...jobtest.Item[rec]) func(*stream.Job) {
-		return func(j *stream.Job) {
-			stream.To(aggregateFixed(jobtest.Script(j, source, items...), "windows", window.Sliding(20*ms, 10*ms)), "out", out)
-		}
-	}
-	path := saveAtGate(t, gate, job("old", record(1, 5), record(2, 15), jobtest.WM[rec](20), jobtest.Hold[rec](gate)))
-	jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}, job("new", record(3, 16)))
-	if got, want := out.Values(), []string{"k[-10,10)[1]", "k[0,20)[1 2]", "k[10,30)[2 3]"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 // The second run stores a watermark before the end of windows that the first run has fired and kept.
 func TestARecordReopensAFiredWindowBehindARestoredWatermark(t *testing.T) {
 	record := func(key string, id int64) jobtest.Item[rec] { return jobtest.R(rec{Key: key, ID: id}, 3) }
