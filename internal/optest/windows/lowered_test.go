@@ -219,6 +219,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 	var sessions sessionCheck
 	var items script
 	options, source, at, id := embedded.Options{AllowNonRestoredState: true, MaxParallelism: 2}, "", int64(0), int64(0)
+	options.LSMMemory, options.LSMDir = 1000, t.TempDir() // Keys are evicted with their marks.
 	const runs = 5
 	for run := range runs {
 		if run == 0 || r.IntN(3) > 0 {
