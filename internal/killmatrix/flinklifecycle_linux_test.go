@@ -39,15 +39,13 @@ func TestFlinkLifecycle(t *testing.T) {
 			if load == "light" {
 				return newFlinkCampaign(t, 40), nil
 			}
-			// The input arrives at once, and the job needs minutes for it.
-			return newCampaignAt(t, *seed, 200_000, 100_000), []string{"-delay", "1ms"}
+			// The input arrives at once, and the job is much slower.
+			return newCampaignAt(t, *seed, 300_000, 100_000), []string{"-delay", "1ms"}
 		}
 		t.Run("stop/"+load, func(t *testing.T) {
 			c, slow := begin(t)
 			j := c.submit(f, 2, slow...)
 			j.awaitCheckpoints(3)
-			j.savepoint()
-			j.awaitCheckpoints(2)
 			j.savepoint()
 			j.stop(false)
 			j.wantNoFailures()
@@ -60,6 +58,7 @@ func TestFlinkLifecycle(t *testing.T) {
 			c, slow := begin(t)
 			j := c.submit(f, 2, slow...)
 			j.awaitCheckpoints(3)
+			j.savepoint()
 			j.stop(true)
 			j.wantNoFailures()
 			// All windows have fired.

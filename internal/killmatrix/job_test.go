@@ -59,7 +59,7 @@ func (errAsked) Error() string { return "failure asked for" }
 type counter struct {
 	n    state.Value[int64]
 	fail *atomic.Bool
-	// delay is the time that each record takes.
+	// delay is the time that every tenth record takes.
 	delay time.Duration
 }
 
@@ -67,7 +67,7 @@ func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
 	if c.fail.CompareAndSwap(true, false) {
 		return errAsked{}
 	}
-	if c.delay > 0 {
+	if c.delay > 0 && r.Index%10 == 0 {
 		<-time.After(c.delay)
 	}
 	n, err := c.n.Get()
@@ -98,7 +98,7 @@ type job struct {
 	disconnected bool
 	// allState passes the readings through every kind of state before they are numbered.
 	allState bool
-	// delay is the time that numbering a reading takes.
+	// delay is the time that numbering every tenth reading takes.
 	delay time.Duration
 }
 
@@ -116,7 +116,7 @@ func (j *job) define(f *flag.FlagSet) {
 	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
 	f.BoolVar(&j.disconnected, "disconnected", false, "read the input once for each output")
 	f.BoolVar(&j.allState, "all-state", false, "use timers and list, union and broadcast state")
-	f.DurationVar(&j.delay, "delay", 0, "time to number a reading")
+	f.DurationVar(&j.delay, "delay", 0, "time to number every tenth reading")
 }
 
 func (j *job) brokers() kafka.ClientOption { return kafka.Brokers(strings.Split(j.servers, ",")...) }
