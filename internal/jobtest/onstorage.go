@@ -299,8 +299,9 @@ func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	i.wait(embedded.CheckpointCompleted)
 	away()
 	failed := i.wait(embedded.CheckpointFailed)
-	if failed.Err == nil || !strings.Contains(failed.Err.Error(), "chk-") {
-		t.Errorf("the failure does not name the checkpoint: %v", failed.Err)
+	// An incremental checkpoint may fail at a shared file, before it writes to its own directory.
+	if text := fmt.Sprint(failed.Err); !strings.Contains(text, "/chk-") && !strings.Contains(text, "/shared/") {
+		t.Errorf("the failure does not name a file of the checkpoint: %v", failed.Err)
 	}
 	t.Log(failed.Err)
 	l.gates[0].Open()
