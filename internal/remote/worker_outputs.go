@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/remote/frame"
 	"github.com/weirstream/weir/internal/stage"
@@ -118,7 +119,8 @@ func (c *channel) Push(e stage.Element) {
 			c.edge.Producer.ID, c.edge.Consumer.ID, len(body), frame.MaxBody)
 	}
 	if err != nil {
-		c.subtask.fail(err) // The errors of the codec name the edge.
+		// A restart would read the same records. The errors of the codec name the edge.
+		c.subtask.fail(connector.Fatal(err))
 		return
 	}
 	if cap(body) <= overdraft {
