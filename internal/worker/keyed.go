@@ -64,6 +64,9 @@ func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
 func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, fn sectionFunc) error {
 	for i := range op.Subtasks {
 		s := &op.Subtasks[i]
+		if !mayHold(op, s, groups) {
+			continue
+		}
 		if s.Native != nil {
 			if err := r.readNative(ctx, op, s, groups, fn); err != nil {
 				return err
@@ -103,6 +106,14 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 		}
 	}
 	return nil
+}
+
+// mayHold reports whether the files of a stored subtask can hold any of groups. A subtask stores only
+// its own key groups. Opening the other files would take a number of requests that is quadratic in
+// the parallelism.
+func mayHold(op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range) bool {
+	known := keygroup.Check(op.Parallelism, op.MaxParallelism) == nil && s.Index >= 0 && s.Index < op.Parallelism
+	return !known || groupsOf(op, s).Intersect(groups).Len() > 0
 }
 
 // isDropped reports whether a stored state is missing from op, which means that the job drops it.
