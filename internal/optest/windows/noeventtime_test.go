@@ -177,13 +177,17 @@ func TestNoResultIsRaisedToTheHighestTime(t *testing.T) {
 func TestTheWatermarkBeforeAHeldFinalOneIsSentAfterARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		untimed, dir, done := streamtest.NewSource[rec](t), t.TempDir(), make(chan error, 1)
+		// The final watermark of the untimed source must arrive first, or event time would never be 100.
+		gate := jobtest.NewGate()
 		for _, parallelism := range []int{1, 1, 2} {
 			o := embedded.Options{Parallelism: parallelism, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}}
 			job := jobtest.Job(t, o, func(j *stream.Job) {
-				in := stream.Union(untimed.Stream(j, "untimed", watermark.NoEventTime[rec]()), jobtest.Script(j, "timed", jobtest.WM[rec](100)))
+				in := stream.Union(untimed.Stream(j, "untimed", watermark.NoEventTime[rec]()), jobtest.Script(j, "timed", jobtest.Hold[rec](gate), jobtest.WM[rec](100)))
 				stream.To(aggregateFixed(in, "windows", window.Count(5)), "out", collect.New[string]())
 			})
 			go func() { done <- job.Run(t.Context()) }()
+			backoff.Sleep(t.Context(), time.Second)
+			gate.Open()
 			backoff.Sleep(t.Context(), time.Second)
 			for _, op := range job.Status().Operators {
 				if op.ID == "out" && op.Watermark != 100 {
