@@ -33,6 +33,30 @@ func TestWithdrawnBarrierIsNoFailure(t *testing.T) {
 	})
 }
 
+func TestLostCarrierDoesNotFailTheAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := launch(t, newStore(), checkpoint.Options{}, sink1)
+		answer := make(chan error, 1)
+		go func() {
+			_, err := j.trigger(Request{Kind: snapshot.Checkpoint})
+			answer <- err
+		}()
+		synctest.Wait()
+		j.c.Decline(sink1, 1, ErrCarrierGone)
+		if err := <-answer; !errors.Is(err, ErrCarrierGone) {
+			t.Errorf("the request ended with %v", err)
+		}
+		synctest.Wait()
+		clear(j.silent)
+		j.checkpoint()
+		wantStrings(t, "committed", j.sink.all(), "1.0", "2.0", "2.1")
+		if s := j.c.Status(); s.Failed != 1 {
+			t.Errorf("%d snapshots are reported as failed, want 1", s.Failed)
+		}
+		j.crash()
+	})
+}
+
 func TestExactSavepointPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := prepare(t, newStore(), checkpoint.Options{})

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -145,9 +146,7 @@ func (c *Core) handle(ev Event) {
 			delete(p.waiting, e.Task)
 		}
 	case Declined:
-		if p := c.find(e.ID); p != nil && p.waiting[e.Task] {
-			c.failed(p, fmt.Errorf("declined by %s: %w", taskName(e.Task), e.Err), true)
-		}
+		c.onDeclined(e)
 	case Withdrawn:
 		if p := c.find(e.ID); p != nil {
 			c.abort(p, ErrWithdrawn, true)
@@ -242,6 +241,19 @@ func (c *Core) onRequested(r Requested) {
 	default:
 		c.queue = append(c.queue, r.Token)
 	}
+}
+
+func (c *Core) onDeclined(e Declined) {
+	p := c.find(e.ID)
+	if p == nil || !p.waiting[e.Task] {
+		return
+	}
+	reason := fmt.Errorf("declined by %s: %w", taskName(e.Task), e.Err)
+	if errors.Is(reason, ErrCarrierGone) {
+		c.abort(p, reason, true)
+		return
+	}
+	c.failed(p, reason, true)
 }
 
 func (c *Core) onEnded(e Ended) {

@@ -33,6 +33,9 @@ var (
 	ErrSubsumed = errors.New("a later checkpoint was written first")
 	// ErrWithdrawn aborts a snapshot whose barrier the host has not sent.
 	ErrWithdrawn = errors.New("its barrier was withdrawn before it was sent")
+	// ErrCarrierGone declines a barrier that a cluster no longer aligns. That does not count against
+	// the tolerated failures, because the cluster aborts its checkpoints before every stop.
+	ErrCarrierGone = errors.New("the cluster has aborted the checkpoint that carried the barrier")
 	// errRegionFailed aborts the snapshots in progress when a region fails.
 	errRegionFailed = errors.New("a region of the job failed and is restarting")
 	// errIDTaken aborts a snapshot whose id another attempt has used.

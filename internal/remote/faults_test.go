@@ -150,7 +150,7 @@ func TestAbortedCarrierFailsAtMostItsCheckpoint(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f, in := newFixture(t), newFeed(1000).release(500)
 			f.countAndSum(in)
-			f.host.Inject, f.job.Checkpoint.TolerableFailures = once(point, 1, testhost.Deny), 1
+			f.host.Inject = once(point, 1, testhost.Deny)
 			e := f.start()
 			e.awaitRows(counts, 500)
 			e.checkpoint()

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
+	coord "github.com/weirstream/weir/internal/checkpoint"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/master"
 	"github.com/weirstream/weir/internal/remote/frame"
@@ -118,6 +119,8 @@ func (l *link) handle(r *report) error {
 		c.Ack(*r.Ack)
 	case r.Decline != nil:
 		c.Decline(l.id, r.Decline.ID, r.Decline.err())
+	case r.Dropped != 0:
+		c.Decline(l.id, r.Dropped, coord.ErrCarrierGone)
 	case r.Ended:
 		c.Ended(l.id)
 	case r.Fail != nil:

@@ -43,6 +43,8 @@ type report struct {
 	Ended    bool           `json:",omitzero"`
 	Fail     *failure       `json:",omitzero"`
 	Reader   *readerMessage `json:",omitzero"`
+	// Dropped declines a barrier whose carrier is gone.
+	Dropped int64 `json:",omitzero"`
 	// Opened has an empty Message if the location is usable.
 	Opened    *failure         `json:",omitzero"`
 	Frontier  *frontier.Change `json:",omitzero"`

@@ -1,14 +1,10 @@
 package remote
 
 import (
-	"errors"
 	"maps"
 
 	"github.com/weirstream/weir/internal/stage"
 )
-
-// errCarrierGone declines a barrier whose channels the cluster no longer aligns.
-var errCarrierGone = errors.New("the cluster has aborted the checkpoint that carried the barrier, or a subtask upstream has dropped the barrier")
 
 // barrierArrivals tracks the barriers at the entrance of a subtask, ahead of its queues. The task
 // does the alignment. These records only ensure that neither the task nor the host waits for a
@@ -113,6 +109,6 @@ func (in *inputs) aligned(carrier int64) {
 func (in *inputs) decline(id int64, a *arrival) {
 	if !a.aborted {
 		in.abort(id)
-		reporter{in.subtask}.Decline(in.subtask.id, id, errCarrierGone)
+		in.subtask.reports.send(report{Dropped: id})
 	}
 }
