@@ -37,8 +37,8 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # These packages hold the concurrency of the engine and the connectors. The other packages,
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
-  ./connector/{collect,file,filesink,funcsink,hybrid,kafka,ratelimit,splitreader,twophase,writeahead}
-  ./internal/{checkpoint,exchange,master,memory,optest/async,rest/server,stage,storage,worker}
+  ./connector/{collect,funcsink,ratelimit,splitreader,twophase,writeahead}
+  ./internal/{checkpoint,exchange,master,memory,optest/async,remote,rest/server,stage,storage,worker}
   ./runner/...
 )
 backend_packages=(./internal/backend/{heap,lsm})
@@ -198,6 +198,27 @@ step_interop() {
   grep -e '^--- PASS' "$work/interop.log" || fail "no test compared Weir with another library"
 }
 
+step_flink() {
+  local address
+  prepare_flink
+  scripts/flink/shim.sh check
+  address=$(scripts/flink/flink.sh start "$work/flink" 19900)
+  go run ./examples/quickstart --flink "$address" --records 100000 --json
+  scripts/flink/flink.sh stop "$work/flink"
+}
+
+step_flink_all() {
+  local log=$work/flink-all.log
+  prepare_flink
+  need ip iproute2
+  prepare_sinks
+  go test -count=1 ./internal/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 256 -patience 9m
+  (cd internal/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
+    -s3 "$work/s3" -postgres "$work/postgres")
+  grep -e '^--- PASS' -e 'kill matrix on' "$log"
+  stop_servers
+}
+
 step_flink_parity() {
   need java default-jdk-headless javac default-jdk-headless mvn maven
   WEIR_FLINK_PARITY=1 go -C bench test -count=1 -timeout 20m ./parity
@@ -209,6 +230,11 @@ step_flink_parity() {
 prepare_kafka() { # [kafka3]
   need java default-jre-headless mvn maven openssl openssl
   concurrently "scripts/kafka/kafka.sh install ${1:-}" build_kill_matrix
+}
+
+prepare_flink() {
+  need java default-jdk-headless javac default-jdk-headless pip python3-pip curl curl
+  scripts/flink/flink.sh install
 }
 
 prepare_sinks() {
@@ -334,7 +360,7 @@ stop_servers() {
   local dir
   # shellcheck disable=SC2046 # The output is a list of process ids.
   kill $(jobs -p) 2> /dev/null || true
-  for dir in "$work"/{kafka-*,s3,azurite,hdfs,registry}; do
+  for dir in "$work"/{kafka-*,flink,s3,azurite,hdfs,registry}; do
     [ -d "$dir" ] || continue
     local name=${dir##*/}
     "scripts/${name%%-*}/${name%%-*}.sh" stop "$dir" || true
