@@ -65,7 +65,8 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 		return Added, err
 	}
 	onTime := s.due(s.firstEnd) > now
-	if s.setOpen(row, onTime); !onTime {
+	// A compacted row has several slices, and a record of an earlier one has further windows.
+	if s.setOpen(row, onTime && s.Table.span(row) == s.slice); !onTime {
 		return Added, s.refire(now, marked)
 	}
 	if !marked {

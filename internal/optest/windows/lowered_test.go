@@ -265,3 +265,17 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 		}
 	}
 }
+
+func TestLoweredWatermarkReopensTheWindowsOfACompactedRow(t *testing.T) {
+	w := window.Cumulative(40*ms, 10*ms)
+	for name, op := range map[string]operator{"fixed": aggregateFixed, "flat": aggregateFlat} {
+		out, gate := collect.New[string](), jobtest.NewGate()
+		path := saveAtGate(t, gate, scriptedJob(op, w, 0, out, "old", recordAt(1, 5), recordAt(2, 25), jobtest.WM[rec](30), jobtest.Hold[rec](gate)))
+		out = collect.New[string]()
+		jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
+			scriptedJob(op, w, 0, out, "new", recordAt(3, 26), recordAt(4, 6)))
+		if got, want := strings.Join(out.Values(), " "), "k[0,10)[4] k[0,20)[4] k[0,30)[1 2 3 4] k[0,40)[1 2 3 4]"; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
