@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/placement"
 )
 
 const (
@@ -17,7 +18,8 @@ const (
 )
 
 // Rate is a [Limiter] that limits records per second. The rate is divided evenly among the readers
-// that have records to emit. Its methods may be called from any goroutine.
+// that have records to emit. On a cluster, each reader instead has a fixed, equal part of the rate,
+// and Set reaches only the readers in its own process. The methods may be called from any goroutine.
 type Rate struct {
 	mu        sync.Mutex
 	perSecond float64
@@ -72,7 +74,10 @@ func (r *Rate) Join(ctx connector.ReaderContext) (Share, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	s := &share{rate: r, wake: ctx.Wake, last: time.Now()}
+	s := &share{rate: r, wake: ctx.Wake, last: time.Now(), processes: 1}
+	if placement.SeparateProcesses(ctx.Context()) {
+		s.processes = ctx.Parallelism()
+	}
 	r.shares[s] = struct{}{}
 	return s, nil
 }
@@ -85,6 +90,8 @@ type share struct {
 	last   time.Time // time of the last refill
 	tokens float64   // negative if the reader emitted more than allowed
 	timer  *time.Timer
+	// processes is the number of processes that divide the rate, each with its own Rate.
+	processes int
 }
 
 func (s *share) Allow(want int) int {
@@ -127,7 +134,9 @@ func (s *share) refill(now time.Time) {
 }
 
 // perSecond returns the rate of one busy share.
-func (s *share) perSecond() float64 { return s.rate.perSecond / float64(max(1, s.rate.busy)) }
+func (s *share) perSecond() float64 {
+	return s.rate.perSecond / float64(max(1, s.rate.busy)*s.processes)
+}
 
 // setBusy records whether the reader has records to emit. This changes the rate of all shares, so
 // they are refilled at the old rate first.

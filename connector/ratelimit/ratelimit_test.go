@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/placement"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,6 +31,8 @@ type readerContext struct {
 func newReaderContext(subtask, of int) readerContext {
 	return readerContext{subtask: subtask, of: of, woken: make(chan struct{}, 1)}
 }
+
+func (readerContext) Context() context.Context { return context.Background() }
 
 func (s readerContext) Subtask() int     { return s.subtask }
 func (s readerContext) Parallelism() int { return s.of }
@@ -106,6 +109,28 @@ func TestRateIsSharedByReadersWithRecords(t *testing.T) {
 		synctest.Wait()
 		if r.busy != 0 || len(r.shares) != 1 {
 			t.Errorf("%d busy of %d shares after two were given back, want 0 of 1", r.busy, len(r.shares))
+		}
+	})
+}
+
+// separateContext is a reader in a process of its own.
+type separateContext struct{ readerContext }
+
+func (separateContext) Context() context.Context {
+	return placement.WithSeparateProcesses(context.Background())
+}
+
+func TestRateIsDividedBetweenProcesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := PerSecond(400).Join(separateContext{newReaderContext(0, 4)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		s.Allow(1000)
+		time.Sleep(burst)
+		if n := s.Allow(1000); n != 10 {
+			t.Errorf("one of four readers may emit %d records after %v, want 10", n, burst)
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/master"
 	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/placement"
 	"github.com/weirstream/weir/internal/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -43,7 +44,7 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	var running sync.WaitGroup
 	defer running.Wait()
 	monitor := health.NewMonitor(w.log)
-	serving, cancel := context.WithCancel(health.NewContext(ctx, monitor))
+	serving, cancel := context.WithCancel(health.NewContext(placement.WithSeparateProcesses(ctx), monitor))
 	defer cancel()
 	running.Go(func() { watchHealth(serving, monitor, memory.NewBallast(budget).Check) })
 	running.Go(func() {
