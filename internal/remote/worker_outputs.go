@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
@@ -21,6 +20,9 @@ const (
 	openBatches = 128
 	// minCapacity is the number of records below which a smaller batch saves little memory.
 	minCapacity = 16
+	// batchBytes is the encoded size at which batches get fewer records. A batch is one record to the
+	// host, which copies it whole.
+	batchBytes = 1 << 20
 )
 
 // outputs encodes the elements of a subtask and sends them to the host. Except for credit, its methods
@@ -57,10 +59,11 @@ func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 		width = 1
 	}
 	var targets []stage.Channel
+	limit := new(minCapacity) // The size of the records is not known yet.
 	for to := range e.To.Parallelism {
 		if e.Partition != graph.Forward || to == from {
 			header := frame.Header{Edge: uint32(index), From: uint32(from), To: uint32(to)}
-			targets = append(targets, &channel{outputs: o, codec: codec, header: header, width: width, edge: &e})
+			targets = append(targets, &channel{outputs: o, codec: codec, header: header, width: width, edge: &e, limit: limit})
 		}
 	}
 	o.channels += len(targets)
@@ -97,10 +100,12 @@ type channel struct {
 	header frame.Header
 	width  int
 	edge   *graph.CrossEdge
+	// limit is the number of records that fit into batchBytes, going by the edge's last batch.
+	limit *int
 }
 
 func (c *channel) HasRoom() bool   { return c.balance.Load() > 0 }
-func (c *channel) BatchLimit() int { return math.MaxInt32 }
+func (c *channel) BatchLimit() int { return *c.limit }
 func (c *channel) Throttled() bool { return false }
 
 func (c *channel) BatchCapacity(full int) int {
@@ -148,7 +153,10 @@ func (c *channel) encode(e stage.Element) (body []byte, err error) {
 	case stage.Data:
 		defer e.Batch.Recycle()
 		h.Records = uint32(e.Batch.Len())
-		return c.codec.Append(h.Append(c.body[:0]), e.Batch)
+		if body, err = c.codec.Append(h.Append(c.body[:0]), e.Batch); err == nil {
+			*c.limit = int(max(1, min(batchBytes*int64(h.Records)/int64(len(body)), batchBytes)))
+		}
+		return body, err
 	case stage.Watermark:
 		return frame.Body(h.Append(c.body[:0])).Int(e.Time), nil
 	case stage.CheckpointBarrier:
