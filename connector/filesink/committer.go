@@ -179,7 +179,8 @@ func checkFinal(ctx context.Context, in store, f *fileState, absent error) error
 			connector.ErrTransactionLost, in, f.stagedName(dataSuffix), f.Length)
 	}
 	return fmt.Errorf("%w: the file %s/%s does not exist, and its staged data %s is missing or incomplete; "+
-		"either a consumer has moved the file, or the staged data was deleted, or the sink's destination has changed; "+
+		"either a consumer has moved the file, or the staged data was deleted, or the sink's destination has changed, "+
+		"or the job runs on a cluster whose machines do not all share the directory; "+
 		"put the file back or return to the previous destination",
 		connector.ErrTransactionUnknown, in, f.finalName(), f.stagedName(dataSuffix))
 }
