@@ -53,6 +53,9 @@ type StartOptions struct {
 	// After is the previous attempt of this process, or 0 for its first attempt. If another process
 	// has claimed the job since, Start returns ErrFenced: a restart must not take the job back.
 	After int64
+	// Expected is an attempt of any process that the ledger must have, or 0. A cluster sets it when it
+	// restores a checkpoint of its own, which holds no state.
+	Expected int64
 	// ExactlyOnceSinks is true if the job has exactly-once sinks.
 	ExactlyOnceSinks bool
 	// Host and PID go into the claim. Default: this process.
@@ -286,6 +289,10 @@ func (s *recovery) newClaim(h *history) (Record, error) {
 	if h.claimed < s.After {
 		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. Put the directory back; "+
 			"starting from scratch would duplicate output", s.Blobs, s.After, errLedgerGone)
+	}
+	if h.claimed < s.Expected {
+		return Record{}, refuse("the cluster restores a checkpoint of attempt %d, but the ledger in %s has no such attempt. "+
+			"Use the checkpoint directory of that attempt, or choose the state with -s PATH or --fresh", s.Expected, s.Blobs)
 	}
 	r := Record{
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),

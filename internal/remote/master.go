@@ -51,15 +51,6 @@ func ServeMaster(ctx context.Context, conn net.Conn, job Job) error {
 	return err
 }
 
-// begin is the content of frame.Begin.
-type begin struct {
-	jobID       string
-	after       int64
-	resumed     bool
-	savepoint   string
-	parallelism map[string]int
-}
-
 // masterAttempt is one attempt in the master's process.
 type masterAttempt struct {
 	job    Job
@@ -68,6 +59,8 @@ type masterAttempt struct {
 	out    *frame.Writer
 	opener *location.Opener
 	health *health.Monitor
+	// expected is as in coord.StartOptions.
+	expected int64
 	// links has the subtasks by stage index and subtask.
 	links    [][]*link
 	carriers *carriers
@@ -98,7 +91,7 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 		return nil, err
 	}
 	m := &masterAttempt{out: s.out, parent: s.ctx}
-	m.begin = begin{jobID: f.Text(), after: f.Int(), resumed: f.Bool(), savepoint: f.Text(), parallelism: map[string]int{}}
+	m.begin = begin{jobID: f.Text(), recorded: f.Int(), restored: pointer{f.Text(), f.Int(), f.Text()}, parallelism: map[string]int{}}
 	subtasks := 0
 	for i, stage := range id.stages {
 		n := f.Int()
@@ -109,14 +102,14 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 		m.links = append(m.links, m.newLinks(i, stage, int(n)))
 	}
 	asked := job.Restore
-	job.Restore = m.begin.request(asked)
+	job.Restore, m.expected = m.begin.request(asked)
 	replaced := job.Restore != asked
 	if m.opener, err = job.prepare(); err != nil {
 		return nil, err
 	}
 	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
-	if m.begin.after == 0 && replaced && (asked.Path != "" || asked.Fresh) {
-		m.log.Warn("ignoring -s and --fresh, because the cluster restores a savepoint or an earlier run of this job", "savepoint", m.begin.savepoint)
+	if m.begin.recorded == 0 && replaced && (asked.Path != "" || asked.Fresh) {
+		m.log.Warn("ignoring -s and --fresh, because the cluster restores a savepoint or an earlier run of this job", "savepoint", m.begin.restored.savepoint)
 	}
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
@@ -129,18 +122,6 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 // maxSubtasks is the highest parallelism of a stage.
 const maxSubtasks = 1 << 15
 
-// request combines the user's request with what the cluster knows about the job.
-func (b begin) request(r Restore) Restore {
-	switch {
-	case b.after == 0 && b.savepoint != "":
-		r.Path, r.Fresh = b.savepoint, false
-	case b.after > 0 || b.resumed:
-		// The ledger has recorded the request. --fresh would apply again to a job that has just finished.
-		r.Path, r.Rewind, r.Fresh = "", false, false
-	}
-	return r
-}
-
 // run runs the attempt, and returns nil if the job has finished or stopped.
 func (m *masterAttempt) run() error {
 	defer m.running.Wait()
@@ -151,6 +132,7 @@ func (m *masterAttempt) run() error {
 	if err != nil {
 		return err
 	}
+	m.running.Go(func() { m.removeStale(blobs) })
 	m.master = master.New(m.masterConfig(blobs))
 	defer m.master.Close()
 	err = m.master.Recover(m.ctx)
@@ -173,33 +155,14 @@ func (m *masterAttempt) run() error {
 // errAttemptEnded ends the goroutines of an attempt that has no other cause for its end.
 var errAttemptEnded = errors.New("the attempt has ended")
 
-// openCheckpoints opens the checkpoint storage. It takes no lock, because a master that is paused
-// would keep that lock from its successor.
-func (m *masterAttempt) openCheckpoints() (storage.Blobs, error) {
-	dir := m.job.Checkpoint.Dir
-	blobs, err := m.opener.Open(m.ctx, dir)
-	if err == nil && m.begin.after == 0 && location.IsURL(dir) {
-		err = storage.Probe(m.ctx, blobs, m.job.Graph.Job)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("checkpoint directory %s: %w", dir, err)
-	}
-	return blobs, nil
-}
-
-func (m *masterAttempt) closeStorages() {
-	if err := m.opener.Close(); err != nil {
-		m.log.Warn("could not close the storages", "error", err)
-	}
-}
-
 func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 	r := m.job.Restore
 	return master.Config{
 		Graph: m.job.Graph, Plan: m.job.planOptions(m.begin.parallelism), Checkpoint: m.job.Checkpoint,
 		Start: coord.StartOptions{
 			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
-			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after, Process: m.begin.jobID, Now: wallMillis, Logger: m.job.Logger,
+			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
+			Now: wallMillis, Logger: m.job.Logger,
 		},
 		Observe:             func(b storage.Blobs) storage.Blobs { return b },
 		OpenDir:             func(dir string) (storage.Blobs, error) { return m.opener.Open(m.ctx, dir) },
@@ -209,17 +172,6 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 			m.carriers.ended(n)
 		},
 	}
-}
-
-// storedAt is the key of masterAttempt.paths.
-type storedAt struct{ storage, dir string }
-
-func (m *masterAttempt) openPath(path string) (storage.Blobs, string, error) {
-	blobs, dir, err := coord.OpenPath(m.ctx, m.opener)(path)
-	if err == nil {
-		m.paths.Store(storedAt{blobs.String(), dir}, path)
-	}
-	return blobs, dir, err
 }
 
 // startSubtasks connects the master and waits until every subtask is built.

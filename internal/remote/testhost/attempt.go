@@ -127,11 +127,12 @@ func (a *attempt) startMaster(dir string) (err error) {
 	h := a.host
 	begin := frame.Body{}.Int(frame.Version).Text(h.cfg.Plan.Fingerprint).Text(h.cfg.JobID)
 	h.update(func() {
-		savepoint := h.cfg.Savepoint
-		if h.resumed {
-			savepoint = ""
+		begin = begin.Int(h.recorded)
+		if h.checkpointed > 0 {
+			begin = begin.Text(h.cfg.JobID).Int(h.checkpointed).Text("")
+		} else {
+			begin = begin.Text("").Int(h.cfg.Checkpointed).Text(h.cfg.Savepoint)
 		}
-		begin = begin.Int(h.recorded).Bool(h.resumed).Text(savepoint)
 	})
 	for _, parallelism := range h.cfg.Plan.Parallelism {
 		begin = begin.Int(int64(parallelism))

@@ -135,7 +135,7 @@ func (a *attempt) completeIfDone(c *carrier) {
 		return
 	}
 	if c.purpose == frame.Checkpoint {
-		a.host.update(func() { a.host.resumed = true })
+		a.host.update(func() { a.host.checkpointed = max(a.host.checkpointed, a.host.recorded) })
 		for _, older := range slices.Clone(a.pending) {
 			if older.id < c.id && older.purpose == frame.Checkpoint {
 				a.abort(older, errSubsumed)

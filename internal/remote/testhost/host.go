@@ -18,6 +18,8 @@ type Config struct {
 	JobID string
 	// Savepoint is the path of Weir's savepoint that the cluster restores, or "".
 	Savepoint string
+	// Checkpointed is the attempt in another job's checkpoint that the cluster restores, or 0.
+	Checkpointed int64
 	// Restarts is the number of restarts after failures that are not fatal.
 	Restarts int
 	// MaxDelay bounds the random delay of each control message, and Seed selects the delays.
@@ -61,10 +63,9 @@ type Host struct {
 	mu       sync.Mutex
 	current  *attempt
 	failures []Failure
-	// recorded is the last attempt of frame.Recorded, and resumed is true once a checkpoint has completed.
-	recorded int64
-	resumed  bool
-	carriers int64
+	// recorded is the last attempt of frame.Recorded, and checkpointed that of the newest completed checkpoint.
+	recorded, checkpointed int64
+	carriers               int64
 }
 
 // New returns a host. It starts nothing.

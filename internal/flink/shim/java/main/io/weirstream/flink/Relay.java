@@ -28,8 +28,8 @@ final class Relay implements MasterProcess.Listener {
     private final JobPlan plan;
     private final int stages;
     private final Map<Integer, Context> vertices = new HashMap<>();
-    /** The pointer that Flink has restored, or null. */
-    private Pointer restored;
+    /** The pointer that Flink has restored. It is empty if there is none. */
+    private Pointer restored = new Pointer("", 0, "");
     /** The last attempt that a master of this relay has recorded in the ledger, or 0. */
     private long recorded;
 
@@ -41,6 +41,8 @@ final class Relay implements MasterProcess.Listener {
     private final Set<CompletableFuture<?>> deliveries = ConcurrentHashMap.newKeySet();
     /** The master is null until all subtasks run, and after it has finished. */
     private MasterProcess master;
+    /** Whether the ledger has recorded the attempt of the master. */
+    private boolean claimed;
     /** The newest carrier, or null. Flink begins one at a time. */
     private Carrier carrier;
     /** The carrier of the stop with which the master has finished, or 0. */
@@ -72,8 +74,7 @@ final class Relay implements MasterProcess.Listener {
             return;
         }
         List<Object> begin = new ArrayList<>(List.of(Frame.VERSION, plan.fingerprint(), jobId(), recorded));
-        begin.add(restored != null && restored.job().equals(jobId()));
-        begin.add(restored == null ? "" : restored.savepoint());
+        begin.addAll(List.of(restored.job(), restored.attempt(), restored.savepoint()));
         for (int i = 0; i < stages; i++) {
             begin.add(vertices.get(i).currentParallelism());
         }
@@ -92,6 +93,7 @@ final class Relay implements MasterProcess.Listener {
         // The next checkpoint waits for all earlier events. Flink holds back the events that follow a
         // checkpoint, and never resolves them if it restarts the subtask during that checkpoint.
         deliveries.forEach(delivery -> delivery.complete(null));
+        claimed = false;
         stop = 0;
     }
 
@@ -123,12 +125,12 @@ final class Relay implements MasterProcess.Listener {
 
     private Carrier offer(long id) {
         try {
-            if (master == null) {
+            if (master == null || !claimed) {
                 throw new WeirFailure("Weir's master is not running: try again once the job runs");
             }
             FlinkCheckpoints.Request r = new FlinkCheckpoints(vertices.get(MASTER)).describe(id);
             master.send(Frame.of(Frame.CARRIER, id, r.purpose().ordinal(), r.nativeFormat(), r.path()));
-            return new Carrier(id, new Pointer(jobId(), r.path()), new CompletableFuture<>());
+            return new Carrier(id, new Pointer(jobId(), recorded, r.path()), new CompletableFuture<>());
         } catch (WeirFailure | ReflectiveOperationException e) {
             return new Carrier(id, null, CompletableFuture.failedFuture(e));
         }
@@ -152,7 +154,10 @@ final class Relay implements MasterProcess.Listener {
         switch (frame.type()) {
             case Frame.CONTROL -> send(new Address(f.number(), f.number()), frame);
             case Frame.RELEASE, Frame.METRICS -> toMasterVertex(frame);
-            case Frame.RECORDED -> recorded = f.number();
+            case Frame.RECORDED -> {
+                recorded = f.number();
+                claimed = true;
+            }
             case Frame.WANT -> trigger(from);
             case Frame.LOADED -> load(f.number());
             case Frame.REFUSED -> refuse(f.number(), f.text());

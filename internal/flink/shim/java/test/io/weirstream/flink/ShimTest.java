@@ -94,12 +94,13 @@ final class ShimTest {
         Pointer pointer =
                 new Pointer(
                         "0123456789abcdef0123456789abcdef",
+                        7,
                         "s3://bucket/savepoints/savepoint-012345-6789abcdef01-weir");
         equal(pointer, Pointer.decode(golden));
         equal(golden, pointer.encode());
-        equal(new Pointer("a", ""), Pointer.decode(new Pointer("a", "").encode()));
+        equal(new Pointer("a", 1, ""), Pointer.decode(new Pointer("a", 1, "").encode()));
         fails(SuppressRestartsException.class, "not written by a Weir job", () -> Pointer.decode(null));
-        fails(SuppressRestartsException.class, "newer version", () -> Pointer.decode("weir-pointer 2\na\nb".getBytes(StandardCharsets.UTF_8)));
+        fails(SuppressRestartsException.class, "newer version", () -> Pointer.decode("weir-pointer 2\na\n1\nb".getBytes(StandardCharsets.UTF_8)));
         for (int n = 0; n < "weir-pointer 1\n".length() + 32; n++) {
             byte[] cut = Arrays.copyOf(golden, n);
             fails(SuppressRestartsException.class, "corrupt", () -> Pointer.decode(cut));
