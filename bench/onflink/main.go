@@ -43,7 +43,7 @@ func allJobs() []job {
 	return []job{
 		{java, integerKeys, 20e6}, {onFlink, integerKeys, 80e6}, {embedded, integerKeys, 120e6},
 		{java, stringKeys, 12e6}, {onFlink, stringKeys, 36e6}, {embedded, stringKeys, 48e6},
-		{pyFlink, integerKeys, 600e3},
+		{pyFlink, integerKeys, 300e3},
 	}
 }
 
