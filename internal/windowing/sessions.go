@@ -55,7 +55,7 @@ func (s sessions) usesMarks(now int64) (bool, error) {
 	if s.marks == nil {
 		return false, nil
 	}
-	t, due := s.Table, int64(window.NoTimer)
+	t, due := s.Table, window.NoTimer
 	if row := t.search(s.completed(now)); row < t.len() {
 		due = s.due(t.span(row).End)
 	}

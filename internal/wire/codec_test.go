@@ -198,14 +198,14 @@ func TestMarshalersComeLast(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	type job struct{ done chan int }
+	type job struct{ Done chan int }
 	type tagged struct {
 		netip.Addr
 		Done func() `avro:"-"`
 	}
 	for typ, want := range map[reflect.Type]string{
 		reflect.TypeFor[any]():                         "type interface {} is an interface",
-		reflect.TypeFor[struct{ Jobs []*job }]():       "Jobs[].done (chan int) is a channel",
+		reflect.TypeFor[struct{ Jobs []*job }]():       "Jobs[].Done (chan int) is a channel",
 		reflect.TypeFor[struct{ Err error }]():         "Err (error) is an interface",
 		reflect.TypeFor[map[uintptr]int]():             "[key] (uintptr) is an address",
 		reflect.TypeFor[[1]unsafe.Pointer]():           "is an address",

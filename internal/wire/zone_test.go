@@ -44,7 +44,7 @@ func TestZonesKeepNameAndRules(t *testing.T) {
 
 func TestMonotonicReadingIsDropped(t *testing.T) {
 	now := time.Now()
-	if got := travel(t, nil, now)[0]; got != now.Round(0) { //nolint:staticcheck // The representation must be equal.
+	if got := travel(t, nil, now)[0]; got != now.Round(0) { // The representation must be equal.
 		t.Errorf("got %v, want %v", got, now.Round(0))
 	}
 }
