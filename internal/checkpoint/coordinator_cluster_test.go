@@ -102,3 +102,19 @@ func TestProcessesOfOneClusterJobShareTheirClaims(t *testing.T) {
 		t.Errorf("a restart after a claim of another job: %v", err)
 	}
 }
+
+func TestAnotherLedgerWithTheSameNumbersIsRefused(t *testing.T) {
+	blobs := newStore()
+	if _, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, Process: "staging"}); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range []StartOptions{{Process: "a", After: 1}, {Process: "b", Expected: Claimant{1, "a"}}} {
+		o.Job, o.Blobs = "job", blobs
+		if _, err := Start(t.Context(), o); !errors.Is(err, ErrRefused) {
+			t.Errorf("process %s: got %v, want a refusal", o.Process, err)
+		}
+	}
+	if _, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, Process: "b", Expected: Claimant{1, "staging"}}); err != nil {
+		t.Errorf("with the right ledger: %v", err)
+	}
+}

@@ -53,9 +53,9 @@ type StartOptions struct {
 	// After is the previous attempt of this process, or 0 for its first attempt. If another process
 	// has claimed the job since, Start returns ErrFenced: a restart must not take the job back.
 	After int64
-	// Expected is an attempt of any process that the ledger must have, or 0. A cluster sets it when it
+	// Expected is an attempt that the ledger must have, unless it is zero. A cluster sets it when it
 	// restores a checkpoint of its own, which holds no state.
-	Expected int64
+	Expected Claimant
 	// ExactlyOnceSinks is true if the job has exactly-once sinks.
 	ExactlyOnceSinks bool
 	// Host and PID go into the claim. Default: this process.
@@ -73,6 +73,19 @@ type StartOptions struct {
 	Logger *slog.Logger
 
 	without rules // for tests
+}
+
+// Claimant is an attempt with the StartOptions.Process that made it.
+type Claimant struct {
+	Attempt int64
+	Process string
+}
+
+// knows reports whether the ledger has reached an attempt, and does not attribute it to another
+// process. The summary omits the claims of old attempts.
+func (h *history) knows(c Claimant) bool {
+	claim, listed := h.claims[c.Attempt]
+	return h.claimed >= c.Attempt && (!listed || claim.Process == c.Process)
 }
 
 func (o *StartOptions) ensureDefaults() {
@@ -226,6 +239,7 @@ func (s *recovery) begin(ctx context.Context) (err error) {
 	if err := s.checkCopy(ctx); err != nil {
 		return err
 	}
+	s.dropOwnFresh()
 	if s.claim, err = s.ledger.claim(ctx, s.newClaim); err != nil {
 		return err
 	}
@@ -286,13 +300,13 @@ func (s *recovery) newClaim(h *history) (Record, error) {
 	if c := h.claims[h.claimed]; s.After > 0 && c.Attempt > s.After && !s.madeClaim(c) {
 		return Record{}, fencedBy(c, s.After)
 	}
-	if h.claimed < s.After {
+	if !h.knows(Claimant{s.After, s.Process}) {
 		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. Put the directory back; "+
 			"starting from scratch would duplicate output", s.Blobs, s.After, errLedgerGone)
 	}
-	if h.claimed < s.Expected {
+	if !h.knows(s.Expected) {
 		return Record{}, refuse("the cluster restores a checkpoint of attempt %d, but the ledger in %s has no such attempt. "+
-			"Use the checkpoint directory of that attempt, or choose the state with -s PATH or --fresh", s.Expected, s.Blobs)
+			"Use the checkpoint directory of that attempt, or choose the state with -s PATH or --fresh", s.Expected.Attempt, s.Blobs)
 	}
 	r := Record{
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),

@@ -20,6 +20,24 @@ func (h *history) appliedBy(req RestoreRequest, names *Ref) (attempt int64) {
 	if outcome := h.final[h.running].Outcome; req.Fresh && (outcome == Finished || outcome == Canceled) {
 		return 0
 	}
+	return h.recordedBy(req, names)
+}
+
+// dropOwnFresh ignores --fresh if this process has already applied it. A cluster can restart a job
+// that has just finished, and the job must not publish its output again.
+func (s *recovery) dropOwnFresh() {
+	h := s.ledger.history()
+	if !s.req.Fresh || s.Process == "" || h.claims[h.running].Process != s.Process {
+		return
+	}
+	if attempt := h.recordedBy(s.req, nil); attempt != 0 {
+		s.Logger.Warn("ignoring --fresh, which this job has already applied; a higher number, as in --fresh=2, applies it again", "attempt", attempt)
+		s.req = RestoreRequest{}
+	}
+}
+
+// recordedBy returns the last attempt that recorded req as applied, or 0.
+func (h *history) recordedBy(req RestoreRequest, names *Ref) (attempt int64) {
 	for _, r := range h.restored {
 		if r.Explicit && r.Request != nil && r.Request.flags() == req.flags() && r.restoredFrom(req.Path, names) {
 			attempt = max(attempt, r.Attempt)

@@ -59,6 +59,16 @@ func TestCheckpointOfAnotherJobNeedsItsLedger(t *testing.T) {
 	f.wantCountsAndSums(in.end)
 }
 
+// The cluster fails over after the job has finished, and before the cluster knows that.
+func TestFreshIsNotRepeatedAfterAFailover(t *testing.T) {
+	f, in := newFixture(t), newFeed(100).release(100)
+	f.countAndSum(in)
+	f.job.Restore.Fresh, f.job.Checkpoint.Interval = true, 0
+	f.start().finish()
+	f.start().finish()
+	f.wantCountsAndSums(in.end)
+}
+
 func TestMasterRemovesStaleFiles(t *testing.T) {
 	f, in := newFixture(t), newFeed(100).release(50)
 	f.countAndSum(in)

@@ -60,7 +60,7 @@ type masterAttempt struct {
 	opener *location.Opener
 	health *health.Monitor
 	// expected is as in coord.StartOptions.
-	expected int64
+	expected coord.Claimant
 	// links has the subtasks by stage index and subtask.
 	links    [][]*link
 	carriers *carriers

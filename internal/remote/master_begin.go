@@ -1,5 +1,7 @@
 package remote
 
+import coord "github.com/weirstream/weir/internal/checkpoint"
+
 // begin is the content of frame.Begin.
 type begin struct {
 	jobID string
@@ -26,9 +28,9 @@ func (b begin) after() int64 {
 	return b.recorded
 }
 
-// request combines the user's request with what the cluster knows about the job. expected is an
-// attempt that the ledger must have, or 0.
-func (b begin) request(r Restore) (_ Restore, expected int64) {
+// request combines the user's request with what the cluster knows about the job. expected is as in
+// coord.StartOptions.
+func (b begin) request(r Restore) (_ Restore, expected coord.Claimant) {
 	switch {
 	case b.after() > 0:
 		// The ledger has recorded the request. --fresh would apply again to a job that has just finished.
@@ -36,7 +38,7 @@ func (b begin) request(r Restore) (_ Restore, expected int64) {
 	case b.restored.savepoint != "":
 		r.Path, r.Fresh = b.restored.savepoint, false
 	case r.Path == "" && !r.Fresh:
-		expected = b.restored.attempt
+		expected = coord.Claimant{Attempt: b.restored.attempt, Process: b.restored.jobID}
 	}
 	return r, expected
 }
