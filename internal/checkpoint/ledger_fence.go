@@ -35,7 +35,7 @@ type fenceError struct {
 
 func (e fenceError) Unwrap() error { return e.error }
 
-// FencedBy reports whether err says that a claim with this StartOptions.Process has fenced the attempt.
+// FencedBy reports whether err is ErrFenced, caused by a claim with this StartOptions.Process.
 func FencedBy(err error, process string) bool {
 	var f fenceError
 	return errors.As(err, &f) && f.process == process

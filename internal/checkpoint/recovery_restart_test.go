@@ -46,7 +46,7 @@ func TestRestartWithSameHostAndProcessID(t *testing.T) {
 		_, err := Start(t.Context(), StartOptions{Job: "job", Blobs: blobs, Host: "job-0", PID: 1, Process: process, After: after})
 		return err
 	}
-	if err := errors.Join(start("one", 0), start("two", 0), start("two", 1)); err != nil {
+	if err := errors.Join(start("one", 0), start("two", 0), start("two", 2)); err != nil {
 		t.Fatal(err)
 	}
 	if err := start("one", 1); !errors.Is(err, ErrFenced) {
