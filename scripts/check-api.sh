@@ -5,7 +5,7 @@
 # The API of a release is computed once and kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e)
+releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e 62153cb4cc6bf2f7dc36209e1dd5d7ae0a9d9cd2)
 apidiff_version=v0.0.0-20261014143641-f0251eb4aa3e
 module=github.com/weirstream/weir
 dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/apidiff-$apidiff_version
