@@ -3,7 +3,7 @@ module github.com/weirstream/weir
 go 1.26.0
 
 // The npm packages of the dashboard may contain Go files.
-ignore ./internal/dashboard/web
+ignore ./internal/server/dashboard/web
 
 require (
 	cloud.google.com/go/storage v1.69.0

@@ -17,7 +17,7 @@ step_lint() {
   # collections make that faster.
   local -x GOGC=400 GOMEMLIMIT=4GiB
   "$lint" run
-  "$lint" run --build-tags killpoints ./internal/killpoint/... # Only this package has files with the tag.
+  "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
   (cd bench && "$lint" run)
 }
 
@@ -38,10 +38,11 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,funcsink,ratelimit,splitreader,twophase,writeahead}
-  ./internal/{checkpoint,exchange,inspection,lease,master,memory,optest/async,remote,rest/server,stage,storage,worker}
+  ./internal/engine/{coord,master,stage,worker} ./internal/host/{exchange,lease,remote}
+  ./internal/{server,server/sampling,state/memory,storage,tests/async}
   ./runner/...
 )
-backend_packages=(./internal/backend/{heap,lsm})
+backend_packages=(./internal/state/{heap,lsm})
 
 step_race() {
   go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
@@ -52,13 +53,13 @@ step_race() {
 
 step_race_all() {
   local packages
-  packages=$(go list ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/killmatrix -e /internal/layout -e /internal/backend/lsm \
+  packages=$(go list ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
     -e '/weir/storage/' -e /cmd/weir/storages/)
   # shellcheck disable=SC2086 # The variable is a list of words.
   go test -race -timeout 20m $packages
   # The backend suite is mostly single-threaded, so only the variants with the most
   # background work run under the race detector.
-  go test -race -timeout 20m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/backend/lsm
+  go test -race -timeout 20m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/state/lsm
 }
 
 step_kafka() {
@@ -169,8 +170,8 @@ step_platforms() {
   done
   # The last program is the quickstart. Pebble uses other code without cgo, too.
   "$work/static" --records 100000
-  CGO_ENABLED=0 go test -skip '^TestS18' ./internal/backend/lsm
-  go test -tags purego ./internal/{keygroup,operator} # The code that other platforms use instead of assembly.
+  CGO_ENABLED=0 go test -skip '^TestS18' ./internal/state/lsm
+  go test -tags purego ./internal/{state/keygroup,operator} # The code that other platforms use instead of assembly.
 }
 
 step_storages() {
@@ -230,8 +231,8 @@ step_flink_all() {
   prepare_flink
   need ip iproute2
   prepare_sinks
-  go test -count=1 ./internal/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 256 -patience 9m
-  (cd internal/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
+  go test -count=1 ./internal/host/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 256 -patience 9m
+  (cd internal/tests/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
     -s3 "$work/s3" -postgres "$work/postgres")
   grep -e '^--- PASS' -e 'kill matrix on' "$log"
   stop_servers
@@ -302,7 +303,7 @@ long_kafka_suite() {
 
 kill_with_state_in_memory() {
   whole_kill_matrix
-  go test -count=1 -race ./internal/killmatrix -run Random
+  go test -count=1 -race ./internal/tests/killmatrix -run Random
 }
 
 kill_with_state_on_disk() {
@@ -316,13 +317,13 @@ whole_kill_matrix() { # [FLAG...]
   kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime' "$@"
 }
 
-build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/killmatrix; }
+build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/tests/killmatrix; }
 
 # kill_matrix uses an in-process broker unless the flags name brokers.
 kill_matrix() { # TESTS [FLAG...]
   local log
   log=$(mktemp "$work/log.XXXXXX")
-  (cd internal/killmatrix && run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 20m -test.run "$@")
+  (cd internal/tests/killmatrix && run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 20m -test.run "$@")
   grep 'kill matrix on' "$log" || fail "the kill matrix killed nothing"
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/fixed"
+	"github.com/weirstream/weir/internal/encoding/fixed"
 )
 
 // unalignedAccess is true if the processor can use a number at any address.

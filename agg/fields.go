@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/gotype/alias"
 )
 
 // Field is an aggregate of records of type In and the field of the struct R that receives its

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/fixed"
+	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/gotype/alias"
 )
 
 // Both is the result of Pair. FirstOK and SecondOK report whether the respective aggregator has a

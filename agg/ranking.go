@@ -9,8 +9,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/avroplan"
-	"github.com/weirstream/weir/internal/tiebreak"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/tiebreak"
 )
 
 // Top keeps the n records with the greatest scores. The result is in descending order of score.

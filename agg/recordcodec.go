@@ -7,8 +7,8 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/oldcodec"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // recordCodec is the codec of the records that an accumulator holds.

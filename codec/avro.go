@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/avroplan"
-	"github.com/weirstream/weir/internal/marshaler"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // Avro returns a codec for Avro's binary encoding, without any framing. The schema is inferred from

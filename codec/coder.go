@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
 )
 
 // coder is a codec without a type parameter. The compiler instantiates all generic code that a

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/marshaler"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // For returns the default codec of T:

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
 )
 
 // coderOf returns the coder behind c, or nil.

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/weirstream/weir/internal/avroplan"
-	"github.com/weirstream/weir/internal/schema"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 // fieldwiseDoc is the "doc" of the root record of a fieldwise schema. It

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/marshaler"
-	"github.com/weirstream/weir/internal/schema"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // fieldPlan describes how the fieldwise codec encodes one type.

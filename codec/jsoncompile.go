@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // jsonCompiler builds the plan of a type. Its maps end the walk of recursive types.

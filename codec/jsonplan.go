@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // plan is the fast path that writes and reads a value as JSON through offsets. Types without a

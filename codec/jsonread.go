@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // maxNesting is the depth of unknown members beyond which decoding falls back to the library.

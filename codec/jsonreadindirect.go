@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // maxTextBlock bounds the memory that a retained string of a list or a map keeps alive.

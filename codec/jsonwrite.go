@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // write appends the value at base. It returns false if the plan does not handle the value.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/typewalk"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // writeIndirect appends a pointer, a list, a map or a value with a hook.

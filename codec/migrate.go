@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/weirstream/weir/internal/schema"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 // Migrate returns a codec of New that also reads values written by a codec of Old: it decodes an

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/schema"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 // Resolver is a codec with its own rules for reading values that older versions of the codec have

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
 )
 
 // Every job compiles this file again for each of its types. Pointer receivers and the absence of

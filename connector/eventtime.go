@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/internal/frontier"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 )
 
 // CatchUpReporter is a Reader that can confirm that a split has nothing to read.

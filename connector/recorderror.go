@@ -3,9 +3,9 @@ package connector
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/dump"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
 // RecordError reports a record that a sink can never write, for example because it cannot be

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // SkippedCounter is the name of the counter of the records that a connector skips. The job logs a

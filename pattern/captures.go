@@ -3,7 +3,7 @@ package pattern
 import (
 	"slices"
 
-	"github.com/weirstream/weir/internal/cep"
+	"github.com/weirstream/weir/internal/operator/cep"
 )
 
 // Captures gives a condition the records that a partial match has captured so far. It reads them

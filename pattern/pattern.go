@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/cep"
+	"github.com/weirstream/weir/internal/operator/cep"
 )
 
 // Pattern is a pattern of records of type T. It is immutable: each method returns a new pattern, so

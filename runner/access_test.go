@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/released"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/testutil/released"
 )
 
 const testToken = "open-sesame-0123456789"

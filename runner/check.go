@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const clearLine = "\r\x1b[K"

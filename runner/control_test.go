@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/rest"
-	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -3,8 +3,8 @@ package runner
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -10,12 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/kafkaconfig"
-	"github.com/weirstream/weir/internal/observe"
-	"github.com/weirstream/weir/internal/postgresconfig"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -60,8 +59,8 @@ type execution struct {
 	// api is nil if the job does not serve HTTP.
 	api      *jobAPI
 	log      *slog.Logger
-	kafka    *kafkaconfig.Settings
-	postgres postgresconfig.Settings
+	kafka    *jobcontext.Kafka
+	postgres jobcontext.Postgres
 	// canceled is done once a client cancels the job over HTTP.
 	canceled context.Context
 	cancel   context.CancelFunc
@@ -124,8 +123,8 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
 	ctx = observe.NewContext(ctx, x.recorder)
-	err = redact.Error(x.engine.Run(postgresconfig.NewContext(kafkaconfig.NewContext(ctx, x.kafka), x.postgres)))
-	if errors.Is(err, checkpoint.ErrFinished) {
+	err = redact.Error(x.engine.Run(jobcontext.WithPostgres(jobcontext.WithKafka(ctx, x.kafka), x.postgres)))
+	if errors.Is(err, coord.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil
 	}

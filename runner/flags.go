@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 )
 
 // invocation is a command with its flags.

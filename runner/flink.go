@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // The commands that ship a job to Flink. They accept the flags of run.

@@ -17,12 +17,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/kafkaconfig"
-	"github.com/weirstream/weir/internal/postgresconfig"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/remote"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/host/remote"
 )
 
 // childGrace is the time that a child has to end after its standard input has closed.
@@ -133,7 +132,7 @@ func (p *program) serveChild(ctx context.Context, role, dir string, memory int64
 		return fmt.Errorf("%w; the path of a socket is limited to about 100 bytes, and --child-dir selects another directory", err)
 	}
 	defer listener.Close()
-	ctx = postgresconfig.NewContext(kafkaconfig.NewContext(ctx, j.kafka), j.values.Postgres())
+	ctx = jobcontext.WithPostgres(jobcontext.WithKafka(ctx, j.kafka), j.values.Postgres())
 	if role == "worker" {
 		return remote.ServeWorkers(ctx, listener, job, memory)
 	}

@@ -10,10 +10,10 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 // controlRequest is a parsed command flink savepoint, flink stop or flink cancel.

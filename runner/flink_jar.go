@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/flink/shim"
-	"github.com/weirstream/weir/internal/remote"
-	"github.com/weirstream/weir/internal/remote/frame"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/host/flink"
+	"github.com/weirstream/weir/internal/host/flink/shim"
+	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
 // writeJar runs the command flink jar.

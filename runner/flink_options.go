@@ -12,10 +12,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/remote"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/host/flink"
+	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )

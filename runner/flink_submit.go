@@ -9,11 +9,11 @@ import (
 	"io"
 	"time"
 
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 // submit runs the command flink submit.

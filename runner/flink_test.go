@@ -22,7 +22,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/stream"
 )
 

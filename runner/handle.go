@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -91,7 +91,7 @@ func (h *Handle) Checkpoint(ctx context.Context) (id int64, err error) {
 	err = h.whenRunning(ctx, func() (err error) {
 		for {
 			// A later snapshot may complete first. If it is that of a stop, the next request is refused.
-			if id, err = h.x.engine.Checkpoint(ctx); !errors.Is(err, checkpoint.ErrSubsumed) {
+			if id, err = h.x.engine.Checkpoint(ctx); !errors.Is(err, coord.ErrSubsumed) {
 				return err
 			}
 		}
@@ -184,7 +184,7 @@ func (h *Handle) whenRunning(ctx context.Context, request func() error) error {
 	for ctx.Err() == nil {
 		started := h.x.tracker.nextStart() // before the request, so that no start is missed
 		switch err := redact.Error(request()); {
-		case errors.Is(err, checkpoint.ErrStopping), errors.Is(err, checkpoint.ErrEnded), errors.Is(err, checkpoint.ErrCanceled):
+		case errors.Is(err, coord.ErrStopping), errors.Is(err, coord.ErrEnded), errors.Is(err, coord.ErrCanceled):
 			return fmt.Errorf("%w: %w", ErrEnded, err)
 		case !errors.Is(err, embedded.ErrNotRunning):
 			return err

@@ -19,11 +19,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/weirstream/weir/internal/buildinfo"
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/dashboard"
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/server"
+	"github.com/weirstream/weir/internal/server/dashboard"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

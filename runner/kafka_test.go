@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func TestKafkaPasswordReachesTheJobButNoOutput(t *testing.T) {
 	for _, command := range []string{"run --log-level debug", "graph", "graph --output json"} {
 		var password string
 		maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
-			password = kafkaconfig.FromContext(ctx).Password()
+			password = jobcontext.KafkaFrom(ctx).Password()
 			return nil
 		})
 		h := newHarness(buildPipe, maker)

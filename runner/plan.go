@@ -6,9 +6,9 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // showGraph writes the plan and the effective options to standard output,

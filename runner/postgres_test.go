@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/postgresconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func TestPostgresURLReachesTheJobButNoOutput(t *testing.T) {
@@ -19,7 +19,7 @@ func TestPostgresURLReachesTheJobButNoOutput(t *testing.T) {
 		var url string
 		var overridesCode bool
 		maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
-			s := postgresconfig.FromContext(ctx)
+			s := jobcontext.PostgresFrom(ctx)
 			url, overridesCode = s.URL(), s.OverridesCode
 			return nil
 		})

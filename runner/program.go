@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/stream"
 )
 

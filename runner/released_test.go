@@ -19,8 +19,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/released"
-	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/internal/server"
+	"github.com/weirstream/weir/internal/testutil/released"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weirstream/weir/internal/observe"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // replayWarnings returns a warning for each source that cannot rewind and feeds an exactly-once

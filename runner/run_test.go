@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 )
 
 func TestRunStopsWhenContextEnds(t *testing.T) {
@@ -30,7 +30,7 @@ func TestRunReturnsTheJobsError(t *testing.T) {
 	if err := run(t.Context(), "j", buildPipe, options{}, maker); !errors.Is(err, boom) {
 		t.Errorf("got %v", err)
 	}
-	maker, _ = fake(func(context.Context, *fakeEngine) error { return checkpoint.ErrFinished })
+	maker, _ = fake(func(context.Context, *fakeEngine) error { return coord.ErrFinished })
 	if err := run(t.Context(), "j", buildPipe, options{}, maker); err != nil {
 		t.Errorf("a job that finished before: %v", err)
 	}

@@ -18,8 +18,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )

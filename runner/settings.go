@@ -12,10 +12,10 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/kafkaconfig"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -39,7 +39,7 @@ type job struct {
 	graph  *graph.Graph
 	plan   *graph.Plan
 	values *config.Set
-	kafka  *kafkaconfig.Settings
+	kafka  *jobcontext.Kafka
 	// configErr is the reason why the job cannot run with these values, or nil. The graph command
 	// still shows such a job.
 	configErr error

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/stream"
 )
 

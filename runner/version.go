@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/weirstream/weir/internal/buildinfo"
+	"github.com/weirstream/weir/internal/base/buildinfo"
 )
 
 const versionUsage = `Usage: %s version [--output text|json]

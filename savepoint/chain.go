@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // chain is the keyed state of a subtask that is stored as a full data file and deltas.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/savepoint"
 )

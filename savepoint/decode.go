@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/backend/lsm"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // UnreadableError reports that the keyed state of an operator is stored in a backend format that

@@ -7,11 +7,11 @@ import (
 	"io"
 	"slices"
 
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/state"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // sections checks the sections of one operator in a key group, and returns their total uncompressed

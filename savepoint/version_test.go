@@ -3,7 +3,7 @@ package savepoint_test
 import (
 	"testing"
 
-	"github.com/weirstream/weir/internal/buildinfo"
+	"github.com/weirstream/weir/internal/base/buildinfo"
 	"github.com/weirstream/weir/savepoint"
 )
 

@@ -6,34 +6,44 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e 62153cb4cc6bf2f7dc36209e1dd5d7ae0a9d9cd2)
+# Released signatures mention these internal packages, which have moved since. Users cannot import
+# them, but apidiff compares their paths, so each release gets the same moves.
+moved=(engine/graph eventtime/windowkind operator/cep state/entry state/keygroup state/snapshot)
 apidiff_version=v0.0.0-20261014143641-f0251eb4aa3e
 module=github.com/weirstream/weir
 dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/apidiff-$apidiff_version
+layout=$(cksum <<< "${moved[*]}" | cut -d " " -f 1)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 fail() { echo "check-api: $*" >&2; exit 1; }
 
-# export_release writes the API of a commit to $dist/COMMIT.
+# export_release writes the API of a commit to $dist/COMMIT-$layout.
 export_release() { # COMMIT
-  local dir=$work/$1
+  local dir=$work/$1 package
   git cat-file -e "$1^{commit}" 2> /dev/null || fail "this clone lacks the released commit $1: run git fetch --unshallow"
   mkdir "$dir"
   git archive "$1" | tar -x -C "$dir"
   # A directory with nothing but tests cannot be imported, so it is not part of the API.
   find "$dir" -name '*_test.go' -delete
+  for package in "${moved[@]}"; do
+    [ -d "$dir/internal/${package#*/}" ] || continue
+    mkdir -p "$dir/internal/${package%/*}"
+    mv "$dir/internal/${package#*/}" "$dir/internal/$package"
+    find "$dir" -name '*.go' -exec sed -i -E "s#(\"$module/internal/)${package#*/}([/\"])#\1$package\2#" {} +
+  done
   # A release with one module per storage has one module that requires all the others.
   [ ! -f "$dir/cmd/weir/storages/weir/go.mod" ] || dir=$dir/cmd/weir/storages/weir
   (cd "$dir" && GOWORK=off GOFLAGS="$(go env GOFLAGS) -mod=mod" "$dist/apidiff" -m -w "$work/api" "$module")
-  mv "$work/api" "$dist/$1"
+  mv "$work/api" "$dist/$1-$layout"
 }
 
 [ -x "$dist/apidiff" ] || GOBIN=$dist GOFLAGS='' go install "golang.org/x/exp/cmd/apidiff@$apidiff_version"
 "$dist/apidiff" -m -w "$work/current" "$module"
 for release in "${releases[@]}"; do
-  [ -f "$dist/$release" ] || export_release "$release"
+  [ -f "$dist/$release-$layout" ] || export_release "$release"
   # apidiff exits with 0 even if it finds incompatible changes.
-  "$dist/apidiff" -m -incompatible "$dist/$release" "$work/current" > "$work/changes" 2> "$work/log" || fail "$(cat "$work/log")"
+  "$dist/apidiff" -m -incompatible "$dist/$release-$layout" "$work/current" > "$work/changes" 2> "$work/log" || fail "$(cat "$work/log")"
   if [ -s "$work/changes" ]; then
     cat "$work/changes"
     fail "these changes break programs written against ${release:0:7}: keep the released declaration, deprecate it and add a new one"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds and checks the dashboard in internal/dashboard. It needs Node.js 20 or later and npm.
+# Builds and checks the dashboard in internal/server/dashboard. It needs Node.js 20 or later and npm.
 #
 #   dashboard.sh build          format the source and build the checked-in files in dist
 #   dashboard.sh check          run the type checker and the linter, and compare dist with a fresh build
@@ -15,7 +15,7 @@ fail() {
 }
 
 [ -z "${SCREENSHOTS:-}" ] || { mkdir -p "$SCREENSHOTS" && SCREENSHOTS=$(cd "$SCREENSHOTS" && pwd); }
-cd "$(dirname "$0")/../internal/dashboard/web"
+cd "$(dirname "$0")/../internal/server/dashboard/web"
 PATH=$PWD/node_modules/.bin:$PATH
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -28,7 +28,7 @@ install() {
   cat package.json package-lock.json > node_modules/.installed
 }
 
-generate_types() { openapi-typescript ../../rest/openapi.yaml --default-non-nullable=false --output src/openapi.d.ts > /dev/null; }
+generate_types() { openapi-typescript ../../../control/rest/openapi.yaml --default-non-nullable=false --output src/openapi.d.ts > /dev/null; }
 
 case ${1:-} in
   build)
@@ -39,19 +39,19 @@ case ${1:-} in
     ;;
   check)
     if grep -q '"resolved"' package-lock.json; then
-      fail "package-lock.json has registry addresses: run npm install in internal/dashboard/web to remove them"
+      fail "package-lock.json has registry addresses: run npm install in internal/server/dashboard/web to remove them"
     fi
     install
     generate_types
     tsc
     biome ci --error-on-warnings
     node build.mjs "$work/dist"
-    diff -rq "$work/dist" ../dist || fail "internal/dashboard/dist differs from its source: run scripts/dashboard.sh build"
+    diff -rq "$work/dist" ../dist || fail "internal/server/dashboard/dist differs from its source: run scripts/dashboard.sh build"
     ;;
   test)
     CHROMIUM=${CHROMIUM:-$(command -v chromium)} || fail "chromium is missing: install it, or set CHROMIUM to its path"
     install
-    go build -ldflags=-w -o "$work/testjob" ../testjob
+    go build -ldflags=-w -o "$work/testjob" ../../../testutil/testjob
     # Node.js 20 cannot run TypeScript.
     esbuild test/dashboard.test.ts --bundle --platform=node --format=esm --packages=external --log-level=warning \
       --outfile=.test/dashboard.test.mjs

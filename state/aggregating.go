@@ -5,9 +5,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // Aggregating is a handle on one accumulator per key and the result computed from it.

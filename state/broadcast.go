@@ -6,7 +6,7 @@ import (
 	"iter"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // ErrReadOnly is wrapped by the error of a write to broadcast state outside ProcessBroadcast and

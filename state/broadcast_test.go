@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 func newBroadcast[K comparable, V any](t testing.TB, opts ...Option) (*Registry, Broadcast[K, V]) {

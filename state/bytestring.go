@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // byteString is a variable-length string of bytes in state memory. Up to maxShort bytes are stored

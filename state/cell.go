@@ -6,9 +6,9 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/avroplan"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // ErrNoKey is returned by a handle of keyed state that is used while there is no current key: in a

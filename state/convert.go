@@ -9,11 +9,11 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/oldcodec"
-	"github.com/weirstream/weir/internal/schema"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/oldcodec"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // conversion converts one stored value to the declared format.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // lossyGolden was written by this file's TestWriteLossyGolden in a checkout of

@@ -3,8 +3,8 @@ package state
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // EncodedMapIn declares a map state whose storage the caller implements, and returns the encoding

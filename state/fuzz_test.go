@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // FuzzLoad loads arbitrary bytes into every kind of state. Accepted input must be valid: it can be

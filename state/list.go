@@ -4,7 +4,7 @@ import (
 	"iter"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list

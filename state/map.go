@@ -4,7 +4,7 @@ import (
 	"iter"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // Map is a handle on one map per key. A map that was never written is empty, and an empty map takes

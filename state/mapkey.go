@@ -8,10 +8,10 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/oldcodec"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.

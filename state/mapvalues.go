@@ -3,7 +3,7 @@ package state
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // This file holds the operations of a map that need the type of its values.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // walk is an iteration, in key order, over the entries that a map had at its start.

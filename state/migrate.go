@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/oldcodec"
-	"github.com/weirstream/weir/internal/schema"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // Migrate lets a state restore values that were stored as a different type. convert turns a stored

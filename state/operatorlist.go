@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // OperatorList is a handle on one list per subtask. It is not scoped to a key and is kept in

@@ -7,9 +7,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/rescale"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // operatorState is the untyped interface of a per-subtask state.
@@ -100,7 +99,7 @@ func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
 	}
 	for _, l := range r.lists {
 		form := l.describe()
-		if err := l.decode(rescale.PartOf(stored, form)); err != nil {
+		if err := l.decode(snapshot.PartOf(stored, form)); err != nil {
 			return fmt.Errorf("operator %q: %s: %w", r.operator, nameList(form), err)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/fixed"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // class is the way in which values of a type are stored in state memory.

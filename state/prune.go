@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // pruneValue appends an encoded value to dst unless it has expired.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
 func says(s string) func(io.Writer) error {

@@ -1,8 +1,7 @@
 package state
 
 import (
-	"github.com/weirstream/weir/internal/rescale"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Redistribute assigns the operator states of the old subtasks to the subtasks of a
@@ -10,5 +9,5 @@ import (
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func Redistribute(old [][]snapshot.ListState, parallelism int) [][]snapshot.ListState {
-	return rescale.Redistribute(old, parallelism)
+	return snapshot.Redistribute(old, parallelism)
 }

@@ -1,6 +1,6 @@
 package state
 
-import "github.com/weirstream/weir/internal/entry"
+import "github.com/weirstream/weir/internal/state/entry"
 
 // Reducing is a handle on one value per key, into which added values are folded.
 type Reducing[T any] struct {

@@ -9,9 +9,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/avroplan"
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // ErrNil is returned for an attempt to store a nil pointer or a nil interface in state.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // store is a keyed backend of a few entries, in Go memory.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
 // subject is a state together with a simple model of it. The model omits keys that have no value.

@@ -6,8 +6,8 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // table implements the hash maps of one map state. A map is a dense block of entries in insertion

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // A map that is stored in pages logs its changes if the backend asks for them, so that a snapshot

@@ -3,7 +3,7 @@ package state
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // The entries of a large map are stored in pages instead of one block, so that a write during a

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // A patch since a snapshot turns the map of that snapshot, and of each later one, into the present

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/memory"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // own makes the i-th entry, e, writable and returns it.

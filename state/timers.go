@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 const (

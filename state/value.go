@@ -3,7 +3,7 @@ package state
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // Value is a handle on one value per key.

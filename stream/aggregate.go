@@ -6,10 +6,10 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/pane"
+	"github.com/weirstream/weir/internal/operator/pane"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

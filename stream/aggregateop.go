@@ -6,12 +6,12 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/pane"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/internal/operator/pane"
+	"github.com/weirstream/weir/internal/operator/windowing"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
 

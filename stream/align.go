@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/alignment"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/watermark"
 )
 

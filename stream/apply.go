@@ -3,8 +3,8 @@ package stream
 import (
 	"reflect"
 
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

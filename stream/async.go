@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/weirstream/weir/internal/async"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/operator/async"
 	"github.com/weirstream/weir/state"
 )
 

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/async"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/operator/async"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
 

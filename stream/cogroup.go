@@ -3,7 +3,7 @@ package stream
 import (
 	"reflect"
 
-	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

@@ -1,6 +1,6 @@
 package stream
 
-import "github.com/weirstream/weir/internal/graph"
+import "github.com/weirstream/weir/internal/engine/graph"
 
 // Connected is a pair of streams, possibly of different types, that one function consumes. See
 // CoProcess, KeyedBroadcastProcess and BroadcastProcess.

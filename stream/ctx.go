@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
 )
 
 // Ctx gives a process function the current key and time, and emits its records. It is valid only

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/window"
 )
 

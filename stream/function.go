@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
 

@@ -4,10 +4,10 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // intervalJoinOp is the operator of the interval joins. Each key has one timeline per input, and one

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // Job collects a job's graph and the options that are set in code. It is not safe for concurrent

@@ -8,12 +8,12 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
 

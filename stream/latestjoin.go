@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // This file holds what the temporal join and the latest join share: both look up one value of the

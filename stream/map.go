@@ -1,9 +1,9 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
 )
 
 // factoryFunc is a stage.Factory of an operator without state.

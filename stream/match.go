@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/weirstream/weir/internal/cep"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 )

@@ -3,9 +3,9 @@ package stream
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/cep"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 )

@@ -6,13 +6,13 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/cep"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/pattern"
 )
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"math"
 
-	"github.com/weirstream/weir/internal/cep"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"

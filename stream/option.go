@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/state"
 )

@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // PartitionBy sends each record of s to the subtask of the consumer whose index partition returns.

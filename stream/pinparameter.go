@@ -3,8 +3,8 @@ package stream
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // pinParameter stores the value of an operator's parameter with a state, and makes a restore refuse

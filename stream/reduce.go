@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/alias"
+	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sort"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/tiebreak"
+	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/state"
 )
 

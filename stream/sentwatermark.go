@@ -3,7 +3,7 @@ package stream
 import (
 	"math"
 
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // storeSentWatermark sets the watermark in the snapshot of an operator that gives its results a time

@@ -6,9 +6,9 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )

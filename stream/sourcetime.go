@@ -3,8 +3,8 @@ package stream
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/frontier"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/watermark"
 )
 

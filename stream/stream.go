@@ -1,10 +1,10 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
 // Stream is a stream of records of type T. It is a small value; using it

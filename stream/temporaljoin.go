@@ -5,9 +5,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/entry"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
 

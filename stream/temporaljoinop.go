@@ -4,10 +4,10 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/timeline"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // temporalJoinOp is the operator of the temporal joins. Each key has a timeline of waiting records, a

@@ -6,9 +6,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/alias"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

@@ -3,7 +3,7 @@ package stream
 import (
 	"math"
 
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // windowEnd is the progress of a window operator towards the end of its input. Count, global and

@@ -3,7 +3,7 @@ package stream
 import (
 	"testing"
 
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // In batch mode the results follow the final watermark of an untimed source, and a union with a timed

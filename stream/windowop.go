@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/windowing"
+	"github.com/weirstream/weir/internal/operator/windowing"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
 

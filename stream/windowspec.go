@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/windowing"
-	"github.com/weirstream/weir/internal/windowkind"
+	"github.com/weirstream/weir/internal/operator/windowing"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/wire"
+	"github.com/weirstream/weir/internal/encoding/wire"
 )
 
 // WireCodec sets how values of type T travel between the processes of a job, as on Flink. It applies

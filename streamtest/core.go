@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"

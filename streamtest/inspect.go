@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/entry"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 )

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

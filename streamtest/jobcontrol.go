@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"

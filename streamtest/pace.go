@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // errCrash is the error with which an injected crash ends an attempt.

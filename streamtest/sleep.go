@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/internal/async"
+	"github.com/weirstream/weir/internal/operator/async"
 )
 
 // Sleep simulates a slow call in the function of a stream.AsyncMap. It waits for d, and returns the

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/weirstream/weir/internal/windowkind"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 var (

@@ -3,7 +3,7 @@ package window
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/windowkind"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // This file computes the bounds of the windows that are neither tumbling nor sliding.

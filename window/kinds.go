@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/windowkind"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // Cumulative returns an assigner of growing windows. Time is divided into periods of the given

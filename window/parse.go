@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/windowkind"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // The arguments that stand for options and for the function of SessionBy.

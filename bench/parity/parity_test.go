@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/cep/ceptest"
+	"github.com/weirstream/weir/internal/testutil/ceptest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )

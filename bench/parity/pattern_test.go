@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/cep/ceptest"
+	"github.com/weirstream/weir/internal/testutil/ceptest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/cep/ceptest"
+	"github.com/weirstream/weir/internal/testutil/ceptest"
 )
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
 // or Flink's output contradicts the pattern. docs/patterns.md has an example of each reason. The model
-// in internal/optest/patterns checks these patterns too.
+// in internal/tests/patterns checks these patterns too.
 func exclusion(p ceptest.Pattern) string {
 	for i, s := range p.Steps {
 		if s.Negated() {

@@ -31,7 +31,7 @@ import (
 
 	"github.com/weirstream/weir/bench/dist"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )

@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/dist"
-	"github.com/weirstream/weir/internal/config"
+	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"io"
 
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/buildinfo"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/state"
 )

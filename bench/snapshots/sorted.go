@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/keygroup"
+	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/protoshape"
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 )
 
 const formatID = "protobuf"

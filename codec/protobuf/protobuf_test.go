@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/codec/protobuf"
-	"github.com/weirstream/weir/internal/prototest"
+	"github.com/weirstream/weir/internal/testutil/prototest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"

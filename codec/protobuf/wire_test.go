@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/weirstream/weir/internal/wire"
+	"github.com/weirstream/weir/internal/encoding/wire"
 )
 
 // Package wire reads the internals of generated messages. Its test is here because neither it nor

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/testparallel"
+	"github.com/weirstream/weir/internal/testutil/testparallel"
 )
 
 // The child processes of TestSuiteFinds spend most of their time waiting for timeouts.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Sink returns an at-least-once sink that writes each record to w as a line "label:subtask> value",

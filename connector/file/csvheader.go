@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/internal/columns"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // numberStyle is how a CSV file writes numbers.

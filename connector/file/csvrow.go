@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/columns"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // column is a field of a struct that takes the values of a column.

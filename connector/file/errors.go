@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // invalid returns a fatal error for an invalid configuration.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/decodelimit"
 )
 
 // batchRecords is the maximum number of records in a batch.

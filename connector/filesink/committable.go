@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
 )
 
 // formatVersion is the version of committables, length records and lineage notes.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
 // committer gives closed files their final names and records the committed lengths of open files.

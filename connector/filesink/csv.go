@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/connector/internal/columns"
 )
 
 // CSVOption configures [CSV].

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/marshaler"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // cellAppender appends the CSV value of the field at an address.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/dump"
+	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
 // deadLetterLine is the JSON encoding of a bad record.

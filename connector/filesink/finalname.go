@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const (

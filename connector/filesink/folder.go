@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const (

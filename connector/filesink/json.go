@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/jsonloss"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
 )
 
 // JSONLines returns a format that writes each record as a line of JSON, with [codec.JSON], in files

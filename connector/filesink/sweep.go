@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
 // leftover is what an earlier attempt has left of one file in a staging directory.

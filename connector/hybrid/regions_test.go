@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/hybrid"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 )
 
 // Readers fail individually: before a switch, after other readers have switched, and after their

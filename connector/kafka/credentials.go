@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // OAuthBearer logs in by SASL/OAUTHBEARER, which is also how Amazon MSK accepts IAM
@@ -48,7 +48,7 @@ func (credentialsError) Temporary() bool { return true }
 
 // saslMechanism returns the login of the job's configuration. It fails if the file
 // with the secret cannot be read now.
-func saslMechanism(s *kafkaconfig.Settings) (sasl.Mechanism, error) {
+func saslMechanism(s *jobcontext.Kafka) (sasl.Mechanism, error) {
 	secret := func(context.Context) (string, error) {
 		switch {
 		case s.TokenFile != "":
@@ -66,11 +66,11 @@ func saslMechanism(s *kafkaconfig.Settings) (sasl.Mechanism, error) {
 		return scram.Auth{User: s.Username, Pass: password}, err
 	}
 	switch s.Mechanism {
-	case kafkaconfig.OAuthBearer:
+	case jobcontext.OAuthBearer:
 		return oauthMechanism(secret), nil
-	case kafkaconfig.ScramSHA256:
+	case jobcontext.ScramSHA256:
 		return scram.Sha256(scramAuth), nil
-	case kafkaconfig.ScramSHA512:
+	case jobcontext.ScramSHA512:
 		return scram.Sha512(scramAuth), nil
 	}
 	return plain.Plain(func(ctx context.Context) (plain.Auth, error) {
@@ -94,7 +94,7 @@ func readSecret(key, path string) (string, error) {
 
 // tlsConfig returns the TLS settings of the job's configuration. It fails if one of
 // the files is unusable now.
-func tlsConfig(s *kafkaconfig.Settings) (*tls.Config, error) {
+func tlsConfig(s *jobcontext.Kafka) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: s.ServerName}
 	if s.CAFile != "" {
 		data, err := os.ReadFile(s.CAFile)

@@ -18,12 +18,12 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/backoff"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/jobtest"
-	"github.com/weirstream/weir/internal/script"
-	weirsnapshot "github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/engine/coord"
+	weirsnapshot "github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/script"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -157,7 +157,7 @@ func (s *stage) visible() string {
 	return strings.Join(slices.Sorted(slices.Values(run.Values())), " ")
 }
 
-// reportResult summarizes how a process has ended. The tests of internal/checkpoint check the full
+// reportResult summarizes how a process has ended. The tests of internal/engine/coord check the full
 // error texts.
 func (s *stage) reportResult(done string, err error) {
 	switch {

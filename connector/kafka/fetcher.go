@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/decodelimit"
 )
 
 // batchRecords is the maximum number of elements in a batch. The last record may exceed it by

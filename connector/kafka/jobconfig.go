@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // IgnoreJobConfig makes a source or sink ignore the kafka.* keys of the job's
@@ -22,7 +22,7 @@ func IgnoreJobConfig() ClientOption {
 // change c, which all subtasks share. If the settings are unusable, opening a client
 // of the result fails.
 func (c *client) withJobConfig(ctx context.Context) *client {
-	s := kafkaconfig.FromContext(ctx)
+	s := jobcontext.KafkaFrom(ctx)
 	if s == nil || c.configured || c.err != nil {
 		return c
 	}
@@ -38,7 +38,7 @@ func (c *client) withJobConfig(ctx context.Context) *client {
 }
 
 // addSecurity adds the options for TLS and SASL. Options set in code take precedence.
-func (c *client) addSecurity(s *kafkaconfig.Settings) error {
+func (c *client) addSecurity(s *jobcontext.Kafka) error {
 	var opts []kgo.Opt
 	if s.TLS {
 		config, err := tlsConfig(s)

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -101,9 +101,9 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 		{[]SinkOption{inCode, login}, true, "config:1", "SCRAM-SHA-512"},
 		{[]SinkOption{inCode, IgnoreJobConfig()}, true, "code:1", ""},
 	} {
-		ctx := kafkaconfig.NewContext(t.Context(), &kafkaconfig.Settings{
+		ctx := jobcontext.WithKafka(t.Context(), &jobcontext.Kafka{
 			Brokers: []string{"config:1"}, BrokersOverrideCode: test.flag,
-			Mechanism: kafkaconfig.Plain, Username: "config", Password: func() string { return "p" },
+			Mechanism: jobcontext.Plain, Username: "config", Password: func() string { return "p" },
 		})
 		config := Sink("t", text{}, test.opts...).config.withJobConfig(ctx)
 		cl, err := config.open() // It does not connect.
@@ -124,15 +124,15 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 func TestUnusableFilesOfTheJobConfigAreFatal(t *testing.T) {
 	parallel(t)
 	missing, empty := filepath.Join(t.TempDir(), "missing"), writeFile(t, "\n")
-	for want, s := range map[string]*kafkaconfig.Settings{
+	for want, s := range map[string]*jobcontext.Kafka{
 		"kafka.ssl.ca.location: open":    {TLS: true, CAFile: missing},
 		"no certificate in PEM format":   {TLS: true, CAFile: empty},
 		"kafka.ssl.certificate.location": {TLS: true, CertificateFile: empty},
-		"kafka.sasl.password-file: open": {Mechanism: kafkaconfig.Plain, PasswordFile: missing},
-		"kafka.sasl.token-file":          {Mechanism: kafkaconfig.OAuthBearer, TokenFile: empty},
+		"kafka.sasl.password-file: open": {Mechanism: jobcontext.Plain, PasswordFile: missing},
+		"kafka.sasl.token-file":          {Mechanism: jobcontext.OAuthBearer, TokenFile: empty},
 	} {
 		c := newCluster(t)
-		ctx := kafkaconfig.NewContext(c.deadline(), s)
+		ctx := jobcontext.WithKafka(c.deadline(), s)
 		sink := Sink("t", text{}, ExactlyOnce("p"), c.brokers())
 		_, ofWriter := sink.NewWriter(&connectortest.Context{Ctx: ctx})
 		for _, err := range []error{ofWriter, c.transactions().Commit(ctx, Transaction{EndTxn: endTxnV1})} {
@@ -193,7 +193,7 @@ func TestTokenFileIsReadAtEachLogin(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	token, file := acceptToken(c), writeFile(t, "first")
-	ctx := kafkaconfig.NewContext(c.deadline(), &kafkaconfig.Settings{Mechanism: kafkaconfig.OAuthBearer, TokenFile: file})
+	ctx := jobcontext.WithKafka(c.deadline(), &jobcontext.Kafka{Mechanism: jobcontext.OAuthBearer, TokenFile: file})
 	w, err := Sink(c.topic(1), text{}, c.brokers()).NewWriter(&connectortest.Context{Ctx: ctx})
 	c.mustWrite(err)
 	defer w.Close()

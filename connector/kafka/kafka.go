@@ -25,7 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // Record is a Kafka record. The Record passed to a Decoder is valid only during the call, but the
@@ -61,7 +61,7 @@ func (o ClientOption) sink(c *sinkConfig)     { o.apply(&c.client) }
 // The default is kafka.bootstrap.servers of the job's configuration, or localhost:9092. If a flag
 // or an option of the runner sets that key, the key takes precedence.
 func Brokers(servers ...string) ClientOption {
-	addresses, err := kafkaconfig.ParseBrokers(servers...)
+	addresses, err := jobcontext.ParseBrokers(servers...)
 	return ClientOption{func(c *client) {
 		if err != nil {
 			c.err = connector.Fatal(fmt.Errorf("kafka.Brokers: %w", err))

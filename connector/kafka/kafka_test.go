@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/testparallel"
+	"github.com/weirstream/weir/internal/testutil/testparallel"
 	"go.uber.org/goleak"
 )
 

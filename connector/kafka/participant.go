@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
 // participant encodes the elements of one subtask and passes them to a transactor.

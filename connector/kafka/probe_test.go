@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // probed is a probe of partition 0 whose rounds the test runs.

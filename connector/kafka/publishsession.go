@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
 const (

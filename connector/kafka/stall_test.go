@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // monitored is a context whose retries a test can see.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/base/backoff"
 )
 
 // ListedTransaction is a transaction of an exactly-once sink, as the brokers describe it.

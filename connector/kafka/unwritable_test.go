@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 func header(r Record, key string) string {

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func TestWriteAheadKeepsEveryField(t *testing.T) {
@@ -72,7 +72,7 @@ func TestWriteAheadUsesTheJobConfig(t *testing.T) {
 	stored := j.store(j.sink(), 1, "a")
 	// The configuration overrides the address of another broker, which has neither topic.
 	s := j.sink(newCluster(t).brokers())
-	ctx := kafkaconfig.NewContext(j.deadline(), &kafkaconfig.Settings{Brokers: j.servers, BrokersOverrideCode: true})
+	ctx := jobcontext.WithKafka(j.deadline(), &jobcontext.Kafka{Brokers: j.servers, BrokersOverrideCode: true})
 	j.mustWrite(j.committer(s, j.attempt()).Commit(ctx, stored))
 	j.wantPublished("a")
 }

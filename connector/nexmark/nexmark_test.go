@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"

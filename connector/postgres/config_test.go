@@ -8,24 +8,24 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/postgresconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func TestPrecedenceOfConnectionStrings(t *testing.T) {
 	configured := func() string { return "configured" }
 	for _, c := range []struct {
-		settings postgresconfig.Settings
+		settings jobcontext.Postgres
 		opts     []Option
 		want     string
 	}{
-		{postgresconfig.Settings{}, nil, ""},
-		{postgresconfig.Settings{}, []Option{URL("code")}, "code"},
-		{postgresconfig.Settings{URL: configured}, []Option{URL("")}, "configured"},
-		{postgresconfig.Settings{URL: configured}, []Option{URL("code")}, "code"},
-		{postgresconfig.Settings{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
-		{postgresconfig.Settings{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
+		{jobcontext.Postgres{}, nil, ""},
+		{jobcontext.Postgres{}, []Option{URL("code")}, "code"},
+		{jobcontext.Postgres{URL: configured}, []Option{URL("")}, "configured"},
+		{jobcontext.Postgres{URL: configured}, []Option{URL("code")}, "code"},
+		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
+		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
 	} {
-		got, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(postgresconfig.NewContext(t.Context(), c.settings))
+		got, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(jobcontext.WithPostgres(t.Context(), c.settings))
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("got %q and %v, want %q", got, err, c.want)
 		}

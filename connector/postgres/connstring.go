@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/postgresconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 const defaultConnectTimeout = 10 * time.Second
@@ -30,7 +30,7 @@ var (
 
 // connectionString applies the precedence of the job's configuration and the option URL.
 func (c *config) connectionString(ctx context.Context) (string, error) {
-	s := postgresconfig.FromContext(ctx)
+	s := jobcontext.PostgresFrom(ctx)
 	switch {
 	case s.URL != nil && !c.ignoreJobConfig && (c.url == nil || s.OverridesCode):
 		return s.URL(), nil

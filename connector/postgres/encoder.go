@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/dump"
+	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
 // maxRowBytes keeps the text format of a row, which can be twice as long, below the server's limit

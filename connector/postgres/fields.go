@@ -8,7 +8,7 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/connector/internal/columns"
 )
 
 // recordType lists the fields of a record type that fill columns.

@@ -20,8 +20,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // testDB is an empty schema on a real server.

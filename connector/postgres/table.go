@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/weirstream/weir/internal/columns"
+	"github.com/weirstream/weir/connector/internal/columns"
 )
 
 // table describes a table as the server's catalog does.

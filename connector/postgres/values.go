@@ -14,8 +14,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/weirstream/weir/internal/jsonloss"
-	"github.com/weirstream/weir/internal/marshaler"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // appendFunc appends the encoding of the Go value at p. It appends nothing if the value is NULL.

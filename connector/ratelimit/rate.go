@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/placement"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 const (
@@ -75,7 +75,7 @@ func (r *Rate) Join(ctx connector.ReaderContext) (Share, error) {
 		return nil, r.err
 	}
 	s := &share{rate: r, wake: ctx.Wake, last: time.Now(), processes: 1}
-	if placement.SeparateProcesses(ctx.Context()) {
+	if jobcontext.SeparateProcesses(ctx.Context()) {
 		s.processes = ctx.Parallelism()
 	}
 	r.shares[s] = struct{}{}

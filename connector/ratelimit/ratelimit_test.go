@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/placement"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -117,7 +117,7 @@ func TestRateIsSharedByReadersWithRecords(t *testing.T) {
 type separateContext struct{ readerContext }
 
 func (separateContext) Context() context.Context {
-	return placement.WithSeparateProcesses(context.Background())
+	return jobcontext.WithSeparateProcesses(context.Background())
 }
 
 func TestRateIsDividedBetweenProcesses(t *testing.T) {

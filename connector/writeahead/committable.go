@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/storage"
 )
 

@@ -17,10 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/jobtest"
-	"github.com/weirstream/weir/internal/kafkaconfig"
-	"github.com/weirstream/weir/internal/postgresconfig"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -106,8 +105,8 @@ func TestRealMetering(t *testing.T) {
 	must(err)
 
 	o, checkpoints := options{topic: name, table: "hourly_usage"}, t.TempDir()
-	configured := kafkaconfig.NewContext(ctx, &kafkaconfig.Settings{Brokers: brokers})
-	configured = postgresconfig.NewContext(configured, postgresconfig.Settings{URL: func() string { return url }})
+	configured := jobcontext.WithKafka(ctx, &jobcontext.Kafka{Brokers: brokers})
+	configured = jobcontext.WithPostgres(configured, jobcontext.Postgres{URL: func() string { return url }})
 	run := func(parallelism int, events []usage, want ...string) {
 		t.Helper()
 		for _, e := range events {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )

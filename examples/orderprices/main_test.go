@@ -1,7 +1,7 @@
 package main
 
 import (
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"reflect"
 	"testing"
 

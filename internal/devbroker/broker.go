@@ -1,6 +1,3 @@
-// Package devbroker runs a Kafka-protocol broker for development and tests, and has the small client
-// that "weir dev" and package kafkatest use. The broker is franz-go's kfake, with one node on the
-// loopback interface.
 package devbroker
 
 import (
@@ -16,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
 )
 
 // MaxPartitions is the largest number of partitions that CreateTopic accepts. Each partition keeps

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // Base implements stage.Operator with methods that do nothing, and stage.PanicContext.

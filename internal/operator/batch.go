@@ -4,7 +4,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/backend/heap"
+	"github.com/weirstream/weir/internal/state/heap"
 )
 
 // If the store is much larger than the CPU cache, a batch is bound in chunks of chunkRecords. While

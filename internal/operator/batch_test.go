@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
 )
 

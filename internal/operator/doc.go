@@ -34,4 +34,12 @@
 //     passes the factory's check cannot be refused later for its declarations.
 //   - Close releases the store even after a failed Open, because state memory outlives
 //     an attempt.
+//
+// # Other packages of this layer
+//
+//   - async: the queue, retries and timeouts of asynchronous calls.
+//   - cep: pattern matching on the records of one key.
+//   - pane: tumbling and sliding windows as slices.
+//   - timeline: the records of a key in time order.
+//   - windowing: sessions, triggers and all other windows.
 package operator

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/state"
 )
 

@@ -3,7 +3,7 @@ package operator
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // Side is the emitter of a side output with its record type erased.

@@ -3,11 +3,11 @@ package operator
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // openStore creates the keyed state of a subtask and restores it from the snapshot, if there

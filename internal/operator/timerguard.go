@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/entry"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // The default limit on endless timers is baseTimerLimit plus timerLimitPerKey for

@@ -1,6 +1,6 @@
 package operator
 
-import "github.com/weirstream/weir/internal/entry"
+import "github.com/weirstream/weir/internal/state/entry"
 
 // SetTimer sets a timer for the current key at a time in milliseconds.
 func (k *Keyed[K]) SetTimer(domain entry.Domain, at int64) { k.Cursor.Timers.Set(domain, at) }

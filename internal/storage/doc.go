@@ -18,4 +18,10 @@
 //
 // The subpackages file and mem implement storages, and location opens a storage
 // by its directory or URL.
+//
+// # Other packages of this layer
+//
+//   - file: blobs in a file system.
+//   - location: directories and URLs as users write them.
+//   - mem: blobs in memory.
 package storage

@@ -17,7 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 func replace(ctx context.Context, b storage.Blobs, name string, data []byte) error {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // The names of operations in warnings.

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/backoff"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/killpoint"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/worker"
 	"github.com/weirstream/weir/state"
 )
 

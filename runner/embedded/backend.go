@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
-	"github.com/weirstream/weir/internal/worker"
+	"github.com/weirstream/weir/internal/engine/worker"
 )
 
 // Backend selects where keyed state is stored while the job runs.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -3,10 +3,10 @@ package embedded
 import (
 	"context"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/location"
 )
 

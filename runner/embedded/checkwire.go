@@ -4,9 +4,9 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // checkWireTypes returns an error for each edge whose records cannot cross processes. It uses the

@@ -2,8 +2,8 @@
 // goroutine, bounded queues connect the subtasks, and the checkpoint coordinator runs
 // beside them. Most programs use package runner, which is built on this package.
 //
-// The package is a host for internal/master, which recovers and coordinates an attempt,
-// and internal/worker, which builds, restores and snapshots a subtask. It adds the
+// The package is a host for internal/engine/master, which recovers and coordinates an attempt,
+// and internal/engine/worker, which builds, restores and snapshots a subtask. It adds the
 // restart loop, failover regions, the lock of the checkpoint directory, the queues,
 // status and metrics, and the stop timeout.
 //

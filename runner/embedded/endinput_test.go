@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // endWait measures the progress of a job that is stopping, or of an attempt that has

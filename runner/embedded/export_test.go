@@ -5,9 +5,9 @@ import (
 	"errors"
 	"runtime"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 var errNotRunning = errors.New("the job has no running attempt")

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/jobtest"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // historySize is how many ended snapshots a job remembers.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/weirstream/weir/internal/backoff"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/lease"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/host/lease"
 	"github.com/weirstream/weir/internal/storage"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/backend/heap"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 )
 
 // A local disk failure during a snapshot fails the attempt, however many failed checkpoints are

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/observe"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/coord"
 )
 
 // metrics is the Prometheus collector of a job. It reads the running attempt at scrape time, so

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/observe"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/stream"
 )
 

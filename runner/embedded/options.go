@@ -8,10 +8,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/worker"
 	"github.com/weirstream/weir/stream"
 )
 

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/backoff"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/exchange"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/worker"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/exchange"
 	"github.com/weirstream/weir/state"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"

@@ -2,9 +2,9 @@ package embedded
 
 import (
 	"github.com/weirstream/weir/codec"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/worker"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
 )
 
 // reporter implements worker.Reporter for the subtasks of one run of a region. It passes

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 )
 
 // A long attempt whose regions failed repeatedly does not count as healthy, so the back-off is not

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	coord "github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/checkpoint"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // ErrNotRunning is returned when a snapshot is requested while no attempt is running.

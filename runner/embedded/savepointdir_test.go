@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/jobtest"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -55,8 +55,8 @@ func TestDisposeKeepsForeignFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The job that wrote it has been dropped.
-		dropped := checkpoint.Directory{Blobs: mem.New(), ReplacesHome: true}
-		if err := checkpoint.Dispose(t.Context(), location.NewOpener(), outer, dropped); err != nil {
+		dropped := coord.Directory{Blobs: mem.New(), ReplacesHome: true}
+		if err := coord.Dispose(t.Context(), location.NewOpener(), outer, dropped); err != nil {
 			t.Fatal(err)
 		}
 		left, err := filepath.Glob(filepath.Join(outer, "*"))

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

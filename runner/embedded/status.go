@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // Status describes the state and the progress of a job at one moment.

@@ -8,17 +8,17 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/buildinfo"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/keygroup"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/snapshot"
-	"github.com/weirstream/weir/internal/stage"
+	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/internal/worker"
 )
 
 // Stepped is a job that a test drives step by step. All subtasks run on the caller's goroutine, one

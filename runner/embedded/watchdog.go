@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/memory"
-	"github.com/weirstream/weir/internal/stall"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // watchdogInterval is how often a running job looks for conditions to warn about.

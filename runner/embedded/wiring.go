@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/internal/frontier"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/master"
-	"github.com/weirstream/weir/internal/stage"
-	"github.com/weirstream/weir/internal/worker"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 )
 
 // wiring holds the subtasks of a plan and their metrics. It is not changed once an

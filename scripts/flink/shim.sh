@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Builds the Java shim, whose jar is checked in so that users need only Go. It needs JDK 17.
 #
-#   shim.sh build   writes internal/flink/shim/shim.jar
+#   shim.sh build   writes internal/host/flink/shim/shim.jar
 #   shim.sh check   lints and tests the source, and fails if the checked-in jar differs
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-cd "$here/../../internal/flink/shim"
+cd "$here/../../internal/host/flink/shim"
 export LC_ALL=C
 
 case ${1:-} in

@@ -24,10 +24,10 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob/azureblob"
 
-	"github.com/weirstream/weir/internal/idleconn"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
+	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
 // Storage returns the scheme for azblob://CONTAINER/PATH URLs. The options are applied last and can

@@ -12,10 +12,10 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob/azureblob"
 
-	"github.com/weirstream/weir/internal/idleconn"
-	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
+	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
 // emulator is an Azurite server that scripts/azurite/azurite.sh started. WEIR_AZURITE names its

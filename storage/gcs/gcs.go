@@ -24,10 +24,10 @@ import (
 	"google.golang.org/api/option"
 	transport "google.golang.org/api/transport/http"
 
-	"github.com/weirstream/weir/internal/idleconn"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
+	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
 // attempts bounds how often a request is sent.

@@ -15,9 +15,9 @@ import (
 	"github.com/fsouza/fake-gcs-server/fakestorage"
 	"github.com/googleapis/gax-go/v2"
 
-	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 // server is an in-process fake of Cloud Storage.

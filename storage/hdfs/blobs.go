@@ -16,7 +16,7 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 
-	"github.com/weirstream/weir/internal/backoff"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/storage"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/colinmarc/hdfs/v2"
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
 
-	"github.com/weirstream/weir/internal/idleconn"
 	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
 // defaultPort is the NameNode port for URLs without a port.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 
-	"github.com/weirstream/weir/internal/jobtest"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 // real is a file system that scripts/hdfs/hdfs.sh started: WEIR_HDFS names its

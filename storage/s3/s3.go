@@ -26,11 +26,11 @@ import (
 	cloudaws "gocloud.dev/aws"
 	"gocloud.dev/blob/s3blob"
 
-	"github.com/weirstream/weir/internal/idleconn"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/internal/bucket"
+	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
 // Storage returns the scheme for s3://BUCKET/PATH URLs. The options are applied last and can

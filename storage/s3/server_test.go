@@ -20,7 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 // serveTLS starts a server whose certificate only AWS_CA_BUNDLE makes trusted, and

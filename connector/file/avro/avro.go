@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/avroread"
 )
 
 // batchMemory is the estimated memory, in bytes, at which a batch ends.

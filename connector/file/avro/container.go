@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/connector/file"
-	"github.com/weirstream/weir/internal/avroread"
+	"github.com/weirstream/weir/connector/internal/avroread"
 )
 
 var magic = []byte("Obj\x01")

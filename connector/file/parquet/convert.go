@@ -18,8 +18,8 @@ import (
 	"github.com/twpayne/go-geom"
 	"github.com/twpayne/go-geom/encoding/wkb"
 
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/unixtime"
+	"github.com/weirstream/weir/connector/internal/unixtime"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // converter stores a value of a leaf in dst. It must not keep v.

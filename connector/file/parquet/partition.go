@@ -11,8 +11,8 @@ import (
 
 	meta "github.com/parquet-go/parquet-go/format"
 
-	"github.com/weirstream/weir/internal/columns"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const nullPartition = "__HIVE_DEFAULT_PARTITION__"

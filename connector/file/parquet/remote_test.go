@@ -7,7 +7,7 @@ import (
 	goparquet "github.com/parquet-go/parquet-go"
 
 	"github.com/weirstream/weir/connector/file"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/storage"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/columns"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // structField is a field of a struct, or of a struct that it embeds.

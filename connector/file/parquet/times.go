@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/unixtime"
+	"github.com/weirstream/weir/connector/internal/unixtime"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const (

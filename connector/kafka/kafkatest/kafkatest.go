@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/printable"
 )
 
 // Broker is a broker that runs until its test ends. Its methods fail the test on an error, so call

@@ -16,9 +16,9 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/avroread"
-	"github.com/weirstream/weir/internal/health"
-	"github.com/weirstream/weir/internal/marshaler"
+	"github.com/weirstream/weir/connector/internal/avroread"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // Option is an option of Avro, JSON and protoschema.New.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/avroread"
+	"github.com/weirstream/weir/connector/internal/avroread"
 )
 
 // known is a registry client whose schemas are already cached, so it sends no requests.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/columns"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // jsonTarget is a part of a schema and the type that its values are decoded into.

@@ -22,8 +22,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/avroread"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/connector/internal/avroread"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 const (

@@ -25,7 +25,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/killpoint"
+	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/storage"
 )
 

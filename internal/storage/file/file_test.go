@@ -18,7 +18,7 @@ import (
 
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 func TestFile(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 )

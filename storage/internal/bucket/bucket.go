@@ -17,7 +17,7 @@ import (
 
 	"gocloud.dev/blob"
 
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/storage"
 )
 

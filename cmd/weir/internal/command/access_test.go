@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/rest/server"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

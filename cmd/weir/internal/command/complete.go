@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/discovery"
 )
 
 const (

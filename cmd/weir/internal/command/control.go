@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 const savepointUsage = `Usage: weir savepoint JOB [DIR] [flags]

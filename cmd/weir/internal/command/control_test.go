@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
-	coord "github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/runner/embedded"
 )

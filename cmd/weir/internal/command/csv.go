@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // csvWriter writes entries as CSV with a header.

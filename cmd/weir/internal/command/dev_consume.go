@@ -10,8 +10,8 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
-	"github.com/weirstream/weir/internal/printable"
 )
 
 const devConsumeUsage = `Usage: weir dev consume TOPIC [flags]

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/printable"
 )
 
 const devProduceUsage = `Usage: weir dev produce TOPIC [flags]

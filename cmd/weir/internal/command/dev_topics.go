@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/devbroker"
-	"github.com/weirstream/weir/internal/humanize"
 )
 
 const devTopicsUsage = `Usage: weir dev topics [flags]

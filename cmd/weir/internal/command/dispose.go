@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/disposal"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 // disposeFlags are the flags of savepoint --dispose.
@@ -33,15 +32,15 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 	if err := p.checkRunning(ctx, r.addressFlag, path); err != nil {
 		return err
 	}
-	var dirs []checkpoint.Directory
+	var dirs []coord.Directory
 	if d.checkpoints != "" {
 		dir, err := p.openDirectory(ctx, d.checkpoints, "")
 		if err != nil {
 			return err
 		}
-		dirs = append(dirs, checkpoint.Directory{Blobs: dir.blobs, Jobs: dir.jobs, ReplacesHome: true})
+		dirs = append(dirs, coord.Directory{Blobs: dir.blobs, Jobs: dir.jobs, ReplacesHome: true})
 	}
-	if err := checkpoint.Dispose(ctx, p.opener, path, dirs...); err != nil {
+	if err := coord.Dispose(ctx, p.opener, path, dirs...); err != nil {
 		return err
 	}
 	if r.output == "json" {
@@ -64,7 +63,7 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 		if flink.Serves(ctx, client) {
 			return misuse("%s is a Flink cluster, which does not know the savepoints that Weir's jobs need: replace --address by --checkpoint-dir with the job's checkpoint directory", client.Address())
 		}
-		return disposal.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, credentials, path, func(e discovery.Entry, err error) error {
+		return discovery.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, credentials, path, func(e discovery.Entry, err error) error {
 			return fmt.Errorf("query %s: %w", redact.URL(e.URL), err)
 		})
 	}
@@ -72,7 +71,7 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 	if err != nil && len(processes) == 0 {
 		return fmt.Errorf("look for running jobs: %w", err)
 	}
-	return disposal.CheckRunning(ctx, processes, credentials, path, func(e discovery.Entry, err error) error {
+	return discovery.CheckRunning(ctx, processes, credentials, path, func(e discovery.Entry, err error) error {
 		fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
 		return nil
 	})

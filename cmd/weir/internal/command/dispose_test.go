@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

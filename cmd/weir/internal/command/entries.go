@@ -18,7 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/printable"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/savepoint"
 )
 

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -39,7 +39,7 @@ type dir struct {
 	*testing.T
 	root     string
 	blobs    *file.Blobs
-	attempt  *checkpoint.Attempt
+	attempt  *coord.Attempt
 	clock    int64
 	lineages int
 }
@@ -55,15 +55,15 @@ func (d *dir) now() int64 {
 	return d.clock
 }
 
-func (d *dir) start(o checkpoint.StartOptions) {
+func (d *dir) start(o coord.StartOptions) {
 	d.Helper()
-	o.Job, o.Blobs, o.Now, o.Host, o.ExactlyOnceSinks, o.OpenPath = "pages", d.blobs, d.now, "host-7", true, checkpoint.OpenLocal
+	o.Job, o.Blobs, o.Now, o.Host, o.ExactlyOnceSinks, o.OpenPath = "pages", d.blobs, d.now, "host-7", true, coord.OpenLocal
 	o.PID = 100 + int(d.clock/1000%10)
 	o.NewLineage = func() string {
 		d.lineages++
 		return fmt.Sprintf("lin%d", d.lineages)
 	}
-	a, err := checkpoint.Start(d.Context(), o)
+	a, err := coord.Start(d.Context(), o)
 	if err != nil {
 		d.Fatal(err)
 	}

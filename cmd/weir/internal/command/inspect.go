@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/savepoint"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 // runningJob is a job whose REST API responded, even if only with a refusal.

@@ -3,8 +3,8 @@ package command
 import (
 	"errors"
 
-	"github.com/weirstream/weir/internal/config"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/control/config"
 )
 
 // kafkaFlags are the flags that describe the connection to Kafka.
@@ -26,7 +26,7 @@ func (k *kafkaFlags) declare(f *flags) {
 
 // settings combines the file, the environment and the flags in the same order as a
 // job does. The result always has brokers.
-func (k *kafkaFlags) settings(environ []string) (*kafkaconfig.Settings, error) {
+func (k *kafkaFlags) settings(environ []string) (*jobcontext.Kafka, error) {
 	var entries []config.Entry
 	for _, option := range k.options {
 		entry, err := config.ParseAssignment(option)

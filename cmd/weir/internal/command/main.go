@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/weirstream/weir/internal/discovery"
+	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/storage"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/storage"
@@ -70,11 +70,11 @@ func (p *Program) openNewest(ctx context.Context, dir *directory) (*savepoint.Sn
 
 // newestSnapshot returns the snapshot that a restart would restore, or the last snapshot of a
 // finished job. reason describes the choice.
-func newestSnapshot(t *checkpoint.Timeline) (ref checkpoint.Ref, reason string, err error) {
+func newestSnapshot(t *coord.Timeline) (ref coord.Ref, reason string, err error) {
 	if t.Next.From != nil {
 		return *t.Next.From, fmt.Sprintf("the snapshot that a restart of job %s would restore", t.Job), nil
 	}
-	if t.Next.Step == checkpoint.HasFinished {
+	if t.Next.Step == coord.HasFinished {
 		for _, s := range slices.Backward(t.Snapshots) {
 			if s.Restorable {
 				return s.Ref, fmt.Sprintf("the last snapshot of job %s, which has finished", t.Job), nil

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/checkpoint"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -39,9 +39,9 @@ func TestInspectTakesTheNewestSnapshotOfAJob(t *testing.T) {
 
 func TestInspectNeedsOneJob(t *testing.T) {
 	d := newDir(t)
-	d.start(checkpoint.StartOptions{})
+	d.start(coord.StartOptions{})
 	d.publish(1, codec.Format{})
-	if _, err := checkpoint.Start(t.Context(), checkpoint.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
+	if _, err := coord.Start(t.Context(), coord.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
 		t.Fatal(err)
 	}
 	weir(t, "", "inspect", d.root).want(t, exitFailed, "has 2 jobs (other, pages): pass the directory of one job")

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/redact"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/released"
+	"github.com/weirstream/weir/internal/testutil/released"
 )
 
 // TestReleasedFlags enforces the promise of docs/upgrading.md for the weir command.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/flink"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
 )
 
 const statusUsage = `Usage: weir status [JOB] [flags]

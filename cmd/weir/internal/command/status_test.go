@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/discovery"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/rest"
 )
 
 // maxSplitsShown is the number of splits that the text output lists.

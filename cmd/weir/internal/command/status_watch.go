@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/backoff"
-	"github.com/weirstream/weir/internal/redact"
-	"github.com/weirstream/weir/internal/rest"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/rest"
 )
 
 // The control sequences that redraw a terminal.

@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/snapshot"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/savepoint"
@@ -22,7 +22,7 @@ type storageOpener struct {
 	stderr io.Writer
 }
 
-// Open implements checkpoint.Opener.
+// Open implements coord.Opener.
 func (p storageOpener) Open(ctx context.Context, where string) (storage.Blobs, error) {
 	if err := p.checkScheme(where); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func directoryOf(normalized string) string {
 
 // open opens the snapshot at a directory or URL.
 func (p *Program) open(ctx context.Context, path string) (*savepoint.Snapshot, error) {
-	blobs, dir, err := checkpoint.OpenPath(ctx, p.opener)(path)
+	blobs, dir, err := coord.OpenPath(ctx, p.opener)(path)
 	if err != nil {
 		return nil, err
 	}

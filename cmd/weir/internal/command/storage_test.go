@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

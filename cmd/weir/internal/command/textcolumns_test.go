@@ -14,11 +14,11 @@ import (
 
 // operatorSnapshots holds the checked-in snapshots of the built-in operators.
 var operatorSnapshots = map[string]string{
-	"windows":    "../../../../internal/optest/windows/testdata/golden/windows1",
-	"joins":      "../../../../internal/optest/join/testdata/golden/joins1",
-	"patterns":   "../../../../internal/optest/patterns/testdata/golden/v1",
-	"aggregates": "../../../../internal/optest/aggregates/testdata/golden/batch1",
-	"async":      "../../../../internal/optest/async/testdata/queue1",
+	"windows":    "../../../../internal/tests/windows/testdata/golden/windows1",
+	"joins":      "../../../../internal/tests/join/testdata/golden/joins1",
+	"patterns":   "../../../../internal/tests/patterns/testdata/golden/v1",
+	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",
+	"async":      "../../../../internal/tests/async/testdata/queue1",
 }
 
 func TestInspectExplainsBuiltInOperators(t *testing.T) {

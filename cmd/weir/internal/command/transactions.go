@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/humanize"
-	"github.com/weirstream/weir/internal/kafkaconfig"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/engine/coord"
 )
 
 const transactionsUsage = `Usage: weir kafka-transactions list|commit|abort [flags]
@@ -85,7 +85,7 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	if err != nil {
 		return usageError{err}
 	}
-	ctx, t.servers = kafkaconfig.NewContext(ctx, settings), strings.Join(settings.Brokers, ",")
+	ctx, t.servers = jobcontext.WithKafka(ctx, settings), strings.Join(settings.Brokers, ",")
 	p = p.redacting()
 	if command == "list" {
 		return p.listTransactions(ctx, t)
@@ -98,7 +98,7 @@ type txnScan struct {
 	// entries are the transactions that the flags select.
 	entries []txnInfo
 	listed  []kafka.ListedTransaction
-	lines   []*checkpoint.Timeline
+	lines   []*coord.Timeline
 }
 
 // find returns the transactions that the flags select. locked is true if this process holds the
@@ -260,7 +260,7 @@ func (p *Program) writeCommitMarkers(ctx context.Context, dir *directory, found 
 	for _, l := range found.listed {
 		state[l.ID] = l
 	}
-	unproven := func(o checkpoint.OpenCommittable) bool {
+	unproven := func(o coord.OpenCommittable) bool {
 		txn, ours, err := transactionOf(o)
 		return err != nil || !ours || !committed[identityOf(txn)] && state[txn.ID].Outcome(txn) != "committed"
 	}
@@ -269,7 +269,7 @@ func (p *Program) writeCommitMarkers(ctx context.Context, dir *directory, found 
 			if !slices.Contains(dir.jobs, t.Job) || s.External || len(s.Open) == 0 || slices.ContainsFunc(s.Open, unproven) {
 				continue
 			}
-			if err := checkpoint.MarkCommitted(ctx, dir.blobs, s.Ref, p.Now()); err != nil {
+			if err := coord.MarkCommitted(ctx, dir.blobs, s.Ref, p.Now()); err != nil {
 				return fmt.Errorf("mark snapshot %s as committed: %w", s.Path, err)
 			}
 			fmt.Fprintf(p.Stderr, "All transactions of snapshot %s are committed: wrote its commit marker.\n", s.Path)

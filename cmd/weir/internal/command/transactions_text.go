@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
 )
 
 // jsonEntry is a transaction in the JSON output.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/internal/checkpoint"
-	"github.com/weirstream/weir/internal/humanize"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -67,7 +67,7 @@ func (p *Program) verify(ctx context.Context, args []string) error {
 }
 
 func (p *Program) verifyOne(ctx context.Context, path string) (*savepoint.Report, error) {
-	blobs, dir, err := checkpoint.OpenPath(ctx, p.opener)(path)
+	blobs, dir, err := coord.OpenPath(ctx, p.opener)(path)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/buildinfo"
+	"github.com/weirstream/weir/internal/base/buildinfo"
 )
 
 const versionUsage = `Usage: weir version [flags]

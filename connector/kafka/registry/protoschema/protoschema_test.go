@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/prototest"
+	"github.com/weirstream/weir/internal/testutil/prototest"
 )
 
 var shop = prototest.Files{

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/connector/kafka/registry"
-	"github.com/weirstream/weir/internal/storage/storagetest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
 // newReal returns the URL of the registry that scripts/registry/registry.sh started in

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/printable"
-	"github.com/weirstream/weir/internal/protoshape"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 )
 
 // writerSchema is a schema of the registry, compared with the reader's message. It is

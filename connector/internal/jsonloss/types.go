@@ -1,0 +1,120 @@
+// Package jsonloss finds the types and values of which JSON would silently lose a part.
+package jsonloss
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+)
+
+// CheckType refuses types whose JSON encoding would fail or lack data. dynamic is true if the type
+// contains an interface, whose content only a [Checker] can check.
+func CheckType(t reflect.Type) (dynamic bool, _ error) {
+	if err := checkEmbedding(t); err != nil {
+		return false, err
+	}
+	w := jsonTypeWalk{seen: map[reflect.Type]bool{}}
+	err := w.check(t, t.String())
+	return w.dynamic, err
+}
+
+func checkEmbedding(t reflect.Type) error {
+	if loss := marshaler.JSONLoss(t); loss != "" {
+		return fmt.Errorf("JSON would lose a part of each %s: %s; change the type", t, loss)
+	}
+	return nil
+}
+
+type jsonTypeWalk struct {
+	seen    map[reflect.Type]bool
+	dynamic bool
+}
+
+func (w *jsonTypeWalk) check(t reflect.Type, path string) error {
+	if w.seen[t] || marshalsJSON(t) {
+		return nil
+	}
+	w.seen[t] = true
+	switch t.Kind() {
+	case reflect.Complex64, reflect.Complex128, reflect.Chan, reflect.Func, reflect.UnsafePointer:
+		return errNoJSON(path, t, "JSON has no such values")
+	case reflect.Interface:
+		if w.dynamic = true; t.Implements(reflect.TypeFor[error]()) {
+			return errNoJSON(path, t, "most errors would be written as {}")
+		}
+	case reflect.Map:
+		kind := t.Key().Kind()
+		if kind != reflect.String && (kind < reflect.Int || kind > reflect.Uintptr) && !t.Key().Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+			return errNoJSON(path, t, "its keys are not strings or integers and have no MarshalText method")
+		}
+		return w.check(t.Elem(), path+"[]")
+	case reflect.Slice, reflect.Array:
+		return w.check(t.Elem(), path+"[]")
+	case reflect.Pointer:
+		return w.check(t.Elem(), path)
+	case reflect.Struct:
+		if isOpaque(t) {
+			return errNoJSON(path, t, opaqueReason)
+		}
+		for _, f := range jsonFields(t) {
+			if err := w.check(f.Type, path+"."+f.Name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+const opaqueReason = "it has no exported field, so it would be written as {}"
+
+func errNoJSON(path string, t reflect.Type, reason string) error {
+	return fmt.Errorf("JSON cannot write %s of type %s: %s; convert the value, give its type a MarshalJSON method, or exclude the field with the tag json:\"-\"", path, t, reason)
+}
+
+// marshalsJSON reports whether JSON writes an addressable t with one of its methods.
+func marshalsJSON(t reflect.Type) bool { return isMarshaler(t) || isMarshaler(reflect.PointerTo(t)) }
+
+func isMarshaler(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// jsonFields returns the fields of a struct that JSON writes, including those of embedded structs.
+func jsonFields(t reflect.Type) []reflect.StructField {
+	fields, _ := collectJSONFields(t, nil, map[reflect.Type]bool{})
+	return fields
+}
+
+// isOpaque reports whether a struct holds data, but only in unexported fields.
+func isOpaque(t reflect.Type) bool {
+	fields, excluded := collectJSONFields(t, nil, map[reflect.Type]bool{})
+	return len(fields) == 0 && !excluded && t.Size() > 0
+}
+
+// collectJSONFields also reports whether a tag excludes a field.
+func collectJSONFields(t reflect.Type, index []int, seen map[reflect.Type]bool) (fields []reflect.StructField, excluded bool) {
+	seen[t] = true
+	for f := range t.Fields() {
+		f.Index = append(index[:len(index):len(index)], f.Index...)
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		switch embedded := f.Anonymous && inner.Kind() == reflect.Struct; {
+		case f.Tag.Get("json") == "-":
+			excluded = true
+		case embedded && name == "":
+			if !seen[inner] {
+				promoted, innerExcluded := collectJSONFields(inner, f.Index, seen)
+				fields, excluded = append(fields, promoted...), excluded || innerExcluded
+			}
+		case embedded || f.IsExported():
+			fields = append(fields, f)
+		}
+	}
+	return fields, excluded
+}

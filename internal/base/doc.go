@@ -1,0 +1,11 @@
+// Package base is the layer of small tools that know nothing of jobs, operators or state.
+//
+//   - backoff: the waits of a retry or polling loop.
+//   - buildinfo: the version of Weir in the running program.
+//   - health: reports of retries and dropped records, with rate-limited warnings.
+//   - humanize: numbers, sizes and times as text.
+//   - jobcontext: the settings that a host passes to connectors in a context.
+//   - killpoint: labelled points at which a test kills or pauses the process.
+//   - printable: safe and short excerpts of users' data.
+//   - redact: removal of secrets from text.
+package base

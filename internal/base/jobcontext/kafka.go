@@ -1,0 +1,49 @@
+package jobcontext
+
+import "context"
+
+// The SASL mechanisms that the configuration can select.
+const (
+	Plain       = "PLAIN"
+	ScramSHA256 = "SCRAM-SHA-256"
+	ScramSHA512 = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
+)
+
+// Kafka describes how to reach a cluster. The zero value sets nothing.
+type Kafka struct {
+	// Brokers are addresses as ParseBrokers returns them.
+	Brokers []string
+	// BrokersOverrideCode is true if Brokers come from a layer of the configuration
+	// that takes precedence over the job's code.
+	BrokersOverrideCode bool
+
+	// TLS is true if connections use TLS.
+	TLS bool
+	// CAFile, CertificateFile and KeyFile name PEM files. They may be empty.
+	CAFile, CertificateFile, KeyFile string
+	// ServerName replaces the broker's host name when its certificate is verified.
+	ServerName string
+
+	// Mechanism is one of the constants, or empty.
+	Mechanism string
+	Username  string
+	// Password returns the password. It is nil if none is set. It is a function so
+	// that printing the settings does not show the password.
+	Password func() string
+	// PasswordFile and TokenFile are read at each login.
+	PasswordFile, TokenFile string
+}
+
+type kafkaKey struct{}
+
+// WithKafka returns a context that carries s. The caller must not change s afterwards.
+func WithKafka(ctx context.Context, s *Kafka) context.Context {
+	return context.WithValue(ctx, kafkaKey{}, s)
+}
+
+// KafkaFrom returns the settings that ctx carries, or nil.
+func KafkaFrom(ctx context.Context) *Kafka {
+	s, _ := ctx.Value(kafkaKey{}).(*Kafka)
+	return s
+}

@@ -1,0 +1,26 @@
+package jobcontext
+
+import "context"
+
+// Postgres describes how to reach a database. The zero value sets nothing.
+type Postgres struct {
+	// URL returns the connection string. It is nil if none is set. It is a function so
+	// that printing the settings does not show the password.
+	URL func() string
+	// OverridesCode is true if URL comes from a layer of the configuration that takes
+	// precedence over the job's code.
+	OverridesCode bool
+}
+
+type postgresKey struct{}
+
+// WithPostgres returns a context that carries s.
+func WithPostgres(ctx context.Context, s Postgres) context.Context {
+	return context.WithValue(ctx, postgresKey{}, s)
+}
+
+// PostgresFrom returns the settings that ctx carries, or the zero value.
+func PostgresFrom(ctx context.Context) Postgres {
+	s, _ := ctx.Value(postgresKey{}).(Postgres)
+	return s
+}

@@ -1,0 +1,107 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/jobcontext"
+)
+
+// The keys of the connection to Kafka. The names follow Kafka's clients.
+const (
+	KafkaBrokers      = "kafka.bootstrap.servers"
+	KafkaProtocol     = "kafka.security.protocol"
+	KafkaCA           = "kafka.ssl.ca.location"
+	KafkaCertificate  = "kafka.ssl.certificate.location"
+	KafkaKey          = "kafka.ssl.key.location"
+	KafkaServerName   = "kafka.ssl.server-name"
+	KafkaMechanism    = "kafka.sasl.mechanism"
+	KafkaUsername     = "kafka.sasl.username"
+	KafkaPassword     = "kafka.sasl.password"
+	KafkaPasswordFile = "kafka.sasl.password-file"
+	KafkaTokenFile    = "kafka.sasl.token-file"
+)
+
+var kafkaOptions = []*Option{
+	{Key: KafkaBrokers, Kind: brokers(), DefaultText: "localhost:9092",
+		Help: "Brokers of the Kafka sources and sinks. kafka.Brokers in the code overrides the file and the environment."},
+	{Key: KafkaProtocol, Kind: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), DefaultText: "derived from the other kafka.* keys",
+		Help: "Whether connections use TLS (SSL) and authentication (SASL). If it is not set, any kafka.ssl.* key enables TLS and a mechanism enables SASL."},
+	{Key: KafkaCA, Kind: text(), DefaultText: "the system's CA certificates",
+		Help: "PEM file with the CA certificates that sign the brokers' certificates."},
+	{Key: KafkaCertificate, Kind: text(), DefaultText: "none",
+		Help: "PEM file with the client's certificate. It is read for each new connection."},
+	{Key: KafkaKey, Kind: text(), DefaultText: "the certificate's file",
+		Help: "PEM file with the unencrypted private key of the client's certificate."},
+	{Key: KafkaServerName, Kind: text(), DefaultText: "each broker's host",
+		Help: "The host name to verify in the brokers' certificates."},
+	{Key: KafkaMechanism, Kind: choice(jobcontext.Plain, jobcontext.ScramSHA256, jobcontext.ScramSHA512, jobcontext.OAuthBearer), DefaultText: "no authentication",
+		Help: "The SASL mechanism. OAUTHBEARER needs a token file, the others a user name and a password."},
+	{Key: KafkaUsername, Kind: text(), DefaultText: "none", Help: "The user name for PLAIN and SCRAM."},
+	{Key: KafkaPassword, Kind: secret(), DefaultText: "none", Help: "The password for PLAIN and SCRAM. It is never logged or shown."},
+	{Key: KafkaPasswordFile, Kind: text(), DefaultText: "none",
+		Help: "File with the password, instead of kafka.sasl.password. It is read at each login."},
+	{Key: KafkaTokenFile, Kind: text(), DefaultText: "none",
+		Help: "File with the token for OAUTHBEARER. It is read at each login."},
+}
+
+// brokers is a list of addresses. A list with credentials is invalid, and is hidden
+// in the error.
+func brokers() Kind {
+	return Kind{
+		Name: "addresses", Allowed: "a list of HOST:PORT, separated by commas",
+		parse: func(text string) (any, error) {
+			addresses, err := jobcontext.ParseBrokers(text)
+			return strings.Join(addresses, ","), err
+		},
+		isSecret: func(text string) bool { return strings.Contains(text, "@") },
+	}
+}
+
+// Kafka returns the settings for the Kafka connector. The error reports all keys that
+// contradict each other or are missing. It opens no file.
+func (s *Set) Kafka() (*jobcontext.Kafka, error) {
+	get := func(key string) string { return Get[string](s, key) }
+	k := &jobcontext.Kafka{
+		CAFile: get(KafkaCA), CertificateFile: get(KafkaCertificate), KeyFile: get(KafkaKey), ServerName: get(KafkaServerName),
+		Mechanism: get(KafkaMechanism), Username: get(KafkaUsername), PasswordFile: get(KafkaPasswordFile), TokenFile: get(KafkaTokenFile),
+	}
+	if s.IsSet(KafkaBrokers) {
+		// Only the options of the runner set this key in the layer Code.
+		layer := s.Value(KafkaBrokers).Origin.Layer
+		k.Brokers, k.BrokersOverrideCode = strings.Split(get(KafkaBrokers), ","), layer == Code || layer == Flag
+	}
+	if password := get(KafkaPassword); password != "" {
+		k.Password = func() string { return password }
+	}
+	protocol := get(KafkaProtocol)
+	k.TLS = strings.HasSuffix(protocol, "SSL") || protocol == "" && k.CAFile+k.CertificateFile+k.ServerName != ""
+	return k, s.checkKafka(k, protocol)
+}
+
+func (s *Set) checkKafka(k *jobcontext.Kafka, protocol string) error {
+	var errs []error
+	// require reports each of the keys that is set although the condition is false.
+	require := func(condition bool, remedy string, keys ...string) {
+		for _, key := range keys {
+			if !condition && s.IsSet(key) {
+				errs = append(errs, fmt.Errorf("%s: %s needs %s", s.Value(key).Origin, key, remedy))
+			}
+		}
+	}
+	usesSASL := strings.HasPrefix(protocol, "SASL")
+	usesToken := k.Mechanism == jobcontext.OAuthBearer
+	usesPassword := k.Mechanism != "" && !usesToken
+
+	require(k.TLS, KafkaProtocol+" SSL or SASL_SSL", KafkaCA, KafkaCertificate, KafkaServerName)
+	require(k.CertificateFile != "", KafkaCertificate, KafkaKey)
+	require(usesSASL || protocol == "", KafkaProtocol+" SASL_SSL or SASL_PLAINTEXT", KafkaMechanism)
+	require(!usesSASL || k.Mechanism != "", KafkaMechanism+"; if the job's code provides the login, use SSL or PLAINTEXT", KafkaProtocol)
+	require(usesPassword, KafkaMechanism+" PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", KafkaUsername, KafkaPassword, KafkaPasswordFile)
+	require(usesToken, KafkaMechanism+" OAUTHBEARER", KafkaTokenFile)
+	require(!usesToken || k.TokenFile != "", KafkaTokenFile, KafkaMechanism)
+	require(!usesPassword || k.Username != "", KafkaUsername, KafkaMechanism)
+	require(!usesPassword || (k.Password != nil) != (k.PasswordFile != ""), "exactly one of "+KafkaPassword+" and "+KafkaPasswordFile, KafkaMechanism)
+	return errors.Join(errs...)
+}

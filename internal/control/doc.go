@@ -1,0 +1,8 @@
+// Package control is the layer of a job's options and status, and of the clients that control a
+// job.
+//
+//   - config: the options of a job and their effective values.
+//   - discovery: the running jobs of one machine, and whether they need a savepoint.
+//   - observe: rates, history and the health sentence.
+//   - rest: the documents of the REST API, and its client.
+package control

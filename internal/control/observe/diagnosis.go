@@ -1,0 +1,282 @@
+package observe
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/coord"
+)
+
+// The thresholds of the rules. docs/dashboard.md states them too.
+const (
+	// A job is unstable after unstableFailures failures within unstableWindow, until it has run for
+	// stableAfter.
+	unstableFailures = 3
+	unstableWindow   = 5 * time.Minute
+	stableAfter      = time.Minute
+	// A snapshot is slow after slowSnapshot, or after three checkpoint intervals if that is longer.
+	slowSnapshot = 30 * time.Second
+	// Opening the operators is a warning after slowOpen.
+	slowOpen = time.Minute
+	// Dropped records are a warning from this share of the input.
+	droppedShare = 0.01
+)
+
+// facts is the input of the diagnosis.
+type facts struct {
+	*rest.Report
+	state State
+	// snapshots and attempts are ordered from the oldest.
+	snapshots []coord.Notice
+	attempts  []rest.Attempt
+	// runningSince, regionsDown and opening are as in Recorder and reading.
+	runningSince int64
+	regionsDown  int
+	opening      string
+	// busiest has the operator that takes most of a stage's time, by stage, where that is known.
+	busiest map[string]string
+	trend   trend
+}
+
+// diagnose sets Health and Findings, and marks the bottleneck. The rules are ordered by importance:
+// a cause precedes its effects.
+func (f *facts) diagnose() {
+	var all []rest.Finding
+	switch f.state.Phase {
+	case Running:
+		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.failingCheckpoints(), f.stalls(),
+			f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
+	case Starting:
+		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
+	default:
+		all = []rest.Finding{f.phase()}
+	}
+	at := slices.IndexFunc(all, func(x rest.Finding) bool { return x.Level != rest.LevelInfo })
+	if at < 0 {
+		at = slices.IndexFunc(all, func(x rest.Finding) bool { return !slices.Contains(remarks, x.Rule) })
+	}
+	if at < 0 {
+		f.Health, f.Findings = f.healthy(), append([]rest.Finding{}, all...)
+		return
+	}
+	f.Health = all[at]
+	f.Findings = slices.Delete(all, at, at+1)
+}
+
+// remarks are the rules whose findings at the level info leave a job healthy.
+var remarks = []string{"restarted", "late-records", "skipped-records"}
+
+func (f *facts) regions() []rest.Finding {
+	if f.regionsDown == 0 {
+		return nil
+	}
+	last := f.attempts[len(f.attempts)-1].Failures[0]
+	return []rest.Finding{{
+		Level: rest.LevelError, Rule: "region-restarting", Summary: "Restarting a part of the job after a failure: " + firstLine(last.Message),
+		Advice: "No checkpoint is taken until that part runs again.",
+	}}
+}
+
+func (f *facts) open() []rest.Finding {
+	if f.opening == "" {
+		return nil
+	}
+	x := rest.Finding{
+		Level: rest.LevelInfo, Rule: "opening", Operator: f.opening,
+		Summary: fmt.Sprintf("Starting: %s has been opening for %s", f.name(f.opening), f.age(f.runningSince)),
+	}
+	if f.Time-f.runningSince >= slowOpen.Milliseconds() {
+		x.Level, x.Advice = rest.LevelWarning, "The operator is restoring large state, or is blocked in its Open method."
+	}
+	return []rest.Finding{x}
+}
+
+// phase describes a job that is not running.
+func (f *facts) phase() rest.Finding {
+	x := rest.Finding{Level: rest.LevelInfo, Rule: strings.ReplaceAll(string(f.state.Phase), " ", "-")}
+	switch f.state.Phase {
+	case StandingBy:
+		x.Summary = "Standing by: another process runs the job"
+	case Restarting:
+		x.Level, x.Summary, x.Advice = rest.LevelError, "Restarting after a failure: "+firstLine(f.state.Failure), "The log and the dashboard's view Attempts have the whole error."
+	case Failed:
+		x.Level, x.Summary, x.Advice = rest.LevelError, "Failed: "+firstLine(f.state.Failure), "The job does not restart. The log and the dashboard's view Attempts have the whole error."
+	case Finished:
+		x.Summary = "Finished: the job has processed all its input"
+	case Suspended:
+		x.Summary = "Stopped: the same command resumes the job"
+	case Canceled:
+		x.Summary = "Canceled: the job ended without a snapshot"
+	default:
+		x.Rule, x.Summary = "starting", "Starting: the job is recovering its state"
+	}
+	return x
+}
+
+func (f *facts) healthy() rest.Finding {
+	parts := []string{"no input"}
+	if t := f.Totals; t.RateIn > 0 {
+		parts[0] = recordRate(t.RateIn)
+		if t.WatermarkLag != nil {
+			parts = append(parts, humanize.Age(*t.WatermarkLag)+" behind")
+		}
+	} else if f.trend.elapsed == 0 {
+		return rest.Finding{Level: rest.LevelInfo, Rule: "starting", Summary: "Starting: the job has just begun to run"}
+	}
+	switch {
+	case f.LastCheckpoint != nil:
+		parts = append(parts, "last checkpoint "+f.age(f.LastCheckpoint.Completed)+" ago")
+	case f.CheckpointInterval > 0:
+		parts = append(parts, "no checkpoint yet")
+	default:
+		parts = append(parts, "checkpoints are off")
+	}
+	return rest.Finding{Level: rest.LevelOK, Rule: "healthy", Summary: "Healthy: " + strings.Join(parts, ", ")}
+}
+
+func (f *facts) retries() []rest.Finding {
+	var all []rest.Finding
+	for _, p := range f.state.Retries {
+		what := p.Operation
+		if p.Address != "" {
+			what += " at " + p.Address
+		}
+		if p.Operator != "" {
+			what += " in " + f.name(p.Operator)
+		}
+		all = append(all, rest.Finding{
+			Level: rest.LevelError, Rule: "retrying", Operator: p.Operator,
+			Summary: fmt.Sprintf("Blocked: %s has been failing for %s", what, f.age(p.Since.UnixMilli())),
+			Advice:  "The job keeps retrying. The last error: " + plain(p.Cause),
+		})
+	}
+	return all
+}
+
+func (f *facts) instability() []rest.Finding {
+	var last rest.AttemptFailure
+	recent := 0
+	for _, a := range f.attempts {
+		for _, failure := range slices.Backward(a.Failures) {
+			if f.Time-failure.Time <= unstableWindow.Milliseconds() {
+				last, recent = failure, recent+1
+			}
+		}
+	}
+	switch {
+	case recent == 0:
+		return nil
+	case recent < unstableFailures || f.Time-last.Time > stableAfter.Milliseconds():
+		return []rest.Finding{{Level: rest.LevelInfo, Rule: "restarted", Summary: fmt.Sprintf("Restarted after a failure %s ago: %s", f.age(last.Time), firstLine(last.Message))}}
+	}
+	return []rest.Finding{{
+		Level: rest.LevelError, Rule: "unstable", Summary: fmt.Sprintf("Unstable: %d failures in the last 5 minutes", recent),
+		Advice: "The last error: " + firstLine(last.Message),
+	}}
+}
+
+func (f *facts) stalls() []rest.Finding {
+	var all []rest.Finding
+	for _, s := range f.state.Stalls {
+		if s.Source == "" {
+			continue // The rule for the throughput names the slow operator.
+		}
+		x := rest.Finding{
+			Level: rest.LevelWarning, Rule: "event-time-held", Operator: s.Source,
+			Summary: "No output: event time is held by " + f.holder(s.Source, s.Split),
+			Advice:  fmt.Sprintf("No window or event timer of %s has fired for %s: %s.", f.name(s.Operator), f.age(s.Since.UnixMilli()), plain(s.Cause)),
+		}
+		if !slices.ContainsFunc(all, func(o rest.Finding) bool { return o.Summary == x.Summary }) {
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+// holder names a split, or its source if split is "". A split with the id TOPIC-NUMBER that reports
+// its pending records is taken to be a partition, as those of Kafka are.
+func (f *facts) holder(source, split string) string {
+	if split == "" {
+		return f.name(source)
+	}
+	hasLag := slices.ContainsFunc(f.Splits, func(s rest.SplitReport) bool { return s.Source == source && s.ID == split && s.Pending != nil })
+	if i := strings.LastIndex(split, "-"); hasLag && i > 0 {
+		if number, err := strconv.Atoi(split[i+1:]); err == nil {
+			return fmt.Sprintf("partition %d of %s", number, quote(split[:i]))
+		}
+	}
+	return fmt.Sprintf("split %s of %s", quote(split), f.name(source))
+}
+
+func (f *facts) drops() []rest.Finding {
+	var all []rest.Finding
+	add := func(rule, verb, advice string, rate float64, count func(rest.OperatorReport) int64) {
+		if rate <= 0 {
+			return
+		}
+		x := rest.Finding{Level: rest.LevelInfo, Rule: rule, Summary: "Dropping records: " + recordRate(rate) + " " + verb, Advice: advice}
+		if rate >= droppedShare*f.Totals.RateIn {
+			x.Level = rest.LevelWarning
+		}
+		var most int64
+		for _, o := range f.Operators {
+			if count(o) > most {
+				most, x.Operator = count(o), o.ID
+			}
+		}
+		if most > 0 {
+			x.Summary += " in " + f.name(x.Operator)
+		}
+		all = append(all, x)
+	}
+	add("late-records", "arrive too late", "Raise the delay of the watermark strategy or the allowed lateness, or send late records to a side output.",
+		f.Totals.RateLate, func(o rest.OperatorReport) int64 { return o.RecordsLate })
+	add("skipped-records", "are skipped", "The log gives the cause and an example.",
+		f.Totals.RateSkipped, func(o rest.OperatorReport) int64 { return o.RecordsSkipped })
+	return all
+}
+
+// name returns the quoted name of an operator.
+func (f *facts) name(operator string) string {
+	if i := slices.IndexFunc(f.Operators, func(o rest.OperatorReport) bool { return o.ID == operator }); i >= 0 {
+		return quote(f.Operators[i].Name)
+	}
+	return quote(operator)
+}
+
+func (f *facts) age(millis int64) string { return humanize.Age(f.Time - millis) }
+
+func quote(name string) string { return "`" + plain(name) + "`" }
+
+// plain removes the backquotes from text that is not ours, because they enclose names.
+func plain(text string) string { return strings.ReplaceAll(text, "`", "'") }
+
+// firstLine returns the beginning of an error message.
+func firstLine(text string) string {
+	const maxRunes = 200
+	line, _, _ := strings.Cut(plain(text), "\n")
+	if runes := []rune(line); len(runes) > maxRunes {
+		return string(runes[:maxRunes]) + "…"
+	}
+	return line
+}
+
+// recordRate returns a rate with three significant digits, as in "84,000 records/s".
+func recordRate(rate float64) string {
+	if rate < 10 {
+		return strconv.FormatFloat(math.Ceil(rate*10)/10, 'f', -1, 64) + " records/s"
+	}
+	return humanize.Thousands(rounded(rate)) + " records/s"
+}
+
+// rounded returns n with three significant digits.
+func rounded(n float64) int64 {
+	unit := max(math.Pow10(int(math.Log10(max(n, 1)))-2), 1)
+	return int64(math.Round(n/unit) * unit)
+}

@@ -1,0 +1,137 @@
+package observe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/graph"
+)
+
+// The thresholds of the rules for the throughput. docs/dashboard.md states them too.
+const (
+	// minTrend is how long a job must have run before these rules apply.
+	minTrend = 3 * time.Second
+	// settled is how long a job must have run before a backlog without a bottleneck is a warning. The
+	// sources learn the size of their input one split after another.
+	settled = 10 * time.Second
+	// A subtask limits the job from this busy share.
+	bottleneckShare = 0.85
+	// A subtask has a hot key if it receives hotKeyFactor times the mean rate of the other subtasks.
+	hotKeyFactor = 3
+	// Pending records are a backlog if they exceed minBacklog and the records of backlogSeconds.
+	minBacklog     = 100
+	backlogSeconds = 2
+	// Event time is losing ground if its lag grows by this share of the time that passes.
+	lagGrowthShare = 0.2
+)
+
+// trend holds earlier figures of the running attempt. The zero value stands for none.
+type trend struct {
+	elapsed               time.Duration
+	pending, watermarkLag *int64
+}
+
+// bottleneck is the busiest subtask of the job.
+type bottleneck struct {
+	stage   *rest.StageReport
+	subtask int
+}
+
+// findBottleneck returns the busiest subtask if it limits the job, and prefers a later stage.
+func (f *facts) findBottleneck() (b bottleneck, found bool) {
+	busiest := bottleneckShare
+	for i := range f.Stages {
+		for k, t := range f.Stages[i].Subtasks {
+			if t.Busy > busiest || t.Busy == busiest && b.stage != &f.Stages[i] {
+				b, busiest, found = bottleneck{&f.Stages[i], k}, t.Busy, true
+			}
+		}
+	}
+	return b, found
+}
+
+// throughput reports whether the job keeps up with its input, and marks the bottleneck.
+func (f *facts) throughput() []rest.Finding {
+	if f.trend.elapsed < minTrend || f.opening != "" {
+		return nil
+	}
+	t := f.Totals
+	backlog := t.Pending != nil && f.trend.pending != nil && float64(*t.Pending) > max(minBacklog, backlogSeconds*t.RateIn)
+	shrinking := backlog && *t.Pending < *f.trend.pending
+	b, found := f.findBottleneck()
+	var x rest.Finding
+	switch {
+	case found:
+		b.stage.Bottleneck = true
+		x = f.describeBottleneck(b)
+	case !backlog:
+		return nil
+	case !shrinking && f.trend.elapsed < settled:
+		return []rest.Finding{{Level: rest.LevelInfo, Rule: "starting", Summary: "Starting: " + humanize.Thousands(rounded(float64(*t.Pending))) + " records are pending"}}
+	default:
+		x = rest.Finding{
+			Rule: "falling-behind", Summary: humanize.Thousands(rounded(float64(*t.Pending))) + " records are pending, although no operator is busy",
+			Advice: "Check rate limits, watermark alignment, and the network to the source.",
+		}
+	}
+	switch {
+	case shrinking:
+		left := float64(*t.Pending) / float64(*f.trend.pending-*t.Pending) * float64(f.trend.elapsed.Milliseconds())
+		advice := ""
+		if found {
+			advice = "The limit: " + x.Summary + "."
+		}
+		x.Level, x.Rule, x.Advice = rest.LevelInfo, "catching-up", advice
+		x.Summary = fmt.Sprintf("Catching up: %s records to read at %s, about %s left", humanize.Thousands(rounded(float64(*t.Pending))), recordRate(t.RateIn), humanize.Age(int64(left)))
+	case f.state.Bounded && found:
+		x.Level, x.Summary = rest.LevelInfo, "At full speed, "+recordRate(t.RateIn)+": "+x.Summary
+	case backlog || f.losesEventTime():
+		x.Level, x.Summary = rest.LevelWarning, "Falling behind: "+x.Summary
+	default:
+		x.Level, x.Summary = rest.LevelWarning, "At its limit: "+x.Summary
+	}
+	return []rest.Finding{x}
+}
+
+func (f *facts) losesEventTime() bool {
+	now, before := f.Totals.WatermarkLag, f.trend.watermarkLag
+	return now != nil && before != nil && float64(*now-*before) > lagGrowthShare*float64(f.trend.elapsed.Milliseconds())
+}
+
+// describeBottleneck returns a finding without a level, whose summary lacks its first words.
+func (f *facts) describeBottleneck(b bottleneck) rest.Finding {
+	s := b.stage
+	x := rest.Finding{
+		Rule: "bottleneck", Operator: s.ID, Subtask: &b.subtask,
+		Advice: "Its CPU profile shows where the time goes. If the profile is almost empty, the operator is waiting for another system. Make it faster, or raise the parallelism.",
+	}
+	name := f.name(s.ID)
+	if operator, ok := f.busiest[s.ID]; ok {
+		x.Operator, name = operator, f.name(operator)
+	} else if len(s.Operators) > 1 {
+		var names []string
+		for _, id := range s.Operators {
+			names = append(names, f.name(id))
+		}
+		name = "the stage of " + strings.Join(names, ", ")
+	}
+	hot := s.Subtasks[b.subtask]
+	x.Summary = fmt.Sprintf("%s is busy %.0f %% on subtask %d", name, 100*hot.Busy, b.subtask)
+	var total float64
+	for _, t := range s.Subtasks {
+		total += t.Rate
+	}
+	if others := len(s.Subtasks) - 1; others == 0 || hot.Rate == 0 || hot.Rate < hotKeyFactor*(total-hot.Rate)/float64(others) {
+		return x
+	}
+	x.Summary += fmt.Sprintf(", which gets %.0f %% of the records", 100*hot.Rate/total)
+	x.Rule, x.Advice = "skew", "The splits of the source, or the partitioning before the operator, spread the records unevenly. Rebalance the stream, or use more splits."
+	if slices.ContainsFunc(f.Edges, func(e rest.EdgeReport) bool { return e.To == s.ID && e.Partition == string(graph.Hash) }) {
+		x.Rule, x.Advice = "hot-key", "A hot key is likely, and more parallelism does not help. A sample of the incoming edge shows the frequent keys. Divide such a key, or aggregate its records in two steps."
+	}
+	return x
+}

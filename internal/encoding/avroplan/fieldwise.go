@@ -1,0 +1,46 @@
+package avroplan
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
+)
+
+// Fieldwise returns the plan that equals the fieldwise encoder of package codec, or nil
+// if t has no plan. That encoder must have accepted t.
+func Fieldwise(t reflect.Type) *Plan { return compile(t, fieldwise{}) }
+
+type fieldwise struct{}
+
+func (fieldwise) isByte(elem *typewalk.Node) bool {
+	return elem.Kind == reflect.Uint8 && !elem.Whole.Text
+}
+
+func (fieldwise) leaf(_ *compiler, n *typewalk.Node) (op, bool) {
+	unexported := func(f typewalk.Field) bool { return !f.IsExported() && !marshaler.Omitted(f.StructField) }
+	switch {
+	case n.Type == timeType:
+		return opTime, true
+	case n.Whole.AppendsText:
+		return opAppendText, true
+	case n.Whole.Text:
+		return opText, true
+	case n.Kind == reflect.Struct && n.Whole.Binary:
+		return opBinary, true
+	case n.Whole.JSON && slices.ContainsFunc(n.Fields, unexported):
+		return opJSON, true
+	}
+	return 0, false
+}
+
+func (fieldwise) adjust(*compiler, *step, *typewalk.Node) {}
+
+func (fieldwise) record(c *compiler, p *program, n *typewalk.Node, offset uintptr, levels int) {
+	for _, f := range n.Fields {
+		if !marshaler.Omitted(f.StructField) {
+			c.add(p, f.Node, offset+f.Offset, levels)
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package avroplan
+
+import (
+	"encoding"
+	"encoding/binary"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
+)
+
+func appendLong(dst []byte, v int64) []byte {
+	u := uint64(v<<1 ^ v>>63)
+	for u >= 1<<14 {
+		dst = append(dst, byte(u)|0x80, byte(u>>7)|0x80)
+		u >>= 14
+	}
+	if u >= 1<<7 {
+		return append(dst, byte(u)|0x80, byte(u>>7))
+	}
+	return append(dst, byte(u))
+}
+
+// write appends the value at base.
+func (p *program) write(dst []byte, base unsafe.Pointer, depth int) (_ []byte, ok bool) {
+	if depth > maxDepth {
+		return nil, false
+	}
+	steps := p.steps
+	for n := range steps {
+		s := &steps[n]
+		at := unsafe.Add(base, s.offset)
+		switch s.op {
+		case opInt64:
+			dst = appendLong(dst, *(*int64)(at))
+		case opString:
+			v := *(*string)(at)
+			dst = append(appendLong(dst, int64(len(v))), v...)
+		case opBool:
+			dst = append(dst, *(*byte)(at))
+		case opInt8:
+			dst = appendLong(dst, int64(*(*int8)(at)))
+		case opInt16:
+			dst = appendLong(dst, int64(*(*int16)(at)))
+		case opInt32:
+			dst = appendLong(dst, int64(*(*int32)(at)))
+		case opUint8:
+			dst = appendLong(dst, int64(*(*uint8)(at)))
+		case opUint16:
+			dst = appendLong(dst, int64(*(*uint16)(at)))
+		case opUint32:
+			dst = appendLong(dst, int64(*(*uint32)(at)))
+		case opUint63:
+			if *(*int64)(at) < 0 {
+				return nil, false
+			}
+			dst = appendLong(dst, *(*int64)(at))
+		case opFloat32:
+			dst = binary.LittleEndian.AppendUint32(dst, *(*uint32)(at))
+		case opFloat64:
+			dst = binary.LittleEndian.AppendUint64(dst, *(*uint64)(at))
+		case opBytes:
+			v := *(*[]byte)(at)
+			dst = append(appendLong(dst, int64(len(v))), v...)
+		case opFixed:
+			dst = append(dst, unsafe.Slice((*byte)(at), s.length)...)
+		case opLongs:
+			dst = appendLongs(dst, *(*[]int64)(at))
+		default:
+			if dst, ok = s.write(dst, at, depth+s.levels); !ok {
+				return nil, false
+			}
+		}
+	}
+	return dst, true
+}
+
+func appendLongs(dst []byte, list []int64) []byte {
+	if len(list) > 0 {
+		dst = appendLong(dst, int64(len(list)))
+	}
+	for _, v := range list {
+		// Numbers of one and of two bytes take the same branch, because they often alternate. The
+		// next append overwrites a second byte that is not needed.
+		if u, n := uint64(v<<1^v>>63), len(dst); u < 1<<14 {
+			more := (u + 1<<14 - 1<<7) >> 14
+			dst = append(dst, byte(u&0x7f|more<<7), byte(u>>7))[:n+1+int(more)]
+		} else {
+			dst = appendLong(dst, v)
+		}
+	}
+	return append(dst, 0)
+}
+
+// write appends a value that has parts or a marshaler.
+func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+	switch s.op {
+	case opTime:
+		start := len(dst)
+		out, err := (*time.Time)(at).AppendText(append(dst, 0))
+		if err != nil {
+			return nil, false
+		}
+		return setLength(out, start), true
+	case opSlice:
+		list := (*typewalk.SliceHeader)(at)
+		return s.elem.writeList(dst, list.Data, list.Len, depth)
+	case opArray:
+		return s.elem.writeList(dst, at, s.length, depth)
+	case opMap:
+		return s.writeMap(dst, at, depth)
+	case opOptional, opTarget:
+		return s.writePointer(dst, *(*unsafe.Pointer)(at), depth)
+	}
+	return s.writeMarshaled(dst, at)
+}
+
+func (p *program) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_ []byte, ok bool) {
+	if n > 0 {
+		dst = appendLong(dst, int64(n))
+	}
+	for i := range uintptr(n) {
+		if dst, ok = p.write(dst, unsafe.Add(first, i*p.size), depth); !ok {
+			return nil, false
+		}
+	}
+	return append(dst, 0), true
+}
+
+func (s *step) writePointer(dst []byte, target unsafe.Pointer, depth int) ([]byte, bool) {
+	switch {
+	case s.op == opOptional && target == nil:
+		return append(dst, 0), true
+	case s.op == opOptional:
+		dst = append(dst, 2)
+	case target == nil:
+		target = s.zero
+	}
+	if target == nil {
+		return nil, false
+	}
+	if s.ambiguous {
+		// The library writes nil as null, and may take the only key of a map for the name of a branch.
+		if v := typewalk.ValueAt(s.elem.typ, target); v.IsNil() || v.Kind() == reflect.Map && v.Len() == 1 {
+			return nil, false
+		}
+	}
+	return s.elem.write(dst, target, depth)
+}
+
+// writeMarshaled calls a marshaler. Plan.onHeap ensures that at points into the heap.
+func (s *step) writeMarshaled(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+	var b []byte
+	var err error
+	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
+	case opAppendText:
+		start := len(dst)
+		if dst, err = v.(encoding.TextAppender).AppendText(append(dst, 0)); err != nil || len(dst) <= start {
+			return nil, false
+		}
+		return setLength(dst, start), true
+	case opText:
+		b, err = v.(encoding.TextMarshaler).MarshalText()
+	case opBinary:
+		b, err = v.(encoding.BinaryMarshaler).MarshalBinary()
+	default:
+		b, err = v.(json.Marshaler).MarshalJSON()
+	}
+	return append(appendLong(dst, int64(len(b))), b...), err == nil
+}
+
+// setLength replaces the byte at start with the length of the bytes after it.
+func setLength(dst []byte, start int) []byte {
+	n := len(dst) - start - 1
+	if n < 64 {
+		dst[start] = byte(n << 1)
+		return dst
+	}
+	var length [binary.MaxVarintLen64]byte
+	return slices.Replace(dst, start, start+1, appendLong(length[:0], int64(n))...)
+}

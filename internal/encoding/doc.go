@@ -1,0 +1,9 @@
+// Package encoding is the layer that turns values into bytes. The public package codec is built on
+// it.
+//
+//   - avroplan: Avro through offsets that are computed once per type.
+//   - fixed: pointer-free values as little-endian bytes.
+//   - protoshape: compatibility between two versions of a Protobuf message.
+//   - schema: schema evolution of stored values.
+//   - wire: records for another process of the same program.
+package encoding

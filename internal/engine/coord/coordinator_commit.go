@@ -1,0 +1,106 @@
+package coord
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+const (
+	// sweepPause is the minimum time between two sweeps of the sinks in a running attempt.
+	sweepPause = time.Minute
+	// sweepTimeout limits one sweep, because commits wait for it.
+	sweepTimeout = 10 * time.Second
+)
+
+// sink is the commit state of one sink. At most one call of its committer is in progress;
+// checkpoints that complete in the meantime are committed by the next call.
+type sink struct {
+	committer stage.Committer
+	queue     *serialQueue
+	busy      bool
+	// done is the checkpoint up to which commits have returned.
+	done int64
+}
+
+// commit commits the committables up to the completed checkpoint id. Each sink commits on its own
+// goroutine, so a slow sink blocks nothing else.
+func (d *driver) commit(id int64) {
+	for op, u := range d.pool.sinks {
+		if d.sinks[op] == nil && len(u.list) > 0 {
+			err := fmt.Errorf("sink %s has committables but no committer", op)
+			d.post(func(d *driver) { d.step(CommitFailed{err}) })
+			return
+		}
+	}
+	d.wanted = id
+	for op, s := range d.sinks {
+		d.commitNext(op, s)
+	}
+	d.post((*driver).committed)
+}
+
+func (d *driver) commitNext(op string, s *sink) {
+	if s.busy || s.done >= d.wanted {
+		return
+	}
+	id, data := d.wanted, d.pool.send(op, d.wanted)
+	if len(data) == 0 {
+		s.done = id
+		return
+	}
+	s.busy = true
+	ctx := d.ctx
+	s.queue.do(func() {
+		killpoint.Reach("commit.begin")
+		err := s.committer.Commit(ctx, data)
+		killpoint.Reach("commit.end")
+		d.post(func(d *driver) {
+			if err != nil {
+				d.step(CommitFailed{fmt.Errorf("commit sink %s up to checkpoint %d: %w", op, id, err)})
+				return
+			}
+			s.busy, s.done = false, id
+			d.pool.confirm(op)
+			d.commitNext(op, s)
+			d.committed()
+			d.steps++
+			d.updateStatus()
+		})
+	})
+}
+
+// committed reports to the core the checkpoint up to which all sinks have committed.
+func (d *driver) committed() {
+	upTo := d.wanted
+	for _, s := range d.sinks {
+		upTo = min(upTo, s.done)
+	}
+	if upTo > d.core.committed {
+		d.step(CommittedUpTo{upTo})
+	}
+}
+
+// sweepSinks makes the sinks abort transactions that earlier attempts opened after recovery's
+// sweep. A paused attempt keeps writing until it learns that it is fenced, and its open
+// transactions would block readers.
+func (d *driver) sweepSinks() {
+	if time.Since(d.swept) < sweepPause {
+		return
+	}
+	d.swept = time.Now()
+	parent := d.ctx
+	for op, s := range d.sinks {
+		s.queue.do(func() {
+			ctx, cancel := context.WithTimeout(parent, sweepTimeout)
+			defer cancel()
+			err := s.committer.Sweep(ctx, func() error { return d.cfg.Attempt.StillNewest(ctx) })
+			if err != nil && parent.Err() == nil {
+				d.cfg.Logger.Warn("cannot abort the transactions that earlier attempts left open; will retry after a later checkpoint", "sink", op, "error", err)
+			}
+		})
+	}
+}

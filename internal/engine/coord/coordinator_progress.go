@@ -1,0 +1,73 @@
+package coord
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// StageProgress describes the tasks of one stage that have stored their part of a snapshot.
+type StageProgress struct {
+	Acked int
+	// Bytes is the number of bytes that the tasks wrote.
+	Bytes int64
+	// Last is the subtask that acknowledged last. Its phases follow each other from the trigger: the
+	// wait for the barrier, the handling of the barrier, and the writing of the files.
+	Last                int
+	Wait, Freeze, Write time.Duration
+}
+
+// progress sums the acknowledgements of one snapshot for its Notice. The zero value is empty.
+type progress struct {
+	stages     map[string]StageProgress
+	stateBytes map[string]int64
+	// counted holds the files in stateBytes. Subtasks may share a file after rescaling.
+	counted map[string]bool
+}
+
+// add adds an acknowledgement that has arrived at the given time after the trigger.
+func (p *progress) add(a Ack, after time.Duration) {
+	if p.stages == nil {
+		*p = progress{map[string]StageProgress{}, map[string]int64{}, map[string]bool{}}
+	}
+	s := p.stages[a.Task.Stage]
+	s.Acked, s.Bytes, s.Last = s.Acked+1, s.Bytes+a.Bytes, a.Task.Subtask
+	s.Freeze, s.Write = time.Duration(a.BarrierNanos), time.Duration(a.AsyncNanos)
+	s.Wait = max(after-s.Freeze-s.Write, 0)
+	p.stages[a.Task.Stage] = s
+
+	sizes := make(map[string]int64, len(a.Files))
+	for _, f := range a.Files {
+		sizes[f.Name] = f.Size
+	}
+	for _, op := range a.Operators {
+		for i := range op.Subtasks {
+			p.stateBytes[op.ID] += p.size(&op.Subtasks[i], sizes)
+		}
+	}
+}
+
+// size returns the bytes of a subtask's state that are not counted yet.
+func (p *progress) size(s *snapshot.Subtask, fileSizes map[string]int64) (n int64) {
+	files := append([]string{s.File}, s.Deltas...)
+	if s.Native != nil {
+		for _, f := range s.Native.Files {
+			files = append(files, f.File)
+		}
+	}
+	for _, name := range files {
+		if !p.counted[name] {
+			p.counted[name] = true
+			n += fileSizes[name]
+		}
+	}
+	for _, split := range s.Splits {
+		n += int64(len(split))
+	}
+	for _, l := range s.Lists {
+		for _, item := range l.Items {
+			n += int64(len(item))
+		}
+	}
+	return n
+}

@@ -1,0 +1,78 @@
+package coord
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+// StopStatus describes the coordinator's progress toward the end of the job.
+type StopStatus struct {
+	// Requested is true once a suspend or a stop with a savepoint has been accepted,
+	// and stays true when the attempt ends. The end of the input is not a request.
+	Requested bool
+	// WaitsFor names what the coordinator needs next in order to end the job, for
+	// example "sink out to commit". It is empty if the job is not ending or has ended.
+	WaitsFor string
+	// Steps counts the acknowledgements, storage results and commits that the
+	// coordinator has received.
+	Steps int64
+}
+
+func (d *driver) stopStatus() StopStatus {
+	c := d.core
+	d.stopRequested = d.stopRequested || c.draining != nil || c.stop != nil && c.stop.barrier
+	held := slices.ContainsFunc(c.held, func(r Requested) bool { return r.Stop })
+	return StopStatus{Requested: d.stopRequested || held, WaitsFor: d.stopWaitsFor(held), Steps: d.steps}
+}
+
+func (d *driver) stopWaitsFor(held bool) string {
+	c, s := d.core, d.core.stop
+	switch {
+	case c.ended:
+		return ""
+	case held:
+		return "a failed region to restart"
+	case c.draining != nil:
+		var running []stage.TaskID
+		for t, ended := range c.tasks {
+			if !ended {
+				running = append(running, t)
+			}
+		}
+		return DescribeTasks(running) + " to process the rest of the input"
+	case s == nil && c.cancel == notCanceled:
+		return ""
+	case s != nil && s.phase == stopWanted:
+		return "the next try of the final snapshot"
+	case s != nil && s.phase == stopPending && len(s.snapshot.waiting) > 0:
+		return fmt.Sprintf("%s to acknowledge snapshot %d", DescribeTasks(sortedTasks(s.snapshot.waiting)), s.snapshot.id)
+	case c.publishing != nil:
+		return fmt.Sprintf("the storage to write the metadata of snapshot %d", c.publishing.id)
+	case s != nil && s.phase == stopCommitting, c.cancel == cancelCommitting:
+		var sinks []string
+		for _, op := range sortedKeys(d.sinks) {
+			if d.sinks[op].busy {
+				sinks = append(sinks, op)
+			}
+		}
+		return "sink " + strings.Join(sinks, ", ") + " to commit"
+	}
+	return "the storage to record the end of the job"
+}
+
+// DescribeTasks names tasks in a message, like "tasks count/0, count/1 and 6 more".
+func DescribeTasks(tasks []stage.TaskID) string {
+	const shown = 4
+	names := taskNames(tasks)
+	slices.Sort(names)
+	switch {
+	case len(names) == 1:
+		return "task " + names[0]
+	case len(names) > shown:
+		return fmt.Sprintf("tasks %s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return "tasks " + strings.Join(names, ", ")
+}

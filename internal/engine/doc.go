@@ -1,0 +1,9 @@
+// Package engine is the layer that runs one attempt of a job, on any host.
+//
+//   - coord: the checkpoint coordinator, the ledger and the choice of the snapshot to restore.
+//   - graph: the operators and edges of a job, and their division into stages.
+//   - master: recovery, enumerators and committers.
+//   - stage: the loop of a subtask, with batches, watermarks, barriers and back-pressure.
+//   - stall: the detection of event time that does not advance.
+//   - worker: the construction, restore and snapshots of a subtask.
+package engine

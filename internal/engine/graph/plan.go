@@ -1,0 +1,118 @@
+package graph
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/weirstream/weir/internal/state/keygroup"
+)
+
+// Plan is a graph divided into stages.
+type Plan struct {
+	Job string
+	// Stages are in topological order, sources first.
+	Stages []*Stage
+}
+
+// Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by
+// direct call.
+type Stage struct {
+	// ID is the id of the head, the stage's first operator.
+	ID string
+	// Nodes are in topological order, the head first.
+	Nodes          []*Node
+	Parallelism    int
+	MaxParallelism int
+	// Inputs are the edges into the head, by port; none for a source.
+	Inputs []CrossEdge
+	// Outputs are the edges out of the stage, by consumer and port.
+	Outputs []CrossEdge
+}
+
+// CrossEdge is an edge between two stages.
+type CrossEdge struct {
+	Edge     Edge
+	From, To *Stage
+	// Producer is a node of From, Consumer the head of To.
+	Producer, Consumer *Node
+	// Partition is that of Edge, but Rebalance for a Forward edge between
+	// stages of different parallelism.
+	Partition Partition
+	// Port is the index of the edge in Consumer.Inputs.
+	Port int
+}
+
+// Head returns the stage's first operator.
+func (s *Stage) Head() *Node { return s.Nodes[0] }
+
+// Plan divides the graph, which must be valid, into stages. parallelism applies to the nodes that
+// do not set their own. If maxParallelism is 0, each stage derives its number of key groups from
+// its parallelism.
+//
+// A node joins the stage of its producer if it has one input, a Forward edge and the same
+// parallelism, and is not asynchronous. Otherwise it is the head of a new stage.
+func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
+	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
+	return g.plan(of, of, maxParallelism)
+}
+
+// PlanScalable is like Plan, but its stages are the same for every parallelism, so that a cluster
+// can rescale them one by one. A node that sets its own parallelism never shares a stage with a node
+// that does not. byStage overrides the parallelism of the stages whose IDs it contains.
+func (g *Graph) PlanScalable(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
+	return g.plan(
+		func(n *Node) int { return n.Parallelism },
+		func(head *Node) int { return cmp.Or(byStage[head.ID], head.Parallelism, parallelism) },
+		maxParallelism)
+}
+
+// plan chains only nodes of the same class. parallelism is called for the head of each stage.
+func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int) (*Plan, error) {
+	p := &Plan{Job: g.Job}
+	home := make(map[*Node]*Stage, len(g.Nodes))
+	var v validation
+	for _, n := range g.Nodes {
+		if chainable(n) && class(n) == class(n.Inputs[0].From) {
+			s := home[n.Inputs[0].From]
+			s.Nodes = append(s.Nodes, n)
+			home[n] = s
+			continue
+		}
+		par := parallelism(n)
+		s := &Stage{ID: n.ID, Nodes: []*Node{n}, Parallelism: par, MaxParallelism: maxParallelism}
+		if maxParallelism == 0 {
+			s.MaxParallelism = keygroup.DefaultMax(par)
+		}
+		if err := keygroup.Check(s.Parallelism, s.MaxParallelism); err != nil {
+			v.at(n, "%w", err)
+		}
+		home[n] = s
+		p.Stages = append(p.Stages, s)
+	}
+	if err := errors.Join(v.errs...); err != nil {
+		return nil, err
+	}
+	p.connect(home)
+	return p, nil
+}
+
+// chainable reports whether the input of n allows it to join the stage of its producer.
+func chainable(n *Node) bool {
+	return len(n.Inputs) == 1 && n.Inputs[0].Partition == Forward && !n.Asynchronous
+}
+
+// connect adds the edges between stages. Only heads have such edges, because the single input of
+// any other node is within its stage.
+func (p *Plan) connect(home map[*Node]*Stage) {
+	for _, to := range p.Stages {
+		for port, e := range to.Head().Inputs {
+			from := home[e.From]
+			c := CrossEdge{Edge: e, From: from, To: to, Producer: e.From, Consumer: to.Head(), Partition: e.Partition, Port: port}
+			if e.Partition == Forward && from.Parallelism != to.Parallelism {
+				c.Partition = Rebalance
+			}
+			to.Inputs = append(to.Inputs, c)
+			from.Outputs = append(from.Outputs, c)
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package master
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// openCommitters creates the committers of the sinks that have one. After an error,
+// Close closes those that were created.
+func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) error {
+	m.committers = map[string]stage.Committer{}
+	for _, n := range m.cfg.Graph.Nodes {
+		b, ok := n.Body.(stage.SinkFactory)
+		if !ok {
+			continue
+		}
+		skipped := health.DropsOf(health.WithOperator(ctx, n.ID), health.Skipped)
+		err := worker.Guard(func() error {
+			c, err := b.NewCommitter(committerContext{&m.cfg, attempt, n.ID, skipped})
+			if c != nil {
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat()}
+			}
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("sink %q: %w", n.ID, err)
+		}
+	}
+	return nil
+}
+
+// HasCommitter reports whether an operator is a sink with a committer. It is valid
+// after Recover.
+func (m *Master) HasCommitter(operator string) bool { return m.committers[operator] != nil }
+
+// Close closes the committers and logs their errors. Call it last, also if Recover failed.
+func (m *Master) Close() {
+	for id, c := range m.committers {
+		if err := c.Close(); err != nil {
+			m.cfg.Logger.Warn("could not close a committer", "operator", id, "error", err)
+		}
+	}
+}
+
+// committerContext implements connector.CommitterContext and connector.StorageContext.
+type committerContext struct {
+	cfg     *Config
+	attempt *coord.Attempt
+	op      string
+	skipped *health.Drops
+}
+
+func (c committerContext) Logger() *slog.Logger { return c.cfg.Logger.With("operator", c.op) }
+func (c committerContext) Job() string          { return c.cfg.Graph.Job }
+func (c committerContext) Lineage() string      { return c.attempt.Lineage }
+func (c committerContext) Attempt() int64       { return c.attempt.Number }
+func (c committerContext) Operator() string     { return c.op }
+func (c committerContext) FormerLineages() []connector.FormerLineage {
+	return c.attempt.FormerLineages
+}
+
+func (c committerContext) Count(name string, n int64) {
+	c.cfg.Count(c.op, name, n)
+	if name == connector.SkippedCounter {
+		c.skipped.Add(n)
+	}
+}
+
+func (c committerContext) FirstCheckpoint() int64 { return c.attempt.NextID }
+func (c committerContext) SinkStorage() storage.Blobs {
+	return storage.Sub(c.cfg.Observe(c.cfg.Start.Blobs), snapshot.SinkDir(c.cfg.Graph.Job, c.op))
+}
+
+// guardedCommitter turns the panics of a sink's committer into errors, and attributes
+// the committer's retries to the sink.
+type guardedCommitter struct {
+	inner    stage.Committer
+	operator string
+	format   codec.Format
+}
+
+// CommittableFormat implements stage.FormatReporter.
+func (g guardedCommitter) CommittableFormat() codec.Format { return g.format }
+
+// Commit implements stage.Committer.
+func (g guardedCommitter) Commit(ctx context.Context, committables [][]byte) error {
+	return worker.Guard(func() error { return g.inner.Commit(health.WithOperator(ctx, g.operator), committables) })
+}
+
+// Inspect implements stage.Inspector.
+func (g guardedCommitter) Inspect(ctx context.Context, committables [][]byte) error {
+	inspector, ok := g.inner.(stage.Inspector)
+	if !ok {
+		return nil
+	}
+	return worker.Guard(func() error { return inspector.Inspect(health.WithOperator(ctx, g.operator), committables) })
+}
+
+// Sweep implements stage.Committer.
+func (g guardedCommitter) Sweep(ctx context.Context, stillNewest func() error) error {
+	return worker.Guard(func() error { return g.inner.Sweep(health.WithOperator(ctx, g.operator), stillNewest) })
+}
+
+// Close implements stage.Committer.
+func (g guardedCommitter) Close() error { return worker.Guard(g.inner.Close) }

@@ -1,0 +1,99 @@
+package master
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// PlanOptions control how a job is planned and matched with a snapshot.
+type PlanOptions struct {
+	// Parallelism and MaxParallelism are as in graph.Graph.Plan.
+	Parallelism, MaxParallelism int
+	// ByStage, if it is not nil, selects graph.Graph.PlanScalable.
+	ByStage map[string]int
+	worker.RestoreOptions
+}
+
+func (o PlanOptions) stages(g *graph.Graph) (*graph.Plan, error) {
+	if o.ByStage != nil {
+		return g.PlanScalable(o.Parallelism, o.ByStage, o.MaxParallelism)
+	}
+	return g.Plan(o.Parallelism, o.MaxParallelism)
+}
+
+// Plan divides the job into stages and validates it against the snapshot from. If from
+// is nil, the job starts from scratch and the Restored is nil. Otherwise the caller must
+// set the location of the Restored. All incompatibilities are returned together, as one
+// fatal error (see coord.Fatal). Dropped and converted states are logged.
+func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logger) (*graph.Plan, *worker.Restored, error) {
+	plan, err := o.stages(g)
+	if err != nil || from == nil {
+		return plan, nil, err
+	}
+	r, err := worker.NewRestored(from, g, o.RestoreOptions)
+	if r != nil {
+		err = errors.Join(err, checkOperators(r, g), adoptMaxParallelism(r, plan, o.MaxParallelism))
+	}
+	if err != nil {
+		return nil, nil, coord.AsFatal(err)
+	}
+	if dropped := r.Dropped(); len(dropped) > 0 {
+		log.Warn("dropping state that the job does not declare, because --allow-non-restored-state is set", "snapshot", from.ID, "dropped", dropped)
+	}
+	for _, note := range conversionNotes(r, g) {
+		log.Info("state is converted", "snapshot", from.ID, "note", note)
+	}
+	return plan, r, nil
+}
+
+// checkOperators returns the errors of all operators that cannot restore their stored state.
+func checkOperators(r *worker.Restored, g *graph.Graph) error {
+	var errs []error
+	for _, n := range g.Nodes {
+		if c, ok := n.Body.(stage.RestoreChecker); ok && r.Operator(n.ID) != nil {
+			errs = append(errs, worker.Guard(func() error { return c.CheckRestore(r.Operator(n.ID)) }))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// conversionNotes returns human-readable descriptions of how stored state is converted.
+func conversionNotes(r *worker.Restored, g *graph.Graph) (notes []string) {
+	for _, n := range g.Nodes {
+		if c, ok := n.Body.(stage.RestoreNoter); ok && r.Operator(n.ID) != nil {
+			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)
+		}
+	}
+	return notes
+}
+
+// adoptMaxParallelism gives each stage the number of key groups with which its state was written.
+// It fails if that conflicts with the stage's parallelism or with explicit, the configured max
+// parallelism (0 if unset).
+func adoptMaxParallelism(r *worker.Restored, plan *graph.Plan, explicit int) error {
+	for _, s := range plan.Stages {
+		for _, n := range s.Nodes {
+			op := r.Operator(n.ID)
+			if op == nil || op.MaxParallelism == 0 {
+				continue
+			}
+			if explicit != 0 && explicit != op.MaxParallelism {
+				return fmt.Errorf("operator %q: max parallelism is set to %d, but its state was written with %d and the number of key groups cannot change: remove the setting, or start with --fresh",
+					n.ID, explicit, op.MaxParallelism)
+			}
+			if s.Parallelism > op.MaxParallelism {
+				return fmt.Errorf("operator %q: parallelism %d is above the max parallelism %d its state was written with: use at most %d",
+					n.ID, s.Parallelism, op.MaxParallelism, op.MaxParallelism)
+			}
+			s.MaxParallelism = op.MaxParallelism
+		}
+	}
+	return nil
+}

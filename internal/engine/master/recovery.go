@@ -1,0 +1,82 @@
+package master
+
+import (
+	"context"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+)
+
+// Recover claims the ledger, chooses and loads the snapshot to resume from, validates
+// the job against it, and records the attempt. It then commits the snapshot's
+// committables and aborts the transactions that earlier attempts left open. Errors are
+// those of coord.Start and of the committers. coord.Fatal reports whether a restart is
+// pointless.
+func (m *Master) Recover(ctx context.Context) error {
+	o := m.cfg.Start
+	o.Job, o.ExactlyOnceSinks, o.Describer = m.cfg.Graph.Job, hasExactlyOnceSink(m.cfg.Graph), newDescriber(m.cfg.Graph)
+	loaded := false
+	o.Prepare = func(_ context.Context, chosen *coord.Attempt) (map[string]stage.Committer, error) {
+		loaded = true
+		err := m.prepare(ctx, chosen)
+		return m.committers, err
+	}
+	attempt, err := coord.Start(ctx, o)
+	if err != nil {
+		if o.RestorePath != "" && !loaded {
+			return coord.AsFatal(err) // the user named the snapshot and must learn that it failed
+		}
+		return err
+	}
+	m.attempt = attempt
+	if r := m.restored; r != nil {
+		r.Blobs, r.Dir, r.ShareFiles = m.cfg.Observe(attempt.RestoredBlobs), attempt.RestoredDir, attempt.Share
+	}
+	return worker.Guard(func() error { return attempt.ResolveSinks(ctx, m.committers) })
+}
+
+// prepare plans the job for the chosen snapshot and creates the committers. It runs
+// before the choice is recorded, so an incompatible job leaves the restore point as it is.
+func (m *Master) prepare(ctx context.Context, chosen *coord.Attempt) error {
+	err := worker.Guard(func() (err error) {
+		m.plan, m.restored, err = Plan(m.cfg.Graph, chosen.Restored, m.cfg.Plan, m.cfg.Logger)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return m.openCommitters(ctx, chosen)
+}
+
+func hasExactlyOnceSink(g *graph.Graph) bool {
+	for _, n := range g.Nodes {
+		if b, ok := n.Body.(stage.SinkFactory); ok && b.Delivery() == connector.ExactlyOnce {
+			return true
+		}
+	}
+	return false
+}
+
+// fenceCheckTimeout bounds the read of the ledger in Explain.
+const fenceCheckTimeout = 10 * time.Second
+
+// Explain adds context to the error that ended the attempt. It reads the ledger to find
+// out whether a newer attempt has fenced this attempt. If this attempt changed the
+// restore point and completed no snapshot, it also names the new restore point. It
+// returns err unchanged if err is nil, ctx has ended, or the attempt was not recorded.
+func (m *Master) Explain(ctx context.Context, err error) error {
+	if err == nil || m.attempt == nil || ctx.Err() != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, fenceCheckTimeout)
+	defer cancel()
+	err = m.attempt.WrapIfFenced(bounded, err)
+	if ctx.Err() != nil || m.coordinator != nil && m.coordinator.Status().Completed > 0 {
+		return err
+	}
+	return m.attempt.WithRestorePoint(err)
+}

@@ -1,0 +1,102 @@
+package stage
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+)
+
+// ConnectorFactory is the factory of a source or a sink.
+type ConnectorFactory interface {
+	// Connector returns the connector.Source or connector.Sink, for its optional interfaces.
+	Connector() any
+}
+
+// connectorOf returns the connector of n, or nil if it has none.
+func connectorOf(n *graph.Node) any {
+	if f, ok := n.Body.(ConnectorFactory); ok {
+		return f.Connector()
+	}
+	return nil
+}
+
+// InProcess reports whether n is a connector that works only if the whole job runs in one process.
+// reason says why, as a clause such as "it keeps its records in memory".
+func InProcess(n *graph.Node) (reason string, ok bool) {
+	if c, bound := connectorOf(n).(connector.ProcessBound); bound {
+		return c.InProcess()
+	}
+	return "", false
+}
+
+// SourceFactory is the factory of a source.
+type SourceFactory interface {
+	Factory
+	Bounded() bool
+	EnumeratorFormat() codec.Format
+	// ReassignSplits reports whether restored splits go back to the enumerator instead of to the
+	// readers.
+	ReassignSplits() bool
+	// NewEnumerator creates the enumerator. restored is its encoded state, or nil without a
+	// snapshot.
+	NewEnumerator(c EnumeratorContext, restored []byte) (Enumerator, error)
+}
+
+// SplitDescriber is a SourceFactory that describes stored splits for people.
+type SplitDescriber interface {
+	// DescribeSplit returns the split's id and the position from which reading resumes.
+	DescribeSplit(data []byte) (id, position string, err error)
+}
+
+// CommittableDescriber is a SinkFactory that describes stored committables for people.
+type CommittableDescriber interface {
+	DescribeCommittable(data []byte) (string, error)
+}
+
+// EnumeratorContext is what the host provides to an enumerator. It is connector.EnumeratorContext
+// with encoded splits.
+type EnumeratorContext interface {
+	Context() context.Context
+	Logger() *slog.Logger
+	Parallelism() int
+	Readers() []int
+	Send(subtask int, e SourceEvent) error
+	CallAsync(call func(ctx context.Context) (any, error), handle func(any, error) error, delay, period time.Duration)
+	RunInCoordinator(fn func() error)
+	Config() connector.Config
+	Count(name string, n int64)
+	SetGauge(name, split string, value int64)
+}
+
+// Enumerator is an enumerator with its types erased.
+type Enumerator interface {
+	Start() error
+	AddReader(subtask int) error
+	// AddSplitsBack takes splits encoded by the source's split codec.
+	AddSplitsBack(splits [][]byte, subtask int) error
+	Message(m ReaderMessage) error
+	Snapshot(checkpoint int64) ([]byte, error)
+	CheckpointComplete(checkpoint int64) error
+	Close() error
+}
+
+// SinkFactory is the factory of a sink.
+type SinkFactory interface {
+	Factory
+	Delivery() connector.Delivery
+	// NewCommitter returns nil if there is nothing to commit.
+	NewCommitter(c connector.CommitterContext) (Committer, error)
+	CommittableFormat() codec.Format
+}
+
+// Committer is a connector.Committer with its types erased; committables of
+// one call are in checkpoint order.
+type Committer interface {
+	Commit(ctx context.Context, committables [][]byte) error
+	Sweep(ctx context.Context, stillNewest func() error) error
+	Close() error
+}

@@ -1,0 +1,124 @@
+package stage
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/storage"
+)
+
+// Context is what a host provides to one operator in one subtask.
+type Context struct {
+	// Context ends when the attempt ends.
+	Context        context.Context
+	Job            string
+	Lineage        string
+	Attempt        int64
+	Operator       string
+	Subtask        int
+	Parallelism    int
+	MaxParallelism int
+	Logger         *slog.Logger
+	Metrics        *Metrics
+	Pool           *memory.Pool
+	// Tier opens the operator's LSM tier and adds it to the options of the store. It is nil for
+	// the heap backend. It sets o.Filled if the tier already holds all restored keyed state.
+	Tier func(o *heap.Options) error
+	// Incremental is true if checkpoints of state in memory store only the changes.
+	Incremental bool
+	// Now is the wall clock in ms since the epoch: processing time and TTL.
+	Now func() int64
+	// Restore is what a snapshot holds for the operator, nil on a fresh start.
+	Restore *Restore
+	// Wake makes the stage check for work. Any goroutine may call it.
+	Wake func()
+	// ToEnumerator sends a message to the source's enumerator. Any goroutine may call it. It is nil
+	// unless the operator is a source.
+	ToEnumerator func(ReaderMessage)
+	// Alignment is where the sources of the attempt align their watermarks.
+	Alignment alignment.Joiner
+	// Batch is true if event time does not advance until the input ends.
+	Batch bool
+	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
+	Stepped bool
+	// PollLimit, if positive, limits the records of one poll of a source to fewer than a full
+	// batch.
+	PollLimit int
+	// Pacer sizes the steps of the task. NewTask sets it; it may be nil.
+	Pacer *Pacer
+	// WatermarkInterval is how often a source that has nothing to read is polled.
+	WatermarkInterval time.Duration
+	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
+	Frontier frontier.Shared
+	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.
+	CheckpointInterval, CheckpointTimeout int64
+	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.
+	SinkStorage     storage.Blobs
+	FirstCheckpoint int64
+	// Fail reports an error of a goroutine that the operator owns; callable
+	// from any goroutine.
+	Fail func(error)
+
+	// activity is nil unless the task runs on its own goroutine.
+	activity *activity
+}
+
+// Config returns the job's settings that a connector may read.
+func (c *Context) Config() connector.Config {
+	ms := time.Millisecond
+	return connector.Config{
+		Job: c.Job, Operator: c.Operator, Attempt: c.Attempt, MaxParallelism: c.MaxParallelism, Batch: c.Batch,
+		CheckpointInterval: time.Duration(c.CheckpointInterval) * ms, CheckpointTimeout: time.Duration(c.CheckpointTimeout) * ms,
+	}
+}
+
+// EndedBeforeRestore reports whether the input had ended in the restored snapshot and no record has
+// arrived since. If so, the snapshot already covers the output of EndInput, which must not emit
+// again.
+func (c *Context) EndedBeforeRestore() bool {
+	return c.Restore != nil && c.Restore.Ended && c.Metrics.RecordsIn.Load() == 0 && c.Metrics.RecordsOut.Load() == 0
+}
+
+// ReaderMessage is a message from a reader to its enumerator: exactly one of
+// Request and Event is set.
+type ReaderMessage struct {
+	Subtask int
+	Request bool
+	Host    string
+	Event   any
+}
+
+// Restore is an operator's part of a snapshot, already redistributed to the current parallelism.
+type Restore struct {
+	// Lists is the operator state of this subtask, with its stored formats.
+	Lists []snapshot.ListState
+	// Splits are the encoded splits of this subtask.
+	Splits      [][]byte
+	SplitFormat *codec.Format
+	// Watermark is the minimum over the old subtasks, nil if none was stored. An Asynchronous
+	// operator gets its own if its input is distributed as before.
+	Watermark *int64
+	// Interrupted is true if every subtask must resume an advance to Watermark.
+	Interrupted bool
+	// Ended is true if the input had ended in all subtasks or, at an unchanged parallelism, in this
+	// subtask.
+	Ended bool
+	// States are the stored keyed states, and KeyFormat is the format of their keys.
+	States    []snapshot.State
+	KeyFormat codec.Format
+	// Chain is the stored subtask that had the same key groups, if later checkpoints may refer to
+	// its files. Otherwise it is nil.
+	Chain *snapshot.Subtask
+	// Keyed calls fn with each stored section of the given key groups. It is not needed if
+	// Context.Tier has restored the state.
+	Keyed func(groups keygroup.Range, fn func(group int, st snapshot.State, count int, data []byte) error) error
+}

@@ -1,0 +1,105 @@
+package stage
+
+import (
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Kind is the kind of an element.
+type Kind uint8
+
+const (
+	// Data carries a batch.
+	Data Kind = iota
+	// Watermark announces that no record at or before Time will follow.
+	Watermark
+	// Idle announces that the channel does not hold back event time until Active.
+	Idle
+	// Active ends Idle.
+	Active
+	// CheckpointBarrier carries a barrier.
+	CheckpointBarrier
+	// End announces that no data, watermark or idle status follows. Barriers still follow, because
+	// a subtask whose input has ended takes part in checkpoints until the job ends.
+	End
+)
+
+// Element is what travels through a channel, in order.
+type Element struct {
+	Kind    Kind
+	Time    int64
+	Batch   Batch
+	Barrier *Barrier
+}
+
+// Barrier separates the records that a snapshot covers from later records. It is immutable.
+type Barrier struct {
+	// ID is the id of the checkpoint or savepoint.
+	ID   int64
+	Kind snapshot.Kind
+	// Native asks for a savepoint in the backend's own files, where it has such.
+	Native bool
+	// Stop makes sources emit nothing after the barrier.
+	Stop bool
+	// AtLeastOnce makes a subtask with several channels keep reading the channels that have
+	// delivered the barrier.
+	AtLeastOnce bool
+	// Triggered is when the coordinator sent it, in ms since the epoch.
+	Triggered int64
+	// Target is the storage and the directory to which subtasks write the files of
+	// the snapshot.
+	Target struct {
+		Blobs storage.Blobs
+		Dir   string
+		// Location is the directory or URL of Blobs, or "" for the checkpoint storage. Only a host
+		// whose subtasks run in other processes sets it.
+		Location string
+	}
+	// Carrier and Completed belong to such a host too. Carrier is the cluster's checkpoint that
+	// follows the barrier, and Completed is the newest completed checkpoint. 0 means none.
+	Carrier, Completed int64
+}
+
+// Batch is a batch of records with its types erased.
+type Batch interface {
+	Len() int
+	// Keyed reports whether each record has a key.
+	Keyed() bool
+	// DeliverTo hands the batch to a typed receiver of the consumer.
+	DeliverTo(receiver any) error
+	// Recycle returns the batch to the free list of its edge. The caller must not use it
+	// afterwards.
+	Recycle()
+}
+
+// TaskID names a subtask of a stage.
+type TaskID struct {
+	// Stage is the id of the stage's first operator.
+	Stage   string `json:"stage"`
+	Subtask int    `json:"subtask"`
+}
+
+// Channel is the producer's end of a queue from one upstream subtask to one
+// downstream subtask.
+type Channel interface {
+	// Push appends an element. It never blocks: the queue exceeds its bound instead, and HasRoom
+	// then returns false.
+	Push(Element)
+	HasRoom() bool
+	// BatchCapacity is the number of records for which the producer allocates a batch: at least
+	// one, and at most full, the size of a full batch. It is constant, and the same for all
+	// channels of a writer.
+	BatchCapacity(full int) int
+	// BatchLimit is the largest number of records that the consumer currently wants in
+	// one batch, at least one.
+	BatchLimit() int
+	// Throttled reports whether, since the last call, the channel has lacked room because
+	// of the time that the consumer needs for the queued records.
+	Throttled() bool
+}
+
+// Input is the consumer's end.
+type Input interface {
+	// Poll takes the next element, if there is one.
+	Poll() (Element, bool)
+}

@@ -1,0 +1,78 @@
+package stage
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/keygroup"
+)
+
+// checkingChannel wants batches of random sizes, and compares them with the expected records.
+type checkingChannel struct {
+	recordingChannel
+	t      *testing.T
+	random *rand.Rand
+	limit  int
+	want   []string
+}
+
+func (c *checkingChannel) BatchCapacity(int) int { return 20 }
+
+func (c *checkingChannel) BatchLimit() int {
+	c.limit = 1 + c.random.IntN(30)
+	return c.limit
+}
+
+func (c *checkingChannel) Push(e Element) {
+	b := e.Batch.(*KeyedRows[string, string])
+	n := b.Len()
+	if n == 0 || n > min(c.limit, 20, len(c.want)) || !slices.Equal(b.Vals, c.want[:n]) {
+		c.t.Fatalf("got %q at a limit of %d, want the start of %q", b.Vals, c.limit, c.want)
+	}
+	for i, v := range b.Vals {
+		if b.Keys[i] != "k"+v || b.Hashes[i] != keygroup.HashEncoded([]byte("k"+v)) || strconv.FormatInt(b.Times[i], 10) != v {
+			c.t.Fatalf("record %s has key %s, hash %d and time %d", v, b.Keys[i], b.Hashes[i], b.Times[i])
+		}
+	}
+	c.want, c.limit = c.want[n:], 0
+	b.Recycle()
+}
+
+func TestHashWriterFollowsTheLimitsOfItsChannels(t *testing.T) {
+	const p, groups = 5, 100
+	random := rand.New(rand.NewPCG(1, 2))
+	checks, targets := make([]checkingChannel, p), make([]Channel, p)
+	for i := range checks {
+		checks[i] = checkingChannel{t: t, random: random}
+		targets[i] = &checks[i]
+	}
+	w, err := HashEdge[string, string]{Key: func(v string) string { return "k" + v }}.NewWriter(graph.Hash, targets, 0, groups)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 500 {
+		var in Rows[string]
+		for range random.IntN(100) {
+			at := random.Int64N(1000)
+			v := strconv.FormatInt(at, 10)
+			in.Vals, in.Times = append(in.Vals, v), append(in.Times, at)
+			c := &checks[keygroup.Subtask(keygroup.Group(keygroup.HashEncoded([]byte("k"+v)), groups), p, groups)]
+			c.want = append(c.want, v)
+		}
+		if err := w.Receiver().(Receiver[string]).Receive(&in); err != nil {
+			t.Fatal(err)
+		}
+		flush := random.IntN(4) == 0
+		if flush {
+			w.Flush()
+		}
+		for i := range checks {
+			if left := len(checks[i].want); left > 0 && (flush || left >= min(checks[i].limit, 20)) {
+				t.Fatalf("%d records wait for subtask %d at a limit of %d; flushed: %t", left, i, checks[i].limit, flush)
+			}
+		}
+	}
+}

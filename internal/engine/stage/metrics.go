@@ -1,0 +1,175 @@
+package stage
+
+import (
+	"context"
+	"maps"
+	"math"
+	"math/bits"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+)
+
+// Metrics holds the metrics of one operator in one subtask. The stage updates them once per batch,
+// and any goroutine may read them.
+type Metrics struct {
+	RecordsIn  atomic.Int64
+	RecordsOut atomic.Int64
+	// Late counts records dropped as late, or sent to the late output.
+	Late atomic.Int64
+	// Watermark is the current event time in ms.
+	Watermark atomic.Int64
+	// Slowest is the split that limits the event time of a source. It is nil for
+	// other operators, and while the source holds no event time.
+	Slowest atomic.Pointer[SlowestSplit]
+
+	mu       sync.Mutex
+	counters map[string]*atomic.Int64
+	gauges   map[GaugeID]int64
+	taps     map[TapID]*Tap
+}
+
+// SlowestSplit is the split of a source subtask with the lowest watermark.
+type SlowestSplit struct {
+	// ID is empty if the subtask waits for its first or next split.
+	ID        string
+	Watermark int64
+	// AwaitsDiscovery is true if the source's event time is limited by its last discovery.
+	AwaitsDiscovery bool
+}
+
+// Successor returns the metrics for a task that replaces this one. The counters continue, and the
+// gauges are dropped.
+func (m *Metrics) Successor() *Metrics {
+	next := &Metrics{}
+	next.RecordsIn.Store(m.RecordsIn.Load())
+	next.RecordsOut.Store(m.RecordsOut.Load())
+	next.Late.Store(m.Late.Load())
+	m.Each(func(name string, v int64) { next.Counter(name).Store(v) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	next.taps = maps.Clone(m.taps)
+	return next
+}
+
+// TapID identifies an edge that leaves an operator, by the consumer and the index of its input.
+type TapID struct {
+	Consumer string
+	Port     int
+}
+
+// Tap returns the tap of an outgoing edge, which it creates on first use.
+func (m *Metrics) Tap(id TapID) *Tap {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.taps == nil {
+		m.taps = map[TapID]*Tap{}
+	}
+	if m.taps[id] == nil {
+		m.taps[id] = &Tap{}
+	}
+	return m.taps[id]
+}
+
+// GaugeID identifies a gauge of a split, or of the whole source if Split is "".
+type GaugeID struct{ Name, Split string }
+
+// SetGauge sets a value, or removes it if it is connector.UnknownGauge.
+func (m *Metrics) SetGauge(id GaugeID, value int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if value == connector.UnknownGauge {
+		delete(m.gauges, id)
+		return
+	}
+	if m.gauges == nil {
+		m.gauges = map[GaugeID]int64{}
+	}
+	m.gauges[id] = value
+}
+
+// DropGauges removes the gauges of a split.
+func (m *Metrics) DropGauges(split string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.gauges, func(id GaugeID, _ int64) bool { return id.Split == split })
+}
+
+// Gauges returns a copy of the gauges.
+func (m *Metrics) Gauges() map[GaugeID]int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.gauges)
+}
+
+// Counter returns the named counter, which it creates on first use.
+func (m *Metrics) Counter(name string) *atomic.Int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.counters == nil {
+		m.counters = map[string]*atomic.Int64{}
+	}
+	c := m.counters[name]
+	if c == nil {
+		c = new(atomic.Int64)
+		m.counters[name] = c
+	}
+	return c
+}
+
+// Count adds to a named counter of a connector. Skipped records are also reported to
+// the health monitor of ctx.
+func (m *Metrics) Count(ctx context.Context, name string, n int64) {
+	m.Counter(name).Add(n)
+	if name == connector.SkippedCounter {
+		health.DropsOf(ctx, health.Skipped).Add(n)
+	}
+}
+
+// Each calls fn with each named counter.
+func (m *Metrics) Each(fn func(name string, value int64)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for n, c := range m.counters {
+		fn(n, c.Load())
+	}
+}
+
+// Histogram counts durations in buckets whose relative width is at most one eighth. One goroutine
+// adds, and any goroutine may read.
+type Histogram struct{ counts [64 * 8]atomic.Int64 }
+
+// Add counts a duration in nanoseconds.
+func (h *Histogram) Add(nanos int64) {
+	if nanos < 8 {
+		nanos = 8
+	}
+	exp := bits.Len64(uint64(nanos)) - 1
+	h.counts[exp*8+int(nanos>>(exp-3)&7)].Add(1)
+}
+
+// AddAll adds the counts of o.
+func (h *Histogram) AddAll(o *Histogram) {
+	for i := range o.counts {
+		h.counts[i].Add(o.counts[i].Load())
+	}
+}
+
+// Quantile returns the upper bound in nanoseconds of the bucket that holds
+// the quantile q, 0 if nothing was counted.
+func (h *Histogram) Quantile(q float64) int64 {
+	var total int64
+	for i := range h.counts {
+		total += h.counts[i].Load()
+	}
+	rank := int64(math.Ceil(q * float64(total)))
+	for i := range h.counts {
+		if rank -= h.counts[i].Load(); rank <= 0 && total > 0 {
+			exp, sub := i/8, i%8
+			return int64(sub+9) << exp >> 3
+		}
+	}
+	return 0
+}

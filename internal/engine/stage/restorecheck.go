@@ -1,0 +1,41 @@
+package stage
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// A host uses these interfaces to check a snapshot before an attempt records the restore in the
+// ledger. After that, returning to another snapshot has a cost.
+
+// RestoreChecker is a Factory that checks whether its operator can restore a snapshot, as far as
+// the metadata shows. The operator applies the same checks when it opens.
+type RestoreChecker interface {
+	CheckRestore(op *snapshot.Operator) error
+}
+
+// RestoreNoter is a Factory that describes how stored state would be converted, provided that
+// CheckRestore accepts it.
+type RestoreNoter interface {
+	RestoreNotes(op *snapshot.Operator) []string
+}
+
+// StateDeclarer is a Factory that reports by name which keyed states, timers and operator states
+// its operator declares. A factory without this interface declares no state.
+type StateDeclarer interface {
+	DeclaresState(name string) bool
+}
+
+// Inspector is a Committer that can predict the outcome of a commit.
+type Inspector interface {
+	// Inspect returns the error that Commit would return, and changes nothing. It returns nil if
+	// the outcome cannot be known without committing.
+	Inspect(ctx context.Context, committables [][]byte) error
+}
+
+// FormatReporter is a Committer that knows the format of the committables that it can commit.
+type FormatReporter interface {
+	CommittableFormat() codec.Format
+}

@@ -1,0 +1,148 @@
+// Package stall finds operators whose event time stands still, and names the cause.
+package stall
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+// An operator is stalled once records have arrived for stallAfter while its event
+// time stood still. The time between warnings then doubles up to maxStallInterval.
+const (
+	stallAfter       = 20 * time.Second
+	maxStallInterval = 10 * time.Minute
+)
+
+// Detector finds operators with windows or event timers whose event time stands still although
+// records arrive. It is not safe for concurrent use.
+type Detector struct {
+	log       *slog.Logger
+	operators map[string]*eventTimeProgress
+}
+
+// NewDetector returns a detector that logs its warnings to log.
+func NewDetector(log *slog.Logger) *Detector {
+	return &Detector{log: log, operators: map[string]*eventTimeProgress{}}
+}
+
+// Stall is an operator whose event time stands still.
+type Stall struct {
+	Operator string
+	Since    time.Time
+	// Cause names the source or split that holds event time, with a remedy.
+	Cause string
+	// Source holds event time, and Split is the responsible split, if there is one. Both are empty if
+	// the watermarks are only queued behind a slow operator.
+	Source, Split string
+}
+
+type eventTimeProgress struct {
+	watermark, records int64
+	// since is when the first record arrived at this watermark; zero before that.
+	since time.Time
+	// next is the earliest time for a warning, and interval the time until the one after.
+	next     time.Time
+	interval time.Duration
+	stalled  bool
+}
+
+// Check logs the warnings that are due and returns the current stalls. metrics are
+// those of the running attempt, by operator and subtask.
+func (d *Detector) Check(g *graph.Graph, metrics map[string][]*stage.Metrics, now time.Time) []Stall {
+	var stalls []Stall
+	for _, n := range g.Nodes {
+		if n.EventTime != graph.UsesEventTime {
+			continue
+		}
+		p, arrived := d.update(n.ID, metrics[n.ID], now)
+		due := arrived && !now.Before(p.next)
+		if !due && !p.stalled {
+			continue
+		}
+		s := eventTimeHolder(n, metrics, p.watermark)
+		if p.stalled = s.Cause != ""; !p.stalled {
+			continue
+		}
+		if due {
+			p.interval = min(2*p.interval, maxStallInterval)
+			p.next = now.Add(p.interval)
+			d.log.Warn("records arrive but event time stands still, so no window or event timer fires",
+				"operator", n.ID, "watermark", humanize.EventTime(p.watermark), "for", now.Sub(p.since).Round(time.Second), "cause", s.Cause)
+		}
+		s.Operator, s.Since = n.ID, p.since
+		stalls = append(stalls, s)
+	}
+	return stalls
+}
+
+// update records the progress of an operator and reports whether records have
+// arrived since the last call.
+func (d *Detector) update(operator string, subtasks []*stage.Metrics, now time.Time) (p *eventTimeProgress, arrived bool) {
+	watermark, records := int64(math.MaxInt64), int64(0)
+	for _, m := range subtasks {
+		watermark, records = min(watermark, m.Watermark.Load()), records+m.RecordsIn.Load()
+	}
+	p = d.operators[operator]
+	if p == nil || watermark != p.watermark || records < p.records {
+		p = &eventTimeProgress{watermark: watermark, records: records}
+		d.operators[operator] = p
+	}
+	arrived, p.records = records > p.records, records
+	if arrived && p.since.IsZero() {
+		p.since, p.next, p.interval = now, now.Add(stallAfter), stallAfter
+	}
+	return p, arrived
+}
+
+// eventTimeHolder describes the source or split that holds the event time of an
+// operator, with a remedy. The cause is "" if standing still is expected, as
+// before the end of a bounded source without watermarks.
+func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, watermark int64) Stall {
+	type holder struct {
+		source  *graph.Node
+		subtask int
+		*stage.SlowestSplit
+	}
+	var holders []holder
+	for _, source := range n.Sources() {
+		for subtask, m := range metrics[source.ID] {
+			if slowest := m.Slowest.Load(); slowest != nil {
+				holders = append(holders, holder{source, subtask, slowest})
+			}
+		}
+	}
+	if len(holders) == 0 {
+		return Stall{}
+	}
+	h := slices.MinFunc(holders, func(a, b holder) int { return cmp.Compare(a.Watermark, b.Watermark) })
+	source := fmt.Sprintf("source %q (%s)", h.source.ID, h.source.Site)
+	s := Stall{Source: h.source.ID}
+	switch {
+	case h.source.EventTime == graph.HoldsUntilEnd:
+	case h.source.EventTime == graph.HoldsForever:
+		s.Cause = source + " has no watermark strategy; give it watermark.Bounded, or watermark.NoEventTime if it takes no part in event time"
+	case h.AwaitsDiscovery:
+		s.Cause = source + " waits for a discovery of new splits to finish (AwaitDiscovery); check that discovery succeeds and that its interval is short"
+	case h.Watermark > watermark:
+		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
+	case h.ID == "":
+		s.Cause = fmt.Sprintf("subtask %d of %s is waiting for a split", h.subtask, source)
+	default:
+		s.Split = h.ID
+		has := "no watermark yet"
+		if h.Watermark != math.MinInt64 {
+			has = "the watermark " + humanize.EventTime(h.Watermark)
+		}
+		s.Cause = fmt.Sprintf("split %q of %s has %s; if the split is quiet, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
+			h.ID, source, has)
+	}
+	return s
+}

@@ -1,0 +1,151 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// sectionFunc receives one stored section: count entries of a state in a key group.
+type sectionFunc = func(group int, st snapshot.State, count int, data []byte) error
+
+// keyedRestore restores the keyed state of one operator in one subtask. The operator's
+// Open calls its two steps in order, on the task's goroutine:
+//
+//  1. openTier (stage.Context.Tier), only with the lsm backend. If the snapshot holds
+//     lsm files with the operator's layout, they become the tier, and the restore is done.
+//  2. read (stage.Restore.Keyed), which delivers the state in all other cases.
+type keyedRestore struct {
+	ctx      context.Context
+	from     *Restored
+	operator string
+	subtask  int
+	// disk is nil with the heap backend.
+	disk *lsm.Disk
+}
+
+// openTier opens the LSM tier and completes the options of the store above it.
+func (k *keyedRestore) openTier(o *heap.Options) error {
+	name := fmt.Sprintf("%s-%d", k.operator, k.subtask)
+	o.Share, o.AlwaysFlush, o.Incremental = k.disk.Share(), true, true
+	stored, err := k.from.reusableDatabases(k.operator, o)
+	if err != nil {
+		return fatalIfCorrupt(err)
+	}
+	if len(stored) == 0 {
+		o.Tier, err = k.disk.Tier(name)
+		return err
+	}
+	t, err := k.disk.Reopen(k.ctx, name, o.Range, stored)
+	if err != nil {
+		return fatalIfCorrupt(err)
+	}
+	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
+	return nil
+}
+
+// read calls fn with each stored section in groups.
+func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
+	return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
+}
+
+// readKeyed calls fn with each stored section of an operator whose key group is in groups. It skips
+// dropped states.
+func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, fn sectionFunc) error {
+	for i := range op.Subtasks {
+		s := &op.Subtasks[i]
+		if !mayHold(op, s, groups) {
+			continue
+		}
+		if s.Native != nil {
+			if err := r.readNative(ctx, op, s, groups, fn); err != nil {
+				return err
+			}
+		}
+		if s.File == "" {
+			continue
+		}
+		name := path.Join(r.Dir, s.File)
+		f, err := r.openChain(ctx, s, groups)
+		if err != nil {
+			return err
+		}
+		for _, g := range f.Groups() {
+			if !groups.Contains(g) {
+				continue
+			}
+			sections, err := f.ReadOperator(ctx, g, op.ID)
+			if err != nil {
+				return err
+			}
+			for {
+				h, data, err := sections.Next()
+				if errors.Is(err, io.EOF) {
+					break
+				}
+				if err != nil {
+					return fmt.Errorf("%s, key group %d: %w", name, g, err)
+				}
+				if isDropped(op, h.State.Name) {
+					continue
+				}
+				if err := fn(g, h.State, h.Count, data); err != nil {
+					return fmt.Errorf("%s, key group %d: %w", name, g, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// mayHold reports whether the files of a stored subtask can hold any of groups. A subtask stores only
+// its own key groups. Opening the other files would take a number of requests that is quadratic in
+// the parallelism.
+func mayHold(op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range) bool {
+	known := keygroup.Check(op.Parallelism, op.MaxParallelism) == nil && s.Index >= 0 && s.Index < op.Parallelism
+	return !known || groupsOf(op, s).Intersect(groups).Len() > 0
+}
+
+// isDropped reports whether a stored state is missing from op, which means that the job drops it.
+func isDropped(op *snapshot.Operator, name string) bool {
+	return !slices.ContainsFunc(op.States, func(s snapshot.State) bool { return s.Name == name })
+}
+
+// openChain opens the data files of a subtask.
+func (r *Restored) openChain(ctx context.Context, s *snapshot.Subtask, groups keygroup.Range) (*snapshot.Chain, error) {
+	var files []snapshot.File
+	for _, name := range s.DataFiles() {
+		files = append(files, r.files[name])
+	}
+	return snapshot.OpenChain(ctx, r.Blobs, r.Dir, files, groups)
+}
+
+// isCorrupt reports whether err means that snapshot files are missing or altered. Unlike a failure
+// of the storage, that does not go away with a restart.
+func isCorrupt(err error) bool {
+	for _, kind := range []error{snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// fatalIfCorrupt makes an error about a corrupt snapshot fatal and adds the remedy. It returns
+// other errors, and nil, unchanged.
+func fatalIfCorrupt(err error) error {
+	if !isCorrupt(err) {
+		return err
+	}
+	return coord.AsFatal(coord.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
+}

@@ -1,0 +1,158 @@
+package worker
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// restoreFor returns one subtask's share of a stored operator. It returns nil if the job starts
+// from scratch or the operator is not in the snapshot.
+func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *keyedRestore) *stage.Restore {
+	op := r.Operator(n.ID)
+	if op == nil {
+		return nil
+	}
+	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: inputEnded(op, subtask, parallelism)}
+	if !reassignsSplits(n) {
+		out.Splits = splitsFor(op, subtask, parallelism)
+	}
+	if op.KeyFormat != nil {
+		out.KeyFormat = *op.KeyFormat
+	}
+	lists := make([][]snapshot.ListState, len(op.Subtasks))
+	for i, s := range op.Subtasks {
+		lists[i] = s.Lists
+	}
+	if n.Asynchronous {
+		out.Lists = columnsFor(lists, subtask, parallelism)
+	} else {
+		out.Lists = snapshot.Redistribute(lists, parallelism)[subtask]
+	}
+	if r.sourcesKnown && n.Asynchronous {
+		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
+	} else if r.sourcesKnown {
+		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
+	}
+	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.storedStateCount(n.ID) {
+		out.Chain = &op.Subtasks[subtask]
+	}
+	out.Keyed = keyed.read
+	return out
+}
+
+// reassignsSplits reports whether n is a source whose splits may move to other subtasks at any restore.
+func reassignsSplits(n *graph.Node) bool {
+	b, ok := n.Body.(stage.SourceFactory)
+	return ok && b.ReassignSplits()
+}
+
+// columnsFor returns a subtask's share of lists whose elements belong together by position. Each
+// list is redistributed on its own, so that lists of equal length are cut and assigned alike.
+func columnsFor(old [][]snapshot.ListState, subtask, parallelism int) (share []snapshot.ListState) {
+	if len(old) == 0 {
+		return nil
+	}
+	for _, list := range old[0] {
+		column := make([][]snapshot.ListState, len(old))
+		for i := range old {
+			column[i] = []snapshot.ListState{snapshot.PartOf(old[i], list)}
+		}
+		share = append(share, snapshot.Redistribute(column, parallelism)[subtask]...)
+	}
+	return share
+}
+
+// storedStateCount returns the number of keyed states that the snapshot holds for an operator,
+// including states that the job drops.
+func (r *Restored) storedStateCount(operator string) int {
+	for i := range r.meta.Operators {
+		if r.meta.Operators[i].ID == operator {
+			return len(r.meta.Operators[i].States)
+		}
+	}
+	return 0
+}
+
+// splitsFor returns the stored splits of a subtask. If the parallelism is unchanged, each subtask
+// keeps its splits. Otherwise they are distributed round-robin.
+func splitsFor(op *snapshot.Operator, subtask, parallelism int) [][]byte {
+	if len(op.Subtasks) == parallelism {
+		return op.Subtasks[subtask].Splits
+	}
+	var mine [][]byte
+	i := 0
+	for _, s := range op.Subtasks {
+		for _, d := range s.Splits {
+			if i%parallelism == subtask {
+				mine = append(mine, d)
+			}
+			i++
+		}
+	}
+	return mine
+}
+
+// inputEnded reports whether a subtask has already emitted the output of its end of input. If the
+// parallelism is unchanged, that depends on the same stored subtask. Otherwise the input of all
+// stored subtasks must have ended.
+func inputEnded(op *snapshot.Operator, subtask, parallelism int) bool {
+	if len(op.Subtasks) == parallelism {
+		return op.Subtasks[subtask].Ended
+	}
+	return len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Ended })
+}
+
+// interrupted reports whether a snapshot was taken during an advance of event time that all
+// subtasks can resume. In at-least-once mode a subtask may have been far behind the others,
+// so the lowest watermark is a safe target only if every subtask has one.
+func interrupted(op *snapshot.Operator) bool {
+	return anyInterrupted(op) && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil })
+}
+
+func anyInterrupted(op *snapshot.Operator) bool {
+	return slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Interrupted })
+}
+
+// watermark returns the watermark with which a subtask starts: as a rule the lowest one. In
+// at-least-once mode the others may have read past the barrier while one subtask had no
+// watermark yet, and its replayed records must not be late. Each subtask then keeps its own
+// watermark, or none after rescaling, which can repeat a window but loses no record. A subtask that
+// has reached the final watermark stores none either, but is not behind; see stage.Part.Interrupted.
+func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *int64 {
+	behind := slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark == nil && !s.Ended && !s.Interrupted })
+	switch {
+	case !behind || !r.atLeastOnce:
+		return lowestWatermark(op)
+	case len(op.Subtasks) == parallelism:
+		return op.Subtasks[subtask].Watermark
+	}
+	return nil
+}
+
+// heldWatermark returns the watermark of an asynchronous subtask, and whether the subtask must pass it
+// on. It must if any subtask has held one back, because the next stage takes the minimum.
+//
+// A subtask's own watermark is safe only if it reads the same splits as before. Otherwise it gets the
+// lowest of the subtasks that were neither idle nor at their end.
+func heldWatermark(n *graph.Node, op *snapshot.Operator, subtask, parallelism int) (wm *int64, held bool) {
+	active := &snapshot.Operator{Subtasks: slices.DeleteFunc(slices.Clone(op.Subtasks), func(s snapshot.Subtask) bool {
+		return s.Ended || s.Interrupted && s.Watermark == nil // See stage.Part.Interrupted.
+	})}
+	if len(op.Subtasks) == parallelism && !slices.ContainsFunc(n.Sources(), reassignsSplits) {
+		return op.Subtasks[subtask].Watermark, anyInterrupted(active)
+	}
+	return lowestWatermark(active), interrupted(active)
+}
+
+func lowestWatermark(op *snapshot.Operator) *int64 {
+	var low *int64
+	for _, s := range op.Subtasks {
+		if s.Watermark != nil && (low == nil || *s.Watermark < *low) {
+			low = s.Watermark
+		}
+	}
+	return low
+}

@@ -1,0 +1,96 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Restored is the snapshot from which an attempt, or a restarted region, resumes,
+// reduced to the state that the job restores. It must not be changed once a subtask
+// has been built from it. A nil *Restored stands for a start from scratch.
+type Restored struct {
+	// Blobs and Dir locate the snapshot. The caller of NewRestored sets them, and
+	// ShareFiles, before it builds subtasks.
+	Blobs storage.Blobs
+	Dir   string
+	// ShareFiles is true if later checkpoints may refer to the snapshot's files.
+	ShareFiles bool
+
+	meta *snapshot.Metadata
+	// ops are the stored operators by ID, without the states that are dropped.
+	ops map[string]*snapshot.Operator
+	// sourcesKnown is false if the job has a source that is not in the snapshot.
+	// The records of that source may be older than the stored watermarks, so
+	// those watermarks are not restored.
+	sourcesKnown bool
+	atLeastOnce  bool
+	files        map[string]snapshot.File
+	// name describes the snapshot in messages. It names the job that wrote the
+	// snapshot if that is another job, because that may be a mistake.
+	name    string
+	dropped []string
+}
+
+// RestoreOptions control how NewRestored matches a snapshot with a job.
+type RestoreOptions struct {
+	// AllowNonRestoredState drops stored state that the job does not declare.
+	AllowNonRestoredState bool
+	// AtLeastOnce is true if the job takes its checkpoints in at-least-once mode.
+	AtLeastOnce bool
+}
+
+// NewRestored matches the operators of a snapshot with those of the job. It returns an
+// error for state that the job does not declare, unless o allows dropping it. The
+// result is then still non-nil, so that the caller can collect further errors. It is
+// nil only if the snapshot uses another key hash.
+func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Restored, error) {
+	drop := o.AllowNonRestoredState
+	r := &Restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
+	r.atLeastOnce = o.AtLeastOnce
+	r.name = fmt.Sprintf("snapshot %d", m.ID)
+	if m.Job != g.Job {
+		r.name += fmt.Sprintf(" of another job, %s,", m.Job)
+	}
+	for _, f := range m.Files {
+		r.files[f.Name] = f
+	}
+	if m.KeyHash != keygroup.HashName {
+		return nil, fmt.Errorf("cannot restore snapshot %d: it hashes keys with %q, but this version of Weir uses %q", m.ID, m.KeyHash, keygroup.HashName)
+	}
+	inJob := map[string]*graph.Node{}
+	for _, n := range g.Nodes {
+		inJob[n.ID] = n
+	}
+	var errs []error
+	for i := range m.Operators {
+		op, err := r.claim(&m.Operators[i], inJob[m.Operators[i].ID], drop)
+		errs = append(errs, err)
+		if op != nil {
+			r.ops[op.ID] = op
+		}
+	}
+	for _, n := range g.Nodes {
+		if n.Role == graph.Source && r.ops[n.ID] == nil {
+			r.sourcesKnown = false
+		}
+	}
+	return r, errors.Join(errs...)
+}
+
+// Operator returns the part of a stored operator that the job restores. It returns nil
+// if r is nil, or if the operator is not in the snapshot or is dropped.
+func (r *Restored) Operator(id string) *snapshot.Operator {
+	if r == nil {
+		return nil
+	}
+	return r.ops[id]
+}
+
+// Dropped returns human-readable names of the operators and states that
+// AllowNonRestoredState drops.
+func (r *Restored) Dropped() []string { return r.dropped }

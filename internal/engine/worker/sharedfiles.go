@@ -1,0 +1,55 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"path"
+	"sync"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// sharedFiles checks before each checkpoint that the files of earlier checkpoints to which it would
+// refer still exist. If such a file was deleted, every checkpoint that refers to it is useless, and
+// the running job has the only copy of that state. The next checkpoint then writes that state in
+// full.
+type sharedFiles struct {
+	mu sync.Mutex
+	// names is the directory listing made for the checkpoint whose ID is listed. It is nil if the
+	// listing failed.
+	listed int64
+	names  map[string]bool
+}
+
+// forgetMissing removes the files that no longer exist from uploads, and returns their names.
+func (s *sharedFiles) forgetMissing(ctx context.Context, uploads *snapshot.Uploads, checkpoint int64, blobs storage.Blobs, dir string) []string {
+	return uploads.Forget(func(name string) bool {
+		name = path.Join(dir, name)
+		names := s.list(ctx, checkpoint, blobs, path.Dir(name))
+		if names == nil || names[name] {
+			return false
+		}
+		// The file may have been written after the listing.
+		_, err := blobs.GetRange(ctx, name, 0, 1)
+		return errors.Is(err, storage.ErrNotFound)
+	})
+}
+
+// list returns the names in dir. It lists the directory once per checkpoint for all subtasks.
+func (s *sharedFiles) list(ctx context.Context, checkpoint int64, blobs storage.Blobs, dir string) map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if checkpoint <= s.listed {
+		return s.names
+	}
+	s.listed, s.names = checkpoint, map[string]bool{}
+	err := blobs.List(ctx, dir+"/", func(name string, _ int64) error {
+		s.names[name] = true
+		return nil
+	})
+	if err != nil {
+		s.names = nil // the write that follows will report the storage's error
+	}
+	return s.names
+}

@@ -1,0 +1,169 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// SubtaskConfig describes one subtask and connects it to its host.
+type SubtaskConfig struct {
+	ID stage.TaskID
+	// From is the snapshot to restore, or nil to start from scratch.
+	From     *Restored
+	Reporter Reporter
+	// Inputs, Second, Waker, Intake and Load are as in stage.TaskConfig.
+	Inputs []stage.Input
+	Second []bool
+	Waker  *stage.Waker
+	Intake *stage.Intake
+	Load   *stage.Load
+	// Outputs are the edges that leave the stage.
+	Outputs []Output
+	// Metrics has an entry for each operator of the stage, by operator ID.
+	Metrics map[string]*stage.Metrics
+	// Frontier is the event time that the subtasks of the stage's source share. It is
+	// nil if the stage has no source.
+	Frontier frontier.Shared
+	// Peers is nil if all subtasks run in this process.
+	Peers *Peers
+}
+
+// Peers connects a subtask with the subtasks of other processes.
+type Peers struct {
+	// Alignment is as in stage.Context.
+	Alignment alignment.Joiner
+	// Gate and Upstream are as in stage.TaskConfig.
+	Gate     *stage.Gate
+	Upstream []stage.GateControl
+}
+
+// Output is a subtask's writer for an edge to another stage.
+type Output struct {
+	Edge   graph.CrossEdge
+	Writer stage.Writer
+}
+
+// Subtask is a task together with the code that writes its snapshots. The host drives
+// it with the methods of stage.Task. It must post notifications to the Subtask, not to
+// the embedded Task.
+type Subtask struct {
+	*stage.Task
+
+	ctx      context.Context
+	worker   *Worker
+	stage    *graph.Stage
+	reporter Reporter
+	files    *taskFiles
+	// writers are the goroutines that write snapshots.
+	writers sync.WaitGroup
+}
+
+// NewSubtask creates the operators of a subtask and connects them. It opens no operator
+// and reads no state. The end of ctx interrupts the restore, the operators and the
+// writing of snapshots. An ID may be used again once its previous subtask has ended.
+func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, error) {
+	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
+	if c.Peers == nil {
+		c.Peers = &Peers{Alignment: &w.alignment, Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID]}
+	}
+	task := stage.TaskConfig{
+		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
+		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
+		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream,
+	}
+	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
+	for _, n := range s.stage.Nodes {
+		op := n.Body.(stage.Factory).NewOperator()
+		opCtx := s.operatorContext(n, &c)
+		if src, ok := op.(stage.Source); ok {
+			src.Join(opCtx)
+		}
+		ops[n], contexts[n] = op, opCtx
+		task.Operators, task.Contexts = append(task.Operators, op), append(task.Contexts, opCtx)
+	}
+	connect := func(to *graph.Node, port int, receiver any) error {
+		in := to.Inputs[port]
+		tap := c.Metrics[in.From.ID].Tap(stage.TapID{Consumer: to.ID, Port: port})
+		if err := ops[in.From].Connect(in.Tag, stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to]}); err != nil {
+			return fmt.Errorf("%s -> %s: %w", in.From.ID, to.ID, err)
+		}
+		return nil
+	}
+	for _, n := range s.stage.Nodes[1:] {
+		if err := connect(n, 0, ops[n].Input()); err != nil {
+			return nil, err
+		}
+	}
+	for _, out := range c.Outputs {
+		if err := connect(out.Edge.Consumer, out.Edge.Port, out.Writer.Receiver()); err != nil {
+			return nil, err
+		}
+		task.Outputs = append(task.Outputs, out.Writer)
+	}
+	s.Task = stage.NewTask(task)
+	return s, nil
+}
+
+// operatorContext returns the context with which the operator of node n is opened.
+func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Context {
+	w, index := s.worker, sub.ID.Subtask
+	cfg := &w.cfg
+	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk}
+	c := &stage.Context{
+		Context: health.WithOperator(s.ctx, n.ID), Job: cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
+		Operator: n.ID, Subtask: index, Parallelism: s.stage.Parallelism, MaxParallelism: s.stage.MaxParallelism,
+		Logger:  cfg.OperatorLogger.With("operator", n.ID, "subtask", index),
+		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,
+		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
+		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
+		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped,
+	}
+	c.Metrics.Watermark.Store(math.MinInt64)
+	if w.disk != nil {
+		c.Tier = keyed.openTier
+	}
+	if cfg.Checkpoint.Interval > 0 {
+		c.CheckpointInterval, c.CheckpointTimeout = cfg.Checkpoint.Interval.Milliseconds(), cfg.Checkpoint.Timeout.Milliseconds()
+	}
+	if n.Role == graph.Sink {
+		c.SinkStorage, c.FirstCheckpoint = storage.Sub(cfg.Blobs, snapshot.SinkDir(cfg.Job, n.ID)), cfg.FirstCheckpoint
+	}
+	if n.Role == graph.Source {
+		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval
+		c.ToEnumerator = func(m stage.ReaderMessage) {
+			if s.ctx.Err() == nil { // otherwise another reader has replaced this reader, or will
+				s.reporter.ToEnumerator(n.ID, m)
+			}
+		}
+	}
+	return c
+}
+
+// PostComplete notifies the subtask that a checkpoint is complete. When it returns,
+// later checkpoints refer only to files of that checkpoint, so it must be called before
+// the next barrier is sent.
+func (s *Subtask) PostComplete(id int64) {
+	s.files.uploads.Complete(id)
+	s.Task.PostComplete(id)
+}
+
+// PostAborted notifies the subtask that a snapshot is aborted. If the subtask has not
+// begun to write its keyed state for that snapshot, it declines instead of writing.
+func (s *Subtask) PostAborted(id int64) {
+	s.files.abort(id)
+	s.Task.PostAborted(id)
+}
+
+// WaitForSnapshots blocks until the subtask writes no snapshot any more. Call it after
+// Run has returned.
+func (s *Subtask) WaitForSnapshots() { s.writers.Wait() }

@@ -1,0 +1,141 @@
+package worker
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Config holds the settings that are the same for all subtasks of an attempt.
+type Config struct {
+	// Job, Lineage and Attempt identify the attempt.
+	Job, Lineage string
+	Attempt      int64
+	// Plan is the plan of the attempt, with the max parallelism of the restored state.
+	Plan *graph.Plan
+	// SharedFiles are the files of the restored snapshot to which the attempt's
+	// checkpoints may refer.
+	SharedFiles []snapshot.File
+	Checkpoint  checkpoint.Options
+	// Blobs is the checkpoint storage, in which sinks have their directories.
+	Blobs storage.Blobs
+	// FirstCheckpoint is the id of the attempt's first checkpoint.
+	FirstCheckpoint int64
+	// BufferTimeout, WatermarkInterval, Batch and Now are as in stage.TaskConfig.
+	BufferTimeout, WatermarkInterval time.Duration
+	Batch                            bool
+	Now                              func() int64
+	// Pool provides the memory for keyed state.
+	Pool *memory.Pool
+	// LSM selects the lsm backend. If it is nil, all state is in memory.
+	LSM *LSMConfig
+	// Slot is true if the process runs at most one subtask of each stage. Every SubtaskConfig must
+	// then have Peers.
+	Slot bool
+	// Stepped makes a subtask write its snapshots on the goroutine that drives it. See also
+	// stage.Context.Stepped.
+	Stepped bool
+	// OnFlush is called before dirty state is flushed to the local disk, a step that
+	// cannot report its progress, and done is called afterwards. It may be nil.
+	OnFlush func() (done func())
+	// Logger receives the worker's own messages. The loggers of the operators are
+	// derived from OperatorLogger. Both are required.
+	Logger, OperatorLogger *slog.Logger
+}
+
+// LSMConfig configures the lsm backend.
+type LSMConfig struct {
+	// Dir is the local directory below which the state is stored.
+	Dir string
+	// Memory is the budget of all subtasks together, in bytes.
+	Memory int64
+}
+
+// Worker builds subtasks and holds the resources that the subtasks of one attempt share
+// within a process. NewSubtask is safe for concurrent use.
+type Worker struct {
+	cfg    Config
+	stages map[string]*graph.Stage
+	shared sharedFiles
+	// alignment and gates connect the subtasks that have no Peers.
+	alignment alignment.Groups
+	gates     gates
+	// disk is nil if all state is in memory.
+	disk *lsm.Disk
+
+	mu    sync.Mutex
+	files map[stage.TaskID]*taskFiles
+}
+
+// New returns a worker, and opens the local disk if the job needs it. Close must
+// follow unless there is an error.
+func New(c Config) (*Worker, error) {
+	if c.OnFlush == nil {
+		c.OnFlush = func() func() { return func() {} }
+	}
+	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}}
+	if !c.Slot {
+		w.gates = newGates(c.Plan)
+	}
+	for _, s := range c.Plan.Stages {
+		w.stages[s.ID] = s
+	}
+	if err := w.openDisk(); err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// filesOf returns the files of a subtask. A subtask that replaces another gets the same files.
+func (w *Worker) filesOf(id stage.TaskID) *taskFiles {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.files[id] == nil {
+		writer := snapshot.Writer{Lineage: w.cfg.Lineage, Attempt: w.cfg.Attempt, Stage: id.Stage, Subtask: id.Subtask}
+		w.files[id] = &taskFiles{uploads: snapshot.NewUploads(writer, w.cfg.SharedFiles)}
+	}
+	return w.files[id]
+}
+
+// openDisk opens the local disk if the job has keyed state and uses the lsm backend.
+func (w *Worker) openDisk() (err error) {
+	if w.cfg.LSM == nil {
+		return nil
+	}
+	stores := 0
+	for _, s := range w.cfg.Plan.Stages {
+		for _, n := range s.Nodes {
+			switch {
+			case n.Keyed && w.cfg.Slot:
+				stores++
+			case n.Keyed:
+				stores += s.Parallelism
+			}
+		}
+	}
+	if stores == 0 {
+		return nil
+	}
+	w.disk, err = lsm.Open(lsm.Options{Dir: w.cfg.LSM.Dir, Memory: w.cfg.LSM.Memory, Stores: stores, Incremental: true, Logger: w.cfg.Logger})
+	return err
+}
+
+// Close removes the state on the local disk, and logs a failure to do so. All subtasks
+// must have ended.
+func (w *Worker) Close() {
+	if w.disk == nil {
+		return
+	}
+	if err := w.disk.Close(); err != nil {
+		w.cfg.Logger.Warn("could not remove the local state", "dir", w.disk.Dir(), "error", err)
+	}
+}

@@ -1,0 +1,6 @@
+// Package eventtime is the layer of the event time that several subtasks or packages share.
+//
+//   - alignment: pausing of the sources that are ahead.
+//   - frontier: the event time of a source as a whole.
+//   - windowkind: the description of a window.Assigner for the engine.
+package eventtime

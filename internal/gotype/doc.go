@@ -1,0 +1,8 @@
+// Package gotype is the layer of reflection on users' types.
+//
+//   - alias: copies of values that point into the memory of the engine.
+//   - dump: any value as one line of text, for dead letters and messages.
+//   - marshaler: whether the marshaling methods of a type describe the whole value.
+//   - tiebreak: an order of the values of any type.
+//   - typewalk: a type as a graph of offsets, from which codecs compile their plans.
+package gotype

@@ -1,0 +1,8 @@
+// Package host is the layer that places the master and the workers in processes. The embedded host
+// itself is runner/embedded.
+//
+//   - exchange: the queues between the stages of one process.
+//   - flink: the jar, the Java shim and the REST client for Apache Flink.
+//   - lease: the start of a standby on a storage without locks.
+//   - remote: the master and the workers as separate processes.
+package host

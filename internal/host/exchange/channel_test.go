@@ -1,0 +1,151 @@
+package exchange
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+// data is an element without records, to which only the element bound applies.
+func data(n int64) stage.Element { return batch(n, 0) }
+
+func batch(n int64, records int) stage.Element {
+	return stage.Element{Kind: stage.Data, Time: n, Batch: &stage.Rows[int]{Vals: make([]int, records)}}
+}
+
+func TestOrderAndRoom(t *testing.T) {
+	c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
+	for i := range int64(Bound) {
+		if !c.HasRoom() {
+			t.Fatalf("no room after %d of %d elements", i, Bound)
+		}
+		c.Push(data(i))
+	}
+	if c.HasRoom() {
+		t.Fatal("room beyond the bound")
+	}
+	for i := range int64(3 * Bound) { // an overdraft, which makes the ring grow
+		c.Push(data(Bound + i))
+	}
+	for i := range int64(4 * Bound) {
+		e, ok := c.Poll()
+		if !ok || e.Time != i {
+			t.Fatalf("element %d: got %v, %v", i, e.Time, ok)
+		}
+		if c.HasRoom() != (3*Bound < i+1) {
+			t.Fatalf("room after taking %d is %v", i+1, c.HasRoom())
+		}
+	}
+	if _, ok := c.Poll(); ok {
+		t.Fatal("an empty channel returned an element")
+	}
+}
+
+func TestWakeUps(t *testing.T) {
+	p, q := stage.NewWaker(), stage.NewWaker()
+	c := New(p, q, &stage.Intake{}, 1, nil)
+	q.PrepareWait()
+	c.Push(data(0))
+	<-q.C
+	for i := range int64(Bound) {
+		c.Push(data(i))
+	}
+	p.PrepareWait()
+	if c.HasRoom() {
+		t.Fatal("room beyond the bound")
+	}
+	c.Poll() // Bound are left
+	select {
+	case <-p.C:
+		t.Fatal("the producer was woken without room")
+	default:
+	}
+	c.Poll()
+	<-p.C
+}
+
+func TestDataBeyondTheOverdraftWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		abort := make(chan struct{})
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, abort)
+		for i := range int64(Bound + Overdraft) {
+			c.Push(batch(i, 256))
+		}
+		pushed := 0
+		go func() {
+			c.Push(batch(-1, 256))
+			pushed++
+			for range Bound + Overdraft {
+				c.Push(batch(-2, 256))
+			}
+			pushed++
+		}()
+		synctest.Wait()
+		if pushed != 0 {
+			t.Fatal("data was pushed beyond the overdraft")
+		}
+		c.Push(stage.Element{Kind: stage.Watermark}) // control elements do not wait
+		for range Overdraft + 2 {                    // Bound - 1 are left
+			c.Poll()
+		}
+		synctest.Wait()
+		if pushed != 1 {
+			t.Fatalf("%d pushes proceeded; want the first to proceed and the rest to wait again", pushed)
+		}
+		close(abort)
+		synctest.Wait()
+		if pushed != 2 {
+			t.Fatal("abort did not end the wait")
+		}
+	})
+}
+
+func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
+	var intake stage.Intake
+	producer := stage.NewWaker()
+	a, b := New(producer, stage.NewWaker(), &intake, 1, nil), New(stage.NewWaker(), stage.NewWaker(), &intake, 1, nil)
+	b.Push(batch(0, 100))
+	if b.HasRoom() || !a.HasRoom() {
+		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
+	}
+	a.Push(batch(0, 1))
+	producer.PrepareWait()
+	if a.HasRoom() {
+		t.Fatal("room for a second batch although the intake is full")
+	}
+	a.Poll()
+	<-producer.C
+}
+
+func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // A Push that waits is a deadlock.
+		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
+		for i := range int64(1000) {
+			c.Push(batch(i, 1))
+		}
+		if c.HasRoom() || c.BatchLimit() != 1000/Bound {
+			t.Errorf("in an overdraft room is %t and the batch limit is %d", c.HasRoom(), c.BatchLimit())
+		}
+	})
+}
+
+func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
+	producer := stage.NewWaker()
+	c := New(producer, stage.NewWaker(), &stage.Intake{}, 64, nil)
+	c.Push(data(0))
+	c.Push(stage.Element{Kind: stage.Watermark})
+	if !c.HasRoom() {
+		t.Fatal("a watermark takes the place of a batch")
+	}
+	c.Push(data(1))
+	producer.PrepareWait()
+	if c.HasRoom() {
+		t.Fatal("room for a third batch")
+	}
+	c.Poll()
+	<-producer.C
+	if !c.HasRoom() {
+		t.Fatal("no room after a batch was taken")
+	}
+}

@@ -1,0 +1,71 @@
+package exchange
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+// fastChannel is a channel into a consumer whose intake sets no limit.
+type fastChannel struct{ *Channel }
+
+func (c fastChannel) BatchLimit() int { return 1 << 20 }
+
+func (c fastChannel) HasRoom() bool {
+	queued := c.records
+	c.intake.Queued(-queued)
+	defer c.intake.Queued(queued)
+	return c.Channel.HasRoom()
+}
+
+// allocatedRecords lets a producer write until it has no room, and returns the number of records
+// for which it has allocated batches.
+func allocatedRecords(t *testing.T, edge stage.EdgeFactory, p graph.Partition, width int) (records int) {
+	t.Helper()
+	targets := make([]stage.Channel, width)
+	for i := range targets {
+		targets[i] = fastChannel{New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, width, nil)}
+	}
+	w, err := edge.NewWriter(p, targets, 0, 1024)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in := &stage.Rows[int]{Vals: make([]int, 16), Times: make([]int64, 16)}
+	for next := 0; w.HasRoom(); {
+		for i := range in.Vals {
+			in.Vals[i] = next
+			next++
+		}
+		if err := w.Receiver().(stage.Receiver[int]).Receive(in); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.Flush()
+	for _, c := range targets {
+		for e, ok := c.(fastChannel).Poll(); ok; e, ok = c.(fastChannel).Poll() {
+			switch b := e.Batch.(type) {
+			case *stage.Rows[int]:
+				records += cap(b.Vals)
+			case *stage.KeyedRows[int, int]:
+				records += cap(b.Vals)
+			}
+		}
+	}
+	return records
+}
+
+func TestTheMemoryOfAProducerDoesNotGrowWithTheEdge(t *testing.T) {
+	full := stage.BatchLimit[int]()
+	for p, edge := range map[graph.Partition]stage.EdgeFactory{
+		graph.Hash:      stage.HashEdge[int, int]{Key: func(v int) int { return v }},
+		graph.Rebalance: stage.SpreadEdge[int]{},
+		graph.Broadcast: stage.SpreadEdge[int]{},
+	} {
+		for _, width := range []int{1, 2, 3, 4, 7, 16, 64, 256} {
+			if got := allocatedRecords(t, edge, p, width); got < Bound*full || got > subtaskBatches*full {
+				t.Errorf("%s to %d subtasks: batches for %d records, want %d to %d", p, width, got, Bound*full, subtaskBatches*full)
+			}
+		}
+	}
+}

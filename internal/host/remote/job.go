@@ -1,0 +1,168 @@
+package remote
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/location"
+)
+
+// Job is a job with its options. Every process builds it from the same program and options. Fields
+// without a comment are as in embedded.Options, with the same defaults.
+type Job struct {
+	Graph *graph.Graph
+	// Parallelism serves only Check. The host chooses the parallelism of each stage.
+	Parallelism                      int
+	MaxParallelism                   int
+	Checkpoint                       checkpoint.Options
+	Restore                          Restore
+	BufferTimeout, WatermarkInterval time.Duration
+	// LSM selects the lsm backend.
+	LSM    bool
+	LSMDir string
+	// LSMMemory and HeapMemory are in bytes per worker process. 0 is a share of the host's budget.
+	LSMMemory, HeapMemory int64
+	Schemes               []storage.Scheme
+	Logger                *slog.Logger
+}
+
+// Restore is the user's request for the start of the job. Its fields are as in embedded.Options.
+type Restore struct {
+	Path                                        string
+	Claim, AllowNonRestoredState, Rewind, Fresh bool
+	Nth                                         int
+	AcceptLoss                                  int64
+}
+
+// ErrNoSharedDir is the error of Check for a job without a checkpoint directory, or with one in memory.
+var ErrNoSharedDir = errors.New("a job on a cluster needs a checkpoint directory that all its machines can reach: set --checkpoint-dir to a URL or a shared mount")
+
+// Check returns the stages of the job, or all reasons why it cannot run in several processes. It
+// opens no storage, source or sink.
+func (j Job) Check() (*graph.Plan, error) {
+	_, err := j.prepare()
+	errs := []error{err}
+	switch {
+	case j.Checkpoint.Dir == "" || j.Checkpoint.Dir == checkpoint.Memory:
+		errs = append(errs, ErrNoSharedDir)
+	case j.Checkpoint.Mode == checkpoint.AtLeastOnce:
+		errs = append(errs, errors.New("a job on a cluster takes only exactly-once checkpoints: remove the setting execution.checkpointing.mode"))
+	}
+	for _, n := range j.Graph.Nodes {
+		if reason, ok := stage.InProcess(n); ok {
+			errs = append(errs, fmt.Errorf("%s: %s %q cannot run on a cluster: %s", n.Site, n.Role, n.ID, reason))
+		}
+	}
+	plan, err := j.Graph.PlanScalable(max(j.Parallelism, 1), nil, j.MaxParallelism)
+	if err != nil {
+		return nil, errors.Join(append(errs, err)...)
+	}
+	for _, e := range Edges(plan) {
+		_, err := stage.NewBatchCodec(j.Graph, e)
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// Fingerprint summarizes the stages, operators, edges and record types of a plan from Check. It does
+// not depend on the parallelism.
+func (j Job) Fingerprint(plan *graph.Plan) string {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q\n", plan.Job)
+	for _, s := range plan.Stages {
+		for _, n := range s.Nodes {
+			fmt.Fprintf(h, "%q %q %q %d\n", s.ID, n.ID, n.Kind, n.Parallelism)
+		}
+	}
+	for _, e := range Edges(plan) {
+		fmt.Fprintf(h, "%q %q %q %q %t", e.Producer.ID, e.Edge.Tag, e.Consumer.ID, e.Edge.Partition, e.Edge.Second)
+		if codec, err := stage.NewBatchCodec(j.Graph, e); err == nil {
+			fmt.Fprintf(h, " %q\n", codec.Signature())
+		}
+	}
+	return fmt.Sprintf("%x", h.Sum(nil)[:16])
+}
+
+// Edges returns the edges between the stages of a plan. The position of an edge is its frame.Header.Edge.
+func Edges(plan *graph.Plan) []graph.CrossEdge {
+	var edges []graph.CrossEdge
+	for _, s := range plan.Stages {
+		edges = append(edges, s.Inputs...)
+	}
+	return edges
+}
+
+// prepare applies the defaults and normalizes the locations. The caller must close the opener if it uses it.
+func (j *Job) prepare() (*location.Opener, error) {
+	j.Checkpoint.EnsureDefaults()
+	j.BufferTimeout = cmp.Or(j.BufferTimeout, 10*time.Millisecond)
+	j.WatermarkInterval = cmp.Or(j.WatermarkInterval, 200*time.Millisecond)
+	j.Logger = redact.Logger(cmp.Or(j.Logger, slog.New(slog.DiscardHandler)))
+	opener := location.NewOpener(j.Schemes...)
+	opener.WorldReadable = j.Checkpoint.WorldReadable
+	// The opener learns the parameters of each bucket from these URLs.
+	for _, where := range []*string{&j.Checkpoint.Dir, &j.Checkpoint.SavepointDir, &j.Restore.Path} {
+		if *where == "" || *where == checkpoint.Memory {
+			continue
+		}
+		normalized, err := opener.Check(*where)
+		if err != nil {
+			return opener, err
+		}
+		*where = normalized
+	}
+	return opener, nil
+}
+
+func (j *Job) planOptions(byStage map[string]int) master.PlanOptions {
+	return master.PlanOptions{
+		ByStage: byStage, MaxParallelism: j.MaxParallelism,
+		RestoreOptions: worker.RestoreOptions{AllowNonRestoredState: j.Restore.AllowNonRestoredState},
+	}
+}
+
+// identity is what a process knows about its job before an attempt begins.
+type identity struct {
+	stages      []*graph.Stage
+	fingerprint string
+	// err is the reason why the job cannot run.
+	err error
+}
+
+func (j Job) identify() identity {
+	j.Parallelism = 1
+	plan, err := j.Check()
+	if err != nil {
+		return identity{err: err}
+	}
+	return identity{stages: plan.Stages, fingerprint: j.Fingerprint(plan)}
+}
+
+// check reads the version and the fingerprint that begin the first frame of the host.
+func (id identity) check(f *frame.Fields) error {
+	version, fingerprint := f.Int(), f.Text()
+	switch {
+	case id.err != nil:
+		return id.err
+	case version != frame.Version:
+		return fmt.Errorf("the host speaks protocol %d, but this binary speaks %d: submit the job with the binary that the cluster runs", version, frame.Version)
+	case fingerprint != id.fingerprint:
+		return errors.New("this process has built another job than the one that was submitted: use the same program, and do not let the job's operators depend on the environment or on local files")
+	}
+	return nil
+}

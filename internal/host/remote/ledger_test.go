@@ -1,0 +1,87 @@
+package remote_test
+
+import (
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/testutil/testhost"
+	"github.com/weirstream/weir/stream"
+)
+
+// After a failover, the cluster knows of earlier attempts only through its own checkpoint.
+func TestRestartWithoutTheLedgerIsRefused(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]testhost.Fault{"restart": testhost.CutMaster, "failover": testhost.Supersede} {
+		t.Run(name, func(t *testing.T) {
+			f, in := newFixture(t), newFeed(400).release(200)
+			f.build(func(j *stream.Job) stream.Stream[record] { return count(read(j, "in", in)) })
+			dir := filepath.Join(t.TempDir(), "checkpoints")
+			f.job.Checkpoint.Dir, f.job.Checkpoint.Interval, f.host.Restarts = dir, 0, 3
+			var armed atomic.Bool
+			f.host.Inject = func(e testhost.Event) testhost.Fault {
+				if e.Attempt > 1 {
+					in.release(in.end)
+				}
+				if e.Point == testhost.Offered && armed.CompareAndSwap(true, false) {
+					return fault
+				}
+				return testhost.None
+			}
+			e := f.start()
+			e.await("200 rows", func() bool {
+				e.checkpoint()
+				return len(f.out.labeled(counts)) >= 200
+			})
+			f.must(os.Rename(dir, dir+".away"))
+			armed.Store(true)
+			if err := e.Request(frame.Checkpoint, ""); err == nil {
+				t.Error("the checkpoint has completed without its master")
+			}
+			e.wantFailure(true, "starting from scratch would duplicate output")
+			if rows := len(f.out.labeled(counts)); rows != 200 {
+				t.Errorf("%d rows are committed, want 200", rows)
+			}
+		})
+	}
+}
+
+func TestCheckpointOfAnotherJobNeedsItsLedger(t *testing.T) {
+	f, in := newFixture(t), newFeed(100).release(100)
+	f.countAndSum(in)
+	f.host.Checkpointed = 3
+	f.start().wantFailure(true, "the cluster restores a checkpoint of attempt 3")
+	f.job.Restore.Fresh = true
+	f.start().finish()
+	f.wantCountsAndSums(in.end)
+}
+
+// The cluster fails over after the job has finished, and before the cluster knows that.
+func TestFreshIsNotRepeatedAfterAFailover(t *testing.T) {
+	f, in := newFixture(t), newFeed(100).release(100)
+	f.countAndSum(in)
+	f.job.Restore.Fresh, f.job.Checkpoint.Interval = true, 0
+	f.start().finish()
+	f.start().finish()
+	f.wantCountsAndSums(in.end)
+}
+
+func TestMasterRemovesStaleFiles(t *testing.T) {
+	f, in := newFixture(t), newFeed(100).release(50)
+	f.countAndSum(in)
+	f.job.Checkpoint.Dir = t.TempDir()
+	stale, old := filepath.Join(f.job.Checkpoint.Dir, "test", "shared", ".tmp-deadbeef0123456789abcdef"), time.Now().Add(-72*time.Hour)
+	f.must(os.MkdirAll(filepath.Dir(stale), 0o700))
+	f.must(os.WriteFile(stale, []byte("x"), 0o600))
+	f.must(os.Chtimes(stale, old, old))
+	e := f.start()
+	e.await("the file of a killed worker is removed", func() bool {
+		_, err := os.Stat(stale)
+		return os.IsNotExist(err)
+	})
+	in.release(in.end)
+	e.finish()
+}

@@ -1,0 +1,282 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/location"
+)
+
+const (
+	// closeTimeout bounds the wait for subtasks to close their operators after the last snapshot.
+	closeTimeout = 30 * time.Second
+	// discardTimeout bounds the deletion of unfinished snapshots, which delays a restart.
+	discardTimeout = 5 * time.Second
+)
+
+// ServeMaster runs one attempt of the job for the host at the other end of conn. It sends the outcome
+// to the host, and returns when the host has closed the connection or ctx has ended. The result is
+// the error of the attempt, or nil if the job has finished or stopped. It closes conn.
+func ServeMaster(ctx context.Context, conn net.Conn, job Job) error {
+	s := openSocket(ctx, conn)
+	defer s.close()
+	m, err := newMasterAttempt(s, job)
+	if err != nil {
+		s.refuse(coord.AsFatal(err))
+		return err
+	}
+	defer m.closeStorages()
+	s.listen(m.handle, m.cancel)
+	err = m.run()
+	switch {
+	case err == nil:
+		s.out.Send(frame.Finished, frame.Body{}.Int(m.carriers.finish()))
+	case coord.FencedBy(err, m.begin.jobID):
+		// The cluster knows which of its masters is the leader, and restarts only that one.
+		s.out.Send(frame.Failed, failedBody(errors.New(err.Error())))
+	default:
+		s.out.Send(frame.Failed, failedBody(err))
+	}
+	return err
+}
+
+// masterAttempt is one attempt in the master's process.
+type masterAttempt struct {
+	job    Job
+	begin  begin
+	log    *slog.Logger
+	out    *frame.Writer
+	opener *location.Opener
+	health *health.Monitor
+	// expected is as in coord.StartOptions.
+	expected coord.Claimant
+	// links has the subtasks by stage index and subtask.
+	links    [][]*link
+	carriers *carriers
+	shared   *sharedTime
+	metrics  *masterMetrics
+
+	// run sets master before any subtask is started, and so before any report can arrive.
+	master *master.Master
+	// paths maps each storage that recovery has opened to the path that names the snapshot in it.
+	paths sync.Map
+	// ready and closed have room for one answer from each subtask.
+	ready, closed chan struct{}
+	savepoints    savepointRequests
+
+	// ctx ends with the attempt, and parent with the connection.
+	parent, ctx context.Context
+	cancel      context.CancelCauseFunc
+	running     sync.WaitGroup
+}
+
+func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
+	f, err := s.first(frame.Begin)
+	if err != nil {
+		return nil, err
+	}
+	id := job.identify()
+	if err := id.check(f); err != nil {
+		return nil, err
+	}
+	m := &masterAttempt{out: s.out, parent: s.ctx}
+	m.begin = begin{jobID: f.Text(), recorded: f.Int(), restored: pointer{f.Text(), f.Int(), f.Text()}, parallelism: map[string]int{}}
+	subtasks := 0
+	for i, stage := range id.stages {
+		n := f.Int()
+		if f.Err() != nil || n < 1 || n > maxSubtasks {
+			return nil, fmt.Errorf("%w: stage %q has the parallelism %d", frame.ErrMalformed, stage.ID, n)
+		}
+		m.begin.parallelism[stage.ID], subtasks = int(n), subtasks+int(n)
+		m.links = append(m.links, m.newLinks(i, stage, int(n)))
+	}
+	asked := job.Restore
+	job.Restore, m.expected = m.begin.request(asked)
+	replaced := job.Restore != asked
+	if m.opener, err = job.prepare(); err != nil {
+		return nil, err
+	}
+	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
+	if m.begin.recorded == 0 && replaced && (asked.Path != "" || asked.Fresh) {
+		m.log.Warn("ignoring -s and --fresh, because the cluster restores a savepoint or an earlier run of this job", "savepoint", m.begin.restored.savepoint)
+	}
+	m.health = health.NewMonitor(m.log)
+	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
+	m.ready, m.closed = make(chan struct{}, subtasks), make(chan struct{}, subtasks)
+	m.carriers = &carriers{host: m, out: s.out, log: m.log}
+	m.shared, m.metrics = newSharedTime(m.links), newMasterMetrics(job.Graph, id.stages, m.begin.parallelism, m.log)
+	return m, nil
+}
+
+// maxSubtasks is the highest parallelism of a stage.
+const maxSubtasks = 1 << 15
+
+// run runs the attempt, and returns nil if the job has finished or stopped.
+func (m *masterAttempt) run() error {
+	defer m.running.Wait()
+	defer m.carriers.close()
+	defer m.cancel(errAttemptEnded)
+	m.running.Go(func() { watchHealth(m.ctx, m.health, m.sendMetrics) })
+	blobs, err := m.openCheckpoints()
+	if err != nil {
+		return err
+	}
+	m.running.Go(func() { m.removeStale(blobs) })
+	m.master = master.New(m.masterConfig(blobs))
+	defer m.master.Close()
+	err = m.master.Recover(m.ctx)
+	if recorded := m.master.Attempt(); recorded != nil {
+		m.out.Send(frame.Recorded, frame.Body{}.Int(recorded.Number))
+	}
+	if errors.Is(err, coord.ErrFinished) {
+		m.log.Info("nothing to do", "reason", err)
+		return nil
+	}
+	if err == nil {
+		err = m.startSubtasks(blobs)
+	}
+	if err == nil {
+		err = m.coordinate()
+	}
+	return m.master.Explain(m.parent, err)
+}
+
+// errAttemptEnded ends the goroutines of an attempt that has no other cause for its end.
+var errAttemptEnded = errors.New("the attempt has ended")
+
+func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
+	r := m.job.Restore
+	return master.Config{
+		Graph: m.job.Graph, Plan: m.job.planOptions(m.begin.parallelism), Checkpoint: m.job.Checkpoint,
+		Start: coord.StartOptions{
+			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
+			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
+			Now: wallMillis, Logger: m.job.Logger,
+		},
+		Observe:             func(b storage.Blobs) storage.Blobs { return b },
+		OpenDir:             func(dir string) (storage.Blobs, error) { return m.opener.Open(m.ctx, dir) },
+		ExactSavepointPaths: true, Dispatch: m.carriers.dispatch, Count: m.metrics.count, Logger: m.log,
+		OnEvent: func(n coord.Notice) {
+			m.metrics.observe(n)
+			m.carriers.ended(n)
+		},
+	}
+}
+
+// startSubtasks connects the master and waits until every subtask is built.
+func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
+	a := m.master.Attempt()
+	s := &start{Lineage: a.Lineage, Attempt: a.Number, NextID: a.NextID, Parallelism: m.begin.parallelism, Record: witness{Name: a.NewestRecord()}}
+	var err error
+	if s.Record.Content, err = blobs.Get(m.ctx, s.Record.Name); err != nil {
+		return fmt.Errorf("read ledger record %s in %s: %w", s.Record.Name, blobs, err)
+	}
+	if from := a.Restored; from != nil {
+		s.From = &restorePoint{Dir: a.RestoredDir, ID: from.ID, Completed: from.Completed, Share: a.Share}
+		if path, ok := m.paths.Load(storedAt{a.RestoredBlobs.String(), a.RestoredDir}); ok {
+			s.From.Path = path.(string)
+		}
+	}
+	if err := m.connect(); err != nil {
+		return err
+	}
+	m.broadcast(command{Start: s})
+	return m.await(m.ctx, m.ready)
+}
+
+// coordinate runs the subtasks, the enumerators and the coordinator until the job ends or the attempt fails.
+func (m *masterAttempt) coordinate() error {
+	c := m.master.Coordinator()
+	m.broadcast(command{Run: true})
+	m.master.StartEnumerators(m.spawn)
+	m.running.Go(func() { m.shared.run(m.ctx) })
+	m.carriers.start()
+	err := c.Run(m.ctx)
+	if err == nil {
+		m.closeSubtasks()
+		return nil
+	}
+	m.cancel(err)
+	discarding, cancel := context.WithTimeout(context.WithoutCancel(m.ctx), discardTimeout)
+	defer cancel()
+	c.DiscardUnfinished(discarding)
+	return context.Cause(m.ctx) // the first error, which may be a subtask's
+}
+
+// closeSubtasks lets the operators close before the host ends their processes.
+func (m *masterAttempt) closeSubtasks() {
+	m.broadcast(command{Close: true})
+	ctx, cancel := context.WithTimeout(m.parent, closeTimeout)
+	defer cancel()
+	if err := m.await(ctx, m.closed); err != nil {
+		m.log.Warn("the job has ended and its output is committed, but not all operators have closed", "error", err)
+	}
+	m.sendMetrics()
+}
+
+// await waits for one answer from each subtask.
+func (m *masterAttempt) await(ctx context.Context, answers <-chan struct{}) error {
+	for range cap(answers) {
+		select {
+		case <-answers:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (m *masterAttempt) sendMetrics() { m.out.Send(frame.Metrics, m.metrics.collect()) }
+
+// spawn runs a component on a new goroutine. An error of the component ends the attempt.
+func (m *masterAttempt) spawn(run func(context.Context) error) {
+	m.running.Go(func() { supervise(m.ctx, run, m.cancel) })
+}
+
+// handle handles a frame of the host.
+func (m *masterAttempt) handle(t frame.Type, body []byte) error {
+	f := frame.Parse(body)
+	switch t {
+	case frame.Control:
+		stage, subtask := f.Int(), f.Int()
+		if stage < 0 || stage >= int64(len(m.links)) || subtask < 0 || subtask >= int64(len(m.links[stage])) {
+			return fmt.Errorf("%w: the job has no stage %d with a subtask %d", frame.ErrMalformed, stage, subtask)
+		}
+		return m.links[stage][subtask].receive(f)
+	case frame.Carrier:
+		if c := (carrier{id: f.Int(), purpose: frame.Purpose(f.Int()), native: f.Bool(), path: f.Text()}); f.Err() == nil {
+			m.carriers.arrived(&c)
+		}
+	case frame.Aborted:
+		m.carriers.aborted(f.Int())
+	case frame.Unavailable:
+		m.carriers.unavailable(f.Text())
+	default:
+		return fmt.Errorf("%w: the master takes no frame of type %d", frame.ErrMalformed, t)
+	}
+	return f.Err()
+}
+
+// supervise calls run and passes its error or panic to fail, also if run exits the goroutine.
+func supervise(ctx context.Context, run func(context.Context) error, fail func(error)) {
+	err := errors.New("code of the job ended its goroutine (runtime.Goexit)")
+	defer func() {
+		if err != nil {
+			fail(err)
+		}
+	}()
+	err = worker.Guard(func() error { return run(ctx) })
+}
+
+func wallMillis() int64 { return time.Now().UnixMilli() }

@@ -1,0 +1,139 @@
+package remote
+
+import (
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// command is a message from the master to a subtask. Exactly one field is set.
+type command struct {
+	Start *start `json:",omitzero"`
+	Run   bool   `json:",omitzero"`
+	// These fields are the methods of master.Link.
+	Trigger   *barrier     `json:",omitzero"`
+	Expect    int64        `json:",omitzero"`
+	Drain     bool         `json:",omitzero"`
+	Complete  int64        `json:",omitzero"`
+	Aborted   int64        `json:",omitzero"`
+	Committed int64        `json:",omitzero"`
+	Event     *sourceEvent `json:",omitzero"`
+	// Abandon is a carrier that the cluster has aborted.
+	Abandon int64 `json:",omitzero"`
+	// Open asks the subtask to open the location of a savepoint. It answers with Opened.
+	Open *witness `json:",omitzero"`
+	// View, Limit and Pause go to sources: the frontier, the limit of watermark alignment, and
+	// whether an asynchronous operator holds the source back.
+	View  *frontier.View `json:",omitzero"`
+	Limit *int64         `json:",omitzero"`
+	Pause *bool          `json:",omitzero"`
+	// Close ends the subtask after the last snapshot. It answers with Closed.
+	Close bool `json:",omitzero"`
+}
+
+// report is a message from a subtask to the master. Exactly one field is set.
+type report struct {
+	Ready bool `json:",omitzero"`
+	// These fields are the methods of worker.Reporter.
+	Prepared *prepared      `json:",omitzero"`
+	Ack      *coord.Ack     `json:",omitzero"`
+	Decline  *failure       `json:",omitzero"`
+	Ended    bool           `json:",omitzero"`
+	Fail     *failure       `json:",omitzero"`
+	Reader   *readerMessage `json:",omitzero"`
+	// Dropped declines a barrier whose carrier is gone.
+	Dropped int64 `json:",omitzero"`
+	// Opened has an empty Message if the location is usable.
+	Opened    *failure         `json:",omitzero"`
+	Frontier  *frontier.Change `json:",omitzero"`
+	Alignment *alignmentChange `json:",omitzero"`
+	// Hold is true while an asynchronous operator needs its sources to pause.
+	Hold *bool `json:",omitzero"`
+	// Progress has an entry for each operator that takes part in event time.
+	Progress map[string]progress `json:",omitzero"`
+	Closed   bool                `json:",omitzero"`
+}
+
+// start describes an attempt to its subtasks.
+type start struct {
+	Lineage         string
+	Attempt, NextID int64
+	Parallelism     map[string]int
+	// Record is a ledger record of the attempt.
+	Record witness
+	// From is nil for a start from scratch.
+	From *restorePoint
+}
+
+// restorePoint locates the snapshot that an attempt restores.
+type restorePoint struct {
+	// Path is as in coord.StartOptions.OpenPath. If it is empty, Dir is in the checkpoint storage.
+	Path, Dir string
+	// ID and Completed identify the snapshot.
+	ID, Completed int64
+	Share         bool
+}
+
+// barrier is a stage.Barrier without its open storage. It is also the payload of a barrier's element.
+type barrier struct {
+	ID                 int64
+	Kind               snapshot.Kind
+	Native, Stop       bool `json:",omitzero"`
+	Triggered          int64
+	Location           string `json:",omitzero"`
+	Dir                string
+	Carrier, Completed int64
+}
+
+func encodeBarrier(b *stage.Barrier) *barrier {
+	return &barrier{b.ID, b.Kind, b.Native, b.Stop, b.Triggered, b.Target.Location, b.Target.Dir, b.Carrier, b.Completed}
+}
+
+// decode returns the barrier without Target.Blobs.
+func (b *barrier) decode() *stage.Barrier {
+	out := &stage.Barrier{ID: b.ID, Kind: b.Kind, Native: b.Native, Stop: b.Stop, Triggered: b.Triggered, Carrier: b.Carrier, Completed: b.Completed}
+	out.Target.Location, out.Target.Dir = b.Location, b.Dir
+	return out
+}
+
+// sourceEvent is a stage.SourceEvent whose custom event is encoded.
+type sourceEvent struct {
+	Seq          int64
+	Splits       [][]byte
+	NoMoreSplits bool
+	Custom       *[]byte
+}
+
+// readerMessage is a stage.ReaderMessage whose event is encoded.
+type readerMessage struct {
+	Request bool
+	Host    string
+	Event   *[]byte
+}
+
+type prepared struct {
+	ID           int64
+	Operator     string
+	Format       *codec.Format
+	Committables [][]byte
+}
+
+// failure is an error that has crossed a process boundary.
+type failure struct {
+	// ID is the snapshot or the witness to which the error belongs, or 0.
+	ID      int64
+	Message string
+	Fatal   bool
+}
+
+func (f *failure) Error() string { return f.Message }
+
+// err returns an error for which coord.Fatal has the same result as for the original error.
+func (f *failure) err() error {
+	if f.Fatal {
+		return coord.AsFatal(f)
+	}
+	return f
+}

@@ -1,0 +1,112 @@
+package remote_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/testhost"
+	"github.com/weirstream/weir/stream"
+)
+
+// boundFeed and boundDatabase work only in the process that has built them.
+type (
+	boundFeed     struct{ *feed }
+	boundDatabase struct{ *database }
+)
+
+func (boundFeed) InProcess() (string, bool)     { return "it reads from memory", true }
+func (boundDatabase) InProcess() (string, bool) { return "it writes to memory", true }
+
+func TestCheckRefusesOptions(t *testing.T) {
+	f := newFixture(t)
+	f.countAndSum(newFeed(0))
+	for _, c := range []struct {
+		change func(*remote.Job)
+		want   string
+	}{
+		{func(j *remote.Job) { j.Checkpoint.Dir = "" }, "needs a checkpoint directory"},
+		{func(j *remote.Job) { j.Checkpoint.Dir = checkpoint.Memory }, "needs a checkpoint directory"},
+		{func(j *remote.Job) { j.Checkpoint.Mode = checkpoint.AtLeastOnce }, "only exactly-once checkpoints"},
+		{func(j *remote.Job) { j.Checkpoint.Dir = "other://bucket" }, "no storage for other://"},
+		{func(j *remote.Job) { j.Checkpoint.SavepointDir = "other://bucket" }, "no storage for other://"},
+		{func(j *remote.Job) { j.Restore.Path = "other://bucket/savepoint" }, "no storage for other://"},
+		{func(j *remote.Job) { j.MaxParallelism = 1 }, "parallelism"},
+	} {
+		job := f.job
+		c.change(&job)
+		_, err := job.Check()
+		wantError(t, err, c.want)
+	}
+}
+
+func TestCheckNamesEveryPartThatCannotTravel(t *testing.T) {
+	type request struct{ Reply chan int }
+	f := newFixture(t)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		s := stream.From(j, "in", boundFeed{newFeed(0)})
+		stream.To(s, "memory", boundDatabase{f.out})
+		requests := stream.Map(s, func(record) request { return request{} }, stream.ID("ask"))
+		return stream.Map(requests, func(request) record { return record{} }, stream.ID("answer"), stream.Parallelism(1))
+	})
+	_, err := f.job.Check()
+	wantError(t, err, `source "in" cannot run on a cluster: it reads from memory`, `sink "memory" cannot run on a cluster: it writes to memory`,
+		`the edge from "ask"`, "refusals_test.go:", "Reply", "stream.WireCodec")
+}
+
+func TestChildWithAnotherJobIsFatal(t *testing.T) {
+	t.Parallel()
+	for name, slot := range map[string]int{"master": testhost.Master, "worker": 1} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.build(func(j *stream.Job) stream.Stream[record] { return count(read(j, "in", newFeed(10))) })
+			other := f.job.Graph
+			f.countAndSum(newFeed(10))
+			f.inSlot = func(at int, job *remote.Job) {
+				if at == slot {
+					job.Graph = other
+				}
+			}
+			f.start().wantFailure(true, "has built another job than the one that was submitted")
+		})
+	}
+}
+
+func TestCheckpointDirectoryThatAWorkerDoesNotSeeIsFatal(t *testing.T) {
+	f := newFixture(t)
+	f.countAndSum(newFeed(10))
+	f.inSlot = func(slot int, job *remote.Job) {
+		if slot == 1 {
+			job.Schemes = []storage.Scheme{newBucket("chk")}
+		}
+	}
+	f.start().wantFailure(true, "the checkpoint directory chk://bucket/jobs is not shared")
+}
+
+func TestPanicFailsTheAttempt(t *testing.T) {
+	f := newFixture(t)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return stream.Map(count(read(j, "in", newFeed(10).release(10))), func(record) record { panic("no such customer") }, stream.ID("bill"))
+	})
+	f.start().wantFailure(false, "panic", "no such customer", "refusals_test.go:")
+}
+
+// brokenCodec encodes no record.
+type brokenCodec struct{ codec.Codec[record] }
+
+func (brokenCodec) Append([]byte, record) ([]byte, error) {
+	return nil, errors.New("the record has no encoding")
+}
+
+func TestBatchThatCannotBeEncodedFailsTheAttempt(t *testing.T) {
+	f := newFixture(t)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		stream.WireCodec(j, codec.Codec[record](brokenCodec{codec.JSON[record]()}))
+		return count(read(j, "in", newFeed(10).release(10)))
+	})
+	wantError(t, f.start().wait(), `the edge from "in"`, `to "count" cannot send a record`, "the record has no encoding")
+	f.wantRows(counts, nil)
+}

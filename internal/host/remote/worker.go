@@ -1,0 +1,183 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/location"
+)
+
+// ServeWorkers runs one subtask for each connection to l, until ctx ends. The subtasks of one attempt
+// must belong to different stages. budget is the memory of the process in bytes, or 0 if it is unknown.
+// ServeWorkers closes l, and returns when all subtasks have ended. The error is nil unless l has failed.
+func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) error {
+	w := &workers{identity: job.identify(), budget: budget, attempts: map[attemptKey]*workerAttempt{}}
+	w.opener, _ = job.prepare() // identify has the same error, which each connection is sent.
+	w.job, w.log = job, job.Logger.With("job", job.Graph.Job)
+	defer func() {
+		if err := w.opener.Close(); err != nil {
+			w.log.Warn("could not close the storages", "error", err)
+		}
+	}()
+	var running sync.WaitGroup
+	defer running.Wait()
+	monitor := health.NewMonitor(w.log)
+	serving, cancel := context.WithCancel(health.NewContext(jobcontext.WithSeparateProcesses(ctx), monitor))
+	defer cancel()
+	running.Go(func() { watchHealth(serving, monitor, memory.NewBallast(budget).Check) })
+	running.Go(func() {
+		<-serving.Done()
+		_ = l.Close() // Closing only ends Accept.
+	})
+	for {
+		conn, err := l.Accept()
+		if err != nil && ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("accept a subtask: %w", err)
+		}
+		running.Go(func() { w.serve(serving, conn) })
+	}
+}
+
+// workers is a worker process.
+type workers struct {
+	identity
+	job    Job
+	budget int64
+	log    *slog.Logger
+	opener *location.Opener
+
+	mu sync.Mutex
+	// attempts has more than one entry only while the subtasks of a failed attempt are ending.
+	attempts map[attemptKey]*workerAttempt
+}
+
+type attemptKey struct {
+	lineage string
+	number  int64
+}
+
+// workerAttempt holds what the subtasks of one attempt share in this process.
+type workerAttempt struct {
+	key attemptKey
+	// users is guarded by workers.mu.
+	users int
+
+	// The first subtask sets the remaining fields within opening.
+	opening  sync.Once
+	err      error
+	blobs    storage.Blobs
+	plan     *graph.Plan
+	restored *worker.Restored
+	pool     *memory.Pool
+	worker   *worker.Worker
+}
+
+// join returns the resources of an attempt. The caller must call leave, also if the attempt's err is set.
+func (w *workers) join(ctx context.Context, s *start) *workerAttempt {
+	key := attemptKey{s.Lineage, s.Attempt}
+	w.mu.Lock()
+	a := cmp.Or(w.attempts[key], &workerAttempt{key: key})
+	w.attempts[key] = a
+	a.users++
+	w.mu.Unlock()
+	a.opening.Do(func() { a.err = worker.Guard(func() error { return w.open(ctx, a, s) }) })
+	return a
+}
+
+// leave removes the local state of an attempt when its last subtask has ended.
+func (w *workers) leave(a *workerAttempt) {
+	w.mu.Lock()
+	a.users--
+	last := a.users == 0
+	if last {
+		delete(w.attempts, a.key)
+	}
+	w.mu.Unlock()
+	if last && a.worker != nil {
+		a.worker.Close()
+	}
+	if last && a.pool != nil {
+		if err := a.pool.Close(); err != nil {
+			w.log.Warn("could not release state memory", "error", err)
+		}
+	}
+}
+
+func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err error) {
+	j := &w.job
+	if a.blobs, err = w.opener.Open(ctx, j.Checkpoint.Dir); err != nil {
+		return err
+	}
+	if err := s.Record.confirm(ctx, a.blobs, "the checkpoint directory"); err != nil {
+		return err
+	}
+	from, blobs, dir, err := w.load(ctx, a.blobs, s.From)
+	if err != nil {
+		return err
+	}
+	// The master has logged what the restore drops or converts.
+	if a.plan, a.restored, err = master.Plan(j.Graph, from, j.planOptions(s.Parallelism), slog.New(slog.DiscardHandler)); err != nil {
+		return err
+	}
+	c := worker.Config{
+		Job: j.Graph.Job, Lineage: s.Lineage, Attempt: s.Attempt, Plan: a.plan, Checkpoint: j.Checkpoint, Blobs: a.blobs,
+		FirstCheckpoint: s.NextID, BufferTimeout: j.BufferTimeout, WatermarkInterval: j.WatermarkInterval, Now: wallMillis,
+		Slot: true, Logger: w.log, OperatorLogger: j.Logger,
+	}
+	if r := a.restored; r != nil {
+		r.Blobs, r.Dir, r.ShareFiles = blobs, dir, s.From.Share
+		if r.ShareFiles {
+			c.SharedFiles = from.Files
+		}
+	}
+	var heap int64
+	if j.LSM {
+		c.LSM = &worker.LSMConfig{
+			Dir:    cmp.Or(j.LSMDir, worker.DefaultLSMDir()),
+			Memory: cmp.Or(j.LSMMemory, worker.DefaultLSMMemory(w.budget)),
+		}
+	} else {
+		heap = cmp.Or(j.HeapMemory, worker.DefaultHeapMemory(w.budget))
+	}
+	a.pool = memory.NewPool(heap)
+	c.Pool = a.pool
+	a.worker, err = worker.New(c)
+	return err
+}
+
+// load reads the metadata of the restored snapshot, and returns it with its location. It is nil if p is.
+func (w *workers) load(ctx context.Context, checkpoints storage.Blobs, p *restorePoint) (m *snapshot.Metadata, blobs storage.Blobs, dir string, err error) {
+	if p == nil {
+		return nil, nil, "", nil
+	}
+	blobs, dir = checkpoints, p.Dir
+	if p.Path != "" {
+		blobs, dir, err = coord.OpenPath(ctx, w.opener)(p.Path)
+	}
+	if err == nil {
+		m, err = snapshot.Load(ctx, blobs, dir)
+	}
+	if err == nil && (m.ID != p.ID || m.Completed != p.Completed) {
+		err = fmt.Errorf("%s holds another snapshot", dir)
+	}
+	if err != nil {
+		return nil, nil, "", fmt.Errorf("a worker cannot read snapshot %d, which the master has read: %w; all machines of the cluster must reach the snapshot under the same path", p.ID, err)
+	}
+	return m, blobs, dir, nil
+}

@@ -1,0 +1,139 @@
+package remote
+
+import (
+	"encoding/json"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/remote/frame"
+)
+
+// inputs decodes the elements for a subtask and sorts them into one queue per channel. Except for
+// window, it belongs to the goroutine that reads the socket.
+type inputs struct {
+	subtask *subtask
+	task    *worker.Subtask
+	waker   *stage.Waker
+	edges   map[uint32]inputEdge
+	// channels is the number of queues. It is 0 for a source.
+	channels int
+	barriers barrierArrivals
+	// window belongs to the task's goroutine.
+	window frame.Window
+}
+
+type inputEdge struct {
+	codec stage.BatchCodec
+	// queues is indexed by producer. It has nil for a producer without a channel to this subtask.
+	queues []*queue
+}
+
+func newInputs(s *subtask, waker *stage.Waker) *inputs {
+	return &inputs{subtask: s, waker: waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals()}
+}
+
+// add creates the queues of an edge and adds them to c.
+func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) error {
+	codec, err := stage.NewBatchCodec(in.subtask.workers.job.Graph, e)
+	if err != nil {
+		return err
+	}
+	queues := make([]*queue, e.From.Parallelism)
+	for from := range queues {
+		if e.Partition != graph.Forward || from == c.ID.Subtask {
+			queues[from] = &queue{inputs: in}
+			c.Inputs, c.Second = append(c.Inputs, queues[from]), append(c.Second, e.Edge.Second)
+			in.channels++
+		}
+	}
+	in.edges[uint32(index)] = inputEdge{codec, queues}
+	return nil
+}
+
+// receive takes the body of an Element frame.
+func (in *inputs) receive(body []byte) error {
+	h, payload, err := frame.ParseElement(body)
+	if err != nil {
+		return err
+	}
+	edge := in.edges[h.Edge]
+	if int(h.To) != in.subtask.id.Subtask || int(h.From) >= len(edge.queues) || edge.queues[h.From] == nil {
+		return fmt.Errorf("%w: the subtask has no channel from %d to %d on edge %d", frame.ErrMalformed, h.From, h.To, h.Edge)
+	}
+	q := edge.queues[h.From]
+	in.overtaken(q.lastBarrier)
+	e := stage.Element{Kind: stage.Kind(h.Kind)}
+	switch e.Kind {
+	case stage.Data:
+		e.Batch, err = edge.codec.Decode(payload)
+	case stage.Watermark:
+		f := frame.Parse(payload)
+		e.Time, err = f.Int(), f.Err()
+	case stage.CheckpointBarrier:
+		var b barrier
+		if err = json.Unmarshal(payload, &b); err == nil {
+			q.lastBarrier = b.ID
+			e.Barrier, err = in.arrived(&b)
+		}
+	case stage.Idle, stage.Active, stage.End:
+	default:
+		err = frame.ErrMalformed
+	}
+	if err != nil {
+		return fmt.Errorf("input of stage %q: %w", in.subtask.id.Stage, err)
+	}
+	q.push(queued{e, len(body)})
+	in.waker.Wake()
+	return nil
+}
+
+// queued is an element with the credit that it has used.
+type queued struct {
+	stage.Element
+	size int
+}
+
+// queue holds the elements of one channel. It implements stage.Input. Credit bounds all queues together.
+type queue struct {
+	inputs *inputs
+	// lastBarrier is the ID of the channel's newest barrier. It belongs to the reader of the socket.
+	lastBarrier int64
+	// taken holds the elements from next on, which the task has moved out of pushed.
+	taken []queued
+	next  int
+
+	filled atomic.Bool
+	mu     sync.Mutex
+	pushed []queued
+}
+
+func (q *queue) push(e queued) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.pushed = append(q.pushed, e)
+	q.filled.Store(true)
+}
+
+func (q *queue) Poll() (stage.Element, bool) {
+	if q.next == len(q.taken) {
+		if !q.filled.Load() {
+			return stage.Element{}, false
+		}
+		q.mu.Lock()
+		q.taken, q.pushed, q.next = q.pushed, q.taken[:0], 0
+		q.filled.Store(false)
+		q.mu.Unlock()
+	}
+	e := q.taken[q.next]
+	q.taken[q.next] = queued{}
+	q.next++
+	if grant := q.inputs.window.Consumed(e.size, time.Now()); grant > 0 {
+		q.inputs.subtask.out.Send(frame.Credit, frame.Body{}.Int(grant))
+	}
+	return e.Element, true
+}

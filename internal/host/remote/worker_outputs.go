@@ -1,0 +1,169 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/remote/frame"
+)
+
+const (
+	// overdraft is the number of bytes beyond its credit that one step of a task may send. Then Push blocks.
+	overdraft = 4 << 20
+	// openBatches is the number of full batches whose memory the channels of one edge share.
+	openBatches = 128
+	// minCapacity is the number of records below which a smaller batch saves little memory.
+	minCapacity = 16
+	// batchBytes is the encoded size at which batches get fewer records. A batch is one record to the
+	// host, which copies it whole.
+	batchBytes = 1 << 20
+)
+
+// outputs encodes the elements of a subtask and sends them to the host. Except for credit, its methods
+// belong to the task's goroutine.
+type outputs struct {
+	ctx     context.Context
+	subtask *subtask
+	waker   *stage.Waker
+	// balance is the remaining credit, and granted is signaled when it has risen.
+	balance atomic.Int64
+	granted chan struct{}
+
+	channels int
+	// forwarded counts the channels that have taken the current barrier, whose payload is barrier.
+	forwarded int
+	barrier   []byte
+	body      []byte
+}
+
+func newOutputs(ctx context.Context, s *subtask, waker *stage.Waker) *outputs {
+	o := &outputs{ctx: ctx, subtask: s, waker: waker, granted: make(chan struct{}, 1)}
+	o.balance.Store(frame.InitialCredit)
+	return o
+}
+
+// add creates the writer of an edge and adds it to c.
+func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) error {
+	codec, err := stage.NewBatchCodec(o.subtask.workers.job.Graph, e)
+	if err != nil {
+		return err
+	}
+	from, width := c.ID.Subtask, e.To.Parallelism
+	if e.Partition == graph.Forward {
+		width = 1
+	}
+	var targets []stage.Channel
+	limit := new(minCapacity) // The size of the records is not known yet.
+	for to := range e.To.Parallelism {
+		if e.Partition != graph.Forward || to == from {
+			header := frame.Header{Edge: uint32(index), From: uint32(from), To: uint32(to)}
+			targets = append(targets, &channel{outputs: o, codec: codec, header: header, width: width, edge: &e, limit: limit})
+		}
+	}
+	o.channels += len(targets)
+	writer, err := e.Edge.Body.(stage.EdgeFactory).NewWriter(e.Partition, targets, from, e.To.MaxParallelism)
+	if err != nil {
+		return fmt.Errorf("edge %s -> %s: %w", e.Producer.ID, e.Consumer.ID, err)
+	}
+	c.Outputs = append(c.Outputs, worker.Output{Edge: e, Writer: writer})
+	return nil
+}
+
+// credit handles frame.Credit.
+func (o *outputs) credit(n int64) {
+	o.balance.Add(n)
+	notify(o.granted)
+	o.waker.Wake()
+}
+
+// awaitCredit blocks while the overdraft is exhausted. It returns false if the subtask has ended.
+func (o *outputs) awaitCredit() bool {
+	for o.balance.Load() < -overdraft && o.ctx.Err() == nil {
+		select {
+		case <-o.granted:
+		case <-o.ctx.Done():
+		}
+	}
+	return o.ctx.Err() == nil
+}
+
+// channel is the way to one consumer. It implements stage.Channel.
+type channel struct {
+	*outputs
+	codec  stage.BatchCodec
+	header frame.Header
+	width  int
+	edge   *graph.CrossEdge
+	// limit is the number of records that fit into batchBytes, going by the edge's last batch.
+	limit *int
+}
+
+func (c *channel) HasRoom() bool   { return c.balance.Load() > 0 }
+func (c *channel) BatchLimit() int { return *c.limit }
+func (c *channel) Throttled() bool { return false }
+
+func (c *channel) BatchCapacity(full int) int {
+	return min(max(full*openBatches/c.width, minCapacity), full)
+}
+
+// Push sends nothing once the subtask has failed. In particular no barrier follows a batch that could
+// not be encoded.
+func (c *channel) Push(e stage.Element) {
+	if !c.awaitCredit() {
+		return
+	}
+	body, err := c.encode(e)
+	if err == nil && len(body) > frame.MaxBody {
+		err = fmt.Errorf("edge %s -> %s: a batch has %d bytes, and the limit is %d: make the records smaller",
+			c.edge.Producer.ID, c.edge.Consumer.ID, len(body), frame.MaxBody)
+	}
+	if err != nil {
+		// A restart would read the same records. The errors of the codec name the edge.
+		c.subtask.fail(connector.Fatal(err))
+		return
+	}
+	if cap(body) <= overdraft {
+		c.body = body
+	}
+	c.balance.Add(-int64(len(body)))
+	c.subtask.out.Send(frame.Element, body)
+	if e.Kind != stage.CheckpointBarrier {
+		return
+	}
+	// A task pushes a barrier into all its channels, one after the other.
+	if c.forwarded++; c.forwarded == c.channels {
+		c.forwarded = 0
+		if e.Barrier.Carrier != 0 {
+			c.subtask.out.Send(frame.Passed, frame.Body{}.Int(e.Barrier.Carrier))
+		}
+	}
+}
+
+// encode returns the body of an element's frame, and recycles the element's batch.
+func (c *channel) encode(e stage.Element) (body []byte, err error) {
+	h := c.header
+	h.Kind = uint8(e.Kind)
+	switch e.Kind {
+	case stage.Data:
+		defer e.Batch.Recycle()
+		h.Records = uint32(e.Batch.Len())
+		if body, err = c.codec.Append(h.Append(c.body[:0]), e.Batch); err == nil {
+			*c.limit = int(max(1, min(batchBytes*int64(h.Records)/int64(len(body)), batchBytes)))
+		}
+		return body, err
+	case stage.Watermark:
+		return frame.Body(h.Append(c.body[:0])).Int(e.Time), nil
+	case stage.CheckpointBarrier:
+		if c.forwarded == 0 {
+			c.barrier, err = json.Marshal(encodeBarrier(e.Barrier))
+		}
+		return append(h.Append(c.body[:0]), c.barrier...), err
+	}
+	return h.Append(c.body[:0]), nil
+}

@@ -1,0 +1,327 @@
+package async
+
+import (
+	"container/list"
+	"context"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+)
+
+// abandonAfter is how long after its timeout a call may take to return. The queue then resolves
+// the record without it.
+const abandonAfter = 100 * time.Millisecond
+
+// Config holds the options of an operator. All subtasks share it.
+type Config struct {
+	// Limit is the largest number of calls in flight, at least 1.
+	Limit     int
+	Unordered bool
+	// Timeout is positive and covers all attempts for a record, starting with the first.
+	Timeout time.Duration
+	// Attempts is at least 1. The wait between two attempts doubles from Delay up to MaxDelay.
+	Attempts        int
+	Delay, MaxDelay time.Duration
+	// Retryable selects the errors to retry. If it is nil, all errors are retried.
+	Retryable func(error) bool
+}
+
+// Output takes the outcomes of a queue, on the stage's goroutine.
+type Output interface {
+	// Deliver passes on the result or the failure of a record.
+	Deliver(r Record, o Outcome)
+	// CheckFailure is called as soon as a record has failed. An error fails the subtask.
+	CheckFailure(r Record, o Outcome) error
+}
+
+// Queue holds the records of one subtask and implements stage.Asynchronous.
+type Queue struct {
+	config  Config
+	out     Output
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wake    func()
+	stepped bool
+	clock   scheduler
+	monitor *monitor
+
+	// calls are in input order. next is the first that has not started, and started is the number
+	// of calls before next.
+	calls   list.List
+	next    *list.Element
+	started int
+	// running are the started calls without a known outcome, in the order of their timeouts.
+	running list.List
+	// busy is the number of occupied slots. abandoned of them belong to resolved records.
+	busy, abandoned int
+	// segments has at least one element. Only the last segment has no fence.
+	segments []*segment
+	// fenced is the newest fence, and finite the newest before the final watermark.
+	fenced, finite, released int64
+
+	goroutines sync.WaitGroup
+	mu         sync.Mutex
+	// reports is guarded by mu. spare is the slice that replaces it.
+	reports, spare []ended
+}
+
+// segment is the records between two fences.
+type segment struct {
+	// size is the number of records that have not been emitted.
+	size int
+	// finished are the records that can be emitted. It is empty if the results are ordered.
+	finished []*call
+	fence    int64
+}
+
+// NewQueue returns an empty queue. Close must follow.
+func NewQueue(c *stage.Context, config Config, out Output) *Queue {
+	q := &Queue{
+		config: config, out: out, wake: c.Wake, stepped: c.Stepped, segments: []*segment{{}},
+		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64,
+	}
+	q.ctx, q.cancel = context.WithCancel(c.Context)
+	if c.Stepped {
+		q.clock = newVirtualTime(c.Now)
+	} else {
+		q.clock = realTime{time.Now(), make(chan func())}
+	}
+	q.monitor = newMonitor(q.ctx, c, q.clock.now)
+	return q
+}
+
+// Add appends a record, also if the queue is not ready.
+func (q *Queue) Add(r Record) {
+	c := &call{record: r, segment: q.segments[len(q.segments)-1]}
+	c.segment.size++
+	if c.queued = q.calls.PushBack(c); q.next == nil {
+		q.next = c.queued
+	}
+}
+
+// Records returns the records that have not been emitted, in input order.
+func (q *Queue) Records() []Record {
+	records := make([]Record, 0, q.calls.Len())
+	for e := q.calls.Front(); e != nil; e = e.Next() {
+		records = append(records, e.Value.(*call).record)
+	}
+	return records
+}
+
+// Ready implements stage.Asynchronous. A stepped host has no back-pressure.
+func (q *Queue) Ready() bool { return q.next == nil || q.stepped }
+
+// Fence implements stage.Asynchronous.
+func (q *Queue) Fence(wm int64) {
+	if wm <= q.fenced {
+		return
+	}
+	if q.fenced = wm; wm < math.MaxInt64 {
+		q.finite = wm
+	}
+	last := len(q.segments) - 1
+	if last > 0 && q.segments[last].size == 0 {
+		q.segments[last-1].fence = wm
+		return
+	}
+	q.segments[last].fence = wm
+	q.segments = append(q.segments, &segment{})
+}
+
+// Released implements stage.Asynchronous.
+func (q *Queue) Released() (wm int64, empty bool) {
+	return q.released, q.calls.Len() == 0 && len(q.segments) == 1
+}
+
+// StoredWatermark returns the input's watermark for a snapshot, or nil if there is none. held is
+// true if it has not been released. The final watermark is never stored.
+func (q *Queue) StoredWatermark() (wm *int64, held bool) {
+	if q.finite == math.MinInt64 {
+		return nil, false
+	}
+	return new(q.finite), q.finite > q.released
+}
+
+// Due implements stage.Asynchronous.
+func (q *Queue) Due() (d time.Duration, ok bool) {
+	at, ok := q.clock.next()
+	if e := q.running.Front(); e != nil {
+		if c := e.Value.(*call); !ok || c.abandonAt() < at {
+			at, ok = c.abandonAt(), true
+		}
+	}
+	return max(at-q.clock.now(), 0), ok
+}
+
+// Emit implements stage.Asynchronous. It also collects outcomes and starts calls.
+func (q *Queue) Emit(limit int) (n int, err error) {
+	if err := q.clock.resume(); err != nil {
+		return 0, err
+	}
+	for {
+		reports := q.takeReports()
+		if q.closing() { // The reports may lack an outcome. The stage returns the cause.
+			return n, nil
+		}
+		if err := q.collect(reports); err != nil {
+			return n, err
+		}
+		// Calls start before results are emitted, because a chained operator may take long.
+		started, err := q.start()
+		if err != nil {
+			return n, err
+		}
+		emitted := q.emit(limit - n)
+		n += emitted
+		if q.release() || n == limit || started+emitted == 0 {
+			return n, nil
+		}
+	}
+}
+
+// closing reports whether the subtask is ending.
+func (q *Queue) closing() bool { return q.ctx.Err() != nil }
+
+// start fills the free slots. Results that wait for an earlier record or for a fence occupy no
+// slot, but twice the limit bounds them together with the calls.
+func (q *Queue) start() (n int, err error) {
+	for ; q.next != nil && q.busy < q.config.Limit && q.started/2 < q.config.Limit; n++ {
+		c := q.next.Value.(*call)
+		q.next = q.next.Next()
+		q.started++
+		q.busy++
+		c.running = q.running.PushBack(c)
+		c.deadline = later(q.clock.now(), q.config.Timeout)
+		if err := q.clock.start(q.ctx, &q.goroutines, q.config.Timeout, func(ctx context.Context) { q.run(ctx, c) }); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// report is the last action of run.
+func (q *Queue) report(e ended) {
+	q.mu.Lock()
+	q.reports = append(q.reports, e)
+	q.mu.Unlock()
+	q.wake()
+}
+
+// takeReports frees the slots of the calls that have ended, and returns their reports, which
+// are valid until the next call.
+func (q *Queue) takeReports() []ended {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.reports, q.spare = q.spare[:0], q.reports
+	q.busy -= len(q.spare)
+	return q.spare
+}
+
+// collect handles the calls that have ended, and the calls that ignore their timeout.
+func (q *Queue) collect(reports []ended) error {
+	defer clear(reports)
+	for _, e := range reports {
+		switch {
+		case e.crash != nil:
+			return e.crash
+		case e.call.finished:
+			q.abandoned--
+			q.monitor.abandoned(q.abandoned, false)
+		default:
+			if err := q.finish(e.call); err != nil {
+				return err
+			}
+		}
+	}
+	return q.abandon()
+}
+
+// abandon resolves the records whose calls have not returned in time.
+func (q *Queue) abandon() error {
+	now := q.clock.now()
+	for e := q.running.Front(); e != nil; {
+		c := e.Value.(*call)
+		if c.abandonAt() > now {
+			break
+		}
+		e = e.Next()
+		if !c.resolve(q.timeoutError(nil)) {
+			continue // Its report is about to arrive.
+		}
+		q.abandoned++
+		q.monitor.abandoned(q.abandoned, true)
+		if err := q.finish(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish makes a resolved record available to emit.
+func (q *Queue) finish(c *call) error {
+	c.finished = true
+	q.running.Remove(c.running)
+	if q.config.Unordered {
+		c.segment.finished = append(c.segment.finished, c)
+	}
+	if c.outcome.Err == nil {
+		return nil
+	}
+	q.monitor.failed(c.outcome.Err)
+	return q.out.CheckFailure(c.record, c.outcome)
+}
+
+// emit emits at most limit records of the first segment.
+func (q *Queue) emit(limit int) (n int) {
+	for s := q.segments[0]; n < limit && s.size > 0; n++ {
+		c := q.calls.Front().Value.(*call)
+		if len(s.finished) > 0 {
+			c, s.finished[0] = s.finished[0], nil
+			s.finished = s.finished[1:]
+		} else if !c.finished {
+			break
+		}
+		q.calls.Remove(c.queued)
+		s.size--
+		q.started--
+		q.out.Deliver(c.record, c.outcome)
+	}
+	if q.calls.Len() == 0 {
+		q.monitor.retry.Succeeded() // Nothing is being retried.
+	}
+	return n
+}
+
+// release passes the first fence if no record precedes it, and reports whether it did.
+func (q *Queue) release() bool {
+	s := q.segments[0]
+	if s.size > 0 || len(q.segments) == 1 {
+		return false
+	}
+	q.released, q.segments[0] = s.fence, nil
+	q.segments = q.segments[1:]
+	return true
+}
+
+// Close cancels the calls and waits until they have returned. It logs a wait that takes long. Call
+// it once.
+func (q *Queue) Close() {
+	q.cancel()
+	q.clock.stop()
+	q.monitor.await(&q.goroutines, func() int {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		return q.busy - len(q.reports)
+	})
+	q.monitor.flush()
+}
+
+// later returns t+d, or the largest time if that overflows. d is not negative.
+func later(t, d time.Duration) time.Duration {
+	if t+d < t {
+		return math.MaxInt64
+	}
+	return t + d
+}

@@ -1,0 +1,248 @@
+package pane
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/window"
+)
+
+const (
+	headSize  = 8
+	startSize = 8
+	// At most maxInline slices, of at most inlineBytes in total, are stored inline.
+	maxInline   = 4
+	inlineBytes = 96
+)
+
+// Config describes the windows of an operator. All fields except Lateness and Convert are required.
+type Config[Acc any] struct {
+	// Name is the name of the state.
+	Name    string
+	Windows window.Assigner
+	// Lateness is how long a window is kept after its end.
+	Lateness time.Duration
+	// Kind, Init and Merge come from the agg.Aggregator.
+	Kind  string
+	Init  func(acc *Acc)
+	Merge func(acc, other *Acc) error
+	// Convert returns the conversion from stored accumulators of another format to Acc, and the
+	// size of a stored accumulator, or 0 if it varies. same is true if an aggregator of the same
+	// Kind stored them. Convert is nil if Acc has only one format.
+	Convert func(stored codec.Format, same bool) (size int, conv entry.Conversion, err error)
+}
+
+// Store holds the windows of one operator in one subtask. Its methods work on the entry of the
+// current key, and only the goroutine that owns the cursor may call them.
+//
+// A returned pointer to an accumulator is valid until the next method call.
+type Store[Acc any] struct {
+	windows  window.Assigner
+	lateness int64
+	init     func(*Acc)
+	merge    func(acc, other *Acc) error
+	convert  func(stored codec.Format, same bool) (int, entry.Conversion, error)
+	kind     string
+	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
+	flat   bool
+	layout *fixed.Layout
+	// size is the size of a slice in bytes. inline is how many slices fit in the entry.
+	size   uintptr
+	inline int
+	field  *entry.Field
+	cur    *entry.Cursor
+	// span is the slice that was located last.
+	span window.Span
+	// partials is nil if all windows have few slices. Then no key has a cache.
+	partials *partials
+	// newestLoaded is the latest start of a slice that the field has loaded, for any key.
+	newestLoaded int64
+
+	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
+	// flat slice. other and merged are scratch values of Window.
+	open               *bytesRef
+	acc, other, merged Acc
+	spare              []byte
+}
+
+// head is the first word of the field.
+type head struct {
+	block memory.Handle
+	count uint32
+}
+
+// bytesRef locates the bytes of a flat accumulator in the arena.
+type bytesRef struct {
+	block memory.Handle
+	len   uint32
+}
+
+// New returns a store, which is usable once its field is planned and Bind has been called. It fails
+// if the windows or the lateness are invalid, or if Acc is neither pointer-free nor []byte.
+func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
+	s := &Store[Acc]{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert, kind: c.Kind}
+	if err := errors.Join(c.Windows.Err(), checkLateness(c.Lateness)); err != nil {
+		return nil, err
+	}
+	s.newestLoaded = math.MinInt64
+	schema := "bytes"
+	if t := reflect.TypeFor[Acc](); t == reflect.TypeFor[[]byte]() {
+		s.flat, s.size = true, startSize+unsafe.Sizeof(bytesRef{})
+	} else {
+		l, err := fixed.Of(t)
+		if err != nil {
+			return nil, fmt.Errorf("accumulator: %w; keep it in a []byte", err)
+		}
+		schema = l.String()
+		s.layout, s.size = l, startSize+(t.Size()+7)&^7
+	}
+	s.inline = inline(c.Windows, s.lateness, s.size)
+	if s.partials = newPartials(c.Windows); s.partials != nil {
+		s.partials.merge = s.mergeBytes
+	}
+	s.field = &entry.Field{
+		Name: c.Name, Kind: entry.Slices,
+		Format: codec.Format{ID: "slices", Version: 1, Schema: schema},
+		Detail: c.Kind + " in " + c.Windows.String(),
+		Size:   headSize + max(uintptr(s.inline)*s.size, unsafe.Sizeof(uint64(0))),
+		Append: s.appendField, Load: s.load, Clear: s.clear, Touch: s.touch,
+	}
+	if c.Convert != nil {
+		s.field.Convert = s.conversion
+	}
+	return s, nil
+}
+
+func checkLateness(d time.Duration) error {
+	if d < 0 || d%time.Millisecond != 0 {
+		return fmt.Errorf("allowed lateness %v: it must be a whole number of milliseconds, not negative", d)
+	}
+	return nil
+}
+
+// inline returns how many slices to reserve in the entry: the number that are live at once while
+// event time advances steadily, as far as they fit.
+func inline(w window.Assigner, lateness int64, size uintptr) int {
+	perSlide := int64(1)
+	if w.Size() > w.Slide() && w.Size()%w.Slide() != 0 {
+		perSlide = 2
+	}
+	slides := min((w.Size()+w.Slide()-1)/w.Slide()+(lateness+w.Slide()-1)/w.Slide(), maxInline)
+	return min(int(slides*perSlide)+1, maxInline, inlineBytes/int(size))
+}
+
+// Field returns the state field to pass to the backend.
+func (s *Store[Acc]) Field() *entry.Field { return s.field }
+
+// Bind sets the cursor. Call it after the field is planned.
+func (s *Store[Acc]) Bind(cur *entry.Cursor) { s.cur = cur }
+
+// Locate returns the slice of ts; ok is as for window.Assigner.Slice.
+func (s *Store[Acc]) Locate(ts int64) (slice window.Span, ok bool) {
+	if s.span.Start <= ts && ts < s.span.End {
+		return s.span, true
+	}
+	if slice, ok = s.windows.Slice(ts); ok {
+		s.span = slice
+	}
+	return slice, ok
+}
+
+// At returns the accumulator of the current key's slice that starts at start, for the caller to
+// change. A new slice has an empty accumulator. Call Keep after the change.
+func (s *Store[Acc]) At(start int64) *Acc {
+	p, a := s.cur.P, s.cur.Arena
+	if !s.field.Has(p) {
+		return s.initAcc(s.insert(p, a, 0, start))
+	}
+	if h := s.headOf(p); s.partials != nil && h.block != 0 {
+		s.partials.invalidate(*cacheOf(h), a, start)
+	}
+	base, n := s.slices(p, a)
+	r := s.slice(base, n-1)
+	if *startOf(r) != start {
+		i, found := s.search(base, n, start)
+		if !found {
+			return s.initAcc(s.insert(p, a, i, start))
+		}
+		r = s.slice(base, i)
+	}
+	if h := s.headOf(p); h.block != 0 && !a.Writable(h.block) {
+		r = s.copyOnWrite(h, a, base, r)
+	}
+	if s.flat {
+		return s.openFlat(r, a)
+	}
+	return (*Acc)(unsafe.Add(r, startSize))
+}
+
+// Keep stores the changes to the accumulator that At returned.
+func (s *Store[Acc]) Keep() {
+	if s.flat {
+		s.keep(s.cur.Arena)
+	}
+}
+
+// headOf returns the head of the entry's field.
+func (s *Store[Acc]) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
+
+// slices returns the slices of an entry that has the field.
+func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, n int) {
+	h := s.headOf(p)
+	if h.block == 0 {
+		return unsafe.Add(unsafe.Pointer(h), headSize), int(h.count)
+	}
+	return s.slice(a.At(h.block), int(*dropped(h))), int(h.count)
+}
+
+// dropped returns the count of dropped slices at the front of the block. The field must have a
+// block.
+func dropped(h *head) *uint32 { return (*uint32)(unsafe.Add(unsafe.Pointer(h), headSize)) }
+
+// cacheOf returns the handle of the key's partial aggregates, which is 0 if it has none. The field
+// must have a block.
+func cacheOf(h *head) *memory.Handle {
+	return (*memory.Handle)(unsafe.Add(unsafe.Pointer(h), headSize+4))
+}
+
+func (s *Store[Acc]) slice(base unsafe.Pointer, i int) unsafe.Pointer {
+	return unsafe.Add(base, uintptr(i)*s.size)
+}
+
+func startOf(r unsafe.Pointer) *int64 { return (*int64)(r) }
+
+func bytesRefOf(r unsafe.Pointer) *bytesRef { return (*bytesRef)(unsafe.Add(r, startSize)) }
+
+// search returns the index of the first slice that does not start before start, and whether that
+// slice starts exactly there. Records arrive roughly in order, so it checks the newest slices
+// first.
+func (s *Store[Acc]) search(base unsafe.Pointer, n int, start int64) (i int, found bool) {
+	const few = 8
+	low, high := 0, n
+	for ; high > 0 && n-high < few; high-- {
+		at := *startOf(s.slice(base, high-1))
+		if at == start {
+			return high - 1, true
+		}
+		if at < start {
+			return high, false
+		}
+	}
+	for low < high {
+		mid := int(uint(low+high) / 2)
+		if *startOf(s.slice(base, mid)) < start {
+			low = mid + 1
+		} else {
+			high = mid
+		}
+	}
+	return low, low < n && *startOf(s.slice(base, low)) == start
+}

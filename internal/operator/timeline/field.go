@@ -1,0 +1,161 @@
+package timeline
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// NoteKind is the way in which snapshots store the notes of a timeline. Its value is their size.
+type NoteKind int
+
+const (
+	// NoNote is for notes that are always 0.
+	NoNote NoteKind = 0
+	// Flag is for notes that are 0 or 1.
+	Flag NoteKind = 1
+	// Number is for any notes.
+	Number NoteKind = 8
+)
+
+// Config describes a timeline. All of it but Changed is stored in snapshots.
+type Config struct {
+	Name string
+	// Detail describes the parameters of the operator. If Changed is not empty, a snapshot with
+	// another Detail is refused with Changed as the cause and the remedy.
+	Detail  string
+	Changed entry.Refusal
+	// Note is the kind of the notes, and NoteName is their field in the keys of the stored map.
+	Note     NoteKind
+	NoteName string
+}
+
+// keyHead is the size of the time and the sequence number with which each stored key begins.
+const keyHead = 16
+
+func (c Config) keyFormat() codec.Format {
+	note := ""
+	switch c.Note {
+	case Flag:
+		note = "; " + c.NoteName + " bool"
+	case Number:
+		note = "; " + c.NoteName + " int64"
+	}
+	return codec.Format{ID: "struct", Version: 1, Schema: "struct{Time int64; Seq int64" + note + "}", Size: keyHead + int(c.Note)}
+}
+
+func newTimeline(cur *entry.Cursor, c Config) *Timeline {
+	l := &Timeline{cur: cur, note: c.Note}
+	l.field = &entry.Field{
+		Name: c.Name, Detail: c.Detail, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
+		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span,
+		Touch: func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
+	}
+	return l
+}
+
+// checkDetail makes the field refuse a stored state with another Detail, unless changed is empty.
+func (l *Timeline) checkDetail(changed entry.Refusal) {
+	convert := l.field.Convert
+	if changed == "" || convert == nil {
+		return
+	}
+	l.field.Convert = func(stored snapshot.State) (entry.Conversion, error) {
+		if stored.Detail != l.field.Detail {
+			return entry.Conversion{}, changed
+		}
+		return convert(stored)
+	}
+}
+
+// ChangedSince reports whether stored holds this timeline with another Detail.
+func (l *Timeline) ChangedSince(stored []snapshot.State) bool {
+	for _, s := range stored {
+		if s.Name == l.field.Name {
+			return s.Detail != l.field.Detail
+		}
+	}
+	return false
+}
+
+func (l *Timeline) clear(p unsafe.Pointer, a *memory.Arena) {
+	l.remove(p, a, math.MaxInt64, math.MaxUint32)
+}
+
+// appendTo encodes a timeline as a map: the count, then the key and the value of each record.
+func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	t := l.tree(p)
+	dst = binary.AppendUvarint(dst, uint64(t.count))
+	var time int64
+	var seq uint64
+	eachLeaf(v, t.root, t.height, func(items []Item) {
+		for _, it := range items {
+			if it.Time != time {
+				time, seq = it.Time, 0
+			}
+			dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Time))
+			dst = binary.LittleEndian.AppendUint64(dst, seq)
+			seq++
+			switch l.note {
+			case Flag:
+				dst = append(dst, byte(it.Note))
+			case Number:
+				dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Note))
+			}
+			dst = snapshot.AppendItem(dst, l.field.ItemSize, it.frozen(v))
+		}
+	})
+	return dst, nil
+}
+
+func (l *Timeline) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+	l.clear(p, a)
+	if timed {
+		return errors.New("the records of a join are stored with a time to live")
+	}
+	n, k := binary.Uvarint(src)
+	if k <= 0 {
+		return errors.New("the number of records is truncated")
+	}
+	src = src[k:]
+	var err error
+	for ; n > 0 && err == nil; n-- {
+		src, err = l.loadRecord(src, p, a)
+	}
+	if err == nil && len(src) > 0 {
+		err = fmt.Errorf("%d bytes follow the last record", len(src))
+	}
+	if err != nil {
+		l.clear(p, a)
+	}
+	return err
+}
+
+// loadRecord adds the first record of src and returns what follows it.
+func (l *Timeline) loadRecord(src []byte, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
+	key, src, err := snapshot.Item(src, l.field.Key.Size)
+	if err != nil {
+		return nil, err
+	}
+	record, rest, err := snapshot.Item(src, l.field.ItemSize)
+	if err != nil {
+		return nil, err
+	}
+	var note int64
+	switch l.note {
+	case Flag:
+		if note = int64(key[keyHead]); note > 1 {
+			return nil, fmt.Errorf("the flag of a record is %#x, which is not a valid bool", note)
+		}
+	case Number:
+		note = int64(binary.LittleEndian.Uint64(key[keyHead:]))
+	}
+	return rest, l.add(p, a, int64(binary.LittleEndian.Uint64(key)), note, record)
+}

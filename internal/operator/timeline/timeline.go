@@ -1,0 +1,148 @@
+package timeline
+
+import (
+	"fmt"
+	"math"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// Timeline is a handle on the timeline of the current key, without the type of its records. A key
+// must be current when a method is called.
+//
+// A Timeline has one position, which First and From set and Next advances. The position and the items that
+// the methods return are valid until the timeline is changed or another key becomes current. The
+// caller must not change an item.
+type Timeline struct {
+	cur   *entry.Cursor
+	field *entry.Field
+	note  NoteKind
+	// path is the position, from the leaf at index 0 up to the root.
+	path [maxDepth]step
+	// cached holds the location of each record in the cache of Records, or the zero location.
+	cached [cacheSlots]location
+	// added is the record that was added last.
+	added Item
+}
+
+// step is a position in the items of a node.
+type step struct {
+	items []Item
+	at    int
+}
+
+func (l *Timeline) tree(p unsafe.Pointer) *tree { return (*tree)(l.field.At(p)) }
+
+// Len returns the number of records.
+func (l *Timeline) Len() int {
+	if p := l.cur.P; l.field.Has(p) {
+		return int(l.tree(p).count)
+	}
+	return 0
+}
+
+// First moves to the first record and returns it, or nil if there is none.
+func (l *Timeline) First() *Item { return l.From(math.MinInt64) }
+
+// From moves to the first record at or after a time and returns it, or nil if there is none.
+func (l *Timeline) From(time int64) *Item {
+	p := l.cur.P
+	if !l.field.Has(p) {
+		return nil
+	}
+	t, a := l.tree(p), l.cur.Arena
+	items := nodeAt(a, t.root).items()
+	for level := t.height; level > 0; level-- {
+		i := from(items[1:], time)
+		l.path[level] = step{items, i}
+		items = nodeAt(a, items[i].block).items()
+	}
+	l.path[0] = step{items, from(items, time) - 1}
+	return l.Next()
+}
+
+// Next moves to the next record and returns it, or nil if there is none.
+func (l *Timeline) Next() *Item {
+	s := &l.path[0]
+	if s.at++; s.at < len(s.items) {
+		return &s.items[s.at]
+	}
+	return l.nextLeaf()
+}
+
+func (l *Timeline) nextLeaf() *Item {
+	for level := 1; level <= int(l.tree(l.cur.P).height); level++ {
+		s := &l.path[level]
+		if s.at++; s.at >= len(s.items) {
+			continue
+		}
+		for ; level > 0; level-- {
+			s = &l.path[level]
+			l.path[level-1] = step{items: nodeAt(l.cur.Arena, s.items[s.at].block).items()}
+		}
+		return &l.path[0].items[0]
+	}
+	return nil
+}
+
+// SetNote sets the note of the record at the position, which stays valid. It returns the record.
+func (l *Timeline) SetNote(note int64) *Item {
+	t := l.tree(l.cur.P)
+	h := &t.root
+	var it *Item
+	for level := int(t.height); level >= 0; level-- {
+		s := &l.path[level]
+		s.items = own(l.cur.Arena, h).items()
+		it = &s.items[s.at]
+		h = &it.block
+	}
+	it.Note = note
+	return it
+}
+
+// RemoveFirst removes the first record, if there is one.
+func (l *Timeline) RemoveFirst() { l.remove(l.cur.P, l.cur.Arena, math.MaxInt64, 1) }
+
+// RemoveThrough removes the records up to and including a time.
+func (l *Timeline) RemoveThrough(time int64) { l.remove(l.cur.P, l.cur.Arena, time, math.MaxUint32) }
+
+func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limit uint32) {
+	if !l.field.Has(p) {
+		return
+	}
+	t := l.tree(p)
+	if t.remove(a, through, limit); t.root == 0 {
+		*entry.Bits(p) &^= l.field.Bit
+	}
+}
+
+// add adds an encoded record to the timeline of the entry p.
+func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, record []byte) error {
+	if len(record) > math.MaxInt32 {
+		return fmt.Errorf("a record takes %d bytes; a join stores at most %d per record", len(record), math.MaxInt32)
+	}
+	t := l.tree(p)
+	if !l.field.Has(p) {
+		*t = tree{}
+	}
+	at := t.tail.store(a, record, t.count)
+	// Every location that Get can ask for has passed here, so a removal need not touch the cache.
+	if c := &l.cached[at.cacheSlot()]; *c == at {
+		*c = location{}
+	}
+	l.added = Item{time, note, at}
+	t.add(a, l.added)
+	*entry.Bits(p) |= l.field.Bit
+	return nil
+}
+
+// span returns the root, which every access reads.
+func (l *Timeline) span(p unsafe.Pointer, _ bool) memory.Span {
+	t, items := l.tree(p), 2
+	if t.height == 0 {
+		items = int(t.count)
+	}
+	return memory.Span{Block: t.root, Len: nodeHead + items*itemSize}
+}

@@ -1,0 +1,10 @@
+// Package state is the layer of keyed state and the files that store it.
+//
+//   - entry: the memory layout of the state of one key.
+//   - heap: the backend in memory, with timers and copy-on-write snapshots.
+//   - keygroup: hashes of keys, and their division into key groups.
+//   - lsm: the tier on local disk, below heap.
+//   - memory: arenas and the memory budget.
+//   - oldcodec: the codecs that earlier releases inferred.
+//   - snapshot: the stored format of snapshots, and the redistribution of operator state.
+package state

@@ -1,0 +1,48 @@
+package entry
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Conversion converts the stored values of a field to the format that Field.Load accepts.
+type Conversion struct {
+	// Append appends the conversion of src, which is exactly one stored value. It is nil if no
+	// conversion is needed. It is not safe for concurrent use.
+	Append func(dst, src []byte) ([]byte, error)
+	// Notes are human-readable descriptions of what happens to struct fields.
+	Notes []string
+}
+
+// Same reports whether the stored values already have the current format.
+func (c Conversion) Same() bool { return c.Append == nil }
+
+// ErrKind is returned by Field.Conversion if the stored state has another kind.
+var ErrKind = errors.New("the kind of a state cannot change")
+
+// Conversion returns the conversion from a stored state to the field. If they are incompatible, the
+// error gives only the reason; the caller describes the two states.
+func (f *Field) Conversion(stored snapshot.State) (Conversion, error) {
+	if stored.Kind != string(f.Kind) {
+		return Conversion{}, ErrKind
+	}
+	if f.Kind == EventTimers || f.Kind == ProcessingTimers {
+		return Conversion{}, nil // the backend's own format
+	}
+	if stored.Detail == f.Detail && SameFormat(stored.Format, f.Format) && SameFormat(stored.Key, f.Key) {
+		return Conversion{}, nil
+	}
+	if f.Convert == nil {
+		return Conversion{}, fmt.Errorf("a state of kind %s cannot change its format", f.Kind)
+	}
+	return f.Convert(stored)
+}
+
+// SameFormat reports whether two formats are equal. It ignores the size, which follows from the
+// other fields and the TTL.
+func SameFormat(a, b codec.Format) bool {
+	return a.ID == b.ID && a.Version == b.Version && a.Schema == b.Schema
+}

@@ -1,0 +1,191 @@
+package entry
+
+import (
+	"fmt"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Bits of the word at offset 4.
+const (
+	// Used marks an occupied position.
+	Used uint32 = 1 << 31
+	// Displaced marks an entry that is stored at its secondary home position.
+	Displaced uint32 = 1 << 30
+	// MaxFields is how many fields an operator may declare.
+	MaxFields = 30
+	// Present masks the presence bits of all fields.
+	Present uint32 = 1<<MaxFields - 1
+)
+
+// Kind is the kind of a state.
+type Kind string
+
+// The kinds of keyed state. Their names are stored in snapshots.
+const (
+	Value            Kind = "value"
+	List             Kind = "list"
+	Map              Kind = "map"
+	Reducing         Kind = "reducing"
+	Aggregating      Kind = "aggregating"
+	EventTimers      Kind = "event-timers"
+	ProcessingTimers Kind = "processing-timers"
+	Slices           Kind = "slices"
+)
+
+// Field is one state of an operator as the backend sees it. Package state and the window operator
+// create fields, Plan assigns their offsets, and the backend moves entries and calls the functions.
+// In all functions, p is the entry's first byte.
+//
+// A field whose presence bit is clear has no value and owns nothing in the arena; its bytes in the
+// entry are then undefined.
+type Field struct {
+	Name string
+	Kind Kind
+	// Format is the format of the value. Key is the format of a map's keys, and zero for other
+	// kinds.
+	Format, Key codec.Format
+	// Detail is anything else that must be equal at restore, for example
+	// agg.Aggregator.Kind.
+	Detail string
+	// ItemSize is the number of encoded bytes of each element of a list or
+	// value of a map, without its time; 0 if it varies, and for other kinds.
+	ItemSize int
+	// TTL is true if values carry a last-access time. Snapshots record it per section, so TTL may
+	// be switched on or off between runs.
+	TTL bool
+	// Lifetime is the TTL in milliseconds, or 0 for none. Sweep is how many table positions to scan
+	// for expired values per record, or 0 for none.
+	Lifetime int64
+	Sweep    int
+
+	// Size is the number of bytes in the entry. Plan sets Off and Bit.
+	Size uintptr
+	Off  uintptr
+	Bit  uint32
+
+	// Convert returns the conversion from a stored state of the same kind but another format. It is
+	// nil if the field has only one format. Call it through Conversion.
+	Convert func(stored snapshot.State) (Conversion, error)
+	// Append appends the snapshot encoding of the value, which must be present. It may run outside
+	// the stage's goroutine, on a copy of the entry.
+	Append func(dst []byte, p unsafe.Pointer, a memory.View) ([]byte, error)
+	// Load decodes into the entry a value that Append wrote with the same formats. It sets the
+	// presence bit unless the whole value has expired. ttl is true if the stored value carries
+	// times; now is the TTL clock in milliseconds.
+	Load func(src []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, now int64) error
+	// Clear frees the arena blocks of the present value and clears the presence bit.
+	Clear func(p unsafe.Pointer, a *memory.Arena)
+	// Expire drops the parts that have expired at now, and clears the field if nothing is left. It
+	// is nil without a TTL. The entry is writable (see Cursor).
+	Expire func(p unsafe.Pointer, a *memory.Arena, now int64)
+	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing
+	// if all have. It is nil without a TTL. Any goroutine may call it.
+	Prune func(dst, value []byte, now int64) ([]byte, error)
+	// Patcher encodes the changes of a large map. It is nil for other kinds.
+	Patcher Patcher
+	// Touch prefetches the arena data that the next access will need: it loads from each cache line
+	// and returns the sum, so that a loop over many entries overlaps the cache misses. The field
+	// must be present. Touch is nil if the value is stored inline.
+	Touch func(p unsafe.Pointer, v memory.View) byte
+	// Block, if not 0, is the size of the field's only arena block, whose handle is at offset
+	// BlockAt in the field. The backend may then prefetch the block itself; without a call per
+	// entry, more cache misses overlap.
+	Block, BlockAt uintptr
+	// Span, if not nil, returns what Touch prefetches, without reading the arena. The backend may
+	// then call TouchSpans for many entries. frozen is true if p belongs to a snapshot.
+	Span func(p unsafe.Pointer, frozen bool) memory.Span
+}
+
+// Cursor points at the current entry. The backend sets P before each call of user code, and the
+// state handles read it. One goroutine owns the cursor.
+//
+// While P is set, the entry may be written in place: the backend has already saved its page for
+// every pending snapshot. This does not apply to arena blocks: see memory.Arena.
+type Cursor struct {
+	// P is the first byte of the current entry. It is nil if no key is current, and handles then
+	// return ErrNoKey.
+	P unsafe.Pointer
+	// Arena holds the variable parts of the operator's state.
+	Arena *memory.Arena
+	// Now is the time of the TTL clock in milliseconds, read once per batch.
+	Now int64
+	// Timers registers timers of the current key; nil if the operator
+	// declared none.
+	Timers Timers
+	// Snapshots points at the number of the store's newest snapshot. It is nil if the store never
+	// writes patches, and does not change once a value exists.
+	Snapshots *uint32
+	// LargeMaps is set by the first map that becomes large, and stays set. Until then the store need
+	// not ask a Patcher.
+	LargeMaps bool
+}
+
+// Domain is a time domain of timers.
+type Domain int
+
+// The two time domains.
+const (
+	EventTime Domain = iota
+	ProcessingTime
+)
+
+// Timers sets and deletes timers of the current key, in milliseconds.
+type Timers interface {
+	Set(d Domain, millis int64)
+	Delete(d Domain, millis int64)
+}
+
+// BitsOffset is the offset of the entry's bits, for code that would be too large to inline with Bits.
+const BitsOffset = 4
+
+// Bits returns the address of the entry's bits.
+func Bits(p unsafe.Pointer) *uint32 { return (*uint32)(unsafe.Add(p, BitsOffset)) }
+
+// Hash returns the address of the entry's hash.
+func Hash(p unsafe.Pointer) *uint32 { return (*uint32)(p) }
+
+// Has reports whether the field is present in the entry.
+func (f *Field) Has(p unsafe.Pointer) bool { return *Bits(p)&f.Bit != 0 }
+
+// At returns the address of the field's bytes in the entry.
+func (f *Field) At(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(p, f.Off) }
+
+// TouchSpans prefetches the Span of each entry in which the field is present.
+func (f *Field) TouchSpans(entries []unsafe.Pointer, v memory.View) (sum byte) {
+	var room [128]memory.Span
+	spans := room[:0]
+	for _, p := range entries {
+		if !f.Has(p) {
+			continue
+		}
+		if spans = append(spans, f.Span(p, v.Frozen())); len(spans) == len(room) {
+			sum += v.TouchSpans(spans)
+			spans = room[:0]
+		}
+	}
+	return sum + v.TouchSpans(spans)
+}
+
+// HeaderSize is the size in bytes of the hash and bits that precede the key.
+const HeaderSize = 8
+
+// Plan assigns each field its offset and presence bit and returns the size of an entry, a multiple
+// of 8. keySize is the key's inline size in bytes. Plan fails if there are more than MaxFields
+// fields.
+func Plan(keySize uintptr, fields []*Field) (uintptr, error) {
+	if len(fields) > MaxFields {
+		return 0, fmt.Errorf("the operator declares %d states; at most %d are allowed", len(fields), MaxFields)
+	}
+	off := HeaderSize + align8(keySize)
+	for i, f := range fields {
+		f.Off, f.Bit = off, 1<<i
+		off += align8(f.Size)
+	}
+	return off, nil
+}
+
+func align8(n uintptr) uintptr { return (n + 7) &^ 7 }

@@ -1,0 +1,318 @@
+package heap
+
+import (
+	"math/bits"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// Bind ends the previous batch and resolves a new batch: afterwards Seek(i) makes the entry of
+// keys[i] current. hashes[i] must be the hash of keys[i]. A missing key gets an entry, which
+// Release removes unless state was written to it. Bind does not retain either slice.
+func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, false) }
+
+// BindChunk is Bind for a caller that calls PrefetchSpans as it works through the keys.
+func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, true) }
+
+func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
+	s.Release()
+	if len(keys) == 0 {
+		return
+	}
+	s.encode(keys)
+	s.core.bind(hashes[:len(keys)])
+	s.core.touchFields(skipSpans)
+	s.core.readTime()
+	s.core.keys = encodedKeys{}
+}
+
+// bind looks up the batch in three tight loops, so that the cache misses within each loop overlap.
+// If a table grows meanwhile, its entries move. The loops then run again and find every key.
+func (c *core) bind(hashes []uint32) {
+	c.ptrs = resize(c.ptrs, len(hashes))
+	c.open = true
+	c.cache.batch += batchStep
+	for grown := true; grown; {
+		c.locate(hashes)
+		if c.usage.arrays > cachedTables {
+			c.touch()
+		}
+		switch c.keyLayout {
+		case keyWord:
+			grown = c.probeWords(hashes)
+		case keyText:
+			grown = c.probeTexts(hashes)
+		default:
+			grown = c.probeFixed(hashes)
+		}
+		if c.cache.tier != nil {
+			grown = c.admit(hashes)
+		}
+	}
+	switch {
+	case c.cache.tier != nil: // admit has already marked the batch
+	case c.delta.on:
+		c.markBatch()
+	case c.newest != 0:
+		c.preserveBatch()
+	}
+}
+
+// locate sets ptrs to the homes of the hashes.
+func (c *core) locate(hashes []uint32) {
+	ptrs := c.ptrs[:len(hashes)]
+	c.batch = resize(c.batch, len(hashes))
+	batch := c.batch[:len(hashes)]
+	keygroup.Groups(hashes, c.max, batch)
+	tables, first, size := c.tables, c.groups.First, c.size
+	for i, h := range hashes {
+		t := &tables[int(batch[i])-first]
+		ptrs[i] = unsafe.Add(t.base, uintptr(t.home(h))*size)
+	}
+}
+
+// touch loads the first and last word of every home position into the CPU cache.
+func (c *core) touch() {
+	var sum uint64
+	last := c.size - 8
+	for _, p := range c.ptrs {
+		sum += *(*uint64)(p) + *(*uint64)(unsafe.Add(p, last))
+	}
+	c.sink = sum
+}
+
+// cachedArena is the number of live bytes up to which an arena stays in the CPU cache.
+const cachedArena = 128 << 10
+
+// touchFields prefetches the arena blocks of the batch's fields. If skipSpans is true, it omits the
+// fields that PrefetchSpans covers.
+func (c *core) touchFields(skipSpans bool) {
+	if c.arena.Live() <= cachedArena {
+		return
+	}
+	for _, f := range c.touched {
+		if !skipSpans || f.Span == nil {
+			c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
+		}
+	}
+}
+
+// touchField prefetches the arena blocks of one field of the entries.
+func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum byte) {
+	if f.Span != nil && f.Block == 0 {
+		return f.TouchSpans(entries, v)
+	}
+	var room [prefetchEntries]memory.Handle
+	blocks := room[:0]
+	for _, p := range entries {
+		switch {
+		case !f.Has(p):
+		case f.Block == 0:
+			sum += f.Touch(p, v)
+		default:
+			if blocks = append(blocks, *(*memory.Handle)(unsafe.Add(f.At(p), f.BlockAt))); len(blocks) == len(room) {
+				sum += v.Touch(blocks, f.Block)
+				blocks = room[:0]
+			}
+		}
+	}
+	return sum + v.Touch(blocks, f.Block)
+}
+
+// probeWords advances ptrs from the home positions to the entries. It reports whether a table grew.
+//
+// Whether a key is at a given position cannot be predicted, so the keys are compared without
+// branches, one position per round. A key is in its table at most once, so any match is its entry.
+// A key leaves the rounds when it is found or reaches a free position. The keys that the rounds
+// have not found are looked up or inserted one by one, in order.
+func (c *core) probeWords(hashes []uint32) (grown bool) {
+	c.unresolved = resize(c.unresolved, (len(c.ptrs)+63)/64)
+	c.probing = resize(c.probing, len(c.unresolved))
+	left := c.compareHomes()
+	for distance := uint32(1); left >= minRound && distance < maxProbe; distance++ {
+		left = c.compareAt(hashes, distance)
+	}
+	for w, set := range c.unresolved {
+		for ; set != 0; set &= set - 1 {
+			i := w*64 + bits.TrailingZeros64(set)
+			grown = c.findOrInsert(i, hashes[i]) || grown
+		}
+	}
+	return grown
+}
+
+// minRound is the lowest number of keys that is worth a round of probeWords.
+const minRound = 3
+
+// lacksWord returns 0 if the position p holds the key, and otherwise 1.
+func lacksWord(p unsafe.Pointer, key uint64) uint64 {
+	diff := (word(p) ^ key) | uint64(^*entry.Bits(p)&entry.Used)
+	return (diff | -diff) >> 63
+}
+
+// compareHomes marks the keys that are not at their homes as unresolved, and returns their number.
+func (c *core) compareHomes() (left int) {
+	for w := range c.unresolved {
+		ptrs := c.ptrs[w*64 : min(w*64+64, len(c.ptrs))]
+		words := c.keys.words[w*64:][:len(ptrs)]
+		var set uint64
+		for i := len(ptrs) - 1; i >= 0; i-- {
+			set = 2*set + lacksWord(ptrs[i], words[i])
+		}
+		c.unresolved[w], c.probing[w] = set, set
+		left += bits.OnesCount64(set)
+	}
+	return left
+}
+
+// compareAt moves each key that is still probing to a distance from its home, and returns the number
+// of keys that go on to the next round. Like touch, it loads the last word of each position.
+func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
+	ptrs, words, batch := c.ptrs[:len(hashes)], c.keys.words[:len(hashes)], c.batch[:len(hashes)]
+	var sum uint64
+	for w, probing := range c.probing {
+		var rest, used uint64
+		for set := probing; set != 0; set &= set - 1 {
+			i := w*64 + bits.TrailingZeros64(set)
+			t := &c.tables[int(batch[i])-c.groups.First]
+			p := c.at(t, (t.home(hashes[i])+distance)&t.mask)
+			sum += *(*uint64)(unsafe.Add(p, c.size-8))
+			rest |= set & -set & -lacksWord(p, words[i])
+			used |= set & -set & -uint64(*entry.Bits(p)/entry.Used)
+			ptrs[i] = p
+		}
+		c.unresolved[w] &^= probing &^ rest
+		c.probing[w] = rest & used
+		left += bits.OnesCount64(rest & used)
+	}
+	c.sink += sum
+	return left
+}
+
+// probeTexts and probeFixed are like probeWords, without rounds. After a growth the home positions
+// may be stale and are not read.
+func (c *core) probeTexts(hashes []uint32) (grown bool) {
+	texts := c.keys.texts[:len(c.ptrs)]
+	for i, p := range c.ptrs {
+		h := hashes[i]
+		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isText(p, texts[i]) {
+			continue
+		}
+		grown = c.findOrInsert(i, h) || grown
+	}
+	return grown
+}
+
+func (c *core) probeFixed(hashes []uint32) (grown bool) {
+	for i, p := range c.ptrs {
+		h := hashes[i]
+		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isFixed(p, i) {
+			continue
+		}
+		grown = c.findOrInsert(i, h) || grown
+	}
+	return grown
+}
+
+// findOrInsert sets ptrs[i] to the entry of key i, and inserts the entry if it is missing. With a
+// tier, it leaves a missing key to admit.
+func (c *core) findOrInsert(i int, hash uint32) (grown bool) {
+	t := c.table(hash)
+	p := c.find(t, hash, i)
+	switch {
+	case p != nil:
+	case c.cache.tier != nil:
+		c.cache.missing = append(c.cache.missing, i)
+	default:
+		p, grown = c.insert(hash, i)
+	}
+	c.ptrs[i] = p
+	return grown
+}
+
+// find returns the entry of the batch's key i, or nil.
+func (c *core) find(t *table, hash uint32, i int) unsafe.Pointer {
+	var p unsafe.Pointer
+	if c.keyLayout == keyWord {
+		p = c.findWord(t, t.home(hash), maxProbe, c.keys.words[i])
+	} else {
+		p = c.findKey(t, t.home(hash), maxProbe, hash, i)
+	}
+	if p == nil && t.displaced > 0 {
+		p = c.findKey(t, t.home(c.secondaryOf(i)), t.mask+1, hash, i)
+	}
+	return p
+}
+
+func (c *core) findWord(t *table, pos, n uint32, key uint64) unsafe.Pointer {
+	for range n {
+		p := c.at(t, pos)
+		if *entry.Bits(p)&entry.Used == 0 {
+			return nil
+		}
+		if word(p) == key {
+			return p
+		}
+		pos = (pos + 1) & t.mask
+	}
+	return nil
+}
+
+func (c *core) findKey(t *table, pos, n, hash uint32, i int) unsafe.Pointer {
+	for range n {
+		p := c.at(t, pos)
+		if *entry.Bits(p)&entry.Used == 0 {
+			return nil
+		}
+		if *entry.Hash(p) == hash && c.is(p, i) {
+			return p
+		}
+		pos = (pos + 1) & t.mask
+	}
+	return nil
+}
+
+// insert creates an empty entry for the batch's key i, which must be absent. It reports whether the
+// table had to grow.
+func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
+	g := keygroup.Group(hash, c.max) - c.groups.First
+	t := &c.tables[g]
+	if grown = t.used >= t.limit; grown {
+		c.grow(g, 1)
+	}
+	p, displaced := c.vacancy(t, hash, func() uint32 { return c.secondaryOf(i) })
+	if c.newest != 0 {
+		c.preserve(g, t.array, c.position(t, p)>>pageShift)
+	}
+	if c.cache.lastFlush != nil {
+		t.array.markDirty(c.position(t, p))
+	}
+	clear(unsafe.Slice((*uint64)(p), c.size/8))
+	c.storeKey(p, i)
+	*entry.Hash(p) = hash
+	*entry.Bits(p) = entry.Used | displaced
+	if c.delta.on {
+		c.markNew(p)
+	}
+	t.used++
+	if displaced != 0 {
+		t.displaced++
+	}
+	return p, grown
+}
+
+// table returns the table of a hash, whose group must be in the range.
+func (c *core) table(hash uint32) *table {
+	return &c.tables[keygroup.Group(hash, c.max)-c.groups.First]
+}
+
+// bindOne binds a batch that consists of the entry p and makes p current.
+func (c *core) bindOne(p unsafe.Pointer) {
+	c.ptrs = append(c.ptrs[:0], p)
+	c.open = true
+	c.prepareWrite(p)
+	c.cur.P = p
+}

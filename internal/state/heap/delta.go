@@ -1,0 +1,272 @@
+package heap
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// A store can compute the delta between two of its snapshots. Each entry records the number of
+// snapshots taken before it was last current (entryMeta). Each page records the number taken before
+// its last write. Removed keys are listed per checkpoint interval. So a delta can be written
+// against an earlier snapshot no matter how many snapshots in between have failed.
+
+// firstSnapshot is the number of the state that a store starts with, restored or empty. Snapshot
+// numbers count up from it.
+const firstSnapshot = 1
+
+// restoredMeta is the metadata of the entries that belong to firstSnapshot.
+var restoredMeta = entryMeta{seq: inTierBit}
+
+const (
+	// The lists of removed keys may take minRemovedBytes or 1/removedShare of the tables' memory,
+	// whichever is more. Beyond that they are discarded and no delta can be written.
+	minRemovedBytes = 1 << 20
+	removedShare    = 4
+)
+
+// deltaTracker is the stage's bookkeeping for deltas.
+type deltaTracker struct {
+	on bool
+	// keep is the oldest snapshot against which a delta may still be requested.
+	keep atomic.Uint32
+	// removed lists the keys removed since keep, by interval; the last interval is the current one.
+	// bytes is their total size, bounded by limit.
+	removed []*removals
+	bytes   int
+	limit   int
+	// touched is the number of snapshots taken before the state was last accessed.
+	touched uint32
+	spare   *removals
+}
+
+// removals are the keys removed in an interval between two snapshots.
+type removals struct {
+	// since is the snapshot that the interval begins with.
+	since uint32
+	// groups holds the hash and key of each removal (see appendRemoved), indexed by key group
+	// relative to the range's first.
+	groups [][]byte
+	bytes  int
+	// lost is true if the interval's keys were discarded.
+	lost bool
+}
+
+func (c *core) startDeltas() {
+	i := &c.delta
+	i.on, i.limit, i.touched = true, minRemovedBytes, firstSnapshot
+	c.seq, c.newest = firstSnapshot, firstSnapshot
+	i.keep.Store(firstSnapshot)
+	i.removed = []*removals{c.newRemovals()}
+	c.chain = &Chain{}
+}
+
+// stopDeltas turns delta tracking off when the state outgrows its memory. From then on, the tier's
+// files make checkpoints incremental.
+func (c *core) stopDeltas() {
+	if c.delta.on {
+		c.delta.on, c.delta.removed, c.delta.spare = false, nil, nil
+		c.findNewest()
+	}
+}
+
+// Chain returns the writer of incremental snapshots, or nil if the store was created without delta
+// tracking.
+func (c *core) Chain() *Chain { return c.chain }
+
+func (c *core) newRemovals() *removals {
+	r := c.delta.spare
+	c.delta.spare = nil
+	if r == nil {
+		return &removals{since: c.seq, groups: make([][]byte, len(c.tables))}
+	}
+	for i := range r.groups {
+		r.groups[i] = r.groups[i][:0]
+	}
+	*r = removals{since: c.seq, groups: r.groups}
+	return r
+}
+
+// markBatch preserves and marks all entries of the batch; c.batch must hold their key groups.
+func (c *core) markBatch() {
+	c.delta.touched = c.seq
+	c.preserveBatch()
+	seq, at := c.seq, c.size-metaSize
+	for _, p := range c.ptrs {
+		if m := (*entryMeta)(unsafe.Add(p, at)); m.seq&^inTierBit != seq {
+			m.seq = inTierBit | seq
+		}
+	}
+}
+
+// prepareWrite preserves and marks an entry that is about to be used.
+func (c *core) prepareWrite(p unsafe.Pointer) {
+	if c.newest != 0 {
+		c.preserveEntry(p)
+	}
+	if c.delta.on {
+		c.delta.touched = c.seq
+		c.markChanged(p)
+	}
+}
+
+// recordRemoval lists the key of an entry that is being removed, unless no snapshot contains it.
+func (c *core) recordRemoval(group int, p unsafe.Pointer) {
+	i := &c.delta
+	i.touched = c.seq
+	r := i.removed[len(i.removed)-1]
+	if m := c.metaOf(p); m.seq == c.seq || r.lost {
+		return
+	}
+	before := len(r.groups[group])
+	r.groups[group] = appendRemoved(r.groups[group], *entry.Hash(p), c.keyBytes, c.encodedKey(p, c.arena.View()))
+	n := len(r.groups[group]) - before
+	r.bytes += n
+	if i.bytes += n; i.bytes > i.limit {
+		c.discardRemovals()
+	}
+}
+
+// discardRemovals drops the lists of removed keys. No delta can be written until a full snapshot
+// completes.
+func (c *core) discardRemovals() {
+	i := &c.delta
+	i.bytes = 0
+	i.removed = []*removals{{since: c.seq, lost: true}}
+}
+
+// endInterval ends the current interval at the snapshot that was just numbered. It returns the
+// removals that are still kept and the oldest snapshot against which a delta can be written.
+func (c *core) endInterval() (removed []*removals, floor uint32) {
+	i := &c.delta
+	keep := i.keep.Load()
+	for len(i.removed) > 1 && i.removed[0].since < keep {
+		i.bytes -= i.removed[0].bytes
+		if len(c.pending) == 0 && !i.removed[0].lost {
+			i.spare = i.removed[0] // no pending snapshot reads it
+		}
+		i.removed = slices.Delete(i.removed, 0, 1)
+	}
+	removed = slices.Clone(i.removed)
+	floor = removed[0].since
+	if removed[0].lost {
+		floor = c.seq
+		if len(removed) > 1 {
+			floor = removed[1].since
+		}
+	}
+	var tables int64
+	for g := range c.tables {
+		tables += c.bytesOf(c.tables[g].positions())
+	}
+	i.limit = max(minRemovedBytes, int(tables)/removedShare)
+	i.removed = append(i.removed, c.newRemovals())
+	return removed, floor
+}
+
+// Number returns the snapshot's sequence number within its store. With delta tracking, number 1 is
+// the state that the store started with.
+func (f *Frozen) Number() uint32 { return f.seq }
+
+// CanEncodeDelta reports whether EncodeDelta can write a delta against the store's earlier snapshot
+// since.
+func (f *Frozen) CanEncodeDelta(since uint32) bool {
+	return f.removed != nil && since >= f.floor && since < f.seq
+}
+
+// Unchanged reports whether the state is known not to have changed since the earlier snapshot
+// since.
+func (f *Frozen) Unchanged(since uint32) bool {
+	return f.CanEncodeDelta(since) && f.touched < since
+}
+
+// Completed promises that no later snapshot will need a delta against a snapshot older than number.
+// Any goroutine may call it.
+func (f *Frozen) Completed(number uint32) {
+	i := &f.core.delta
+	for keep := i.keep.Load(); keep < number && !i.keep.CompareAndSwap(keep, number); {
+		keep = i.keep.Load()
+	}
+}
+
+// Bytes estimates the size of the state in memory. It is 0 without delta tracking.
+func (f *Frozen) Bytes() int64 { return f.bytes }
+
+// EncodeDelta writes the delta of key group g against the earlier snapshot since. It writes a
+// section of kind snapshot.ChangedKeys with all keys that may have changed, ordered by (hash,
+// encoded key), and then the state of those keys as EncodeGroup does, except that large maps may
+// be patches (see HasPatches). It fails unless CanEncodeDelta(since). Each key group can be encoded
+// only once.
+func (f *Frozen) EncodeDelta(since uint32, g int, w GroupWriter) error {
+	if err := f.encodeChanges(since, g, w); err != nil {
+		return fmt.Errorf("delta of operator %q, key group %d: %w", f.core.operator, g, err)
+	}
+	return nil
+}
+
+func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
+	p, err := f.begin(g)
+	switch {
+	case err != nil:
+		return err
+	case !f.CanEncodeDelta(since):
+		return fmt.Errorf("the changes between snapshots %d and %d were not tracked", since, f.seq)
+	}
+	s := f.scratch
+	if s.entries = s.entries[:0]; p.array != nil && p.used > 0 {
+		f.collect(p, since)
+		f.order(p)
+	}
+	s.removed = s.removed[:0]
+	for _, r := range f.removed {
+		if r.since < since {
+			continue
+		}
+		if s.removed, err = parseRemoved(s.removed, r.groups[g-f.core.groups.First], f.core.keyBytes); err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(s.removed, removedKey.compare)
+	if err := f.changedKeys(w); err != nil {
+		return err
+	}
+	return f.sections(since, w)
+}
+
+// changedKeys writes the section that merges the keys of the collected entries with the removed
+// keys.
+func (f *Frozen) changedKeys(w GroupWriter) error {
+	s, words, count := f.scratch, int(f.core.size/8), 0
+	data := s.data[:0]
+	removed := s.removed
+	var last removedKey
+	take := func(k removedKey) {
+		if count == 0 || last.compare(k) != 0 {
+			data = snapshot.AppendItem(data, f.core.keyBytes, k.key)
+			count++
+		}
+		last = k
+	}
+	for i := 0; i < len(s.entries); i += words {
+		e := unsafe.Pointer(&s.entries[i])
+		k := removedKey{*entry.Hash(e), f.core.encodedKey(e, f.view)}
+		for len(removed) > 0 && removed[0].compare(k) <= 0 {
+			take(removed[0])
+			removed = removed[1:]
+		}
+		take(k)
+	}
+	for _, k := range removed {
+		take(k)
+	}
+	s.data = data
+	clear(s.removed)
+	if count == 0 {
+		return nil
+	}
+	return w.Section(snapshot.State{Kind: snapshot.ChangedKeys}, count, data)
+}

@@ -1,0 +1,331 @@
+package heap
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// GroupWriter receives the sections of a key group: one section for each state that has a value for
+// some key. data holds count entries ordered by (hash, encoded key). Each entry is the key and then
+// the value, as snapshot.AppendItem writes them. data is valid only during the call.
+type GroupWriter interface {
+	Section(st snapshot.State, count int, data []byte) error
+}
+
+// scratch holds an encoder's buffers. It is reused by later snapshots.
+type scratch struct {
+	// entries holds sorted copies of the key group's entries.
+	entries []uint64
+	wrapped []uint64
+	data    []byte
+	value   []byte
+	live    []byte
+	// sink keeps the compiler from optimizing the loads of prefetch away.
+	sink    byte
+	removed []removedKey
+}
+
+// EncodeGroup writes the state of key group g, which must be in Groups. Each key group can be
+// encoded only once.
+func (f *Frozen) EncodeGroup(g int, w GroupWriter) error {
+	if err := f.encodeGroup(g, w); err != nil {
+		return fmt.Errorf("snapshot of operator %q, key group %d: %w", f.core.operator, g, err)
+	}
+	return nil
+}
+
+func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
+	p, err := f.begin(g)
+	switch {
+	case err != nil:
+		return err
+	case f.flush != nil:
+		return f.encodeFromTier(g, w)
+	case p.array == nil || p.used == 0:
+		return nil
+	}
+	f.collect(p, 0)
+	f.order(p)
+	return f.sections(0, w)
+}
+
+// begin validates g and returns its capture. A snapshot that is flushed to the tier is not read
+// from captures, so begin returns nil for it.
+func (f *Frozen) begin(g int) (*capture, error) {
+	switch {
+	case f.released.Load():
+		return nil, errors.New("the snapshot has already been released")
+	case !f.core.groups.Contains(g):
+		return nil, fmt.Errorf("the subtask owns only key groups %v", f.core.groups)
+	case f.flush != nil:
+		return nil, nil
+	}
+	p := &f.captures[g-f.core.groups.First]
+	if p.read.Load() != 0 {
+		return nil, errors.New("the key group has already been encoded")
+	}
+	if f.scratch == nil {
+		f.scratch = f.core.borrow()
+	}
+	return p, nil
+}
+
+// sections writes the values of the collected entries. If since is not 0, it writes large maps as
+// patches against that snapshot where it can.
+func (f *Frozen) sections(since uint32, w GroupWriter) error {
+	for i, field := range f.core.fields {
+		patched := since != 0 && f.largeMaps && field.Patcher != nil
+		err := f.section(field, f.core.states[i], patched, since, w)
+		if err == nil && patched {
+			err = f.patches(field, f.core.states[i], since, w)
+		}
+		if err != nil {
+			return fmt.Errorf("state %q: %w", field.Name, err)
+		}
+	}
+	return nil
+}
+
+func (c *core) borrow() *scratch {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := len(c.spare) - 1
+	if last < 0 {
+		return &scratch{}
+	}
+	s := c.spare[last]
+	c.spare = c.spare[:last]
+	return s
+}
+
+// collect copies the entries of a table to the scratch buffer, page by page. Entries that wrapped
+// around the end of the table are at its start but have the highest hashes, so they are appended
+// last. If since is not 0, only the entries that have changed since that snapshot are copied.
+func (f *Frozen) collect(p *capture, since uint32) {
+	s, words := f.scratch, int(f.core.size/8)
+	s.entries = resize(s.entries, int(p.used)*words)
+	s.wrapped = s.wrapped[:0]
+	n := 0
+	for page := range uint32(len(p.array.pages)) {
+		if p.array.pages[page].Load()>>1 < since {
+			p.read.Store(page + 1) // the page has not been written since
+			continue
+		}
+		if b := p.claim(page, f.seq).entries; b != nil {
+			n = f.collectPage(p, b, page, n, since)
+			continue
+		}
+		n = f.collectPage(p, f.core.pageAt(p.array, page), page, n, since)
+		p.read.Store(page + 1)
+		p.array.unlock(page)
+	}
+	n += copy(s.entries[n:], s.wrapped)
+	s.entries = s.entries[:n]
+}
+
+// claim returns the saved copy of a page if there is one. Otherwise the page in the table is still
+// as of the snapshot, and claim locks it.
+func (p *capture) claim(page, seq uint32) savedPage {
+	w := &p.array.pages[page]
+	for {
+		v := w.Load()
+		if v>>1 >= seq {
+			return p.saved[page]
+		}
+		if v&locked == 0 && w.CompareAndSwap(v, v|locked) {
+			return savedPage{}
+		}
+		runtime.Gosched() // the stage or another encoder is copying the page
+	}
+}
+
+// collectPage copies the entries of a page to the scratch buffer after its first n words. It
+// returns the new n.
+func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int, since uint32) int {
+	s, size := f.scratch, f.core.size
+	words := int(size / 8)
+	first := page << pageShift
+	for i := range min(pagePositions, p.array.mask+1) {
+		e := unsafe.Add(base, uintptr(i)*size)
+		if *entry.Bits(e)&entry.Used == 0 {
+			continue
+		}
+		if since != 0 && !f.core.metaOf(e).changedSince(since) {
+			continue
+		}
+		from := unsafe.Slice((*uint64)(e), words)
+		if p.hasWrapped(e, first+i) {
+			s.wrapped = append(s.wrapped, from...)
+			continue
+		}
+		to := s.entries[n : n+words]
+		for k, v := range from { //nolint:staticcheck // a few words: the loop beats a call of copy
+			to[k] = v
+		}
+		n += words
+	}
+	return n
+}
+
+// hasWrapped reports whether probing took the entry at pos from the end of the table around to its
+// start.
+func (p *capture) hasWrapped(e unsafe.Pointer, pos uint32) bool {
+	return *entry.Bits(e)&entry.Displaced == 0 && uint32(uint64(*entry.Hash(e))>>(p.shift&63)) > pos
+}
+
+// order sorts the collected entries by hash and key. Unless some are displaced they are nearly
+// sorted, so it uses insertion sort.
+func (f *Frozen) order(p *capture) {
+	if p.displaced > 0 {
+		f.sort(len(f.scratch.entries) / int(f.core.size/8))
+		return
+	}
+	s, words := f.scratch, int(f.core.size/8)
+	for i := words; i < len(s.entries); i += words {
+		e := unsafe.Pointer(&s.entries[i])
+		if *entry.Hash(unsafe.Pointer(&s.entries[i-words])) < *entry.Hash(e) {
+			continue // already in order, the common case
+		}
+		j := i
+		for j > 0 && f.compare(e, unsafe.Pointer(&s.entries[j-words])) < 0 {
+			j -= words
+		}
+		if j < i {
+			s.wrapped = append(s.wrapped[:0], s.entries[i:i+words]...)
+			copy(s.entries[j+words:i+words], s.entries[j:i])
+			copy(s.entries[j:], s.wrapped)
+		}
+	}
+}
+
+// sort sorts n entries that may be in any order.
+func (f *Frozen) sort(n int) {
+	s, words := f.scratch, int(f.core.size/8)
+	order := make([]int, n)
+	for i := range order {
+		order[i] = i * words
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		return f.compare(unsafe.Pointer(&s.entries[a]), unsafe.Pointer(&s.entries[b]))
+	})
+	s.wrapped = s.wrapped[:0]
+	for _, at := range order {
+		s.wrapped = append(s.wrapped, s.entries[at:at+words]...)
+	}
+	s.entries, s.wrapped = s.wrapped, s.entries
+}
+
+// compare orders entries by hash, then encoded key.
+func (f *Frozen) compare(a, b unsafe.Pointer) int {
+	if x, y := *entry.Hash(a), *entry.Hash(b); x != y {
+		return cmp.Compare(x, y)
+	}
+	return bytes.Compare(f.core.encodedKey(a, f.view), f.core.encodedKey(b, f.view))
+}
+
+// section writes the values of one field. If patched is true, it omits the values whose changes
+// since a snapshot can be written as patches.
+func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
+	s, words, count := f.scratch, int(f.core.size/8), 0
+	data, size := s.data[:0], field.Format.Size
+	touched := []*entry.Field{field}
+	for i := 0; i < len(s.entries); i += words {
+		if field.Touch != nil && i%(prefetchEntries*words) == 0 {
+			f.prefetch(touched, i)
+		}
+		e := unsafe.Pointer(&s.entries[i])
+		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
+			continue
+		}
+		if size > 0 && field.Prune == nil {
+			count++
+			data = f.appendKey(data, e)
+			before := len(data)
+			if data, err = field.Append(data, e, f.view); err != nil {
+				return err
+			}
+			if err := checkSize(field, len(data)-before); err != nil {
+				return err
+			}
+			continue
+		}
+		value, err := f.value(field, e)
+		if err != nil {
+			return err
+		}
+		if value != nil {
+			count++
+			data = snapshot.AppendItem(f.appendKey(data, e), size, value)
+		}
+	}
+	s.data = data
+	if count == 0 {
+		return nil
+	}
+	return w.Section(st, count, data)
+}
+
+// prefetchEntries is how many entries are prefetched at a time.
+const prefetchEntries = 128
+
+// prefetch loads the arena blocks of fields for the collected entries that start at word from, so
+// that their cache misses overlap.
+func (f *Frozen) prefetch(fields []*entry.Field, from int) {
+	s, words := f.scratch, int(f.core.size/8)
+	entries := make([]unsafe.Pointer, 0, prefetchEntries)
+	for i := from; i < min(from+prefetchEntries*words, len(s.entries)); i += words {
+		entries = append(entries, unsafe.Pointer(&s.entries[i]))
+	}
+	for _, field := range fields {
+		s.sink += touchField(field, entries, f.view)
+	}
+}
+
+// value encodes the unexpired part of a value, or returns nil if all of it has expired. The result
+// is valid until the next call.
+func (f *Frozen) value(field *entry.Field, e unsafe.Pointer) (value []byte, err error) {
+	s := f.scratch
+	if s.value, err = field.Append(s.value[:0], e, f.view); err != nil {
+		return nil, err
+	}
+	if err := checkSize(field, len(s.value)); err != nil {
+		return nil, err
+	}
+	return f.prune(field, s.value)
+}
+
+func checkSize(f *entry.Field, n int) error {
+	if f.Format.Size > 0 && n != f.Format.Size {
+		return fmt.Errorf("a value of format %s took %d bytes instead of %d", f.Format.ID, n, f.Format.Size)
+	}
+	return nil
+}
+
+// prune returns the part of an encoded value that had not expired at the barrier, or nil if there
+// is none. The result is valid until the next call.
+func (f *Frozen) prune(field *entry.Field, value []byte) (live []byte, err error) {
+	if field.Prune == nil {
+		return value, nil
+	}
+	s := f.scratch
+	if s.live, err = field.Prune(s.live[:0], value, f.now); err != nil || len(s.live) == 0 {
+		return nil, err
+	}
+	return s.live, nil
+}
+
+func (f *Frozen) appendKey(data []byte, e unsafe.Pointer) []byte {
+	c := f.core
+	if c.keyLayout == keyWord && c.keyBytes == 8 {
+		return append(data, (*[8]byte)(keyAt(e))[:]...)
+	}
+	return snapshot.AppendItem(data, c.keyBytes, c.encodedKey(e, f.view))
+}

@@ -1,0 +1,32 @@
+package heap
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// Keys ends the current batch and returns the keys of a key group that hold any state, expired or
+// not, with their hashes. The store must own the key group.
+func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
+	s.Release()
+	add := func(hash uint32, encoded []byte) {
+		k, err := s.encoding.Decode(encoded)
+		if err != nil {
+			panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the key was encoded from a K
+		}
+		keys, hashes = append(keys, k), append(hashes, hash)
+	}
+	t := &s.core.tables[group-s.core.groups.First]
+	view := s.core.arena.View()
+	for pos := range t.mask + 1 {
+		p := s.core.at(t, pos)
+		if bits := *entry.Bits(p); bits&entry.Used != 0 && bits&entry.Present != 0 {
+			add(*entry.Hash(p), s.core.encodedKey(p, view))
+		}
+	}
+	if s.core.cache.tier != nil && s.core.cache.groups[group-s.core.groups.First].partial {
+		s.core.tierKeys(group, add)
+	}
+	return keys, hashes
+}

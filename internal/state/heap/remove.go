@@ -1,0 +1,151 @@
+package heap
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+)
+
+// Release ends the batch: no key is current afterwards, and empty entries are removed. It also
+// sweeps a few positions for expired state. Without a batch it only reclaims the memory of finished
+// snapshots.
+func (c *core) Release() {
+	if len(c.pending) > 0 {
+		c.reclaim()
+	}
+	if !c.open {
+		return
+	}
+	c.open, c.cur.P = false, nil
+	for _, p := range c.ptrs {
+		if *entry.Bits(p)&entry.Present == 0 {
+			c.empties = append(c.empties, c.locationOf(p))
+		}
+	}
+	c.removeEmpties()
+	if len(c.expiring) > 0 {
+		c.expire(c.perRecord * len(c.ptrs))
+		if c.cache.tier != nil {
+			c.sweepTier(len(c.ptrs))
+		}
+	}
+	if c.timed {
+		c.purgeStale(purgePerRecord * len(c.ptrs))
+	}
+	if c.cache.tier != nil {
+		c.trim()
+	}
+	c.ptrs = c.ptrs[:0]
+	c.resampleUsage()
+}
+
+func (c *core) locationOf(p unsafe.Pointer) location {
+	g := keygroup.Group(*entry.Hash(p), c.max) - c.groups.First
+	return location{g, c.position(&c.tables[g], p)}
+}
+
+// removeEmpties removes the entries listed in empties that are still empty. A location may be
+// listed twice, or hold another entry by now.
+func (c *core) removeEmpties() {
+	for len(c.empties) > 0 {
+		last := len(c.empties) - 1
+		e := c.empties[last]
+		t := &c.tables[e.group]
+		if p := c.at(t, e.pos); *entry.Bits(p)&(entry.Used|entry.Present) != entry.Used || c.cache.tier != nil && c.deferRemoval(e.group, p) {
+			c.empties = c.empties[:last]
+			continue
+		}
+		c.remove(e.group, t, e.pos)
+	}
+}
+
+// remove deletes the entry at pos by backward shifting: later entries of the run move up as far as
+// their homes allow and keep their order.
+func (c *core) remove(group int, t *table, pos uint32) {
+	hole := c.at(t, pos)
+	if c.delta.on {
+		c.recordRemoval(group, hole)
+	}
+	c.releaseKey(hole)
+	if c.timed {
+		c.unindex(hole)
+	}
+	if *entry.Bits(hole)&entry.Displaced != 0 {
+		t.displaced--
+	}
+	t.used--
+	c.preserveAt(group, t, pos)
+	for next := (pos + 1) & t.mask; ; next = (next + 1) & t.mask {
+		p := c.at(t, next)
+		bits := *entry.Bits(p)
+		if bits&entry.Used == 0 {
+			break
+		}
+		if (next-c.homeOf(t, p))&t.mask < (next-pos)&t.mask {
+			continue
+		}
+		c.preserveAt(group, t, next)
+		copyEntry(hole, p, c.size)
+		t.array.markDirty(pos)
+		if bits&entry.Present == 0 {
+			c.empties = append(c.empties, location{group, pos})
+		}
+		hole, pos = p, next
+	}
+	*entry.Bits(hole) = 0
+}
+
+func (c *core) preserveAt(group int, t *table, pos uint32) {
+	if c.newest != 0 {
+		c.preserve(group, t.array, pos>>pageShift)
+	}
+}
+
+// expire drops expired state in the next n positions, going round-robin through the tables. It
+// stops after one round.
+func (c *core) expire(n int) {
+	var mask uint32
+	for _, f := range c.expiring {
+		mask |= f.Bit
+	}
+	for turns := 0; n > 0 && turns <= len(c.tables); {
+		t := &c.tables[c.sweep.group]
+		if t.used == 0 || c.sweep.pos > t.mask {
+			turns++
+			c.sweep = location{(c.sweep.group + 1) % len(c.tables), 0}
+			continue
+		}
+		to := min(uint64(c.sweep.pos)+uint64(n), uint64(t.mask)+1)
+		n -= int(uint32(to) - c.sweep.pos)
+		c.expireRun(t, uint32(to), mask)
+	}
+}
+
+// expireRun sweeps the table from the sweep's position up to, but excluding, position to.
+func (c *core) expireRun(t *table, to, mask uint32) {
+	g := c.sweep.group
+	for pos := c.sweep.pos; pos < to; pos++ {
+		p := c.at(t, pos)
+		bits := *entry.Bits(p)
+		if bits&mask == 0 || bits&entry.Used == 0 {
+			continue
+		}
+		c.preserveAt(g, t, pos)
+		for _, f := range c.expiring {
+			if bits&f.Bit != 0 {
+				f.Expire(p, c.arena, c.cur.Now)
+			}
+		}
+		if (c.cache.tier != nil || c.delta.on) && *entry.Bits(p) != bits {
+			c.markChanged(p)
+		}
+		c.markExpired(p)
+		if *entry.Bits(p)&entry.Present == 0 {
+			c.empties = append(c.empties, location{g, pos})
+			c.removeEmpties()
+			pos-- // another entry may have moved here
+		}
+	}
+	c.sweep.pos = to
+}

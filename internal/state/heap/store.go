@@ -1,0 +1,324 @@
+package heap
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Options configures a Store. The fields from Operator to Pool are required.
+type Options struct {
+	// Operator is the operator's id, used in error messages.
+	Operator string
+	// Fields are the operator's states. New assigns their offsets in the entry.
+	Fields []*entry.Field
+	// Cursor is the cursor that the state handles read. New sets its Arena, its Snapshots and, if
+	// there are timer fields, its Timers.
+	Cursor *entry.Cursor
+	// MaxParallelism is the operator's number of key groups. Range holds the key groups of this
+	// subtask.
+	MaxParallelism int
+	Range          keygroup.Range
+	// Pool supplies the store's memory. It must outlive the store.
+	Pool *memory.Pool
+	// Clock returns the wall-clock time in milliseconds. It is required if a field has a TTL, and
+	// unused otherwise. The store reads it once per batch and in Tick.
+	Clock func() int64
+	// Tier, if not nil, makes the store a cache of the tier's rows, limited to the memory of Share.
+	// The store closes the tier. Filled is true if the tier holds the rows of an earlier store with
+	// the same Layout; otherwise the tier must be empty.
+	Tier   Tier
+	Share  *memory.Share
+	Filled bool
+	// Stored lists the tier's files that the restored snapshot already holds. Later snapshots may
+	// refer to them instead of uploading them again.
+	Stored []snapshot.NativeFile
+	// AlwaysFlush makes every snapshot flush its dirty entries to the tier, even if all state fits
+	// in memory, so that the snapshot can be stored as the tier's files. With Incremental, this
+	// starts only when the state outgrows its memory.
+	AlwaysFlush bool
+	// Incremental allows a snapshot to be encoded as a delta against an earlier snapshot
+	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
+	// 8 bytes per key, which a store with a tier spends anyway.
+	Incremental bool
+}
+
+// Store is the keyed state of one operator in one subtask. It is not safe for concurrent use: the
+// stage's goroutine owns it.
+//
+// A method that needs memory panics with an error that wraps memory.ErrBudget if the pool's budget
+// is exhausted, and with an error that wraps ErrTier if the tier fails. The task then fails with
+// that error.
+type Store[K comparable] struct {
+	// core is not embedded: every job would compile two wrappers for each of its
+	// methods, for each key type. See forward.go.
+	core     core
+	encoding keygroup.Encoding[K]
+	hasher   keygroup.Hasher[K]
+	// text is true if K is a string. inMemory is true if the bytes of a K in memory equal its
+	// encoding.
+	text, inMemory bool
+
+	// one is a batch of one key.
+	one     [1]K
+	wide    []uint64
+	scratch []byte
+	ends    []int
+	views   []string
+	// decoded is the key that a restore has decoded last.
+	decoded K
+}
+
+// core is the part of a Store that does not depend on the key's type.
+type core struct {
+	cur   *entry.Cursor
+	arena *memory.Arena
+	pool  *memory.Pool
+	clock func() int64
+
+	operator string
+	max      int
+	groups   keygroup.Range
+	tables   []table
+	// emptySlot is a single free position that all empty tables share.
+	emptySlot []uint64
+	// first is the number of positions of a new table.
+	first uint32
+	// size is the size of an entry in bytes.
+	size      uintptr
+	keyLayout keyLayout
+	keyBytes  int
+	seed      maphash.Seed
+
+	fields []*entry.Field
+	states []snapshot.State
+	// maps are the fields with a Patcher.
+	maps []*entry.Field
+	// converters holds the converters of restored states, by state name.
+	converters map[string]*converter
+	decoder    keyDecoder
+	// touched are the fields with a Touch function. expiring are the fields that the TTL sweep
+	// covers; it scans perRecord positions for each record.
+	touched, expiring []*entry.Field
+	perRecord         int
+	now               func() int64
+	// pace is how many records pass between two readings of the clock.
+	pace int
+
+	// keys holds the keys of the batch and ptrs their entries. open is true while a batch is bound.
+	keys encodedKeys
+	ptrs []unsafe.Pointer
+	// batch holds the key group of each key of the batch.
+	batch []uint16
+	open  bool
+	// unresolved has a bit for each key of the batch whose entry probeWords has not found yet.
+	// probing has the bits of those that take part in its next round.
+	unresolved, probing []uint64
+	// sink keeps the compiler from optimizing the touch loops away.
+	sink uint64
+	// empties are positions whose entry may be empty and then must be removed. sweep is where the
+	// TTL sweep continues.
+	empties []location
+	sweep   location
+
+	timed   bool
+	domains [2]domain
+
+	cache   tierCache
+	delta   deltaTracker
+	chain   *Chain
+	usage   usage
+	oneWord [1]uint64
+	oneText [1]string
+
+	snapshots
+}
+
+// location is a position in a table. group is relative to the first key group of the range.
+type location struct {
+	group int
+	pos   uint32
+}
+
+// New returns a store and assigns the offsets of the fields. The store is empty unless o.Filled is
+// set. If New fails or panics, the caller still owns the tier.
+func New[K comparable](o Options) (_ *Store[K], err error) {
+	s, made := &Store[K]{}, false
+	defer func() {
+		if !made {
+			s.core.abandon()
+		}
+	}()
+	if err := s.init(o); err != nil {
+		return nil, fmt.Errorf("state of operator %q: %w", o.Operator, err)
+	}
+	made = true
+	return s, nil
+}
+
+func (s *Store[K]) init(o Options) (err error) {
+	if s.encoding, err = keygroup.NewEncoding[K](); err != nil {
+		return err
+	}
+	if s.hasher, err = keygroup.NewHasher[K](); err != nil {
+		return err
+	}
+	s.text = reflect.TypeFor[K]().Kind() == reflect.String
+	s.inMemory = s.encoding.InMemory()
+	return s.core.init(o, s.encoding.Format(), s)
+}
+
+// abandon releases the memory of a store whose construction has failed.
+func (c *core) abandon() {
+	if c.arena == nil {
+		return
+	}
+	c.cache.tier = nil
+	c.close()
+}
+
+// init initializes the store for keys in the format f.
+func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
+	if o.Cursor == nil || o.Pool == nil || o.Range.Len() == 0 || o.Range.First < 0 || o.Range.Last >= o.MaxParallelism {
+		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
+	}
+	layout, slot := keyLayoutOf(f)
+	size, err := entry.Plan(slot, o.Fields)
+	if err != nil {
+		return err
+	}
+	if o.Tier != nil && o.Share == nil {
+		return errors.New("invalid options: a tier requires a memory share")
+	}
+	if o.Tier != nil || o.Incremental {
+		size += metaSize
+	}
+	*c = core{
+		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
+		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
+		tables: make([]table, o.Range.Len()), first: firstPositions(size), size: size,
+		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields,
+		emptySlot: make([]uint64, size/8), decoder: decoder,
+	}
+	for i := range c.tables {
+		c.tables[i] = c.emptyTable()
+	}
+	if o.Tier != nil {
+		c.cache.init(&o)
+	}
+	c.snapshots.init(size)
+	if o.Incremental && !o.Filled {
+		c.startDeltas()
+	}
+	o.Cursor.Arena, o.Cursor.Snapshots = c.arena, nil
+	if o.Tier != nil || o.Incremental {
+		o.Cursor.Snapshots = &c.seq
+	}
+	if err := c.registerFields(o.Fields); err != nil {
+		return err
+	}
+	if o.Tier == nil {
+		c.openUsage()
+	}
+	if !o.Filled {
+		return nil
+	}
+	return c.restoreFromTier()
+}
+
+// Layout describes the states of fields, in the order in which rows store them.
+func Layout(fields []*entry.Field) []snapshot.State {
+	states := make([]snapshot.State, len(fields))
+	for i, f := range fields {
+		states[i] = snapshot.State{
+			Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail, TTL: f.TTL, ItemSize: f.ItemSize,
+		}
+	}
+	return states
+}
+
+// registerFields records which fields need prefetching, a TTL sweep or a timer domain.
+func (c *core) registerFields(fields []*entry.Field) error {
+	c.states = Layout(fields)
+	for _, f := range fields {
+		if f.Touch != nil {
+			c.touched = append(c.touched, f)
+		}
+		if f.Patcher != nil {
+			c.maps = append(c.maps, f)
+		}
+		if f.TTL && f.Expire != nil && f.Sweep > 0 {
+			c.expiring = append(c.expiring, f)
+			c.perRecord = max(c.perRecord, f.Sweep)
+		}
+		if f.TTL && c.clock == nil {
+			return fmt.Errorf("state %q has a TTL, but the options have no clock", f.Name)
+		}
+		if d, ok := domainOf(f.Kind); ok {
+			if c.domains[d].field != nil {
+				return fmt.Errorf("more than one field of kind %s", f.Kind)
+			}
+			c.domains[d].init(f, c.pool)
+			c.timed, c.cur.Timers = true, registrar{c}
+		}
+		if f.TTL {
+			c.now = c.clock
+		}
+	}
+	return nil
+}
+
+// Seek makes the entry of the batch's key i the current entry.
+func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
+
+// Entries returns the entry that Seek makes current for each key of the batch. The caller must not
+// change the slice, which is valid until the batch ends.
+func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.ptrs }
+
+// Key returns the key of the current entry. There must be a current entry. The caller may keep the
+// key.
+func (s *Store[K]) Key() K {
+	k, err := s.encoding.Decode(s.core.encodedKey(s.core.cur.P, s.core.arena.View()))
+	if err != nil {
+		panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the entry was made from a K
+	}
+	return k
+}
+
+// Lookup ends the current batch and reports whether key has an entry. If so, that entry becomes the
+// current entry. hash must be the hash of key.
+func (s *Store[K]) Lookup(key K, hash uint32) bool {
+	if s.core.cache.tier != nil {
+		return s.lookupCached(key, hash)
+	}
+	s.Release()
+	s.one[0] = key
+	s.encode(s.one[:])
+	p := s.core.find(s.core.table(hash), hash, 0)
+	if p == nil {
+		return false
+	}
+	s.core.readTime()
+	s.core.bindOne(p)
+	return true
+}
+
+// Close frees the store's memory and closes its tier. If snapshots are still unreleased, this
+// happens when the last of them is released. The store must not be used afterwards.
+func (s *Store[K]) Close() { s.core.close() }
+
+func (c *core) close() {
+	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
+	if c.cache.share != nil {
+		c.cache.share.Close()
+	}
+	c.unref()
+}

@@ -1,0 +1,239 @@
+package heap
+
+import (
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+const (
+	// pageShift is log2 of the positions per page. A page is the unit of copy-on-write.
+	pageShift     = 6
+	pagePositions = 1 << pageShift
+	// maxProbe bounds the distance of a key from its home, in positions.
+	maxProbe = 128
+	// firstBytes bounds the size of a new table.
+	firstBytes = 2 << 10
+	// minPositions is the smallest table size, so that large entries still get a useful table.
+	minPositions = 8
+)
+
+// table is the hash table of a key group. It repeats the fields of its array that a probe needs, to
+// save an indirection.
+type table struct {
+	base unsafe.Pointer
+	// shift maps a hash, widened to 64 bits, to its home position.
+	shift uint8
+	// mask is the number of positions minus one.
+	mask uint32
+	// used counts the occupied positions, and displaced the entries at a secondary home. The table
+	// grows when used reaches limit.
+	used, displaced, limit uint32
+	array                  *array
+}
+
+// array is the memory of a table at one size. After the table has grown, the old array lives on
+// while snapshots read it.
+type array struct {
+	base unsafe.Pointer
+	mask uint32
+	mem  []byte
+	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
+	// have been preserved for all snapshots up to that number.
+	pages []atomic.Uint32
+	// dirty holds one bit per position (see tier_dirty.go). It is nil without a tier.
+	dirty []uint64
+	// refs counts the table and the pending snapshots that use the array. It
+	// belongs to the stage.
+	refs int
+	// cluster also belongs to the stage.
+	cluster cluster
+}
+
+// emptyTable returns the table of a key group without keys. It has one free position, which is
+// never written, and a limit of 0, so the first insertion grows it.
+func (c *core) emptyTable() table {
+	return table{base: unsafe.Pointer(unsafe.SliceData(c.emptySlot)), shift: 32}
+}
+
+func (t *table) home(hash uint32) uint32 { return uint32(uint64(hash) >> (t.shift & 63)) }
+
+func (c *core) at(t *table, pos uint32) unsafe.Pointer {
+	return unsafe.Add(t.base, uintptr(pos)*c.size)
+}
+
+// position is the inverse of at.
+func (c *core) position(t *table, p unsafe.Pointer) uint32 {
+	return uint32((uintptr(p) - uintptr(t.base)) / c.size)
+}
+
+func (c *core) newArray(positions uint32) *array {
+	pages := int(max(positions>>pageShift, 1))
+	entries := int(positions) * int(c.size)
+	size := entries + pages*c.bytesPerPage()
+	c.reportUsage(size, 0)
+	mem, err := c.pool.Alloc(size)
+	if err != nil {
+		panic(err)
+	}
+	c.usage.arrays += int64(len(mem))
+	base := unsafe.Pointer(unsafe.SliceData(mem))
+	a := &array{
+		base:  base,
+		mask:  positions - 1,
+		mem:   mem,
+		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, size-4*pages)), pages),
+		refs:  1,
+	}
+	if c.cache.tier != nil {
+		a.dirty = unsafe.Slice((*uint64)(unsafe.Add(base, entries)), pages)
+		for i := range a.dirty {
+			a.dirty[i] = a.allPositions()
+		}
+	}
+	return a
+}
+
+// bytesPerPage returns an array's overhead per page: the page word and, with a tier, the dirty
+// bitmap.
+func (c *core) bytesPerPage() int {
+	if c.cache.tier != nil {
+		return 4 + 8
+	}
+	return 4
+}
+
+// unlock releases an encoder's lock on a page.
+func (a *array) unlock(page uint32) { a.pages[page].Store(a.pages[page].Load() &^ locked) }
+
+// drop releases one reference to an array and frees the array with the last reference.
+func (c *core) drop(a *array) {
+	if a.refs--; a.refs == 0 {
+		c.usage.arrays -= int64(len(a.mem))
+		c.pool.Free(a.mem)
+		a.mem, a.base, a.pages, a.dirty = nil, nil, nil, nil
+	}
+}
+
+// firstPositions returns the number of positions of a new table.
+func firstPositions(size uintptr) uint32 {
+	n := uint32(minPositions)
+	for uintptr(2*n)*size <= firstBytes {
+		n *= 2
+	}
+	return n
+}
+
+// positions returns the size of the table, which is 0 before its first key.
+func (t *table) positions() uint32 {
+	if t.array == nil {
+		return 0
+	}
+	return t.mask + 1
+}
+
+// grownTo returns the size that grow(group, n) would give the table.
+func (c *core) grownTo(t *table, n uint32) uint32 {
+	positions := max(2*t.positions(), c.first)
+	for limit(positions) < t.used+n {
+		positions *= 2
+	}
+	return positions
+}
+
+// grow doubles a table, or gives it its first array, until n more keys fit.
+func (c *core) grow(group int, n uint32) {
+	t := &c.tables[group]
+	old := *t
+	*t = c.newTable(c.grownTo(t, n))
+	if c.cache.tier != nil {
+		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
+	}
+	if old.array == nil {
+		return
+	}
+	clustered := c.wouldCluster(&old, t)
+	for pos := range old.mask + 1 {
+		if p := c.at(&old, pos); *entry.Bits(p)&entry.Used != 0 {
+			c.transfer(t, p, clustered)
+		}
+	}
+	c.drop(old.array)
+}
+
+func (c *core) newTable(positions uint32) table {
+	a := c.newArray(positions)
+	shift := uint8(32)
+	for n := positions; n > 1; n /= 2 {
+		shift--
+	}
+	if c.delta.on {
+		for i := range a.pages {
+			a.pages[i].Store(c.newest << 1)
+		}
+	}
+	return table{base: a.base, shift: shift, mask: a.mask, limit: limit(positions), array: a}
+}
+
+// limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
+func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
+
+// transfer copies an entry into a table that has room for it. If clustered is true, a displaced
+// entry stays displaced.
+func (c *core) transfer(t *table, from unsafe.Pointer, clustered bool) {
+	bits := *entry.Bits(from)
+	var p unsafe.Pointer
+	displaced := bits & entry.Displaced
+	if clustered && displaced != 0 {
+		p = c.free(t, t.home(c.secondary(from)), t.mask+1)
+	} else {
+		p, displaced = c.vacancy(t, *entry.Hash(from), func() uint32 { return c.secondary(from) })
+	}
+	copyEntry(p, from, c.size)
+	t.used++
+	*entry.Bits(p) = bits&^entry.Displaced | displaced
+	if displaced != 0 {
+		t.displaced++
+	}
+	if bits&entry.Displaced != displaced && c.timed {
+		c.reindex(p)
+	}
+}
+
+// vacancy finds a free position for a new key: near its home, or else near its secondary home. The
+// second result is entry.Displaced in the latter case.
+func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.Pointer, uint32) {
+	if home := t.home(hash); !t.array.cluster.displaces(home) {
+		if p := c.free(t, home, maxProbe); p != nil {
+			return p, 0
+		}
+		t.noteOverflow(home)
+	}
+	return c.free(t, t.home(secondary()), t.mask+1), entry.Displaced
+}
+
+// free returns the first free position among the n that start at pos, or nil.
+func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
+	for range min(n, t.mask+1) {
+		p := c.at(t, pos)
+		if *entry.Bits(p)&entry.Used == 0 {
+			return p
+		}
+		pos = (pos + 1) & t.mask
+	}
+	return nil
+}
+
+// homeOf returns the position at which probing for the entry starts.
+func (c *core) homeOf(t *table, p unsafe.Pointer) uint32 {
+	if *entry.Bits(p)&entry.Displaced != 0 {
+		return t.home(c.secondary(p))
+	}
+	return t.home(*entry.Hash(p))
+}
+
+// copyEntry copies size bytes, a multiple of 8.
+func copyEntry(to, from unsafe.Pointer, size uintptr) {
+	copy(unsafe.Slice((*byte)(to), size), unsafe.Slice((*byte)(from), size))
+}

@@ -1,0 +1,200 @@
+package heap
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// ErrTier is wrapped by the error with which a store panics, or a snapshot fails, when the tier
+// fails.
+var ErrTier = errors.New("state on disk")
+
+// Tier is the on-disk storage behind a store whose tables are a cache. It holds rows sorted by the
+// bytes of their keys. The stage reads and writes it. One other goroutine at a time may bulk-load
+// rows and take snapshots.
+type Tier interface {
+	// Fetch calls found for each key that has a row. The keys must be ascending and distinct. row
+	// is valid only during the call.
+	Fetch(keys [][]byte, found func(i int, row []byte) error) error
+	// Scan calls found for each key that begins with prefix.
+	Scan(prefix []byte, found func(key, row []byte) error) error
+	// Walk calls fn for each key from first on, in order, until fn returns false or an error.
+	Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error
+	// Change returns an empty write batch.
+	Change() Changes
+	// Load returns an empty bulk load. It may be large, and its keys must be added in strictly
+	// ascending order.
+	Load() (Changes, error)
+	// Snapshot returns a point-in-time view of the tier.
+	Snapshot() (TierSnapshot, error)
+	// Files begins a snapshot that is stored as files.
+	Files() TierFiles
+	// Size estimates the bytes taken by the rows whose keys begin with prefix.
+	Size(prefix []byte) (int64, error)
+	// Close deletes all data of the tier. All snapshots must be closed first. Any goroutine may
+	// call it.
+	Close()
+}
+
+// Rows receives rows and deletions. It does not retain keys or rows after a call.
+type Rows interface {
+	// Put replaces the row of a key. If IsPatch(row), it appends to the key's row instead, which
+	// must exist; readers then receive the concatenation.
+	Put(key, row []byte) error
+	Delete(key []byte) error
+}
+
+// Changes is a set of writes that Commit applies to a tier atomically. The caller must end it with
+// either Commit or Abort.
+type Changes interface {
+	Rows
+	Commit() error
+	Abort()
+}
+
+// TierSnapshot is a point-in-time view of a tier. It is not safe for concurrent use.
+type TierSnapshot interface {
+	// Scan calls found for each key that begins with prefix.
+	Scan(prefix []byte, found func(key, row []byte) error) error
+	Close() error
+}
+
+// TierFiles is the set of files that make up a tier at one point in time. It is not safe for
+// concurrent use.
+type TierFiles interface {
+	// Overlay returns a writer of rows that supersede the tier's rows when the files are restored.
+	// The tier itself does not receive them. Write them in ascending order, before Capture.
+	Overlay() Rows
+	// Capture records the current files. The tier must not change during the call. Call it before
+	// Format, List, Open and Path.
+	Capture() error
+	// Format names the format of the files, which a restore checks.
+	Format() string
+	List() []TierFile
+	Open(name string) (io.ReadCloser, error)
+	// Path returns the path of a file in the local file system, or "" if it has none.
+	Path(name string) string
+	// Close releases the files.
+	Close() error
+}
+
+// TierFile is a file of a tier.
+type TierFile struct {
+	Name string
+	// Immutable is true if the file has the same content whenever this name is listed again. Other
+	// files belong to this capture only.
+	Immutable bool
+	// Sum holds the size and checksum of the overlay. It is zero for other files.
+	Sum snapshot.File
+}
+
+// tierCache is the state that a store needs to act as the cache of a tier.
+type tierCache struct {
+	tier  Tier
+	share *memory.Share
+	// alwaysFlush is Options.AlwaysFlush.
+	alwaysFlush bool
+	stored      storedFiles
+	// batch numbers the batches, in steps of batchStep. It wraps around.
+	batch uint32
+	// flushed is the number of the newest snapshot that the tier fully contains. lastFlush is the
+	// newest flush that was started.
+	flushed   uint32
+	lastFlush *dirtyFlush
+	// written is true once anything has been, or is being, written to the tier.
+	written bool
+	groups  []cachedGroup
+	// changes holds the uncommitted evictions, or nil.
+	changes Changes
+	// arena is the number of bytes charged to the share for the arena. turn is the next key group
+	// to evict from when the arena is full.
+	arena int64
+	turn  int
+	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
+	// fetch for them, backed by keyBuf, and found their new entries.
+	missing []int
+	keyBuf  []byte
+	keys    [][]byte
+	found   []unsafe.Pointer
+	row     []byte
+	rows    rowParser
+	large   largeRows
+	// swept is the row key at which the TTL sweep continues. credit counts the records since the
+	// sweep last ran.
+	swept  []byte
+	credit int
+	pruned []byte
+	// restoring buffers the sections of group until the key group is complete.
+	restoring []storedSection
+	group     int
+	restored  []bool
+	// resident counts the groups that were restored into their tables.
+	resident int
+}
+
+// cachedGroup is the cache state of a key group.
+type cachedGroup struct {
+	// partial is true if the tier may have rows for keys without an entry.
+	partial bool
+	// hand is the position of the eviction clock's hand. visited holds, for each page, the batch in
+	// which the hand last passed it.
+	hand    uint32
+	visited []uint32
+	// vacant counts entries that wait for their deletion to be written.
+	vacant uint32
+}
+
+func (b *tierCache) init(o *Options) {
+	b.tier, b.share, b.alwaysFlush, b.batch = o.Tier, o.Share, o.AlwaysFlush, batchStep
+	b.stored.init(o.Stored)
+	b.groups = make([]cachedGroup, o.Range.Len())
+	b.restored = make([]bool, o.Range.Len())
+}
+
+// panicOnTierError panics if err is not nil, which fails the task.
+func (c *core) panicOnTierError(err error) {
+	if err != nil {
+		panic(c.tierError(err))
+	}
+}
+
+func (c *core) tierError(err error) error {
+	return fmt.Errorf("operator %q: %w: %w", c.operator, ErrTier, err)
+}
+
+// deferRemoval reports whether an empty entry must stay until its deletion is written to the tier.
+// If so, it counts the entry as vacant.
+func (c *core) deferRemoval(group int, p unsafe.Pointer) bool {
+	if !c.cache.written || c.metaOf(p).seq&inTierBit == 0 {
+		return false
+	}
+	c.cache.groups[group].vacant++
+	return true
+}
+
+// A row key is the key group (2 bytes), the hash (4 bytes), both big-endian, and the encoded key.
+
+const (
+	groupBytes  = 2
+	prefixBytes = groupBytes + 4
+	// MinRowKey is the length in bytes of the shortest row key.
+	MinRowKey = prefixBytes
+)
+
+// appendPrefix appends the common prefix of all row keys with this hash.
+func appendPrefix(dst []byte, group int, hash uint32) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(group))
+	return binary.BigEndian.AppendUint32(dst, hash)
+}
+
+// appendRowKey appends the row key of an entry.
+func (c *core) appendRowKey(dst []byte, group int, p unsafe.Pointer, v memory.View) []byte {
+	return append(appendPrefix(dst, group, *entry.Hash(p)), c.encodedKey(p, v)...)
+}

@@ -1,0 +1,232 @@
+package heap
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// admit pins the entries of the batch and creates the missing entries. It reports whether any were
+// missing, in which case entries may have moved.
+func (c *core) admit(hashes []uint32) bool {
+	b := &c.cache
+	if len(b.missing) == 0 {
+		c.pinBatch()
+		return false
+	}
+	for _, p := range c.ptrs {
+		if p != nil {
+			c.pin(p)
+		}
+	}
+	c.sortMissing(hashes)
+	c.fetchMissing(hashes)
+	b.missing = b.missing[:0]
+	return true
+}
+
+// pin preserves and marks an entry that is about to be used. The entry is not evicted during the
+// current batch.
+func (c *core) pin(p unsafe.Pointer) {
+	c.delta.touched = c.seq
+	if c.newest != 0 {
+		c.preserveEntry(p)
+	}
+	c.markUsed(p)
+}
+
+// pinBatch pins all entries of the batch.
+func (c *core) pinBatch() {
+	c.delta.touched = c.seq
+	if c.newest != 0 {
+		c.preserveBatch()
+	}
+	for _, p := range c.ptrs {
+		c.markUsed(p)
+	}
+}
+
+// sortMissing sorts the missing keys in row order and removes duplicates.
+func (c *core) sortMissing(hashes []uint32) {
+	m := c.cache.missing
+	compare := func(i, j int) int {
+		if x := cmp.Compare(c.batch[i], c.batch[j]); x != 0 {
+			return x
+		}
+		if x := cmp.Compare(hashes[i], hashes[j]); x != 0 {
+			return x
+		}
+		return bytes.Compare(c.batchKey(i), c.batchKey(j))
+	}
+	slices.SortFunc(m, compare)
+	c.cache.missing = slices.CompactFunc(m, func(i, j int) bool { return compare(i, j) == 0 })
+}
+
+// batchKey returns the encoding of the batch's key i.
+func (c *core) batchKey(i int) []byte {
+	switch c.keyLayout {
+	case keyWord:
+		return unsafe.Slice((*byte)(unsafe.Pointer(&c.keys.words[i])), c.keyBytes)
+	case keyText:
+		s := c.keys.texts[i]
+		return unsafe.Slice(unsafe.StringData(s), len(s))
+	}
+	return c.keys.fixed[i*c.keyBytes : (i+1)*c.keyBytes]
+}
+
+// fetchMissing creates entries for the sorted missing keys and fills them from the tier where it
+// has a row.
+func (c *core) fetchMissing(hashes []uint32) {
+	b := &c.cache
+	c.makeRoomFor(len(b.missing), func(i int) int { return int(c.batch[b.missing[i]]) - c.groups.First })
+	b.keys, b.found, b.keyBuf = b.keys[:0], b.found[:0], b.keyBuf[:0]
+	for _, i := range b.missing {
+		p, _ := c.insert(hashes[i], i)
+		c.markNew(p)
+		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial {
+			start := len(b.keyBuf)
+			b.keyBuf = append(appendPrefix(b.keyBuf, g, hashes[i]), c.batchKey(i)...)
+			b.keys = append(b.keys, b.keyBuf[start:])
+			b.found = append(b.found, p)
+		}
+	}
+	if len(b.keys) == 0 {
+		return
+	}
+	c.readTime()
+	c.panicOnTierError(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadRow(b.found[i], row) }))
+}
+
+// makeRoomFor makes room for n entries. group(i) returns the table of entry i; the entries of one
+// table must be adjacent.
+func (c *core) makeRoomFor(n int, group func(i int) int) {
+	for from := 0; from < n; {
+		to := from + 1
+		for to < n && group(to) == group(from) {
+			to++
+		}
+		c.makeRoom(group(from), uint32(to-from))
+		from = to
+	}
+	c.commitEvictions()
+}
+
+// fetchHashes loads every row that has the hash of one of the references and no entry yet. It moves
+// entries.
+func (c *core) fetchHashes(refs []ref) {
+	b := &c.cache
+	slices.SortFunc(refs, func(x, y ref) int {
+		return cmp.Or(cmp.Compare(x.where, y.where), cmp.Compare(x.hash, y.hash))
+	})
+	refs = slices.CompactFunc(refs, func(x, y ref) bool { return x.where == y.where && x.hash == y.hash })
+	c.makeRoomFor(len(refs), func(i int) int { return int(refs[i].where) })
+	for _, r := range refs {
+		group := int(r.where) + c.groups.First
+		b.keyBuf = appendPrefix(b.keyBuf[:0], group, r.hash)
+		c.panicOnTierError(b.tier.Scan(b.keyBuf, func(key, row []byte) error {
+			p, err := c.insertIfAbsent(r, key[prefixBytes:])
+			if p == nil || err != nil {
+				return err
+			}
+			return c.loadRow(p, row)
+		}))
+	}
+	c.keys = encodedKeys{}
+}
+
+// insertIfAbsent creates an entry for an encoded key with the hash of r. It returns nil if the key
+// already has an entry.
+func (c *core) insertIfAbsent(r ref, key []byte) (unsafe.Pointer, error) {
+	if err := c.bindKey(key); err != nil {
+		return nil, err
+	}
+	if c.find(&c.tables[r.where], r.hash, 0) != nil {
+		return nil, nil
+	}
+	p, _ := c.insert(r.hash, 0)
+	c.markNew(p)
+	return p, nil
+}
+
+// bindKey makes an encoded key the only key of the batch.
+func (c *core) bindKey(key []byte) error {
+	switch c.keyLayout {
+	case keyWord:
+		if len(key) != c.keyBytes {
+			return errRow
+		}
+		var w [8]byte
+		copy(w[:], key)
+		c.oneWord[0] = *(*uint64)(unsafe.Pointer(&w))
+		c.keys.words = c.oneWord[:]
+	case keyText:
+		c.oneText[0] = unsafe.String(unsafe.SliceData(key), len(key))
+		c.keys.texts = c.oneText[:]
+	default:
+		if len(key) != c.keyBytes {
+			return errRow
+		}
+		c.keys.fixed = key
+	}
+	return nil
+}
+
+// isAbsent reports whether the tier has no row with the hash of r whose timer reference is at the
+// time of r.
+func (c *core) isAbsent(d *domain, r ref) bool {
+	b := &c.cache
+	if !c.mayBeInTier(r) {
+		return true
+	}
+	absent := true
+	b.keyBuf = appendPrefix(b.keyBuf[:0], int(r.where)+c.groups.First, r.hash)
+	c.panicOnTierError(b.tier.Scan(b.keyBuf, func(_, row []byte) error {
+		l := &b.rows
+		if err := l.open(c.fields, row); err != nil {
+			return err
+		}
+		for l.left != 0 {
+			i, _, at, err := l.next(c.fields)
+			if err != nil {
+				return err
+			}
+			if c.fields[i] == d.field && at == r.at {
+				absent = false
+			}
+		}
+		return nil
+	}))
+	return absent
+}
+
+// lookupCached implements Lookup for a store with a tier.
+func (s *Store[K]) lookupCached(key K, hash uint32) bool {
+	s.one[0] = key
+	s.Bind(s.one[:], []uint32{hash})
+	if p := s.core.ptrs[0]; *entry.Bits(p)&entry.Present == 0 {
+		s.Release()
+		return false
+	}
+	s.Seek(0)
+	return true
+}
+
+// tierKeys calls add for the key of each row that has no entry.
+func (c *core) tierKeys(group int, add func(hash uint32, encoded []byte)) {
+	t := &c.tables[group-c.groups.First]
+	c.panicOnTierError(c.cache.tier.Scan(appendPrefix(nil, group, 0)[:groupBytes], func(key, _ []byte) error {
+		hash := binary.BigEndian.Uint32(key[groupBytes:])
+		if err := c.bindKey(key[prefixBytes:]); err != nil {
+			return err
+		}
+		if c.find(t, hash, 0) == nil {
+			add(hash, key[prefixBytes:])
+		}
+		return nil
+	}))
+	c.keys = encodedKeys{}
+}

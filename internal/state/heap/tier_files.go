@@ -1,0 +1,152 @@
+package heap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// storedFiles maps the tier's immutable files to their names in checkpoint storage. Concurrent
+// snapshots may each upload the same file under a different name.
+type storedFiles struct {
+	mu    sync.Mutex
+	names map[string][]string
+}
+
+func (s *storedFiles) init(stored []snapshot.NativeFile) {
+	s.names = map[string][]string{}
+	for _, f := range stored {
+		s.names[f.Local] = []string{f.File}
+	}
+}
+
+// usable returns an uploaded copy of a local file that the snapshot may refer to.
+func (s *storedFiles) usable(up *snapshot.Upload, local string) (snapshot.File, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range s.names[local] {
+		if f, ok := up.Usable(name); ok {
+			return f, true
+		}
+	}
+	return snapshot.File{}, false
+}
+
+// put records the storage name of a file, unless the file belongs to a savepoint, which no other
+// snapshot may refer to. Only the last few names are kept, because older ones are no longer usable.
+func (s *storedFiles) put(local, name string) {
+	const most = 8
+	if !snapshot.IsShared(name) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := append(s.names[local], name)
+	s.names[local] = names[max(len(names)-most, 0):]
+}
+
+// keep forgets all files except the given ones.
+func (s *storedFiles) keep(files []TierFile) {
+	there := make(map[string]bool, len(files))
+	for _, f := range files {
+		there[f.Name] = true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for local := range s.names {
+		if !there[local] {
+			delete(s.names, local)
+		}
+	}
+}
+
+// IsInMemory reports whether the snapshot is written from memory alone. A Chain can store such a
+// snapshot.
+func (f *Frozen) IsInMemory() bool { return f.flush == nil }
+
+// HasFiles reports whether StoreNative can store the snapshot as the tier's files.
+func (f *Frozen) HasFiles() bool { return f.flush != nil && f.core.cache.alwaysFlush }
+
+// StoreNative stores the snapshot as the tier's files, through up. It reuses files that earlier
+// checkpoints uploaded. HasFiles must be true, and FlushDirty(false) must not have been called.
+func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapshot.Native, error) {
+	if err := f.FlushDirty(true); err != nil {
+		return nil, err
+	}
+	files := f.flush.files
+	if files == nil {
+		return nil, errors.New("cannot store the snapshot as files: it was flushed to be encoded")
+	}
+	stored := &f.core.cache.stored
+	n := &snapshot.Native{Format: files.Format(), States: f.core.states}
+	list := files.List()
+	for _, file := range list {
+		name, err := f.storeFile(ctx, up, file)
+		if err != nil {
+			return nil, fmt.Errorf("snapshot of operator %q: %w", f.core.operator, err)
+		}
+		n.Files = append(n.Files, snapshot.NativeFile{Local: file.Name, File: name})
+	}
+	stored.keep(list)
+	return n, nil
+}
+
+// storeFile uploads a file, unless the snapshot can refer to an earlier upload, and returns its
+// name in storage.
+func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFile) (string, error) {
+	stored := &f.core.cache.stored
+	write := func(w io.Writer) error {
+		r, err := f.flush.files.Open(file.Name)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrTier, err)
+		}
+		defer r.Close()
+		_, err = io.Copy(w, contextReader{ctx, r})
+		return err
+	}
+	if !file.Immutable && file.Sum.Size == 0 { // small, and not worth a link
+		s, err := up.PutExclusive(ctx, write)
+		return s.Name, err
+	}
+	if s, ok := stored.usable(up, file.Name); ok {
+		up.Refer(s)
+		return s.Name, nil
+	}
+	var s snapshot.File
+	var adopted bool
+	var err error
+	if local := f.flush.files.Path(file.Name); local != "" {
+		if s, adopted, err = up.Adopt(ctx, local, file.Sum); err != nil {
+			return "", fmt.Errorf("%w: %w", ErrTier, err)
+		}
+	}
+	if !adopted {
+		s, err = up.Put(ctx, write)
+	}
+	if err == nil && file.Immutable {
+		stored.put(file.Name, s.Name)
+	}
+	return s.Name, err
+}
+
+// contextReader fails once its context is done. It wraps read errors in ErrTier to distinguish them
+// from errors of the destination.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (c contextReader) Read(p []byte) (int, error) {
+	if c.ctx.Err() != nil {
+		return 0, context.Cause(c.ctx)
+	}
+	n, err := c.r.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = fmt.Errorf("%w: %w", ErrTier, err)
+	}
+	return n, err
+}

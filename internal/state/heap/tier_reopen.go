@@ -1,0 +1,129 @@
+package heap
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// A store that is created on a filled tier treats the rows as if its own first snapshot had flushed
+// them. If they all fit in memory, they are loaded at once and no key group is partial. Otherwise
+// they are fetched on demand. The timer wheel is not stored, so it is rebuilt from the rows.
+
+// sampleRows is how many rows are read to estimate the mean row size.
+const sampleRows = 256
+
+// restoreFromTier initializes the store from the rows of its tier.
+func (c *core) restoreFromTier() error {
+	b := &c.cache
+	b.written, b.flushed, c.seq = true, 1, 1
+	c.readTime()
+	fits, err := c.fitsInMemory()
+	for g := range c.tables {
+		if err != nil {
+			break
+		}
+		switch {
+		case fits:
+			err = c.scanGroup(g, c.loadCleanRow)
+		case c.timed:
+			err = c.scanGroup(g, c.indexRowTimers)
+		default:
+			err = c.scanGroup(g, c.markPartial)
+		}
+	}
+	c.keys = encodedKeys{}
+	if err != nil && !errors.Is(err, errStopScan) {
+		return c.tierError(err)
+	}
+	c.removeEmpties()
+	c.trim()
+	return nil
+}
+
+// errStopScan ends a scan early.
+var errStopScan = errors.New("stop the scan")
+
+func (c *core) scanGroup(g int, fn func(g int, key, row []byte) error) error {
+	prefix := appendPrefix(nil, g+c.groups.First, 0)[:groupBytes]
+	err := c.cache.tier.Scan(prefix, func(key, row []byte) error { return fn(g, key, row) })
+	if errors.Is(err, errStopScan) {
+		return nil
+	}
+	return err
+}
+
+// fitsInMemory estimates whether all rows fit in memory.
+func (c *core) fitsInMemory() (bool, error) {
+	total, err := c.cache.tier.Size(nil)
+	if err != nil {
+		return false, err
+	}
+	n, size := int64(0), int64(0)
+	err = c.cache.tier.Walk(nil, func(key, row []byte) (bool, error) {
+		n++
+		size += int64(len(key) + len(row))
+		return n < sampleRows, nil
+	})
+	if err != nil || n == 0 {
+		return true, err
+	}
+	rows := uint32(min(max(total*n/size, n), 1<<30))
+	return c.cache.share.Fits(c.bytesOf(2*rows) + max(total, size)), nil
+}
+
+// loadCleanRow loads a row as a clean entry.
+func (c *core) loadCleanRow(g int, key, row []byte) error {
+	if err := c.bindKey(key[prefixBytes:]); err != nil {
+		return err
+	}
+	p, _ := c.insert(binary.BigEndian.Uint32(key[groupBytes:]), 0)
+	*c.metaOf(p) = entryMeta{seq: 0, use: c.cache.batch}
+	if err := c.loadRow(p, row); err != nil {
+		return err
+	}
+	for i := range c.domains {
+		d := &c.domains[i]
+		if d.field == nil || !d.field.Has(p) {
+			continue
+		}
+		d.live++
+		if *entry.Bits(p)&entry.Displaced == 0 { // loadRow has already added the reference of a displaced entry
+			d.wheel.add(c.refTo((*timers)(d.field.At(p)).ref, p))
+		}
+	}
+	if *entry.Bits(p)&entry.Present == 0 {
+		c.markChanged(p)
+		c.empties = append(c.empties, c.locationOf(p))
+		c.removeEmpties() // now, because a table that grows moves its entries
+	}
+	return nil
+}
+
+// indexRowTimers adds the timer references of a row that stays on disk.
+func (c *core) indexRowTimers(g int, key, row []byte) error {
+	c.cache.groups[g].partial = true
+	r := &c.cache.rows
+	if err := r.open(c.fields, row); err != nil {
+		return err
+	}
+	for r.left != 0 {
+		i, _, at, err := r.next(c.fields)
+		if err != nil {
+			return err
+		}
+		if k, ok := domainOf(c.fields[i].Kind); ok {
+			d := &c.domains[k]
+			d.live++
+			d.wheel.add(ref{at, binary.BigEndian.Uint32(key[groupBytes:]), uint32(g)})
+		}
+	}
+	return nil
+}
+
+// markPartial records that the key group has rows and stops the scan.
+func (c *core) markPartial(g int, _, _ []byte) error {
+	c.cache.groups[g].partial = true
+	return errStopScan
+}

@@ -1,0 +1,116 @@
+package lsm
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/state/heap"
+)
+
+const (
+	tableSuffix    = ".sst"
+	manifestPrefix = "MANIFEST-"
+)
+
+// Files implements heap.Tier.
+func (t *Tier) Files() heap.TierFiles {
+	t.captures++
+	dir := fmt.Sprintf("%s-captured-%d", t.dir, t.captures)
+	return &capture{tier: t, dir: dir, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
+}
+
+// capture is a point-in-time copy of a database: a directory with hard links to its files. Pebble's
+// empty marker files are not listed; makeMarkers recreates them.
+type capture struct {
+	tier    *Tier
+	dir     string
+	format  string
+	files   []heap.TierFile
+	overlay overlayWriter
+}
+
+func (c *capture) Overlay() heap.Rows { return &c.overlay }
+
+func (c *capture) Capture() error {
+	c.format = formatOf(c.overlay.w != nil, c.overlay.patched || c.tier.patched.Load())
+	if err := c.link(); err != nil || c.overlay.w == nil {
+		return err
+	}
+	f, err := c.overlay.close()
+	if err != nil {
+		return err
+	}
+	c.files = append(c.files, f)
+	fs := c.tier.disk.fs
+	return withDiskFullHint(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
+}
+
+// link flushes the memtable and creates the directory as a Pebble checkpoint.
+func (c *capture) link() error {
+	t := c.tier
+	err := t.flush()
+	if err == nil {
+		err = t.awaitFlush()
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.db.Checkpoint(c.dir); err != nil {
+		return withDiskFullHint(err)
+	}
+	names, err := t.disk.fs.List(c.dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		switch {
+		case strings.HasSuffix(name, tableSuffix):
+			c.files = append(c.files, heap.TierFile{Name: name, Immutable: true})
+		case strings.HasPrefix(name, manifestPrefix):
+			c.files = append(c.files, heap.TierFile{Name: name})
+		}
+	}
+	return t.health.err() // the manifest may be incomplete
+}
+
+func (c *capture) Format() string { return c.format }
+
+func (c *capture) List() []heap.TierFile { return c.files }
+
+func (c *capture) Open(name string) (io.ReadCloser, error) {
+	fs := c.tier.disk.fs
+	return fs.Open(fs.PathJoin(c.dir, name))
+}
+
+func (c *capture) Path(name string) string {
+	fs := c.tier.disk.fs
+	if vfs.Root(fs) != vfs.Default {
+		return ""
+	}
+	return fs.PathJoin(c.dir, name)
+}
+
+func (c *capture) Close() error {
+	if c.overlay.w != nil {
+		_, _ = c.overlay.close() // the overlay is discarded
+	}
+	fs := c.tier.disk.fs
+	return errors.Join(fs.RemoveAll(c.overlay.path), fs.RemoveAll(c.dir))
+}
+
+// Size implements heap.Tier.
+func (t *Tier) Size(prefix []byte) (int64, error) {
+	end := prefixEnd(prefix)
+	if len(prefix) == 0 {
+		end = lastKey
+	}
+	n, err := t.db.EstimateDiskUsage(prefix, end)
+	return int64(n), err
+}
+
+// lastKey sorts after all row keys.
+var lastKey = []byte{0xff, 0xff}

@@ -1,0 +1,227 @@
+package lsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/storage/file"
+)
+
+const (
+	// 1/pebbleShare of the memory goes to the block cache and memtables. Rows are in hash order, so
+	// caching a data block is of little use: the cache is for indexes and filters.
+	pebbleShare = 8
+
+	minMemTable = 256 << 10
+	maxMemTable = 64 << 20
+	// openFiles bounds the files that are open for reading, over all tiers.
+	openFiles = 1024
+)
+
+// Options configures a Disk. All fields except Incremental and FS are required.
+type Options struct {
+	// Dir is the root of the local directories; several processes may share it.
+	Dir string
+	// Memory is the limit in bytes for cached entries, block cache and memtables together.
+	Memory int64
+	// Stores is the number of stores that will share the memory.
+	Stores int
+	// Incremental is true if checkpoints store the database files.
+	Incremental bool
+	Logger      *slog.Logger
+	// FS replaces the file system under Dir in tests.
+	FS vfs.FS
+}
+
+// Disk is the local disk of one attempt. It is safe for concurrent use.
+type Disk struct {
+	o   Options
+	dir string
+	// unlock and remove undo claim.
+	unlock, remove func() error
+
+	fs     vfs.FS
+	cache  *pebble.Cache
+	files  *pebble.FileCache
+	budget *memory.Budget
+	next   atomic.Int64
+	open   sync.WaitGroup
+	// fetches counts the fetches in progress that use several readers.
+	fetches atomic.Int32
+	// slowRead is the constant slowRead, unless a test overrides it.
+	slowRead time.Duration
+}
+
+// Open removes the directories that killed processes left in o.Dir and creates a locked directory
+// there for this attempt. The caller must close the Disk.
+func Open(o Options) (*Disk, error) {
+	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead}
+	d.unlock = func() error { return nil }
+	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
+	if o.FS == nil {
+		d.fs = noSyncFS{asyncReadFS{vfs.Default, &d.fetches}}
+		root := file.New(o.Dir)
+		if err := sweep(root, o.Dir, o.Logger); err != nil {
+			return nil, rootError(err)
+		}
+		if err := d.claim(root.LockDir); err != nil {
+			return nil, rootError(err)
+		}
+	}
+	pebbles := o.Memory / pebbleShare
+	d.cache = pebble.NewCache(pebbles / pebbleCost)
+	d.files = pebble.NewFileCache(1, openFiles)
+	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
+	return d, nil
+}
+
+func rootError(err error) error {
+	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", withDiskFullHint(err))
+}
+
+const (
+	// lockedPrefix starts the names of directories that are locked or abandoned. It is distinctive
+	// because the root may also hold the user's files.
+	lockedPrefix = "weir-lsm-state-"
+	// tempPrefix starts the names of directories that are being created or removed, and may be
+	// unlocked for a moment.
+	tempPrefix = "weir-lsm-temp-"
+	// tempGrace is the age after which such a directory counts as abandoned.
+	tempGrace = time.Minute
+)
+
+// claim creates the directory of this attempt. The directory gets its final name only once it is
+// locked; otherwise another process would take it for abandoned.
+func (d *Disk) claim(lock func(name string) (unlock func() error, err error)) error {
+	fresh, err := os.MkdirTemp(d.o.Dir, tempPrefix)
+	if err != nil {
+		return err
+	}
+	unlock, err := lock(filepath.Base(fresh))
+	switch {
+	case err == nil:
+		d.unlock = unlock
+	case !errors.Is(err, errors.ErrUnsupported): // without lock support no process can sweep it either
+		return errors.Join(err, os.RemoveAll(fresh))
+	}
+	d.dir = filepath.Join(d.o.Dir, lockedPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
+	d.remove = func() error {
+		return errors.Join(os.Rename(d.dir, fresh), os.RemoveAll(fresh))
+	}
+	if err := os.Rename(fresh, d.dir); err != nil {
+		return errors.Join(err, os.RemoveAll(fresh), d.unlock())
+	}
+	return nil
+}
+
+// sweep removes the directories whose process has ended.
+func sweep(root *file.Blobs, dir string, log *slog.Logger) error {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !maybeAbandoned(e) {
+			continue
+		}
+		unlock, err := root.LockDir(e.Name())
+		if err != nil {
+			continue // in use
+		}
+		old := filepath.Join(dir, e.Name())
+		log.Info("removing local state left by an earlier process", "dir", old)
+		if err := errors.Join(os.RemoveAll(old), unlock()); err != nil {
+			log.Warn("cannot remove local state left by an earlier process", "dir", old, "error", err)
+		}
+	}
+	return nil
+}
+
+// maybeAbandoned reports whether the entry may be a directory that an ended process left.
+func maybeAbandoned(e os.DirEntry) bool {
+	if strings.HasPrefix(e.Name(), lockedPrefix) {
+		return true
+	}
+	info, err := e.Info()
+	return err == nil && strings.HasPrefix(e.Name(), tempPrefix) && time.Since(info.ModTime()) > tempGrace
+}
+
+// Dir returns the directory of this attempt.
+func (d *Disk) Dir() string { return d.dir }
+
+// Share returns a new share of the memory budget, for one store.
+func (d *Disk) Share() *memory.Share { return d.budget.Share() }
+
+// Tier creates an empty tier. name labels its directory and its log messages.
+func (d *Disk) Tier(name string) (*Tier, error) { return d.openTier(name, d.newDir(name)) }
+
+// newDir returns a unique directory path for a new tier.
+func (d *Disk) newDir(name string) string {
+	return d.fs.PathJoin(d.dir, strconv.FormatInt(d.next.Add(1), 10)+"-"+sanitize(name))
+}
+
+// openTier opens the database in dir, and creates it if there is none.
+func (d *Disk) openTier(name, dir string) (*Tier, error) {
+	h := newHealth()
+	t := &Tier{disk: d, dir: dir, health: h, options: d.options(name, dir, h), filters: filters{credit: d.cache.MaxSize()}}
+	db, err := pebble.Open(dir, t.options)
+	if err != nil {
+		return nil, fmt.Errorf("open local state %s: %w", dir, err)
+	}
+	t.db = db
+	d.open.Add(1)
+	return t, nil
+}
+
+// sanitize makes name safe as a file name of at most 64 bytes.
+func sanitize(name string) string {
+	b := []byte(name)
+	for i, c := range b {
+		if c != '-' && c != '_' && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
+			b[i] = '_'
+		}
+	}
+	return string(b[:min(len(b), 64)])
+}
+
+// Close waits for the tiers to be closed and removes the directory.
+func (d *Disk) Close() error {
+	d.open.Wait()
+	d.cache.Unref()
+	d.files.Unref()
+	return errors.Join(d.remove(), d.unlock())
+}
+
+// logger forwards Pebble's log messages to slog.
+type logger struct {
+	log *slog.Logger
+}
+
+func (l logger) Infof(format string, args ...any) {
+	if l.log.Enabled(context.Background(), slog.LevelDebug) {
+		l.log.Debug(fmt.Sprintf(format, args...))
+	}
+}
+
+func (l logger) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
+
+// Fatalf must not return: Pebble's internal state is undefined afterwards.
+func (l logger) Fatalf(format string, args ...any) {
+	panic("local state: " + fmt.Sprintf(format, args...))
+}

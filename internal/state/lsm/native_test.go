@@ -1,0 +1,264 @@
+package lsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
+	"github.com/weirstream/weir/state"
+)
+
+// captured captures the current files of a tier.
+func captured(tier *Tier) (heap.TierFiles, error) {
+	files := tier.Files()
+	if err := files.Capture(); err != nil {
+		return nil, errors.Join(err, files.Close())
+	}
+	return files, nil
+}
+
+// storeFiles stores the current files of a tier in the directory of a snapshot.
+func storeFiles(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups keygroup.Range) *Stored {
+	t.Helper()
+	files, err := captured(tier)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer files.Close()
+	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: id, Stage: "op"}, nil).Begin(id, blobs, snapshot.CheckpointDir("job", id), true)
+	n := &snapshot.Native{Format: files.Format()}
+	stored := map[string]snapshot.File{}
+	for _, f := range files.List() {
+		r, err := files.Open(f.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := up.Put(t.Context(), copyOf(r))
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored[s.Name] = s
+		n.Files = append(n.Files, snapshot.NativeFile{Local: f.Name, File: s.Name})
+	}
+	s, err := NewStored(blobs, snapshot.CheckpointDir("job", id), n, stored, groups)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func rowsOf(t *testing.T, tier *Tier) (keys []string) {
+	t.Helper()
+	err := tier.Scan(nil, func(key, _ []byte) error { keys = append(keys, string(key)); return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return keys
+}
+
+// A database can be stored and opened again and again, empty or not, also if
+// nothing changes in between.
+func TestReopenedDatabaseCanBeStoredAgain(t *testing.T) {
+	for _, put := range []bool{false, true} {
+		d, blobs, groups := open(t, Options{Dir: t.TempDir()}), mem.New(), keygroup.Range{First: 0, Last: 3}
+		tier, err := d.Tier("op")
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := 0
+		if put {
+			want = 1
+			c := tier.Change()
+			if err := c.Put(append(groupKey(2), "12345"...), []byte("row")); err != nil {
+				t.Fatal(err)
+			}
+			if err := c.Commit(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for id := int64(1); id < 4; id++ {
+			s := storeFiles(t, tier, blobs, id, groups)
+			tier.Close()
+			if tier, err = d.Reopen(context.Background(), "op", groups, []*Stored{s}); err != nil {
+				t.Fatal(err)
+			}
+			if rows := rowsOf(t, tier); len(rows) != want {
+				t.Fatalf("after %d times the rows are %q, want %d", id, rows, want)
+			}
+		}
+		tier.Close()
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func copyOf(r io.ReadCloser) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := io.Copy(w, r)
+		return errors.Join(err, r.Close())
+	}
+}
+
+// Tables restored from a storage on the same file system are hard links, and survive the deletion
+// of the snapshot.
+func TestTablesAreLinks(t *testing.T) {
+	dir := t.TempDir()
+	d, blobs, groups := open(t, Options{Dir: filepath.Join(dir, "local")}), file.New(filepath.Join(dir, "snapshots")), keygroup.Range{First: 0, Last: 3}
+	tier, err := d.Tier("op")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := tier.Change()
+	if err := errors.Join(c.Put(append(groupKey(2), "12345"...), []byte("row")), c.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	s := storeFiles(t, tier, blobs, 1, groups)
+	tier.Close()
+	if tier, err = d.Reopen(context.Background(), "op", groups, []*Stored{s}); err != nil {
+		t.Fatal(err)
+	}
+	for i := range s.Files {
+		f := &s.Files[i]
+		stored, err := os.Stat(filepath.Join(dir, "snapshots", s.name(f)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		local, err := os.Stat(filepath.Join(tier.dir, f.Local))
+		if isTable(f.Local) && (err != nil || !os.SameFile(stored, local)) {
+			t.Errorf("%s is not a link; error %v", f.Local, err)
+		}
+	}
+	if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil {
+		t.Fatal(err)
+	}
+	if rows := rowsOf(t, tier); len(rows) != 1 {
+		t.Errorf("rows %q, want one", rows)
+	}
+	tier.Close()
+	if err := d.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// numbered returns a store with state for the given number of keys, and its tier.
+func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
+	t.Helper()
+	pool, cur := memory.NewPool(0), &entry.Cursor{}
+	reg := state.NewRegistry("op").Bind(cur)
+	n := state.ValueIn[int64](reg, "n")
+	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool}
+	incremental("small", 1<<20).Prepare(t, &o)
+	s, err := heap.New[int64](o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close(); pool.Close() })
+	eachKey(s, 0, keys, func(k int64) {
+		if err := n.Set(k); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return s, o.Tier.(*Tier)
+}
+
+// A storage on the same file system links the tables of a checkpoint instead of writing them again.
+// Any other storage gets copies.
+func TestTablesAreStoredAsLinks(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "snapshots")
+	for name, blobs := range map[string]storage.Blobs{"links": file.New(dir), "copies": storagetest.NewFaulty(file.New(dir))} {
+		s, tier := numbered(t, 1000)
+		f := s.Freeze()
+		up := snapshot.NewUploads(snapshot.Writer{Lineage: name, Attempt: 1, Stage: "op"}, nil).Begin(1, blobs, "job/chk-1", true)
+		n, err := f.StoreNative(t.Context(), up)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tables := 0
+		for i, stored := range up.Files() {
+			at := filepath.Join("job/chk-1", stored.Name)
+			if err := snapshot.VerifyFile(t.Context(), blobs, at, stored, func(int64) {}); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+			if !isTable(n.Files[i].Local) {
+				continue
+			}
+			tables++
+			x, xerr := os.Stat(filepath.Join(dir, at))
+			y, yerr := os.Stat(filepath.Join(tier.dir, n.Files[i].Local))
+			if err := errors.Join(xerr, yerr); err != nil || os.SameFile(x, y) != (name == "links") {
+				t.Errorf("%s: same file is %t, %v", name, os.SameFile(x, y), err)
+			}
+		}
+		if tables != 1 {
+			t.Errorf("%s: %d tables, want 1", name, tables)
+		}
+		f.Release()
+	}
+}
+
+// unsyncable is a storage on a disk that fails.
+type unsyncable struct{ storage.Blobs }
+
+func (unsyncable) Adopt(context.Context, string, string) error {
+	return fmt.Errorf("%w: %w", storage.ErrUnsynced, syscall.EIO)
+}
+
+// A table that cannot be synced is not copied either: its cached contents may be lost, and later
+// checkpoints would refer to it. The local state is abandoned.
+func TestTableThatIsNotSynced(t *testing.T) {
+	s, _ := numbered(t, 1000)
+	f := s.Freeze()
+	defer f.Release()
+	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil).Begin(1, unsyncable{mem.New()}, "job/chk-1", true)
+	if _, err := f.StoreNative(t.Context(), up); !errors.Is(err, heap.ErrTier) || !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %v, want an error that reports the failure of the state on disk", err)
+	}
+}
+
+// Savepoints have their own files, which no checkpoint may refer to. After any number of
+// savepoints, the next checkpoint still reuses the files of the previous checkpoint.
+func TestCheckpointsReuseFilesAcrossSavepoints(t *testing.T) {
+	s, _ := numbered(t, 1000)
+	blobs, uploads := mem.New(), snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
+	store := func(id int64, share bool) (tables int) {
+		f := s.Freeze()
+		defer f.Release()
+		up := uploads.Begin(id, blobs, snapshot.CheckpointDir("job", id), share)
+		stored, err := f.StoreNative(t.Context(), up)
+		if err != nil {
+			t.Fatal(err)
+		}
+		up.Done()
+		for _, f := range stored.Files {
+			if _, known := up.Usable(f.File); isTable(f.Local) && !known {
+				tables++
+			}
+		}
+		return tables
+	}
+	if n := store(1, true); n != 1 {
+		t.Fatalf("the first checkpoint stores %d tables, want 1", n)
+	}
+	uploads.Complete(1)
+	for id := range int64(20) {
+		store(2+id, false)
+	}
+	if n := store(100, true); n != 0 {
+		t.Errorf("a checkpoint without changes stores %d tables again", n)
+	}
+}

@@ -1,0 +1,161 @@
+package lsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Reopen restores a tier with the rows of groups from stored databases; stored must not be empty.
+// The database that covers the most of these key groups is opened directly, and its other key
+// groups are excised. The rows from the remaining databases are bulk-loaded.
+func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, stored []*Stored) (*Tier, error) {
+	base := stored[0]
+	for _, s := range stored[1:] {
+		if groups.Intersect(s.Groups).Len() > groups.Intersect(base.Groups).Len() {
+			base = s
+		}
+	}
+	if err := base.check(ctx); err != nil {
+		return nil, err
+	}
+	dir := d.newDir(name)
+	if err := base.copyTo(ctx, d.fs, dir); err != nil {
+		return nil, errors.Join(err, d.fs.RemoveAll(dir))
+	}
+	t, err := d.openTier(name, dir)
+	if err != nil {
+		return nil, errors.Join(base.wrapCorruption(err), d.fs.RemoveAll(dir))
+	}
+	t.stored = base.nativeFiles()
+	t.patched.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.patched }))
+	if err := t.cut(ctx, groups, base.Groups); err != nil {
+		t.Close()
+		return nil, base.wrapCorruption(err)
+	}
+	if err := t.loadOverlay(ctx, groups.Intersect(base.Groups), base); err != nil {
+		t.Close()
+		return nil, err
+	}
+	for _, s := range stored {
+		if part := groups.Intersect(s.Groups); s != base && part.Len() > 0 {
+			if err := t.loadFrom(ctx, part, s); err != nil {
+				t.Close()
+				return nil, err
+			}
+		}
+	}
+	return t, nil
+}
+
+// check validates the manifest against the list of tables. It reads only the manifest. It must run
+// first, because compactions change the tables once the database is open.
+func (s *Stored) check(ctx context.Context) error {
+	v, err := OpenSnapshot(ctx, s)
+	if err != nil {
+		return err
+	}
+	return v.Close()
+}
+
+// cut excises the rows outside groups; there holds the key groups that the database may have. It
+// always changes the database: until the first change Pebble has no manifest open, and
+// DB.Checkpoint would write an empty manifest.
+func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
+	err := t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(groups.Last + 1), End: lastKey})
+	if err == nil && there.First < groups.First {
+		err = t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(0), End: groupKey(groups.First)})
+	}
+	return err
+}
+
+// loadOverlay bulk-loads the rows of groups from the overlay of s.
+func (t *Tier) loadOverlay(ctx context.Context, groups keygroup.Range, s *Stored) error {
+	over, err := s.openOverlay(ctx)
+	if err != nil {
+		return err
+	}
+	l := bulkLoad{tier: t}
+	for g := groups.First; g <= groups.Last; g++ {
+		if err := l.copyOverlayRows(over, g); err != nil {
+			l.Abort()
+			return err
+		}
+	}
+	return l.Commit()
+}
+
+func (l *bulkLoad) copyOverlayRows(over *overlay, group int) error {
+	rows, err := over.rows(group)
+	for i := 0; i < len(rows) && err == nil; i++ {
+		if r := rows[i]; len(r.row) == 0 {
+			err = l.Delete(r.key)
+		} else {
+			err = l.Put(r.key, r.row)
+		}
+	}
+	return err
+}
+
+// loadFrom bulk-loads the rows of groups from a stored database. Copying a row takes a few
+// microseconds, so the key groups are split among the processors.
+func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) error {
+	if err := t.flush(); err != nil {
+		return err
+	}
+	n := min(runtime.GOMAXPROCS(0), groups.Len())
+	parts, errs := make([]bulkLoad, n), make([]error, n)
+	var wg sync.WaitGroup
+	for i := range parts {
+		parts[i].tier = t
+		part := keygroup.Range{First: groups.First + i*groups.Len()/n, Last: groups.First + (i+1)*groups.Len()/n - 1}
+		wg.Go(func() { errs[i] = parts[i].copyFrom(ctx, part, s) })
+	}
+	wg.Wait()
+	all := bulkLoad{tier: t}
+	for i := range parts {
+		all.files = append(all.files, parts[i].files...)
+	}
+	err := errors.Join(errs...)
+	if err != nil {
+		all.Abort()
+	} else {
+		err = all.Commit()
+	}
+	if err != nil {
+		return fmt.Errorf("load key groups %v: %w", groups, err)
+	}
+	return nil
+}
+
+// copyFrom writes the rows of key groups of a stored database to the load's files.
+func (l *bulkLoad) copyFrom(ctx context.Context, groups keygroup.Range, s *Stored) error {
+	v, err := OpenSnapshot(ctx, s)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(v.rows(groups, l.Put), v.Close())
+	if l.w != nil {
+		err = errors.Join(err, l.end())
+	}
+	return err
+}
+
+// Stored returns the files that the tier was restored from, with their names in the snapshot.
+func (t *Tier) Stored() []snapshot.NativeFile { return t.stored }
+
+func (s *Stored) nativeFiles() []snapshot.NativeFile {
+	files := make([]snapshot.NativeFile, len(s.Files))
+	for i, f := range s.Files {
+		files[i] = snapshot.NativeFile{Local: f.Local, File: f.Name}
+	}
+	return files
+}

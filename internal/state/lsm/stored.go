@@ -1,0 +1,183 @@
+package lsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"path"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
+
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Stored describes a database in a native snapshot.
+type Stored struct {
+	Blobs storage.Blobs
+	// Dir is the directory of the snapshot.
+	Dir string
+	// Files are the database's manifest and tables. Overlay is nil if it has no overlay.
+	Files   []StoredFile
+	Overlay *StoredFile
+	// Groups are the key groups for which the database may have rows.
+	Groups keygroup.Range
+	// patched is true if rows may have patches.
+	patched bool
+}
+
+// StoredFile is a file of a Stored.
+type StoredFile struct {
+	// Local is the file's name in the directory of the database.
+	Local string
+	snapshot.File
+}
+
+// NewStored locates the database of an operator's subtask in a snapshot. It reads no files. The
+// error wraps snapshot.ErrNewer for an unknown format and snapshot.ErrMalformed for an invalid list
+// of files.
+func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
+	if !SupportsFormat(n.Format) {
+		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, patchedOverlaidFormat)
+	}
+	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups, patched: hasPatches(n.Format)}
+	manifests := 0
+	for _, f := range n.Files {
+		file, ok := files[f.File]
+		if ok && f.Local == overlayName && s.Overlay == nil {
+			s.Overlay = &StoredFile{f.Local, file}
+			continue
+		}
+		manifest := strings.HasPrefix(f.Local, manifestPrefix)
+		if manifest {
+			manifests++
+		}
+		if !ok || !manifest && !isTable(f.Local) || path.Base(f.Local) != f.Local {
+			return nil, fmt.Errorf("%w: database file %q, stored as %q, is not listed in the snapshot or has an invalid name", snapshot.ErrMalformed, f.Local, f.File)
+		}
+		s.Files = append(s.Files, StoredFile{f.Local, file})
+	}
+	if manifests != 1 {
+		return nil, fmt.Errorf("%w: the database has %d manifests instead of 1", snapshot.ErrMalformed, manifests)
+	}
+	if (s.Overlay != nil) != hasOverlay(n.Format) {
+		return nil, fmt.Errorf("%w: the database has the format %q; formats %q and %q, and no others, must have a file %s",
+			snapshot.ErrMalformed, n.Format, overlaidFormat, patchedOverlaidFormat, overlayName)
+	}
+	return s, nil
+}
+
+func isTable(local string) bool { return strings.HasSuffix(local, tableSuffix) }
+
+// checkKnown verifies that the manifest of the opened database lists every stored table. Pebble
+// reads a truncated manifest as a valid earlier version, so it would not notice the loss.
+func (s *Stored) checkKnown(db *pebble.DB) error {
+	levels, err := db.SSTables()
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{}
+	for _, tables := range levels {
+		for _, t := range tables {
+			known[t.BackingSSTNum.String()+tableSuffix] = true
+		}
+	}
+	for i := range s.Files {
+		if f := &s.Files[i]; isTable(f.Local) && !known[f.Local] {
+			return s.wrap(f, fmt.Errorf("%w: the database's manifest does not list this table", snapshot.ErrMalformed))
+		}
+	}
+	return nil
+}
+
+func (s *Stored) name(f *StoredFile) string { return path.Join(s.Dir, f.Name) }
+
+func (s *Stored) wrap(f *StoredFile, err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("%w: %w", snapshot.ErrTruncated, err)
+	}
+	return fmt.Errorf("snapshot file %s in %s: %w", s.name(f), s.Blobs, err)
+}
+
+// readChunk is how many bytes of a blob are read at a time.
+const readChunk = 1 << 20
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// read copies a file to w in chunks and verifies its checksum.
+func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
+	var sum uint32
+	for off := int64(0); off < f.Size; off += readChunk {
+		b, err := s.Blobs.GetRange(ctx, s.name(f), off, min(readChunk, f.Size-off))
+		if err != nil {
+			return s.wrap(f, err)
+		}
+		sum = crc32.Update(sum, castagnoli, b)
+		if _, err := w.Write(b); err != nil {
+			return err
+		}
+	}
+	if sum != f.CRC {
+		return s.wrap(f, fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", snapshot.ErrChecksum, sum, f.CRC))
+	}
+	return nil
+}
+
+// linker is a storage that can hard-link its files into the local file system.
+type linker interface {
+	Link(ctx context.Context, name, path string) error
+}
+
+// copyTo puts all files of the database into a local directory.
+func (s *Stored) copyTo(ctx context.Context, fs vfs.FS, dir string) error {
+	if err := fs.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	for i := range s.Files {
+		if err := s.copyFile(ctx, fs, dir, &s.Files[i]); err != nil {
+			return err
+		}
+	}
+	return s.makeMarkers(fs, dir)
+}
+
+// copyFile copies a file. Tables are immutable, so it links them if possible. Either way it reads
+// the whole file once to verify the checksum.
+func (s *Stored) copyFile(ctx context.Context, fs vfs.FS, dir string, f *StoredFile) error {
+	to := fs.PathJoin(dir, f.Local)
+	if l, ok := s.Blobs.(linker); ok && vfs.Root(fs) == vfs.Default && isTable(f.Local) {
+		if err := l.Link(ctx, s.name(f), to); err == nil {
+			return s.read(ctx, f, io.Discard)
+		}
+	}
+	out, err := fs.Create(to, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.read(ctx, f, out), out.Close())
+}
+
+// makeMarkers creates Pebble's marker files, whose names give the current manifest and the format
+// version.
+func (s *Stored) makeMarkers(fs vfs.FS, dir string) error {
+	for _, f := range s.Files {
+		if strings.HasPrefix(f.Local, manifestPrefix) {
+			return errors.Join(writeMarker(fs, dir, "manifest", f.Local), writeMarker(fs, dir, "format-version", formatVersion.String()))
+		}
+	}
+	return nil
+}
+
+func writeMarker(fs vfs.FS, dir, name, value string) error {
+	m, _, err := atomicfs.LocateMarker(fs, dir, name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(m.Move(value), m.Close())
+}

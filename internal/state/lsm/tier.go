@@ -1,0 +1,169 @@
+package lsm
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Tier is the heap.Tier of one store.
+type Tier struct {
+	disk    *Disk
+	dir     string
+	options *pebble.Options
+	db      *pebble.DB
+	stored  []snapshot.NativeFile
+	// loads numbers the files of bulk loads, and captures the capture directories.
+	loads    atomic.Int64
+	captures int
+	health   *health
+	// dirty is true if the memtable has unflushed writes. flushing is closed when the last
+	// requested flush ends.
+	dirty    atomic.Bool
+	flushing <-chan struct{}
+	// patched is true if rows may have patches.
+	patched atomic.Bool
+	// added counts the bytes written since awaitRoom last checked the memtables.
+	added   int
+	filters filters
+	// read counts the bytes that the current fetch did not find in the block cache.
+	read atomic.Int64
+	// diskBound is true if the last fetch waited for the disk.
+	diskBound bool
+	readers   [readers]reader
+}
+
+var _ heap.Tier = (*Tier)(nil)
+
+// Scan implements heap.Tier.
+func (t *Tier) Scan(prefix []byte, found func(key, row []byte) error) error {
+	return scan(t.db, prefix, found)
+}
+
+func scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
+	return walk(r, prefix, prefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
+}
+
+// Walk implements heap.Tier.
+func (t *Tier) Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error {
+	return walk(t.db, first, nil, fn)
+}
+
+// walk iterates over the keys in [first, end). An empty first or a nil end means no bound.
+func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more bool, err error)) (err error) {
+	if len(first) == 0 {
+		first = nil // Pebble needs a non-nil bound to have a first byte
+	}
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if cerr := it.Close(); err == nil {
+			err = cerr
+		}
+	}()
+	for it.First(); it.Valid(); it.Next() {
+		row, err := it.ValueAndErr()
+		if err != nil {
+			return err
+		}
+		if more, err := fn(it.Key(), row); err != nil || !more {
+			return err
+		}
+	}
+	return it.Error()
+}
+
+// prefixEnd returns the smallest key after all keys that begin with prefix, or nil if there is
+// none.
+func prefixEnd(prefix []byte) []byte {
+	b := bytes.Clone(prefix)
+	for i := len(b) - 1; i >= 0; i-- {
+		if b[i]++; b[i] != 0 {
+			return b[:i+1]
+		}
+	}
+	return nil
+}
+
+// Change implements heap.Tier.
+func (t *Tier) Change() heap.Changes { return writeBatch{t, t.db.NewBatch()} }
+
+// writeBatch is a small set of changes that goes through the memtable.
+type writeBatch struct {
+	tier *Tier
+	b    *pebble.Batch
+}
+
+func (c writeBatch) Put(key, row []byte) error {
+	if heap.IsPatch(row) {
+		c.tier.patched.Store(true)
+		return c.b.Merge(key, row, nil)
+	}
+	return c.b.Set(key, row, nil)
+}
+
+func (c writeBatch) Delete(key []byte) error { return c.b.Delete(key, nil) }
+func (c writeBatch) Abort()                  { c.b.Close() }
+
+func (c writeBatch) Commit() error {
+	if err := c.tier.awaitRoom(c.b.Len()); err != nil {
+		return errors.Join(err, c.b.Close())
+	}
+	c.tier.dirty.Store(true)
+	return errors.Join(c.b.Commit(pebble.NoSync), c.b.Close())
+}
+
+// maxMemTables is how many memtables may wait to be flushed.
+const maxMemTables = 4
+
+// awaitRoom waits until n more bytes may go to the memtable.
+func (t *Tier) awaitRoom(n int) error {
+	size := int(t.options.MemTableSize)
+	if t.added += n; t.added < size/2 {
+		return t.health.err()
+	}
+	t.added = 0
+	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(maxMemTables*size) {
+		select {
+		case <-t.health.flushes:
+		case <-t.health.ended:
+		}
+	}
+	return t.health.err()
+}
+
+// Snapshot implements heap.Tier.
+func (t *Tier) Snapshot() (heap.TierSnapshot, error) { return tierSnapshot{t.db.NewSnapshot()}, nil }
+
+type tierSnapshot struct{ s *pebble.Snapshot }
+
+func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) error {
+	return scan(m.s, prefix, found)
+}
+
+func (m tierSnapshot) Close() error { return m.s.Close() }
+
+// Close implements heap.Tier.
+func (t *Tier) Close() {
+	defer t.disk.open.Done()
+	if err := errors.Join(t.db.Close(), t.disk.fs.RemoveAll(t.dir)); err != nil {
+		t.disk.o.Logger.Warn("cannot close local state", "dir", t.dir, "error", err)
+	}
+}
+
+// ingest adds the files of a bulk load to the database.
+func (t *Tier) ingest(files []string) error {
+	if err := t.db.Ingest(context.Background(), files); err != nil {
+		return fmt.Errorf("load %d files: %w", len(files), err)
+	}
+	return nil
+}

@@ -1,0 +1,296 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Chain reads the keyed state of a subtask from a full data file and the deltas that follow it, as
+// if they were one file. It is safe for concurrent use.
+type Chain struct {
+	// files are ordered oldest first.
+	files []*FileReader
+}
+
+// readAhead is the total number of bytes of deltas that a Chain prefetches and keeps. Deltas are
+// many and small, so one read per file is cheaper than one per key group.
+const readAhead = 32 << 20
+
+// OpenChain opens the data files of one subtask of the snapshot in dir. files must be ordered
+// oldest first, and every file after the first must be a delta. groups are the key groups that the
+// caller will read; they are prefetched from the deltas.
+func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range) (*Chain, error) {
+	c := &Chain{}
+	left := int64(readAhead)
+	for i, want := range files {
+		f, err := OpenFile(ctx, blobs, path.Join(dir, want.Name), want)
+		if err != nil {
+			return nil, err
+		}
+		if i > 0 && !f.isDelta {
+			return nil, f.wrap(malformed("expected a delta, but the file holds full state"))
+		}
+		if i > 0 {
+			if err := f.prefetch(ctx, groups, &left); err != nil {
+				return nil, f.wrap(err)
+			}
+		}
+		c.files = append(c.files, f)
+	}
+	return c, nil
+}
+
+// prefetch reads the payloads of groups in one request if they need at most *left bytes, and
+// subtracts their size from *left.
+func (f *FileReader) prefetch(ctx context.Context, groups keygroup.Range, left *int64) (err error) {
+	from, to := f.want.Size, int64(0)
+	for _, g := range f.groups {
+		if groups.Contains(g.group) {
+			from, to = min(from, g.offset), max(to, g.offset+g.length)
+		}
+	}
+	if n := to - from; n > 0 && n <= *left {
+		*left -= n
+		f.ahead, err = f.read(ctx, from, n)
+		f.aheadAt = from
+	}
+	return err
+}
+
+// Groups returns the key groups in the files, ascending.
+func (c *Chain) Groups() []int {
+	var groups []int
+	for _, f := range c.files {
+		groups = append(groups, f.Groups()...)
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+// Operators returns the ids of the operators that have, or had, state in the
+// files, sorted.
+func (c *Chain) Operators() []string {
+	var ids []string
+	for _, f := range c.files {
+		ids = append(ids, f.Operators()...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// ReadOperator returns the merged state of one operator in key group g: for each key, the entries
+// of the newest file that changed the key, with patches applied. The reader is empty if the operator
+// has no state in g.
+func (c *Chain) ReadOperator(ctx context.Context, g int, operator string) (*GroupReader, error) {
+	r := &GroupReader{Group: g}
+	var newer keyList
+	var sections []mergedSection
+	var patched patchedStates
+	for i := len(c.files) - 1; i >= 0; i-- {
+		f := c.files[i]
+		if len(c.files) == 1 && !f.isDelta {
+			return f.readIfPresent(ctx, g, operator)
+		}
+		p, err := f.part(ctx, g, operator)
+		if err == nil {
+			err = patched.read(p, newer)
+		}
+		if err == nil {
+			err = p.drop(newer, i == len(c.files)-1)
+		}
+		if err == nil && p.whole {
+			p.sections = append(p.sections, patched.sections()...)
+		}
+		if err != nil {
+			return nil, f.wrap(fmt.Errorf("key group %d, operator %s: %w", g, operator, err))
+		}
+		if sections, err = mergeSections(sections, p.sections); err != nil {
+			return nil, f.wrap(fmt.Errorf("key group %d, operator %s: %w", g, operator, err))
+		}
+		if p.whole {
+			r.merged = sections
+			return r, nil
+		}
+		newer = newer.with(p.changed)
+	}
+	return nil, fmt.Errorf("snapshot file %s: %w", c.name(), malformed("key group %d, operator %s: the files hold only deltas and no full state", g, operator))
+}
+
+func (c *Chain) name() string {
+	if len(c.files) == 0 {
+		return "(none)"
+	}
+	return c.files[0].name
+}
+
+// readIfPresent is like ReadOperator, but returns an empty reader if the file lacks the key group.
+func (f *FileReader) readIfPresent(ctx context.Context, g int, operator string) (*GroupReader, error) {
+	if !slices.ContainsFunc(f.groups, func(x groupIndex) bool { return x.group == g }) {
+		return &GroupReader{Group: g}, nil
+	}
+	return f.ReadOperator(ctx, g, operator)
+}
+
+// chainPart is the state of one operator and key group in one file.
+type chainPart struct {
+	sections []mergedSection
+	// patches are the sections of kind MapPatchKind.
+	patches []mergedSection
+	// changed lists the keys whose entries in older files are obsolete or patched. whole is true if
+	// all entries in older files are obsolete.
+	changed keyList
+	whole   bool
+}
+
+func (f *FileReader) part(ctx context.Context, g int, operator string) (*chainPart, error) {
+	r, err := f.readIfPresent(ctx, g, operator)
+	if err != nil {
+		return nil, err
+	}
+	p := &chainPart{whole: !f.isDelta}
+	for {
+		h, data, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return p, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		switch h.State.Kind {
+		case ChangedKeys:
+			if p.changed != nil || p.whole {
+				return nil, malformed("unexpected second list of changed keys")
+			}
+			if p.changed, err = changedKeys(h, data); err != nil {
+				return nil, err
+			}
+		case AllKeys:
+			p.whole = true
+		case MapPatchKind:
+			if !f.hasPatches || p.whole {
+				return nil, malformed("unexpected patches of state %q", h.State.Name)
+			}
+			p.patches = append(p.patches, mergedSection{h, data})
+		case RawKind:
+			p.sections = append(p.sections, mergedSection{h, data})
+		default:
+			if !p.whole && p.changed == nil {
+				return nil, malformed("state %q precedes the list of changed keys", h.State.Name)
+			}
+			p.sections = append(p.sections, mergedSection{h, data})
+		}
+	}
+}
+
+// drop removes the entries of the keys that newer files have changed. Raw state is kept only in the
+// newest file.
+func (p *chainPart) drop(newer keyList, newest bool) error {
+	kept := p.sections[:0]
+	for _, s := range p.sections {
+		if s.head.State.Kind == RawKind {
+			if newest {
+				kept = append(kept, s)
+			}
+			continue
+		}
+		if err := s.drop(newer); err != nil {
+			return fmt.Errorf("state %q: %w", s.head.State.Name, err)
+		}
+		if s.head.Count > 0 {
+			kept = append(kept, s)
+		}
+	}
+	p.sections = kept
+	return nil
+}
+
+// drop removes the entries of the given keys from the section.
+func (s *mergedSection) drop(keys keyList) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	kept, count := make([]byte, 0, len(s.data)), 0
+	c := newSectionCursor(*s)
+	for ; c.err == nil && !c.done; c.advance() {
+		for len(keys) > 0 && keys[0].compare(c.key) < 0 {
+			keys = keys[1:]
+		}
+		if len(keys) > 0 && keys[0].compare(c.key) == 0 {
+			continue
+		}
+		kept = append(kept, c.entry...)
+		count++
+	}
+	s.data, s.head.Count = kept, count
+	return c.err
+}
+
+// hashedKey is an encoded key with its hash.
+type hashedKey struct {
+	hash uint32
+	key  []byte
+}
+
+func (k hashedKey) compare(o hashedKey) int {
+	if k.hash != o.hash {
+		return cmp.Compare(k.hash, o.hash)
+	}
+	return bytes.Compare(k.key, o.key)
+}
+
+// keyList is sorted by hash, then by encoded key, and has no duplicates.
+type keyList []hashedKey
+
+// changedKeys decodes a section of kind ChangedKeys. On success the list is not nil.
+func changedKeys(h SectionHeader, data []byte) (keyList, error) {
+	if h.Count > len(data)/max(h.KeyFormat.Size, 1) {
+		return nil, malformed("%d changed keys in %d bytes", h.Count, len(data))
+	}
+	keys := make(keyList, 0, h.Count)
+	for n := range h.Count {
+		key, rest, err := Item(data, h.KeyFormat.Size)
+		if err != nil {
+			return nil, malformed("changed key %d of %d: %v", n+1, h.Count, err)
+		}
+		k := hashedKey{keygroup.HashEncoded(key), key}
+		if n > 0 && keys[n-1].compare(k) >= 0 {
+			return nil, malformed("changed key %d of %d is out of order", n+1, h.Count)
+		}
+		keys, data = append(keys, k), rest
+	}
+	if len(data) > 0 {
+		return nil, malformed("%d trailing bytes after the last of %d changed keys", len(data), h.Count)
+	}
+	return keys, nil
+}
+
+// with returns the union of two lists.
+func (l keyList) with(o keyList) keyList {
+	if len(l) == 0 {
+		return o
+	}
+	out := make(keyList, 0, len(l)+len(o))
+	for len(l) > 0 && len(o) > 0 {
+		switch c := l[0].compare(o[0]); {
+		case c < 0:
+			out, l = append(out, l[0]), l[1:]
+		case c > 0:
+			out, o = append(out, o[0]), o[1:]
+		default:
+			out, l, o = append(out, l[0]), l[1:], o[1:]
+		}
+	}
+	return append(append(out, l...), o...)
+}
+
+// isDeltaKind reports whether sections of this kind may only appear in deltas.
+func isDeltaKind(kind string) bool { return kind == ChangedKeys || kind == AllKeys }

@@ -1,0 +1,88 @@
+package aggregates
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/golden"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/stream"
+)
+
+var (
+	a5, a7, a6 = bid{"a", 5, "x", 300}, bid{"a", 7, "y", 100}, bid{"a", 6, "z", 400}
+	b1         = bid{"b", 1, "x", 200}
+)
+
+// goldenJob has every state of the operators. Only a6 follows the gate.
+func goldenJob(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
+	return func(j *stream.Job) {
+		in := jobtest.Script(j, "in", jobtest.R(a5, a5.At), jobtest.R(a7, a7.At), jobtest.R(b1, b1.At), jobtest.Hold[bid](gate), jobtest.R(a6, a6.At))
+		const centuries = 200 * 365 * 24 * time.Hour
+		stream.To(stream.Union(highest(in), summary(in), top(in, 2), inEventTime(in, time.Second), stream.Dedupe(byKey(in), "on-wall-clock", centuries)), "out", out)
+	}
+}
+
+// stopInBatchMode returns a savepoint in which all running results are pending.
+func stopInBatchMode(t *testing.T) string {
+	gate := jobtest.NewGate()
+	return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenJob(collect.New[bid](), gate))
+}
+
+func TestGoldenSnapshot(t *testing.T) {
+	fresh := stopInBatchMode(t)
+	copied := golden.Copy(t, "testdata/golden/batch1", func() string { return fresh })
+	for _, path := range []string{fresh, copied} {
+		wantEntries(t, path)
+		for _, mode := range []stream.RuntimeMode{stream.Batch, stream.Streaming} {
+			wantFinalResults(t, path, mode)
+		}
+	}
+}
+
+func wantFinalResults(t *testing.T, path string, mode stream.RuntimeMode) {
+	out, gate := collect.New[bid](), jobtest.NewGate()
+	gate.Open()
+	jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
+	want := []bid{
+		a7, statsNote("a", stats{3, 6, []bid{a7}}), topNote("a", []bid{a7, a6}),
+		b1, statsNote("b", stats{1, 1, []bid{b1}}), topNote("b", []bid{b1}),
+	}
+	if mode == stream.Batch {
+		wantSame(t, out.Values(), want...)
+		return
+	}
+	// The pending results of key a are emitted if their timers fire before a6 arrives.
+	optional := map[bid]bool{a7: true, statsNote("a", stats{2, 6, []bid{a7}}): true, topNote("a", []bid{a7, a5}): true}
+	counts := map[bid]int{}
+	for _, b := range out.Values() {
+		if counts[b]++; optional[b] && (b != a7 || counts[b] == 2) {
+			want, optional[b] = append(want, b), false
+		}
+	}
+	wantSame(t, out.Values(), want...)
+}
+
+// wantEntries checks what weir inspect shows for the key b.
+func wantEntries(t *testing.T, path string) {
+	s, err := savepoint.Open(t.Context(), path)
+	check(t, err)
+	const record = "[{Key b} {Price 1} {Note x} {At 200}]"
+	for _, c := range []struct{ operator, state, want string }{
+		{"highest", "value", record}, {"highest", "pending", "200"}, {"top", "ranking", record},
+		{"in-event-time", "passed", "200"}, {"on-wall-clock", "seen", "true"},
+	} {
+		got := ""
+		for e, err := range s.EntriesOf(t.Context(), c.operator, c.state, "b") {
+			check(t, err)
+			got += fmt.Sprint(e.Value)
+		}
+		if got != c.want {
+			t.Errorf("%s/%s holds %s, want %s", c.operator, c.state, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package async
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+// The model uses the times of case J07. Durations are multiples of 10 ms, so that a completion, a
+// retry and a timeout often coincide.
+const (
+	modelTimeout  = 100 * ms
+	modelDelay    = 20 * ms
+	modelAttempts = 3
+)
+
+func modelOptions(limit int, unordered bool) []stream.Option {
+	opts := []stream.Option{
+		stream.AsyncLimit(limit), stream.AsyncTimeout(modelTimeout), stream.AsyncFailuresTo(failed),
+		stream.AsyncRetry{Attempts: modelAttempts, Delay: modelDelay, If: func(err error) bool { return errors.Is(err, errTransient) }},
+	}
+	if unordered {
+		opts = append(opts, stream.AsyncUnordered())
+	}
+	return opts
+}
+
+// behavior returns what an attempt for a record does.
+func behavior(v int64, attempt int) (time.Duration, error) {
+	r := rand.New(rand.NewPCG(uint64(v), uint64(attempt)))
+	return time.Duration([]int{0, 0, 1, 2, 4, 8, 10, 30}[r.IntN(8)]) * 10 * ms, []error{nil, nil, errTransient, errTransient, errPermanent}[r.IntN(5)]
+}
+
+// modelOutcome computes the outcome of a record, which depends on no other record.
+func modelOutcome(v int64) string {
+	var now time.Duration
+	for attempt := 1; ; attempt++ {
+		d, err := behavior(v, attempt)
+		switch now += d; {
+		case now >= modelTimeout:
+			return fmt.Sprint("timeout ", attempt)
+		case err == nil:
+			return "result"
+		case errors.Is(err, errPermanent) || attempt == modelAttempts:
+			return fmt.Sprint(err, " ", attempt)
+		}
+		if now += modelDelay << (attempt - 1); now >= modelTimeout {
+			return fmt.Sprint("timeout ", attempt)
+		}
+	}
+}
+
+// service performs the behaviors and records the outcomes.
+type service struct {
+	t  *testing.T
+	mu sync.Mutex
+	// attempts is indexed by the context of a record, which a restore replaces.
+	attempts       map[context.Context]int
+	outcomes       map[int64]string
+	inFlight, peak int
+}
+
+func newService(t *testing.T) *service {
+	return &service{t: t, attempts: map[context.Context]int{}, outcomes: map[int64]string{}}
+}
+
+func (s *service) call(ctx context.Context, v int64) (int64, error) {
+	s.mu.Lock()
+	if outcome, ok := s.outcomes[v]; ok {
+		s.t.Errorf("a call for record %d starts after its outcome %q", v, outcome)
+	}
+	s.attempts[ctx]++
+	d, err := behavior(v, s.attempts[ctx])
+	s.inFlight++
+	s.peak = max(s.peak, s.inFlight)
+	s.mu.Unlock()
+	if interrupted := streamtest.Sleep(ctx, d); interrupted != nil {
+		err = interrupted
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inFlight--
+	return v, err
+}
+
+func (s *service) resolve(v int64, outcome string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if earlier, ok := s.outcomes[v]; ok {
+		s.t.Errorf("record %d has the outcomes %q and %q", v, earlier, outcome)
+	}
+	s.outcomes[v] = outcome
+}
+
+// pipeline returns the results, and records the failures.
+func (s *service) pipeline(in stream.Stream[int64], opts []stream.Option, see func(v, wm int64)) stream.Stream[int64] {
+	out := stream.AsyncMap(in, "lookup", s.call, opts...)
+	stream.To(stream.Map(stream.SideOutput(out, failed), func(f failure) int64 {
+		if errors.Is(f.Err, stream.ErrAsyncTimeout) {
+			s.resolve(f.Record, fmt.Sprint("timeout ", f.Attempts))
+		} else {
+			s.resolve(f.Record, fmt.Sprint(f.Err, " ", f.Attempts))
+		}
+		return f.Record
+	}), "failures", collect.New[int64]())
+	return observe(out, func(v, wm int64) {
+		s.resolve(v, "result")
+		see(v, wm)
+	})
+}
+
+func (s *service) check(first, end int64, limit int) {
+	s.t.Helper()
+	for v := first; v < end; v++ {
+		if got, want := s.outcomes[v], modelOutcome(v); got != want {
+			s.t.Errorf("record %d: outcome %q, want %q", v, got, want)
+		}
+	}
+	if s.peak > limit {
+		s.t.Errorf("%d calls were in flight, but the limit is %d", s.peak, limit)
+	}
+}
+
+func TestJ07AgainstAModel(t *testing.T) {
+	for seed := range uint64(100) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runModel(t, seed) })
+	}
+}
+
+func runModel(t *testing.T, seed uint64) {
+	r := rand.New(rand.NewPCG(seed, 21))
+	limit, unordered, restores, rescales := 1+r.IntN(8), r.IntN(2) == 0, r.IntN(3) > 0, r.IntN(2) == 0
+	s, pushedAt := newService(t), map[int64]int64{}
+	h := streamtest.New(t, func(in stream.Stream[int64]) stream.Stream[int64] {
+		return s.pipeline(in, modelOptions(limit, unordered), func(v, wm int64) {
+			// A restore forgets the watermarks between its records.
+			if wm > pushedAt[v] || !restores && wm != pushedAt[v] {
+				t.Errorf("record %d was pushed at the watermark %d, and its result arrives at %d", v, pushedAt[v], wm)
+			}
+		})
+	})
+	first := int64(seed) * 100
+	wm, widest := int64(math.MinInt64), 1
+	for v := first; v < first+100; v++ {
+		pushedAt[v] = wm
+		h.PushAt(time.UnixMilli(v), v)
+		switch n := r.IntN(40); {
+		case n < 6:
+			wm = v
+			h.Watermark(time.UnixMilli(wm))
+		case n < 20:
+			h.AdvanceClock(time.Duration(r.IntN(60)) * ms)
+		case n == 20 && restores:
+			parallelism := 1
+			if rescales {
+				parallelism += r.IntN(4)
+			}
+			widest = max(widest, parallelism)
+			h.Rescale(parallelism)
+		}
+	}
+	h.End()
+	h.AdvanceClock(time.Hour)
+	s.check(first, first+100, limit*widest)
+	var results []int64
+	for _, record := range h.TakeRecords() {
+		if results = append(results, record.Value); record.Time.UnixMilli() != record.Value {
+			t.Errorf("record %d has the event time %d", record.Value, record.Time.UnixMilli())
+		}
+	}
+	if !unordered && widest == 1 && !slices.IsSorted(results) {
+		t.Errorf("results out of order: %v", results)
+	}
+}
+
+// The goroutines of a real job race where events coincide.
+func TestJ07InARunningJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const records, limit = 10_000, 200
+		s := newService(t)
+		jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+			stream.To(s.pipeline(numbers(j, records), modelOptions(limit, true), func(int64, int64) {}), "out", collect.New[int64]())
+		})
+		s.check(0, records, 2*limit)
+	})
+}

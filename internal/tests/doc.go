@@ -1,0 +1,12 @@
+// Package tests is the layer of the test suites that span several packages.
+//
+//   - aggregates: running aggregates, deduplication and partitioning.
+//   - apitest: the REST API against its description.
+//   - async: asynchronous calls.
+//   - join: joins.
+//   - killmatrix: jobs that are killed and recovered.
+//   - layout: the layers and the dependencies.
+//   - patterns: pattern matching.
+//   - sketchtest: the sketches against independent libraries.
+//   - windows: windows.
+package tests

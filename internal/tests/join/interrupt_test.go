@@ -1,0 +1,123 @@
+package join
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/stream"
+)
+
+// driver calls the operator of a join as a stage does that waits for a barrier: records arrive while
+// timers are still due. A harness always finishes an advance first.
+type driver struct {
+	t       *testing.T
+	op      stage.Operator
+	results []string
+	// sent is the last watermark whose timers have all fired, and target is the next.
+	sent, target int64
+	// atRecord is true while a record is processed, whose results may be at the watermark.
+	atRecord bool
+}
+
+func newDriver(t *testing.T, join joiner) *driver {
+	g, err := build(join)
+	check(t, err)
+	node := g.Nodes[slices.IndexFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == "join" })]
+	d, pool := &driver{t: t, op: node.Body.(stage.Factory).NewOperator(), sent: math.MinInt64, target: math.MinInt64}, memory.NewPool(0)
+	t.Cleanup(func() {
+		check(t, d.op.Close())
+		check(t, pool.Close())
+	})
+	check(t, d.op.Connect("", d))
+	check(t, d.op.Open(&stage.Context{
+		Context: t.Context(), Operator: "join", Parallelism: 1, MaxParallelism: 2, Pool: pool,
+		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: func() int64 { return 0 },
+	}))
+	return d
+}
+
+// Receive implements stage.Receiver.
+func (d *driver) Receive(b *stage.Rows[string]) error {
+	for i, ts := range b.Times {
+		if ts < d.sent || ts == d.sent && !d.atRecord {
+			return fmt.Errorf("the result %s at %d follows the watermark %d", b.Vals[i], ts, d.sent)
+		}
+		d.results = append(d.results, timed(b.Vals[i], ts))
+	}
+	return nil
+}
+
+func (d *driver) push(input int, v rec) {
+	hasher, err := keygroup.NewHasher[int64]()
+	check(d.t, err)
+	to := []any{d.op.Input(), d.op.(stage.TwoInput).SecondInput()}[input]
+	b := &stage.KeyedRows[int64, rec]{Rows: stage.Rows[rec]{Vals: []rec{v}, Times: []int64{v.At}}, Keys: []int64{v.Key}, Hashes: []uint32{hasher.Hash(v.Key)}}
+	d.atRecord = true
+	check(d.t, b.DeliverTo(to))
+	check(d.t, d.op.Flush())
+	d.atRecord = false
+}
+
+// step fires at most one timer. Once the target is reached, the newest watermark is the next target.
+func (d *driver) step(newest int64) {
+	if d.sent == d.target {
+		d.target = newest
+	}
+	if d.sent == d.target {
+		return
+	}
+	more, err := d.op.Advance(d.target, 1)
+	check(d.t, err)
+	if check(d.t, d.op.Flush()); !more {
+		d.sent = d.target
+	}
+}
+
+func TestRecordsDuringAnAdvance(t *testing.T) {
+	forSeeds(t, 30, func(t *testing.T, seed uint64, rng *rand.Rand) {
+		c := []struct {
+			join joiner
+			m    model
+		}{
+			{interval("inner", -3*ms, 0), &intervalModel{lower: -3}},
+			{interval("full", -2*ms, 4*ms), &intervalModel{lower: -2, upper: 4, outer: [2]bool{true, true}}},
+			{temporal(true, 9*ms), &temporalModel{left: true, retention: 9}},
+			{temporal(true, stream.KeepForever), &temporalModel{left: true}},
+		}[seed%4]
+		d, wm := newDriver(t, c.join), int64(math.MinInt64)
+		var want []string
+		announce := func(to int64) {
+			d.op.(stage.Interruptible).Announce(to)
+			want, wm = append(want, c.m.advance(wm, to)...), to
+		}
+		for step := range int64(1000) {
+			now := step / 3
+			switch k := rng.IntN(100); {
+			case k < 70:
+				v := rec{rng.Int64N(6), fmt.Sprint([]string{"v", "v", "del"}[rng.IntN(3)], step), now - rng.Int64N(12)}
+				d.push(k%2, v)
+				results, _ := c.m.push(k%2, v, wm)
+				want = append(want, results...)
+			case k < 76 && now-5 > wm:
+				announce(now - 5)
+			default:
+				d.step(wm)
+			}
+		}
+		for announce(math.MaxInt64); d.sent < wm; {
+			d.step(wm)
+		}
+		slices.Sort(want)
+		if slices.Sort(d.results); !slices.Equal(d.results, want) {
+			t.Errorf("got %q, want %q", d.results, want)
+		}
+	})
+}

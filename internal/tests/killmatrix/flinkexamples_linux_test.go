@@ -1,0 +1,219 @@
+package killmatrix
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// exampleRun is one run of an example, in the embedded runner or on Flink.
+type exampleRun struct {
+	*testing.T
+	program, dir string
+	// cluster is nil for the embedded runner.
+	cluster *flinkCluster
+}
+
+// examples has a function for each example. The function runs the example and returns its output as
+// lines. The quickstart checks itself, with --flink.
+var examples = map[string]func(exampleRun) []string{
+	"archive":          exampleRun.archive,
+	"bootstrap":        exampleRun.bootstrap,
+	"buffering":        printing(),
+	"cardtesting":      printing("--input", "attempts.jsonl"),
+	"enrich":           printing(),
+	"kafkaexactlyonce": exampleRun.kafkaExactlyOnce,
+	"keyedhistory":     printing(),
+	"logfiles":         printing("--input", "logs"),
+	"metering":         exampleRun.metering,
+	"orderpayments":    printing("--orders", "orders.jsonl", "--payments", "payments.jsonl"),
+	"orderprices":      printing(),
+	"ownmeters":        printing(),
+	"sessions":         printing("--input", "clicks.jsonl"),
+}
+
+// Every example gives the same output on Flink as in the embedded runner.
+func TestFlinkExamples(t *testing.T) {
+	needFlink(t)
+	bin := t.TempDir()
+	if out, err := exec.Command("go", "build", "-ldflags=-w", "-o", bin+"/", "../../../examples/...").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	programs, err := os.ReadDir(bin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := startFlink(t)
+	for _, p := range programs {
+		if p.Name() == "quickstart" {
+			continue
+		}
+		t.Run(p.Name(), func(t *testing.T) {
+			run, ok := examples[p.Name()]
+			if !ok {
+				t.Fatal("add the example to the variable examples")
+			}
+			program := filepath.Join(bin, p.Name())
+			want := slices.Sorted(slices.Values(run(exampleRun{t, program, t.TempDir(), nil})))
+			got := slices.Sorted(slices.Values(run(exampleRun{t, program, t.TempDir(), f})))
+			if len(want) == 0 || !slices.Equal(got, want) {
+				t.Errorf("on Flink:\n%s\nembedded:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+			}
+		})
+	}
+}
+
+func (r exampleRun) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r exampleRun) testdata(name string) string {
+	path, err := filepath.Abs(filepath.Join("../../../examples", filepath.Base(r.program), "testdata", name))
+	r.must(err)
+	return path
+}
+
+// subtaskPrefix matches the part of a printed line that depends on the distribution of records.
+var subtaskPrefix = regexp.MustCompile(`:\d+> `)
+
+// printing returns a function that runs a bounded example. The arguments are pairs of a flag and a
+// name in the example's test data.
+func printing(inputs ...string) func(exampleRun) []string {
+	return func(r exampleRun) []string {
+		flags := slices.Clone(inputs)
+		for i := 1; i < len(flags); i += 2 {
+			flags[i] = r.testdata(flags[i])
+		}
+		return r.run(nil, flags...)
+	}
+}
+
+// run runs the example and returns the lines that it prints. If done is not nil, run stops the job
+// when done returns true.
+func (r exampleRun) run(done func() bool, flags ...string) (lines []string) {
+	r.Helper()
+	checkpoints := filepath.Join(r.dir, "checkpoints")
+	flags = append(flags, "--checkpoint-dir", checkpoints)
+	var printed string
+	if r.cluster == nil {
+		printed = r.runEmbedded(done, flags)
+	} else {
+		outputs, err := filepath.Glob(filepath.Join(r.cluster.dir, "taskmanager-*", "out"))
+		r.must(err)
+		for _, out := range outputs {
+			r.must(os.Truncate(out, 0)) // The TaskManager appends.
+		}
+		j := r.cluster.submit(r.T, r.program, checkpoints, flags...)
+		if done != nil {
+			j.await("the output", done)
+			j.stop(false)
+		}
+		j.awaitFinished()
+		j.wantNoFailures()
+		for _, out := range outputs {
+			data, err := os.ReadFile(out)
+			r.must(err)
+			printed += string(data)
+		}
+	}
+	return slices.Collect(strings.Lines(subtaskPrefix.ReplaceAllString(printed, "> ")))
+}
+
+func (r exampleRun) runEmbedded(done func() bool, flags []string) string {
+	r.Helper()
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(r.Context(), r.program, append([]string{"run", "--http", "off"}, flags...)...)
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	r.must(cmd.Start())
+	if done != nil {
+		eventually(done) // The caller checks the output.
+		r.must(cmd.Process.Signal(suspendSignal))
+	}
+	if err := cmd.Wait(); err != nil {
+		r.Fatalf("%v\n%s", err, &stderr)
+	}
+	return stdout.String()
+}
+
+func (r exampleRun) archive() (lines []string) {
+	out := filepath.Join(r.dir, "out")
+	r.run(nil, "--records", "1000", "--out", out, "--parallelism", "2")
+	files, err := filepath.Glob(filepath.Join(out, "*.jsonl"))
+	r.must(err)
+	for _, name := range files {
+		data, err := os.ReadFile(name)
+		r.must(err)
+		lines = slices.AppendSeq(lines, strings.Lines(string(data)))
+	}
+	return lines
+}
+
+func (r exampleRun) bootstrap() []string {
+	savepoint := filepath.Join(r.dir, "savepoint")
+	r.must(exec.Command(r.program, "seed", r.testdata("balances.csv"), savepoint).Run())
+	return r.run(nil, "-s", savepoint, "--parallelism", "2")
+}
+
+// produce writes values to the first partition of a topic.
+func (r exampleRun) produce(address, topic string, values ...string) {
+	client := connect(r.T, address, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for _, v := range values {
+		r.must(client.ProduceSync(r.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
+	}
+}
+
+func (r exampleRun) kafkaExactlyOnce() (lines []string) {
+	address, names := startBroker(r.T)
+	input := []string{"one", "two", "three"}
+	r.produce(address, names.in, input...)
+	consumer := connect(r.T, address, kgo.ConsumeTopics(names.numbered), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	r.run(func() bool {
+		// Without a context, the call returns the buffered records at once.
+		for _, record := range consumer.PollFetches(nil).Records() { //nolint:staticcheck // see above
+			lines = append(lines, string(record.Value))
+		}
+		return len(lines) >= len(input)
+	}, "--bootstrap-servers", address, "--input-topic", names.in, "--output-topic", names.numbered)
+	return lines
+}
+
+func (r exampleRun) metering() (rows []string) {
+	if *postgresDir == "" {
+		r.Skip("needs -postgres DIR")
+	}
+	c := &campaign{T: r.T}
+	c.address, c.names = startBroker(r.T)
+	db := newTableOutput(c).(tableOutput)
+	schema, err := os.ReadFile("../../../examples/metering/schema.sql")
+	r.must(err)
+	db.exec(string(schema))
+	// Event time advances only with all partitions of a topic.
+	topic := c.names.in + "-usage"
+	_, err = kadm.NewClient(connect(r.T, c.address)).CreateTopic(r.Context(), 1, -1, nil, topic)
+	r.must(err)
+	for _, id := range []int{1, 2, 2, 3} {
+		at := time.Date(2026, 1, 5, 10, 25*id, 0, 0, time.UTC)
+		event, err := json.Marshal(map[string]any{"id": fmt.Sprint(id), "customer": "ann", "units": 1 << id, "time": at})
+		r.must(err)
+		r.produce(c.address, topic, string(event))
+	}
+	printed := r.run(func() bool {
+		rows = query(db, "SELECT hourly_usage::text FROM hourly_usage", pgx.RowTo[string])
+		return len(rows) > 0
+	}, "--topic", topic, "--parallelism", "2", "-Dkafka.bootstrap.servers="+c.address, "-Dpostgres.url="+db.url)
+	return append(rows, printed...)
+}

@@ -1,0 +1,108 @@
+//go:build unix
+
+package killmatrix
+
+import (
+	"encoding/binary"
+	"flag"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/storage/s3"
+	"github.com/weirstream/weir/stream"
+)
+
+// killPointsVariable names the directory in which a test leaves a kill point for the next master or
+// worker process, in a file named after the role.
+const killPointsVariable = "KILLMATRIX_POINTS"
+
+// program is the job as a runner.Main program, which can be submitted to Flink.
+type program struct {
+	job
+	// bulk, if not 0, selects a job that stores this many keys and then updates only a few of them.
+	bulk int64
+	// filled is the file that the bulk job creates when it has stored all keys.
+	filled string
+}
+
+// main does not return.
+func (p *program) main() {
+	if i := slices.Index(os.Args, "child"); i > 0 && i+1 < len(os.Args) {
+		takeKillPoint(os.Args[i+1])
+	}
+	failures := make(chan os.Signal, 1)
+	signal.Notify(failures, failSignal)
+	go func() {
+		for range failures {
+			p.fail.Store(true)
+		}
+	}()
+	runner.Main("killmatrix", p.build, runner.Flags(p.define), runner.WithStorage(s3.Storage()))
+}
+
+// takeKillPoint arms the kill point that a test has left for a role. Only one process gets it.
+func takeKillPoint(role string) {
+	dir := os.Getenv(killPointsVariable)
+	if dir == "" {
+		return
+	}
+	file := filepath.Join(dir, role)
+	if point, err := os.ReadFile(file); err == nil && os.Remove(file) == nil {
+		_ = os.Setenv(killpoint.Variable, string(point))
+	}
+}
+
+func (p *program) define(f *flag.FlagSet) {
+	p.job.define(f)
+	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
+	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
+}
+
+// The bulk job stores bulkValue bytes for each key, and keeps updating hotKeys keys.
+const (
+	bulkValue = 1 << 10
+	hotKeys   = 100
+)
+
+func (p *program) build(s *stream.Job) {
+	if p.bulk == 0 {
+		p.job.build(s)
+		return
+	}
+	// With one subtask, the last key is read last.
+	single := []stream.Option{stream.Parallelism(1)}
+	cold := stream.FromWith(s, "cold", datagen.Source(p.bulk, func(i int64) int64 { return i }), single)
+	hot := stream.FromWith(s, "hot", datagen.Source(-1, func(i int64) int64 { return i % hotKeys }, datagen.Rate(20*hotKeys)), single)
+	byKey := stream.KeyBy(stream.Union(cold, hot), func(key int64) int64 { return key })
+	stored := stream.Process(byKey, "store", func(r *state.Registry) *bulkStore {
+		return &bulkStore{p, state.ValueIn[[]byte](r, "value")}
+	})
+	stream.To(stored, "out", connector.Discard[int64]())
+}
+
+// bulkStore stores an incompressible value for each key.
+type bulkStore struct {
+	program *program
+	value   state.Value[[]byte]
+}
+
+func (b *bulkStore) Process(_ *stream.Ctx[int64, int64], key int64) error {
+	value := make([]byte, 0, bulkValue)
+	for len(value) < bulkValue {
+		value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
+	}
+	if key == b.program.bulk-1 {
+		if err := os.WriteFile(b.program.filled, nil, 0o644); err != nil {
+			return err
+		}
+	}
+	return b.value.Set(value)
+}

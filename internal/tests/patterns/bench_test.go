@@ -1,0 +1,35 @@
+package patterns
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+// BenchmarkMatch has a record per millisecond and a minute of disorder, so about 60,000 records wait.
+func BenchmarkMatch(b *testing.B) {
+	p := pattern.Begin("a", isA).Times(3).Consecutive().Next("b", isB).Within(5 * time.Minute)
+	for _, keys := range []int{1, 100_000} {
+		b.Run(fmt.Sprint(keys, " keys"), func(b *testing.B) {
+			r, events := rand.New(rand.NewPCG(1, 1)), make([]event, b.N)
+			for i := range events {
+				events[i] = event{Key: r.IntN(keys), ID: i, Kind: r.IntN(4), Value: i - r.IntN(60_000)}
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			jobtest.Run(b, embedded.Options{}, func(job *stream.Job) {
+				job.WatermarkInterval(time.Millisecond)
+				in := stream.From(job, "in", datagen.FromSlice(events), watermark.Bounded(time.Minute, func(e event) time.Time { return at(int64(e.Value)) }))
+				stream.Print(stream.Filter(matched(in, p), func(string) bool { return false }), "out")
+			})
+		})
+	}
+}

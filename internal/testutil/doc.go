@@ -1,0 +1,14 @@
+// Package testutil is the layer of the packages that only tests import.
+//
+//   - backendtest: the acceptance suite of state backends.
+//   - ceptest: random patterns.
+//   - golden: checked-in snapshots.
+//   - jobtest: whole jobs in tests.
+//   - prototest: Protobuf messages without generated code.
+//   - released: the lists of released names.
+//   - script: data-driven tests.
+//   - storagetest: the acceptance suite of storages, and a storage that fails on demand.
+//   - testhost: a cluster host without Java.
+//   - testjob: the job of the browser tests.
+//   - testparallel: more parallel tests in packages whose tests mostly wait.
+package testutil
