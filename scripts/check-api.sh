@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e 62153cb4cc6bf2f7dc36209e1dd5d7ae0a9d9cd2)
 # Released signatures mention these internal packages, which have moved since. Users cannot import
 # them, but apidiff compares their paths, so each release gets the same moves.
-moved=(engine/graph eventtime/windowkind operator/cep state/entry state/keygroup state/snapshot)
+moved=(engine/graph engine/stage eventtime/windowkind operator/cep state/entry state/keygroup state/snapshot)
 apidiff_version=v0.0.0-20261014143641-f0251eb4aa3e
 module=github.com/weirstream/weir
 dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/apidiff-$apidiff_version
