@@ -265,6 +265,7 @@ type Output[T any] struct {
 	Times []int64
 
 	split    string
+	position func(i int) string
 	opened   []string
 	finished []string
 	// limit is the batch size of this poll. Reset restores it to full.
@@ -279,7 +280,7 @@ func NewOutput[T any](limit int) *Output[T] {
 
 // Reset empties the output for the next poll.
 func (o *Output[T]) Reset() {
-	o.Vals, o.Times, o.split = o.Vals[:0], o.Times[:0], ""
+	o.Vals, o.Times, o.split, o.position = o.Vals[:0], o.Times[:0], "", nil
 	o.opened, o.finished, o.limit = o.opened[:0], o.finished[:0], o.full
 }
 
@@ -289,6 +290,18 @@ func (o *Output[T]) SetSplit(id string) { o.split = id }
 
 // SplitID returns the id passed to SetSplit since the last Reset, or "".
 func (o *Output[T]) SplitID() string { return o.split }
+
+// SetPositions tells the job how to name the position of Vals[i] in its split, such as "offset 17". The
+// job calls position only for a record that fails, on the reader's goroutine and before the next poll.
+func (o *Output[T]) SetPositions(position func(i int) string) { o.position = position }
+
+// Position returns the position of Vals[i], or "" without a call of SetPositions since the last Reset.
+func (o *Output[T]) Position(i int) string {
+	if o.position == nil {
+		return ""
+	}
+	return o.position(i)
+}
 
 // OpenSplit announces a split that the enumerator did not assign, for example because the reader
 // subdivides its splits. Until FinishSplit, the split holds back event time like an assigned split.

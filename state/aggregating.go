@@ -94,11 +94,12 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 	if !held {
 		c.agg.Init(&c.acc)
 	}
-	err := c.agg.Add(&c.acc, v)
-	t.close(a, *b)
-	*b = nil
-	c.base.written(p)
-	return err
+	defer func() { // The job may continue after a panic of Add, which changes the bytes in place.
+		t.close(a, *b)
+		*b = nil
+		c.base.written(p)
+	}()
+	return c.agg.Add(&c.acc, v)
 }
 
 // Get returns the result, and false if nothing was added or the aggregator

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/oldcodec"
@@ -177,7 +178,7 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 		k, err = m.enc.Decode(b)
 	}
 	if err != nil {
-		err = fmt.Errorf("state: decode a map key: %w", err)
+		err = fmt.Errorf("%w a map key: %w", entry.ErrDecode, err)
 	}
 	return k, err
 }

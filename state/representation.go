@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -216,7 +217,7 @@ func (f *representation[T]) decode(b []byte) (T, error) {
 	}
 	v, err := f.codec.Decode(f.input(b))
 	if err != nil {
-		return v, fmt.Errorf("state: decode a %s: %w", typeName[T](), err)
+		return v, fmt.Errorf("%w a %s: %w", entry.ErrDecode, typeName[T](), err)
 	}
 	return v, nil
 }

@@ -46,9 +46,9 @@ func (b *Base) RunUserCode(f func() error) error {
 // CountIn adds n to the metric of input records.
 func (b *Base) CountIn(n int) { b.Context.Metrics.RecordsIn.Add(int64(n)) }
 
-// Fail wraps an error with the operator's id and subtask.
+// Fail wraps an error with the operator's id, the subtask and the current record.
 func (b *Base) Fail(err error) error {
-	return fmt.Errorf("operator %q, subtask %d: %w", b.Context.Operator, b.Context.Subtask, err)
+	return fmt.Errorf("operator %q, subtask %d: %w", b.Context.Operator, b.Context.Subtask, b.Context.WithRecord(err))
 }
 
 // Running implements stage.PanicContext.
@@ -121,6 +121,29 @@ func (s *Stateless[Out]) Open(c *stage.Context) error {
 
 // Flush implements stage.Operator.
 func (s *Stateless[Out]) Flush() error { return s.Out.Flush() }
+
+// EachRecord is the record loop of an operator without keys. It runs call as user code with the index of
+// each record of b, and names or diverts the record on which call fails. What call emits to out inherits
+// the origin of the record.
+func EachRecord[In, Out any](o *Base, b *stage.Rows[In], out *stage.Emitter[Out], call func(i int) error) (err error) {
+	c := o.Context
+	o.CountIn(len(b.Vals))
+	o.EnterUserCode()
+	out.BeginInput(b.Origin)
+	for i := range b.Vals {
+		c.Current.Index = i
+		if out.NextInput(); c.Diverts() {
+			err = c.Try(func() error { return call(i) })
+		} else {
+			err = call(i)
+		}
+		if err != nil {
+			return o.Fail(err)
+		}
+	}
+	o.LeaveUserCode()
+	return out.EndInput()
+}
 
 // Unkeyed is a Base that tracks the watermark.
 type Unkeyed struct {

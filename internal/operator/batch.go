@@ -75,17 +75,18 @@ func (k *Keyed[K]) bindChunk(first int) {
 	k.running = keyedCode
 }
 
-// Tick must be called for every record of a batch, in order, and before Seek(i). It looks up further
-// entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
+// Tick must be called for every record of a batch, in order, and before Seek(i). It makes the record
+// the current one for failures, looks up further entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
 // so that both are inlined.
 func (k *Keyed[K]) Tick(i int) {
-	if i == k.batch.nextTick {
+	if k.Context.Current.Index = i; i == k.batch.nextTick {
 		k.tick(i)
 	}
 }
 
 // tickAt does the work of Tick.
 func (k *Keyed[K]) tickAt(i int) {
+	k.requireIntact()
 	b := &k.batch
 	if i == b.nextClock {
 		b.nextClock += k.store.Tick()
@@ -106,6 +107,7 @@ func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
 
 // EndBatch ends the batch. It need not be called after an error, which ends the task.
 func (k *Keyed[K]) EndBatch() {
+	k.requireIntact()
 	b := &k.batch
 	k.running, b.entries, b.keys, b.hashes = noUserCode, nil, nil, nil
 	k.store.Release()

@@ -58,6 +58,8 @@ type Keyed[K comparable] struct {
 	due         dueWatermarks
 	// guard is nil for a windowed operator.
 	guard *timerGuard
+	// broken is the failure that has interrupted a change of the store, or nil.
+	broken error
 }
 
 func (k *Keyed[K]) keyed() *Keyed[K] { return k }
@@ -84,10 +86,24 @@ func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error
 		return err
 	}
 	k.tick = k.tickAt
+	k.Cursor.Arena.OnFailure(k.abort)
 	if !config.Windowed {
 		k.guard = &timerGuard{limit: config.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
 	return k.restoreWatermark()
+}
+
+// abort handles a failure of the store. User code may recover the panic that follows, so abort takes
+// the store away from the state handles, and makes the next step of the kit panic again.
+func (k *Keyed[K]) abort(err error) {
+	k.Context.Abort(err)
+	k.broken, k.Cursor.P, k.batch.nextTick = err, nil, k.Context.Current.Index+1
+}
+
+func (k *Keyed[K]) requireIntact() {
+	if k.broken != nil {
+		panic(k.broken)
+	}
 }
 
 // Len returns the number of keys in memory.
@@ -99,6 +115,7 @@ const eachKeyBatch = 256
 // EachKey makes each key that has state or timers the current key and calls fn with it. It
 // stops at the first error, which it returns with the key. No batch may be in progress.
 func (k *Keyed[K]) EachKey(fn func(K) error) error {
+	k.requireIntact()
 	groups := groupsOf(k.Context)
 	for g := groups.First; g <= groups.Last; g++ {
 		keys, hashes := k.store.Keys(g)
@@ -117,6 +134,7 @@ func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error
 	caller := k.running
 	k.bind(keys, hashes)
 	for i, key := range keys {
+		k.requireIntact()
 		k.Seek(i)
 		if err = fn(key); err != nil {
 			err = k.withKey(err)
@@ -126,6 +144,15 @@ func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error
 	k.EndBatch()
 	k.running = caller
 	return err
+}
+
+// EndVisit ends the batch of an EachKey that a panic of its function has interrupted, if there is one.
+// An operator calls EndVisit before it continues after user code that may have called EachKey.
+func (k *Keyed[K]) EndVisit() {
+	if k.requireIntact(); k.running == keyedCode {
+		k.EndBatch()
+		k.running = unkeyedCode
+	}
 }
 
 // Key implements stage.PanicContext. A key is data, so its control characters are escaped.

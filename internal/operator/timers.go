@@ -52,7 +52,7 @@ func (k *Keyed[K]) EndInput() error {
 
 // beginTimers prepares fireTimer for the timers of a domain up to a time.
 func (k *Keyed[K]) beginTimers(domain entry.Domain, upTo int64) {
-	k.domain, k.running = domain, keyedCode
+	k.domain, k.running, k.Context.Current.InTimer = domain, keyedCode, true
 	if k.guard != nil {
 		k.guard.begin(&k.Cursor, domain, upTo)
 	}
@@ -60,6 +60,7 @@ func (k *Keyed[K]) beginTimers(domain entry.Domain, upTo int64) {
 
 // endTimers undoes beginTimers. more is true if timers are still due.
 func (k *Keyed[K]) endTimers(more bool) {
+	k.Context.Current.InTimer = false
 	if k.guard != nil {
 		k.guard.end(&k.Cursor, more)
 	}
@@ -70,7 +71,7 @@ func (k *Keyed[K]) fireTimer(at int64) error {
 	if k.timersToTick--; k.timersToTick <= 0 {
 		k.timersToTick = k.store.Tick()
 	}
-	k.timerKey = k.store.Key()
+	k.timerKey, k.Context.Current.Timer = k.store.Key(), at
 	if k.guard == nil {
 		return k.config.OnTimer(k.timerKey, k.domain, at)
 	}
@@ -80,6 +81,7 @@ func (k *Keyed[K]) fireTimer(at int64) error {
 	}
 	k.guard.firing = at
 	err := k.config.OnTimer(k.timerKey, k.domain, at)
+	k.requireIntact()
 	if k.Watermark = newest; err != nil {
 		return err
 	}

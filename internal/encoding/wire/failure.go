@@ -16,12 +16,12 @@ import (
 // maxCauses bounds the wrapped errors that travel with an error.
 const maxCauses = 1000
 
-// isFailureCause reports whether f is the field Err of stream.AsyncFailure and has no custom codec.
-// It is the only interface that travels, because the user cannot change the type that holds it.
+// isFailureCause reports whether f is the field Err of stream.Failure or stream.AsyncFailure and has no
+// custom codec. It is the only interface that travels, because the user cannot change the type that holds it.
 func (c *compiler) isFailureCause(n *typewalk.Node, f typewalk.Field) bool {
 	_, custom := c.customs[f.Type]
 	return !custom && f.Name == "Err" && n.Type.PkgPath() == "github.com/weirstream/weir/stream" &&
-		strings.HasPrefix(n.Type.Name(), "AsyncFailure[")
+		strings.HasPrefix(strings.TrimPrefix(n.Type.Name(), "Async"), "Failure[")
 }
 
 // remoteError is an error of another process. It has the message of the original, and matches each

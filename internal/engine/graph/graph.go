@@ -56,6 +56,8 @@ type Node struct {
 	Site string
 	// Options are shown by the graph command.
 	Options map[string]string
+	// Failures describes what the node does with bad records.
+	Failures Failures
 	// Body is the operator factory, a stage.Factory.
 	Body any
 }

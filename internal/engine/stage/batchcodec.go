@@ -61,6 +61,12 @@ func (SpreadEdge[T]) batches() func() Batch {
 
 func (CustomEdge[T]) batches() func() Batch { return SpreadEdge[T]{}.batches() }
 
+// RecordType returns the type of the records on an edge.
+func RecordType(e graph.Edge) reflect.Type {
+	vals, _ := reflect.TypeOf(e.Body.(batchSource).batches()()).Elem().FieldByName("Vals")
+	return vals.Type.Elem()
+}
+
 // batchCodec reaches the columns of a batch by reflection, once per batch, so that jobs compile no
 // generic code for it. A batch is its count, its times, and then its other columns.
 type batchCodec struct {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -30,6 +31,11 @@ type Context struct {
 	Logger         *slog.Logger
 	Metrics        *Metrics
 	Pool           *memory.Pool
+	// Failures and Limit apply to the operator's bad records.
+	Failures graph.Failures
+	Limit    *Limit
+	// Current changes with each record. The other fields keep it out of the cache lines of other tasks.
+	Current Current
 	// Tier opens the operator's LSM tier and adds it to the options of the store. It is nil for
 	// the heap backend. It sets o.Filled if the tier already holds all restored keyed state.
 	Tier func(o *heap.Options) error
@@ -70,6 +76,11 @@ type Context struct {
 
 	// activity is nil unless the task runs on its own goroutine.
 	activity *activity
+	// NewTask sets task, and running if the operator implements the interface.
+	task    *Task
+	running PanicContext
+	// failureOutputs holds the connected outputs for bad records by tag. It is nil if there are none.
+	failureOutputs map[string]FailureOutput
 }
 
 // Config returns the job's settings that a connector may read.

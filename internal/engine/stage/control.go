@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -51,7 +52,7 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 			p.Watermark, p.Interrupted = nil, true
 		}
 		parts = append(parts, p)
-		if err != nil {
+		if err := cmp.Or(err, t.aborted); err != nil {
 			return nil, err
 		}
 	}

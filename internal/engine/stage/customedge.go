@@ -25,6 +25,7 @@ func (e CustomEdge[T]) NewWriter(_ graph.Partition, targets []Channel, _, _ int)
 
 type customWriter[T any] struct {
 	channels
+	consumer
 	edge CustomEdge[T]
 	// open holds the open batch of each target, or nil. It is pushed at the target's limit.
 	open     []*Rows[T]
@@ -40,7 +41,7 @@ func (w *customWriter[T]) Receiver() any { return w }
 // Receive implements Receiver.
 func (w *customWriter[T]) Receive(b *Rows[T]) error {
 	if err := w.selectTargets(b.Vals); err != nil {
-		return err
+		return w.fail(b, len(w.selected), err, false)
 	}
 	for i, t := range w.selected {
 		o := w.open[t]

@@ -78,6 +78,7 @@ func (e HashEdge[K, T]) NewWriter(_ graph.Partition, targets []Channel, _, maxPa
 
 type hashWriter[K comparable, T any] struct {
 	channels
+	consumer
 	key    func(T) K
 	hasher keygroup.Hasher[K]
 	// open and lanes are indexed by target, and laneOf by key group.
@@ -113,7 +114,9 @@ func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 		w.keys, w.hashes, w.groups = make([]K, n), make([]uint32, n), make([]uint16, n+1)
 	}
 	w.keys, w.hashes, w.groups = w.keys[:n], w.hashes[:n], w.groups[:n]
-	w.extractKeys(b.Vals)
+	if err := w.computeKeys(b); err != nil {
+		return err
+	}
 	w.hasher.HashAll(w.keys, w.hashes)
 	keygroup.Groups(w.hashes, len(w.laneOf), w.groups)
 	for i := 0; i < n; {
@@ -132,12 +135,14 @@ func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 	return nil
 }
 
-// extractKeys is a function of its own so that few registers are restored after each call of key.
+// extractKeys computes the keys from the record *at on, and leaves the last record that it has tried
+// in *at. It is a function of its own so that few registers are restored after each call of key.
 //
 //go:noinline
-func (w *hashWriter[K, T]) extractKeys(vals []T) {
+func (w *hashWriter[K, T]) extractKeys(vals []T, at *int) {
 	key, keys := w.key, w.keys[:len(vals)]
-	for i := range vals {
+	for i := uint(*at); i < uint(len(vals)); i++ {
+		*at = int(i)
 		keys[i] = key(vals[i])
 	}
 }

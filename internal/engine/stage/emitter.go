@@ -3,10 +3,12 @@ package stage
 import (
 	"fmt"
 	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // Emitter collects an operator's records into batches and passes them to its receivers. Create it
-// with NewEmitter.
+// with NewEmitter; the zero value passes on each record at once.
 type Emitter[T any] struct {
 	rows  Rows[T]
 	limit int
@@ -15,6 +17,7 @@ type Emitter[T any] struct {
 	err   error
 
 	pointers bool
+	origin   expansion
 }
 
 // NewEmitter returns an emitter without receivers.
@@ -35,6 +38,9 @@ func (e *Emitter[T]) Connect(receiver any) error {
 		return fmt.Errorf("output of %T cannot be connected to %T", t, receiver)
 	}
 	if tapped {
+		if w, ok := r.(interface{ setConsumer(*graph.Node, int) }); ok {
+			w.setConsumer(c.Consumer, c.Port)
+		}
 		r = &connection[T]{c, r}
 	}
 	e.to = append(e.to, r)
@@ -79,6 +85,7 @@ func (e *Emitter[T]) Pass(b *Rows[T]) error {
 
 func (e *Emitter[T]) pass() {
 	e.deliver(&e.rows)
+	e.origin.passed += len(e.rows.Vals)
 	if e.pointers {
 		clear(e.rows.Vals)
 	}

@@ -97,7 +97,11 @@ func (t *Task) receive(ch int, e Element) error {
 		} else {
 			t.pacer.Handled(e.Batch.Len())
 		}
+		current := &t.Contexts[0].Current
+		current.Batch, _ = e.Batch.(Records)
+		current.Index = NoRecord
 		err := e.Batch.DeliverTo(t.heads[ch])
+		current.Batch = nil
 		e.Batch.Recycle()
 		return err
 	case Watermark:

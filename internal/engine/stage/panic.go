@@ -1,44 +1,61 @@
 package stage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// recovered converts a panic into the error of the function that defers it.
+// recovered aborts the task if the function that defers it panics or fails. That function then returns
+// the first failure of the task, whatever user code has made of it.
 func (t *Task) recovered(err *error) {
-	if p := recover(); p != nil {
-		*err = t.panicked(p)
+	if p := recover(); p != nil && t.aborted == nil {
+		_, inEngine := panicSite()
+		t.aborted = t.panicked(p, inEngine)
 	}
+	t.aborted = cmp.Or(t.aborted, *err)
+	*err = t.aborted
+}
+
+// Abort fails the task before it passes on another batch or barrier. The engine calls it, on the
+// stage's goroutine, before it panics with err under user code, which could recover the panic.
+func (c *Context) Abort(err error) {
+	if t := c.task; t != nil && t.aborted == nil {
+		t.aborted = t.panicked(err, true)
+	}
+}
+
+// Aborted returns the first failure of the task, or nil.
+func (c *Context) Aborted() error {
+	if c.task == nil {
+		return nil
+	}
+	return c.task.aborted
 }
 
 // panicked converts a panic into an error. The state backend panics if its memory is exhausted or
 // its disk fails, because the current record cannot be completed. Those errors need no stack trace.
-func (t *Task) panicked(p any) error {
+func (t *Task) panicked(p any, inEngine bool) error {
 	where := fmt.Sprintf("stage %s, subtask %d", t.ID.Stage, t.ID.Subtask)
 	if err, ok := p.(error); ok && (errors.Is(err, memory.ErrBudget) || errors.Is(err, heap.ErrTier)) {
 		return fmt.Errorf("%s: %w", where, err)
 	}
-	return fmt.Errorf("%s%s: panic: %v\n%s", where, t.runningOperator(), p, debug.Stack())
-}
-
-// runningOperator names the operator whose user code was running, and its key. If several operators of the
-// chain are running, the last was called by the others.
-func (t *Task) runningOperator() string {
-	for i := len(t.Operators) - 1; i >= 0; i-- {
-		w, ok := t.Operators[i].(PanicContext)
-		if !ok {
+	err := fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+	// If several operators of the chain run user code, the last was called by the others.
+	for _, c := range slices.Backward(t.Contexts) {
+		if c.running == nil {
 			continue
 		}
-		if running, forKey := w.Running(); running {
-			return ", " + describe(t.Contexts[i].Operator, w, forKey)
+		if running, forKey := c.running.Running(); running {
+			return fmt.Errorf("%s, %s: %w", where, describe(c.Operator, c.running, forKey), c.withRecord(err, !inEngine))
 		}
 	}
-	return ""
+	return fmt.Errorf("%s: %w", where, err)
 }
 
 func describe(operator string, w PanicContext, forKey bool) string {

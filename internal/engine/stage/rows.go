@@ -27,6 +27,8 @@ func BatchLimit[T any]() int {
 type Rows[T any] struct {
 	Vals  []T
 	Times []int64
+	// Origin is nil outside the stage of a source.
+	Origin Origin
 
 	freeList *freeList[Rows[T]]
 }

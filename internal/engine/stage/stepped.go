@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"cmp"
 	"errors"
 	"time"
 )
@@ -31,7 +32,7 @@ func (t *Task) Work() (did bool, err error) {
 		}
 		now := time.Now()
 		o, err := t.step(now)
-		if err != nil {
+		if err := cmp.Or(err, t.aborted); err != nil {
 			return did, err
 		}
 		did = did || posted || o == worked

@@ -1,9 +1,12 @@
 package stage
 
 import (
+	"cmp"
 	"context"
 	"runtime/pprof"
 	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // OperatorLabel is the key of the profiler label whose value is the id of the running operator.
@@ -37,6 +40,9 @@ type Connection struct {
 	Tap      *Tap
 	// From and To are the operators at both ends. To is nil if the edge leaves the stage.
 	From, To *Context
+	// The edge is Consumer.Inputs[Port].
+	Consumer *graph.Node
+	Port     int
 }
 
 // connection is a Connection with the type of its records.
@@ -45,8 +51,15 @@ type connection[T any] struct {
 	receiver Receiver[T]
 }
 
-// Receive implements Receiver.
-func (c *connection[T]) Receive(b *Rows[T]) error {
+// Receive implements Receiver. It may run on the stack of the producer's user code, which could recover
+// a panic of the consumer. It therefore never panics, and any failure aborts the task.
+func (c *connection[T]) Receive(b *Rows[T]) (err error) {
+	if err := c.From.Aborted(); err != nil {
+		return err
+	}
+	if t := c.From.task; t != nil {
+		defer t.recovered(&err)
+	}
 	c.Tap.Records.Add(int64(len(b.Vals)))
 	if w := c.Tap.watcher.Load(); w != nil {
 		for i := range b.Vals {
@@ -59,7 +72,9 @@ func (c *connection[T]) Receive(b *Rows[T]) error {
 		return c.receiver.Receive(b)
 	}
 	c.To.enter()
-	err := c.receiver.Receive(b)
+	c.To.Current.Batch, c.To.Current.Index = b, NoRecord
+	err = c.receiver.Receive(b)
+	c.To.Current.Batch = nil
 	c.From.enter()
 	return err
 }
@@ -95,7 +110,7 @@ func (c *Context) enter() {
 func (t *Task) each(fn func(Operator) error) error {
 	for i, op := range t.Operators {
 		t.Contexts[i].enter()
-		if err := fn(op); err != nil {
+		if err := cmp.Or(fn(op), t.aborted); err != nil {
 			return err
 		}
 	}

@@ -1,10 +1,13 @@
 package stage
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -32,7 +35,9 @@ type TaskConfig struct {
 	Inputs []Input
 	// Second is true for each input that leads to the second input of the first operator. It may be
 	// nil.
-	Second  []bool
+	Second []bool
+	// Head is the node of the first operator. It may be nil if that operator does not divert.
+	Head    *graph.Node
 	Outputs []Writer
 	Waker   *Waker
 	Host    Host
@@ -79,6 +84,8 @@ type Task struct {
 	finalPending bool
 	// async is nil unless the first operator is Asynchronous.
 	async *asyncHead
+	// aborted is the first failure of the task. Once it is set, no batch and no barrier is passed on.
+	aborted error
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
 	firingSince time.Time
 
@@ -125,8 +132,9 @@ func NewTask(c TaskConfig) *Task {
 	if c.Intake != nil {
 		t.pacer = &Pacer{intake: c.Intake}
 	}
-	for _, ctx := range c.Contexts {
-		ctx.Pacer = t.pacer
+	for i, ctx := range c.Contexts {
+		ctx.Pacer, ctx.task = t.pacer, t
+		ctx.running, _ = c.Operators[i].(PanicContext)
 	}
 	return t
 }
@@ -138,8 +146,16 @@ func receivers(c *TaskConfig) []any {
 	two, _ := c.Operators[0].(TwoInput)
 	for i := range heads {
 		heads[i] = first
-		if two != nil && i < len(c.Second) && c.Second[i] {
+		second := two != nil && i < len(c.Second) && c.Second[i]
+		if second {
 			heads[i] = two.SecondInput()
+		}
+		if c.Contexts[0].Diverts() {
+			// All edges of one input have the same key function.
+			port := slices.IndexFunc(c.Head.Inputs, func(e graph.Edge) bool { return e.Second == second })
+			if edge, ok := c.Head.Inputs[port].Body.(ScreenedEdge); ok {
+				heads[i] = edge.Screen(c.Contexts[0], c.Head, port, heads[i])
+			}
 		}
 	}
 	return heads
@@ -229,7 +245,7 @@ func (t *Task) loop(ctx context.Context) error {
 			return err
 		}
 		o, err := t.step(now)
-		if err != nil {
+		if err := cmp.Or(err, t.aborted); err != nil {
 			return err
 		}
 		if o == worked {

@@ -79,7 +79,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
-		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream,
+		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(),
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
@@ -94,7 +94,14 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	connect := func(to *graph.Node, port int, receiver any) error {
 		in := to.Inputs[port]
 		tap := c.Metrics[in.From.ID].Tap(stage.TapID{Consumer: to.ID, Port: port})
-		if err := ops[in.From].Connect(in.Tag, stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to]}); err != nil {
+		edge := stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to], Consumer: to, Port: port}
+		var err error
+		if out := edge.From.FailureOutput(in.Tag); out != nil {
+			err = out.Connect(edge)
+		} else {
+			err = ops[in.From].Connect(in.Tag, edge)
+		}
+		if err != nil {
 			return fmt.Errorf("%s -> %s: %w", in.From.ID, to.ID, err)
 		}
 		return nil
@@ -126,7 +133,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
-		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped,
+		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.Failures, Limit: w.limits[n.ID],
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {

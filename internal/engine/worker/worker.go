@@ -65,6 +65,8 @@ type LSMConfig struct {
 type Worker struct {
 	cfg    Config
 	stages map[string]*graph.Stage
+	// limits holds the limit of bad records for each operator, by ID.
+	limits map[string]*stage.Limit
 	shared sharedFiles
 	// alignment and gates connect the subtasks that have no Peers.
 	alignment alignment.Groups
@@ -82,12 +84,15 @@ func New(c Config) (*Worker, error) {
 	if c.OnFlush == nil {
 		c.OnFlush = func() func() { return func() {} }
 	}
-	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, files: map[stage.TaskID]*taskFiles{}}
+	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}
 	for _, s := range c.Plan.Stages {
 		w.stages[s.ID] = s
+		for _, n := range s.Nodes {
+			w.limits[n.ID] = stage.NewLimit(n, c.Now)
+		}
 	}
 	if err := w.openDisk(); err != nil {
 		return nil, err

@@ -250,7 +250,7 @@ func (c *core) preserve(group int, a *array, page uint32) {
 		if v>>1 >= c.newest {
 			return
 		}
-		c.copies.ready(c.pool)
+		c.copies.ready(c.pool, c.arena)
 		if v&locked == 0 && w.CompareAndSwap(v, v|locked) {
 			break
 		}
@@ -304,9 +304,9 @@ const slabPages = 8
 
 // ready makes sure that take has a buffer. It panics if memory is exhausted, so it must be called
 // before a page is locked: an encoder would wait for that lock forever.
-func (s *pageBuffers) ready(pool *memory.Pool) {
+func (s *pageBuffers) ready(pool *memory.Pool, a *memory.Arena) {
 	if len(s.free) == 0 {
-		s.extend(pool)
+		s.extend(pool, a)
 	}
 }
 
@@ -334,12 +334,12 @@ func (s *pageBuffers) hold(held []unsafe.Pointer) []unsafe.Pointer {
 }
 
 // extend allocates another slab of buffers. The slab size doubles up to a limit.
-func (s *pageBuffers) extend(pool *memory.Pool) {
+func (s *pageBuffers) extend(pool *memory.Pool, a *memory.Arena) {
 	n := slabPages << min(len(s.slabs), 8)
 	each := s.bytes + 8
 	slab, err := pool.Alloc(n * each)
 	if err != nil {
-		panic(err)
+		a.Fail(err)
 	}
 	s.slabs = append(s.slabs, slab)
 	base := unsafe.Pointer(unsafe.SliceData(slab))

@@ -13,7 +13,7 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 	add := func(hash uint32, encoded []byte) {
 		k, err := s.encoding.Decode(encoded)
 		if err != nil {
-			panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the key was encoded from a K
+			s.core.arena.Fail(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the key was encoded from a K
 		}
 		keys, hashes = append(keys, k), append(hashes, hash)
 	}

@@ -266,7 +266,7 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			if c.domains[d].field != nil {
 				return fmt.Errorf("more than one field of kind %s", f.Kind)
 			}
-			c.domains[d].init(f, c.pool)
+			c.domains[d].init(f, c.pool, c.arena.Fail)
 			c.timed, c.cur.Timers = true, registrar{c}
 		}
 		if f.TTL {

@@ -75,7 +75,7 @@ func (c *core) newArray(positions uint32) *array {
 	c.reportUsage(size, 0)
 	mem, err := c.pool.Alloc(size)
 	if err != nil {
-		panic(err)
+		c.arena.Fail(err)
 	}
 	c.usage.arrays += int64(len(mem))
 	base := unsafe.Pointer(unsafe.SliceData(mem))

@@ -161,7 +161,7 @@ func (b *tierCache) init(o *Options) {
 // panicOnTierError panics if err is not nil, which fails the task.
 func (c *core) panicOnTierError(err error) {
 	if err != nil {
-		panic(c.tierError(err))
+		c.arena.Fail(c.tierError(err))
 	}
 }
 

@@ -40,9 +40,9 @@ type domain struct {
 	loaded []bool
 }
 
-func (d *domain) init(f *entry.Field, pool *memory.Pool) {
+func (d *domain) init(f *entry.Field, pool *memory.Pool, fail func(error)) {
 	d.field = f
-	d.wheel.chunks.pool = pool
+	d.wheel.chunks.pool, d.wheel.chunks.fail = pool, fail
 }
 
 // registrar sets and deletes the timers of a store's current key. It panics if
@@ -78,10 +78,10 @@ func (c registrar) Delete(at entry.Domain, millis int64) {
 func (c *core) timersOf(at entry.Domain) (*domain, unsafe.Pointer) {
 	d := &c.domains[at]
 	if d.field == nil {
-		panic(fmt.Errorf("operator %q has no timers in this time domain", c.operator))
+		c.arena.Fail(fmt.Errorf("operator %q has no timers in this time domain", c.operator))
 	}
 	if c.cur.P == nil {
-		panic(fmt.Errorf("operator %q: a timer needs a current key", c.operator))
+		c.arena.Fail(fmt.Errorf("operator %q: a timer needs a current key", c.operator))
 	}
 	return d, c.cur.P
 }

@@ -224,6 +224,8 @@ func (w *wheel) empty(s *slot) {
 // chunks allocates and recycles the chunks that slots consist of. A chunk holds chunkRefs
 // references, and links gives its successor. Chunk 0 means none.
 type chunks struct {
+	// fail is memory.Arena.Fail.
+	fail  func(error)
 	pool  *memory.Pool
 	bases []unsafe.Pointer
 	links []uint32
@@ -267,7 +269,7 @@ func (c *chunks) extend() {
 	n := slabChunks << min(len(c.slabs), 8)
 	slab, err := c.pool.Alloc(n * chunkBytes)
 	if err != nil {
-		panic(err)
+		c.fail(err)
 	}
 	c.slabs = append(c.slabs, slab)
 	base := unsafe.Pointer(unsafe.SliceData(slab))

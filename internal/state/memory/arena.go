@@ -69,8 +69,9 @@ type Arena struct {
 	// withheld had when the arena grew.
 	withheld, copies uint64
 
-	// failed is the error of a failed allocation, after which the contents may be incomplete.
-	failed error
+	// failed is the error given to Fail, after which the contents may be incomplete.
+	failed    error
+	onFailure func(error)
 	// live is the number of units in blocks that are not freed.
 	live uint64
 	// growing is called before the arena takes more memory from the pool.
@@ -89,6 +90,20 @@ func NewArena(p *Pool) *Arena { return &Arena{pool: p, epoch: 1} }
 // OnGrowth registers f, which is called with the number of bytes before the arena takes more memory
 // from the pool. f must not use the arena's blocks, because a block may be half written.
 func (a *Arena) OnGrowth(f func(bytes int)) { a.growing = f }
+
+// OnFailure registers f, which Fail calls before its first panic.
+func (a *Arena) OnFailure(f func(error)) { a.onFailure = f }
+
+// Fail panics with err, and makes every later Freeze panic too. The owner uses it for each failure
+// that interrupts a change of its state, because user code on the stack could recover a plain panic.
+func (a *Arena) Fail(err error) {
+	if a.failed == nil {
+		if a.failed = err; a.onFailure != nil {
+			a.onFailure(err)
+		}
+	}
+	panic(err)
+}
 
 // Alloc returns a block of at least n bytes, whose content is undefined and
 // whose first byte is aligned to 8. It panics with an error that wraps
@@ -131,7 +146,7 @@ func (a *Arena) pop(class int) Handle {
 func (a *Arena) allocLarge(want uint64) Handle {
 	chunks := (want + chunkUnits - 1) / chunkUnits
 	if chunks > maxChunks/2 {
-		panic(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", want*unit))
+		a.Fail(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", want*unit))
 	}
 	class, units := sizeClass(uint32(chunks * chunkUnits))
 	a.reclaimFor(class, units)
@@ -174,15 +189,14 @@ func (a *Arena) refill(units uint32) {
 // extend appends n adjacent chunks and returns the handle of their first unit.
 func (a *Arena) extend(n int) Handle {
 	if len(a.chunks)+n > maxChunks {
-		panic(errors.New("memory: the state of one operator in one subtask has reached the arena limit of 64 GiB; raise the parallelism"))
+		a.Fail(errors.New("memory: the state of one operator in one subtask has reached the arena limit of 64 GiB; raise the parallelism"))
 	}
 	if a.growing != nil {
 		a.growing(n * chunkBytes)
 	}
 	b, _, err := a.pool.alloc(n * chunkBytes)
 	if err != nil {
-		a.failed = err
-		panic(err)
+		a.Fail(err)
 	}
 	h := Handle(len(a.chunks) << chunkShift)
 	base := unsafe.Pointer(unsafe.SliceData(b))

@@ -1,0 +1,26 @@
+package graph
+
+// Failures describes what a node does with the records on which it fails. With the zero value, such
+// a record fails the attempt.
+type Failures struct {
+	// Outputs holds the side outputs of stream.FailuresTo by tag, each a func() stage.FailureOutput.
+	Outputs map[string]any
+	// SetAside is true if a chained sink consumes the output stage.SetAsideTag.
+	SetAside bool
+	// MaxPerHour limits the bad records of the node in one process. It is 0 if it is not set, and
+	// negative for no limit.
+	MaxPerHour int64
+	// LogContent is true if errors and warnings show the content of a bad record.
+	LogContent bool
+
+	// CheckTime returns the error of a keyed node for a record with an event time, on the input 0 or 1.
+	// It is nil if the node accepts every time.
+	CheckTime func(input int, millis int64) error
+	// Checks are for keyed nodes that cannot continue after their function has failed. For each input it
+	// holds nil, or a func(*T) error that runs the function for a record without changing state. Checks
+	// run only if the node diverts.
+	Checks [2]any
+}
+
+// Diverts reports whether bad records go to an output instead of failing the attempt.
+func (f *Failures) Diverts() bool { return f.SetAside || len(f.Outputs) > 0 }

@@ -1,0 +1,174 @@
+package stage
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/dump"
+)
+
+// BadRecord is what is known of a record on which an operator has failed.
+type BadRecord struct {
+	Operator string
+	// Value points to the record, and is valid only during the call that passes the BadRecord. It is
+	// nil if only Data is known.
+	Value any
+	// Data is the encoding of a record that a connector cannot decode or write.
+	Data []byte
+	// Partner points to the record of the other stream if a join has failed, and is otherwise nil.
+	Partner any
+	// Key, Split and Position are empty if they are not known.
+	Key, Split, Position string
+	// EventTime is in milliseconds since the epoch, or connector.NoTimestamp.
+	EventTime int64
+	Err       error
+}
+
+// identity describes the record without its key and its content.
+func (r *BadRecord) identity() string {
+	text := "the record without event time"
+	if r.EventTime != connector.NoTimestamp {
+		text = "the record with event time " + humanize.EventTime(r.EventTime)
+	}
+	if r.Split != "" {
+		text += fmt.Sprintf(" in split %q", r.Split)
+	}
+	if r.Position != "" {
+		text += " at " + printable.Line(r.Position)
+	}
+	return text
+}
+
+// contentBytes bounds the rendering of a record.
+const contentBytes = 1024
+
+// content renders the beginning of the record on one line.
+func (r *BadRecord) content() string {
+	render := func(p any) string { return dump.Prefix(reflect.ValueOf(p).Elem().Interface(), contentBytes) }
+	switch {
+	case r.Value == nil:
+		return fmt.Sprintf("%q", r.Data[:min(len(r.Data), contentBytes)])
+	case r.Partner == nil:
+		return printable.Line(render(r.Value))
+	}
+	return printable.Line(render(r.Value) + " joined with " + render(r.Partner))
+}
+
+// RecordError is the failure of an operator on one record.
+type RecordError struct {
+	// Content is a bounded rendering of the record. It is data of the user, so the message includes it
+	// only with graph.Failures.LogContent.
+	Content string
+	err     error
+	// note ends the first line of the message, so that it precedes a stack trace.
+	note string
+}
+
+// newRecordError returns the error for r. divertible is true if the configuration could set r aside.
+func newRecordError(r BadRecord, f *graph.Failures, divertible bool) error {
+	e := &RecordError{Content: r.content(), err: r.Err, note: "; it failed on " + r.identity()}
+	if f.LogContent {
+		e.note += ": " + e.Content
+	}
+	if divertible && !f.SetAside {
+		e.note += "; " + SetAsideRemedy(r.Operator)
+	}
+	return e
+}
+
+// SetAsideRemedy names the configuration key that sets aside the bad records of an operator.
+func SetAsideRemedy(operator string) string {
+	return fmt.Sprintf("if the same record fails again, set such records aside with -D bad-records.%s.dir=DIRECTORY", operator)
+}
+
+func (e *RecordError) Error() string {
+	first, rest, more := strings.Cut(e.err.Error(), "\n")
+	if more {
+		rest = "\n" + rest
+	}
+	return first + e.note + rest
+}
+
+func (e *RecordError) Unwrap() error { return e.err }
+
+// NoRecord is the value of Current.Index between records.
+const NoRecord = -1
+
+// Current is what an operator is working on, so that a failure can name it. An error or a panic
+// leaves it unchanged.
+type Current struct {
+	// Batch is the batch that the operator has received, and nil between batches. Only a source sets it
+	// itself.
+	Batch Records
+	// Index is the record of Batch, or NoRecord. The record loop of the operator stores it.
+	Index int
+	// Timer is the time of the timer that fires, if InTimer is true.
+	Timer   int64
+	InTimer bool
+	// Stored takes precedence over Batch if its Value is not nil.
+	Stored Stored
+}
+
+// Stored is a record that need not be in the current batch. Its fields are those of BadRecord.
+type Stored struct {
+	Value, Partner any
+	EventTime      int64
+}
+
+// Records is a batch that describes its records.
+type Records interface {
+	describe(i int) BadRecord
+}
+
+func (b *Rows[T]) describe(i int) BadRecord {
+	r := BadRecord{Value: &b.Vals[i], EventTime: b.Times[i]}
+	if b.Origin != nil {
+		r.Split, r.Position = b.Origin.Locate(i)
+	}
+	return r
+}
+
+// current describes the record on which the operator has failed with err, if there is one.
+func (c *Context) current(err error) (r BadRecord, ok bool) {
+	switch cur := &c.Current; {
+	case cur.Stored.Value != nil:
+		r = BadRecord{Value: cur.Stored.Value, Partner: cur.Stored.Partner, EventTime: cur.Stored.EventTime}
+		if r.Partner != nil && reflect.ValueOf(r.Partner).IsNil() {
+			r.Partner = nil
+		}
+	case cur.Batch != nil && cur.Index != NoRecord:
+		r = cur.Batch.describe(cur.Index)
+	default:
+		return r, false
+	}
+	if r.Operator, r.Err = c.Operator, err; c.running != nil {
+		if _, forKey := c.running.Running(); forKey {
+			r.Key = c.running.Key()
+		}
+	}
+	return r, true
+}
+
+// WithRecord adds the current record or timer to an error of the operator, if there is one.
+func (c *Context) WithRecord(err error) error { return c.withRecord(err, c.causedByRecord(err)) }
+
+func (c *Context) withRecord(err error, divertible bool) error {
+	if r, ok := c.current(err); ok {
+		return newRecordError(r, &c.Failures, divertible)
+	}
+	if c.Current.InTimer {
+		return &RecordError{err: err, note: "; it failed on the timer for " + humanize.EventTime(c.Current.Timer)}
+	}
+	return err
+}
+
+// Describe returns the error for a record that is not the current record.
+func (c *Context) Describe(r BadRecord) error {
+	r.Operator = c.Operator
+	return newRecordError(r, &c.Failures, c.causedByRecord(r.Err))
+}

@@ -1,0 +1,140 @@
+package stage
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// SetAsideTag is the output of every operator for the records that the configuration sets aside. Its
+// record type is BadRecord.
+const SetAsideTag = "(bad records)"
+
+// FailedCounter counts the records that an operator has sent to an output of stream.FailuresTo.
+const FailedCounter = "numRecordsFailed"
+
+// FailureOutput is a side output for the bad records of one type. It passes on each record at once,
+// so it needs no flush.
+type FailureOutput interface {
+	Connect(receiver any) error
+	// Accepts reports whether value, as in BadRecord, points to a record of the output's type.
+	Accepts(value any) bool
+	Send(r BadRecord) error
+}
+
+// setAsideOutput is the FailureOutput of SetAsideTag.
+type setAsideOutput struct{ Emitter[BadRecord] }
+
+func (*setAsideOutput) Accepts(any) bool { return true }
+
+func (o *setAsideOutput) Send(r BadRecord) error {
+	o.Emit(r, r.EventTime)
+	return o.Flush()
+}
+
+// FailureOutput returns the output with a tag, or nil if the tag is not for bad records. The host
+// connects such an output in place of the operator.
+func (c *Context) FailureOutput(tag string) FailureOutput {
+	if o, ok := c.failureOutputs[tag]; ok {
+		return o
+	}
+	var o FailureOutput
+	if create, ok := c.Failures.Outputs[tag].(func() FailureOutput); ok {
+		o = create()
+	} else if tag == SetAsideTag && c.Failures.SetAside {
+		o = &setAsideOutput{}
+	} else {
+		return nil
+	}
+	if c.failureOutputs == nil {
+		c.failureOutputs = map[string]FailureOutput{}
+	}
+	c.failureOutputs[tag] = o
+	return o
+}
+
+// Diverts reports whether the operator has an output for bad records.
+func (c *Context) Diverts() bool { return c.failureOutputs != nil }
+
+// Try calls f, which runs user code for the current record. If the operator diverts and the user code
+// fails, Try diverts the record and returns nil. The operator must be able to continue after a panic
+// of f.
+func (c *Context) Try(f func() error) error {
+	if !c.Diverts() {
+		return f()
+	}
+	err := callUser(f, false)
+	if err == nil || !c.causedByRecord(err) {
+		return err
+	}
+	if r, ok := c.current(err); ok {
+		return c.Divert(r)
+	}
+	return err
+}
+
+// TryStored is Try for a record that need not be in the current batch.
+func (c *Context) TryStored(s Stored, f func() error) error {
+	outer := c.Current.Stored
+	c.Current.Stored = s
+	err := c.Try(f)
+	if err == nil {
+		c.Current.Stored = outer
+	}
+	return err
+}
+
+// causedByRecord reports whether an error of user code can be the fault of the record. It is false for
+// the failures of the engine that user code passes on.
+func (c *Context) causedByRecord(err error) bool {
+	ending := c.Aborted() != nil || c.Context != nil && c.Context.Err() != nil
+	return !ending && !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode)
+}
+
+// Divert sends a record to the operator's side output for its type, or else sets it aside. It returns
+// r.Err if the operator has neither output. The caller must fail with any error. Divert runs on the
+// stage's goroutine, after Open and not between PrepareSnapshot and the end of Snapshot.
+func (c *Context) Divert(r BadRecord) error {
+	out, setAside := c.failureOutputs[SetAsideTag], true
+	for tag, o := range c.failureOutputs {
+		if tag != SetAsideTag && o.Accepts(r.Value) {
+			out, setAside = o, false
+		}
+	}
+	if out == nil {
+		return r.Err
+	}
+	if err := c.Limit.Add(1); err != nil {
+		return fmt.Errorf("%w; the last cause: %w", err, r.Err)
+	}
+	if r.Operator = c.Operator; setAside {
+		c.reportSetAside(r)
+	} else {
+		c.Metrics.Counter(FailedCounter).Add(1)
+	}
+	return out.Send(r)
+}
+
+// reportSetAside counts and logs a record as a sink does for a dead letter.
+func (c *Context) reportSetAside(r BadRecord) {
+	drops := health.DropsOf(c.Context, health.Skipped)
+	if drops.NeedsExample() {
+		record := r.identity()
+		if r.Key != "" {
+			record += " and key " + printable.Excerpt(r.Key)
+		}
+		if c.Failures.LogContent {
+			record += ": " + r.content()
+		}
+		cause, _, _ := strings.Cut(r.Err.Error(), "\n")
+		drops.SetExample(record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, c.Operator))
+	}
+	drops.Add(1)
+	c.Metrics.Counter(connector.SkippedCounter).Add(1)
+	c.Metrics.Counter(connector.DeadLetteredCounter).Add(1)
+}
