@@ -46,7 +46,7 @@ func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 // calls emit with the key, the window and the result, and emits the returned record with that
 // millisecond as its event time. A window without records emits nothing. A record that is too late
 // for all its windows is dropped and counted; see AllowedLateness and LateTo. A record without an
-// event time fails the job.
+// event time fails the attempt; see FailuresTo.
 //
 // Package window describes when the other windows fire; see also Trigger. The result of a
 // processing-time window has its last millisecond as its event time. The result of a count window
@@ -62,6 +62,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 	}
 	if d.require(a != nil, "the aggregator"); a != nil {
 		d.check(agg.Err(a))
+		checkAdd(d.set.Node, a)
 		d.Kind, d.Accumulator, d.Convert, d.Incremental = a.Kind(), reflect.TypeFor[Acc](), spec.convert, true
 		d.set.Options["aggregate"] = d.Kind
 	}
@@ -88,6 +89,16 @@ func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assig
 	out := Aggregate(windowsWithoutKey(s), id, w, a, keyed, opts...)
 	limitWindowsToOneSubtask(s.job, out.inputs[0].node)
 	return out
+}
+
+// checkAdd makes a node that diverts add each record to an empty accumulator first, because an Add that
+// fails may have changed a part of the accumulator.
+func checkAdd[In, Acc, Mid any](n *graph.Node, a agg.Aggregator[In, Acc, Mid]) {
+	n.Failures.Checks[0] = func(v *In) error {
+		var acc Acc
+		a.Init(&acc)
+		return a.Add(&acc, *v)
+	}
 }
 
 // windowsWithoutKey gives all records of a stream the same key.

@@ -170,7 +170,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) outside(key K, ts int64) error {
 		o.drops.skipped.Add(1)
 		return nil
 	}
-	return o.Fail(withWindowTimeRemedy(err))
+	return o.FailKey(withWindowTimeRemedy(err))
 }
 
 func (o *aggregateOp[K, In, Acc, Mid, Out]) tooLate(key K, v In, ts int64) {

@@ -35,7 +35,9 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 			if err != nil {
 				return err
 			}
-			return f(input.op.key, w, all, out.emit)
+			return input.op.Context.TryStored(stage.Stored{Value: &all, EventTime: out.at}, func() error {
+				return f(input.op.key, w, all, out.emit)
+			})
 		}}
 	}
 	return from[Out](j, d.add(newWindowFactory[K](d, bind), in))

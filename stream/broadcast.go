@@ -76,11 +76,12 @@ type keyedBroadcast[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B,
 
 // SecondInput implements stage.TwoInput.
 func (o *keyedBroadcast[K, In, B, Out, P]) SecondInput() any {
-	return &broadcastInput[K, In, B, Out, P]{function: &o.function, eachKey: o.eachKey}
+	return &broadcastInput[K, In, B, Out, P]{function: &o.function, eachKey: o.eachKey, endVisit: o.EndVisit}
 }
 
 // eachKey implements Ctx.EachKey.
 func (o *keyedBroadcast[K, In, B, Out, P]) eachKey(fn func(K) error) error {
+	o.EndVisit()
 	err := o.EachKey(func(key K) error {
 		o.ctx.key = key
 		return fn(key)
@@ -103,8 +104,9 @@ func (o *unkeyedBroadcast[In, B, Out, P]) SecondInput() any {
 // broadcastInput passes the records of the broadcast stream to the function.
 type broadcastInput[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]] struct {
 	function *function[K, Out, P]
-	// eachKey is nil if the first stream has no keys.
-	eachKey func(func(K) error) error
+	// eachKey and endVisit are nil if the first stream has no keys.
+	eachKey  func(func(K) error) error
+	endVisit func()
 }
 
 // Receive implements stage.Receiver.
@@ -113,12 +115,16 @@ func (in *broadcastInput[K, In, B, Out, P]) Receive(b *stage.Rows[B]) error {
 	f.base.CountIn(len(b.Vals))
 	f.base.EnterUserCode()
 	var none K
-	f.ctx.key, f.ctx.eachKey = none, in.eachKey
+	c := f.base.Context
+	f.ctx.eachKey = in.eachKey
 	f.registry.AllowBroadcast(true)
 	for i := range b.Vals {
-		f.ctx.time = b.Times[i]
-		if err := f.fn.ProcessBroadcast(&f.ctx, b.Vals[i]); err != nil {
+		c.Current.Index, f.ctx.key, f.ctx.time = i, none, b.Times[i]
+		if err := c.Try(func() error { return f.fn.ProcessBroadcast(&f.ctx, b.Vals[i]) }); err != nil {
 			return f.base.Fail(err)
+		}
+		if in.endVisit != nil {
+			in.endVisit()
 		}
 	}
 	f.registry.AllowBroadcast(false)
@@ -142,7 +148,6 @@ func (c *Ctx[K, Out]) EachKey(fn func(key K) error) error {
 		return errEachKey
 	}
 	c.eachKey = nil
-	err := eachKey(fn)
-	c.eachKey = eachKey
-	return err
+	defer func() { c.eachKey = eachKey }()
+	return eachKey(fn)
 }

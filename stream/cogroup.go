@@ -3,6 +3,7 @@ package stream
 import (
 	"reflect"
 
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -18,7 +19,15 @@ import (
 // watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first []A, second []B, emit func(Out)) error, opts ...Option) Stream[Out] {
-	return groupWindows(c, id, "co-group", w, f, false, opts)
+	group := func(c *stage.Context, key K, w window.Span, first []A, second []B, out *windowResults[Out]) error {
+		return c.TryStored(stage.Stored{Value: &first, Partner: &second, EventTime: out.at}, func() error {
+			return f(key, w, first, second, out.emit)
+		})
+	}
+	if f == nil {
+		group = nil
+	}
+	return groupWindows(c, id, "co-group", w, group, false, opts)
 }
 
 // WindowJoin is an inner join of two streams by key and window. When a window fires, it calls join
@@ -27,16 +36,22 @@ func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]],
 // refer to, because other pairs share them. Everything else is as for CoGroup.
 func WindowJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
-	var pairs func(K, window.Span, []A, []B, func(Out)) error
-	if join != nil {
-		pairs = func(_ K, _ window.Span, first []A, second []B, emit func(Out)) error {
-			for _, a := range first {
-				for _, b := range second {
-					emit(join(a, b))
+	pairs := func(c *stage.Context, _ K, _ window.Span, first []A, second []B, out *windowResults[Out]) error {
+		for i := range first {
+			for j := range second {
+				err := c.TryStored(stage.Stored{Value: &first[i], Partner: &second[j], EventTime: out.at}, func() error {
+					out.emit(join(first[i], second[j]))
+					return nil
+				})
+				if err != nil {
+					return err
 				}
 			}
-			return nil
 		}
+		return nil
+	}
+	if join == nil {
+		pairs = nil
 	}
 	return groupWindows(c, id, "window-join", w, pairs, true, opts)
 }
@@ -44,7 +59,7 @@ func WindowJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B
 // groupWindows implements CoGroup. If inner is true, it skips the windows that lack the records of
 // one input, without decoding the others.
 func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id, kind string, w window.Assigner,
-	f func(K, window.Span, []A, []B, func(Out)) error, inner bool, opts []Option) Stream[Out] {
+	f func(*stage.Context, K, window.Span, []A, []B, *windowResults[Out]) error, inner bool, opts []Option) Stream[Out] {
 	job, typeA, typeB := c.first.stream.job, reflect.TypeFor[A](), reflect.TypeFor[B]()
 	d := declareWindows(job, id, kind, twoInputs(keyedEdges(c.first), keyedEdges(c.second)), w, opts, typeA, typeB)
 	d.require(f != nil, "the function")
@@ -72,7 +87,7 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 			if err != nil {
 				return err
 			}
-			return f(input.op.key, w, as, bs, out.emit)
+			return f(input.op.Context, input.op.key, w, as, bs, out)
 		}}
 	}
 	return from[Out](job, d.add(newWindowFactory[K](d, bind), typeA, typeB))

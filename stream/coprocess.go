@@ -68,7 +68,7 @@ func (in coInput[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 		o.Tick(i)
 		o.Seek(i)
 		o.ctx.key, o.ctx.time = b.Keys[i], b.Times[i]
-		if err := in.method(o.fn, &o.ctx, b.Vals[i]); err != nil {
+		if err := o.Context.Try(func() error { return in.method(o.fn, &o.ctx, b.Vals[i]) }); err != nil {
 			return o.FailKey(err)
 		}
 	}

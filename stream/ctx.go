@@ -73,16 +73,22 @@ func (c *Ctx[K, Out]) Context() context.Context { return c.op.Context }
 // EmitTo emits a record to a side output. Without a consumer the record is
 // dropped, and the job logs a rate-limited warning.
 func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
-	s, ok := c.out.Sides[tag.name]
-	if !ok {
+	var out any = c.out.Sides[tag.name]
+	if out == nil {
+		out = c.op.FailureOutput(tag.name)
+	}
+	switch e := out.(type) {
+	case *stage.Emitter[T]:
+		e.Emit(v, c.time)
+	case nil:
 		c.skip(tag.name)
-		return
+	case interface{ Emit(T, int64) }: // The tag is that of FailuresTo.
+		e.Emit(v, c.time)
+	default:
+		err := fmt.Errorf("operator %q emits %T to tag %q, whose consumer expects another type", c.op.Operator, v, tag.name)
+		c.op.Abort(err)
+		panic(err)
 	}
-	e, ok := s.(*stage.Emitter[T])
-	if !ok {
-		panic(fmt.Sprintf("operator %q emits %T to tag %q, whose consumer expects another type", c.op.Operator, v, tag.name))
-	}
-	e.Emit(v, c.time)
 }
 
 // skip reports a record for a side output that nothing consumes.

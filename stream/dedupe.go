@@ -69,6 +69,7 @@ func declareDedupe(j *Job, set *settings, ttl time.Duration) dedupeSpec {
 	}
 	if spec.eventTime {
 		set.Options["clock"], set.EventTime = "event time", graph.UsesEventTime
+		set.Failures.CheckTime = requireTime(errDedupeNoTime)
 	} else if spec.lateTag != "" {
 		j.failf(set.Site, "operator %q: no record is late on the wall clock; add DedupeInEventTime or remove LateTo", set.Node.ID)
 	}

@@ -63,3 +63,13 @@ func describeRecord(key any, ts int64) string {
 	}
 	return fmt.Sprintf("key %v %s", key, at)
 }
+
+// requireTime returns a graph.Failures.CheckTime with the error of each input for a missing event time.
+func requireTime(missing ...error) func(input int, millis int64) error {
+	return func(input int, millis int64) error {
+		if millis == connector.NoTimestamp {
+			return missing[input]
+		}
+		return nil
+	}
+}

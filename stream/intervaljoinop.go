@@ -113,7 +113,9 @@ func (o *intervalJoinOp[K, A, B, Out]) addFirst(a *A, ts int64) error {
 		if err != nil {
 			return err
 		}
-		o.Main.Emit(o.join(a, b), max(ts, it.Time))
+		if err := emitJoined(&o.joinOp, stage.Stored{Value: a, Partner: b, EventTime: ts}, o.join, a, b, max(ts, it.Time)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -140,7 +142,9 @@ func (o *intervalJoinOp[K, A, B, Out]) addSecond(b *B, ts int64) error {
 		if err != nil {
 			return err
 		}
-		o.Main.Emit(o.join(a, b), max(ts, it.Time))
+		if err := emitJoined(&o.joinOp, stage.Stored{Value: b, Partner: a, EventTime: ts}, o.join, a, b, max(ts, it.Time)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -160,13 +164,16 @@ func (o *intervalJoinOp[K, A, B, Out]) onTimer(_ K, _ entry.Domain, at int64) er
 		second, secondDue := o.sides[1].expire(o.Watermark)
 		var a *A
 		var b *B
+		var unmatched stage.Stored
 		var err error
 		switch {
 		case first != nil && firstDue <= at:
 			a, err = o.first.Get(first)
+			unmatched = stage.Stored{Value: a, EventTime: first.Time}
 			o.first.Line.RemoveFirst()
 		case second != nil && secondDue <= at:
 			b, err = o.second.Get(second)
+			unmatched = stage.Stored{Value: b, EventTime: second.Time}
 			o.second.Line.RemoveFirst()
 		default:
 			if first != nil || second != nil {
@@ -174,9 +181,11 @@ func (o *intervalJoinOp[K, A, B, Out]) onTimer(_ K, _ entry.Domain, at int64) er
 			}
 			return nil
 		}
+		if err == nil {
+			err = emitJoined(&o.joinOp, unmatched, o.join, a, b, at)
+		}
 		if err != nil {
 			return o.FailKey(err)
 		}
-		o.Main.Emit(o.join(a, b), at)
 	}
 }

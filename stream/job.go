@@ -23,6 +23,8 @@ type Job struct {
 	opts  JobOptions
 	// specific holds the settings of the operators that were given a specificOption.
 	specific []*settings
+	// failureTags holds the side outputs that FailuresTo has declared.
+	failureTags map[output]failureTag
 	// wireCodecs is graph.Graph.WireCodecs.
 	wireCodecs map[reflect.Type]any
 }
@@ -146,6 +148,7 @@ func (j *Job) add(n *graph.Node) *graph.Node {
 	if n.Name == "" {
 		n.Name = n.ID
 	}
+	j.enableFailureOutputs(n)
 	j.nodes = append(j.nodes, n)
 	return n
 }

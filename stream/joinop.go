@@ -58,6 +58,9 @@ func untimedSources(edges []graph.Edge) sourceShare {
 // arrival. The graph refuses a join of two such streams.
 func requireJoinEventTime(j *Job, n *graph.Node) {
 	n.EventTime = graph.UsesEventTime
+	if n.Failures.CheckTime == nil { // Windows have a stricter check.
+		n.Failures.CheckTime = requireTime(joinNoTimestamp(0), joinNoTimestamp(1))
+	}
 	if untimedSources(n.Inputs) != someSources {
 		return
 	}
@@ -114,6 +117,15 @@ func (o *joinOp[K, Out]) schedule(domain entry.Domain, at int64) {
 		o.Cursor.Timers.Delete(domain, next)
 	}
 	o.SetTimer(domain, at)
+}
+
+// emitJoined emits the result of join with the event time at. A failure of join names or diverts the
+// record of, which holds a and b.
+func emitJoined[K comparable, A, B, Out any](o *joinOp[K, Out], of stage.Stored, join func(*A, *B) Out, a *A, b *B, at int64) error {
+	return o.Context.TryStored(of, func() error {
+		o.Main.Emit(join(a, b), at)
+		return nil
+	})
 }
 
 // joinReceiver passes the records of one input to add.

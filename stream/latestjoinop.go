@@ -174,11 +174,9 @@ func (o *latestJoinOp[K, A, B, Out]) addRecord(a *A, ts int64) (err error) {
 	case err != nil:
 		return err
 	case found:
-		o.emit(a, &o.value, ts)
-		return nil
+		return o.emit(a, &o.value, ts)
 	case o.spec.wait == 0:
-		o.emit(a, nil, ts)
-		return nil
+		return o.emit(a, nil, ts)
 	}
 	if err := o.waiting.Add(o.now, ts, a); err != nil {
 		return err
@@ -202,16 +200,16 @@ func (o *latestJoinOp[K, A, B, Out]) addValue(b *B, _ int64) error {
 }
 
 // emit emits the result for a record. b is nil if there is no value.
-func (o *latestJoinOp[K, A, B, Out]) emit(a *A, b *B, ts int64) {
+func (o *latestJoinOp[K, A, B, Out]) emit(a *A, b *B, ts int64) error {
 	if b != nil || o.spec.left {
-		o.Main.Emit(o.join(a, b), o.results.time(ts))
-		return
+		return emitJoined(&o.joinOp, stage.Stored{Value: a, Partner: b, EventTime: ts}, o.join, a, b, o.results.time(ts))
 	}
 	o.results.unmatched.Add(1)
 	if o.results.drops.NeedsExample() {
 		o.results.describeUnmatched(o.Key(), ts, o.spec.wait)
 	}
 	o.results.drops.Add(1)
+	return nil
 }
 
 // release ends the wait of the records that arrived up to and including a time. If hasValue is true,
@@ -226,10 +224,12 @@ func (o *latestJoinOp[K, A, B, Out]) release(through int64, hasValue bool) error
 			b = &o.value
 			*b, err = o.latest.Get() // The clock of the TTL does not move during a record.
 		}
+		if err == nil {
+			err = o.emit(a, b, it.Note)
+		}
 		if err != nil {
 			return err
 		}
-		o.emit(a, b, it.Note)
 	}
 	if line.RemoveThrough(through); line.Len() > 0 {
 		o.scheduleWaiting()

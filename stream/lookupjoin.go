@@ -33,6 +33,7 @@ func lookupDeletions[B any](j *Job, s *settings) func(B) bool {
 	} else if isDeletion == nil {
 		j.failf(s.Site, "operator %q: the function of DeleteWhen is nil", s.Node.ID)
 	}
+	s.Failures.Checks[1] = func(b *B) error { isDeletion(*b); return nil }
 	return isDeletion
 }
 

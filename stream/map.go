@@ -37,20 +37,28 @@ type mapper[A, B any] struct {
 func (m *mapper[A, B]) Input() any { return m }
 
 func (m *mapper[A, B]) Receive(b *stage.Rows[A]) error {
+	if m.Context.Diverts() {
+		return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
+			m.Out.Emit(m.f(b.Vals[i]), b.Times[i])
+			return nil
+		})
+	}
 	m.CountIn(len(b.Vals))
 	if cap(m.vals) < len(b.Vals) {
 		m.vals = make([]B, len(b.Vals))
 	}
-	vals, f := m.vals[:len(b.Vals)], m.f
+	vals, f, current := m.vals[:len(b.Vals)], m.f, &m.Context.Current
 	m.EnterUserCode()
 	for i := range b.Vals {
+		current.Index = i
 		vals[i] = f(b.Vals[i])
 	}
 	m.LeaveUserCode()
-	return m.Out.Pass(&stage.Rows[B]{Vals: vals, Times: b.Times})
+	return m.Out.Pass(&stage.Rows[B]{Vals: vals, Times: b.Times, Origin: b.Origin})
 }
 
-// TryMap is Map with a function that can fail. An error fails the attempt.
+// TryMap is Map with a function that can fail. An error fails the attempt, unless FailuresTo diverts the
+// record.
 func TryMap[A, B any](s Stream[A], f func(A) (B, error), opts ...Option) Stream[B] {
 	return transform[A, B](s, "map", f == nil, opts, func() stage.Operator {
 		return &tryMapper[A, B]{f: f, Stateless: operator.NewStateless[B]()}
@@ -65,17 +73,13 @@ type tryMapper[A, B any] struct {
 func (m *tryMapper[A, B]) Input() any { return m }
 
 func (m *tryMapper[A, B]) Receive(b *stage.Rows[A]) error {
-	m.CountIn(len(b.Vals))
-	m.EnterUserCode()
-	for i := range b.Vals {
+	return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
 		v, err := m.f(b.Vals[i])
-		if err != nil {
-			return m.Fail(err)
+		if err == nil {
+			m.Out.Emit(v, b.Times[i])
 		}
-		m.Out.Emit(v, b.Times[i])
-	}
-	m.LeaveUserCode()
-	return m.Out.Err()
+		return err
+	})
 }
 
 // FlatMap turns each record into any number of records, which keep its event time. emit is valid
@@ -86,24 +90,33 @@ func FlatMap[A, B any](s Stream[A], f func(v A, emit func(B)), opts ...Option) S
 	})
 }
 
+// TryFlatMap is FlatMap with a function that can fail. An error fails the attempt, unless FailuresTo
+// diverts the record.
+func TryFlatMap[A, B any](s Stream[A], f func(v A, emit func(B)) error, opts ...Option) Stream[B] {
+	return transform[A, B](s, "flatmap", f == nil, opts, func() stage.Operator {
+		return &flatMapper[A, B]{try: f, Stateless: operator.NewStateless[B]()}
+	})
+}
+
 type flatMapper[A, B any] struct {
 	operator.Stateless[B]
-	f func(A, func(B))
+	// One of f and try is set.
+	f   func(A, func(B))
+	try func(A, func(B)) error
 }
 
 func (m *flatMapper[A, B]) Input() any { return m }
 
 func (m *flatMapper[A, B]) Receive(b *stage.Rows[A]) error {
-	m.CountIn(len(b.Vals))
 	var at int64
 	emit := func(v B) { m.Out.Emit(v, at) }
-	m.EnterUserCode()
-	for i := range b.Vals {
-		at = b.Times[i]
+	return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
+		if at = b.Times[i]; m.try != nil {
+			return m.try(b.Vals[i], emit)
+		}
 		m.f(b.Vals[i], emit)
-	}
-	m.LeaveUserCode()
-	return m.Out.Err()
+		return nil
+	})
 }
 
 // Filter passes on the records for which keep returns true.
@@ -113,29 +126,67 @@ func Filter[T any](s Stream[T], keep func(T) bool, opts ...Option) Stream[T] {
 	})
 }
 
+// TryFilter is Filter with a function that can fail. An error fails the attempt, unless FailuresTo
+// diverts the record.
+func TryFilter[T any](s Stream[T], keep func(T) (bool, error), opts ...Option) Stream[T] {
+	try := func(v T, emit func(T)) error {
+		kept, err := keep(v)
+		if kept && err == nil {
+			emit(v)
+		}
+		return err
+	}
+	return transform[T, T](s, "filter", keep == nil, opts, func() stage.Operator {
+		return &flatMapper[T, T]{try: try, Stateless: operator.NewStateless[T]()}
+	})
+}
+
 type filter[T any] struct {
 	operator.Stateless[T]
 	keep  func(T) bool
 	vals  []T
 	times []int64
+	kept  stage.Selection
 }
 
 func (m *filter[T]) Input() any { return m }
 
 func (m *filter[T]) Receive(b *stage.Rows[T]) error {
-	m.CountIn(len(b.Vals))
-	if cap(m.vals) < len(b.Vals) {
-		m.vals, m.times = make([]T, len(b.Vals)), make([]int64, len(b.Vals))
+	if m.Context.Diverts() {
+		return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
+			if m.keep(b.Vals[i]) {
+				m.Out.Emit(b.Vals[i], b.Times[i])
+			}
+			return nil
+		})
 	}
-	n, keep := 0, m.keep
-	vals, times := m.vals[:len(b.Vals)], m.times[:len(b.Vals)]
+	m.CountIn(len(b.Vals))
+	if n := len(b.Vals); len(m.vals) < n {
+		m.vals, m.times, m.kept.Indexes = make([]T, n), make([]int64, n), make([]int32, n)
+	}
+	n := m.selectRecords(b.Vals)
+	vals, times, in, inTimes := m.vals[:n], m.times[:n], b.Vals, b.Times[:len(b.Vals)]
+	for to, from := range m.kept.Indexes[:n] {
+		vals[to], times[to] = in[from], inTimes[from]
+	}
+	out := &stage.Rows[T]{Vals: vals, Times: times}
+	if m.kept.From = b.Origin; b.Origin != nil {
+		out.Origin = &m.kept
+	}
+	return m.Out.Pass(out)
+}
+
+// selectRecords stores the indexes of the records to keep, and returns their number. The loop has no
+// branch that depends on a record.
+func (m *filter[T]) selectRecords(vals []T) (n int) {
+	keep, indexes, current := m.keep, m.kept.Indexes, &m.Context.Current
 	m.EnterUserCode()
-	for i := range b.Vals {
-		if keep(b.Vals[i]) {
-			vals[n], times[n] = b.Vals[i], b.Times[i]
+	for i := range vals {
+		current.Index, indexes[n] = i, int32(i)
+		if keep(vals[i]) {
 			n++
 		}
 	}
 	m.LeaveUserCode()
-	return m.Out.Pass(&stage.Rows[T]{Vals: vals[:n], Times: times[:n]})
+	return n
 }

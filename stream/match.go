@@ -34,7 +34,7 @@ func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
 	j, n := s.stream.job, &graph.Node{
 		ID: id, Kind: "match", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s),
-		EventTime: graph.UsesEventTime,
+		EventTime: graph.UsesEventTime, Failures: graph.Failures{CheckTime: requireTime(errMatchNeedsTime)},
 	}
 	set := applyWithLateOutput(j, n, opts)
 	spec := newMatchSpec(j, set, cep.Builder(p), reflect.TypeFor[T]())

@@ -3,6 +3,7 @@ package stream
 import (
 	"time"
 
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator/cep"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -20,6 +21,9 @@ type matchHost[T any] struct {
 	steps    []cep.Step
 	// current is the record that is being matched.
 	current *T
+	context *stage.Context
+	// rejected is true once a condition has failed on current. All further conditions are then false.
+	rejected bool
 }
 
 func (h *matchHost[T]) declare(r *state.Registry, cursor *entry.Cursor, spec *matchSpec) {
@@ -49,10 +53,14 @@ func (h *matchHost[T]) ReleaseRecord(id cep.RecordID) {
 }
 
 // Is implements cep.Host.
-func (h *matchHost[T]) Is(step int) bool { return h.steps[step].Is.(func(T) bool)(*h.current) }
+func (h *matchHost[T]) Is(step int) bool {
+	return h.holds(func() bool { return h.steps[step].Is.(func(T) bool)(*h.current) })
+}
 
 // Until implements cep.Host.
-func (h *matchHost[T]) Until(step int) bool { return h.steps[step].Until.(func(T) bool)(*h.current) }
+func (h *matchHost[T]) Until(step int) bool {
+	return h.holds(func() bool { return h.steps[step].Until.(func(T) bool)(*h.current) })
+}
 
 // Where implements cep.Host.
 func (h *matchHost[T]) Where(step int, earlier cep.Chain) bool {
@@ -70,7 +78,24 @@ func (h *matchHost[T]) UntilWhere(step int, earlier cep.Chain) bool {
 }
 
 func (h *matchHost[T]) test(condition any, earlier cep.Chain) bool {
-	return h.err == nil && condition.(func(T, pattern.Captures[T]) bool)(*h.current, pattern.Captures[T](earlier))
+	return h.err == nil && h.holds(func() bool {
+		return condition.(func(T, pattern.Captures[T]) bool)(*h.current, pattern.Captures[T](earlier))
+	})
+}
+
+// holds evaluates a condition for the current record, and diverts the record if the condition fails.
+func (h *matchHost[T]) holds(condition func() bool) (result bool) {
+	if !h.context.Diverts() {
+		return condition()
+	}
+	if !h.rejected {
+		h.rejected = true
+		h.check(h.context.Try(func() error {
+			result, h.rejected = condition(), false
+			return nil
+		}))
+	}
+	return result
 }
 
 // read returns the records of a chain. ok is false if any state has failed.

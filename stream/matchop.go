@@ -34,6 +34,8 @@ type matchOp[K comparable, T, Out any] struct {
 	// key is that of the timer that fires, and resultTime is the earliest time of its results.
 	key        K
 	resultTime int64
+	// match is the argument of emit. It is a field so that it is not allocated for each match.
+	match pattern.Match[T]
 	// sent is the last watermark before the final one that the operator has passed on.
 	sent int64
 	// passedFinal is true once the advance to the final watermark is complete.
@@ -48,7 +50,7 @@ func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	o.steps, o.matcher = o.spec.program.Steps, cep.NewMatcher(o.spec.program, o)
+	o.context, o.steps, o.matcher = c, o.spec.program.Steps, cep.NewMatcher(o.spec.program, o)
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if e, ok := o.Sides[o.spec.lateTag].(*stage.Emitter[T]); ok && e.Connected() {
 		o.late = e
@@ -72,7 +74,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 		o.Tick(i)
 		o.Seek(i)
 		if at == connector.NoTimestamp {
-			return o.Fail(errMatchNeedsTime)
+			return o.FailKey(errMatchNeedsTime)
 		}
 		if closed := max(o.Watermark, o.matchedUntil()); at <= closed {
 			o.tooLate(b.Keys[i], b.Vals[i], at, closed)
@@ -142,7 +144,9 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 		if o.check(err); o.err != nil {
 			break
 		}
+		o.Context.Current.Stored, o.rejected = stage.Stored{Value: o.current, EventTime: at}, false
 		m.Accept(id)
+		o.Context.Current.Stored = stage.Stored{}
 		waiting.RemoveFirst()
 		id.Index++
 		o.check(checkMatchLimits(&m.Progress, o.spec.limit, id))
@@ -194,7 +198,11 @@ func checkMatchLimits(p *cep.Progress, limit int, next cep.RecordID) error {
 func (o *matchOp[K, T, Out]) Matched(c cep.Chain) {
 	if m, ok := o.read(c); ok {
 		at := max(o.resultTime, m.Records[len(m.Records)-1].Time.UnixMilli())
-		o.Main.Emit(o.emit(o.key, m), at)
+		o.match = m
+		o.check(o.Context.TryStored(stage.Stored{Value: &o.match, EventTime: at}, func() error {
+			o.Main.Emit(o.emit(o.key, m), at)
+			return nil
+		}))
 	}
 }
 

@@ -26,6 +26,9 @@ type settings struct {
 	lateSide   func() operator.Side
 	// timerLimit is the value of TimerLimit, or nil for the default.
 	timerLimit *int64
+	// failureTags and maxBadRecords are the values of FailuresTo and MaxBadRecordsPerHour.
+	failureTags   []failureTag
+	maxBadRecords *int64
 	// specific holds the options that the operator has not taken yet, in the order given.
 	specific []specificOption
 	// stored holds the results of recordOptions.
@@ -117,8 +120,9 @@ func applyOptions(j *Job, n *graph.Node, opts []Option) *settings {
 	} else if s.timerLimit != nil && !hasUserTimers(n) {
 		j.failf(n.Site, "TimerLimit is an option of a function on a keyed stream; this %s has no timers", n.Kind)
 	}
+	j.refuseZero(n.Site)
+	s.declareFailures(j)
 	if len(s.specific) > 0 {
-		j.refuseZero(n.Site)
 		j.specific = append(j.specific, s)
 	}
 	return s

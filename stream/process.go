@@ -11,8 +11,8 @@ import (
 // and the timers that its constructor declares are scoped to the key of the current record.
 // Process lists the optional hooks.
 type Processor[K comparable, In, Out any] interface {
-	// Process handles a record. An error fails the attempt: the job restarts from its last
-	// checkpoint, or ends. ctx is valid only during the call.
+	// Process handles a record. Unless FailuresTo diverts the record, an error fails the attempt:
+	// the job restarts from its last checkpoint, or ends. ctx is valid only during the call.
 	Process(ctx *Ctx[K, Out], v In) error
 }
 
@@ -84,6 +84,9 @@ func (o *keyedProcess[K, In, Out, P]) Input() any { return o }
 
 // ReceiveKeyed implements stage.KeyedReceiver.
 func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
+	if o.Context.Diverts() {
+		return coInput[K, In, Out, P]{&o.keyedFunction, P.Process}.ReceiveKeyed(b)
+	}
 	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
@@ -110,14 +113,8 @@ func (o *unkeyedProcess[In, Out, P]) Input() any { return o }
 
 // Receive implements stage.Receiver.
 func (o *unkeyedProcess[In, Out, P]) Receive(b *stage.Rows[In]) error {
-	o.CountIn(len(b.Vals))
-	o.EnterUserCode()
-	for i := range b.Vals {
+	return operator.EachRecord(&o.Base, b, o.ctx.out.Main, func(i int) error {
 		o.ctx.time = b.Times[i]
-		if err := o.fn.Process(&o.ctx, b.Vals[i]); err != nil {
-			return o.Fail(err)
-		}
-	}
-	o.LeaveUserCode()
-	return o.ctx.out.Main.Err()
+		return o.fn.Process(&o.ctx, b.Vals[i])
+	})
 }

@@ -28,6 +28,7 @@ func RunningAggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id st
 	}
 	if a != nil { // The state reports a nil aggregator.
 		set.Options["aggregate"] = a.Kind()
+		checkAdd(set.Node, a)
 	}
 	if err := agg.Err(a); err != nil {
 		j.failf(set.Site, "operator %q: %w", id, err)

@@ -114,7 +114,7 @@ func (o *runningOp[K, In, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	for i := range b.Vals {
 		o.Tick(i)
 		o.Seek(i)
-		changed, err := o.fold.Add(&b.Vals[i])
+		changed, err := o.add(&b.Vals[i])
 		if o.env.skipped != 0 {
 			o.env.reportSkipped(o.Context, o.Key, b.Times[i])
 		}
@@ -131,6 +131,20 @@ func (o *runningOp[K, In, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	}
 	o.EndBatch()
 	return o.Main.Err()
+}
+
+// add folds a record into the current key. A fold without checks changes no state before its function
+// has returned, so its failures can be diverted here.
+func (o *runningOp[K, In, Out]) add(v *In) (changed bool, err error) {
+	if !o.Context.Diverts() || o.Context.Failures.Checks[0] != nil {
+		return o.fold.Add(v)
+	}
+	err = o.Context.Try(func() error {
+		added, err := o.fold.Add(v)
+		changed = added && err == nil
+		return err
+	})
+	return changed, err
 }
 
 // runningPostpone marks the current key as pending, with the greatest event time so far.

@@ -58,6 +58,10 @@ func (spec runningTopSpec[K, T, Out]) addTo(s Keyed[K, T], id string, opts []Opt
 	set := applyWithoutWindows(j, runningNode(id, "running-top", keyedEdges(s)), opts)
 	checkRunningTop(j, set, spec.n, spec.compare != nil, spec.emit != nil)
 	stored := set.recordOptions(reflect.TypeFor[T]())
+	set.Failures.Checks[0] = func(v *T) error { // The first record of a key is stored without a comparison.
+		spec.compare(*v, *v)
+		return nil
+	}
 	spec.ties = tiebreak.Of(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, Out] {
 		list := state.ListIn[T](e.registry, "ranking", slices.Concat(stored, e.ttl)...)

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -25,12 +26,12 @@ func From[T any, S connector.Split, E any](j *Job, id string, src connector.Sour
 // FromWith is From with operator options, such as Parallelism.
 func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], opts []Option, wm ...watermark.Strategy[T]) Stream[T] {
 	b := sourceFactory[T, S, E]{src: src}
-	n := apply(j, &graph.Node{ID: id, Kind: "source", Role: graph.Source, Stateful: true}, opts)
+	n := apply(j, &graph.Node{ID: id, Kind: "source", Role: graph.Source, Stateful: true, Body: b}, opts)
 	switch {
 	case len(wm) > 1:
 		j.failf(n.Site, "source %q has %d watermark strategies; at most one is allowed", id, len(wm))
 	case len(wm) == 1:
-		b.strategy = wm[0]
+		b.strategy, b.needsTimes = wm[0], wm[0].Generates()
 		if err := b.strategy.Err(); err != nil {
 			j.failf(n.Site, "source %q: %w", id, err)
 		}
@@ -59,7 +60,11 @@ func FromSlice[T any](j *Job, id string, records []T, wm ...watermark.Strategy[T
 type sourceFactory[T any, S connector.Split, E any] struct {
 	src      connector.Source[T, S, E]
 	strategy watermark.Strategy[T]
+	// needsTimes is true if the strategy generates watermarks outside batch mode.
+	needsTimes bool
 }
+
+func (sourceFactory[T, S, E]) recordType() reflect.Type { return reflect.TypeFor[T]() }
 
 func (b sourceFactory[T, S, E]) NewOperator() stage.Operator { return &sourceOp[T, S, E]{factory: b} }
 func (b sourceFactory[T, S, E]) Bounded() bool               { return b.src.Bounded() }

@@ -30,6 +30,7 @@ type sourceOp[T any, S connector.Split, E any] struct {
 
 	// rest holds the records of the last batch that follow a punctuated watermark.
 	rest   stage.Rows[T]
+	origin polledOrigin
 	status connector.Status
 
 	hold     holdTracker
@@ -179,11 +180,13 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 		return st, false, o.Fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(o.out.Times)))
 	}
 	o.cost.Observe(o.Context.Pacer, n, end-begin)
-	o.factory.strategy.AssignAll(o.out.Vals, o.out.Times)
-	if id := o.out.SplitID(); o.newSplit.watches(id) {
-		o.newSplit.observe(id, o.out.Times, o.Context.Frontier.Emitted())
+	if err := o.assignTimes(); err != nil || len(o.rest.Vals) == 0 {
+		o.LeaveUserCode()
+		return st, o.finishSplits(), err
 	}
-	o.rest.Vals, o.rest.Times = o.out.Vals, o.out.Times
+	if id := o.out.SplitID(); o.newSplit.watches(id) {
+		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted())
+	}
 	return o.pass(st)
 }
 
@@ -204,6 +207,7 @@ func (o *sourceOp[T, S, E]) pass(st connector.Status) (connector.Status, bool, e
 	n := len(rows.Vals)
 	o.Context.Pacer.Handled(n)
 	o.rest.Vals, o.rest.Times = o.rest.Vals[n:], o.rest.Times[n:]
+	o.origin.passed += n
 	o.status = st
 	if len(o.rest.Vals) > 0 {
 		return connector.More, forward, err

@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"reflect"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
@@ -116,12 +118,14 @@ func (t Tag[T]) Name() string { return t.name }
 func SideOutput[Out, T any](s Stream[Out], tag Tag[T]) Stream[T] {
 	out := Stream[T]{job: s.job}
 	for _, in := range s.inputs {
-		f, ok := in.node.Body.(*operator.Factory)
-		if !ok {
+		if t, ok := s.job.failureTags[output{in.node, tag.name}]; ok {
+			if t.failures != reflect.TypeFor[T]() {
+				s.job.failf(site(), "side output of %q: tag %q is used with two types", in.node.ID, tag.name)
+			}
+		} else if f, ok := in.node.Body.(*operator.Factory); !ok {
 			s.job.failf(site(), "the %s at %s has no side outputs; use the stream of the operator that emits to the tag", in.node.Kind, in.node.Site)
 			continue
-		}
-		if err := f.DeclareSide(tag.name, operator.NewSide[T]); err != nil {
+		} else if err := f.DeclareSide(tag.name, operator.NewSide[T]); err != nil {
 			s.job.failf(site(), "side output of %q: %w", in.node.ID, err)
 		}
 		out.inputs = append(out.inputs, input{node: in.node, tag: tag.name, partition: graph.Forward})

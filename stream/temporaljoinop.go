@@ -147,8 +147,7 @@ func (o *temporalJoinOp[K, A, B, Out]) emit(a *A, ts int64) (err error) {
 		o.unmatched.Add(1)
 		return nil
 	}
-	o.Main.Emit(o.join(a, b), ts)
-	return nil
+	return emitJoined(&o.joinOp, stage.Stored{Value: a, Partner: b, EventTime: ts}, o.join, a, b, ts)
 }
 
 // onTimer joins the records up to at. It then removes the versions that neither a waiting record

@@ -279,9 +279,19 @@ func (in *windowInput[K, In]) add(b *stage.KeyedRows[K, In], i int) error {
 	o, ts, gap := in.op, b.Times[i], in.gap
 	o.key, in.record = b.Keys[i], &b.Vals[i]
 	if in.gapOf != nil {
-		d := in.gapOf(b.Vals[i])
-		if gap = d.Milliseconds(); gap <= 0 {
-			return o.FailKey(fmt.Errorf("the gap function of SessionBy returns %v; a gap must be at least a millisecond", d))
+		gap = 0
+		err := o.Context.Try(func() error {
+			d := in.gapOf(b.Vals[i])
+			if gap = d.Milliseconds(); gap <= 0 {
+				return fmt.Errorf("the gap function of SessionBy returns %v; a gap must be at least a millisecond", d)
+			}
+			return nil
+		})
+		if err != nil {
+			return o.FailKey(err)
+		}
+		if gap <= 0 { // The record is diverted.
+			return nil
 		}
 	}
 	outcome, err := o.host.engine.Add(in, ts, gap)
