@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"errors"
 	"fmt"
 	"math"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/window"
 )
 
 // matchOp is the operator of Match. A key has at most one timer: at its earliest waiting record or
@@ -94,7 +94,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 	return o.Main.Err()
 }
 
-var errMatchNeedsTime = errors.New("a record has no event time, which a pattern needs " + noTimestampRemedy)
+var errMatchNeedsTime = fmt.Errorf("%w: a pattern needs an event time %s", window.ErrNoTimestamp, noTimestampRemedy)
 
 func (o *matchOp[K, T, Out]) tooLate(key K, v T, at, closed int64) {
 	o.Context.Metrics.Late.Add(1)

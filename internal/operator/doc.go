@@ -19,6 +19,10 @@
 //  3. A record loop for each input: BeginBatch, then Tick and Seek for each record, then
 //     EndBatch. The loop belongs to the operator so that the compiler can inline it.
 //
+// Base.Fail names the current record. Where the operator can continue after a failure of user code, it
+// calls that code through stage.Context.Try, which may divert the record. Elsewhere it declares a check
+// in graph.Failures.
+//
 // An operator that overrides Snapshot, EndInput or Close must also call that method of
 // Keyed. The window aggregate in package stream is a complete example.
 //

@@ -3,6 +3,7 @@
 //   - aggregates: running aggregates, deduplication and partitioning.
 //   - apitest: the REST API against its description.
 //   - async: asynchronous calls.
+//   - badrecords: failures of user functions, and panics that user code recovers.
 //   - join: joins.
 //   - killmatrix: jobs that are killed and recovered.
 //   - layout: the layers and the dependencies.

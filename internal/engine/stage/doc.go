@@ -31,9 +31,12 @@
 //     parts on other goroutines, and must release them.
 //   - In exactly-once mode, a channel that has delivered a barrier is not read until all
 //     channels have delivered it or the checkpoint is aborted.
+//   - After the first failure of any operator, the task passes on no batch and no barrier, even if
+//     user code has recovered the panic or ignored the error.
 //   - A task outlives the end of its input, and keeps taking part in checkpoints until its
 //     context ends.
 //
 // pace.go bounds the work that is ahead of a barrier, advance.go lets a barrier pass while
 // timers fire, and async.go lets a barrier pass while an operator is not ready.
+// badrecord.go names the record on which an operator fails, and divert.go sends it to an output.
 package stage

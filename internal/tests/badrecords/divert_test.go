@@ -1,0 +1,203 @@
+package badrecords
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// withFailures adds the negatives of the records that the producer of s has diverted with cause.
+func withFailures(s numbers, cause error) numbers {
+	return stream.Union(s, stream.TryMap(stream.SideOutput(s, failures), func(f stream.Failure[int64]) (int64, error) {
+		if !errors.Is(f.Err, cause) {
+			return 0, f.Err
+		}
+		return -f.Record, nil
+	}))
+}
+
+// requireSeventhsDiverted runs a job on 2,500 records with a crash. Each record must be either in the
+// output or diverted, once.
+func requireSeventhsDiverted(t *testing.T, cause error, build func(*stream.Job) numbers) {
+	t.Helper()
+	got := streamtest.Run(t, func(j *stream.Job) numbers { return withFailures(build(j), cause) },
+		streamtest.Parallelism(2), streamtest.CheckpointEvery(600), streamtest.AtRecord(1500))
+	want := upTo(2500)
+	for n := 3; n < len(want); n += 7 {
+		want[n] = -want[n]
+	}
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Errorf("got %d records, want %d; they begin with %v", len(got), len(want), got[:min(len(got), 10)])
+	}
+}
+
+func TestFailuresTo(t *testing.T) {
+	for name, operator := range operators {
+		t.Run(name, func(t *testing.T) {
+			requireSeventhsDiverted(t, errBad, func(j *stream.Job) numbers {
+				return operator(read(j, 2500), rejectSevenths, stream.FailuresTo(failures))
+			})
+		})
+	}
+}
+
+func TestFailuresOfTimestamps(t *testing.T) {
+	panics := watermark.Monotonous(func(n int64) time.Time { return timeOf(check(rejectSevenths).must(n)) })
+	for cause, strategy := range map[error]watermark.Strategy[int64]{errBad: panics, window.ErrNoTimestamp: withoutTime(rejectSevenths)} {
+		requireSeventhsDiverted(t, cause, func(j *stream.Job) numbers {
+			return stream.FromWith(j, "in", datagen.FromSlice(upTo(2500)), []stream.Option{stream.FailuresTo(failures)}, strategy)
+		})
+	}
+	for _, name := range []string{"Aggregate", "SessionBy", "Match"} {
+		requireSeventhsDiverted(t, window.ErrNoTimestamp, func(j *stream.Job) numbers {
+			return operators[name](stream.FromSlice(j, "in", upTo(2500), withoutTime(rejectSevenths)), rejectPoison, stream.FailuresTo(failures))
+		})
+	}
+}
+
+func requireOutput(t *testing.T, want []int64, build func(*stream.Job) numbers) {
+	t.Helper()
+	got := streamtest.Run(t, func(j *stream.Job) numbers { return withFailures(build(j), errBad) }, streamtest.Parallelism(1))
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDivertedRecordIsInNoPartOfAnAggregate(t *testing.T) {
+	requireOutput(t, []int64{-3, 4}, func(j *stream.Job) numbers {
+		return stream.AggregateAll(read(j, 5), "op", window.Tumbling(time.Hour), agg.Pair(agg.Count[int64](), agg.Sum(check(rejectSevenths).must)),
+			func(_ window.Span, r agg.Both[int64, int64]) int64 { return r.First }, stream.FailuresTo(failures))
+	})
+}
+
+func TestEmitsAndStateBeforeAFailureStay(t *testing.T) {
+	requireOutput(t, []int64{-3, 1, 2, 3, 4, 5}, func(j *stream.Job) numbers {
+		return stream.Process(stream.KeyBy(read(j, 5), func(int64) int64 { return 0 }), "op", func(r *state.Registry) function[int64] {
+			calls := state.ValueIn[int64](r, "calls")
+			return func(c *ctx, n int64) error {
+				before, err := calls.Get()
+				c.Emit(before + 1)
+				return errors.Join(err, calls.Set(before+1), rejectSevenths(n))
+			}
+		}, stream.FailuresTo(failures))
+	})
+}
+
+func TestFunctionCanEmitToTheFailureTag(t *testing.T) {
+	requireOutput(t, []int64{-1, 0}, func(j *stream.Job) numbers {
+		return stream.Process(keyed(read(j, 2)), "op", function[int64](func(c *ctx, n int64) error {
+			stream.EmitTo(c, failures, stream.Failure[int64]{Record: n, Err: errBad})
+			return nil
+		}).construct, stream.FailuresTo(failures))
+	})
+}
+
+// visitor emits its keys for each good broadcast record, and panics inside EachKey for a bad one.
+type visitor struct{ seen state.Value[bool] }
+
+func (v *visitor) Process(*ctx, int64) error { return v.seen.Set(true) }
+
+func (v *visitor) ProcessBroadcast(c *ctx, n int64) error {
+	if _, err := v.seen.Get(); !errors.Is(err, state.ErrNoKey) {
+		return errors.New("a key is still current")
+	}
+	return c.EachKey(func(key int64) error { c.Emit(key + check(rejectSevenths).must(n)); return nil })
+}
+
+func TestPanicInsideEachKey(t *testing.T) {
+	h := streamtest.NewConnected(t, func(a, b numbers) numbers {
+		return withFailures(stream.KeyedBroadcastProcess(stream.Connect(keyed(a), stream.Broadcast(b)), "op",
+			func(r *state.Registry) *visitor { return &visitor{state.ValueIn[bool](r, "seen")} }, stream.FailuresTo(failures)), errBad)
+	})
+	h.Push(100)
+	h.PushSecond(3, 4)
+	if got := slices.Sorted(slices.Values(h.Take())); !slices.Equal(got, []int64{-3, 104}) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestOnlyOwnFailuresAreDiverted(t *testing.T) {
+	divert := stream.FailuresTo(failures)
+	for want, build := range map[string]func(numbers) numbers{
+		`operator "later"`: func(s numbers) numbers {
+			s = operators["FlatMap"](s, func(int64) error { return nil }, divert)
+			discard(stream.Map(s, check(rejectPoison).must, stream.ID("later")))
+			return s
+		},
+		"the database is gone": func(s numbers) numbers {
+			return operators["TryMap"](s, func(int64) error { return connector.Fatal(errors.New("the database is gone")) }, divert)
+		},
+		"make it deterministic": func(s numbers) numbers {
+			calls := 0
+			return operators["KeyBy"](s, func(n int64) error {
+				if n == poison {
+					if calls++; calls == 1 {
+						return errBad
+					}
+				}
+				return nil
+			}, divert)
+		},
+	} {
+		diverted := collect.New[stream.Failure[int64]]()
+		requireHeadline(t, run(t, func(j *stream.Job) { stream.To(stream.SideOutput(build(read(j, 5000)), failures), "diverted", diverted) }), want)
+		if diverted.Len() > 0 {
+			t.Errorf("%s: %v is diverted", want, diverted.Values()[0])
+		}
+	}
+}
+
+func TestFailureWithoutAConsumerFailsTheJob(t *testing.T) {
+	for _, name := range []string{"Map", "KeyBy"} {
+		requireHeadline(t, run(t, func(j *stream.Job) {
+			s := operators[name](read(j, 5000), rejectPoison, stream.FailuresTo(failures))
+			stream.SideOutput(s, failures)
+			discard(s)
+		}), "bad number")
+	}
+}
+
+func TestLimit(t *testing.T) {
+	divertAll := func(n int64, opts ...stream.Option) error {
+		return run(t, func(j *stream.Job) {
+			opts = append(opts, stream.ID("op"), stream.Parallelism(2), stream.FailuresTo(failures))
+			discard(withFailures(operators["TryMap"](read(j, n), func(int64) error { return errBad }, opts...), errBad))
+		})
+	}
+	if err := errors.Join(divertAll(1000), divertAll(5000, stream.MaxBadRecordsPerHour(-1))); err != nil {
+		t.Error(err)
+	}
+	requireHeadline(t, divertAll(5000, stream.MaxBadRecordsPerHour(4999)), "more than 4999")
+	err := divertAll(1001)
+	if requireHeadline(t, err, "more than 1000 bad records", "bad-records.op.max-per-hour", "bad number"); !errors.Is(err, connector.ErrFatal) {
+		t.Errorf("the job would restart after %v", err)
+	}
+}
+
+func TestBuildErrors(t *testing.T) {
+	divert := stream.FailuresTo(failures)
+	for want, build := range map[string]func(numbers){
+		"does not receive":         func(s numbers) { stream.Map(s, same, stream.FailuresTo(stream.NewTag[stream.Failure[string]]("f"))) },
+		"given twice":              func(s numbers) { stream.Map(s, same, divert, divert) },
+		"does not apply to a sink": func(s numbers) { stream.Print(s, "", divert) },
+		"must be positive":         func(s numbers) { stream.Map(s, same, stream.MaxBadRecordsPerHour(0)) },
+		"used with two types":      func(s numbers) { stream.SideOutput(stream.Map(s, same, divert), stream.NewTag[int64]("failures")) },
+	} {
+		j := stream.NewJob("test")
+		build(read(j, 1))
+		_, err := j.Build()
+		requireHeadline(t, err, want, "divert_test.go")
+	}
+}
