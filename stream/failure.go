@@ -1,19 +1,45 @@
 package stream
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 
+	"github.com/weirstream/weir/internal/encoding/errorcopy"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
-// Failure is a record on which the function of an operator has failed; see FailuresTo. In JSON, Err is
-// its message.
+// Failure is a record on which the function of an operator has failed; see FailuresTo.
 type Failure[T any] struct {
 	Record T
 	// Err is the error that the function has returned, or describes its panic and the line.
 	Err error
+}
+
+// failureJSON is the JSON format of a Failure.
+type failureJSON[T any] struct {
+	Record T
+	errorcopy.JSON
+}
+
+// MarshalJSON writes the members Record, Err and Causes, as [AsyncFailure.MarshalJSON] does.
+func (f Failure[T]) MarshalJSON() ([]byte, error) {
+	cause, err := errorcopy.ToJSON(f.Err)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(&failureJSON[T]{f.Record, cause})
+}
+
+// UnmarshalJSON reads what MarshalJSON writes; see [AsyncFailure.UnmarshalJSON].
+func (f *Failure[T]) UnmarshalJSON(src []byte) error {
+	var stored *failureJSON[T]
+	if err := json.Unmarshal(src, &stored); err != nil || stored == nil {
+		return err
+	}
+	*f = Failure[T]{stored.Record, stored.Copy()}
+	return nil
 }
 
 // FailuresTo sends the records on which an operator's own function returns an error or panics to a side

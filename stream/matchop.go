@@ -94,7 +94,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 	return o.Main.Err()
 }
 
-var errMatchNeedsTime = fmt.Errorf("%w: a pattern needs an event time %s", window.ErrNoTimestamp, noTimestampRemedy)
+var errMatchNeedsTime = fmt.Errorf("%w: a pattern cannot order a record that has no event time %s", window.ErrNoTimestamp, noTimestampRemedy)
 
 func (o *matchOp[K, T, Out]) tooLate(key K, v T, at, closed int64) {
 	o.Context.Metrics.Late.Add(1)
