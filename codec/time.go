@@ -11,7 +11,7 @@ const timeSize = 12
 
 // Time returns a codec that encodes an instant of any year exactly: eight bytes of seconds since
 // the Unix epoch, then four bytes of nanoseconds, both little-endian. A decoded time is in UTC. The
-// location and the monotonic clock reading are not stored.
+// location and the monotonic clock reading are not stored; ZonedTime keeps the location.
 func Time() Codec[time.Time] { return instant{} }
 
 type instant struct{}
