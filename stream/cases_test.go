@@ -130,7 +130,7 @@ func TestW26OneEmissionWithBounds(t *testing.T) {
 func TestW27NoTimestamp(t *testing.T) {
 	out := collect.New[string]()
 	err := fails(t, func(j *stream.Job) {
-		s := stream.FromSlice(j, "in", []string{"x"})
+		s := stream.FromSlice(j, "in", []string{"x"}, watermark.Monotonous(func(string) time.Time { return time.Time{} }))
 		stream.To(countWindows(s, "count", window.Tumbling(10*ms)), "out", out)
 	})
 	wantError(t, err, `"count"`, "no timestamp", "watermark.Bounded")

@@ -65,7 +65,10 @@ func declareWindows(j *Job, id, kind string, inputs []graph.Edge, w window.Assig
 		n.Failures.CheckTime = func(_ int, millis int64) error { return withWindowTimeRemedy(w.Check(millis)) }
 	}
 	if s.valid && s.FiresEarlyInEventTime() {
-		n.EventTime = graph.UsesEventTime
+		if n.EventTime = graph.UsesEventTime; n.Failures.CheckTime == nil {
+			err := withWindowTimeRemedy(window.ErrNoTimestamp)
+			n.Failures.CheckTime = requireTime(err, err)
+		}
 	}
 	for _, t := range records {
 		if spec.GapOf != nil && spec.Records != t {

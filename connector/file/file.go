@@ -17,14 +17,18 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/timestamps"
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // Files is a source that reads files. It implements [connector.Source].
 type Files[T any] struct {
+	timestampUse
 	format Format[T]
 	config sourceConfig
 }
+
+type timestampUse = timestamps.Declaration
 
 // Option configures a file source.
 type Option func(*sourceConfig)
@@ -65,6 +69,9 @@ const (
 // invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	s := &Files[T]{format: format, config: sourceConfig{storage: Local(), splitSize: defaultSplitSize, remember: defaultRemember}}
+	if f, ok := format.(timestamps.Format); ok {
+		s.timestampUse = timestamps.Declare(s, f.Timestamps())
+	}
 	Paths(where)(&s.config)
 	for _, opt := range opts {
 		opt(&s.config)

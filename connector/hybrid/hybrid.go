@@ -14,10 +14,16 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
 // Source is a chain of sources. It implements connector.Source.
-type Source[T any] struct{ members []member[T] }
+type Source[T any] struct {
+	timestampUse
+	members []member[T]
+}
+
+type timestampUse = timestamps.Declaration
 
 // New returns a chain that starts with first. first must be bounded unless it remains the only
 // source.
@@ -27,7 +33,11 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
-	return s.with(fixed[T]{eraseTypes(next)})
+	chain := s.with(fixed[T]{eraseTypes(next)})
+	if len(s.members) == 0 || timestamps.Of(s) == timestamps.Absent {
+		chain.timestampUse = timestamps.Declare(chain, timestamps.Of(next))
+	}
+	return chain
 }
 
 // Switch describes a source whose start position is known only after the previous source has been
@@ -59,7 +69,7 @@ func ThenAt[T any, S connector.Split, E any](s *Source[T], sw Switch[T, S, E]) *
 }
 
 func (s *Source[T]) with(m member[T]) *Source[T] {
-	return &Source[T]{append(s.members[:len(s.members):len(s.members)], m)}
+	return &Source[T]{members: append(s.members[:len(s.members):len(s.members)], m)}
 }
 
 // Bounded reports whether the last source is bounded.

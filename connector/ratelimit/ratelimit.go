@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
 // Limiter divides a limit among the readers of a source. [Rate] and [Checkpoints] implement it. A
@@ -35,14 +36,19 @@ type Share interface {
 
 // Source is a source that emits no faster than its limiter allows.
 type Source[T any, S connector.Split, E any] struct {
+	timestampUse
 	source  connector.Source[T, S, E]
 	limiter Limiter
 }
 
+type timestampUse = timestamps.Declaration
+
 // Limit wraps src so that l limits its rate. Splits, snapshots and metrics are those of src, so you
 // can add or remove a limit between two runs of a job.
 func Limit[T any, S connector.Split, E any](src connector.Source[T, S, E], l Limiter) *Source[T, S, E] {
-	return &Source[T, S, E]{src, l}
+	s := &Source[T, S, E]{source: src, limiter: l}
+	s.timestampUse = timestamps.Declare(s, timestamps.Of(src))
+	return s
 }
 
 // Bounded reports whether the wrapped source is bounded.

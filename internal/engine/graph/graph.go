@@ -1,6 +1,10 @@
 package graph
 
-import "reflect"
+import (
+	"reflect"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
 
 // Partition selects how records are distributed over the subtasks of the
 // consumer.
@@ -48,6 +52,16 @@ type Node struct {
 	// Asynchronous is true if the operator is a stage.Asynchronous. It heads its stage, and its
 	// operator lists are the columns of one table, which a restore must not separate.
 	Asynchronous bool
+	// Calls describes an Asynchronous operator.
+	Calls Calls
+	// ResultKeyHash is set for a keyed operator whose results, of a type T, contain their key. It is a
+	// func(T) uint32 that returns the hash of that key.
+	ResultKeyHash any
+	// WatermarkDelay is subtracted from the watermarks that leave the node's stage, except the final one.
+	// It is in milliseconds. A node with a delay heads its stage, and its main output leaves the stage.
+	WatermarkDelay int64
+	// AssignsTimestamps is true for a source whose watermark strategy has a timestamp function.
+	AssignsTimestamps bool
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.
@@ -60,6 +74,16 @@ type Node struct {
 	Failures Failures
 	// Body is the operator factory, a stage.Factory.
 	Body any
+}
+
+// Calls is what a restore needs to distribute the stored records of an asynchronous operator.
+type Calls struct {
+	// Ordered is true if the operator emits its results in the order of its input.
+	Ordered bool
+	// KeyHashes decodes the records in the lists of one subtask, and returns the hashes of the keys by
+	// which the input is distributed. If the keys are unknown, KeyHashes is nil or returns nil. It runs
+	// user code.
+	KeyHashes func([]snapshot.ListState) ([]uint32, error)
 }
 
 // Edge is an incoming edge of a node.

@@ -50,7 +50,8 @@ func (s *Stage) Head() *Node { return s.Nodes[0] }
 // its parallelism.
 //
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
-// parallelism, and is not asynchronous. Otherwise it is the head of a new stage.
+// parallelism, is not asynchronous, and does not need a WatermarkDelay of the producer. Otherwise
+// it is the head of a new stage.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
 	return g.plan(of, of, maxParallelism)
@@ -98,7 +99,11 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int) (*P
 
 // chainable reports whether the input of n allows it to join the stage of its producer.
 func chainable(n *Node) bool {
-	return len(n.Inputs) == 1 && n.Inputs[0].Partition == Forward && !n.Asynchronous
+	if len(n.Inputs) != 1 || n.Asynchronous {
+		return false
+	}
+	in := n.Inputs[0]
+	return in.Partition == Forward && (in.From.WatermarkDelay == 0 || in.Tag != "")
 }
 
 // connect adds the edges between stages. Only heads have such edges, because the single input of

@@ -3,6 +3,7 @@ package graph
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -26,7 +27,8 @@ func (g *Graph) Validate() error {
 			v.at(n, "parallelism %d: it must be at least 1", n.Parallelism)
 		}
 	}
-	return errors.Join(v.errs...)
+	untimed, _ := g.missingTimestamps()
+	return errors.Join(append(v.errs, untimed...)...)
 }
 
 // Warnings returns what is legal but likely a mistake: results that nothing
@@ -46,7 +48,8 @@ func (g *Graph) Warnings() []string {
 				site(n), kind(n), n.Label()))
 		}
 	}
-	return append(out, g.eventTimeWarnings()...)
+	_, untimed := g.missingTimestamps()
+	return slices.Concat(out, g.eventTimeWarnings(), untimed)
 }
 
 // CheckID returns an error unless id is a valid name of a job or an operator: 1 to 128 letters,

@@ -1,0 +1,12 @@
+package file
+
+import "github.com/weirstream/weir/internal/eventtime/timestamps"
+
+// Timestamps implements timestamps.Format.
+func (lines) Timestamps() timestamps.Use { return timestamps.Absent }
+
+// Timestamps implements timestamps.Format.
+func (decodedLines[T]) Timestamps() timestamps.Use { return timestamps.Absent }
+
+// Timestamps implements timestamps.Format.
+func (csvFormat[T]) Timestamps() timestamps.Use { return timestamps.Absent }
