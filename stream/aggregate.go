@@ -20,6 +20,8 @@ import (
 // A restore that raises d reopens the windows that had expired under the old value but have not
 // under the new one. A late record makes such a window fire with a result that can lack its earlier
 // records, because their state has been removed.
+//
+// Dedupe accepts the option too; see DedupeInEventTime.
 func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/async"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -29,16 +30,35 @@ import (
 // a restore calls f for them again. f can therefore run more than once for a record, and A must be
 // a type that operator state can hold.
 //
+// After a restore at another parallelism, newer records can overtake the stored records, unless the
+// input comes straight from Reduce or Dedupe. The restore then logs a warning. If the order of a key's
+// calls or results matters, use KeyedAsyncMap.
+//
 // The options are AsyncLimit, AsyncUnordered, AsyncTimeout, AsyncRetry, AsyncFailuresTo,
 // RecordCodec and MigrateRecords. All of them may change between a snapshot and its restore.
 func AsyncMap[A, B any](s Stream[A], id string, f func(ctx context.Context, v A) (B, error), opts ...Option) Stream[B] {
 	n := &graph.Node{ID: id, Inputs: edges(s)}
-	spec := declareAsync(s.job, n, reflect.TypeFor[A](), f == nil, opts)
+	return addAsync(s.job, n, f, upstreamKeyHash[A](n.Inputs), nil, opts)
+}
+
+// addAsync adds an asynchronous operator. hash is nil if the keys of the records are unknown.
+// keyedInput returns the receiver of a KeyedAsyncMap, and is nil for an AsyncMap.
+func addAsync[A, B any](j *Job, n *graph.Node, f func(context.Context, A) (B, error), hash func(A) uint32,
+	keyedInput func(*asyncMapper[A, B]) any, opts []Option) Stream[B] {
+	spec := declareAsync(j, n, reflect.TypeFor[A](), f == nil, opts)
+	spec.config.Keyed, n.Calls.Ordered = keyedInput != nil, !spec.config.Unordered
+	if hash != nil {
+		n.Calls.KeyHashes = func(lists []snapshot.ListState) ([]uint32, error) { return storedKeyHashes(spec, hash, lists) }
+	}
 	declareAsyncState[A](spec.registry, spec.stored)
-	spec.complete(s.job, n, func(sides operator.Sides) stage.Operator {
-		return &asyncMapper[A, B]{asyncBase: asyncBase{spec: spec}, Outputs: operator.NewOutputs[B](sides), f: f}
+	spec.complete(j, n, func(sides operator.Sides) stage.Operator {
+		o := &asyncMapper[A, B]{asyncBase: asyncBase{spec: spec}, Outputs: operator.NewOutputs[B](sides), f: f, hash: hash}
+		if o.input = o; keyedInput != nil {
+			o.input = keyedInput(o)
+		}
+		return o
 	})
-	return from[B](s.job, s.job.add(n))
+	return from[B](j, j.add(n))
 }
 
 // AsyncLimit sets the largest number of calls in flight in each subtask of an AsyncMap. n must be

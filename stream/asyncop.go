@@ -82,12 +82,15 @@ func (o *asyncBase) Close() error {
 	return nil
 }
 
-// asyncMapper is the operator of AsyncMap.
+// asyncMapper is the operator of AsyncMap and KeyedAsyncMap.
 type asyncMapper[A, B any] struct {
 	asyncBase
 	operator.Outputs[B]
 	f       func(context.Context, A) (B, error)
 	records state.OperatorList[A]
+	// hash returns the hash of a restored record's key. Only KeyedAsyncMap calls it.
+	hash  func(A) uint32
+	input any
 	// failures is nil unless the side output has a consumer.
 	failures *stage.Emitter[AsyncFailure[A]]
 }
@@ -105,7 +108,7 @@ func (r *asyncRecord[A, B]) Invoke(ctx context.Context) (err error) {
 	return err
 }
 
-func (o *asyncMapper[A, B]) Input() any { return o }
+func (o *asyncMapper[A, B]) Input() any { return o.input }
 
 func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 	o.Context, o.registry = c, o.spec.registry.Bind(new(entry.Cursor))
@@ -121,7 +124,13 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 		return o.lengthError(o.records.Len())
 	}
 	o.Queue = async.NewQueue(c, o.spec.config, o)
-	o.add(o.records.Get(), o.times.Get())
+	var keys []uint32
+	if o.spec.config.Keyed {
+		o.EnterUserCode()
+		keys = hashEach(o.records.Get(), o.hash)
+		o.LeaveUserCode()
+	}
+	o.add(o.records.Get(), o.times.Get(), keys)
 	o.clearLists()
 	o.restoreFence()
 	return nil
@@ -129,13 +138,27 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 
 func (o *asyncMapper[A, B]) Receive(b *stage.Rows[A]) error {
 	o.CountIn(len(b.Vals))
-	o.add(b.Vals, b.Times)
+	o.add(b.Vals, b.Times, nil)
 	return nil
 }
 
-func (o *asyncMapper[A, B]) add(vals []A, times []int64) {
+// asyncKeyedInput is the stage.KeyedReceiver of KeyedAsyncMap.
+type asyncKeyedInput[K comparable, A, B any] struct{ op *asyncMapper[A, B] }
+
+func (in asyncKeyedInput[K, A, B]) ReceiveKeyed(b *stage.KeyedRows[K, A]) error {
+	in.op.CountIn(len(b.Vals))
+	in.op.add(b.Vals, b.Times, b.Hashes)
+	return nil
+}
+
+// add queues records. keys holds the hashes of their keys, and is nil for AsyncMap.
+func (o *asyncMapper[A, B]) add(vals []A, times []int64, keys []uint32) {
 	for i := range vals {
-		o.Add(&asyncRecord[A, B]{f: o.f, in: vals[i], millis: times[i]})
+		var key uint32
+		if keys != nil {
+			key = keys[i]
+		}
+		o.Add(&asyncRecord[A, B]{f: o.f, in: vals[i], millis: times[i]}, key)
 	}
 }
 

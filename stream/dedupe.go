@@ -27,7 +27,8 @@ import (
 func Dedupe[K comparable, T any](s Keyed[K, T], id string, ttl time.Duration, opts ...Option) Stream[T] {
 	j := s.stream.job
 	n := &graph.Node{ID: id, Kind: "dedupe", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s)}
-	set := applyWithLateOutput(j, n, opts)
+	n.ResultKeyHash = keyHash(s)
+	set := applyOptions(j, n, opts)
 	spec := declareDedupe(j, set, ttl)
 	declared := state.NewRegistry(id)
 	spec.newFilter(declared)
@@ -49,6 +50,11 @@ const dedupeEventTimeOption = "DedupeInEventTime"
 // A record at or before the watermark is late, because its original may have been forgotten. It is
 // dropped and counted, or sent to the side output of LateTo. A record without an event time fails
 // the job. The time to live cannot change across a restore.
+//
+// With AllowedLateness(d), Dedupe remembers each key for d longer, and a record is late only if it is
+// at least d behind the watermark. Before windows, pass their size plus their own allowed lateness, so
+// that Dedupe drops no first record whose window is open. d may change across a restore; records that
+// were already late stay late.
 func DedupeInEventTime() Option {
 	return specificOption{name: dedupeEventTimeOption, owners: "Dedupe"}
 }
@@ -58,6 +64,8 @@ type dedupeSpec struct {
 	ttl       time.Duration
 	eventTime bool
 	lateTag   string
+	// lateness is the value of AllowedLateness in milliseconds.
+	lateness int64
 }
 
 func declareDedupe(j *Job, set *settings, ttl time.Duration) dedupeSpec {
@@ -66,6 +74,18 @@ func declareDedupe(j *Job, set *settings, ttl time.Duration) dedupeSpec {
 	set.Options = map[string]string{"time to live": spec.ttl.String(), "clock": "processing time"}
 	if ttl < time.Millisecond {
 		j.failf(set.Site, "operator %q: a time to live of %v is too short; give at least a millisecond", set.Node.ID, ttl)
+	}
+	if len(set.migrations) > 0 {
+		j.failf(set.Site, "MigrateAccumulator is an option of windows; this dedupe has none")
+	}
+	switch spec.lateness = joinMillis(j, set.Node, "the allowed lateness", set.lateness); {
+	case set.lateness == 0:
+	case set.lateness < 0:
+		j.failf(set.Site, "operator %q: the allowed lateness %v must not be negative", set.Node.ID, set.lateness)
+	case !spec.eventTime:
+		j.failf(set.Site, "operator %q: no record is late on the wall clock; add DedupeInEventTime or remove AllowedLateness", set.Node.ID)
+	default:
+		set.Options["allowed lateness"] = set.lateness.String()
 	}
 	if spec.eventTime {
 		set.Options["clock"], set.EventTime = "event time", graph.UsesEventTime
@@ -151,7 +171,8 @@ func (d *dedupeFilter) interval(ts int64) int64 {
 	return ts / d.ttl
 }
 
-// dedupeOp is the operator of Dedupe.
+// dedupeOp is the operator of Dedupe. Its Watermark, which snapshots store, is that of its input less
+// the allowed lateness. It never decreases, so a raised lateness admits no duplicate of a forgotten key.
 type dedupeOp[K comparable, T any] struct {
 	operator.Keyed[K]
 	operator.Outputs[T]
@@ -178,6 +199,21 @@ func (o *dedupeOp[K, T]) Open(c *stage.Context) error {
 	// A record after the watermark need not wait for overdue timers: it is too far from the times
 	// that they remove.
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: o.spec.eventTime})
+}
+
+// Announce implements stage.Interruptible.
+func (o *dedupeOp[K, T]) Announce(wm int64) { o.Keyed.Announce(o.spec.lessLateness(wm)) }
+
+// Advance implements stage.Operator.
+func (o *dedupeOp[K, T]) Advance(wm int64, budget int) (more bool, err error) {
+	return o.Keyed.Advance(o.spec.lessLateness(wm), budget)
+}
+
+func (s dedupeSpec) lessLateness(wm int64) int64 {
+	if wm == math.MaxInt64 {
+		return wm
+	}
+	return joinShift(wm, -s.lateness)
 }
 
 // ReceiveKeyed implements stage.KeyedReceiver.
@@ -221,8 +257,8 @@ var errDedupeNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, noTimestampReme
 func (o *dedupeOp[K, T]) tooLate(v T, ts int64) {
 	o.Context.Metrics.Late.Add(1)
 	if o.drops.NeedsExample() {
-		o.drops.SetExample(describeRecord(o.Key(), ts), "the watermark had reached "+humanize.EventTime(o.Watermark)+
-			"; raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
+		o.drops.SetExample(describeRecord(o.Key(), ts), "the watermark, less the allowed lateness, had reached "+humanize.EventTime(o.Watermark)+
+			"; raise the bound of the watermark strategy, pass stream.AllowedLateness to Dedupe, or keep such records with stream.LateTo and stream.SideOutput")
 	}
 	o.drops.Add(1)
 	if o.late != nil {

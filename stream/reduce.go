@@ -22,6 +22,7 @@ import (
 func Reduce[K comparable, T any](s Keyed[K, T], id string, f func(a, b T) T, opts ...Option) Stream[T] {
 	j := s.stream.job
 	set := applyWithoutWindows(j, runningNode(id, "reduce", keyedEdges(s)), opts)
+	set.ResultKeyHash = keyHash(s)
 	if f == nil {
 		j.failf(set.Site, "operator %q: the reduce function is nil", id)
 	}

@@ -26,9 +26,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	for i, s := range op.Subtasks {
 		lists[i] = s.Lists
 	}
-	if n.Asynchronous {
-		out.Lists = columnsFor(lists, subtask, parallelism)
-	} else {
+	if !n.Asynchronous { // See restoreCalls.
 		out.Lists = snapshot.Redistribute(lists, parallelism)[subtask]
 	}
 	if r.sourcesKnown && n.Asynchronous {
@@ -47,22 +45,6 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 func reassignsSplits(n *graph.Node) bool {
 	b, ok := n.Body.(stage.SourceFactory)
 	return ok && b.ReassignSplits()
-}
-
-// columnsFor returns a subtask's share of lists whose elements belong together by position. Each
-// list is redistributed on its own, so that lists of equal length are cut and assigned alike.
-func columnsFor(old [][]snapshot.ListState, subtask, parallelism int) (share []snapshot.ListState) {
-	if len(old) == 0 {
-		return nil
-	}
-	for _, list := range old[0] {
-		column := make([][]snapshot.ListState, len(old))
-		for i := range old {
-			column[i] = []snapshot.ListState{snapshot.PartOf(old[i], list)}
-		}
-		share = append(share, snapshot.Redistribute(column, parallelism)[subtask]...)
-	}
-	return share
 }
 
 // storedStateCount returns the number of keyed states that the snapshot holds for an operator,
@@ -141,7 +123,7 @@ func heldWatermark(n *graph.Node, op *snapshot.Operator, subtask, parallelism in
 	active := &snapshot.Operator{Subtasks: slices.DeleteFunc(slices.Clone(op.Subtasks), func(s snapshot.Subtask) bool {
 		return s.Ended || s.Interrupted && s.Watermark == nil // See stage.Part.Interrupted.
 	})}
-	if len(op.Subtasks) == parallelism && !slices.ContainsFunc(n.Sources(), reassignsSplits) {
+	if len(op.Subtasks) == parallelism && !hashesInput(n) && !slices.ContainsFunc(n.Sources(), reassignsSplits) {
 		return op.Subtasks[subtask].Watermark, anyInterrupted(active)
 	}
 	return lowestWatermark(active), interrupted(active)

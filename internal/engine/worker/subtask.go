@@ -69,7 +69,7 @@ type Subtask struct {
 }
 
 // NewSubtask creates the operators of a subtask and connects them. It opens no operator
-// and reads no state. The end of ctx interrupts the restore, the operators and the
+// and reads no files. The end of ctx interrupts the restore, the operators and the
 // writing of snapshots. An ID may be used again once its previous subtask has ended.
 func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, error) {
 	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
@@ -85,6 +85,11 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	for _, n := range s.stage.Nodes {
 		op := n.Body.(stage.Factory).NewOperator()
 		opCtx := s.operatorContext(n, &c)
+		if n.Asynchronous {
+			if err := c.From.restoreCalls(s.stage, opCtx); err != nil {
+				return nil, err
+			}
+		}
 		if src, ok := op.(stage.Source); ok {
 			src.Join(opCtx)
 		}

@@ -34,6 +34,9 @@ type call struct {
 
 	// Only the stage's goroutine uses these fields.
 	segment *segment
+	// key is the hash of the record's key, and successor the next call that waits for this call.
+	key       uint32
+	successor *call
 	// queued and running are the elements of Queue.calls and Queue.running.
 	queued, running *list.Element
 	// finished is true once the queue has seen the outcome, which no longer changes.

@@ -13,6 +13,7 @@
 //     the stage changes no outcome.
 //   - A slot is free only after the function has returned. At most Config.Limit calls therefore run,
 //     even if some ignore their context.
+//   - With Config.Keyed, a call starts only after the previous call of its key has freed its slot.
 //   - A call that ends because the subtask ends has no outcome.
 //   - Close waits for all goroutines.
 //

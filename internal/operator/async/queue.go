@@ -19,6 +19,8 @@ type Config struct {
 	// Limit is the largest number of calls in flight, at least 1.
 	Limit     int
 	Unordered bool
+	// Keyed allows only one call per key in flight.
+	Keyed bool
 	// Timeout is positive and covers all attempts for a record, starting with the first.
 	Timeout time.Duration
 	// Attempts is at least 1. The wait between two attempts doubles from Delay up to MaxDelay.
@@ -47,11 +49,12 @@ type Queue struct {
 	clock   scheduler
 	monitor *monitor
 
-	// calls are in input order. next is the first that has not started, and started is the number
-	// of calls before next.
-	calls   list.List
-	next    *list.Element
-	started int
+	// calls are in input order. next is the first that has not been admitted, and admitted is the
+	// number of calls before next. An admitted call has started, or waits in keys.
+	calls    list.List
+	next     *list.Element
+	admitted int
+	keys     keyOrder
 	// running are the started calls without a known outcome, in the order of their timeouts.
 	running list.List
 	// busy is the number of occupied slots. abandoned of them belong to resolved records.
@@ -80,7 +83,7 @@ type segment struct {
 func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 	q := &Queue{
 		config: config, out: out, wake: c.Wake, stepped: c.Stepped, segments: []*segment{{}},
-		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64,
+		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64, keys: keyOrder{last: map[uint32]*call{}},
 	}
 	q.ctx, q.cancel = context.WithCancel(c.Context)
 	if c.Stepped {
@@ -92,9 +95,10 @@ func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 	return q
 }
 
-// Add appends a record, also if the queue is not ready.
-func (q *Queue) Add(r Record) {
-	c := &call{record: r, segment: q.segments[len(q.segments)-1]}
+// Add appends a record, also if the queue is not ready. key is the hash of the record's key, and is
+// ignored without Config.Keyed.
+func (q *Queue) Add(r Record, key uint32) {
+	c := &call{record: r, key: key, segment: q.segments[len(q.segments)-1]}
 	c.segment.size++
 	if c.queued = q.calls.PushBack(c); q.next == nil {
 		q.next = c.queued
@@ -184,13 +188,30 @@ func (q *Queue) Emit(limit int) (n int, err error) {
 // closing reports whether the subtask is ending.
 func (q *Queue) closing() bool { return q.ctx.Err() != nil }
 
-// start fills the free slots. Results that wait for an earlier record or for a fence occupy no
-// slot, but twice the limit bounds them together with the calls.
-func (q *Queue) start() (n int, err error) {
-	for ; q.next != nil && q.busy < q.config.Limit && q.started/2 < q.config.Limit; n++ {
+// nextToStart returns a call for a free slot, or nil. Records that wait for their key, and results that
+// wait for an earlier record or for a fence, occupy no slot, but twice the limit bounds them together
+// with the calls.
+func (q *Queue) nextToStart() *call {
+	if c := q.keys.takeReady(); c != nil {
+		return c
+	}
+	for q.next != nil && q.admitted/2 < q.config.Limit {
 		c := q.next.Value.(*call)
 		q.next = q.next.Next()
-		q.started++
+		if q.admitted++; !q.config.Keyed || q.keys.admit(c) {
+			return c
+		}
+	}
+	return nil
+}
+
+// start fills the free slots.
+func (q *Queue) start() (n int, err error) {
+	for ; q.busy < q.config.Limit; n++ {
+		c := q.nextToStart()
+		if c == nil {
+			break
+		}
 		q.busy++
 		c.running = q.running.PushBack(c)
 		c.deadline = later(q.clock.now(), q.config.Timeout)
@@ -223,6 +244,7 @@ func (q *Queue) takeReports() []ended {
 func (q *Queue) collect(reports []ended) error {
 	defer clear(reports)
 	for _, e := range reports {
+		q.keys.returned(e.call)
 		switch {
 		case e.crash != nil:
 			return e.crash
@@ -285,7 +307,7 @@ func (q *Queue) emit(limit int) (n int) {
 		}
 		q.calls.Remove(c.queued)
 		s.size--
-		q.started--
+		q.admitted--
 		q.out.Deliver(c.record, c.outcome)
 	}
 	if q.calls.Len() == 0 {

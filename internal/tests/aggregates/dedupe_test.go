@@ -1,11 +1,17 @@
 package aggregates
 
 import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/window"
 )
 
 func TestC22LateRecordsOfDedupeStayLate(t *testing.T) {
@@ -36,4 +42,59 @@ func TestDedupeForgetsKeysThatNeverReturn(t *testing.T) {
 func TestDedupeInEventTimeNeedsTimestamps(t *testing.T) {
 	h := streamtest.New(t, func(in bids) bids { return inEventTime(in, time.Second) })
 	wantError(t, h.Try(func() { h.Push(bid{Key: "a"}) }), "no timestamp", "watermark.Bounded")
+}
+
+func TestDedupeWithLatenessPassesFirstRecordsOfOpenWindows(t *testing.T) {
+	h := streamtest.New(t, func(in bids) stream.Stream[int64] {
+		unique := inEventTime(in, time.Second, stream.AllowedLateness(time.Minute))
+		return stream.Aggregate(stream.KeyBy(unique, func(bid) string { return "all" }), "count", window.Tumbling(time.Minute), agg.Count[bid](),
+			func(_ string, _ window.Span, n int64) int64 { return n })
+	}, streamtest.Timestamps(bid.time))
+	h.Push(bid{Key: "a"})
+	h.Watermark(time.UnixMilli(59_998))
+	h.Rescale(2)
+	h.Push(bid{Key: "a"}, bid{Key: "b"}, bid{Key: "b"})
+	h.Watermark(time.UnixMilli(59_999)) // The lateness does not delay the window.
+	h.Expect(2)
+	h.Watermark(time.UnixMilli(60_999))
+	if keys := streamtest.Keys[string](h, "passed"); keys != nil || h.Late() != 0 {
+		t.Errorf("the keys %v remain, and %d records were late", keys, h.Late())
+	}
+}
+
+// The model forgets nothing, so a restore with a higher lateness must not admit a forgotten duplicate.
+func TestDedupeWithChangingLatenessAgainstAModel(t *testing.T) {
+	const ttl = 10
+	rng := rand.New(rand.NewPCG(1, 32))
+	var passed []bid
+	var wm int64
+	lateThrough, opts := int64(math.MinInt64), []streamtest.Option{}
+	for range 30 {
+		lateness := rng.Int64N(4) * 10
+		h := streamtest.New(t, func(in bids) bids {
+			return inEventTime(in, ttl*time.Millisecond, stream.AllowedLateness(time.Duration(lateness)*time.Millisecond))
+		}, append(opts, streamtest.Timestamps(bid.time), streamtest.Parallelism(1+rng.IntN(3)))...)
+		for range 30 {
+			v, before := bid{Key: fmt.Sprint(rng.IntN(4)), At: wm + 10 - rng.Int64N(50)}, len(passed)
+			if v.At > lateThrough && !slices.ContainsFunc(passed, func(p bid) bool { return p.Key == v.Key && max(p.At-v.At, v.At-p.At) < ttl }) {
+				passed = append(passed, v)
+			}
+			h.Push(v)
+			h.Expect(passed[before:]...)
+			wm++
+			h.Watermark(time.UnixMilli(wm))
+			lateThrough = max(lateThrough, wm-lateness)
+		}
+		opts = []streamtest.Option{streamtest.From(h.Snapshot())}
+		h.Close()
+	}
+}
+
+func TestDedupeRefusesAnInvalidLateness(t *testing.T) {
+	for lateness, want := range map[time.Duration]string{-time.Second: "negative", time.Microsecond: "whole number", time.Second: "add DedupeInEventTime"} {
+		j := stream.NewJob("job")
+		stream.Dedupe(stream.KeyBy(stream.FromSlice(j, "in", []bid{}), func(b bid) string { return b.Key }), "dedupe", time.Hour, stream.AllowedLateness(lateness))
+		_, err := j.Build()
+		wantError(t, err, want)
+	}
 }

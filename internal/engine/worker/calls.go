@@ -1,0 +1,127 @@
+package worker
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/state"
+)
+
+// restoreCalls gives a subtask of the asynchronous head of s its share of the stored records. Every
+// subtask computes the same placement, so each record is restored exactly once.
+func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context) error {
+	n := s.Head()
+	op := r.Operator(n.ID)
+	if op == nil {
+		return nil
+	}
+	p := callPlacement{stage: s, before: len(op.Subtasks), groups: keyGroupsOfInput(s)}
+	displaced := 0
+	for i, old := range op.Subtasks {
+		targets, inOrder, err := p.place(i, old.Lists)
+		if err != nil {
+			return fmt.Errorf("operator %q: restoring the records of subtask %d: %w", n.ID, i, err)
+		}
+		if !inOrder {
+			displaced += len(targets)
+		}
+		c.Restore.Lists = appendRows(c.Restore.Lists, old.Lists, targets, c.Subtask)
+	}
+	if displaced > 0 && n.Calls.Ordered && c.Subtask == 0 {
+		c.Logger.Warn("the parallelism has changed and the keys of the restored records are unknown, so newer records can overtake them; "+
+			"if the order of a key matters, use stream.KeyedAsyncMap with the same id", "records", displaced, "from", p.before, "to", s.Parallelism)
+	}
+	return nil
+}
+
+// keyGroupsOfInput returns the number of key groups by which the input of a stage is distributed over
+// its subtasks, or 0 if the input is distributed in another way.
+func keyGroupsOfInput(s *graph.Stage) int {
+	for len(s.Inputs) == 1 && s.Inputs[0].Partition == graph.Forward {
+		s = s.Inputs[0].From
+	}
+	if hashesInput(s.Head()) {
+		return s.MaxParallelism
+	}
+	return 0
+}
+
+func hashesInput(n *graph.Node) bool { return len(n.Inputs) > 0 && n.Inputs[0].Partition == graph.Hash }
+
+// callPlacement assigns stored records to the subtasks of a stage.
+type callPlacement struct {
+	stage *graph.Stage
+	// before is the stored parallelism, and groups the result of keyGroupsOfInput.
+	before, groups int
+}
+
+// place returns the new subtask of each record of an old subtask. inOrder is true if those subtasks
+// also receive the input that would have followed the records.
+func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int, inOrder bool, err error) {
+	if len(lists) == 0 {
+		return nil, true, nil
+	}
+	n, rows := p.stage.Head(), len(lists[0].Items)
+	for _, l := range lists {
+		if len(l.Items) != rows {
+			return nil, false, fmt.Errorf("%w: the list %q has %d elements, but %q has %d; the snapshot was not written by AsyncMap",
+				state.ErrIncompatible, lists[0].Name, rows, l.Name, len(l.Items))
+		}
+	}
+	heir, sole := p.heir(old)
+	targets = slices.Repeat([]int{heir}, rows)
+	// A keyed operator always places by key, because an unkeyed operator may have written the snapshot.
+	keyed := hashesInput(n)
+	if sole && !keyed || rows == 0 || p.groups == 0 || n.Calls.KeyHashes == nil {
+		return targets, sole, nil
+	}
+	var hashes []uint32
+	if err := Guard(func() (err error) { hashes, err = n.Calls.KeyHashes(lists); return err }); err != nil {
+		return nil, false, err
+	}
+	// A record that does not belong to its old subtask has not kept the key of the operator upstream.
+	if len(hashes) != rows || !keyed && slices.ContainsFunc(hashes, func(h uint32) bool { return p.owner(h, p.before) != old }) {
+		return targets, false, nil
+	}
+	for i, h := range hashes {
+		targets[i] = p.owner(h, p.stage.Parallelism)
+	}
+	return targets, true, nil
+}
+
+// heir returns the subtask that takes all records of an old subtask if their keys are unknown. sole is
+// true if the heir receives all the input that the old subtask would have received.
+func (p callPlacement) heir(old int) (subtask int, sole bool) {
+	now := p.stage.Parallelism
+	if p.groups >= p.before {
+		owned := keygroup.RangeOf(old, p.before, p.groups)
+		subtask = keygroup.Subtask(owned.First, now, p.groups)
+		return subtask, subtask == keygroup.Subtask(owned.Last, now, p.groups)
+	}
+	toOne := !slices.ContainsFunc(p.stage.Inputs, func(e graph.CrossEdge) bool { return e.Partition != graph.Global })
+	return old * now / p.before, now == p.before || now == 1 || toOne
+}
+
+func (p callPlacement) owner(hash uint32, parallelism int) int {
+	return keygroup.Subtask(keygroup.Group(hash, p.groups), parallelism, p.groups)
+}
+
+// appendRows appends the elements of lists whose target is subtask to the lists of the same names in share.
+func appendRows(share, lists []snapshot.ListState, targets []int, subtask int) []snapshot.ListState {
+	for _, l := range lists {
+		at := slices.IndexFunc(share, func(s snapshot.ListState) bool { return s.Name == l.Name })
+		if at < 0 {
+			at, share = len(share), append(share, snapshot.PartOf(nil, l))
+		}
+		for i, target := range targets {
+			if target == subtask {
+				share[at].Items = append(share[at].Items, l.Items[i])
+			}
+		}
+	}
+	return share
+}
