@@ -28,8 +28,8 @@ import (
 // the partners that this watermark has removed, and its results are late for a window whose last
 // millisecond is the watermark.
 //
-// The options are ExclusiveLower, ExclusiveUpper, LateFirstTo, LateSecondTo, RecordCodec and
-// MigrateRecords.
+// The options are ExclusiveLower, ExclusiveUpper, KeepFirstTime, LateFirstTo, LateSecondTo,
+// RecordCodec and MigrateRecords.
 func IntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
 	return addIntervalJoin(c, id, intervalKind{name: "inner"}, lower, upper, innerJoinFunction(join), opts)
@@ -38,7 +38,7 @@ func IntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 // LeftIntervalJoin is IntervalJoin, but also calls join once, with nil for b, for each record of
 // the first stream that finds no partner. It does so when no partner can arrive any more: when the
 // watermark reaches the record's time + max(upper, 0) + 1 ms. That is also the event time of the
-// result, so the result is never late.
+// result, so the result is never late. If another join or a window follows, see KeepFirstTime.
 //
 // An outer join keeps records one millisecond longer than IntervalJoin, so a record at the
 // watermark finds all its partners. Late records give no result. join may keep the pointer.
@@ -66,6 +66,15 @@ func ExclusiveLower() Option { return specificOption{name: "ExclusiveLower", own
 // ExclusiveUpper excludes the upper bound of an interval join, which lowers it by a millisecond.
 func ExclusiveUpper() Option { return specificOption{name: "ExclusiveUpper", owners: "interval joins"} }
 
+// KeepFirstTime gives each result of an interval join the event time of its record of the first stream,
+// so that a following join or window measures from that record. An unmatched record of the second
+// stream keeps its own time.
+//
+// So that no result is late, the watermark that the join passes on is behind by max(upper, 0) + 1 ms,
+// and in a right or full join by at least -lower + 1 ms. If a restore adds the option, results whose
+// times are at or before the restored watermark can be late for the operators that follow.
+func KeepFirstTime() Option { return specificOption{name: "KeepFirstTime", owners: "interval joins"} }
+
 // intervalKind is one of the four kinds of interval join.
 type intervalKind struct {
 	name string
@@ -77,7 +86,8 @@ type intervalKind struct {
 type intervalSpec struct {
 	intervalKind
 	// lower and upper are inclusive, in milliseconds.
-	lower, upper int64
+	lower, upper  int64
+	keepFirstTime bool
 	// records holds the state options of each input, and lateTags its tag for late records or "".
 	records  [2][]state.Option
 	lateTags [2]string
@@ -125,7 +135,22 @@ func newIntervalSpec(j *Job, set *settings, kind intervalKind, lower, upper time
 	}
 	requireJoinEventTime(j, n)
 	n.Options = map[string]string{"join": kind.name, "interval": s.interval()}
+	if _, s.keepFirstTime = set.take("KeepFirstTime"); s.keepFirstTime {
+		if n.WatermarkDelay = max(s.upper, 0) + 1; s.outer[1] {
+			n.WatermarkDelay = max(n.WatermarkDelay, 1-s.lower)
+		}
+		n.Options["watermark delay"] = (time.Duration(n.WatermarkDelay) * time.Millisecond).String()
+	}
 	return s
+}
+
+// resultTime returns the event time of a result. own is the time of the first or only record, and
+// other is the time of the partner, or the time at which an unmatched record expires.
+func (s *intervalSpec) resultTime(own, other int64) int64 {
+	if s.keepFirstTime {
+		return own
+	}
+	return max(own, other)
 }
 
 func (s *intervalSpec) interval() string {

@@ -113,7 +113,7 @@ func (o *intervalJoinOp[K, A, B, Out]) addFirst(a *A, ts int64) error {
 		if err != nil {
 			return err
 		}
-		if err := emitJoined(&o.joinOp, stage.Stored{Value: a, Partner: b, EventTime: ts}, o.join, a, b, max(ts, it.Time)); err != nil {
+		if err := emitJoined(&o.joinOp, stage.Stored{Value: a, Partner: b, EventTime: ts}, o.join, a, b, o.spec.resultTime(ts, it.Time)); err != nil {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func (o *intervalJoinOp[K, A, B, Out]) addSecond(b *B, ts int64) error {
 		if err != nil {
 			return err
 		}
-		if err := emitJoined(&o.joinOp, stage.Stored{Value: b, Partner: a, EventTime: ts}, o.join, a, b, max(ts, it.Time)); err != nil {
+		if err := emitJoined(&o.joinOp, stage.Stored{Value: b, Partner: a, EventTime: ts}, o.join, a, b, o.spec.resultTime(it.Time, ts)); err != nil {
 			return err
 		}
 	}
@@ -182,7 +182,7 @@ func (o *intervalJoinOp[K, A, B, Out]) onTimer(_ K, _ entry.Domain, at int64) er
 			return nil
 		}
 		if err == nil {
-			err = emitJoined(&o.joinOp, unmatched, o.join, a, b, at)
+			err = emitJoined(&o.joinOp, unmatched, o.join, a, b, o.spec.resultTime(unmatched.EventTime, at))
 		}
 		if err != nil {
 			return o.FailKey(err)

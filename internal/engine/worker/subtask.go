@@ -120,7 +120,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		if err := connect(out.Edge.Consumer, out.Edge.Port, out.Writer.Receiver()); err != nil {
 			return nil, err
 		}
-		task.Outputs = append(task.Outputs, out.Writer)
+		task.Outputs = append(task.Outputs, delayWatermarks(out.Writer, s.stage.Head().WatermarkDelay))
 	}
 	s.Task = stage.NewTask(task)
 	return s, nil
