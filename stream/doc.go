@@ -6,7 +6,7 @@
 // and those with two inputs need [Connect].
 //
 //   - Without state: [Map], [Filter], [FlatMap], [Union].
-//   - Calls to a service: [AsyncMap].
+//   - Calls to a service: [AsyncMap], [KeyedAsyncMap].
 //   - Running results: [Reduce], [RunningAggregate], [RunningTop], [Dedupe].
 //   - Windows: [Aggregate], [Apply], [AggregateAll], [ApplyAll].
 //   - Joins: [IntervalJoin], [TemporalJoin], [LatestJoin], [WindowJoin], [CoGroup].

@@ -28,7 +28,7 @@ func TestWindowThatCanNeverFireIsReportedWhenTheJobIsBuilt(t *testing.T) {
 		"no source takes part":     {-1, excluded, excluded, "all its sources use watermark.NoEventTime"},
 	} {
 		j := stream.NewJob("job")
-		source := datagen.Source(c.records, func(i int64) int64 { return i })
+		source := datagen.Source(c.records, func(i int64) int64 { return i }, datagen.Timestamps(time.UnixMilli))
 		both := stream.Union(stream.From(j, "clicks", source, c.clicks...), stream.From(j, "rules", source, c.rules...))
 		stream.To(stream.Aggregate(stream.KeyBy(both, func(v int64) int64 { return v }), "count", window.Tumbling(time.Second), agg.Count[int64](),
 			func(_ int64, _ window.Span, n int64) int64 { return n }), "out", connector.Discard[int64]())

@@ -11,7 +11,7 @@ import (
 
 func buildError(op operator, w window.Assigner, opts ...stream.Option) error {
 	j := stream.NewJob("test")
-	stream.To(op(stream.FromSlice(j, "in", []rec{{}}), "windows", w, opts...), "out", connector.Discard[string]())
+	stream.To(op(stream.FromSlice(j, "in", []rec{}), "windows", w, opts...), "out", connector.Discard[string]())
 	_, err := j.Build()
 	return err
 }

@@ -42,7 +42,7 @@ func check(t testing.TB, err error) {
 func newSubtask(t testing.TB, op operator, w window.Assigner, opts ...stream.Option) *subtask {
 	t.Helper()
 	j, s := stream.NewJob("test"), &subtask{t: t}
-	stream.To(op(stream.FromSlice(j, "in", []rec{{}}), "windows", w, opts...), "out", connector.Discard[string]())
+	stream.To(op(stream.FromSlice(j, "in", []rec{}), "windows", w, opts...), "out", connector.Discard[string]())
 	g, err := j.Build()
 	check(t, err)
 	n := g.Nodes[len(g.Nodes)-2]
