@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func (o *asyncBase) snapshotLists() (part stage.Part, err error) {
 }
 
 // failureError returns the error for a failure that no side output takes.
-func (o *asyncBase) failureError(millis int64, failure async.Outcome) error {
+func (o *asyncBase) failureError(failure async.Outcome) error {
 	remedy := "to keep the job running, send failures to a side output with stream.AsyncFailuresTo"
 	if o.spec.failures.newSide != nil {
 		remedy = fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", o.spec.failures.name)
@@ -70,8 +71,8 @@ func (o *asyncBase) failureError(millis int64, failure async.Outcome) error {
 	if errors.Is(failure.Err, ErrAsyncTimeout) {
 		remedy = "stream.AsyncTimeout sets the timeout; " + remedy
 	}
-	return fmt.Errorf("the asynchronous function failed for %s in attempt %d of %d: %w; %s",
-		describeRecord(NoKey{}, millis), failure.Attempts, o.spec.config.Attempts, failure.Err, remedy)
+	return fmt.Errorf("the asynchronous function failed in attempt %d of %d: %w; %s",
+		failure.Attempts, o.spec.config.Attempts, failure.Err, remedy)
 }
 
 // Close implements stage.Operator.
@@ -93,6 +94,8 @@ type asyncMapper[A, B any] struct {
 	input any
 	// failures is nil unless the side output has a consumer.
 	failures *stage.Emitter[AsyncFailure[A]]
+	// undelivered is the error for the first failure that could not be set aside.
+	undelivered error
 }
 
 // asyncRecord implements async.Record.
@@ -122,6 +125,12 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 	}
 	if o.records.Len() != o.times.Len() {
 		return o.lengthError(o.records.Len())
+	}
+	if f := o.f; c.Diverts() { // A panic is then a failure of its record.
+		o.f = func(ctx context.Context, v A) (out B, err error) {
+			err = stage.CallUser(func() (err error) { out, err = f(ctx, v); return err }, false)
+			return out, err
+		}
 	}
 	o.Queue = async.NewQueue(c, o.spec.config, o)
 	var keys []uint32
@@ -165,7 +174,7 @@ func (o *asyncMapper[A, B]) add(vals []A, times []int64, keys []uint32) {
 // Emit implements stage.Asynchronous.
 func (o *asyncMapper[A, B]) Emit(limit int) (int, error) {
 	n, err := o.Queue.Emit(limit)
-	if err != nil {
+	if err := cmp.Or(err, o.undelivered); err != nil {
 		return n, o.Fail(err)
 	}
 	return n, o.Main.Err()
@@ -173,19 +182,39 @@ func (o *asyncMapper[A, B]) Emit(limit int) (int, error) {
 
 // Deliver implements async.Output.
 func (o *asyncMapper[A, B]) Deliver(record async.Record, outcome async.Outcome) {
-	if r := record.(*asyncRecord[A, B]); outcome.Err == nil {
+	switch r := record.(*asyncRecord[A, B]); {
+	case o.undelivered != nil:
+	case outcome.Err == nil:
 		o.Main.Emit(r.out, r.millis)
-	} else {
+	case o.failures != nil:
 		o.failures.Emit(AsyncFailure[A]{r.in, outcome.Err, outcome.Attempts}, r.millis)
+	default:
+		if err := o.Context.Divert(r.describe(outcome.Err)); err != nil {
+			o.undelivered = o.Describe(r, err)
+		}
 	}
 }
 
 // CheckFailure implements async.Output.
 func (o *asyncMapper[A, B]) CheckFailure(record async.Record, outcome async.Outcome) error {
-	if o.failures != nil {
-		return nil
+	switch {
+	case o.failures != nil:
+		if err := o.Context.Limit.Add(1); err != nil {
+			return o.Describe(record, fmt.Errorf("%w; the last cause: %w", err, outcome.Err))
+		}
+	case !o.Context.Diverts() || !o.Context.CausedByRecord(outcome.Err):
+		return o.Describe(record, o.failureError(outcome))
 	}
-	return o.failureError(record.(*asyncRecord[A, B]).millis, outcome)
+	return nil
+}
+
+// Describe implements async.Output.
+func (o *asyncMapper[A, B]) Describe(record async.Record, err error) error {
+	return o.Context.Describe(record.(*asyncRecord[A, B]).describe(err))
+}
+
+func (r *asyncRecord[A, B]) describe(err error) stage.BadRecord {
+	return stage.BadRecord{Value: &r.in, EventTime: r.millis, Err: err}
 }
 
 func (o *asyncMapper[A, B]) Snapshot(*stage.Barrier) (stage.Part, error) {

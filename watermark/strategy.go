@@ -189,8 +189,6 @@ func (s Strategy[T]) String() string {
 func (s Strategy[T]) HasEventTime() bool { return !s.excluded }
 
 // AssignsTimestamps reports whether the strategy has a timestamp function.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) AssignsTimestamps() bool { return s.assign != nil || s.assignAt != nil }
 
 // AwaitsDiscovery reports whether AwaitDiscovery was called.

@@ -155,7 +155,7 @@ func (c *Context) current(err error) (r BadRecord, ok bool) {
 }
 
 // WithRecord adds the current record or timer to an error of the operator, if there is one.
-func (c *Context) WithRecord(err error) error { return c.withRecord(err, c.causedByRecord(err)) }
+func (c *Context) WithRecord(err error) error { return c.withRecord(err, c.CausedByRecord(err)) }
 
 func (c *Context) withRecord(err error, divertible bool) error {
 	if r, ok := c.current(err); ok {
@@ -170,5 +170,5 @@ func (c *Context) withRecord(err error, divertible bool) error {
 // Describe returns the error for a record that is not the current record.
 func (c *Context) Describe(r BadRecord) error {
 	r.Operator = c.Operator
-	return newRecordError(r, &c.Failures, c.causedByRecord(r.Err))
+	return newRecordError(r, &c.Failures, c.CausedByRecord(r.Err))
 }

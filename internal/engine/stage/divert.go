@@ -68,8 +68,8 @@ func (c *Context) Try(f func() error) error {
 	if !c.Diverts() {
 		return f()
 	}
-	err := callUser(f, false)
-	if err == nil || !c.causedByRecord(err) {
+	err := CallUser(f, false)
+	if err == nil || !c.CausedByRecord(err) {
 		return err
 	}
 	if r, ok := c.current(err); ok {
@@ -89,9 +89,9 @@ func (c *Context) TryStored(s Stored, f func() error) error {
 	return err
 }
 
-// causedByRecord reports whether an error of user code can be the fault of the record. It is false for
+// CausedByRecord reports whether an error of user code can be the fault of the record. It is false for
 // the failures of the engine that user code passes on.
-func (c *Context) causedByRecord(err error) bool {
+func (c *Context) CausedByRecord(err error) bool {
 	ending := c.Aborted() != nil || c.Context != nil && c.Context.Err() != nil
 	return !ending && !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode)
 }

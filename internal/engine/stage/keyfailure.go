@@ -60,7 +60,7 @@ func keyText(key any) string { return printable.Line(fmt.Sprint(key)) }
 func (w *hashWriter[K, T]) computeKeys(b *Rows[T]) error {
 	diverts := w.diverts()
 	for at := 0; at < len(b.Vals); at++ {
-		if err := callUser(func() error { w.extractKeys(b.Vals, &at); return nil }, !diverts); err != nil {
+		if err := CallUser(func() error { w.extractKeys(b.Vals, &at); return nil }, !diverts); err != nil {
 			if !diverts {
 				return w.fail(b, at, keyFailure(err), true)
 			}
@@ -102,7 +102,7 @@ func (s *screen[K, T]) ReceiveKeyed(b *KeyedRows[K, T]) error {
 	good := 0
 	for i := range b.Vals {
 		hasKey := false
-		err := callUser(func() error { return s.check(b, i, &hasKey) }, false)
+		err := CallUser(func() error { return s.check(b, i, &hasKey) }, false)
 		if err == nil {
 			b.Vals[good], b.Times[good], b.Keys[good], b.Hashes[good] = b.Vals[i], b.Times[i], b.Keys[i], b.Hashes[i]
 			good++
@@ -112,7 +112,7 @@ func (s *screen[K, T]) ReceiveKeyed(b *KeyedRows[K, T]) error {
 		if r.Err = keyFailure(err); hasKey {
 			r.Key, r.Err = keyText(b.Keys[i]), err
 		}
-		if !errors.Is(err, errUnstableKey) && s.context.causedByRecord(err) {
+		if !errors.Is(err, errUnstableKey) && s.context.CausedByRecord(err) {
 			err = s.context.Divert(r)
 		}
 		if err != nil {

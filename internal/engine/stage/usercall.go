@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// callUser calls f and returns a panic of user code as an error, with the stack trace or with only the
+// CallUser calls f and returns a panic of user code as an error, with the stack trace or with only the
 // line. It does not recover a panic of the engine.
-func callUser(f func() error, withStack bool) (err error) {
+func CallUser(f func() error, withStack bool) (err error) {
 	returned := false
 	defer func() {
 		if returned {

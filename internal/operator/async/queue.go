@@ -36,6 +36,8 @@ type Output interface {
 	Deliver(r Record, o Outcome)
 	// CheckFailure is called as soon as a record has failed. An error fails the subtask.
 	CheckFailure(r Record, o Outcome) error
+	// Describe adds a record to the error of its call.
+	Describe(r Record, err error) error
 }
 
 // Queue holds the records of one subtask and implements stage.Asynchronous.
@@ -247,7 +249,7 @@ func (q *Queue) collect(reports []ended) error {
 		q.keys.returned(e.call)
 		switch {
 		case e.crash != nil:
-			return e.crash
+			return q.out.Describe(e.call.record, e.crash)
 		case e.call.finished:
 			q.abandoned--
 			q.monitor.abandoned(q.abandoned, false)
