@@ -36,6 +36,7 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	f := newFlags(checkUsage)
 	var path string
 	f.StringVar(&path, "s", "", "")
+	f.long = map[string]string{"s": "restore"}
 	f.text(&path, "restore", "PATH", "The snapshot to check: the directory of a savepoint or checkpoint, or its _metadata file. Short form: -s.")
 	operands, proceed, err := f.parse(p.Stdout, own)
 	switch {

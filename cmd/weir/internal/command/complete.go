@@ -1,12 +1,10 @@
 package command
 
 import (
+	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"io"
-	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +28,7 @@ type candidate struct{ value, description string }
 // complete prints the candidates for the last of words, which are the arguments up to the cursor. It
 // prints one per line, with a description after a tab if there is one, or filesDirective alone.
 //
-// Commands and operands come from the synopses in the help, and flags from the commands' own flag
+// Commands and operands come from the table of commands, and flags from the commands' own flag
 // sets, so a new command or flag needs no change here.
 func (p *Program) complete(ctx context.Context, words []string) error {
 	if len(words) == 0 {
@@ -57,16 +55,12 @@ func (p *Program) complete(ctx context.Context, words []string) error {
 // candidates returns the words that may follow before, or reports that a file name follows.
 func (p *Program) candidates(ctx context.Context, before []string, current string) (all []candidate, files bool) {
 	if len(before) == 0 {
-		return p.commandCandidates(ctx), false
+		return subcommands(), false
 	}
 	if slices.Contains(before, "--") {
 		return nil, true // The remaining arguments belong to another program.
 	}
-	path := before[:1]
-	if len(before) > 1 && slices.Contains(nextInSynopses(help, path), before[1]) {
-		path = before[:2]
-	}
-	f := p.flagsOf(ctx, path)
+	f := p.flagsOf(ctx, before)
 	operands, values, open := f.scan(before)
 	if name, _, ok := strings.Cut(current, "="); open == "" && ok && strings.HasPrefix(name, "-") {
 		return f.valueCandidates(strings.TrimLeft(name, "-"), name+"=")
@@ -77,19 +71,17 @@ func (p *Program) candidates(ctx context.Context, before []string, current strin
 	case strings.HasPrefix(current, "-"):
 		return f.flagCandidates(), false
 	}
-	for _, next := range nextInSynopses(help+f.usage, operands) {
+	c, given, _ := findCommand(operands)
+	for i, o := range c.operands {
 		switch {
-		case next == "JOB":
-			all = append(all, p.jobCandidates(ctx, values)...)
-		case next == "COMMAND":
-			all = append(all, p.commandCandidates(ctx)...)
-		case isPath(next):
-			files = true
-		case !isPlaceholder(next):
-			all = append(all, candidate{value: next})
+		case i != len(given) && !o.repeats:
+		case o.candidates != nil:
+			return o.candidates(p, ctx, values), false
+		default:
+			return nil, o.isPath
 		}
 	}
-	return all, files
+	return subcommands(operands...), false
 }
 
 // flagCollector takes the place of Stdout, and receives the flags of a command from flags.parse.
@@ -98,16 +90,16 @@ type flagCollector struct {
 	flags *flags
 }
 
-// flagsOf returns the flags of a command or subcommand without running it. The result has no
+// flagsOf returns the flags of the command that args begin with, without running it. The result has no
 // documented flags if the command is unknown.
-func (p *Program) flagsOf(ctx context.Context, path []string) *flags {
+func (p *Program) flagsOf(ctx context.Context, args []string) *flags {
 	collector := &flagCollector{Writer: io.Discard, flags: newFlags("")}
 	collector.flags.rows = nil
 	silent := *p
 	silent.Stdout, silent.Stderr = collector, io.Discard
-	if do := silent.command(path[0]); do != nil {
+	if c, rest, ok := findCommand(args); ok && c.name != "help" {
 		// A command that fails has no flags to offer.
-		_ = do(ctx, slices.Concat(path[1:], []string{"--help"}))
+		_ = c.run(&silent, ctx, slices.Concat(rest, []string{"--help"}))
 	}
 	return collector.flags
 }
@@ -141,19 +133,10 @@ func (f *flags) takesValue(name string) bool {
 	return !ok || !b.IsBoolFlag()
 }
 
-// splitRow returns the parts of a flag's help: the flag with its dashes, the placeholder of its value,
-// and the description.
-func splitRow(row string) (name, placeholder, description string) {
-	head, description, _ := strings.Cut(strings.TrimSpace(row), "\n")
-	name, placeholder, _ = strings.Cut(head, " ")
-	return name, placeholder, description
-}
-
 func (f *flags) flagCandidates() []candidate {
 	all := []candidate{{"--help", "Show the help"}}
-	for _, row := range f.rows {
-		name, _, description := splitRow(row)
-		all = append(all, candidate{name, firstSentence(description)})
+	for name, h := range f.rows {
+		all = append(all, candidate{dashed(name), firstSentence(h.description)})
 	}
 	slices.SortFunc(all, func(a, b candidate) int { return strings.Compare(a.value, b.value) })
 	return all
@@ -168,28 +151,13 @@ func (f *flags) valueCandidates(name, prefix string) (all []candidate, files boo
 	for _, choice := range choices {
 		all = append(all, candidate{value: prefix + choice})
 	}
-	declared := f.Lookup(name)
-	for _, row := range f.rows {
-		// A short form has no row, and shares its variable with the long form.
-		long, placeholder, _ := splitRow(row)
-		other := f.Lookup(strings.TrimLeft(long, "-"))
-		files = files || isPath(placeholder) && declared != nil && other != nil && sameVariable(declared.Value, other.Value)
-	}
-	return all, files
+	return all, slices.Contains([]string{"PATH", "DIR", "FILE"}, f.rows[cmp.Or(f.long[name], name)].placeholder)
 }
 
-// sameVariable reports whether two flag values are pointers to one variable.
-func sameVariable(a, b flag.Value) bool {
-	return reflect.TypeOf(a).Comparable() && a == b
-}
+func topicCandidates(*Program, context.Context, map[string]string) []candidate { return subcommands() }
 
-func (p *Program) commandCandidates(ctx context.Context) (all []candidate) {
-	for _, name := range nextInSynopses(help, nil) {
-		_, description, _ := strings.Cut(p.flagsOf(ctx, []string{name}).usage, "\n\n")
-		description, _, _ = strings.Cut(firstSentence(description), ": ")
-		all = append(all, candidate{name, description})
-	}
-	return all
+func shellCandidates(*Program, context.Context, map[string]string) []candidate {
+	return []candidate{{value: "bash"}, {value: "zsh"}, {value: "fish"}}
 }
 
 // jobCandidates returns the names of the local jobs, or of the jobs at --address if values has that
@@ -215,43 +183,6 @@ func (p *Program) jobCandidates(ctx context.Context, values map[string]string) (
 		all = append(all, candidate{value: j.Name})
 	}
 	return all
-}
-
-// synopsis matches a line of help that shows a command line. Its group holds the words up to the end
-// of the line or the gap before a description.
-var synopsis = regexp.MustCompile(`(?m)^(?:Usage:)? +weir((?: \S+)+)`)
-
-// nextInSynopses returns the keywords and placeholders that follow operands in the synopses in text.
-// operands begins with the command.
-func nextInSynopses(text string, operands []string) (next []string) {
-	for _, match := range synopsis.FindAllStringSubmatch(text, -1) {
-		next = append(next, nextInSynopsis(strings.Fields(match[1]), operands)...)
-	}
-	return next
-}
-
-func nextInSynopsis(terms, operands []string) []string {
-	for _, term := range terms {
-		repeats := strings.Contains(term, "...")
-		term = strings.Trim(term, "[].")
-		alternatives := strings.Split(term, "|")
-		switch {
-		case term == "flags" || strings.HasPrefix(term, "-"):
-			return nil
-		case len(operands) == 0 || repeats:
-			return alternatives
-		case !isPlaceholder(term) && !slices.Contains(alternatives, operands[0]):
-			return nil
-		}
-		operands = operands[1:]
-	}
-	return nil
-}
-
-func isPlaceholder(term string) bool { return term == strings.ToUpper(term) }
-
-func isPath(placeholder string) bool {
-	return slices.Contains([]string{"PATH", "DIR", "FILE", "PROGRAM"}, placeholder)
 }
 
 // firstSentence returns the first sentence of a description on one line, without its full stop.

@@ -62,7 +62,6 @@ func TestComplete(t *testing.T) {
 	weir(t, "", completeCommand, "stop", "--det").want(t, exitDone, "--detached\tDo not wait for the result\n")
 }
 
-// Completion reads the help, so the help must cover all commands and flags.
 func TestCompleteCoversAllFlags(t *testing.T) {
 	_, known, _ := strings.Cut(strings.Split(weir(t, "", "unknown").err, "\n")[0], "commands are ")
 	commands := strings.Fields(completions(t, nil, ""))
@@ -71,8 +70,8 @@ func TestCompleteCoversAllFlags(t *testing.T) {
 	}
 	for _, command := range slices.DeleteFunc(commands, func(c string) bool { return c == "help" || c == "completion" }) {
 		paths := [][]string{{command}}
-		for _, sub := range slices.DeleteFunc(nextInSynopses(help, paths[0]), isPlaceholder) {
-			paths = append(paths, []string{command, sub})
+		for _, sub := range subcommands(command) {
+			paths = append(paths, []string{command, sub.value})
 		}
 		for _, path := range paths {
 			f := new(Program).flagsOf(t.Context(), path)

@@ -36,20 +36,6 @@ const (
 	devDir  = ".weir-dev"
 )
 
-func (p *Program) dev(ctx context.Context, args []string) error {
-	if len(args) > 0 {
-		switch args[0] {
-		case "produce":
-			return p.devProduce(ctx, args[1:])
-		case "consume":
-			return p.devConsume(ctx, args[1:])
-		case "topics":
-			return p.devTopics(ctx, args[1:])
-		}
-	}
-	return p.devServe(ctx, args)
-}
-
 func (p *Program) devServe(ctx context.Context, args []string) error {
 	f := newDevFlags(devUsage, "Listen on this port; 0 chooses a free port. Default 9092.")
 	config := devbroker.Config{Dir: devDir, Topics: map[string]int{}, Log: func(line string) { fmt.Fprintln(p.Stderr, line) }}
@@ -59,13 +45,13 @@ func (p *Program) devServe(ctx context.Context, args []string) error {
 		config.Topics[name] = partitions
 		return err
 	})
-	f.rows = append(f.rows, "  --topic NAME[:PARTITIONS]\n        Create this topic, by default with 1 partition. May be given several times.\n")
+	f.describe("topic", "NAME[:PARTITIONS]", "Create this topic, by default with 1 partition. May be given several times.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:
 		return err
 	case len(operands) > 0:
-		return misuse("unknown command dev %s; commands are produce, consume and topics, and they precede their flags", operands[0])
+		return misuse("unknown command dev %s; commands are %s, and they precede their flags", operands[0], listSubcommands("dev"))
 	case config.Dir == "":
 		return misuse("--dir is empty: name a directory")
 	}
@@ -137,7 +123,7 @@ func newDevFlags(usage, portHelp string) *devFlags {
 		f.port = int(port)
 		return nil
 	})
-	f.rows = append(f.rows, "  --port N\n        "+portHelp+"\n")
+	f.describe("port", "N", portHelp)
 	return f
 }
 

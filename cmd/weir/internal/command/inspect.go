@@ -50,15 +50,15 @@ type inspection struct {
 func (p *Program) inspect(ctx context.Context, args []string) error {
 	f := newFlags(inspectUsage)
 	f.forms = []string{"text", "table", "json", "csv", "parquet"}
-	f.rows[0] = "  --output FORMAT\n        Output format: text (or table) or json. With --state, json prints one entry per line, and csv and parquet are also available. Default text.\n"
+	f.describe("output", "FORMAT", "Output format: text (or table) or json. With --state, json prints one entry per line, and csv and parquet are also available. Default text.")
 	var in inspection
 	f.text(&in.state, "state", "OPERATOR/STATE", "Show the entries of one state, named as in the States table. Timers are named event-timers and processing-timers.")
 	f.Func("key", "", func(text string) error { in.key, in.keyed = text, true; return nil })
-	f.rows = append(f.rows, "  --key KEY\n        Show only the entries of this key. Only its key group is read.\n")
+	f.describe("key", "KEY", "Show only the entries of this key. Only its key group is read.")
 	f.IntVar(&in.limit, "limit", 0, "")
-	f.rows = append(f.rows, "  --limit N\n        Show only the first N entries. Default 0, which shows all.\n")
+	f.describe("limit", "N", "Show only the first N entries. Default 0, which shows all.")
 	f.BoolVar(&in.raw, "raw", false, "")
-	f.rows = append(f.rows, "  --raw\n        With --output csv, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe.\n")
+	f.describe("raw", "", "With --output csv, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:

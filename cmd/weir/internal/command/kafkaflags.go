@@ -21,7 +21,7 @@ func (k *kafkaFlags) declare(f *flags) {
 		k.options = append(k.options, option)
 		return nil
 	})
-	f.rows = append(f.rows, "  -D KEY=VALUE\n        Set a kafka.* key. May be given several times.\n")
+	f.describe("D", "KEY=VALUE", "Set a kafka.* key. May be given several times.")
 }
 
 // settings combines the file, the environment and the flags in the same order as a

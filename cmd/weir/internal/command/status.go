@@ -52,7 +52,7 @@ func (p *Program) status(ctx context.Context, args []string) error {
 	f.boolean(&watch, "watch", "Repeat until interrupted. Redraw on a terminal; otherwise append.")
 	interval := 2 * time.Second
 	f.DurationVar(&interval, "interval", interval, "")
-	f.rows = append(f.rows, "  --interval D\n        With --watch: the time between updates. Default 2s.\n")
+	f.describe("interval", "D", "With --watch: the time between updates. Default 2s.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	switch {
 	case err != nil || !proceed:

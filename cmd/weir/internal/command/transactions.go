@@ -57,12 +57,12 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	f.text(&t.lineage, "lineage", "L", "Select the transactions of this lineage.")
 	f.text(&t.id, "id", "ID", "Select the transaction with this transactional id.")
 	f.DurationVar(&t.timeout, "timeout", t.timeout, "")
-	f.rows = append(f.rows, "  --timeout D\n        How long to wait for all brokers to respond. Default 30s.\n")
+	f.describe("timeout", "D", "How long to wait for all brokers to respond. Default 30s.")
 	command, help := args[0], slices.Contains([]string{"-h", "-help", "--help"}, args[0])
 	if help {
 		args = []string{"", "--help"}
 	} else if !slices.Contains([]string{"list", "commit", "abort"}, command) {
-		return misuse("unknown command kafka-transactions %s; commands are list, commit and abort", command)
+		return misuse("unknown command kafka-transactions %s; commands are %s", command, listSubcommands("kafka-transactions"))
 	}
 	if help || command == "list" {
 		f.boolean(&t.all, "all", "For list: include ended transactions that the brokers still remember.")

@@ -127,7 +127,7 @@ func (p *Program) diff(ctx context.Context, args []string) error {
 	f := newFlags(diffUsage)
 	limit := 10
 	f.IntVar(&limit, "limit", limit, "")
-	f.rows = append(f.rows, "  --limit N\n        Show at most N differing entries per state; 0 shows all. Default 10.\n")
+	f.describe("limit", "N", "Show at most N differing entries per state; 0 shows all. Default 10.")
 	var o savepoint.DiffOptions
 	f.boolean(&o.IgnoreAccess, "ignore-access", "Ignore the last-access times of states with a TTL.")
 	operands, proceed, err := f.parse(p.Stdout, args)
