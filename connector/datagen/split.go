@@ -2,12 +2,12 @@ package datagen
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // Split holds the indices From, From+Step, From+2·Step and so on, up to but excluding To. Next is
@@ -83,11 +83,9 @@ func (splitCodec) Format() codec.Format { return codec.Format{ID: "weir.datagen.
 func (splitCodec) Append(dst []byte, s Split) ([]byte, error) { return appendSplit(dst, s), nil }
 
 func (splitCodec) Decode(src []byte) (Split, error) {
-	s, rest, err := readSplit(src)
-	if err == nil && len(rest) != 0 {
-		err = errors.New("unexpected bytes after the end of the split")
-	}
-	if err != nil {
+	r := &varint.Reader{Rest: src}
+	s := readSplit(r)
+	if err := r.End(); err != nil {
 		return Split{}, fmt.Errorf("datagen split: %w", err)
 	}
 	return s, nil
@@ -108,21 +106,20 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 }
 
 func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
-	var e Enumeration
-	n, size := binary.Varint(src)
-	if size <= 0 || n < 0 {
-		return e, errors.New("datagen enumerator: cannot decode the number of splits")
+	r := &varint.Reader{Rest: src}
+	e := Enumeration{Splits: r.Int64()}
+	if e.Splits < 0 {
+		r.Fail(fmt.Errorf("invalid number of splits %d", e.Splits))
 	}
-	e.Splits = n
-	for rest := src[size:]; len(rest) > 0; {
-		s, r, err := readSplit(rest)
-		if err != nil {
-			return Enumeration{}, fmt.Errorf("datagen enumerator: %w", err)
+	for len(r.Rest) > 0 {
+		s := readSplit(r)
+		if s.Number >= e.Splits {
+			r.Fail(fmt.Errorf("invalid split number %d: the state has %d splits", s.Number, e.Splits))
 		}
-		if s.Number >= n {
-			return Enumeration{}, fmt.Errorf("datagen enumerator: invalid split number %d: the state has %d splits", s.Number, n)
-		}
-		e.Pending, rest = append(e.Pending, s), r
+		e.Pending = append(e.Pending, s)
+	}
+	if err := r.End(); err != nil {
+		return Enumeration{}, fmt.Errorf("datagen enumerator: %w", err)
 	}
 	return e, nil
 }
@@ -134,16 +131,10 @@ func appendSplit(dst []byte, s Split) []byte {
 	return dst
 }
 
-func readSplit(src []byte) (s Split, rest []byte, err error) {
-	for _, p := range [...]*int64{&s.Number, &s.From, &s.To, &s.Step, &s.Next} {
-		v, size := binary.Varint(src)
-		if size <= 0 {
-			return Split{}, nil, errors.New("truncated")
-		}
-		*p, src = v, src[size:]
-	}
+func readSplit(r *varint.Reader) Split {
+	s := Split{Number: r.Int64(), From: r.Int64(), To: r.Int64(), Step: r.Int64(), Next: r.Int64()}
 	if s.Number < 0 || s.From < 0 || s.To < s.From || s.Step < 1 || s.Next < s.From || s.Next > s.To {
-		return Split{}, nil, fmt.Errorf("invalid split: indices %d to %d, step %d, next index %d", s.From, s.To, s.Step, s.Next)
+		r.Fail(fmt.Errorf("invalid split: indices %d to %d, step %d, next index %d", s.From, s.To, s.Step, s.Next))
 	}
-	return s, src, nil
+	return s
 }

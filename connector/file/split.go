@@ -2,7 +2,6 @@ package file
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // Begin is the value of Split.Next before anything has been read.
@@ -95,9 +95,9 @@ func (splitCodec) Format() codec.Format { return codec.Format{ID: "weir.file.spl
 func (splitCodec) Append(dst []byte, s Split) ([]byte, error) { return appendSplit(dst, s), nil }
 
 func (splitCodec) Decode(src []byte) (Split, error) {
-	r := decoder{rest: src}
-	s := r.split()
-	if err := r.end(); err != nil {
+	r := &varint.Reader{Rest: src}
+	s := decodeSplit(r)
+	if err := r.End(); err != nil {
 		return Split{}, fmt.Errorf("cannot decode the split of a file source: %w", err)
 	}
 	return s, nil
@@ -128,15 +128,15 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 }
 
 func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
-	r := decoder{rest: src}
-	e := Enumeration{Started: r.int() == 1, Horizon: r.time()}
-	for n := r.count(); n > 0; n-- {
-		e.Seen = append(e.Seen, r.info())
+	r := &varint.Reader{Rest: src}
+	e := Enumeration{Started: r.Int64() == 1, Horizon: decodeTime(r)}
+	for range r.Count() {
+		e.Seen = append(e.Seen, decodeInfo(r))
 	}
-	for n := r.count(); n > 0; n-- {
-		e.Unassigned = append(e.Unassigned, r.split())
+	for range r.Count() {
+		e.Unassigned = append(e.Unassigned, decodeSplit(r))
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return Enumeration{}, fmt.Errorf("cannot decode the enumerator state of a file source: %w", err)
 	}
 	return e, nil
@@ -151,8 +151,7 @@ func appendSplit(dst []byte, s Split) []byte {
 }
 
 func appendInfo(dst []byte, f Info) []byte {
-	dst = binary.AppendVarint(dst, int64(len(f.Path)))
-	dst = append(dst, f.Path...)
+	dst = varint.AppendString(dst, f.Path)
 	dst = binary.AppendVarint(dst, f.Size)
 	return appendTime(dst, f.ModTime)
 }
@@ -164,69 +163,26 @@ func appendTime(dst []byte, t time.Time) []byte {
 	return binary.AppendVarint(dst, int64(t.Nanosecond()))
 }
 
-// decoder reads the encoding that the append functions write. It keeps its first error.
-type decoder struct {
-	rest []byte
-	err  error
-}
-
-func (d *decoder) fail(what string) {
-	if d.err == nil {
-		d.err = errors.New(what)
-	}
-	d.rest = nil
-}
-
-func (d *decoder) int() int64 {
-	v, n := binary.Varint(d.rest)
-	if n <= 0 {
-		d.fail("truncated")
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return v
-}
-
-// count reads the number of following items, each of which takes at least one byte.
-func (d *decoder) count() int64 {
-	n := d.int()
-	if n < 0 || n > int64(len(d.rest)) {
-		d.fail(fmt.Sprintf("invalid length %d: %d bytes remain", n, len(d.rest)))
-		return 0
-	}
-	return n
-}
-
-func (d *decoder) time() time.Time {
-	sec, nano := d.int(), d.int()
+func decodeTime(r *varint.Reader) time.Time {
+	sec, nano := r.Int64(), r.Int64()
 	if nano < 0 || nano >= int64(time.Second) {
-		d.fail(fmt.Sprintf("invalid time: %d nanoseconds is not within a second", nano))
+		r.Fail(fmt.Errorf("invalid time: %d nanoseconds is not within a second", nano))
 	}
 	return time.Unix(sec, nano)
 }
 
-func (d *decoder) info() Info {
-	n := d.count()
-	f := Info{Path: string(d.rest[:n])}
-	d.rest = d.rest[n:]
-	f.Size, f.ModTime = d.int(), d.time()
+func decodeInfo(r *varint.Reader) Info {
+	f := Info{Path: r.Text(), Size: r.Int64(), ModTime: decodeTime(r)}
 	if f.Size < 0 {
-		d.fail(fmt.Sprintf("invalid file size %d", f.Size))
+		r.Fail(fmt.Errorf("invalid file size %d", f.Size))
 	}
 	return f
 }
 
-func (d *decoder) split() Split {
-	s := Split{Info: d.info(), From: d.int(), To: d.int(), Next: d.int(), Block: d.int()}
+func decodeSplit(r *varint.Reader) Split {
+	s := Split{Info: decodeInfo(r), From: r.Int64(), To: r.Int64(), Next: r.Int64(), Block: r.Int64()}
 	if s.From < 0 || s.To < s.From || s.Next < Begin || s.Block < 0 {
-		d.fail(fmt.Sprintf("invalid range %d to %d with position %d, block %d", s.From, s.To, s.Next, s.Block))
+		r.Fail(fmt.Errorf("invalid range %d to %d with position %d, block %d", s.From, s.To, s.Next, s.Block))
 	}
 	return s
-}
-
-func (d *decoder) end() error {
-	if d.err == nil && len(d.rest) > 0 {
-		return fmt.Errorf("%d unexpected bytes after the end", len(d.rest))
-	}
-	return d.err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // logRecordCodec encodes a record for the write-ahead log; see docs/format/kafka-write-ahead.md. The
@@ -17,11 +18,11 @@ type logRecordCodec struct{}
 func (logRecordCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.record", Version: 1} }
 
 func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {
-	dst = binary.AppendVarint(appendString(dst, r.Topic), int64(r.Partition))
+	dst = binary.AppendVarint(varint.AppendString(dst, r.Topic), int64(r.Partition))
 	dst = appendNullable(appendNullable(dst, r.Key), r.Value)
 	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
 	for _, h := range r.Headers {
-		dst = appendNullable(appendString(dst, h.Key), h.Value)
+		dst = appendNullable(varint.AppendString(dst, h.Key), h.Value)
 	}
 	return dst, nil
 }
@@ -49,9 +50,9 @@ func appendNullable(dst, b []byte) []byte {
 	return append(binary.AppendVarint(dst, int64(len(b))), b...)
 }
 
-func (in *input) nullable() []byte {
-	if n := in.varint(); n != nullLength {
-		return in.bytes(n)
+func readNullable(in *varint.Reader) []byte {
+	if n := in.Int64(); n != nullLength {
+		return in.Bytes(n)
 	}
 	return nil
 }
@@ -72,24 +73,24 @@ type logRecordDecoder struct {
 
 // decode fills a zero record, except for its timestamp. The record shares memory with src.
 func (d *logRecordDecoder) decode(r *kgo.Record, src []byte) error {
-	in := input{rest: src}
-	if topic := in.bytes(in.varint()); string(topic) != d.topic {
+	in := &varint.Reader{Rest: src}
+	if topic := in.Bytes(in.Int64()); string(topic) != d.topic {
 		d.topic = d.name(topic)
 	}
-	r.Topic, r.Partition, r.Key, r.Value = d.topic, in.int32(), in.nullable(), in.nullable()
-	switch n := in.varint(); {
-	case n < 0 || n > int64(len(in.rest)/2): // A header takes at least two bytes.
-		in.fail(fmt.Errorf("invalid number of headers %d: %d bytes remain", n, len(in.rest)))
+	r.Topic, r.Partition, r.Key, r.Value = d.topic, in.Int32(), readNullable(in), readNullable(in)
+	switch n := in.Int64(); {
+	case n < 0 || n > int64(len(in.Rest)/2): // A header takes at least two bytes.
+		in.Fail(fmt.Errorf("invalid number of headers %d: %d bytes remain", n, len(in.Rest)))
 	case n > 0:
 		if int64(len(d.headers)) < n {
 			d.headers = make([]kgo.RecordHeader, max(n, headerBlock))
 		}
 		r.Headers, d.headers = d.headers[:n:n], d.headers[n:]
 		for i := range r.Headers {
-			r.Headers[i] = kgo.RecordHeader{Key: d.name(in.bytes(in.varint())), Value: in.nullable()}
+			r.Headers[i] = kgo.RecordHeader{Key: d.name(in.Bytes(in.Int64())), Value: readNullable(in)}
 		}
 	}
-	if err := in.end(); err != nil {
+	if err := in.End(); err != nil {
 		return fmt.Errorf("kafka record: %w", err)
 	}
 	return nil

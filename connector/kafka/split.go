@@ -2,11 +2,11 @@ package kafka
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // Split is a partition of a topic, with the range of offsets that remains to be read.
@@ -75,9 +75,9 @@ func (splitCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.sp
 func (splitCodec) Append(dst []byte, s Split) ([]byte, error) { return appendSplit(dst, s), nil }
 
 func (splitCodec) Decode(src []byte) (Split, error) {
-	in := input{rest: src}
-	s := in.split()
-	if err := in.end(); err != nil {
+	in := &varint.Reader{Rest: src}
+	s := readSplit(in)
+	if err := in.End(); err != nil {
 		return Split{}, fmt.Errorf("kafka split: %w", err)
 	}
 	return s, nil
@@ -107,22 +107,22 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 }
 
 func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
-	in := input{rest: src}
-	e := Enumeration{Started: in.varint() == 1}
-	for n := in.varint(); n > 0 && in.err == nil; n-- {
-		e.Known = append(e.Known, in.identity())
+	in := &varint.Reader{Rest: src}
+	e := Enumeration{Started: in.Int64() == 1}
+	for range in.Count() {
+		e.Known = append(e.Known, readIdentity(in))
 	}
-	for n := in.varint(); n > 0 && in.err == nil; n-- {
-		e.Unassigned = append(e.Unassigned, in.split())
+	for range in.Count() {
+		e.Unassigned = append(e.Unassigned, readSplit(in))
 	}
-	if err := in.end(); err != nil {
+	if err := in.End(); err != nil {
 		return Enumeration{}, fmt.Errorf("kafka enumerator: %w", err)
 	}
 	return e, nil
 }
 
 func appendIdentity(dst []byte, k Identity) []byte {
-	dst = appendString(dst, k.Topic)
+	dst = varint.AppendString(dst, k.Topic)
 	dst = append(dst, k.TopicID[:]...)
 	return binary.AppendVarint(dst, int64(k.Partition))
 }
@@ -134,81 +134,17 @@ func appendSplit(dst []byte, s Split) []byte {
 	return binary.AppendVarint(dst, int64(s.LeaderEpoch))
 }
 
-func appendString(dst []byte, s string) []byte {
-	dst = binary.AppendVarint(dst, int64(len(s)))
-	return append(dst, s...)
-}
-
-// input decodes the output of the append functions. It keeps the first error.
-type input struct {
-	rest []byte
-	err  error
-}
-
-func (in *input) fail(err error) {
-	if in.err == nil {
-		in.err = err
-	}
-	in.rest = nil
-}
-
-func (in *input) varint() int64 {
-	v, n := binary.Varint(in.rest)
-	if n <= 0 {
-		in.fail(errors.New("truncated"))
-		return 0
-	}
-	in.rest = in.rest[n:]
-	return v
-}
-
-func (in *input) int32() int32 {
-	v := in.varint()
-	if int64(int32(v)) != v {
-		in.fail(fmt.Errorf("%d is out of range", v))
-	}
-	return int32(v)
-}
-
-func (in *input) bytes(n int64) []byte {
-	if n < 0 || n > int64(len(in.rest)) {
-		in.fail(errors.New("truncated"))
-		return nil
-	}
-	b := in.rest[:n]
-	in.rest = in.rest[n:]
-	return b
-}
-
-func (in *input) string() string { return string(in.bytes(in.varint())) }
-
-func (in *input) identity() (k Identity) {
-	k.Topic = in.string()
-	copy(k.TopicID[:], in.bytes(16))
-	k.Partition = in.int32()
+func readIdentity(in *varint.Reader) (k Identity) {
+	k.Topic = in.Text()
+	copy(k.TopicID[:], in.Bytes(16))
+	k.Partition = in.Int32()
 	return k
 }
 
-func (in *input) split() Split {
-	k := in.identity()
+func readSplit(in *varint.Reader) Split {
+	k := readIdentity(in)
 	return Split{
 		Topic: k.Topic, TopicID: k.TopicID, Partition: k.Partition,
-		Next: in.varint(), Stop: in.varint(), LeaderEpoch: in.int32(),
+		Next: in.Int64(), Stop: in.Int64(), LeaderEpoch: in.Int32(),
 	}
-}
-
-// end returns the first error, or an error if unread bytes remain.
-func (in *input) end() error {
-	if in.err == nil && len(in.rest) > 0 {
-		return fmt.Errorf("%d bytes left over", len(in.rest))
-	}
-	return in.err
-}
-
-func (in *input) int16() int16 {
-	v := in.varint()
-	if int64(int16(v)) != v {
-		in.fail(fmt.Errorf("%d is out of range", v))
-	}
-	return int16(v)
 }

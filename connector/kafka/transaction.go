@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // Transaction holds everything that a process needs to commit or abort a transaction.
@@ -69,33 +70,33 @@ func (transactionCodec) Format() codec.Format {
 }
 
 func (transactionCodec) Append(dst []byte, t Transaction) ([]byte, error) {
-	dst = appendString(dst, t.ID)
+	dst = varint.AppendString(dst, t.ID)
 	for _, v := range [...]int64{t.ProducerID, int64(t.Epoch), int64(t.EndTxn), t.Opened.UnixMilli(), t.Timeout.Milliseconds(), int64(len(t.Topics))} {
 		dst = binary.AppendVarint(dst, v)
 	}
 	for _, topic := range t.Topics {
-		dst = appendString(dst, topic)
+		dst = varint.AppendString(dst, topic)
 	}
 	return dst, nil
 }
 
 func (transactionCodec) Decode(src []byte) (Transaction, error) {
-	in := input{rest: src}
+	in := &varint.Reader{Rest: src}
 	t := Transaction{
-		ID:         in.string(),
-		ProducerID: in.varint(),
-		Epoch:      in.int16(),
-		EndTxn:     in.int16(),
-		Opened:     time.UnixMilli(in.varint()),
-		Timeout:    time.Duration(in.int32()) * time.Millisecond,
+		ID:         in.Text(),
+		ProducerID: in.Int64(),
+		Epoch:      in.Int16(),
+		EndTxn:     in.Int16(),
+		Opened:     time.UnixMilli(in.Int64()),
+		Timeout:    time.Duration(in.Int32()) * time.Millisecond,
 	}
-	for n := in.varint(); n > 0 && in.err == nil; n-- {
-		t.Topics = append(t.Topics, in.string())
+	for range in.Count() {
+		t.Topics = append(t.Topics, in.Text())
 	}
-	if in.err == nil && t.EndTxn != 4 && t.EndTxn != 5 {
-		in.fail(fmt.Errorf("invalid EndTxn version %d: must be 4 or 5", t.EndTxn))
+	if t.EndTxn != 4 && t.EndTxn != 5 {
+		in.Fail(fmt.Errorf("invalid EndTxn version %d: must be 4 or 5", t.EndTxn))
 	}
-	if err := in.end(); err != nil {
+	if err := in.End(); err != nil {
 		return Transaction{}, fmt.Errorf("kafka transaction: %w", err)
 	}
 	return t, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
 // committer adapts a Coordinator to connector.Committer.
@@ -117,14 +118,11 @@ func (c committableCodec[C]) Append(dst []byte, v Committable[C]) ([]byte, error
 }
 
 func (c committableCodec[C]) Decode(src []byte) (v Committable[C], err error) {
-	var a, b int
-	if v.Attempt, a = binary.Varint(src); a > 0 {
-		v.Checkpoint, b = binary.Varint(src[a:])
-	}
-	if a <= 0 || b <= 0 {
+	r := varint.Reader{Rest: src}
+	if v.Attempt, v.Checkpoint = r.Int64(), r.Int64(); r.Err() != nil {
 		return Committable[C]{}, errors.New("decode committable: the attempt or checkpoint number is truncated or corrupt")
 	}
-	v.Txn, err = c.handle.Decode(src[a+b:])
+	v.Txn, err = c.handle.Decode(r.Rest)
 	return v, err
 }
 

@@ -6,5 +6,6 @@
 //   - fixed: pointer-free values as little-endian bytes.
 //   - protoshape: compatibility between two versions of a Protobuf message.
 //   - schema: schema evolution of stored values.
+//   - varint: a bounds-checked reader for the splits and committables of connectors.
 //   - wire: records for another process of the same program.
 package encoding
