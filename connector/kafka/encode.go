@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
 // Encoder converts an element into a record. On entry, r has the sink's topic, the event time as
@@ -91,7 +92,7 @@ func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 				return err
 			}
 			if e.printFailures {
-				buf = fmt.Appendf(buf, "%+v", vals[i])
+				buf = appendElement(buf, vals[i])
 			}
 		case len(grown) > len(buf):
 			buf = grown
@@ -153,7 +154,7 @@ func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 		case err == nil:
 			err = errNoTopic
 		case e.printFailures && !errors.Is(err, ErrSkip):
-			k.Value = fmt.Appendf(nil, "%+v", vals[i])
+			k.Value = appendElement(nil, vals[i])
 		}
 		if err := into.noteFailure(err); err != nil {
 			return err
@@ -194,4 +195,13 @@ func (p topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.Top
 		return int(r.Partition)
 	}
 	return p.TopicBackupPartitioner.PartitionByBackup(r, n, backup)
+}
+
+// appendElement appends the dead letter of an element that cannot be encoded. A string needs no
+// quotes, because the value of a record may hold any bytes.
+func appendElement(dst []byte, element any) []byte {
+	if v := reflect.ValueOf(element); v.Kind() == reflect.String {
+		return append(dst, v.String()...)
+	}
+	return append(dst, dump.Value(element)...)
 }

@@ -43,7 +43,7 @@ func SkipUnwritable() SinkOption {
 //
 // A dead letter has the key, value and headers of the record, the time of writing as its
 // timestamp, and the headers HeaderError, HeaderTopic and HeaderEventTime. If the element
-// could not be encoded, the value is the element as the verb %+v prints it. A dead letter
+// could not be encoded, the value is a text with all data of the element. A dead letter
 // that exceeds the limit of the dead-letter topic is cut and has HeaderTruncated.
 func DeadLetterTopic(topic string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
