@@ -150,7 +150,7 @@ func newExecution(name string, build func(*stream.Job), o options, newEngine eng
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	j, err := prepare(name, build, settings{configFile: o.configFile, environ: o.environ, calls: o.entries})
+	j, err := prepare(name, build, settings{configFile: o.configFile, environ: o.environ, calls: o.entries, schemes: o.schemes})
 	if err == nil {
 		err = j.configErr
 	}

@@ -108,7 +108,7 @@ func (p *program) prepareChild(shipped *shippedJob) (*job, error) {
 		}
 	}
 	j, err := prepare(p.name, p.build, settings{
-		environ: p.environment(), calls: p.opts.entries, onFlink: true,
+		environ: p.environment(), calls: p.opts.entries, onFlink: true, schemes: p.opts.schemes,
 		shippedFile: shipped.entries(config.File), shippedEnviron: shipped.entries(config.Environment), flags: shipped.entries(config.Flag),
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -50,7 +51,7 @@ func (s *shippedJob) entries(layer config.Layer) []config.Entry {
 
 // pathKeys are the options whose values are local paths, or may be.
 var pathKeys = []string{
-	config.CheckpointDir, config.SavepointDir, config.RestorePath, config.LSMDir,
+	config.CheckpointDir, config.SavepointDir, config.RestorePath, config.LSMDir, config.BadRecordsDir,
 	config.KafkaCA, config.KafkaCertificate, config.KafkaKey, config.KafkaPasswordFile, config.KafkaTokenFile,
 }
 
@@ -87,7 +88,7 @@ func (j *job) shippedOptions() ([]shippedOption, error) {
 		} else if v.Text == "" && len(v.Specials) > 0 { // A special value has unset the option.
 			o.Value = v.Specials[0].Text
 		}
-		if slices.Contains(pathKeys, v.Key) {
+		if slices.Contains(pathKeys, cmp.Or(v.Template, v.Key)) {
 			path, err := clusterPath(o.Value)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", v.Key, err)

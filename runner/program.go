@@ -143,7 +143,7 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 	}
 	j, err := prepare(p.name, p.build, settings{
 		configFile: file, environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
-		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(),
+		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(), schemes: p.opts.schemes,
 	})
 	var wrongJob buildError
 	switch {

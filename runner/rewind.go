@@ -16,7 +16,7 @@ func replayWarnings(g *graph.Graph) []string {
 	var out []string
 	for i := len(g.Nodes) - 1; i >= 0; i-- { // consumers first
 		n := g.Nodes[i]
-		if b, ok := n.Body.(stage.SinkFactory); ok && b.Delivery() == connector.ExactlyOnce {
+		if b, ok := n.Body.(stage.SinkFactory); ok && n.WritesResults() && b.Delivery() == connector.ExactlyOnce {
 			feeds[n] = n
 		}
 		sink := feeds[n]

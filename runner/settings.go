@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -24,6 +25,7 @@ import (
 type settings struct {
 	configFile string
 	environ    []string
+	schemes    []storage.Scheme
 	// calls and flags override what the code sets.
 	calls, flags []config.Entry
 	// http is the default of http.address, "" for no server.
@@ -74,16 +76,20 @@ func describe(j *stream.Job, build func(*stream.Job)) (err error) {
 // prepare builds the job and resolves its options. The error is a usageError or a buildError, and
 // lists all problems of its kind.
 func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
-	values := config.New()
+	described := stream.NewJob(name)
+	if err := describe(described, build); err != nil {
+		return nil, buildError{err}
+	}
+	g, err := described.Build()
+	if err != nil {
+		return nil, buildError{err}
+	}
+	values := config.New(nodeIDs(g)...)
 	var errs []error
 	if s.configFile != "" {
 		errs = append(errs, values.ReadFile(s.configFile))
 	}
 	errs = append(errs, values.Apply(config.File, s.shippedFile), values.Environ(s.environ), values.Apply(config.Environment, s.shippedEnviron))
-	described := stream.NewJob(name)
-	if err := describe(described, build); err != nil {
-		return nil, buildError{err}
-	}
 	errs = append(errs,
 		values.Apply(config.Code, codeEntries(described.Options())),
 		values.Apply(config.Code, s.calls),
@@ -104,15 +110,14 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, usageError{err}
 	}
-	g, err := described.Build()
-	if err != nil {
-		return nil, buildError{err}
-	}
 	j := &job{graph: g, values: values, kafka: kafka}
 	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
 	j.configErr = errors.Join(err, j.check())
 	if !s.onFlink && j.serves(config.HTTPAddress) {
 		j.configErr = errors.Join(j.configErr, values.CheckHTTP())
+	}
+	if err := j.configureBadRecords(s.schemes); err != nil {
+		return nil, usageError{err}
 	}
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {

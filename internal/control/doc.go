@@ -5,4 +5,5 @@
 //   - discovery: the running jobs of one machine, and whether they need a savepoint.
 //   - observe: rates, history and the health sentence.
 //   - rest: the documents of the REST API, and its client.
+//   - setaside: the sink that the key bad-records.ID.dir adds to a job.
 package control

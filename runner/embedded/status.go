@@ -114,10 +114,10 @@ func (a *attempt) counts() recordCounts {
 	var c recordCounts
 	for _, n := range a.job.graph.Nodes {
 		for _, m := range w.metrics[n.ID] {
-			switch n.Role {
-			case graph.Source:
+			switch {
+			case n.Role == graph.Source:
 				c.in += m.RecordsOut.Load()
-			case graph.Sink:
+			case n.WritesResults():
 				c.out += m.RecordsOut.Load()
 			}
 		}

@@ -10,6 +10,8 @@ import (
 // Option describes one key.
 type Option struct {
 	Key string
+	// Template is the key of the table from which ForID has made Key, or "".
+	Template string
 	// Kind defines the valid values.
 	Kind Kind
 	// Default is the value that applies if none is set. If it is "", the option stays unset.

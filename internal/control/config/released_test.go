@@ -22,15 +22,15 @@ func TestReleasedKeys(t *testing.T) {
 			}
 		}
 		if key == "" {
-			check("by default", config.New(), nil)
+			check("by default", config.New("my-map"), nil)
 			continue
 		}
-		s := config.New()
+		s := config.New("my-map")
 		check("as a key", s, s.Apply(config.Flag, []config.Entry{{Key: key, Text: value}}))
 
 		// The name is derived here, so that a change to config.Env fails the test.
 		variable := "WEIR_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
-		s = config.New()
+		s = config.New("my-map")
 		check("as "+variable, s, s.Environ([]string{variable + "=" + value}))
 	}
 }

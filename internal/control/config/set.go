@@ -31,6 +31,9 @@ func (v Value) Display() string {
 // overrides the earlier ones. A Set must not be modified concurrently with any other use.
 type Set struct {
 	values map[string]Value
+	// options are those of the table for a job with these ids.
+	options []*Option
+	ids     []string
 	// current, old and variables map current keys, deprecated keys and environment variables to
 	// options.
 	current, old, variables map[string]*Option
@@ -41,10 +44,12 @@ type Set struct {
 	emptyVariables []*Option
 }
 
-// New returns a Set in which every option has its default.
-func New() *Set {
+// New returns a Set in which every option has its default. ids are those of the job's sources,
+// operators and sinks.
+func New(ids ...string) *Set {
 	s := &Set{values: map[string]Value{}, current: map[string]*Option{}, old: map[string]*Option{}, variables: map[string]*Option{}}
-	for _, o := range options {
+	s.ids, s.options = ids, optionsFor(ids)
+	for _, o := range s.options {
 		s.values[o.Key], s.current[o.Key], s.variables[Env(o.Key)] = defaultValue(o, Origin{Layer: Default}), o, o
 		for _, old := range o.Old {
 			s.old[old], s.variables[Env(old)] = o, o
@@ -149,6 +154,9 @@ func (e *UnknownKey) Error() string {
 }
 
 func (s *Set) unknown(origin Origin, key string) error {
+	if err := s.unknownID(origin, key, func(key string) string { return key }); err != nil {
+		return err
+	}
 	return &UnknownKey{Key: key, Nearest: nearest(key, s.names), Origin: origin}
 }
 
@@ -171,6 +179,11 @@ func (s *Set) Environ(environ []string) error {
 		}
 		if o != nil {
 			entries = append(entries, Entry{Key: spelling(o, name), Text: text, Where: name})
+			errs = append(errs, s.checkVariable(o))
+			continue
+		}
+		if err := s.unknownID(Origin{Environment, name}, name, Env); err != nil {
+			errs = append(errs, err)
 			continue
 		}
 		if near := nearest(name, names); near != "" {
@@ -245,11 +258,14 @@ func (s *Set) IsSet(key string) bool { return s.values[key].parsed != nil }
 // Value returns the effective value of a key of the table.
 func (s *Set) Value(key string) Value { return s.values[key] }
 
-// Values returns all effective values in the order of the table.
+// Values returns all effective values in the order of the table. It omits the options of an id that
+// are not set.
 func (s *Set) Values() []Value {
 	out := make([]Value, 0, len(options))
-	for _, o := range options {
-		out = append(out, s.values[o.Key])
+	for _, o := range s.options {
+		if o.Template == "" || s.IsSet(o.Key) {
+			out = append(out, s.values[o.Key])
+		}
 	}
 	return out
 }

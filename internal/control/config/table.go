@@ -2,6 +2,7 @@ package config
 
 import (
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -210,7 +211,7 @@ var options = append([]*Option{
 		Help: "Minimum log level: debug, info, warn or error."},
 	{Key: LogFormat, Kind: choice("text", "json"), Default: "text", Flag: "log-format", Arg: "FORMAT",
 		Help: "Format of the log on standard error: text or json."},
-}, append(kafkaOptions, postgresOptions...)...)
+}, slices.Concat(badRecordOptions, kafkaOptions, postgresOptions)...)
 
 // tolerable is the kind of a failure count. "infinite" and -1 mean no limit.
 func tolerable() Kind {

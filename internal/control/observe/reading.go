@@ -101,7 +101,7 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 		}
 	}
 	r.operators[n.ID] = o
-	if n.Role == graph.Sink {
+	if n.WritesResults() {
 		r.watermark = lowest(r.watermark, o.watermark)
 	}
 }

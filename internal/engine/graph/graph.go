@@ -108,6 +108,9 @@ type Graph struct {
 	Nodes []*Node
 	// WireCodecs holds the codecs of stream.WireCodec, each a wire.Custom.
 	WireCodecs map[reflect.Type]any
+	// RemovedSetAside is nil, or the stage.SinkFactory that commits for each stored operator of
+	// SetAsideKind that is not in Nodes.
+	RemovedSetAside any
 }
 
 // Label returns the node's name, or its id if it has no name.

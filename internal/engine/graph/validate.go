@@ -38,7 +38,7 @@ func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
 		for _, e := range n.Inputs {
-			consumed[e.From] = true
+			consumed[e.From] = consumed[e.From] || n.Kind != SetAsideKind
 		}
 	}
 	var out []string

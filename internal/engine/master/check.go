@@ -72,7 +72,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 // checkSinks finds uncommitted output of sinks that the job no longer has.
 func (c *Findings) checkSinks(ctx context.Context, g *graph.Graph, m *snapshot.Metadata, blobs storage.Blobs, dir string) {
 	sinks := map[string]bool{}
-	for _, n := range g.Nodes {
+	for _, n := range withRemovedSinks(g, m) {
 		_, sinks[n.ID] = n.Body.(stage.SinkFactory)
 	}
 	for _, op := range m.Operators {

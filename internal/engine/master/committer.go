@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -19,7 +21,7 @@ import (
 // Close closes those that were created.
 func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) error {
 	m.committers = map[string]stage.Committer{}
-	for _, n := range m.cfg.Graph.Nodes {
+	for _, n := range withRemovedSinks(m.cfg.Graph, attempt.Restored) {
 		b, ok := n.Body.(stage.SinkFactory)
 		if !ok {
 			continue
@@ -37,6 +39,21 @@ func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) err
 		}
 	}
 	return nil
+}
+
+// withRemovedSinks returns the nodes of g, and a sink for the bad records in the snapshot whose key
+// has been removed from the configuration. restored may be nil.
+func withRemovedSinks(g *graph.Graph, restored *snapshot.Metadata) []*graph.Node {
+	nodes := slices.Clone(g.Nodes)
+	if restored == nil {
+		return nodes
+	}
+	for _, op := range restored.Operators {
+		if op.Kind == graph.SetAsideKind && len(op.Committables) > 0 && !slices.ContainsFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == op.ID }) {
+			nodes = append(nodes, &graph.Node{ID: op.ID, Body: g.RemovedSetAside})
+		}
+	}
+	return nodes
 }
 
 // HasCommitter reports whether an operator is a sink with a committer. It is valid

@@ -46,7 +46,7 @@ func (r *recordCounter) target(metric string) *int64 {
 			switch out := strings.HasSuffix(metric, prefix+"_records_out"); {
 			case out && n.Role == graph.Source:
 				return &r.totals.In
-			case out && n.Role == graph.Sink:
+			case out && n.WritesResults():
 				return &r.totals.Out
 			case strings.HasSuffix(metric, prefix+"_late"):
 				return &r.totals.Late

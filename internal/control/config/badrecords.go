@@ -1,0 +1,33 @@
+package config
+
+import (
+	"math"
+	"strings"
+)
+
+// The keys for bad records. ForID turns a key that contains ID into the key of one operator.
+const (
+	BadRecordsDir        = "bad-records.ID.dir"
+	BadRecordsMaxPerHour = "bad-records.ID.max-per-hour"
+	BadRecordsLogContent = "bad-records.log-content"
+)
+
+var badRecordOptions = []*Option{
+	{Key: BadRecordsDir, Kind: text(), DefaultText: "none",
+		Help: "Directory or URL in which the source, operator or sink ID sets bad records aside as JSON lines, instead of failing. Several ids and jobs may share it."},
+	{Key: BadRecordsMaxPerHour, Kind: limit(), DefaultText: "1000 with a directory or stream.FailuresTo, otherwise no limit",
+		Help: "The job fails if ID has more bad records within an hour in one process. It overrides stream.MaxBadRecordsPerHour."},
+	{Key: BadRecordsLogContent, Kind: boolean(), Default: "false",
+		Help: "Include the beginning of a bad record in errors and warnings, and so in the log."},
+}
+
+// limit is the kind of a positive count. "infinite" and -1 mean no limit.
+func limit() Kind {
+	k := integer(1, math.MaxInt32)
+	return Kind{Name: k.Name, Allowed: k.Allowed + ", or -1 for no limit", parse: func(text string) (any, error) {
+		if text == "-1" || strings.EqualFold(text, "infinite") {
+			return -1, nil
+		}
+		return k.parse(text)
+	}}
+}

@@ -1,0 +1,165 @@
+package setaside
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/dump"
+)
+
+// line is the JSON encoding of a bad record.
+type line struct {
+	Version   int    `json:"version"`
+	Job       string `json:"job"`
+	Operator  string `json:"operator"`
+	Error     string `json:"error"`
+	Key       string `json:"key,omitempty"`
+	EventTime string `json:"event_time,omitempty"`
+	Split     string `json:"split,omitempty"`
+	Position  string `json:"position,omitempty"`
+
+	Record          json.RawMessage `json:"record,omitempty"`
+	RecordDump      string          `json:"record_dump,omitempty"`
+	RecordProtobuf  []byte          `json:"record_protobuf,omitzero"`
+	Partner         json.RawMessage `json:"partner,omitempty"`
+	PartnerDump     string          `json:"partner_dump,omitempty"`
+	PartnerProtobuf []byte          `json:"partner_protobuf,omitzero"`
+
+	Data       *string `json:"data,omitempty"`
+	DataBase64 []byte  `json:"data_base64,omitempty"`
+}
+
+// encodeLine returns the line of a record without its line end. No record causes an error.
+func encodeLine(job string, r stage.BadRecord) (string, error) {
+	l := line{
+		Version: 1, Job: job, Operator: r.Operator,
+		Error: validText(redact.Text(fmt.Sprint(r.Err))), // Sprint recovers a panic of the Error method.
+		Key:   validText(r.Key), Split: validText(r.Split), Position: validText(r.Position),
+	}
+	if r.EventTime != connector.NoTimestamp {
+		l.EventTime = time.UnixMilli(r.EventTime).UTC().Format("2006-01-02T15:04:05.000Z")
+	}
+	l.Record, l.RecordDump, l.RecordProtobuf = encodeValue(r.Value)
+	l.Partner, l.PartnerDump, l.PartnerProtobuf = encodeValue(r.Partner)
+	if !utf8.Valid(r.Data) {
+		l.DataBase64 = r.Data
+	} else if r.Data != nil {
+		l.Data = new(string(r.Data))
+	}
+	return marshal(l)
+}
+
+func marshal(v any) (string, error) {
+	var b strings.Builder
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return strings.TrimSuffix(b.String(), "\n"), err
+}
+
+// validText quotes a text that is not valid UTF-8, because JSON would replace its invalid bytes.
+func validText(s string) string {
+	if utf8.ValidString(s) {
+		return s
+	}
+	return strconv.Quote(s)
+}
+
+// encodeValue encodes the value to which pointer points, if it is not nil. data is nil if JSON cannot
+// write the value. A Protobuf message also has its binary encoding. Any other value also has its
+// dump, unless decoding data gives the same value.
+func encodeValue(pointer any) (data json.RawMessage, text string, binary []byte) {
+	if pointer == nil {
+		return nil, "", nil
+	}
+	v := reflect.ValueOf(pointer).Elem()
+	// The dump comes first, because a marshaling method may change the value.
+	cyclic := cycleWalk{}.finds(v)
+	if !cyclic {
+		binary = encodeMessage(v)
+	}
+	if binary == nil {
+		text = dump.Value(v.Interface())
+	}
+	if cyclic {
+		return nil, text, nil
+	}
+	defer func() { _ = recover() }() // If a method of the value panics, the results so far are complete.
+	// The brackets check that the line, which is one level deeper, is not too deep to be read.
+	if s, err := marshal(pointer); err == nil && utf8.ValidString(s) && json.Valid([]byte("["+s+"]")) {
+		data = json.RawMessage(s)
+		decoded := reflect.New(v.Type())
+		if binary == nil && json.Unmarshal([]byte(s), decoded.Interface()) == nil && dump.Value(decoded.Elem().Interface()) == text {
+			text = ""
+		}
+	}
+	return data, text, binary
+}
+
+// encodeMessage returns nil unless v is a Protobuf message that can be encoded.
+func encodeMessage(v reflect.Value) []byte {
+	defer func() { _ = recover() }() // The value may embed a nil message.
+	// A struct that embeds a message has its methods, but more content.
+	if m, ok := v.Interface().(proto.Message); ok && reflect.TypeOf(m.ProtoReflect().Interface()) == reflect.TypeOf(m) {
+		if data, err := (proto.MarshalOptions{AllowPartial: true, Deterministic: true}).MarshalAppend([]byte{}, m); err == nil {
+			return data
+		}
+	}
+	return nil
+}
+
+// cycleWalk finds cycles among the fields that JSON writes. Package json misses a cycle through a
+// MarshalJSON method, and the stack overflow would end the process. An entry is true while the walk
+// is below its reference.
+type cycleWalk map[reference]bool
+
+type reference struct {
+	address uintptr
+	length  int
+	of      reflect.Type
+}
+
+func (w cycleWalk) finds(v reflect.Value) bool {
+	kind := v.Kind()
+	if kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
+		ref := reference{address: v.Pointer(), of: v.Type()}
+		if kind == reflect.Slice {
+			ref.length = v.Len()
+		}
+		if below, seen := w[ref]; seen {
+			return below
+		}
+		w[ref] = true
+		defer func() { w[ref] = false }()
+	}
+	switch kind {
+	case reflect.Pointer, reflect.Interface:
+		return w.finds(v.Elem())
+	case reflect.Slice, reflect.Array, reflect.Map:
+		if v.Type().Elem().Kind() <= reflect.Complex128 {
+			return false
+		}
+		for _, element := range v.Seq2() {
+			if w.finds(element) {
+				return true
+			}
+		}
+	case reflect.Struct:
+		for f, value := range v.Fields() {
+			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && w.finds(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
