@@ -5,13 +5,58 @@
 // function that takes the stream first. Most operators with state need [KeyBy] before them,
 // and those with two inputs need [Connect].
 //
-//   - Without state: [Map], [Filter], [FlatMap], [Union].
-//   - Calls to a service: [AsyncMap], [KeyedAsyncMap].
-//   - Running results: [Reduce], [RunningAggregate], [RunningTop], [Dedupe].
-//   - Windows: [Aggregate], [Apply], [AggregateAll], [ApplyAll].
-//   - Joins: [IntervalJoin], [TemporalJoin], [LatestJoin], [WindowJoin], [CoGroup].
-//   - Sequences of records: [Match].
-//   - Functions with their own state and timers: [Process], [CoProcess].
+// # Functions and their options, by task
+//
+// Every operator takes [Parallelism], [Named] and [MaxBadRecordsPerHour], and an operator without an id
+// argument takes [ID]. All except sinks and asynchronous calls take [FailuresTo]. Those that store
+// records take [RecordCodec] and [MigrateRecords]. An option that does not apply is a build error.
+//
+// Read and write:
+//
+//   - [From], [FromSlice], and [FromWith] for a source with options.
+//   - [To], [Print].
+//
+// Change records, without state:
+//
+//   - [Map], [Filter], [FlatMap]; with a function that can fail, [TryMap], [TryFilter], [TryFlatMap].
+//
+// Route records (these take no options):
+//
+//   - Between subtasks: [KeyBy], [Rebalance], [Broadcast], [PartitionBy], [ToOne].
+//   - Between streams: [Union], [Connect], and [SideOutput] with [NewTag] and [EmitTo].
+//
+// Call a service:
+//
+//   - [AsyncMap], [KeyedAsyncMap]: [AsyncLimit], [AsyncTimeout], [AsyncRetry], [AsyncUnordered],
+//     [AsyncFailuresTo].
+//
+// Keep a running result for each key:
+//
+//   - [Reduce], [RunningTop], [RunningTopFunc]: [TimeToLive].
+//   - [RunningAggregate]: [TimeToLive], [MigrateAccumulator].
+//   - [Dedupe]: [DedupeInEventTime], and with it [AllowedLateness] and [LateTo].
+//
+// Compute a result for each window. All take [Trigger] and [AllowedLateness]:
+//
+//   - [Aggregate], [AggregateAll]: [LateTo], [MigrateAccumulator].
+//   - [Apply], [ApplyAll], which store all records: [LateTo].
+//   - [WindowJoin], [CoGroup]: [LateFirstTo], [LateSecondTo].
+//
+// Join two streams:
+//
+//   - [IntervalJoin], [LeftIntervalJoin], [RightIntervalJoin], [FullIntervalJoin]: [ExclusiveLower],
+//     [ExclusiveUpper], [KeepFirstTime], [LateFirstTo], [LateSecondTo].
+//   - [TemporalJoin], [LeftTemporalJoin]: [DeleteWhen], [LateFirstTo], [LateSecondTo].
+//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue].
+//
+// Detect a sequence of records:
+//
+//   - [Match]: [TimedOutTo], [LateTo], [MaxPartialMatches].
+//
+// Run a function with its own state:
+//
+//   - With keys and timers, [Process], [CoProcess], [KeyedBroadcastProcess]: [TimerLimit].
+//   - Without keys: [ProcessUnkeyed], [BroadcastProcess].
 //
 // # Building and running
 //
@@ -28,6 +73,8 @@
 //   - A function with state is created by its constructor once per subtask, and is never
 //     called concurrently. It keeps its state in the handles of package state.
 //   - A record must not be changed after it has been emitted.
-//   - An error or a panic fails the attempt. The job then restarts from its last checkpoint
-//     or ends, as its restart strategy decides.
+//   - An error or a panic fails the attempt, unless [FailuresTo] diverts the record. The job
+//     then restarts from its last checkpoint or ends, as its restart strategy decides.
+//   - A recover handles only the function's own panics. A failure of the state backend or of a
+//     later operator fails the attempt regardless.
 package stream
