@@ -139,6 +139,9 @@ func (d *decompressed) wrap(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		return fmt.Errorf("unexpected end of compressed data (%s): the file is truncated or still being written: %w", d.compression, io.ErrUnexpectedEOF)
 	}
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return fmt.Errorf("compressed data (%s): %w: the limit of the window is %d MiB; unless the file is corrupt, compress it again with at most --long=27", d.compression, err, maxWindow>>20)
+	}
 	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, zstd.ErrMagicMismatch) {
 		return fmt.Errorf("compressed data (%s): %w; if the file is not compressed, rename it or set file.Compressed(file.Uncompressed)", d.compression, err)
 	}

@@ -29,6 +29,7 @@ type csvConfig struct {
 	maxColumns int
 	numbers    numberStyle
 	order      dateOrder
+	nulls      []string
 	zone       *time.Location // nil: UTC, with a warning
 }
 
@@ -65,6 +66,14 @@ func MaxColumns(n int) CSVOption { return func(c *csvConfig) { c.maxColumns = ma
 // record if the struct can hold empty values, and is skipped otherwise; both cases log a warning.
 func SkipEmptyRows() CSVOption { return func(c *csvConfig) { c.skipEmpty = true } }
 
+// NullValues lists the texts that mark a missing value, such as "NA", "NULL" or `\N`. Such a value
+// is read like an empty value: a pointer is nil, a string is empty, and a number, boolean or time
+// is undecodable. Case matters, and spaces around the value do not. For a string or a pointer to a
+// string, a value in quotes is always text. By default only the empty value is missing.
+func NullValues(texts ...string) CSVOption {
+	return func(c *csvConfig) { c.nulls = append(c.nulls, texts...) }
+}
+
 // DecimalComma reads 1,5 as one and a half. A number with a decimal point is then undecodable.
 func DecimalComma() CSVOption { return func(c *csvConfig) { c.numbers.decimalComma = true } }
 
@@ -90,7 +99,8 @@ func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zon
 // warning. A field maps to the column named by its csv:"name" tag or by its own name, or else by
 // its json tag, or else to a column whose name differs from these only in case, underscores,
 // hyphens and spaces. A field with csv:"-" is ignored, and the column of a field with
-// csv:"name,optional" may be absent. Columns without a field are ignored.
+// csv:"name,optional" or only json:"-" may be absent. Columns without a field are ignored. The
+// fields of an embedded struct are columns; an embedded value such as time.Time is one column.
 //
 // Fields may be strings, numbers, booleans, time.Time (RFC 3339, or as databases and spreadsheets
 // write it), types that unmarshal text, and pointers to these. A pointer is nil if the value is
@@ -211,7 +221,7 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 		return nil
 	}
 	if err = r.invalid; err == nil {
-		err = r.row.set(r.fields, r.count)
+		err = r.row.set(r.fields, r.quoted, r.count)
 	}
 	switch {
 	case r.isEmptyRow() && r.skipsEmptyRow(err):

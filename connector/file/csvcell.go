@@ -18,10 +18,11 @@ type cellParser struct {
 	numbers numberStyle
 	times   timeParser
 	warn    func(string)
+	nulls   []string
 }
 
 func newCellParser(c *csvConfig, warn func(string)) *cellParser {
-	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn}
+	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn, c.nulls}
 }
 
 var errEmpty = errors.New("the value is empty; a field that is a pointer takes it as nil")
@@ -111,6 +112,9 @@ func (c *cellParser) pointed(v reflect.Value) (func(string) error, error) {
 		if s == "" {
 			v.SetZero()
 			return nil
+		}
+		if len(c.nulls) == 0 && (s == "NA" || s == "NULL" || s == `\N`) && holdsString(v.Type()) {
+			c.warn(`file source reads the CSV values NA, NULL and \N as text; if they mark missing values, list them in file.NullValues`)
 		}
 		to := reflect.New(v.Type().Elem())
 		set, err := c.setterOf(to.Elem())

@@ -44,7 +44,7 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 		return header{}, fmt.Errorf("header: %w", err)
 	}
 	if s.config.headerless {
-		return s.positional(separators, len(fields)), nil
+		return s.withoutHeader(separators, fields), nil
 	}
 	var best header
 	for titles, from := 0, s.at; titles <= maxTitleLines && (titles == 0 || s.at-from < maxTitleBytes); {
@@ -203,13 +203,42 @@ func (s *csvScanner) separators() ([][]byte, error) {
 	return separators, nil
 }
 
-// positional describes a file without a header. Its separator is the first that gives all
+// withoutHeader describes a file without a header. Its columns are the fields that are not
+// implicit, unless the first records fit only the columns that filesink.CSV writes.
+func (s *csvScanner) withoutHeader(separators [][]byte, fields []column) header {
+	found, n := positions(fields, func(c column) bool { return !c.implicit })
+	written, m := positions(fields, func(c column) bool { return !c.unwritten })
+	fitting := func(count int) (most int) {
+		for _, s.comma = range separators {
+			records, _ := s.countFitting(count)
+			most = max(most, records)
+		}
+		return most
+	}
+	// With a wrong separator every record fits one column, so that count proves nothing.
+	if m != n && m > 0 && (n <= 1 || fitting(n) == 0) && fitting(m) > 0 {
+		found, n = written, m
+	}
+	h := s.positional(separators, n)
+	h.found = found
+	return h
+}
+
+// positions numbers the n fields that are present.
+func positions(fields []column, present func(column) bool) (found []int, n int) {
+	found = slices.Repeat([]int{columns.Missing}, len(fields))
+	for i, f := range fields {
+		if present(f) {
+			found[i], n = n, n+1
+		}
+	}
+	return found, n
+}
+
+// positional finds the separator of a file without a header. It is the first that gives all
 // of the first records n fields, or else the one that does so for most of them.
 func (s *csvScanner) positional(separators [][]byte, n int) header {
 	h := header{comma: separators[0], count: n}
-	for i := range n {
-		h.found = append(h.found, i)
-	}
 	if n == 1 && len(separators) > 1 && !s.config.numbers.decimalComma {
 		return h
 	}

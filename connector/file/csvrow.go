@@ -1,13 +1,16 @@
 package file
 
 import (
+	"encoding"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // column is a field of a struct that takes the values of a column.
@@ -15,6 +18,11 @@ type column struct {
 	columns.Field
 	index    []int
 	optional bool
+	// unwritten is true if filesink.CSV omits the field, because it is hidden from JSON.
+	unwritten bool
+	// implicit is true for an embedded value and for a field that Go hides. filesink.CSV writes such
+	// a field. Other files may lack the column, which causes a warning.
+	implicit bool
 }
 
 // columnsOf finds the columns of a struct.
@@ -24,22 +32,21 @@ func columnsOf[T any]() ([]column, error) {
 		return nil, fmt.Errorf("file source: CSV records must be structs, but the record type is %s", t)
 	}
 	var all []column
-	for _, f := range reflect.VisibleFields(t) {
-		tag, tagged := f.Tag.Lookup("csv")
-		name, option, _ := strings.Cut(tag, ",")
-		if f.Anonymous && !tagged && f.Type.Kind() == reflect.Struct || !f.IsExported() || tag == "-" {
-			continue
+	members := columns.Walk{Tag: "csv", Naming: columns.AnyTag, Pointers: columns.UnexportedPointers, IsValue: isTextValue}.Members(t)
+	for _, f := range members {
+		c := column{Field: columns.FieldOf(f.StructField, f.TagName), index: f.Index, unwritten: isUnwritten(t, f.Index)}
+		visible, _ := t.FieldByName(f.Name)
+		hidden := !slices.Equal(visible.Index, f.Index)
+		c.implicit = hidden || !f.IsExported() || f.Anonymous && !f.Tagged && f.Type.Kind() == reflect.Struct
+		c.optional = f.Options == "optional" || c.implicit || c.unwritten
+		shared := slices.ContainsFunc(members, func(g columns.Member) bool { return g.Path != f.Path && columns.SameName(f, g) })
+		switch err := checkColumn(t, f); {
+		case !f.IsExported() && !unmarshalsText(f.Type), c.implicit && (shared || c.unwritten):
+		case err == nil:
+			all = append(all, c)
+		case !c.implicit && !c.unwritten:
+			return nil, err
 		}
-		if option != "" && option != "optional" {
-			return nil, fmt.Errorf("file source: field %s.%s has csv:%q; the only option is \"optional\"", t, f.Name, tag)
-		}
-		if throughPointer(t, f.Index) {
-			return nil, fmt.Errorf("file source: field %s.%s is reached through an embedded pointer, which CSV cannot fill; embed the struct by value", t, f.Name)
-		}
-		if _, err := new(cellParser).setterOf(reflect.New(f.Type).Elem()); err != nil {
-			return nil, fmt.Errorf("file source: field %s.%s: %w", t, f.Name, err)
-		}
-		all = append(all, column{columns.FieldOf(f, name), f.Index, option == "optional"})
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("file source: %s has no exported field for CSV to fill", t)
@@ -47,15 +54,40 @@ func columnsOf[T any]() ([]column, error) {
 	return all, nil
 }
 
-func throughPointer(t reflect.Type, index []int) bool {
-	for _, i := range index[:len(index)-1] {
-		f := t.Field(i)
-		if f.Type.Kind() == reflect.Pointer {
-			return true
-		}
-		t = f.Type
+// checkColumn returns an error if CSV cannot fill a field of t.
+func checkColumn(t reflect.Type, f columns.Member) error {
+	if f.Options != "" && f.Options != "optional" {
+		return fmt.Errorf("file source: field %s.%s has csv:%q; the only option is \"optional\"", t, f.Path, f.Tag.Get("csv"))
 	}
-	return false
+	if len(f.Pointers) > 0 {
+		return fmt.Errorf("file source: field %s.%s is reached through an embedded pointer, which CSV cannot fill; embed the struct by value", t, f.Path)
+	}
+	if _, err := new(cellParser).setterOf(reflect.New(f.Type).Elem()); err != nil {
+		return fmt.Errorf("file source: field %s.%s: %w", t, f.Path, err)
+	}
+	return nil
+}
+
+// isUnwritten reports whether the field, or a struct around it, is hidden from JSON.
+func isUnwritten(t reflect.Type, index []int) bool {
+	walk := columns.Walk{Tag: "csv", Excludes: columns.Member.HiddenFromJSON}
+	return slices.ContainsFunc(walk.All(t), func(m columns.Member) bool {
+		return m.Excluded && slices.Equal(m.Index, index[:min(len(index), len(m.Index))])
+	})
+}
+
+func unmarshalsText(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// isTextValue reports whether a struct, such as time.Time, can be filled only from its text.
+func isTextValue(t reflect.Type) bool {
+	for _, f := range reflect.VisibleFields(t) {
+		if f.IsExported() && (!f.Anonymous || f.Type.Kind() != reflect.Struct || f.Tag.Get("csv") != "" || !marshaler.Text(t)) {
+			return false
+		}
+	}
+	return unmarshalsText(t)
 }
 
 // row is a struct that is filled again and again. Its setters point into it,
@@ -64,23 +96,30 @@ type row[T any] struct {
 	value   T
 	columns int // that a record must have
 	cells   []cell
+	nulls   []string
 }
 
 type cell struct {
-	column int
-	name   string
-	set    func(string) error
+	column   int
+	name     string
+	set      func(string) error
+	isString bool
 }
 
 // bind connects the fields of a struct with their columns.
 func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error) {
-	r := &row[T]{columns: h.count}
+	r := &row[T]{columns: h.count, nulls: parser.nulls}
 	v := reflect.ValueOf(&r.value).Elem()
 	for i, at := range h.found {
 		if at == columns.Missing {
+			if fields[i].implicit {
+				parser.warn(fmt.Sprintf("file source finds no CSV column for the embedded field %s of %s, which stays zero; name the column in the field's csv tag, or exclude the field with csv:\"-\"", fields[i].Name, v.Type()))
+			}
 			continue
 		}
-		set, err := parser.setterOf(v.FieldByIndex(fields[i].index))
+		field := v.FieldByIndex(fields[i].index)
+		// An embedded field of an unexported type can be set only through its address.
+		set, err := parser.setterOf(reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem())
 		if err != nil {
 			return nil, err
 		}
@@ -95,24 +134,44 @@ func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error)
 			}
 			name = printable.Line(trimmed)
 		}
-		r.cells = append(r.cells, cell{at, strings.Clone(name), set})
+		r.cells = append(r.cells, cell{at, strings.Clone(name), set, holdsString(field.Type())})
 	}
 	return r, nil
 }
 
-// set fills the struct from a record of count fields.
-func (r *row[T]) set(fields []string, count int) error {
+// set fills the struct from a record of count fields. quoted lists the columns in quotes.
+func (r *row[T]) set(fields []string, quoted []int, count int) error {
 	if count != r.columns {
 		return r.wrongCount(count)
 	}
 	var zero T
 	r.value = zero
 	for _, c := range r.cells {
-		if err := c.set(fields[c.column]); err != nil {
-			return fmt.Errorf("column %s: %w", c.name, err)
+		text := fields[c.column]
+		if len(r.nulls) > 0 && slices.Contains(r.nulls, strings.TrimSpace(text)) && (!c.isString || !slices.Contains(quoted, c.column)) {
+			text = ""
+		}
+		if err := c.set(text); err != nil {
+			return fmt.Errorf("column %s: %w%s", c.name, err, nullAdvice(text))
 		}
 	}
 	return nil
+}
+
+func holdsString(t reflect.Type) bool {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.String
+}
+
+// nullAdvice returns the remedy for a text that programs write for a missing value, or "".
+func nullAdvice(text string) string {
+	switch text = strings.TrimSpace(text); strings.ToUpper(text) {
+	case "NA", "N/A", "#N/A", "<NA>", "NAN", "NAT", "NULL", "(NULL)", "NONE", "NIL", `\N`, "-", ".", "?":
+		return fmt.Sprintf("; if it marks a missing value, use file.NullValues(%q) and a pointer field", text)
+	}
+	return ""
 }
 
 func (r *row[T]) wrongCount(count int) error {

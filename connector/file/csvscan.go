@@ -26,6 +26,7 @@ type csvScanner struct {
 
 	// The result of scan. Offsets count from the current position.
 	fields    []string // the first of count
+	quoted    []int    // the indexes of the fields that were in quotes
 	count     int      // 0 for an empty line or a comment
 	lines     int
 	fieldEnd  int   // the offset after the line on which the last field began
@@ -53,7 +54,7 @@ func isSyntax(err error) bool {
 // keeps the first keep fields and only counts the others.
 func (s *csvScanner) scan(offset, keep int) error {
 	s.count, s.lines, s.end, s.invalid = 0, 0, offset, nil
-	s.fields, s.values, s.ends = s.fields[:0], s.values[:0], s.ends[:0]
+	s.fields, s.values, s.ends, s.quoted = s.fields[:0], s.values[:0], s.ends[:0], s.quoted[:0]
 	line, err := s.nextLine()
 	if err != nil || len(line) == 0 || s.isComment(line) {
 		return err
@@ -65,6 +66,9 @@ func (s *csvScanner) scan(offset, keep int) error {
 	for more := true; more; {
 		s.fieldEnd, s.fieldLine = s.end, s.lines
 		if len(line) > 0 && line[0] == '"' {
+			if s.count < keep {
+				s.quoted = append(s.quoted, s.count)
+			}
 			line, more, err = s.quotedField(line[1:])
 		} else {
 			line, more, err = s.plainField(line)

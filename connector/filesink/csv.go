@@ -98,7 +98,7 @@ func newCSVLayout(t reflect.Type, opts []CSVOption) (*csvLayout, error) {
 	if t.Kind() != reflect.Struct || t == reflect.TypeFor[time.Time]() {
 		return nil, fmt.Errorf("CSV records must be structs, but the record type is %s", t)
 	}
-	if err := l.addColumns(t, 0); err != nil {
+	if err := l.addColumns(t); err != nil {
 		return nil, err
 	}
 	if len(l.columns) == 0 {
@@ -107,37 +107,29 @@ func newCSVLayout(t reflect.Type, opts []CSVOption) (*csvLayout, error) {
 	return l, nil
 }
 
-// addColumns adds the fields of a struct that is located at an offset in the record.
-func (l *csvLayout) addColumns(t reflect.Type, offset uintptr) error {
-	for f := range t.Fields() {
-		tag, tagged := f.Tag.Lookup("csv")
-		switch embedded := f.Anonymous && !tagged && !marshalsText(f.Type); {
-		case tag == "-", !tagged && f.Tag.Get("json") == "-":
-			continue
-		case embedded && f.Type.Kind() == reflect.Struct:
-			if err := l.addColumns(f.Type, offset+f.Offset); err != nil {
-				return err
-			}
-			continue
-		case embedded && f.Type.Kind() == reflect.Pointer:
-			return fmt.Errorf("CSV cannot write the embedded pointer %s.%s; embed the struct by value", t, f.Name)
-		case !f.IsExported() && (!f.Anonymous || !hasMarshalText(f.Type)):
+// addColumns adds the fields of the record type.
+func (l *csvLayout) addColumns(t reflect.Type) error {
+	walk := columns.Walk{Tag: "csv", Naming: columns.AnyTag, IsValue: marshalsText, Excludes: columns.Member.HiddenFromJSON}
+	for _, f := range walk.Members(t) {
+		switch {
+		case f.Anonymous && !f.Tagged && f.Type.Kind() == reflect.Pointer && (!f.IsExported() || !marshalsText(f.Type.Elem())):
+			return fmt.Errorf("CSV cannot write the embedded pointer %s.%s; embed the struct by value", t, f.Path)
+		case !f.IsExported() && !hasMarshalText(f.Type):
 			continue
 		}
-		name, _, _ := strings.Cut(tag, ",")
-		name = cmp.Or(name, columns.FieldOf(f, "").JSON, f.Name)
+		name := cmp.Or(f.TagName, columns.FieldOf(f.StructField, "").JSON, f.Name)
 		if slices.ContainsFunc(l.columns, func(c csvColumn) bool { return c.name == name }) {
-			return fmt.Errorf("field %s.%s would be a second CSV column %q; give it another name with a csv tag", t, f.Name, name)
+			return fmt.Errorf("field %s.%s would be a second CSV column %q; give it another name with a csv tag", t, f.Path, name)
 		}
 		appender := l.appenderOf(f.Type)
 		if appender == nil && hasMarshalText(f.Type) {
 			return fmt.Errorf("CSV cannot write field %s.%s: %s embeds a type with a MarshalText method, which would omit the other fields; "+
-				"give it its own MarshalText and UnmarshalText methods, or embed it without a tag", t, f.Name, f.Type)
+				"give it its own MarshalText and UnmarshalText methods, or embed it without a tag", t, f.Path, f.Type)
 		}
 		if appender == nil {
-			return fmt.Errorf("CSV cannot write field %s.%s of type %s; give the type a MarshalText method, or exclude the field with the tag csv:\"-\"", t, f.Name, f.Type)
+			return fmt.Errorf("CSV cannot write field %s.%s of type %s; give the type a MarshalText method, or exclude the field with the tag csv:\"-\"", t, f.Path, f.Type)
 		}
-		l.columns = append(l.columns, csvColumn{name, offset + f.Offset, appender})
+		l.columns = append(l.columns, csvColumn{name, f.Offset, appender})
 	}
 	return nil
 }

@@ -36,22 +36,25 @@ func newRecordType(t reflect.Type) (*recordType, error) {
 	if root.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("the record type %v is not a struct; map the records to a struct with one field for each column", t)
 	}
-	all, err := structFields(root, nil, "", nil)
+	all, err := structFields(root)
 	if err != nil {
 		return nil, fmt.Errorf("the record type %v %w", t, err)
 	}
 	r := &recordType{typ: t}
 	for _, f := range all {
-		if f.tag == "-" || slices.ContainsFunc(all, f.isOverriddenBy) {
+		if f.TagName == "-" || slices.ContainsFunc(all, f.isOverriddenBy) {
 			continue
 		}
 		if slices.ContainsFunc(all, func(g structField) bool {
-			return g.tag != "-" && g.path != f.path && len(g.Index) == len(f.Index) && f.hasNamesOf(g)
+			return g.TagName != "-" && g.Path != f.Path && len(g.Index) == len(f.Index) && f.hasNamesOf(g)
 		}) {
 			return nil, fmt.Errorf("the record type %v embeds several fields named %s; rename them, or name their columns with the tag db", t, f.Name)
 		}
-		pointers, offset := locate(t, f.Index)
-		r.fields = append(r.fields, field{goName: f.path, name: columns.FieldOf(f.StructField, f.tag), typ: f.Type, pointers: pointers, offset: offset})
+		pointers := f.Pointers
+		if root != t {
+			pointers = slices.Concat([]uintptr{0}, pointers)
+		}
+		r.fields = append(r.fields, field{goName: f.Path, name: columns.FieldOf(f.StructField, f.TagName), typ: f.Type, pointers: pointers, offset: f.Offset})
 	}
 	if len(r.fields) == 0 {
 		return nil, fmt.Errorf("the record type %v has no exported field to write; export one field for each column", t)
@@ -59,37 +62,19 @@ func newRecordType(t reflect.Type) (*recordType, error) {
 	return r, nil
 }
 
-// structField is an exported field of a record or of a struct that the record embeds. Its Index and
-// its path begin at the record.
-type structField struct {
-	reflect.StructField
-	path, tag string
-}
+// structField is an exported field of a record or of a struct that the record embeds.
+type structField struct{ columns.Member }
 
-// structFields lists the fields of t, including those that Go hides behind a field with the same
-// name. outer holds the structs that embed t.
-func structFields(t reflect.Type, index []int, prefix string, outer []reflect.Type) (fields []structField, err error) {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if slices.Contains(outer, t) {
-		return nil, nil
-	}
-	for f := range t.Fields() {
-		f.Index = slices.Concat(index, f.Index)
-		tag, _, _ := strings.Cut(f.Tag.Get("db"), ",")
-		switch path := prefix + f.Name; {
-		case f.Anonymous && tag == "" && isLock(f.Type):
-		case f.Anonymous && tag == "" && isFlattened(f.Type):
-			inner, err := structFields(f.Type, f.Index, path+".", append(outer, t))
-			if err != nil {
-				return nil, err
-			}
-			fields = append(fields, inner...)
-		case f.IsExported():
-			fields = append(fields, structField{f, path, tag})
-		case tag != "-" && (tag != "" || f.Anonymous && isValue(f.Type)):
-			return nil, fmt.Errorf(`has the unexported field %s, which cannot fill a column; give it an exported name, or omit it with the tag db:"-"`, path)
+// structFields lists the fields of t, including the excluded fields, which can override others.
+func structFields(t reflect.Type) (fields []structField, _ error) {
+	walk := columns.Walk{Tag: "db", Pointers: columns.AllPointers, IsValue: func(t reflect.Type) bool { return !isFlattened(t) }}
+	for _, m := range walk.All(t) {
+		switch {
+		case m.Anonymous && m.TagName == "" && isLock(m.Type):
+		case m.IsExported():
+			fields = append(fields, structField{m})
+		case m.TagName != "-" && (m.TagName != "" || m.Anonymous && isValue(m.Type)):
+			return nil, fmt.Errorf(`has the unexported field %s, which cannot fill a column; give it an exported name, or omit it with the tag db:"-"`, m.Path)
 		}
 	}
 	return fields, nil
@@ -103,7 +88,7 @@ func (f structField) hasNamesOf(g structField) bool {
 // column returns the name that the field asks for, without case and underscores.
 func (f structField) column() string {
 	jsonName, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	names := slices.DeleteFunc([]string{f.tag, jsonName, f.Name}, func(name string) bool { return name == "" || name == "-" })
+	names := slices.DeleteFunc([]string{f.TagName, jsonName, f.Name}, func(name string) bool { return name == "" || name == "-" })
 	return strings.ToLower(strings.ReplaceAll(names[0], "_", ""))
 }
 
@@ -117,7 +102,7 @@ func isLock(t reflect.Type) bool {
 // isOverriddenBy reports whether g is an outer field that takes the column of f, or omits an
 // untagged f.
 func (f structField) isOverriddenBy(g structField) bool {
-	return len(g.Index) < len(f.Index) && (f.hasNamesOf(g) || f.Name == g.Name && f.tag == "" && g.tag == "-")
+	return len(g.Index) < len(f.Index) && (f.hasNamesOf(g) || f.Name == g.Name && f.TagName == "" && g.TagName == "-")
 }
 
 // isFlattened reports whether the fields of an embedded type are columns of their own. A struct that
@@ -151,16 +136,6 @@ func isValue(t reflect.Type) bool {
 		t = t.Elem()
 	}
 	return implements(t, valuerType) || implements(t, textMarshalerType)
-}
-
-func locate(t reflect.Type, index []int) (pointers []uintptr, offset uintptr) {
-	for _, i := range index {
-		if t.Kind() == reflect.Pointer {
-			pointers, offset, t = append(pointers, offset), 0, t.Elem()
-		}
-		offset, t = offset+t.Field(i).Offset, t.Field(i).Type
-	}
-	return pointers, offset
 }
 
 // in returns the address of the field in a record, or nil if a pointer on the way is nil.

@@ -45,7 +45,7 @@ func readFooter(f io.ReaderAt, size, limit int64) (*meta.FileMetaData, error) {
 		return nil, overLimit("the decoded footer", limit*footerGrowth, "FooterBytes")
 	}
 	footer := new(meta.FileMetaData)
-	if err := decodeThrift(data, footer); err != nil {
+	if err := decodeThrift(withMetadataValues(data), footer); err != nil {
 		return nil, corrupt("its footer: %w", err)
 	}
 	return footer, nil

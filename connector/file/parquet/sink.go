@@ -29,7 +29,8 @@ const (
 // A field may be a bool, a number, a string, a []byte, a byte array, a time.Time, a struct, a
 // pointer to or a slice of one of these, or a map from strings or integers to booleans, numbers or
 // strings. docs/file-sink.md lists the tag options. Other types and options fail the job when it
-// starts.
+// starts. A codec.Timestamp is written like a time.Time. An epoch type such as codec.UnixMillis is
+// converted to the unit of its timestamp option, and is a plain number without the option.
 //
 // A record is a bad record if it contains a string that is not valid UTF-8, a time that the column's
 // unit cannot represent, or a decimal with too many digits. T may be a pointer to a struct; a nil
@@ -38,6 +39,9 @@ func SinkFormat[T any](how Compression) filesink.Format[T] {
 	f := sinkFormat[T]{}
 	if f.codec, f.err = how.codec(); f.err == nil {
 		f.check, f.err = rowCheckOf(reflect.TypeFor[T]())
+	}
+	if f.err == nil {
+		f.conversion = conversionOf(reflect.TypeFor[T](), tag{})
 	}
 	return f
 }
@@ -50,9 +54,10 @@ func (c Compression) codec() (compress.Codec, error) {
 }
 
 type sinkFormat[T any] struct {
-	codec compress.Codec
-	check valueCheck
-	err   error
+	codec      compress.Codec
+	check      valueCheck
+	conversion conversion
+	err        error
 }
 
 func (sinkFormat[T]) Extension() string { return ".parquet" }
@@ -69,15 +74,47 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 		}
 	}()
 	e := &encoder[T]{check: f.check}
-	e.rows = pq.NewGenericWriter[T](w, pq.Compression(f.codec), pq.WriteBufferSize(0))
-	if _, err := e.rows.Write(nil); err != nil {
+	options := []pq.WriterOption{pq.Compression(f.codec), pq.WriteBufferSize(0)}
+	if f.conversion.to != reflect.TypeFor[T]() {
+		e.convertWith(f.conversion, w, options)
+		return e, nil
+	}
+	rows := pq.NewGenericWriter[T](w, options...)
+	e.rows, e.write = rows, func(records []T) (int, error) {
+		_, e.err = rows.Write(records)
+		return len(records), nil
+	}
+	if _, err := rows.Write(nil); err != nil {
 		return nil, err
 	}
 	return e, nil
 }
 
+// convertWith makes the encoder write a converted copy of each record.
+func (e *encoder[T]) convertWith(c conversion, w io.Writer, options []pq.WriterOption) {
+	row := reflect.New(c.to).Elem()
+	rows := pq.NewGenericWriter[any](w, append(options, pq.SchemaOf(row.Interface()))...)
+	e.rows, e.write = rows, func(records []T) (n int, bad error) {
+		converted := make([]any, 0, len(records))
+		for i := range records {
+			if bad = c.apply(row, reflect.ValueOf(&records[i]).Elem()); bad != nil {
+				break
+			}
+			converted = append(converted, row.Interface())
+		}
+		_, e.err = rows.Write(converted)
+		return len(converted), bad
+	}
+}
+
 type encoder[T any] struct {
-	rows  *pq.GenericWriter[T]
+	rows interface {
+		Size() int64
+		Flush() error
+		Close() error
+	}
+	// write adds checked records to rows, up to the first bad record, and sets err.
+	write func(records []T) (n int, bad error)
 	check valueCheck
 	// flushed is the size of the file after the last row group.
 	flushed int64
@@ -95,7 +132,9 @@ func (e *encoder[T]) Encode(records []T) (n int, bad error) {
 		}
 	}
 	if e.err == nil {
-		_, e.err = e.rows.Write(records[:n])
+		if written, err := e.write(records[:n]); err != nil {
+			return written, err
+		}
 	}
 	return n, bad
 }

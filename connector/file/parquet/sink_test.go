@@ -125,7 +125,7 @@ func TestSinkFormatRefusesTypesThatWouldChange(t *testing.T) {
 	sinkRefuses[cell[any]](t, "cannot write")
 	sinkRefuses[cell[[][]int]](t, "cannot write")
 	sinkRefuses[cell[[]*int]](t, "cannot write")
-	sinkRefuses[struct{ time.Time }](t, "give the field a name")
+	sinkRefuses[struct{ *Base }](t, "give the field a name")
 	sinkRefuses[struct {
 		A int
 		B int `parquet:"A"`

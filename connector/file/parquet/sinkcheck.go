@@ -11,6 +11,9 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/connector/internal/unixtime"
 )
 
 // valueCheck returns an error for a value that the library would write wrongly. It is nil for types
@@ -51,20 +54,19 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 	if slices.Contains(w.outer, t) {
 		return nil, fmt.Errorf("the recursive type %s cannot be written as Parquet", t)
 	}
-	fields, err := writtenFields(t, nil)
+	fields, err := writtenFields(t)
 	if err != nil {
 		return nil, err
 	}
 	var checks []valueCheck
 	names := map[string]bool{}
 	for _, f := range fields {
-		name := writtenName(f)
-		_, options, _ := strings.Cut(f.Tag.Get("parquet"), ",")
+		name := columnName(f)
 		if names[name] {
 			return nil, fmt.Errorf("field %s.%s would be a second Parquet column %q; give it another name with a parquet tag", t, f.Name, name)
 		}
 		names[name] = true
-		check, err := writtenField{tag{options, f.Tag}, append(slices.Clip(w.outer), t), w.nullable}.fieldCheck(f.Type)
+		check, err := writtenField{tag{f.Options, f.Tag}, append(slices.Clip(w.outer), t), w.nullable}.fieldCheck(f.Type)
 		if err != nil {
 			return nil, fmt.Errorf("field %s.%s: %w", t, f.Name, err)
 		}
@@ -93,43 +95,33 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 	}, nil
 }
 
-// writtenFields returns the fields that the library writes. Unlike Go, the library also takes the
-// fields of embedded structs that are shadowed or ambiguous. index is the position of t.
-func writtenFields(t reflect.Type, index []int) (fields []reflect.StructField, _ error) {
-	for f := range t.Fields() {
-		f.Index = slices.Concat(index, f.Index)
-		switch own := f.Tag.Get("parquet"); {
-		case own != "-," && writtenName(f) == "-", !f.Anonymous && !f.IsExported():
-		case own == "" && f.Tag.Get("json") == "-":
-			return nil, fmt.Errorf("field %s.%s is excluded from JSON but would be written as Parquet; exclude it with the tag parquet:\"-\", or name its column with a parquet tag", t, f.Name)
-		case !f.Anonymous:
+// writtenFields returns the fields that the sink writes. Unlike Go, the library also takes the
+// fields of embedded structs that are shadowed or ambiguous.
+func writtenFields(t reflect.Type) (fields []columns.Member, _ error) {
+	walk := columns.Walk{Tag: "parquet", Naming: columns.AnyTag, IsValue: isOpaque, Excludes: func(m columns.Member) bool { return isExcluded(m) || m.HiddenFromJSON() }}
+	for _, f := range walk.All(t) {
+		target := f.Type
+		if target.Kind() == reflect.Pointer {
+			target = target.Elem()
+		}
+		switch {
+		case isExcluded(f), !f.Anonymous && !f.IsExported():
+		case f.Excluded:
+			return nil, fmt.Errorf("field %s.%s is excluded from JSON but would be written as Parquet; exclude it with the tag parquet:\"-\", or name its column with a parquet tag", t, f.Path)
+		case !f.Anonymous, f.IsExported() && (isTime(target) || target.Kind() != reflect.Struct):
 			fields = append(fields, f)
-		case f.Type.Kind() != reflect.Struct || f.Type == reflect.TypeFor[time.Time]() || own != "":
-			return nil, fmt.Errorf("the embedded field %s.%s cannot be written as Parquet; give the field a name", t, f.Name)
-		case f.Type.Size() > 0 && !slices.ContainsFunc(reflect.VisibleFields(f.Type), reflect.StructField.IsExported):
+		case !f.Tagged && isOpaque(f.Type):
 			return nil, errNoExportedField(f.Type)
 		default:
-			promoted, err := writtenFields(f.Type, f.Index)
-			if err != nil {
-				return nil, err
-			}
-			fields = append(fields, promoted...)
+			return nil, fmt.Errorf("the embedded field %s.%s cannot be written as Parquet; give the field a name", t, f.Path)
 		}
 	}
 	return fields, nil
 }
 
-// writtenName returns the name that the library gives to the column of a field.
-func writtenName(f reflect.StructField) string {
-	if name, _, _ := strings.Cut(f.Tag.Get("parquet"), ","); name != "" {
-		return name
-	}
-	for option := range strings.SplitSeq(f.Tag.Get("protobuf"), ",") {
-		if name, ok := strings.CutPrefix(option, "name="); ok && name != "" {
-			return name
-		}
-	}
-	return f.Name
+// isOpaque reports whether t is a struct that holds data, but has no exported field.
+func isOpaque(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && t.Size() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
 }
 
 func errNoExportedField(t reflect.Type) error {
@@ -180,7 +172,7 @@ func (w writtenField) checkOptions(t reflect.Type) error {
 	if t.Kind() == reflect.Pointer {
 		elem = t.Elem()
 	}
-	isTime := elem == reflect.TypeFor[time.Time]()
+	isTime := elem == timeType || elem == timestampType
 	isList := t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8
 	for option := range strings.SplitSeq(w.tag.options, ",") {
 		var supported bool
@@ -198,7 +190,7 @@ func (w writtenField) checkOptions(t reflect.Type) error {
 			// never writes null for another struct, or for a slice that is not a list.
 			supported = (t.Kind() != reflect.Struct || isTime && !w.nullable) && (!isList || w.tag.has("list"))
 		case "timestamp":
-			supported = isTime || t.Kind() == reflect.Int64
+			supported = isTime || t.Kind() == reflect.Int64 || unixtime.Unit(elem) != 0
 		case "date":
 			supported = t.Kind() == reflect.Int32
 		case "decimal":
@@ -218,6 +210,9 @@ func (w writtenField) elementCheck(t reflect.Type) (valueCheck, error) {
 	switch kind := t.Kind(); {
 	case t == reflect.TypeFor[time.Time]():
 		return w.timeCheck()
+	case t == timestampType:
+		check, err := w.timeCheck()
+		return func(v reflect.Value) error { return check(v.Field(0)) }, err
 	case t == reflect.TypeFor[json.RawMessage](), t == reflect.TypeFor[json.Number]():
 	case kind == reflect.Struct:
 		return w.structCheck(t)

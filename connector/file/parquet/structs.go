@@ -1,9 +1,9 @@
 package parquet
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connector/internal/columns"
@@ -17,37 +17,24 @@ type structField struct {
 	tag   tag
 }
 
-// fieldsOf lists the fields that can take a column. outer are the structs that embed t.
-func fieldsOf(t reflect.Type, index []int, outer []reflect.Type) []structField {
-	var fields []structField
-	outer = append(outer, t)
-	for i := range t.NumField() {
-		f := t.Field(i)
-		f.Index = append(slices.Clone(index), i)
-		text := f.Tag.Get("parquet")
-		name, options, _ := strings.Cut(text, ",")
-		if name == "-" && text != "-," {
-			continue
-		}
-		inner := f.Type
-		if inner.Kind() == reflect.Pointer && f.IsExported() {
-			inner = inner.Elem()
-		}
-		if f.Anonymous && inner.Kind() == reflect.Struct && inner != timeType {
-			if !slices.Contains(outer, inner) {
-				fields = append(fields, fieldsOf(inner, f.Index, outer)...)
-			}
-			continue
-		}
-		if name == "" {
-			name = protobufName(f.Tag)
-		}
-		if f.IsExported() {
-			fields = append(fields, structField{f, columns.FieldOf(f, name), tag{options, f.Tag}})
+// fieldsOf lists the fields that can take a column.
+func fieldsOf(t reflect.Type) (fields []structField) {
+	walk := columns.Walk{Tag: "parquet", Excludes: isExcluded, IsValue: isTime, Naming: columns.NoTag, Pointers: columns.ExportedPointers}
+	for _, m := range walk.Members(t) {
+		if m.IsExported() {
+			fields = append(fields, structField{m.StructField, columns.FieldOf(m.StructField, columnName(m)), tag{m.Options, m.Tag}})
 		}
 	}
 	return fields
 }
+
+// isExcluded reports whether the library ignores a field. The tag "-," names the column "-".
+func isExcluded(m columns.Member) bool { return columnName(m) == "-" && m.Tag.Get("parquet") != "-," }
+
+func isTime(t reflect.Type) bool { return t == timeType }
+
+// columnName returns the name that the library gives to the column of a field.
+func columnName(m columns.Member) string { return cmp.Or(m.TagName, protobufName(m.Tag), m.Name) }
 
 func protobufName(t reflect.StructTag) string {
 	for part := range strings.SplitSeq(t.Get("protobuf"), ",") {
@@ -73,7 +60,7 @@ type step struct {
 }
 
 func (p *plan) structure(n *node, t reflect.Type) (decoder, error) {
-	fields := fieldsOf(t, nil, nil)
+	fields := fieldsOf(t)
 	if len(fields) == 0 && t.NumField() > 0 && !t.Field(0).IsExported() {
 		return nil, n.wrap(fmt.Errorf("%s has no exported field that could take a column", t))
 	}

@@ -3,6 +3,7 @@ package parquet
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 )
@@ -49,6 +50,35 @@ type thriftScanner struct {
 	rest   []byte
 	memory int64
 	err    error
+	// path holds the ids of the fields that enclose the position.
+	path [maxThriftDepth + 1]int16
+	// valueless holds, for each metadata entry of a footer that lacks its value, the number of bytes
+	// from the entry's stop byte to the end of the data.
+	valueless []int
+}
+
+// withMetadataValues gives an empty value to each metadata entry of a measured footer that has no
+// value. The value is optional in Parquet, but the library requires it.
+func withMetadataValues(footer []byte) []byte {
+	s := thriftScanner{rest: footer}
+	if s.fields(0); len(s.valueless) == 0 {
+		return footer
+	}
+	var out []byte
+	for _, rest := range s.valueless {
+		at := len(footer) - rest
+		out = append(append(out, footer[:at]...), thriftBinary, metadataValueID<<1, 0)
+		footer = footer[at:]
+	}
+	return append(out, footer...)
+}
+
+const metadataValueID = 2
+
+// isMetadataEntry reports whether a path leads to an element of key_value_metadata, of the file or
+// of a column chunk. A list adds 0 to the path.
+func isMetadataEntry(path []int16) bool {
+	return slices.Equal(path, []int16{5, 0}) || slices.Equal(path, []int16{4, 0, 1, 0, 3, 8, 0})
 }
 
 func (s *thriftScanner) fail(err error) {
@@ -87,13 +117,19 @@ func (s *thriftScanner) varint() uint64 {
 }
 
 func (s *thriftScanner) fields(depth int) {
+	id, hasValue := int16(0), false
 	for header := s.byte(); header != 0; header = s.byte() {
-		if header>>4 == 0 {
-			s.varint()
+		if id += int16(header >> 4); header>>4 == 0 {
+			zigzag := s.varint()
+			id = int16(zigzag>>1) ^ -int16(zigzag&1)
 		}
+		s.path[depth], hasValue = id, hasValue || id == metadataValueID
 		if typ := header & 15; typ != thriftTrue && typ != thriftFalse {
 			s.value(typ, depth+1)
 		}
+	}
+	if !hasValue && s.err == nil && isMetadataEntry(s.path[:depth]) {
+		s.valueless = append(s.valueless, len(s.rest)+1)
 	}
 }
 
@@ -123,6 +159,7 @@ func (s *thriftScanner) value(typ byte, depth int) {
 }
 
 func (s *thriftScanner) list(depth int) {
+	s.path[depth] = 0
 	header := s.byte()
 	n, typ := uint64(header>>4), header&15
 	if n == 15 {

@@ -225,7 +225,7 @@ func (b *binder) missing(record object, t reflect.Type, f field) {
 // warnOfLostFields warns of embedded values such as time.Time, which take no column unless
 // their tag names one.
 func (b *binder) warnOfLostFields(t reflect.Type) {
-	for _, f := range flatten([]reflect.Type{t}) {
+	for _, f := range flatten(t) {
 		if f.lost {
 			b.warn(t, f, fmt.Sprintf(`an embedded %s takes a column only with the tag avro:"name", and avro:"-" leaves it out`, f.typ))
 		}

@@ -108,7 +108,7 @@ func splitTag(tag string) (parts []string) {
 func fieldsOf(t reflect.Type) []field {
 	var fields []field
 	index := map[string]int{}
-	for _, f := range flatten([]reflect.Type{t}) {
+	for _, f := range flatten(t) {
 		i, ok := index[f.Name]
 		switch {
 		case f.lost:
@@ -122,25 +122,18 @@ func fieldsOf(t reflect.Type) []field {
 	return fields
 }
 
-// flatten lists the fields of the last struct of a chain of embedded ones.
-func flatten(chain []reflect.Type) (fields []field) {
-	for sf := range chain[len(chain)-1].Fields() {
-		inner := indirect(sf.Type)
-		embedded := sf.Anonymous && inner.Kind() == reflect.Struct
-		if !embedded && !sf.IsExported() || sf.Tag.Get("avro") == "-" {
-			continue
-		}
-		f := parseTag(sf)
-		f.depth = len(chain)
-		flat := embedded && !f.tagged || !embedded && f.inline && inner.Kind() == reflect.Struct
-		if !flat {
+// flatten lists the fields of a struct and of the structs that it embeds or inlines.
+func flatten(t reflect.Type) (fields []field) {
+	library := columns.Walk{Tag: "avro", Pointers: columns.AllPointers, Inlines: func(m columns.Member) bool { return parseTag(m.StructField).inline }}
+	isField := func(m columns.Member) bool { return m.IsExported() || indirect(m.Type).Kind() == reflect.Struct }
+	walk := library
+	walk.IsValue = func(t reflect.Type) bool { return isText(t) && !slices.ContainsFunc(library.Members(t), isField) }
+	for _, m := range walk.Members(t) {
+		if isField(m) {
+			f := parseTag(m.StructField)
+			f.depth = len(m.Index)
+			f.lost = indirect(m.Type).Kind() == reflect.Struct && (m.Anonymous && !f.tagged || !m.Anonymous && f.inline)
 			fields = append(fields, f)
-		} else if !slices.Contains(chain, inner) {
-			nested := flatten(append(slices.Clip(chain), inner))
-			if f.lost = isText(inner) && !slices.ContainsFunc(nested, func(f field) bool { return !f.lost }); f.lost {
-				nested = []field{f}
-			}
-			fields = append(fields, nested...)
 		}
 	}
 	return fields

@@ -1,5 +1,5 @@
-// Package columns holds the one rule by which CSV, Parquet and Avro match the columns of
-// their data with the fields of a struct.
+// Package columns holds the one walk that lists the columns of a struct for CSV, Parquet, Avro and
+// PostgreSQL, and the one rule that matches them with the columns of the data.
 package columns
 
 import (

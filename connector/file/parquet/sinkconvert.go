@@ -1,0 +1,97 @@
+package parquet
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/internal/unixtime"
+)
+
+var timestampType = reflect.TypeFor[codec.Timestamp]()
+
+// conversion copies values that the library cannot write into a type that it can write. The library
+// knows neither the time types of package codec nor embedded fields that are one column.
+type conversion struct {
+	to reflect.Type
+	// apply overwrites all of dst.
+	apply func(dst, src reflect.Value) error
+}
+
+// conversionOf returns the conversion of a type that rowCheckOf accepts. Its target is t if the
+// library writes t correctly.
+func conversionOf(t reflect.Type, tag tag) conversion {
+	unit, _ := tag.unit("timestamp", time.Millisecond) // The library refuses an invalid unit.
+	switch own := unixtime.Unit(t); {
+	case t == timestampType:
+		return conversion{timeType, func(dst, src reflect.Value) error { dst.Set(src.Field(0)); return nil }}
+	case own != 0 && unit != 0 && own != unit:
+		return conversion{reflect.TypeFor[int64](), func(dst, src reflect.Value) error {
+			n, err := unixtime.Convert(src.Interface(), unit)
+			dst.SetInt(n)
+			return err
+		}}
+	case t.Kind() == reflect.Struct && t != timeType:
+		return structConversion(t)
+	case t.Kind() == reflect.Pointer:
+		if elem := conversionOf(t.Elem(), tag); elem.to != t.Elem() {
+			return conversion{reflect.PointerTo(elem.to), elem.applyToPointer}
+		}
+	case t.Kind() == reflect.Slice:
+		if elem := conversionOf(t.Elem(), tag); elem.to != t.Elem() {
+			return conversion{reflect.SliceOf(elem.to), elem.applyToSlice}
+		}
+	}
+	return unchanged(t)
+}
+
+func unchanged(t reflect.Type) conversion {
+	return conversion{t, func(dst, src reflect.Value) error { dst.Set(src); return nil }}
+}
+
+func (c conversion) applyToPointer(dst, src reflect.Value) error {
+	if dst.SetZero(); src.IsNil() {
+		return nil
+	}
+	dst.Set(reflect.New(c.to))
+	return c.apply(dst.Elem(), src.Elem())
+}
+
+func (c conversion) applyToSlice(dst, src reflect.Value) error {
+	if dst.SetZero(); src.IsNil() {
+		return nil
+	}
+	dst.Set(reflect.MakeSlice(dst.Type(), src.Len(), src.Len()))
+	for i := range src.Len() {
+		if err := c.apply(dst.Index(i), src.Index(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func structConversion(t reflect.Type) conversion {
+	members, _ := writtenFields(t) // rowCheckOf has reported the error.
+	fields, conversions, needed := make([]reflect.StructField, len(members)), make([]conversion, len(members)), false
+	for i, m := range members {
+		c := conversionOf(m.Type, tag{m.Options, m.Tag})
+		text := columnName(m)
+		if m.Options != "" || text == "-" {
+			text += "," + m.Options
+		}
+		fields[i] = reflect.StructField{Name: fmt.Sprint("Column", i), Type: c.to, Tag: reflect.StructTag(fmt.Sprintf("parquet:%q", text))}
+		conversions[i], needed = c, needed || m.Anonymous || c.to != m.Type
+	}
+	if !needed {
+		return unchanged(t)
+	}
+	return conversion{reflect.StructOf(fields), func(dst, src reflect.Value) error {
+		for i, c := range conversions {
+			if err := c.apply(dst.Field(i), src.FieldByIndex(members[i].Index)); err != nil {
+				return fmt.Errorf("column %s: %w", columnName(members[i]), err)
+			}
+		}
+		return nil
+	}}
+}
