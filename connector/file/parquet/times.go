@@ -152,7 +152,8 @@ func toUnixTime(n *node, t reflect.Type, field tag) (converter, error) {
 	if err != nil {
 		return nil, err
 	}
-	if tagged != 0 && tagged != unit {
+	// The sink converts to the unit in the tag, so the tag may also describe the column.
+	if tagged != 0 && tagged != unit && (n.kind != kindTimestamp || tagged != n.unit) {
 		return nil, fmt.Errorf("the unit in the tag contradicts that of %s; remove the tag option", t)
 	}
 	get, err := instantOf(n, tag{})
