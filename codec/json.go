@@ -22,6 +22,9 @@ import (
 // For epoch times, timestamps with a space and numbers in quotes, give a field the type
 // UnixSeconds, UnixMillis, UnixMicros, Timestamp, LenientInt or LenientFloat.
 //
+// A member such as user_id does not fill a field UserID without a tag. The file source and
+// kafka.Source check a sample of their records for this mistake and warn; see [StrictJSON].
+//
 // The codec implements BatchDecoder.
 func JSON[T any]() Codec[T] { return (*batched[T])(jsonCoder(reflect.TypeOf((*T)(nil)).Elem())) }
 

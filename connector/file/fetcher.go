@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -36,6 +37,7 @@ type fetcher[T any] struct {
 	limit  decodelimit.Limit
 
 	warning splitreader.PanicWarning
+	sampler jsonloss.Sampler
 	// warned holds the messages of Part.Warn that have been logged.
 	warned map[string]bool
 }
@@ -156,7 +158,7 @@ func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 // part returns the Part that the format reads for a split.
 func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
-	p.warning, p.charset = &f.warning, f.config.charset
+	p.warning, p.sampler, p.charset = &f.warning, &f.sampler, f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }
 	failing := p.undecodable
 	p.undecodable = func(position int64, raw []byte, err error) error {

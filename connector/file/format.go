@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -41,6 +42,7 @@ type Part struct {
 	charset     *charset // nil: not set
 	undecodable func(position int64, raw []byte, err error) error
 	warning     *splitreader.PanicWarning // may be nil
+	sampler     *jsonloss.Sampler         // may be nil
 	warn        func(message string)      // may be nil
 }
 

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -107,7 +109,8 @@ func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 	return decodedLines[T]{newLineConfig(opts), c}
 }
 
-// JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON].
+// JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON]. It warns
+// if a sample of the lines has one of the mistakes that [codec.StrictJSON] refuses.
 func JSONLines[T any](opts ...LineOption) Format[T] { return LinesOf(codec.JSON[T](), opts...) }
 
 type decodedLines[T any] struct {
@@ -123,6 +126,10 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 		return nil, err
 	}
 	r := &decodedReader[T]{blocks: b, codec: l.codec, isJSON: l.codec.Format().ID == codec.JSON[struct{}]().Format().ID}
+	if r.isJSON && p.sampler != nil {
+		r.sampler = p.sampler
+		r.sampler.Start(reflect.TypeFor[T](), p.Warn)
+	}
 	r.many, _ = l.codec.(codec.BatchDecoder[T])
 	return r, nil
 }
@@ -135,6 +142,7 @@ type decodedReader[T any] struct {
 	// keepBlank makes blank lines records. isJSON refuses invalid UTF-8, which JSON
 	// decoders replace without an error.
 	keepBlank, isJSON bool
+	sampler           *jsonloss.Sampler // may be nil
 
 	// suspect is set if the lines of the block must be converted or checked one by one.
 	suspect bool
@@ -228,6 +236,7 @@ func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
 	if !ok {
 		return false, err
 	}
+	r.sampler.Observe(r.lines...)
 	for _, s := range r.spans {
 		into.Times = append(into.Times, connector.NoTimestamp)
 		into.Ends = append(into.Ends, s.end)
@@ -249,6 +258,7 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 			}
 			continue
 		}
+		r.sampler.Observe(line)
 		into.Append(v, connector.NoTimestamp, r.spans[i].end)
 	}
 	return nil

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // Decoder converts a record into any number of elements. It calls emit for each element, with a
@@ -93,6 +96,8 @@ type decoding[T any] struct {
 	tombstones bool
 	// copies is true if elements do not alias records, so that fetch buffers may be reused.
 	copies bool
+	// sampler is nil unless the values are JSON.
+	sampler *jsonloss.Sampler
 }
 
 // decodeValues decodes the values of records with a codec. A codec.Viewer decodes without copying.
@@ -106,6 +111,10 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 	d := decoding[T]{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}
 	if v, ok := values.(codec.Viewer[T]); ok {
 		values, d.copies = v.View(), false
+	}
+	if values != nil && values.Format().ID == codec.JSON[struct{}]().Format().ID {
+		d.sampler = new(jsonloss.Sampler)
+		d.sampler.Start(reflect.TypeFor[T](), func(message string) { health.Logger(counter.Context()).Warn(message) })
 	}
 	d.many, _ = values.(codec.BatchDecoder[T])
 	d.one = func(r *kgo.Record, into *splitreader.Batch[T], end int64) error {
@@ -126,6 +135,7 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 		if err != nil {
 			return err
 		}
+		d.sampler.Observe(r.Value)
 		into.Append(v, millis(r), end)
 		return nil
 	}

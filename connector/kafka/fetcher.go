@@ -208,6 +208,7 @@ func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first
 		f.single = n
 		return 0, nil
 	}
+	f.decode.sampler.Observe(f.values...)
 	for _, rec := range records[:n] {
 		into.Times = append(into.Times, millis(rec))
 		into.Ends = append(into.Ends, rec.Offset+1)

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // jsonTarget is a part of a schema and the type that its values are decoded into.
@@ -69,9 +70,9 @@ func (j jsonTarget) children(node jsonSchema) []jsonTarget {
 	switch kind := j.t.Kind(); {
 	case kind == reflect.Struct:
 		properties, _ := node["properties"].(jsonSchema)
-		members := jsonMembers(j.t)
+		members := jsonfields.Of(j.t)
 		for _, name := range slices.Sorted(maps.Keys(properties)) {
-			if t := memberType(members, name); t != nil {
+			if t := jsonfields.TypeOf(members, name); t != nil {
 				children = append(children, jsonTarget{properties[name], t, name})
 			}
 		}
@@ -94,25 +95,6 @@ func (j jsonTarget) children(node jsonSchema) []jsonTarget {
 	return children
 }
 
-// memberType returns the type of the field that takes a property, or nil. As in
-// encoding/json, an exact name comes first, and a field hides those embedded deeper.
-func memberType(members []jsonMember, property string) reflect.Type {
-	at := slices.IndexFunc(members, func(m jsonMember) bool { return m.name == property })
-	if at < 0 {
-		at = slices.IndexFunc(members, func(m jsonMember) bool { return strings.EqualFold(m.name, property) })
-	}
-	if at < 0 {
-		return nil
-	}
-	best := members[at]
-	for _, m := range members {
-		if m.name == best.name && m.depth < best.depth {
-			best = m
-		}
-	}
-	return best.field.Type
-}
-
 // checkNames compares the names of the properties with the fields of t, if t is a struct
 // and no other keyword may add properties.
 func checkNames(node jsonSchema, t reflect.Type) error {
@@ -123,11 +105,11 @@ func checkNames(node jsonSchema, t reflect.Type) error {
 	}
 	properties := slices.Sorted(maps.Keys(listed))
 	var missing []columns.Field
-	members, unread := jsonMembers(t), slices.Clone(properties)
+	members, unread := jsonfields.Of(t), slices.Clone(properties)
 	for _, m := range members {
-		matches := func(property string) bool { return strings.EqualFold(property, m.name) }
+		matches := func(property string) bool { return strings.EqualFold(property, m.Name) }
 		if !slices.ContainsFunc(properties, matches) {
-			missing = append(missing, columns.FieldOf(m.field, m.name))
+			missing = append(missing, columns.FieldOf(m.Field, m.Name))
 		}
 		unread = slices.DeleteFunc(unread, matches)
 	}

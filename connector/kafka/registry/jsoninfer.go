@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // jsonSchema is a JSON Schema. An empty schema allows every value.
@@ -94,56 +94,20 @@ func orNull(s jsonSchema) jsonSchema {
 
 func jsonObjectSchema(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
 	properties := jsonSchema{}
-	for _, m := range jsonMembers(t) {
-		s, err := jsonSchemaOf(m.field.Type, outer)
+	for _, m := range jsonfields.Of(t) {
+		s, err := jsonSchemaOf(m.Field.Type, outer)
 		if err != nil {
-			return nil, fmt.Errorf("field %s: %w", m.field.Name, err)
+			return nil, fmt.Errorf("field %s: %w", m.Field.Name, err)
 		}
 		switch {
-		case properties[m.name] != nil: // One of the fields hides the other.
+		case properties[m.Name] != nil: // One of the fields hides the other.
 			s = jsonSchema{}
-		case m.quoted && len(s) > 0 && jsonScalarType(m.field.Type.Kind()) != "":
+		case m.Quoted && len(s) > 0 && jsonScalarType(m.Field.Type.Kind()) != "":
 			s = jsonSchema{"type": "string"}
-		case m.quoted:
+		case m.Quoted:
 			s = jsonSchema{}
 		}
-		properties[m.name] = s
+		properties[m.Name] = s
 	}
 	return jsonSchema{"type": "object", "properties": properties, "additionalProperties": false}, nil
-}
-
-// jsonMember is a field as encoding/json names it.
-type jsonMember struct {
-	name   string
-	field  reflect.StructField
-	quoted bool // The tag has the option string.
-	depth  int  // The number of embedded structs around the field.
-}
-
-// jsonMembers returns the fields of a struct and of the structs that it embeds,
-// including hidden ones.
-func jsonMembers(t reflect.Type, outer ...reflect.Type) []jsonMember {
-	if slices.Contains(outer, t) {
-		return nil
-	}
-	var members []jsonMember
-	for f := range t.Fields() {
-		tag, inner := f.Tag.Get("json"), f.Type
-		name, options, _ := strings.Cut(tag, ",")
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
-		}
-		embedded := f.Anonymous && inner.Kind() == reflect.Struct
-		switch {
-		case tag == "-" || !f.IsExported() && !embedded:
-			continue
-		case name == "" && embedded:
-			members = append(members, jsonMembers(inner, append(outer, t)...)...)
-			continue
-		case name == "":
-			name = f.Name
-		}
-		members = append(members, jsonMember{name, f, slices.Contains(strings.Split(options, ","), "string"), len(outer)})
-	}
-	return members
 }

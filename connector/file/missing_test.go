@@ -1,0 +1,73 @@
+package file
+
+import (
+	"bytes"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/connectortest"
+)
+
+// warningsOf reads a source to its end and returns its log.
+func warningsOf[T any](t *testing.T, src *Files[T]) string {
+	var log bytes.Buffer
+	start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+	return log.String()
+}
+
+func TestJSONFieldsThatStayZero(t *testing.T) {
+	type order struct{ UserID string }
+	good := strings.Repeat(`{"userId":"a","extra":1}`+"\n", 500)
+	strict := LinesOf(codec.StrictJSON[order]())
+	oneByOne := LinesOf[order](struct{ codec.Codec[order] }{codec.JSON[order]()})
+	for member, line := range map[string]string{"user_id": `{"user_id":"a"}`, "payload": `{"payload":{"UserID":"a"}}`} {
+		for _, content := range []string{line, good + strings.Repeat(line+"\n", 600)} {
+			for _, format := range []Format[order]{JSONLines[order](), oneByOne} {
+				if log := warningsOf(t, source(format, content)); strings.Count(log, "stays zero") != 1 || !strings.Contains(log, member) {
+					t.Errorf("%s: logged %s", line, log)
+				}
+			}
+			wantError(t, fails(t, source(strict, content)), `json:"`+member+`"`)
+		}
+	}
+	if log := warningsOf(t, source(strict, good)); strings.Contains(log, "WARN") {
+		t.Errorf("logged %s", log)
+	}
+}
+
+func TestCSVNullValues(t *testing.T) {
+	type reading struct {
+		Name  string
+		Note  *string
+		Value *float64
+		At    *time.Time
+	}
+	const content = "name,note,value,at\nNA,\\N, NA ,\\N\n\"NA\",\"NA\",\"NA\",\nna,NA,1,NA\n"
+	got := read(t, source(CSV[reading](NullValues("NA", `\N`)), content))
+	if !reflect.DeepEqual(got, []reading{{}, {Name: "NA", Note: new("NA")}, {Name: "na", Value: new(1.0)}}) {
+		t.Errorf("got %+v", got)
+	}
+	wantError(t, fails(t, source(CSV[reading](), content)), `file.NullValues("NA")`)
+	wantError(t, fails(t, oneValue[int]("-999", NullValues("-999"))), "pointer")
+	wantError(t, errors.New(warningsOf(t, oneValue[*string]("NULL"))), "file.NullValues")
+}
+
+func TestCSVWithoutTheColumnOfAnEmbeddedTime(t *testing.T) {
+	type visit struct {
+		time.Time
+		User string
+	}
+	for content, opts := range map[string][]CSVOption{"User\na\n": nil, "a\n": {NoHeader()}} {
+		want(t, read(t, source(CSV[visit](opts...), content)), visit{User: "a"})
+		wantError(t, errors.New(warningsOf(t, source(CSV[visit](opts...), content))), "field Time", "stays zero")
+	}
+}
+
+func TestZstdWindowErrorNamesTheLimit(t *testing.T) {
+	const windowOf256MiB = "\x28\xb5\x2f\xfd\x00\x90\x11\x00\x00a\n"
+	wantError(t, fails(t, source(Lines(), windowOf256MiB)), "128 MiB")
+}

@@ -1,0 +1,170 @@
+package jsonfields
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/weirstream/weir/internal/base/printable"
+)
+
+// Checker compares documents with a type. It is safe for concurrent use. The nil Checker accepts
+// every document.
+type Checker struct {
+	typ reflect.Type
+	// elem checks the elements of a slice, an array or a map.
+	elem   *Checker
+	fields []field
+	// exact and folded map a name, and the result of appendFolded for it, to an index of fields.
+	exact, folded map[string]int
+}
+
+type field struct {
+	name, goName string
+	value        *Checker
+}
+
+// NewChecker returns the Checker of t.
+func NewChecker(t reflect.Type) *Checker { return compile(t, map[reflect.Type]*Checker{}) }
+
+func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
+	for t.Kind() == reflect.Pointer && t.Name() == "" {
+		t = t.Elem()
+	}
+	if c := seen[t]; c != nil || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return c
+	}
+	c := &Checker{typ: t}
+	switch t.Kind() {
+	case reflect.Slice, reflect.Array, reflect.Map:
+		seen[t] = c
+		c.elem = compile(t.Elem(), seen)
+	case reflect.Struct:
+		seen[t], c.exact, c.folded = c, map[string]int{}, map[string]int{}
+		members := Of(t)
+		for _, m := range members {
+			if _, ok := c.exact[m.Name]; !ok {
+				c.exact[m.Name], c.folded[string(appendFolded(nil, []byte(m.Name)))] = len(c.fields), len(c.fields)
+				c.fields = append(c.fields, field{m.Name, m.Field.Name, compile(TypeOf(members, m.Name), seen)})
+			}
+		}
+	default:
+		return nil
+	}
+	return c
+}
+
+// appendFolded appends a name without case, underscores, hyphens and spaces.
+func appendFolded(dst, name []byte) []byte {
+	for _, r := range string(name) {
+		if r != '_' && r != '-' && !unicode.IsSpace(r) {
+			dst = append(dst, string(unicode.ToLower(r))...)
+		}
+	}
+	return dst
+}
+
+// Mistake describes a field, or a whole record, that stays zero.
+type Mistake struct {
+	// Subject identifies the field or the record type. It does not depend on the document.
+	Subject string
+	// Text gives the cause and the remedy.
+	Text string
+}
+
+// Check returns the mistakes in decoding a valid document, at most one per subject:
+//
+//   - At any depth, a field has no member, but the name of an unused member differs from the
+//     field's name only in case, underscores, hyphens and spaces.
+//   - The document is an object with members, of which none matches a field of the struct.
+//
+// The result for an invalid document is unspecified.
+func (c *Checker) Check(document []byte) []Mistake {
+	s := scanner{rest: document}
+	c.value(&s, 0)
+	return s.mistakes
+}
+
+// maxDepth is the nesting that encoding/json accepts.
+const maxDepth = 10000
+
+func (c *Checker) value(s *scanner, depth int) {
+	switch first := s.peek(); {
+	case c == nil || depth > maxDepth || first != '{' && first != '[':
+		s.skip()
+	case first == '{' && len(c.fields) > 0:
+		c.object(s, depth)
+	default: // The keys of a map are strings, which every Checker skips.
+		for s.advance(1); s.more(); {
+			c.elem.value(s, depth+1)
+		}
+	}
+}
+
+func (c *Checker) object(s *scanner, depth int) {
+	start, filled := s.rest, make([]int, 0, 32)
+	var similar [][]byte // by field
+	var buffer [64]byte
+	for s.advance(1); s.more(); {
+		name := s.name()
+		i, ok := c.exact[string(name)]
+		if !ok {
+			i = slices.IndexFunc(c.fields, func(f field) bool { return bytes.EqualFold(name, []byte(f.name)) })
+		}
+		if i >= 0 {
+			filled = append(filled, i)
+			c.fields[i].value.value(s, depth+1)
+			continue
+		}
+		if i, ok = c.folded[string(appendFolded(buffer[:0], name))]; ok {
+			if similar == nil {
+				similar = make([][]byte, len(c.fields))
+			}
+			similar[i] = name
+		}
+		s.skip()
+	}
+	for i, name := range similar {
+		if name != nil && !slices.Contains(filled, i) {
+			s.report(fmt.Sprintf("field %s of %s", c.fields[i].goName, c.typ), "give it the tag json:"+printable.Excerpt(name))
+		}
+	}
+	if depth == 0 && len(filled) == 0 && similar == nil {
+		c.reportUnmatched(s, start)
+	}
+}
+
+// reportUnmatched reports an object that fills no field, unless the object is empty.
+func (c *Checker) reportUnmatched(s *scanner, object []byte) {
+	const most = 10
+	var names []string
+	envelope := ""
+	for again := (scanner{rest: object[1:]}); again.more() && len(names) < most; {
+		name := printable.Excerpt(again.name())
+		if names = append(names, name); again.peek() == '{' && c.namesField(again.rest) {
+			envelope = name
+		}
+		again.skip()
+	}
+	subject := "every field of " + c.typ.String()
+	if envelope != "" {
+		s.report(subject, fmt.Sprintf("the record is inside the member %s, so decode a struct that has a field of this type with the tag json:%[1]s", envelope))
+	} else if len(names) > 0 {
+		s.report(subject, fmt.Sprintf("no field matches a member such as %s, so name a field's member with a tag such as json:%s", strings.Join(names, ", "), names[0]))
+	}
+}
+
+// namesField reports whether a member of the object has a name like that of a field.
+func (c *Checker) namesField(object []byte) bool {
+	s := scanner{rest: object[1:]}
+	for ; s.more(); s.skip() {
+		if _, ok := c.folded[string(appendFolded(nil, s.name()))]; ok {
+			return true
+		}
+	}
+	return false
+}
