@@ -36,7 +36,7 @@ func ConvertingEpochs(s *avro.Schema, t reflect.Type) (*avro.Schema, error) {
 		return nil, err
 	}
 	opts := []avro.SchemaOpt{avro.WithLaxNames(nil)}
-	for _, epoch := range []any{codec.UnixSeconds(0), codec.UnixMillis(0), codec.UnixMicros(0)} {
+	for _, epoch := range []any{codec.UnixSeconds(0), codec.UnixMillis(0), codec.UnixMicros(0), codec.Timestamp{}} {
 		for _, kind := range []string{"int", "long"} {
 			opts = append(opts, avro.CustomType{AvroType: kind, GoType: reflect.TypeOf(epoch), Encode: encodeEpoch})
 		}
@@ -49,6 +49,9 @@ func mayHoldEpoch(t reflect.Type, seen map[reflect.Type]bool) bool {
 		return false
 	}
 	seen[t] = true
+	if t == reflect.TypeFor[codec.Timestamp]() {
+		return true
+	}
 	if t.Kind() == reflect.Struct {
 		for _, f := range fieldsOf(t) {
 			if mayHoldEpoch(f.typ, seen) {

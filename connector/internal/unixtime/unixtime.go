@@ -43,26 +43,29 @@ func Count(t time.Time, unit time.Duration) (int64, error) {
 	return t.Unix()*int64(time.Second/unit) + int64(nanos/unit), nil
 }
 
-// Convert returns a value of one of the three types in whole units since 1970. Seconds are
-// first rounded to a microsecond. A remainder, an overflow and a time outside the years 0 to
-// 9999 are errors.
+// Convert returns a codec.Timestamp or a value of one of the three types in whole units since 1970.
+// The unit is a nanosecond or a multiple of a microsecond. Seconds are first rounded to a
+// microsecond. A remainder, an overflow and a time outside the years 0 to 9999 are errors.
 func Convert(epoch any, unit time.Duration) (int64, error) {
 	if s, ok := epoch.(codec.UnixSeconds); ok && !(firstSecond <= s && s < endSecond) {
 		return 0, fmt.Errorf("the time, %v seconds from 1970, is outside the years 0 to 9999", s)
 	}
-	t := epoch.(interface{ Time() time.Time }).Time()
+	stamp, ok := epoch.(codec.Timestamp)
+	t := stamp.Time
+	if !ok {
+		t = epoch.(interface{ Time() time.Time }).Time()
+	}
 	if err := checkRange(t); err != nil {
 		return 0, err
 	}
 	micros := t.UnixMicro()
 	if unit < time.Microsecond {
-		factor := int64(time.Microsecond / unit)
-		if micros > math.MaxInt64/factor || micros < math.MinInt64/factor {
+		if t.After(time.Unix(0, math.MaxInt64)) || t.Before(time.Unix(0, math.MinInt64)) {
 			return 0, fmt.Errorf("%s overflows 64 bits in units of %v; use a larger unit in the schema", t.Format(time.RFC3339Nano), unit)
 		}
-		return micros * factor, nil
+		return t.UnixNano(), nil
 	}
-	if micros%unit.Microseconds() != 0 {
+	if micros%unit.Microseconds() != 0 || t.Nanosecond()%1000 != 0 {
 		return 0, fmt.Errorf("%s is more precise than the column's unit of %v; round the value, or use a smaller unit in the schema", t.Format(time.RFC3339Nano), unit)
 	}
 	return micros / unit.Microseconds(), nil

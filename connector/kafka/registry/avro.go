@@ -35,7 +35,7 @@ type config struct {
 func Subject(name string) Option { return func(c *config) { c.subject = name } }
 
 // Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
-// type needs a field for each field of the schema. codec.UnixSeconds, UnixMillis and UnixMicros are
+// type needs a field for each field of the schema. codec.Timestamp and the epoch types of codec are
 // converted to the unit of a timestamp or date column; a value that is more precise than the column
 // is an error.
 func Schema(text string) Option { return func(c *config) { c.schema = text } }
@@ -112,7 +112,8 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
 	}
-	if loss := marshaler.VisibleAvroLoss(t); loss != "" {
+	// The AppendText that codec.Timestamp inherits agrees with its own MarshalText.
+	if loss := marshaler.VisibleAvroLoss(t, reflect.TypeFor[codec.Timestamp]()); loss != "" {
 		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or set the schema with registry.Schema", t, loss)
 	}
 	return schema, nil

@@ -49,6 +49,12 @@ func TestAvroWritesEpochsInTheUnitOfTheColumn(t *testing.T) {
 	wantWritten(t, `"long","logicalType":"timestamp-micros"`, ms, 2000)
 	wantWritten(t, `["null","long"],"logicalType":"timestamp-micros"`, &ms, 1, 2000)
 
+	stamp := codec.Timestamp{Time: time.Unix(0, 2001)}
+	wantWritten(t, nanos, stamp, 2001)
+	wantWritten(t, micros, stamp, "more precise")
+	wantWritten(t, `["null",`+millis+`]`, &codec.Timestamp{Time: time.UnixMilli(2)}, 1, 2)
+	wantWritten(t, `["null",`+millis+`]`, (*codec.Timestamp)(nil), 0)
+
 	list := `{"type":"array","items":` + micros + `}`
 	wantWritten(t, `["null",`+micros+`]`, &ms, 1, 2000)
 	wantWritten(t, `["null",`+micros+`]`, (*codec.UnixMillis)(nil), 0)

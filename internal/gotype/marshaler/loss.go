@@ -17,8 +17,9 @@ func AvroLoss(t reflect.Type) string {
 
 // VisibleAvroLoss is AvroLoss for the fields that are visible by Go's rules: a
 // field of an embedded struct that a shallower field shadows does not count.
-func VisibleAvroLoss(t reflect.Type) string {
-	return (&walker{tag: "avro", seen: map[visit]bool{}, visibleOnly: true}).root(t)
+// The types in whole are known to lose nothing as the value of a field.
+func VisibleAvroLoss(t reflect.Type, whole ...reflect.Type) string {
+	return (&walker{tag: "avro", seen: map[visit]bool{}, visibleOnly: true, whole: whole}).root(t)
 }
 
 func (w *walker) root(t reflect.Type) string {
@@ -43,6 +44,7 @@ type walker struct {
 	seen map[visit]bool
 	// visibleOnly limits the search to the losses of VisibleAvroLoss.
 	visibleOnly bool
+	whole       []reflect.Type
 }
 
 // place is the position of a value in the type that is examined.
@@ -62,7 +64,7 @@ type visit struct {
 
 func (w *walker) value(t reflect.Type, at place) string {
 	key := visit{t, at.inMap, at.opaque != ""}
-	if w.seen[key] {
+	if w.seen[key] || slices.Contains(w.whole, t) {
 		return ""
 	}
 	w.seen[key] = true
