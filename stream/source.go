@@ -96,6 +96,11 @@ func (b sourceFactory[T, S, E]) CheckRestore(op *snapshot.Operator) error {
 }
 
 func (b sourceFactory[T, S, E]) checkStored(op *snapshot.Operator) error {
+	if op.Enumerator != nil {
+		if err := checkStoredFields("enumerator's state", b.src.EnumeratorCodec(), op.EnumeratorFormat, op.Enumerator); err != nil {
+			return err
+		}
+	}
 	if _, err := b.decodeEnumerator(op.Enumerator); err != nil {
 		return err
 	}
@@ -103,6 +108,9 @@ func (b sourceFactory[T, S, E]) checkStored(op *snapshot.Operator) error {
 		return err
 	}
 	for _, sub := range op.Subtasks {
+		if err := checkStoredFields("splits", b.src.SplitCodec(), op.SplitFormat, sub.Splits...); err != nil {
+			return err
+		}
 		if _, err := b.decodeSplits(sub.Splits); err != nil {
 			return err
 		}

@@ -58,3 +58,23 @@ func (s *settings) recordOptions(records reflect.Type) []state.Option {
 	s.stored[records] = slices.Clip(opts)
 	return s.stored[records]
 }
+
+// checkStoredFields returns an error if c would misread the stored values of a source. Avro has no
+// field names in its bytes, so each value must decode alike with and without the stored schema.
+// Other codecs are responsible for their own older versions.
+func checkStoredFields[T any](what string, c codec.Codec[T], stored *codec.Format, values ...[]byte) error {
+	if stored == nil || stored.ID != "avro" || c.Format().ID != "avro" || *stored == c.Format() {
+		return nil
+	}
+	resolved, err := codec.Resolve(c, *stored)
+	misread := func(data []byte) bool {
+		want, wantErr := resolved.Decode(data)
+		got, gotErr := c.Decode(data)
+		return wantErr != nil || gotErr != nil || !reflect.DeepEqual(got, want)
+	}
+	if len(values) == 0 || err == nil && !slices.ContainsFunc(values, misread) {
+		return nil
+	}
+	return fmt.Errorf("%w: the type of its %s has changed from %s to %s: keep the stored fields and their order (tag a renamed field avro:\"New,alias=Old\"), or give the source a new id",
+		state.ErrIncompatible, what, stored.Describe(), c.Format().Describe())
+}

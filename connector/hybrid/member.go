@@ -148,7 +148,10 @@ func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (memberEnume
 		if now := s.EnumeratorCodec().Format().ID; now != state.Format {
 			return nil, connector.Fatal(fmt.Errorf("its enumerator's state is stored in format %s, but the source uses %s; do not reorder the sources of a chain", state.Format, now))
 		}
-		v, err := s.EnumeratorCodec().Decode(state.Data)
+		if state.Schema+state.SplitSchema == "" && avroSchema(s.EnumeratorCodec().Format())+avroSchema(s.SplitCodec().Format()) != "" {
+			ctx.Logger().Warn("the snapshot has no schema for the splits and the enumerator of a chained source, so their types cannot be checked; change them only after the next snapshot")
+		}
+		v, err := decodeStored(s.EnumeratorCodec(), state.Schema, state.Data)
 		if err != nil {
 			return nil, err
 		}
@@ -181,7 +184,7 @@ func (e typedEnumerator[T, S, E]) snapshot(checkpoint int64) (*State, error) {
 	}
 	c := e.source.EnumeratorCodec()
 	data, err := c.Append(nil, v)
-	return &State{c.Format().ID, data}, err
+	return &State{c.Format().ID, data, avroSchema(c.Format()), avroSchema(e.source.SplitCodec().Format())}, err
 }
 
 func (e typedEnumerator[T, S, E]) handOver() ([]byte, error) {

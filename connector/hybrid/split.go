@@ -15,6 +15,8 @@ type Split struct {
 	// Data is the encoded split of that source, and Format is the format id of its codec.
 	Format string
 	Data   []byte
+	// Schema is the Avro schema of Data. It is empty for other formats.
+	Schema string `json:",omitempty"`
 	// Began is the start position of the source, if the source was created at a switch.
 	Began []byte `json:",omitempty"`
 
@@ -49,6 +51,10 @@ type State struct {
 	// Format is the id of the format of Data.
 	Format string
 	Data   []byte
+	// Schema is the Avro schema of Data, and SplitSchema is the Avro schema of the source's splits.
+	// They are empty for other formats.
+	Schema      string `json:",omitempty"`
+	SplitSchema string `json:",omitempty"`
 }
 
 // renamedCodec is a codec with a different format id.
@@ -94,7 +100,7 @@ func encode[S interface{ SplitID() string }](member int, began []byte, c codec.C
 		if err != nil {
 			return nil, fmt.Errorf("split %q: %w", s.SplitID(), err)
 		}
-		all[i] = Split{Member: member, ID: s.SplitID(), Format: c.Format().ID, Data: data, Began: began}
+		all[i] = Split{Member: member, ID: s.SplitID(), Format: c.Format().ID, Data: data, Schema: avroSchema(c.Format()), Began: began}
 	}
 	return all, nil
 }
@@ -106,9 +112,30 @@ func decode[S any](c codec.Codec[S], splits []Split) ([]S, error) {
 			return nil, fmt.Errorf("split %s is stored in format %s, but the source uses %s; do not reorder the sources of a chain", s.SplitID(), s.Format, now)
 		}
 		var err error
-		if all[i], err = c.Decode(s.Data); err != nil {
+		if all[i], err = decodeStored(c, s.Schema, s.Data); err != nil {
 			return nil, fmt.Errorf("split %s: %w", s.SplitID(), err)
 		}
 	}
 	return all, nil
+}
+
+// avroSchema returns the schema to store beside a value. Only Avro needs it, because its bytes have
+// no field names. Other codecs are responsible for their own older versions.
+func avroSchema(f codec.Format) string {
+	if f.ID != "avro" {
+		return ""
+	}
+	return f.Schema
+}
+
+// decodeStored decodes a value that was stored with a result of avroSchema.
+func decodeStored[V any](c codec.Codec[V], schema string, data []byte) (v V, err error) {
+	if schema != "" {
+		stored := c.Format()
+		stored.Schema = schema
+		if c, err = codec.Resolve(c, stored); err != nil {
+			return v, connector.Fatal(fmt.Errorf("%w; give the source a codec from codec.Migrate, or restore with the old type", err))
+		}
+	}
+	return c.Decode(data)
 }
