@@ -19,6 +19,10 @@ package agg
 // An Aggregator may have two optional methods. Err() error reports invalid constructor arguments
 // when the job is built. Skipped(*Acc) int64 returns the number of inputs, such as NaN, that an
 // accumulator has ignored.
+//
+// Snapshots store the schemas of the types inside the accumulators of this package. That includes a
+// wrapper that holds such an Aggregator in a field and returns its Kind. Any other flat accumulator
+// is opaque: change its Kind when its encoding changes.
 type Aggregator[In, Acc, Out any] interface {
 	// Init sets acc to the empty accumulator. On entry, acc holds the zero value or the bytes of a
 	// former accumulator truncated to length 0.

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/state/accschema"
 )
 
 // unalignedAccess is true if the processor can use a number at any address.
@@ -27,6 +28,7 @@ type fieldPart struct {
 	kind    string
 	err     error
 
+	aggregator accschema.Aggregator
 	// These functions call the aggregator. skipped may be nil.
 	init    func(acc unsafe.Pointer)
 	merge   func(acc, other unsafe.Pointer) error

@@ -34,6 +34,7 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	}
 	p := newFieldPart(reflect.TypeFor[R](), reflect.TypeFor[F](), reflect.TypeFor[Acc](), a.Kind(), Err(a),
 		func(r unsafe.Pointer) unsafe.Pointer { return unsafe.Pointer(field((*R)(r))) })
+	p.aggregator = a
 	p.init = func(acc unsafe.Pointer) {
 		var zero Acc
 		*(*Acc)(acc) = zero

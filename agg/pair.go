@@ -122,18 +122,26 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) openOrInit(acc []byte, f *frame[AccA,
 // open decodes both accumulators. Flat accumulators are views of src. The capacity of the first is
 // limited, so that it cannot grow into the second.
 func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) error {
+	first, second, err := splitPair(src)
+	if err != nil {
+		return err
+	}
+	if err := p.left.open(a, first); err != nil {
+		return err
+	}
+	return p.right.open(b, second)
+}
+
+func splitPair(src []byte) (first, second []byte, err error) {
 	if len(src) < pairHeader {
-		return errPair
+		return nil, nil, errPair
 	}
 	n := uint64(binary.LittleEndian.Uint32(src))
 	if n > uint64(len(src)-pairHeader) {
-		return errPair
+		return nil, nil, errPair
 	}
 	end := pairHeader + int(n)
-	if err := p.left.open(a, src[pairHeader:end:end]); err != nil {
-		return err
-	}
-	return p.right.open(b, src[end:])
+	return src[pairHeader:end:end], src[end:], nil
 }
 
 // store writes both accumulators. It writes in place if the first kept its size and no flat

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// rankingKind returns the Kind of Top and TopFunc. An accumulator does not store the schema of its
-// records, so the Kind has a checksum of it, and a restore refuses records that it would misread.
+// rankingKind returns the Kind of Top and TopFunc. The Kind has a checksum of the records' schema,
+// so a restore refuses records that it would misread, even if the snapshot has no schema.
 func rankingKind(n int, score string, f codec.Format) string {
 	records := f.ID
 	if f.Schema != "" {

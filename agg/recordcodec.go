@@ -13,7 +13,7 @@ import (
 
 // recordCodec is the codec of the records that an accumulator holds.
 //
-// A snapshot does not store the format of these records. For some types the default
+// A released snapshot may lack the format of these records. For some types the default
 // codec is revised: it differs from that of earlier releases (see codec.Lossy). An
 // accumulator marks the records of a revised codec, so that it can hold both kinds.
 type recordCodec[T any] struct {

@@ -42,7 +42,8 @@ func (reduce[T]) Kind() string                    { return "reduce" }
 
 // ReduceEncoded is Reduce for types that hold pointers: the accumulator is the
 // value encoded by c, decoded and encoded again for each record. If c cannot decode
-// the accumulator, Result panics, which fails the task.
+// the accumulator, Result panics, which fails the task. A restore converts the
+// value of an older T as codec.Resolve describes.
 func ReduceEncoded[T any](f func(a, b T) T, c codec.Codec[T]) Aggregator[T, []byte, T] {
 	return encoded[T]{f, newRecordCodec(c)}
 }
@@ -69,16 +70,19 @@ func (r encoded[T]) Add(acc *[]byte, in T) error {
 		}
 		in = r.f(old, in)
 	}
-	tag := byte(plainValue)
-	if r.codec.revised() {
-		tag = revisedValue
-	}
-	b, err := r.codec.Append(append((*acc)[:0], tag), in)
+	b, err := r.codec.Append(append((*acc)[:0], r.tag()), in)
 	if err != nil {
 		return fmt.Errorf("reduce: %w", err)
 	}
 	*acc = b
 	return nil
+}
+
+func (r encoded[T]) tag() byte {
+	if r.codec.revised() {
+		return revisedValue
+	}
+	return plainValue
 }
 
 func (r encoded[T]) value(acc []byte) (T, error) {

@@ -13,7 +13,8 @@ import (
 // TopN keeps the n records with the greatest scores, encoded by c. The result is in descending
 // order of score; among equal scores the earlier record comes first. Records whose score is NaN are
 // skipped and counted. There is no result if no other record was added. If c cannot decode a kept
-// record, Result panics, which fails the task.
+// record, Result panics, which fails the task. A restore converts the records of an older T as
+// codec.Resolve describes, and keeps their scores.
 func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, []byte, []T] {
 	t := &topN[T]{n: n, score: score, codec: newRecordCodec(c)}
 	if n < 1 {
@@ -66,13 +67,18 @@ func (t *topN[T]) Add(acc *[]byte, in T) error {
 		return fmt.Errorf("top %d: %w", t.n, err)
 	}
 	setF64(b, end, score)
-	length := uint32(len(b) - end - entryHeader)
+	t.setLength(b[end:])
+	*acc = t.trim(rotate(b, at, end))
+	return nil
+}
+
+// setLength writes the length of the record into the entry that fills e.
+func (t *topN[T]) setLength(e []byte) {
+	length := uint32(len(e) - entryHeader)
 	if t.codec.revised() {
 		length |= revisedBit
 	}
-	binary.LittleEndian.PutUint32(b[end+8:], length)
-	*acc = t.trim(rotate(b, at, end))
-	return nil
+	binary.LittleEndian.PutUint32(e[8:], length)
 }
 
 // withHeader validates an accumulator and adds the header if it is empty.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
@@ -35,7 +36,7 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 	format := st.Format
 	switch st.Kind {
 	case Slices:
-		format = accumulatorFormat(st.Format.Schema)
+		format = entry.SliceFormat(st.Format.Schema)
 		d.size = codec.FixedSize(format)
 		if at := strings.LastIndex(st.Detail, " in "); at >= 0 {
 			var err error
@@ -54,18 +55,6 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 	}
 	d.value = s.decoder(format)
 	return d
-}
-
-// accumulatorFormat derives the format of accumulators from the schema of a Slices state.
-func accumulatorFormat(schema string) codec.Format {
-	f := codec.Format{ID: schema, Version: 1}
-	switch {
-	case strings.HasPrefix(schema, "struct{"):
-		f.ID, f.Schema = "struct", schema
-	case strings.HasPrefix(schema, "["):
-		f.ID, f.Schema = "array", schema
-	}
-	return f
 }
 
 // decode yields each value of an entry. more is false if yield stopped the iteration.

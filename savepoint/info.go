@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -166,7 +167,7 @@ func (s *Snapshot) Operators() []Operator {
 }
 
 // AccumulatorFormat returns the encoding of the accumulators in a state of kind Slices.
-func AccumulatorFormat(s State) codec.Format { return accumulatorFormat(s.Format.Schema) }
+func AccumulatorFormat(s State) codec.Format { return entry.SliceFormat(s.Format.Schema) }
 
 func millis(n int64) time.Time { return time.UnixMilli(n).UTC() }
 

@@ -6,8 +6,10 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Aggregating is a handle on one accumulator per key and the result computed from it.
@@ -54,8 +56,23 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	c.base.adopt(f.place, &f)
 	c.base.f.Detail = c.agg.Kind()
 	c.flat = c.base.place.class == byt
+	if c.flat {
+		c.base.describeContents(c.agg)
+	}
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
+}
+
+// describeContents stores the schema of a []byte accumulator, and lets its aggregator convert it.
+func (c *singleCell) describeContents(a accschema.Aggregator) {
+	c.f.Format.Schema = accschema.Text(a)
+	c.f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
+		if stored.Detail != c.f.Detail || stored.Format.ID != c.f.Format.ID {
+			return c.convert(stored)
+		}
+		conv, err := accschema.ConvertText(a, stored.Format.Schema)
+		return conversion{append: conv.Append, notes: conv.Notes}.field(stored.TTL, conv.Append), err
+	}
 }
 
 // Add folds v into the accumulator of the current key.

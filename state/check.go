@@ -140,6 +140,9 @@ func describe(s snapshot.State) string {
 // same type can also be stored without Avro.
 func describeFormat(f codec.Format) string {
 	if f.ID == "slices" { // the schema is that of the accumulators
+		if entry.SliceFormat(f.Schema).ID == "bytes" {
+			return "bytes"
+		}
 		return f.Schema
 	}
 	text := f.Describe()

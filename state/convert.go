@@ -221,6 +221,9 @@ func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
 // accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
 // stored it.
 func (f *representation[T]) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
+	if stored.ID == "bytes" {
+		stored.Schema = "" // A migration receives the bytes, whatever they contain.
+	}
 	if same {
 		return f.from(stored, chain)
 	}

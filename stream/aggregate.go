@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/pane"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -66,6 +67,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 		d.check(agg.Err(a))
 		checkAdd(d.set.Node, a)
 		d.Kind, d.Accumulator, d.Convert, d.Incremental = a.Kind(), reflect.TypeFor[Acc](), spec.convert, true
+		d.Schema = accschema.Text(a)
 		d.set.Options["aggregate"] = d.Kind
 	}
 	d.check(state.CheckMigrations[Acc](spec.migrations...))
@@ -128,6 +130,10 @@ type aggregateSpec[K comparable, In, Acc, Mid, Out any] struct {
 
 // convert returns the conversion of stored accumulators; see pane.Config.
 func (s *aggregateSpec[K, In, Acc, Mid, Out]) convert(stored codec.Format, same bool) (int, entry.Conversion, error) {
+	if same && stored.ID == "bytes" && reflect.TypeFor[Acc]() == reflect.TypeFor[[]byte]() {
+		conv, err := accschema.ConvertText(s.agg, stored.Schema)
+		return 0, conv, err
+	}
 	return state.Accumulator(stored, same, s.agg.Init, s.migrations...)
 }
 
@@ -135,7 +141,7 @@ func (s *aggregateSpec[K, In, Acc, Mid, Out]) convert(stored codec.Format, same 
 func (s *aggregateSpec[K, In, Acc, Mid, Out]) newPanes() (*pane.Store[Acc], operator.States, error) {
 	p, err := pane.New(pane.Config[Acc]{
 		Name: "windows", Windows: s.windows, Lateness: s.lateness,
-		Kind: s.agg.Kind(), Init: s.agg.Init, Merge: s.agg.Merge, Convert: s.convert,
+		Kind: s.agg.Kind(), Schema: accschema.Text(s.agg), Init: s.agg.Init, Merge: s.agg.Merge, Convert: s.convert,
 	})
 	if err != nil {
 		return nil, operator.States{}, err

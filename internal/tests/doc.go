@@ -4,6 +4,7 @@
 //   - apitest: the REST API against its description.
 //   - async: asynchronous calls.
 //   - badrecords: failures of user functions, and panics that user code recovers.
+//   - evolution: changed types in every place that stores a type of the user.
 //   - join: joins.
 //   - killmatrix: jobs that are killed and recovered.
 //   - layout: the layers and the dependencies.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -22,24 +21,13 @@ func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error)
 	if !ok {
 		return entry.Conversion{}, errWindows
 	}
-	size, conv, err := s.convert(accumulatorFormat(stored.Format.Schema), kind == s.kind)
+	size, conv, err := s.convert(entry.SliceFormat(stored.Format.Schema), kind == s.kind)
 	if err != nil || conv.Same() {
 		return conv, err
 	}
 	return entry.Conversion{Notes: conv.Notes, Append: func(dst, src []byte) ([]byte, error) {
 		return s.convertSlices(dst, src, size, conv)
 	}}, nil
-}
-
-// accumulatorFormat returns the format of the accumulators that a schema describes.
-func accumulatorFormat(schema string) codec.Format {
-	switch {
-	case strings.HasPrefix(schema, "struct{"):
-		return codec.Format{ID: "struct", Version: 1, Schema: schema}
-	case strings.HasPrefix(schema, "["):
-		return codec.Format{ID: "array", Version: 1, Schema: schema}
-	}
-	return codec.Format{ID: schema, Version: 1}
 }
 
 // convertSlices converts the accumulators of a key.

@@ -23,7 +23,8 @@ const (
 	inlineBytes = 96
 )
 
-// Config describes the windows of an operator. All fields except Lateness and Convert are required.
+// Config describes the windows of an operator. All fields except Lateness, Schema and Convert are
+// required.
 type Config[Acc any] struct {
 	// Name is the name of the state.
 	Name    string
@@ -34,6 +35,8 @@ type Config[Acc any] struct {
 	Kind  string
 	Init  func(acc *Acc)
 	Merge func(acc, other *Acc) error
+	// Schema describes the contents of a []byte accumulator; see package accschema.
+	Schema string
 	// Convert returns the conversion from stored accumulators of another format to Acc, and the
 	// size of a stored accumulator, or 0 if it varies. same is true if an aggregator of the same
 	// Kind stored them. Convert is nil if Acc has only one format.
@@ -96,6 +99,9 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 	schema := "bytes"
 	if t := reflect.TypeFor[Acc](); t == reflect.TypeFor[[]byte]() {
 		s.flat, s.size = true, startSize+unsafe.Sizeof(bytesRef{})
+		if c.Schema != "" {
+			schema += " " + c.Schema
+		}
 	} else {
 		l, err := fixed.Of(t)
 		if err != nil {

@@ -24,6 +24,8 @@ type Config struct {
 	// Kind names the contents in snapshots, and Accumulator is their type.
 	Kind        string
 	Accumulator reflect.Type
+	// Schema describes the contents of a []byte accumulator; see package accschema.
+	Schema string
 	// Convert returns the conversion from stored accumulators of another format, and their size, or
 	// 0 if it varies. same is true if their Kind is the same. It is nil if there is only one format.
 	Convert func(stored codec.Format, same bool) (size int, conv entry.Conversion, err error)

@@ -96,6 +96,9 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 	}
 	e := &Engine{Table: t, Now: math.MinInt64, Sent: math.MinInt64, config: c, spec: c.Windows.Spec(), lateness: c.Lateness.Milliseconds()}
 	t.field.Detail, t.field.Convert = c.detail(), e.conversion
+	if t.Flat() {
+		t.field.Format.Schema = c.Schema
+	}
 	if e.spec.Kind == windowkind.Days || e.spec.Kind == windowkind.Months {
 		t.check = e.checkCalendar
 	}

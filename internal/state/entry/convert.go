@@ -3,6 +3,7 @@ package entry
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -16,6 +17,9 @@ type Conversion struct {
 	// Notes are human-readable descriptions of what happens to struct fields.
 	Notes []string
 }
+
+// Warning marks a note about values that may be wrong after the restore.
+const Warning = "warning: "
 
 // Same reports whether the stored values already have the current format.
 func (c Conversion) Same() bool { return c.Append == nil }
@@ -45,4 +49,17 @@ func (f *Field) Conversion(stored snapshot.State) (Conversion, error) {
 // other fields and the TTL.
 func SameFormat(a, b codec.Format) bool {
 	return a.ID == b.ID && a.Version == b.Version && a.Schema == b.Schema
+}
+
+// SliceFormat returns the format of the accumulators in a state of kind Slices, given the schema of
+// that state: a fixed layout, or "bytes" and optionally a space and the text of package accschema.
+func SliceFormat(schema string) codec.Format {
+	switch {
+	case strings.HasPrefix(schema, "struct{"):
+		return codec.Format{ID: "struct", Version: 1, Schema: schema}
+	case strings.HasPrefix(schema, "["):
+		return codec.Format{ID: "array", Version: 1, Schema: schema}
+	}
+	id, contents, _ := strings.Cut(schema, " ")
+	return codec.Format{ID: id, Version: 1, Schema: contents}
 }

@@ -1,0 +1,134 @@
+// Package accschema describes the contents of []byte accumulators, so that a restore can check and
+// convert the user's types inside them. The stored format is in docs/format/aggregates.md.
+package accschema
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+const version = 1
+
+// Schema describes the accumulator of one aggregator. It suffices to split a stored accumulator
+// into its parts and records without the aggregator that wrote it.
+type Schema struct {
+	// Version is set only at the root.
+	Version int `json:"version,omitempty"`
+	// Name is the name of a part of agg.Fields.
+	Name string `json:"name,omitempty"`
+	// Kind is the aggregator's Kind.
+	Kind string `json:"kind"`
+	// Layout is the type of an accumulator of fixed size, and empty for a []byte.
+	Layout string `json:"layout,omitempty"`
+	// Records is the format of the records that the accumulator holds.
+	Records codec.Format `json:"records,omitzero"`
+	// Parts are the nested accumulators, in stored order.
+	Parts []Schema `json:"parts,omitempty"`
+}
+
+// Describer is an aggregator whose []byte accumulator holds types that the user chooses.
+type Describer interface {
+	// AccumulatorSchema returns a schema with Records or Parts.
+	AccumulatorSchema() Schema
+	// ConvertAccumulator returns the conversion of the accumulators that an aggregator of the same
+	// Kind has stored. stored has neither Records nor Parts if the snapshot has no schema. The
+	// conversion is not called for an empty accumulator.
+	ConvertAccumulator(stored Schema) (entry.Conversion, error)
+}
+
+// Aggregator is an agg.Aggregator of any types.
+type Aggregator interface{ Kind() string }
+
+// maxWrappers ends the search of find in an aggregator that refers to itself.
+const maxWrappers = 8
+
+// find returns the Describer of an aggregator, or nil. A wrapper hides the methods of Describer, so
+// find also searches the fields of a for an aggregator of the same Kind: equal Kinds declare that
+// the accumulators are interchangeable.
+func find(a Aggregator, depth int) Describer {
+	if d, ok := a.(Describer); ok {
+		return d
+	}
+	v := reflect.Indirect(reflect.ValueOf(a))
+	if v.Kind() != reflect.Struct || depth == maxWrappers {
+		return nil
+	}
+	if !v.CanAddr() {
+		copied := reflect.New(v.Type()).Elem()
+		copied.Set(v)
+		v = copied
+	}
+	for i := range v.NumField() {
+		f := v.Field(i)
+		if f.Kind() != reflect.Interface || !f.Type().Implements(reflect.TypeFor[Aggregator]()) {
+			continue
+		}
+		inner, _ := reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem().Interface().(Aggregator)
+		if d := find(inner, depth+1); d != nil && inner.Kind() == a.Kind() {
+			return d
+		}
+	}
+	return nil
+}
+
+// Of returns the schema of an aggregator whose accumulator is a []byte.
+func Of(a Aggregator) (s Schema) {
+	if d := find(a, 0); d != nil {
+		s = d.AccumulatorSchema()
+	}
+	s.Kind = a.Kind()
+	return s
+}
+
+// Text returns the schema to store for a []byte accumulator, or "" if the bytes are opaque.
+func Text(a Aggregator) string {
+	if find(a, 0) == nil {
+		return ""
+	}
+	s := Of(a)
+	s.Version = version
+	text, _ := json.Marshal(s) // A Schema has only strings and integers.
+	return string(text)
+}
+
+// Convert returns the conversion of the []byte accumulators that an aggregator with the Kind of a
+// has stored.
+func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
+	d := find(a, 0)
+	if d == nil {
+		return entry.Conversion{}, nil
+	}
+	conv, err := d.ConvertAccumulator(stored)
+	if err != nil || conv.Same() {
+		return conv, err
+	}
+	return entry.Conversion{Notes: conv.Notes, Append: func(dst, src []byte) ([]byte, error) {
+		if len(src) == 0 {
+			return dst, nil
+		}
+		return conv.Append(dst, src)
+	}}, nil
+}
+
+// ConvertText is Convert for a stored result of Text. Its errors are of type entry.Refusal.
+func ConvertText(a Aggregator, text string) (entry.Conversion, error) {
+	var stored Schema
+	if text != "" {
+		err := json.Unmarshal([]byte(text), &stored)
+		if stored.Version > version {
+			return entry.Conversion{}, entry.Refusal("the schema of the accumulator was written by a newer version of Weir; upgrade Weir")
+		}
+		if err != nil {
+			return entry.Conversion{}, entry.Refusal(fmt.Sprintf("the schema of the accumulator is corrupt: %v; restore another snapshot", err))
+		}
+	}
+	conv, err := Convert(a, stored)
+	if err != nil {
+		return conv, entry.Refusal(err.Error())
+	}
+	return conv, nil
+}

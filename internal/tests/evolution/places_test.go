@@ -1,0 +1,224 @@
+package evolution
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/funcsink"
+	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// place is a job that stores a type. After a change of the type, the restored job must show the
+// stored record seen times, or fail with the refusal.
+type place struct {
+	declare func(*run)
+	seen    int
+	refusal string
+	// uncommitted is true if the first run ends with errCommit instead of a savepoint.
+	uncommitted bool
+}
+
+func converts(seen int, declare func(*run)) place   { return place{declare: declare, seen: seen} }
+func refuses(text string, declare func(*run)) place { return place{declare: declare, refusal: text} }
+
+type record interface {
+	comparable
+	connector.Split
+}
+
+// places lists every place that stores a type of the user.
+func places[T record]() map[string]place {
+	all := aggregatePlaces[T]()
+	maps.Copy(all, operatorPlaces[T]())
+	maps.Copy(all, statePlaces[T]())
+	maps.Copy(all, connectorPlaces[T]())
+	return all
+}
+
+func TestChangedFields(t *testing.T) {
+	changes := map[string]map[string]place{"reordered": places[reordered](), "added": places[added](), "removed": places[removed]()}
+	for name, old := range places[original]() {
+		for change, changed := range changes {
+			t.Run(name+"/"+change, func(t *testing.T) {
+				t.Parallel()
+				r := &run{t: t, restored: true}
+				err := r.finish(old.store(t), changed[name].declare)
+				if (err == nil) != (old.refusal == "") || err != nil && !strings.Contains(err.Error(), old.refusal) {
+					t.Fatalf("got the error %v, want %q", err, old.refusal)
+				}
+				if r.seen != old.seen {
+					t.Errorf("the job showed the stored record %d times, want %d", r.seen, old.seen)
+				}
+			})
+		}
+	}
+}
+
+// store runs the job and returns the options that resume it.
+func (p place) store(t *testing.T) embedded.Options {
+	if !p.uncommitted {
+		return embedded.Options{RestorePath: stop(t, "", p.declare)}
+	}
+	o := embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+	if err := (&run{t: t}).finish(o, p.declare); !errors.Is(err, errCommit) {
+		t.Fatalf("got %v, want %v", err, errCommit)
+	}
+	return o
+}
+
+type wrapper[T any] struct{ agg.Aggregator[T, []byte, T] }
+
+func aggregatePlaces[T record]() map[string]place {
+	const other = "different aggregator"
+	one, all := func(v T) []T { return []T{v} }, slices.Clone[[]T]
+	encoded := agg.ReduceEncoded(first[T], codecOf[T]())
+	return map[string]place{
+		"agg.Reduce":              converts(3, aggregates(agg.Reduce(first[T]), one)),
+		"agg.ReduceEncoded":       converts(3, aggregates(encoded, one)),
+		"wrapped aggregator":      converts(3, aggregates[T, []byte](wrapper[T]{encoded}, one)),
+		"agg.TopN":                converts(3, aggregates(agg.TopN(2, score[T], codecOf[T]()), all)),
+		"agg.Pair and agg.Fields": converts(9, nested[T]()),
+		"agg.Top":                 refuses(other, aggregates(agg.Top(2, score[T]), all)),
+		"agg.TopFunc":             refuses(other, aggregates(agg.TopFunc(2, func(_, _ T) int { return 0 }), all)),
+		"agg.Reduce in agg.Fields": refuses(other, aggregates(
+			agg.Fields(agg.Into(func(r *[1]T) *T { return &r[0] }, agg.Reduce(first[T]))), func(r [1]T) []T { return r[:] })),
+	}
+}
+
+func operatorPlaces[T record]() map[string]place {
+	hourly := window.Tumbling(time.Hour)
+	type inputs = stream.Connected[stream.Keyed[int, T], stream.Keyed[int, T]]
+	// The second input of a join has only the stored record.
+	join := func(left func(int64) bool, add func(inputs, func(a, b T) int) stream.Stream[int]) func(*run) {
+		return func(r *run) {
+			only := func(keep func(int64) bool) stream.Keyed[int, T] { return keyed[T](&run{in: stream.Filter(r.in, keep)}) }
+			discard(add(stream.Connect(only(left), only(func(n int64) bool { return n == 1 })), func(a, b T) int { return see(r, a, b) }))
+		}
+	}
+	both, later := pattern.Any[int64], func(n int64) bool { return n == 0 }
+	return map[string]place{
+		"Reduce": converts(1, func(r *run) {
+			discard(stream.Map(stream.Reduce(keyed[T](r), "op", first[T]), func(v T) int { return see(r, v) }))
+		}),
+		"RunningTop": converts(1, func(r *run) {
+			discard(stream.RunningTop(keyed[T](r), "op", 2, score[T], func(_ int, top []T) int { return see(r, top...) }))
+		}),
+		"Apply": converts(1, func(r *run) {
+			discard(stream.Apply(keyed[T](r), "op", hourly, func(_ int, _ window.Span, all []T, emit func(int)) error {
+				emit(see(r, all...))
+				return nil
+			}))
+		}),
+		"WindowJoin": converts(3, join(both, func(c inputs, f func(a, b T) int) stream.Stream[int] { return stream.WindowJoin(c, "op", hourly, f) })),
+		"IntervalJoin": converts(1, join(both, func(c inputs, f func(a, b T) int) stream.Stream[int] {
+			return stream.IntervalJoin(c, "op", -time.Hour, 0, f)
+		})),
+		"TemporalJoin": converts(3, join(both, func(c inputs, f func(a, b T) int) stream.Stream[int] {
+			return stream.TemporalJoin(c, "op", time.Hour, f)
+		})),
+		"LatestJoin": converts(1, join(later, func(c inputs, f func(a, b T) int) stream.Stream[int] { return stream.LatestJoin(c, "op", time.Hour, f) })),
+		"Match": converts(1, func(r *run) {
+			p := pattern.Begin("a", pattern.Any[T]).Next("b", pattern.Any[T]).Within(time.Hour)
+			discard(stream.Match(keyed[T](r), "op", p, func(_ int, m pattern.Match[T]) int { return see(r, m.First("a")) }))
+		}),
+		"AsyncMap":      converts(1, func(r *run) { discard(stream.AsyncMap(stream.Map(r.in, sale[T]), "op", call[T](r))) }),
+		"KeyedAsyncMap": converts(1, func(r *run) { discard(stream.KeyedAsyncMap(keyed[T](r), "op", call[T](r))) }),
+		"stream key": refuses("keys", func(r *run) {
+			discard(stream.Map(stream.Reduce(stream.KeyBy(r.in, sale[T]), "op", first[int64]), func(int64) int { return 0 }))
+		}),
+	}
+}
+
+// call returns an asynchronous function that is in flight at the snapshot.
+func call[T record](r *run) func(context.Context, T) (int, error) {
+	return func(ctx context.Context, v T) (int, error) {
+		if !r.restored {
+			<-ctx.Done()
+		}
+		return see(r, v), ctx.Err()
+	}
+}
+
+// function calls keyed for each record, and broadcast for its broadcast copy.
+type function struct{ keyed, broadcast func() error }
+
+func (f function) Process(*stream.Ctx[int, int], int64) error          { return f.keyed() }
+func (f function) ProcessBroadcast(*stream.Ctx[int, int], int64) error { return f.broadcast() }
+
+// process runs a function that shows its state and then stores the record.
+func process(broadcast bool, declare func(*run, *state.Registry) func() error) func(*run) {
+	return func(r *run) {
+		in := stream.Connect(stream.KeyBy(r.in, func(int64) int { return 0 }), stream.Broadcast(r.in))
+		discard(stream.KeyedBroadcastProcess(in, "op", func(reg *state.Registry) function {
+			use, ignore := declare(r, reg), func() error { return nil }
+			if broadcast {
+				return function{ignore, use}
+			}
+			return function{use, ignore}
+		}))
+	}
+}
+
+func statePlaces[T record]() map[string]place {
+	v := sale[T](1)
+	return map[string]place{
+		"value, reducing, list and map state": converts(4, process(false, func(r *run, reg *state.Registry) func() error {
+			value, reducing := state.ValueIn[T](reg, "value"), state.ReducingIn(reg, "reducing", first[T])
+			list, m := state.ListIn[T](reg, "list", state.Codec(codecOf[T]())), state.MapIn[int, T](reg, "map")
+			return func() error {
+				a, errA := value.Get()
+				b, errB := reducing.Get()
+				see(r, slices.AppendSeq(slices.AppendSeq([]T{a, b}, list.All()), m.Values())...)
+				return errors.Join(errA, errB, value.Set(v), reducing.Add(v), list.Add(v), m.Put(0, v))
+			}
+		})),
+		"operator, union and broadcast state": converts(3, process(true, func(r *run, reg *state.Registry) func() error {
+			list, union, m := state.OperatorListIn[T](reg, "list"), state.UnionListIn[T](reg, "union"), state.BroadcastIn[int, T](reg, "map")
+			return func() error {
+				a, _, err := m.Get(0)
+				see(r, slices.Concat(list.Get(), union.Get(), []T{a})...)
+				list.Add(v)
+				union.Add(v)
+				return errors.Join(err, m.Put(0, v))
+			}
+		})),
+		"map key": refuses("keys", process(false, func(_ *run, reg *state.Registry) func() error {
+			m := state.MapIn[T, int](reg, "map")
+			return func() error { return m.Put(v, 0) }
+		})),
+		"broadcast key": refuses("keys", process(true, func(_ *run, reg *state.Registry) func() error {
+			m := state.BroadcastIn[T, int](reg, "map")
+			return func() error { return m.Put(v, 0) }
+		})),
+	}
+}
+
+func connectorPlaces[T record]() map[string]place {
+	return map[string]place{
+		"splits":        refuses("type of its splits has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[T, original](r))) }),
+		"enumerator":    refuses("type of its enumerator's state has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[original, T](r))) }),
+		"hybrid source": converts(2, func(r *run) { discard(stream.From(r.job, "op", hybrid.New(newSource[T, T](r)))) }),
+		"write-ahead log": {seen: 1, uncommitted: true, declare: func(r *run) {
+			stream.To(stream.Map(r.in, sale[T]), "op", writeahead.Idempotent(codecOf[T](), func(ctx context.Context, b *writeahead.Batch[T]) error {
+				return b.Records(ctx, func(v T, _ int64) error { return commit(r, v) })
+			}))
+		}},
+		"function sink": {seen: 1, uncommitted: true, declare: func(r *run) {
+			stream.To(stream.Map(r.in, sale[T]), "op", funcsink.WriteAhead(codecOf[T](), func(_ context.Context, all []T) error { return commit(r, all...) }))
+		}},
+	}
+}
