@@ -15,7 +15,7 @@ import (
 )
 
 // uncheckedNote returns the warning for values that a snapshot holds without a schema. Such values
-// are always converted, so that no later snapshot shares a file that lacks the schema.
+// are always converted, so that the schema of the next snapshot is true of each value.
 func uncheckedNote(t reflect.Type) []string {
 	return []string{fmt.Sprintf("%sthe snapshot has no schema for %v, so the type cannot be checked; "+
 		"if its fields have changed, the values are wrong: restore with the old type first, and change it after the next snapshot", entry.Warning, t)}
