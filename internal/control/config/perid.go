@@ -29,9 +29,9 @@ func optionsFor(ids []string) []*Option {
 	return all
 }
 
-// unknownID returns an error if an unknown key or variable matches a template, and otherwise nil.
-// spell converts a key to the spelling of name.
-func (s *Set) unknownID(origin Origin, name string, spell func(key string) string) error {
+// unknownID reports whether an unknown key or variable matches a template. That is an error unless
+// the Set has no ids. spell converts a key to the spelling of name.
+func (s *Set) unknownID(origin Origin, name string, spell func(key string) string) (bool, error) {
 	for _, o := range options {
 		at := strings.Index(o.Key, idElement)
 		if at < 0 {
@@ -45,13 +45,16 @@ func (s *Set) unknownID(origin Origin, name string, spell func(key string) strin
 		if !hasPrefix || !hasSuffix {
 			continue
 		}
+		if len(s.ids) == 0 {
+			return true, nil
+		}
 		hint := "its ids are " + strings.Join(s.ids, ", ")
 		if near := nearest(id, s.ids); near != "" {
 			hint += "; did you mean " + spell(ForID(o.Key, near)) + "?"
 		}
-		return fmt.Errorf("%s: %s: the job has no source, operator or sink with the id %q; %s", origin, o.Key, id, hint)
+		return true, fmt.Errorf("%s: %s: the job has no source, operator or sink with the id %q; %s", origin, o.Key, id, hint)
 	}
-	return nil
+	return false, nil
 }
 
 // checkVariable returns an error if the variable of o also stands for another option, as it does for

@@ -45,7 +45,7 @@ type Set struct {
 }
 
 // New returns a Set in which every option has its default. ids are those of the job's sources,
-// operators and sinks.
+// operators and sinks. A tool that reads a job's configuration passes none, and so ignores their keys.
 func New(ids ...string) *Set {
 	s := &Set{values: map[string]Value{}, current: map[string]*Option{}, old: map[string]*Option{}, variables: map[string]*Option{}}
 	s.ids, s.options = ids, optionsFor(ids)
@@ -154,7 +154,7 @@ func (e *UnknownKey) Error() string {
 }
 
 func (s *Set) unknown(origin Origin, key string) error {
-	if err := s.unknownID(origin, key, func(key string) string { return key }); err != nil {
+	if matches, err := s.unknownID(origin, key, func(key string) string { return key }); matches {
 		return err
 	}
 	return &UnknownKey{Key: key, Nearest: nearest(key, s.names), Origin: origin}
@@ -182,7 +182,7 @@ func (s *Set) Environ(environ []string) error {
 			errs = append(errs, s.checkVariable(o))
 			continue
 		}
-		if err := s.unknownID(Origin{Environment, name}, name, Env); err != nil {
+		if matches, err := s.unknownID(Origin{Environment, name}, name, Env); matches {
 			errs = append(errs, err)
 			continue
 		}
