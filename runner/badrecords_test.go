@@ -1,7 +1,9 @@
 package runner
 
 import (
+	"context"
 	"encoding/json"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +12,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -133,5 +137,25 @@ func TestBadRecordsKeysAreShippedToFlink(t *testing.T) {
 	}
 	if f := child.graph.Nodes[1].Failures; !f.SetAside || f.MaxPerHour != -1 || !filepath.IsAbs(child.text("bad-records.map-2.dir")) || len(child.plan.Stages) != 1 {
 		t.Errorf("the options %+v give %+v and %d stages", options, f, len(child.plan.Stages))
+	}
+}
+
+// directoryScheme serves each URL test://… from one directory.
+type directoryScheme string
+
+func (directoryScheme) Schemes() []string { return []string{"test"} }
+func (d directoryScheme) Open(context.Context, *url.URL) (storage.Blobs, error) {
+	return file.New(string(d)), nil
+}
+
+func TestBadRecordsAtAURL(t *testing.T) {
+	for _, mode := range []string{"exactly-once", "at-least-once"} {
+		dir := t.TempDir()
+		err := Run(t.Context(), "odd", buildOdd, WithStorage(directoryScheme(dir)), WithOption("bad-records.map-2.dir", "test://bucket/bad?region=x"),
+			WithOption(config.CheckpointDir, t.TempDir()), WithOption(config.CheckpointInterval, "1 h"), WithOption(config.CheckpointMode, mode), WithOption(config.RestartType, "none"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantSetAside(t, dir, 70001, 70003)
 	}
 }

@@ -83,12 +83,11 @@ func encodeValue(pointer any) (data json.RawMessage, text string, binary []byte)
 		return nil, "", nil
 	}
 	v := reflect.ValueOf(pointer).Elem()
-	// The dump comes first, because a marshaling method may change the value.
 	cyclic := cycleWalk{}.finds(v)
 	if !cyclic {
 		binary = encodeMessage(v)
 	}
-	if binary == nil {
+	if binary == nil { // The dump precedes the JSON, because a marshaling method may change the value.
 		text = dump.Value(v.Interface())
 	}
 	if cyclic {
