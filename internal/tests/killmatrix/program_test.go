@@ -31,6 +31,8 @@ type program struct {
 	bulk int64
 	// filled is the file that the bulk job creates when it has stored all keys.
 	filled string
+	// badRate, if not 0, selects a job with bad records that reads this many records per second.
+	badRate float64
 }
 
 // main does not return.
@@ -62,6 +64,7 @@ func takeKillPoint(role string) {
 
 func (p *program) define(f *flag.FlagSet) {
 	p.job.define(f)
+	f.Float64Var(&p.badRate, "bad-rate", 0, "run a job with bad records at this rate instead")
 	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
 	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
 }
@@ -73,6 +76,10 @@ const (
 )
 
 func (p *program) build(s *stream.Job) {
+	if p.badRate != 0 {
+		p.buildWithBadRecords(s)
+		return
+	}
 	if p.bulk == 0 {
 		p.job.build(s)
 		return
