@@ -11,6 +11,7 @@ func (s *Server) report(*http.Request) (any, error) {
 	doc := s.Recorder.Report()
 	doc.ID, doc.Name, doc.State = s.id, st.Job, s.state(st)
 	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, s.Inspection
+	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
 	return doc, nil
 }
 
@@ -26,5 +27,3 @@ func (s *Server) history(r *http.Request) (any, error) {
 }
 
 func (s *Server) snapshots(*http.Request) (any, error) { return s.Recorder.Snapshots(), nil }
-
-func (s *Server) attempts(*http.Request) (any, error) { return s.Recorder.Attempts(), nil }

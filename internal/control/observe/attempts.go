@@ -1,9 +1,11 @@
 package observe
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // A recorder keeps the last maxAttempts attempts, each with its last maxFailures errors.
@@ -63,6 +65,9 @@ func (r *Recorder) changeAttempt(change func(*rest.Attempt)) {
 // addFailure replaces the list of failures, because documents share it.
 func (r *Recorder) addFailure(a *rest.Attempt, err error, region bool) {
 	newest := []rest.AttemptFailure{{Time: r.now().UnixMilli(), Region: region, Message: err.Error()}}
+	if bad, ok := errors.AsType[*stage.RecordError](err); ok {
+		newest[0].Record = bad.Content
+	}
 	a.Failures = slices.Concat(newest, a.Failures[:min(len(a.Failures), maxFailures-1)])
 }
 

@@ -880,6 +880,7 @@ components:
         last-checkpoint: {$ref: "#/components/schemas/LastCheckpoint"}
         checkpoint-interval: {type: integer, format: int64, description: "Milliseconds between checkpoints, or 0 without periodic checkpoints."}
         savepoint-directory: {type: string, description: "The default directory for savepoints, or empty."}
+        failed-record: {type: string, description: "The beginning of the record that caused the last failure, until a checkpoint completes. Present only where samples are allowed."}
         inspection: {type: boolean, description: True if the job serves `/weir/sample` and `/weir/profile`.}
         stages: {type: array, items: {$ref: "#/components/schemas/StageReport"}, description: In topological order.}
         operators: {type: array, items: {$ref: "#/components/schemas/OperatorReport"}, description: In topological order.}
@@ -1069,6 +1070,7 @@ components:
         time: {type: integer, format: int64}
         region: {type: boolean, description: True if the error restarted only a region and did not end the attempt.}
         message: {type: string}
+        record: {type: string, description: The beginning of the record that caused the error. Present only where samples are allowed.}
     Sample:
       type: object
       required: [edge, type, records]

@@ -27,6 +27,8 @@ type Report struct {
 	SavepointDir string `json:"savepoint-directory"`
 	// Inspection is true if the server answers /weir/sample and /weir/profile.
 	Inspection bool `json:"inspection"`
+	// FailedRecord is the AttemptFailure.Record of the last failure, until a checkpoint completes.
+	FailedRecord string `json:"failed-record,omitempty"`
 	// Stages and Operators are in topological order.
 	Stages    []StageReport    `json:"stages"`
 	Operators []OperatorReport `json:"operators"`

@@ -96,4 +96,6 @@ type AttemptFailure struct {
 	Time    int64  `json:"time"`
 	Region  bool   `json:"region"`
 	Message string `json:"message"`
+	// Record is the beginning of the record that caused the error. It is served only where samples are.
+	Record string `json:"record,omitempty"`
 }

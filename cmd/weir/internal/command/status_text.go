@@ -42,6 +42,9 @@ func writeStatus(b *strings.Builder, s jobStatus, width int) {
 		writeWrapped(b, "", f.Summary, width)
 		writeWrapped(b, "  ", f.Advice, width)
 	}
+	if r.FailedRecord != "" {
+		fmt.Fprintf(b, "The last failure was on this record: %s\n", printable.Line(r.FailedRecord))
+	}
 	b.WriteString("\n")
 	writeWrapped(b, "", describeProcess(r, s.job.client.Address()), width)
 	if s.standsBy() {

@@ -28,6 +28,7 @@ export function Attempts({ attempts, now }: { attempts: Attempt[]; now: number }
                 {format.time(failure.time)}
                 {failure.region && " · only one region was restarted"}
               </p>
+              {failure.record && <pre class="problem">Record: {failure.record}</pre>}
               <pre class="problem">{failure.message}</pre>
             </div>
           ))}
