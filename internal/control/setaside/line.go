@@ -9,10 +9,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
@@ -85,7 +84,7 @@ func encodeValue(pointer any) (data json.RawMessage, text string, binary []byte)
 	v := reflect.ValueOf(pointer).Elem()
 	cyclic := cycleWalk{}.finds(v)
 	if !cyclic {
-		binary = encodeMessage(v)
+		binary = protoshape.Binary(v.Interface())
 	}
 	if binary == nil { // The dump precedes the JSON, because a marshaling method may change the value.
 		text = dump.Value(v.Interface())
@@ -103,18 +102,6 @@ func encodeValue(pointer any) (data json.RawMessage, text string, binary []byte)
 		}
 	}
 	return data, text, binary
-}
-
-// encodeMessage returns nil unless v is a Protobuf message that can be encoded.
-func encodeMessage(v reflect.Value) []byte {
-	defer func() { _ = recover() }() // The value may embed a nil message.
-	// A struct that embeds a message has its methods, but more content.
-	if m, ok := v.Interface().(proto.Message); ok && reflect.TypeOf(m.ProtoReflect().Interface()) == reflect.TypeOf(m) {
-		if data, err := (proto.MarshalOptions{AllowPartial: true, Deterministic: true}).MarshalAppend([]byte{}, m); err == nil {
-			return data
-		}
-	}
-	return nil
 }
 
 // cycleWalk finds cycles among the fields that JSON writes. Package json misses a cycle through a
