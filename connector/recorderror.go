@@ -22,10 +22,11 @@ type RecordError struct {
 	Err error
 }
 
-// NewRecordError returns the error for a record. key may be nil.
-func NewRecordError[T any](record T, eventTime int64, key func(T) string, cause error) *RecordError {
-	e := &RecordError{EventTime: eventTime, Record: record, Err: cause}
+// NewRecordError returns the error for a record. If key is nil or panics, the error has no key.
+func NewRecordError[T any](record T, eventTime int64, key func(T) string, cause error) (e *RecordError) {
+	e = &RecordError{EventTime: eventTime, Record: record, Err: cause}
 	if key != nil {
+		defer func() { _ = recover() }() // What has made the record bad may also break key.
 		e.Key = key(record)
 	}
 	return e

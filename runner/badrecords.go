@@ -30,6 +30,13 @@ func (j *job) configureBadRecords(schemes []storage.Scheme) error {
 		if limit := j.integer(config.ForID(config.BadRecordsMaxPerHour, n.ID)); limit != 0 {
 			n.Failures.MaxPerHour = int64(limit)
 		}
+		table, topic := config.ForID(config.BadRecordsTable, n.ID), config.ForID(config.BadRecordsTopic, n.ID)
+		n.Failures.Table, n.Failures.Topic = j.text(table), j.text(topic)
+		for _, key := range []string{table, topic} {
+			if n.Role != graph.Sink && j.values.IsSet(key) {
+				errs = append(errs, fmt.Errorf("%s: %s applies only to a sink; use %s", j.values.Value(key).Origin, key, config.ForID(config.BadRecordsDir, n.ID)))
+			}
+		}
 		if key := config.ForID(config.BadRecordsDir, n.ID); j.values.IsSet(key) {
 			if err := setaside.Add(j.graph, n, j.text(key), o); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %s: %w", j.values.Value(key).Origin, key, err))

@@ -120,6 +120,7 @@ type sinkOp[T, C any] struct {
 	writer connector.Writer[T, C]
 	codec  codec.Codec[C]
 	cost   stage.CallCost
+	host   connectorContext
 
 	// flushDelay is the delay of a connector.TimedFlusher in milliseconds, or 0. If flushDue is
 	// true, the writer holds records and is flushed at the processing time flushAt.
@@ -134,11 +135,15 @@ func (o *sinkOp[T, C]) Open(c *stage.Context) error {
 		return err
 	}
 	o.EnterUserCode()
-	w, err := o.sink.NewWriter(sinkContext{c})
+	o.host = newConnectorContext(c)
+	w, err := o.sink.NewWriter(sinkContext{o.host})
 	if err != nil {
 		return o.Fail(err)
 	}
 	o.writer, o.codec = w, o.sink.CommittableCodec()
+	if err := o.host.bad.CheckKeys(); err != nil {
+		return o.Fail(err)
+	}
 	if timed, ok := w.(connector.TimedFlusher); ok {
 		if delay := timed.FlushDelay(); delay > 0 {
 			o.flushDelay = max(delay.Milliseconds(), 1)
@@ -152,7 +157,8 @@ func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
 	o.CountIn(len(b.Vals))
 	o.EnterUserCode()
 	begin := time.Now()
-	if err := o.writer.Write(b.Vals, b.Times); err != nil {
+	o.host.bad.Begin()
+	if err := o.host.bad.End(o.writer.Write(b.Vals, b.Times)); err != nil {
 		return o.Fail(err)
 	}
 	o.cost.Observe(o.Context.Pacer, len(b.Vals), time.Since(begin))
@@ -184,12 +190,13 @@ func (o *sinkOp[T, C]) PrepareSnapshot(b *stage.Barrier) error {
 func (o *sinkOp[T, C]) flushWriter(finish bool) error {
 	o.flushDue = false
 	return o.RunUserCode(func() error {
+		o.host.bad.Begin()
 		if finisher, ok := o.writer.(connector.Finisher); ok && finish {
-			if err := finisher.Finish(o.Context.Context); err != nil {
-				return err
+			if err := finisher.Finish(o.host.ctx); err != nil {
+				return o.host.bad.End(err)
 			}
 		}
-		return o.writer.Flush(o.Context.Context)
+		return o.host.bad.End(o.writer.Flush(o.host.ctx))
 	})
 }
 
@@ -204,7 +211,7 @@ func (o *sinkOp[T, C]) CheckpointComplete(id int64) error {
 func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	o.EnterUserCode()
 	cs, err := o.writer.PreCommit(b.ID)
-	if err != nil {
+	if err := o.host.bad.End(err); err != nil {
 		return stage.Part{}, o.Fail(err)
 	}
 	o.LeaveUserCode()
@@ -240,22 +247,20 @@ func (o *sinkOp[T, C]) Close() error {
 }
 
 // sinkContext is a connector.SinkContext and a connector.StorageContext over an operator's context.
-type sinkContext struct{ c *stage.Context }
+type sinkContext struct{ connectorContext }
 
-func (s sinkContext) Context() context.Context { return s.c.Context }
-func (s sinkContext) Logger() *slog.Logger     { return s.c.Logger }
-func (s sinkContext) Job() string              { return s.c.Job }
-func (s sinkContext) Lineage() string          { return s.c.Lineage }
-func (s sinkContext) Attempt() int64           { return s.c.Attempt }
-func (s sinkContext) Operator() string         { return s.c.Operator }
-func (s sinkContext) Subtask() int             { return s.c.Subtask }
-func (s sinkContext) Parallelism() int         { return s.c.Parallelism }
+func (s sinkContext) Logger() *slog.Logger { return s.c.Logger }
+func (s sinkContext) Job() string          { return s.c.Job }
+func (s sinkContext) Lineage() string      { return s.c.Lineage }
+func (s sinkContext) Attempt() int64       { return s.c.Attempt }
+func (s sinkContext) Operator() string     { return s.c.Operator }
+func (s sinkContext) Subtask() int         { return s.c.Subtask }
+func (s sinkContext) Parallelism() int     { return s.c.Parallelism }
 func (s sinkContext) CheckpointInterval() time.Duration {
 	return time.Duration(s.c.CheckpointInterval) * time.Millisecond
 }
 func (s sinkContext) CheckpointTimeout() time.Duration {
 	return time.Duration(s.c.CheckpointTimeout) * time.Millisecond
 }
-func (s sinkContext) Count(name string, n int64) { s.c.Metrics.Count(s.c.Context, name, n) }
 func (s sinkContext) SinkStorage() storage.Blobs { return s.c.SinkStorage }
 func (s sinkContext) FirstCheckpoint() int64     { return s.c.FirstCheckpoint }

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -20,6 +19,7 @@ type sourceOp[T any, S connector.Split, E any] struct {
 	factory        sourceFactory[T, S, E]
 	codec          codec.Codec[S]
 	reader         connector.Reader[T, S]
+	host           connectorContext
 	emit           *stage.Emitter[T]
 	out            *connector.Output[T]
 	splits         *watermark.Splits[T]
@@ -74,7 +74,8 @@ func (o *sourceOp[T, S, E]) Open(c *stage.Context) error {
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
 	o.splits = watermark.NewSplits(o.factory.strategy)
 	o.codec = o.factory.src.SplitCodec()
-	r, err := o.factory.src.NewReader(readerContext{c})
+	o.host = newConnectorContext(c)
+	r, err := o.factory.src.NewReader(readerContext{o.host})
 	if err != nil {
 		return o.Fail(err)
 	}
@@ -160,9 +161,10 @@ func (o *sourceOp[T, S, E]) poll() (connector.Status, bool, error) {
 	o.out.Limit(o.Context.Pacer.PollLimit())
 	o.EnterUserCode()
 	begin := o.clock.now()
+	o.host.bad.Begin()
 	st, err := o.reader.Poll(o.out)
 	end := o.clock.now()
-	if err != nil {
+	if err := o.host.bad.End(err); err != nil {
 		return st, false, o.Fail(err)
 	}
 	for _, id := range o.out.OpenedSplits() {
@@ -255,7 +257,7 @@ func (o *sourceOp[T, S, E]) Pending() bool { return len(o.rest.Vals) > 0 }
 
 func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	splits, err := o.reader.Snapshot(b.ID)
-	if err != nil {
+	if err := o.host.bad.End(err); err != nil {
 		return stage.Part{}, o.Fail(err)
 	}
 	f := o.codec.Format()
@@ -288,14 +290,12 @@ func (o *sourceOp[T, S, E]) Close() error {
 }
 
 // readerContext is a connector.ReaderContext over an operator's context.
-type readerContext struct{ c *stage.Context }
+type readerContext struct{ connectorContext }
 
-func (r readerContext) Context() context.Context   { return r.c.Context }
-func (r readerContext) Logger() *slog.Logger       { return r.c.Logger }
-func (r readerContext) Subtask() int               { return r.c.Subtask }
-func (r readerContext) Parallelism() int           { return r.c.Parallelism }
-func (r readerContext) Wake()                      { r.c.Wake() }
-func (r readerContext) Count(name string, n int64) { r.c.Metrics.Count(r.c.Context, name, n) }
+func (r readerContext) Logger() *slog.Logger { return r.c.Logger }
+func (r readerContext) Subtask() int         { return r.c.Subtask }
+func (r readerContext) Parallelism() int     { return r.c.Parallelism }
+func (r readerContext) Wake()                { r.c.Wake() }
 func (r readerContext) SendEvent(event any) {
 	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Event: event})
 }

@@ -1,6 +1,7 @@
 package datagen
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/connector"
@@ -20,6 +21,10 @@ type reader[T any] struct {
 	// in snapshots, so that a restore with a longer slice can resume it.
 	slice    int64
 	finished []Split
+
+	// Record i of the last poll has the index first+i*step. position is allocated once.
+	first, step int64
+	position    func(i int) string
 }
 
 type activeSplit struct {
@@ -66,6 +71,11 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 		}
 	}
 	out.SetSplit(s.id)
+	if r.position == nil {
+		r.position = func(i int) string { return fmt.Sprintf("index %d", r.first+int64(i)*r.step) }
+	}
+	r.first, r.step = s.Next-int64(len(out.Vals))*s.Step, s.Step
+	out.SetPositions(r.position)
 	r.fill(out, s.Next, s.Step, int(k))
 	s.advance(k)
 	return connector.More, nil

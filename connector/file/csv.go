@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -184,6 +185,7 @@ func (r *csvReader[T]) open(columns []column) error {
 
 func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
 	from := r.at
+	into.Position = linePosition
 	defer func() { into.End, into.Epoch = r.at, r.epoch }()
 	for len(into.Vals) < n && r.at-from < blockBytes {
 		if r.at >= r.to {
@@ -221,7 +223,7 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 		return nil
 	}
 	if err = r.invalid; err == nil {
-		err = r.row.set(r.fields, r.quoted, r.count)
+		err = r.decodeRow()
 	}
 	switch {
 	case r.isEmptyRow() && r.skipsEmptyRow(err):
@@ -233,6 +235,11 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 		return r.part.Undecodable(begin, raw, err)
 	}
 	return nil
+}
+
+func (r *csvReader[T]) decodeRow() (err error) {
+	defer badrecord.Recover(&err)
+	return r.row.set(r.fields, r.quoted, r.count)
 }
 
 // undecodableLines reports an undecodable record of several lines.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
@@ -35,6 +36,8 @@ type fetcher[T any] struct {
 	splits []*activeSplit[T]
 	paused map[string]bool
 	limit  decodelimit.Limit
+	// batch is the batch of the current fetch.
+	batch *splitreader.Batch[T]
 
 	warning splitreader.PanicWarning
 	sampler jsonloss.Sampler
@@ -81,6 +84,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	f.batch = into
 	err := f.read(r, into)
 	switch {
 	case err == nil:
@@ -165,13 +169,19 @@ func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 		switch {
 		case errors.Is(err, codec.ErrUnavailable):
 			return fmt.Errorf("decode the record at position %d: %w", position, err)
+		case badrecord.SetsAside(f.ctx, err, f.config.undecodable != nil):
+			f.counter.Count("recordsUndecodable", 1)
+			f.batch.SetAside(connector.BadRecord{Data: raw, Position: fmt.Sprintf("position %d", position), EventTime: connector.NoTimestamp, Err: err})
+			return nil
+		case badrecord.IsPanic(err):
+			return badrecord.WithRemedy(f.ctx, fmt.Errorf("decode the record at position %d: %w", position, err))
 		case f.config.undecodable != nil:
 			bad := Undecodable{Path: p.Path, Position: position, Raw: slices.Clone(raw), Err: err}
 			if err := f.config.undecodable(bad); err != nil {
 				return fmt.Errorf("the file.OnUndecodable handler failed at position %d: %w", position, err)
 			}
 		case !f.config.skip:
-			return failing(position, raw, err)
+			return badrecord.WithRemedy(f.ctx, failing(position, raw, err))
 		}
 		f.counter.Count("recordsUndecodable", 1)
 		connector.ReportSkipped(f.counter, 1, fmt.Sprintf("%s at position %d", p.Path, position), err)

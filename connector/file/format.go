@@ -90,7 +90,8 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 
 // Undecodable reports a record that cannot be decoded, with its position and as many of its bytes
 // as are known. If the result is nil, the format must skip the record. Otherwise it must fail with
-// the returned error.
+// the returned error. Call it within Read, after the earlier records and before the later records are
+// appended, and move the batch's End past the record.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
 	return p.undecodable(position, raw, shorten(err))
 }

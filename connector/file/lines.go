@@ -60,6 +60,9 @@ func (l lines) Open(p *Part) (RecordReader[string], error) {
 	return &lineReader{blocks: b}, nil
 }
 
+// linePosition names a line by its end. The number of a line is unknown in a range of a file.
+func linePosition(end, _ int64) string { return fmt.Sprintf("the line before byte %d", end) }
+
 // lineReader converts each block to one string and returns its lines as substrings.
 type lineReader struct {
 	blocks *blocks
@@ -68,7 +71,7 @@ type lineReader struct {
 }
 
 func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
-	into.Epoch = r.blocks.epoch
+	into.Epoch, into.Position = r.blocks.epoch, linePosition
 	if r.rest == "" {
 		block, at, err := r.blocks.next()
 		if err != nil {
@@ -157,7 +160,7 @@ type decodedReader[T any] struct {
 type span struct{ begin, end int64 }
 
 func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
-	into.Epoch = r.blocks.epoch
+	into.Epoch, into.Position = r.blocks.epoch, linePosition
 	if len(r.rest) == 0 {
 		block, at, err := r.blocks.next()
 		if err != nil {

@@ -3,12 +3,15 @@ package filesink
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
@@ -22,8 +25,14 @@ type deadLetterLine struct {
 
 // deadLetter writes a bad record to the dead letters, or returns its error if the sink has none.
 func (s *fileSet) deadLetter(bad *connector.RecordError) error {
+	if errors.Is(bad.Err, codec.ErrUnavailable) {
+		return fmt.Errorf("encode %s: %w", bad.Identity(), bad.Err) // The record may be valid.
+	}
+	if handled, err := badrecord.Divert(s.ctx.Context(), bad, s.deadLetterStore != nil); handled {
+		return err
+	}
 	if s.deadLetterStore == nil {
-		bad.Err = fmt.Errorf("%w; to set bad records aside, use filesink.DeadLetters", bad.Err)
+		bad.Err = badrecord.WithRemedy(s.ctx.Context(), fmt.Errorf("%w; to set bad records aside, use filesink.DeadLetters", bad.Err))
 		return bad
 	}
 	line := deadLetterLine{

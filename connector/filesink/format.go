@@ -1,6 +1,10 @@
 package filesink
 
-import "io"
+import (
+	"io"
+
+	"github.com/weirstream/weir/connector/internal/badrecord"
+)
 
 // Format describes the encoding of files. Its methods must be safe for concurrent use.
 type Format[T any] interface {
@@ -93,14 +97,15 @@ func (b *rowBuffer) Flush() error {
 // rowByRow returns the appendRows of a function that appends one row. That function may leave a
 // partial row when it fails.
 func rowByRow[T any](appendRow func([]byte, *T) ([]byte, error)) func([]byte, []T) ([]byte, int, error) {
-	return func(dst []byte, records []T) ([]byte, int, error) {
-		for i := range records {
-			extended, err := appendRow(dst, &records[i])
+	return func(dst []byte, records []T) (rows []byte, n int, err error) {
+		defer badrecord.Recover(&err)
+		for rows = dst; n < len(records); n++ {
+			extended, err := appendRow(rows, &records[n])
 			if err != nil {
-				return dst, i, err
+				return rows, n, err
 			}
-			dst = extended
+			rows = extended
 		}
-		return dst, len(records), nil
+		return rows, n, nil
 	}
 }

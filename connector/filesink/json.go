@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 )
 
@@ -43,7 +44,7 @@ func JSONLines[T any]() Format[T] {
 		extended := dst
 		for i := range records {
 			var err error
-			if extended, err = c.Append(extended, records[i]); err != nil {
+			if extended, err = badrecord.Append(c, extended, records[i]); err != nil {
 				return checkEach(dst, records)
 			}
 			extended = append(extended, '\n')

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 )
 
 // writer encodes the records of one subtask. Its fileSet implements the other methods of
@@ -24,11 +25,7 @@ func (w *writer[T]) Write(records []T, times []int64) error {
 	}
 	start := 0
 	for i := range records {
-		var prefix string
-		if w.sink.folder != nil {
-			prefix = w.sink.folder(records[i])
-		}
-		folder, bad := w.folders.name(prefix, times[i])
+		folder, bad := w.folderOf(&records[i], times[i])
 		if bad == nil && string(folder) == string(w.runFolder) {
 			continue
 		}
@@ -47,6 +44,15 @@ func (w *writer[T]) Write(records []T, times []int64) error {
 		return err
 	}
 	return w.limitMemory()
+}
+
+func (w *writer[T]) folderOf(record *T, eventTime int64) (_ []byte, err error) {
+	defer badrecord.Recover(&err)
+	var prefix string
+	if w.sink.folder != nil {
+		prefix = w.sink.folder(*record)
+	}
+	return w.folders.name(prefix, eventTime)
 }
 
 // writeRun writes records to one folder.

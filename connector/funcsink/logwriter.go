@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -61,7 +62,7 @@ type logWriter[T any] struct {
 
 func (w *logWriter[T]) Write(vals []T, times []int64) error {
 	for i, v := range vals {
-		entry, err := w.records.Append(w.beginRecord(), v)
+		entry, err := badrecord.Append(w.records, w.beginRecord(), v)
 		if size := len(entry) - len(w.entry) - recordHeaderBytes; err == nil && size > maxEntryBytes {
 			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, maxEntryBytes)
 		}

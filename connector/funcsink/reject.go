@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // Reject returns the error with which the function reports that a record can never be written.
@@ -21,6 +23,7 @@ import (
 //   - With [DeadLetter], the rejected records go to the dead-letter function. The sink then calls the
 //     function with the remaining records, as a new batch with another [IdempotencyKey] and its own
 //     retries.
+//   - Without DeadLetter, the key bad-records.ID.dir has the same effect; see [connector.SetAside].
 //
 // If the call has written some records, they are therefore written twice. With [WriteAhead], the new
 // key depends only on the old key and on the remaining records. The output stays exact if the
@@ -72,11 +75,18 @@ type skipReporter struct {
 
 func (r skipReporter) Context() context.Context { return r.ctx }
 
-// divert passes a bad record to the dead-letter function. It returns an error if there is none.
+// divert passes a bad record to the dead-letter function or sets it aside. It returns an error if the
+// sink can do neither.
 func (c *config) divert(ctx context.Context, counters counter, e *connector.RecordError) error {
+	if handled, err := badrecord.Divert(ctx, e, c.deadLetter != nil); handled {
+		return err
+	}
 	if c.deadLetter == nil {
-		e.Err = fmt.Errorf("%w; correct the cause, or set funcsink.DeadLetter", e.Err)
+		e.Err = badrecord.WithRemedy(ctx, fmt.Errorf("%w; correct the cause, or set funcsink.DeadLetter", e.Err))
 		return e
+	}
+	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(1); err != nil {
+		return fmt.Errorf("%w; the last cause: %w", err, e.Err)
 	}
 	identity, cause := e.Identity(), e.Err
 	if err := c.deadLetter(ctx, e); err != nil {

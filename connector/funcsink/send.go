@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // function is the user's function with its options.
@@ -46,6 +47,9 @@ func (f *function[T]) send(ctx context.Context, counters counter, b *batch[T]) (
 		return f.write(ctx, records)
 	}
 	reject := func(position int, cause error) error {
+		if f.deadLetter == nil && jobcontext.BadRecordsFrom(ctx).HasDir {
+			cause = errors.New(cause.Error()) // Reject blames the record, even with a fatal cause.
+		}
 		return f.divert(ctx, counters, connector.NewRecordError(b.records[position], b.times[position], f.recordKey, cause))
 	}
 	return f.deliver(ctx, b.key, len(b.records), write, reject)

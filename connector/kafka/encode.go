@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
@@ -21,7 +22,7 @@ import (
 // If the encoder returns ErrSkip, nothing is written. An error that wraps codec.ErrUnavailable
 // fails the attempt, so that the element is encoded again after a restart. Any other error means
 // that the element can never be written: it ends the job, unless the sink has SkipUnwritable or
-// DeadLetterTopic.
+// DeadLetterTopic, or the key bad-records.ID.dir is set.
 type Encoder[T any] func(v T, r *Record) error
 
 // ErrSkip is returned by an Encoder to drop an element. Dropped elements are counted as
@@ -78,15 +79,11 @@ func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	for i := range vals {
 		r := into.add()
 		r.Topic, r.Partition, r.Timestamp = e.topic, -1, timeOf(times[i])
-		if e.key != nil {
-			r.Key = e.key(vals[i])
-		}
-		if e.tombstone != nil && e.tombstone(vals[i]) {
+		grown, isTombstone, err := e.encodeOne(r, buf, &vals[i])
+		switch {
+		case isTombstone:
 			ends = append(ends, noValue)
 			continue
-		}
-		grown, err := e.values.Append(buf, vals[i])
-		switch {
 		case err != nil:
 			if err := into.noteFailure(err); err != nil {
 				return err
@@ -110,6 +107,19 @@ func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 		}
 	}
 	return nil
+}
+
+// encodeOne sets the key of r and appends the value to buf.
+func (e *valueEncoder[T]) encodeOne(r *kgo.Record, buf []byte, v *T) (grown []byte, isTombstone bool, err error) {
+	defer badrecord.Recover(&err)
+	if e.key != nil {
+		r.Key = e.key(*v)
+	}
+	if e.tombstone != nil && e.tombstone(*v) {
+		return nil, true, nil
+	}
+	grown, err = e.values.Append(buf, *v)
+	return grown, false, err
 }
 
 func isByteSlice(t reflect.Type) bool {
@@ -142,7 +152,7 @@ func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 	var r Record
 	for i := range vals {
 		r = Record{Topic: e.topic, Partition: -1, Timestamp: timeOf(times[i])}
-		err := e.fn(vals[i], &r)
+		err := e.encodeOne(&vals[i], &r)
 		k := into.add()
 		k.Topic, k.Partition, k.Key, k.Value, k.Timestamp = r.Topic, r.Partition, r.Key, r.Value, r.Timestamp
 		for _, h := range r.Headers {
@@ -161,6 +171,11 @@ func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 		}
 	}
 	return nil
+}
+
+func (e *recordEncoder[T]) encodeOne(v *T, r *Record) (err error) {
+	defer badrecord.Recover(&err)
+	return e.fn(*v, r)
 }
 
 // timeOf converts an event time to a Kafka timestamp. For a missing or negative event time it

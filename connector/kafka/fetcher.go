@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/splitreader"
 )
@@ -90,6 +91,7 @@ func (f *fetcher[T]) report(into *splitreader.Batch[T]) {
 // finishBatch sets the split and position of a batch, and removes the split if it has ended.
 func (f *fetcher[T]) finishBatch(r *activeSplit, into *splitreader.Batch[T]) {
 	into.Split, into.End, into.Epoch = r.id, r.Next, int64(r.LeaderEpoch)
+	into.Position = offsetPosition
 	if n := len(into.Vals); n > 0 {
 		f.probe.enqueued(r.partition(), r.id, n)
 	}
@@ -142,7 +144,7 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 func (f *fetcher[T]) decodeRecords(r *activeSplit, records []*kgo.Record, into *splitreader.Batch[T]) (taken int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("decoder panicked: %v\n%s", p, debug.Stack())}
+			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("the kafka.OnUndecodable function panicked: %v\n%s", p, debug.Stack())}
 		}
 	}()
 	for taken < len(records) && len(into.Vals) < cmp.Or(f.batchLimit, batchRecords) {
@@ -221,14 +223,20 @@ func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first
 // decodeRecord decodes a record, and applies the source's policy if it is undecodable.
 func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) error {
 	before := len(into.Vals)
-	err := f.decode.one(rec, into, rec.Offset+1)
+	err := f.decodeGuarded(rec, into)
 	if err == nil {
 		return nil
 	}
 	into.Vals, into.Times, into.Ends = into.Vals[:before], into.Times[:before], into.Ends[:before]
-	switch {
+	switch ctx := f.meter.Context(); {
 	case errors.Is(err, codec.ErrUnavailable):
 		return fmt.Errorf("kafka source: decode %s[%d] at offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
+	case badrecord.SetsAside(ctx, err, f.config.undecodable != nil):
+		f.meter.Count("recordsUndecodable", 1)
+		into.SetAside(connector.BadRecord{Data: rec.Value, Key: string(rec.Key), Position: offsetPosition(rec.Offset+1, 0), EventTime: millis(rec), Err: err})
+		return nil
+	case badrecord.IsPanic(err), f.config.undecodable == nil && !f.config.skip:
+		return badrecord.WithRemedy(ctx, &UndecodableError{rec.Topic, rec.Partition, rec.Offset, err})
 	case f.config.undecodable != nil:
 		var r Record
 		r.fill(rec)
@@ -238,10 +246,16 @@ func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) e
 		if err := f.config.undecodable(r, err); err != nil {
 			return fmt.Errorf("kafka source: the kafka.OnUndecodable function failed for %s[%d] offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
 		}
-	case !f.config.skip:
-		return &UndecodableError{rec.Topic, rec.Partition, rec.Offset, err}
 	}
 	f.meter.Count("recordsUndecodable", 1)
 	connector.ReportSkipped(f.meter, 1, recordName(rec), err)
 	return nil
 }
+
+func (f *fetcher[T]) decodeGuarded(rec *kgo.Record, into *splitreader.Batch[T]) (err error) {
+	defer badrecord.Recover(&err)
+	return f.decode.one(rec, into, rec.Offset+1)
+}
+
+// offsetPosition names the record before the offset end.
+func offsetPosition(end, _ int64) string { return fmt.Sprintf("offset %d", end-1) }

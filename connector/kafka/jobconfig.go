@@ -81,5 +81,18 @@ func (s *TopicSource[T]) withJobConfig(ctx context.Context) *TopicSource[T] {
 func (c *sinkConfig) withJobConfig(ctx context.Context) *sinkConfig {
 	complete := *c
 	complete.client = *c.client.withJobConfig(ctx)
+	complete.applyTopicKey(ctx)
 	return &complete
+}
+
+// applyTopicKey applies the key bad-records.ID.topic.
+func (c *sinkConfig) applyTopicKey(ctx context.Context) {
+	keys := jobcontext.BadRecordsFrom(ctx)
+	switch topic := keys.Topic.Use(); topic {
+	case "":
+	case c.topic, c.markerTopic:
+		c.err = invalid(fmt.Sprintf("kafka sink: bad-records.%s.topic is %s, which the sink uses for its records or markers; name another topic", keys.Operator, topic))
+	default:
+		c.skipUnwritable, c.deadLetterTopic = true, topic
+	}
 }

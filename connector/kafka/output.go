@@ -124,7 +124,7 @@ func prepare[T any](o *output, e encode[T], vals []T, times []int64) (*chunk, er
 	}
 	c := o.chunks.get()
 	if o.failed = e.batch(c, vals, times); o.failed == nil {
-		o.failed = o.checkChunk(c)
+		o.failed = o.checkChunk(c, func(i int) (any, int64) { return vals[i], times[i] })
 	}
 	if o.failed != nil {
 		o.chunks.put(c)

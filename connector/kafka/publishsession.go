@@ -144,7 +144,7 @@ func (s *publishSession) produceChunk(c *chunk) error {
 	if err := s.explain(s.producer.produced.failure()); err != nil {
 		return err
 	}
-	if err := s.checkChunk(c); err != nil {
+	if err := s.checkChunk(c, nil); err != nil {
 		return err
 	}
 	s.send(c)

@@ -120,14 +120,13 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 	return &changed
 }
 
-// withContext returns the sink with its codec bound to the context of a subtask.
+// withContext returns the sink with its codec and dead-letter topic bound to the context of a subtask.
 func (s *TopicSink[T]) withContext(ctx connector.SinkContext) *TopicSink[T] {
-	b, ok := s.values.(codec.ContextBinder[T])
-	if !ok {
-		return s
-	}
 	bound := *s
-	bound.values = b.WithContext(ctx.Context())
+	bound.config.applyTopicKey(ctx.Context())
+	if b, ok := s.values.(codec.ContextBinder[T]); ok {
+		bound.values = b.WithContext(ctx.Context())
+	}
 	return &bound
 }
 

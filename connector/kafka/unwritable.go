@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // The headers that a sink adds to records.
@@ -39,7 +41,7 @@ func SkipUnwritable() SinkOption {
 // DeadLetterTopic is SkipUnwritable, but also writes each of these records to another
 // topic, with the delivery of the sink: with ExactlyOnce or WriteAhead, in the same
 // transaction. They are also counted as "recordsDeadLettered". The topic must exist and must
-// not be compacted.
+// not be compacted. The key bad-records.ID.topic sets or overrides this option.
 //
 // A dead letter has the key, value and headers of the record, the time of writing as its
 // timestamp, and the headers HeaderError, HeaderTopic and HeaderEventTime. If the element
@@ -59,7 +61,9 @@ const maxHeaderText = 512
 
 // checkChunk prepares the records of a chunk for their topics. It replaces timestamps that a topic
 // would refuse, and applies the sink's policy to records that cannot be written.
-func (o *output) checkChunk(c *chunk) error {
+// element returns the element and the event time of a record. It is nil in a committer, which can set
+// a record aside exactly once only in its own transaction.
+func (o *output) checkChunk(c *chunk, element func(i int) (any, int64)) error {
 	o.targets.batch++
 	now, failures := time.Now().UnixMilli(), c.failures
 	var t *target
@@ -79,6 +83,15 @@ func (o *output) checkChunk(c *chunk) error {
 			}
 			cause = o.checkRecord(t, r, now, &outcome)
 		}
+		if cause != nil && element != nil && !errors.Is(cause, ErrSkip) {
+			e := &connector.RecordError{Key: string(r.Key), Err: fmt.Errorf("topic %q: %w", r.Topic, cause)}
+			e.Record, e.EventTime = element(i)
+			if handled, err := badrecord.Divert(o.ctx.Context(), e, o.deadLetters != nil); err != nil {
+				return err
+			} else if handled {
+				continue
+			}
+		}
 		if cause != nil {
 			if keep, err := o.reject(r, cause, &outcome); err != nil {
 				return err
@@ -93,7 +106,9 @@ func (o *output) checkChunk(c *chunk) error {
 	}
 	clear(c.records[kept:])
 	c.records = c.records[:kept]
-	outcome.report(o.ctx)
+	if outcome.report(o.ctx); outcome.skipped > 0 {
+		return jobcontext.BadRecordsFrom(o.ctx.Context()).CheckLimit(0)
+	}
 	return nil
 }
 
@@ -149,10 +164,20 @@ func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep 
 	onPurpose := errors.Is(cause, ErrSkip)
 	if !onPurpose && !o.config.skipUnwritable {
 		const remedy = "to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic"
-		if o.config.writeAhead {
-			return false, recordError(r, fmt.Errorf("topic %q: %w; %s", r.Topic, cause, remedy))
+		keys, setting := jobcontext.BadRecordsFrom(o.ctx.Context()), jobcontext.DirSetting
+		if keys.InCommitter {
+			setting = jobcontext.TopicSetting
 		}
-		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w; %s", describe(r), cause, remedy))
+		cause = keys.WithRemedy(fmt.Errorf("%w; %s", cause, remedy), setting)
+		if o.config.writeAhead {
+			return false, recordError(r, fmt.Errorf("topic %q: %w", r.Topic, cause))
+		}
+		return false, connector.Fatal(fmt.Errorf("kafka sink: cannot write the record with %s: %w", describe(r), cause))
+	}
+	if ctx := o.ctx.Context(); !onPurpose && badrecord.SetsAside(ctx, cause, o.deadLetters != nil) {
+		// A committer with SkipUnwritable sets the record aside at least once, instead of dropping it.
+		e := recordError(r, fmt.Errorf("topic %q: %w", r.Topic, cause))
+		return false, connector.SetAside(ctx, connector.BadRecord{Data: r.Value, Key: e.Key, EventTime: e.EventTime, Err: e.Err})
 	}
 	keep = !onPurpose && o.deadLetters != nil
 	if outcome.skipped++; outcome.skipped == 1 {

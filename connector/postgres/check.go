@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 const minServerVersion = 130000
@@ -62,8 +64,16 @@ func (c *config) checkDestination(ctx context.Context, s *session, warn bool) (*
 			return nil, err
 		}
 	}
-	if c.deadLetterTable != nil {
-		d.deadLetters = new(c.deadLetterTable.orSchema(d.table.name.schema))
+	deadLetters, keys := c.deadLetterTable, jobcontext.BadRecordsFrom(ctx)
+	if text := keys.Table.Use(); text != "" {
+		name, err := parseTableName(text)
+		if err != nil {
+			return nil, fatalf("bad-records.%s.table: %w", keys.Operator, err)
+		}
+		deadLetters = &name
+	}
+	if deadLetters != nil {
+		d.deadLetters = new(deadLetters.orSchema(d.table.name.schema))
 		if err := deadLetterTable().ensure(ctx, s, *d.deadLetters); err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 func deadLetterTable() ownTable {
@@ -92,9 +93,12 @@ type deadLetters struct {
 	pending []byte
 	count   int64
 	first   *connector.RecordError
+	// refused holds the rows for the key bad-records.ID.dir. They wait for setAside, because the
+	// transaction may be repeated.
+	refused []connector.BadRecord
 }
 
-// add adds a bad row, or returns its *connector.RecordError if the sink has no dead-letter table.
+// add adds a bad row, or returns its *connector.RecordError if the sink cannot continue without the row.
 // It must not be called inside a savepoint.
 func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error {
 	e := &connector.RecordError{Key: b.key, EventTime: eventTime, Err: b.cause}
@@ -102,7 +106,15 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 		e.Record = b.record
 	}
 	if d.destination.deadLetters == nil {
-		return withRecordRemedy(e)
+		// A committer can set a row aside exactly once only in its own transaction.
+		if keys := jobcontext.BadRecordsFrom(ctx); !keys.HasDir || keys.InCommitter {
+			return withRecordRemedy(ctx, e)
+		}
+		d.refused = append(d.refused, connector.BadRecord{Data: []byte(b.record), Key: b.key, EventTime: eventTime, Err: b.cause})
+		return nil
+	}
+	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(d.count + 1); err != nil {
+		return fmt.Errorf("%w; the last cause: %w", err, b.cause)
 	}
 	if d.count++; d.first == nil {
 		d.first = e
@@ -127,6 +139,17 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 	if d.pending[len(d.pending)-1] = '\n'; len(d.pending) >= chunkBytes {
 		return d.flush(ctx)
 	}
+	return nil
+}
+
+// setAside sets the refused rows aside.
+func (d *deadLetters) setAside(ctx context.Context) error {
+	for _, r := range d.refused {
+		if err := connector.SetAside(ctx, r); err != nil {
+			return err
+		}
+	}
+	d.refused = nil
 	return nil
 }
 

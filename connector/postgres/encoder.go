@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
@@ -69,13 +71,17 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 }
 
 // add encodes the record at p and adds it to rows. It adds a record that cannot be encoded as a dead
-// letter, or returns its *connector.RecordError if the sink has no dead-letter table.
-func (e *rowEncoder) add(rows *rowBuffer, p unsafe.Pointer, eventTime int64) error {
+// letter, sets it aside, or returns its error.
+func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer, eventTime int64) error {
 	data, err := e.appendRow(rows.data, p)
 	if err != nil {
 		bad := e.layout.badRow(e.texts(p), e.key, err)
+		failure := &connector.RecordError{Key: bad.key, EventTime: eventTime, Record: reflect.NewAt(e.record, p).Elem().Interface(), Err: err}
+		if handled, err := badrecord.Divert(ctx, failure, e.hasDeadLetters); handled {
+			return err
+		}
 		if !e.hasDeadLetters {
-			return withRecordRemedy(&connector.RecordError{Key: bad.key, EventTime: eventTime, Record: reflect.NewAt(e.record, p).Elem().Interface(), Err: err})
+			return withRecordRemedy(ctx, failure)
 		}
 		data = bad.appendTo(rows.data)
 	}
@@ -83,7 +89,8 @@ func (e *rowEncoder) add(rows *rowBuffer, p unsafe.Pointer, eventTime int64) err
 	return nil
 }
 
-func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) ([]byte, error) {
+func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err error) {
+	defer badrecord.Recover(&err)
 	if e.record.Kind() == reflect.Pointer && *(*unsafe.Pointer)(record) == nil {
 		return nil, errors.New("the record is a nil pointer")
 	}
@@ -122,7 +129,7 @@ func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 		if p == nil {
 			continue
 		}
-		switch value, null, err := c.value.append(nil, p); {
+		switch value, null, err := c.encodeGuarded(p); {
 		case err != nil:
 			texts[i] = new(describeField(reflect.NewAt(c.typ, p).Elem()))
 		case !null:
@@ -130,6 +137,11 @@ func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 		}
 	}
 	return texts
+}
+
+func (c *columnEncoder) encodeGuarded(field unsafe.Pointer) (value []byte, null bool, err error) {
+	defer badrecord.Recover(&err)
+	return c.value.append(nil, field)
 }
 
 // describeField returns a text with all data of a field, including the data behind its pointers.

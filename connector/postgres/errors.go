@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // The SQLSTATE codes that the sinks handle individually.
@@ -85,7 +88,12 @@ func withDetail(err error) error {
 }
 
 // withRecordRemedy adds the remedy to the error of a bad record.
-func withRecordRemedy(e *connector.RecordError) error {
+func withRecordRemedy(ctx context.Context, e *connector.RecordError) error {
 	e.Err = fmt.Errorf("%w; correct the cause, or set postgres.DeadLetterTable to continue without the record", e.Err)
+	if keys := jobcontext.BadRecordsFrom(ctx); keys.InCommitter {
+		e.Err = keys.WithRemedy(e.Err, jobcontext.TableSetting)
+	} else {
+		e.Err = badrecord.WithRemedy(ctx, e.Err)
+	}
 	return e
 }

@@ -113,7 +113,8 @@ func Key(columns ...string) Option {
 // DeadLetterTable stores each record that cannot be encoded, or whose row the server rejects, in a
 // table instead of ending the job. The dead letter is part of the transaction of the other rows, so
 // it has the sink's delivery guarantee. The sink creates the table if it does not exist. A name
-// without a schema is in the schema of the sink's table.
+// without a schema is in the schema of the sink's table. The key bad-records.ID.table sets or overrides
+// this option.
 func DeadLetterTable(name string) Option {
 	return func(c *config) { c.deadLetterTable = new(c.parseTable(name)) }
 }

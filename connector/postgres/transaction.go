@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 var errOmitted = errors.New("a BEFORE trigger has returned NULL, so the table has not stored the row; " +
@@ -135,6 +136,9 @@ func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, e
 
 // end writes the pending dead letters and ends the transaction as session.end does.
 func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
+	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(t.deadLetters.count + t.omitted); err != nil {
+		return err
+	}
 	if err := t.deadLetters.flush(ctx); err != nil {
 		return err
 	}

@@ -120,7 +120,7 @@ func (p *participant) Begin(context.Context, twophase.Name) (Transaction, error)
 }
 
 func (p *participant) add(record unsafe.Pointer, eventTime int64) error {
-	if err := p.encoder.add(&p.buffer, record, eventTime); err != nil || !p.buffer.full() {
+	if err := p.encoder.add(p.ctx.Context(), &p.buffer, record, eventTime); err != nil || !p.buffer.full() {
 		return err
 	}
 	return p.Flush(p.ctx.Context(), Transaction{})
@@ -141,7 +141,10 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	}
 	// Earlier rows of the transaction are no longer in memory, so an error fails the attempt.
 	defer p.buffer.reset()
-	return notePrepared(markFatal(p.open.write(ctx, &p.buffer)))
+	if err := p.open.write(ctx, &p.buffer); err != nil {
+		return notePrepared(markFatal(err))
+	}
+	return p.open.deadLetters.setAside(ctx)
 }
 
 // notePrepared extends an error that ends the job. Its remedy is often a change of the table, which

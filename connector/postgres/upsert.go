@@ -96,7 +96,7 @@ func (u *upserter) checkIndex(ctx context.Context) error {
 }
 
 func (u *upserter) add(record unsafe.Pointer, eventTime int64) error {
-	if err := u.encoder.add(&u.buffer, record, eventTime); err != nil || u.buffer.len() < u.config.batchSize && !u.buffer.full() {
+	if err := u.encoder.add(u.ctx.Context(), &u.buffer, record, eventTime); err != nil || u.buffer.len() < u.config.batchSize && !u.buffer.full() {
 		return err
 	}
 	return u.Flush(u.ctx.Context())
@@ -109,8 +109,9 @@ func (u *upserter) Flush(ctx context.Context) error {
 	if u.buffer.len() == 0 {
 		return nil
 	}
-	err := u.session.retry(ctx, "writing to PostgreSQL", func() error {
-		t, err := begin(ctx, u.session, u.destination, &u.encoder.layout)
+	var t *transaction
+	err := u.session.retry(ctx, "writing to PostgreSQL", func() (err error) {
+		t, err = begin(ctx, u.session, u.destination, &u.encoder.layout)
 		if err != nil {
 			return err
 		}
@@ -121,10 +122,11 @@ func (u *upserter) Flush(ctx context.Context) error {
 		}
 		return t.commit(ctx)
 	})
-	if err == nil {
-		u.buffer.reset()
+	if err != nil {
+		return err
 	}
-	return err
+	u.buffer.reset()
+	return t.deadLetters.setAside(ctx)
 }
 
 func (*upserter) PreCommit(int64) ([]connector.NoCommit, error) { return nil, nil }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"math"
@@ -119,7 +120,7 @@ func TestEncodingDoesNotAllocate(t *testing.T) {
 	var err error
 	allocations := testing.AllocsPerRun(100, func() {
 		rows.reset()
-		err = errors.Join(err, e.add(&rows, unsafe.Pointer(record), 0))
+		err = errors.Join(err, e.add(context.Background(), &rows, unsafe.Pointer(record), 0))
 	})
 	if allocations != 0 || err != nil {
 		t.Errorf("%v allocations per record, error %v", allocations, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // Sink returns a sink that inserts each record into a table exactly once.
@@ -86,6 +87,7 @@ func (l *rowLog) describe(ctx connector.SinkContext) (*destination, error) {
 }
 
 func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
+	jobcontext.BadRecordsFrom(ctx.Context()).Table.Use() // The shared description includes the key.
 	d, err := l.describe(ctx)
 	if err != nil {
 		return nil, err
@@ -95,19 +97,20 @@ func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
 		return nil, err
 	}
 	w, err := l.kit(encoder.layout.format()).OpenWriter(ctx)
-	return &logWriter{Writer: w, encoder: encoder}, err
+	return &logWriter{Writer: w, ctx: ctx.Context(), encoder: encoder}, err
 }
 
 // logWriter encodes records and appends the rows to the log. It has no connection.
 type logWriter struct {
 	*writeahead.Writer[[]byte]
+	ctx     context.Context
 	encoder *rowEncoder
 	buffer  rowBuffer
 	rows    [][]byte
 }
 
 func (w *logWriter) add(record unsafe.Pointer, eventTime int64) error {
-	if err := w.encoder.add(&w.buffer, record, eventTime); err != nil || !w.buffer.full() {
+	if err := w.encoder.add(w.ctx, &w.buffer, record, eventTime); err != nil || !w.buffer.full() {
 		return err
 	}
 	return w.appendToLog()

@@ -95,7 +95,7 @@ func (r *core[E, T, S, St]) Poll(out *connector.Output[T]) (connector.Status, er
 			}
 			return connector.Nothing, nil
 		}
-		had := len(r.current.Vals)
+		had := len(r.current.Vals) + len(r.current.bad)
 		if err := r.emit(out); err != nil {
 			return connector.Nothing, err
 		}

@@ -8,6 +8,7 @@
 package splitreader
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -80,8 +81,29 @@ type Batch[T any] struct {
 	Epoch int64
 	// Finished is true if this is the last batch of the split.
 	Finished bool
+	// Position names a record in errors, such as "offset 17", from its entry in Ends and the Epoch. It
+	// runs on the reader's goroutine. If it is nil, the name is "the position before END".
+	Position func(end, epoch int64) string
 
 	emitted int
+	bad     []badRecord
+}
+
+// badRecord is undecodable input that precedes Vals[before].
+type badRecord struct {
+	connector.BadRecord
+	before int
+}
+
+// SetAside adds undecodable input that follows the records appended so far. The [Reader] sets r.Split
+// and passes r to [connector.SetAside] in the poll that moves past it, and fails if that fails. End and
+// the positions of later records must be after the input, and those of earlier records must not.
+// SetAside copies r.Data.
+//
+// A [StatefulReader] refuses such a batch; call connector.SetAside in Hooks.Emit instead.
+func (b *Batch[T]) SetAside(r connector.BadRecord) {
+	r.Data = bytes.Clone(r.Data)
+	b.bad = append(b.bad, badRecord{r, len(b.Vals)})
 }
 
 // Append adds a record with its source timestamp in milliseconds and the split's position after the
@@ -96,7 +118,7 @@ func (b *Batch[T]) Append(v T, millis, end int64) {
 // check rejects a malformed batch, which would otherwise lose records or fail far from its cause.
 func (b *Batch[T]) check() error {
 	switch n := len(b.Vals); {
-	case b.Split == "" && (n > 0 || b.Finished):
+	case b.Split == "" && (n > 0 || b.Finished || len(b.bad) > 0):
 		return fmt.Errorf("a SplitReader fetched %d records without naming their split; set Batch.Split", n)
 	case len(b.Times) != n || len(b.Ends) != 0 && len(b.Ends) != n:
 		return fmt.Errorf("a SplitReader fetched %d records of split %s with %d timestamps and %d ends; give Vals, Times and Ends the same length, or use Batch.Append", n, b.Split, len(b.Times), len(b.Ends))

@@ -43,6 +43,9 @@ func (h stateful[E, T, S, State]) initial(s S) State            { return h.Initi
 func (h stateful[E, T, S, State]) split(id string, st *State) S { return h.Split(id, st) }
 
 func (h stateful[E, T, S, State]) emit(b *Batch[E], st *State, out *connector.Output[T]) (done bool, err error) {
+	if len(b.bad) > 0 {
+		return false, connector.Fatal(fmt.Errorf("split %s: a StatefulReader cannot move its state past the input of Batch.SetAside; call connector.SetAside in Hooks.Emit", b.Split))
+	}
 	from := b.emitted
 	to := min(len(b.Vals), from+max(1, out.Room()))
 	if from < to {

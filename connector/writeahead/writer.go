@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 )
 
 // Writer appends the records of one subtask to the log. It implements [connector.Writer] and
@@ -37,7 +38,7 @@ func (s *Sink[T]) OpenWriter(ctx connector.SinkContext) (*Writer[T], error) {
 
 // Write encodes the records. It blocks while publishing is too far behind, and while the checkpoint
 // storage is slower than the input. A record that cannot be encoded causes a
-// [*connector.RecordError], unless the sink has [DeadLetter].
+// [*connector.RecordError], unless the sink has [DeadLetter] or the key bad-records.ID.dir.
 func (w *Writer[T]) Write(vals []T, times []int64) error {
 	log := w.log
 	if err := log.backlog.wait(log.ctx.Context()); err != nil {
@@ -46,7 +47,7 @@ func (w *Writer[T]) Write(vals []T, times []int64) error {
 	for i, v := range vals {
 		start := len(log.buffer)
 		buffer := binary.LittleEndian.AppendUint64(append(log.buffer, 0, 0, 0, 0), uint64(times[i]))
-		buffer, err := w.records.Append(buffer, v)
+		buffer, err := badrecord.Append(w.records, buffer, v)
 		size := len(buffer) - start - recordHeaderBytes
 		if err == nil && int64(size) > math.MaxInt32 {
 			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, math.MaxInt32)
@@ -77,8 +78,11 @@ func (w *Writer[T]) reject(e *connector.RecordError) error {
 	if errors.Is(e.Err, codec.ErrUnavailable) {
 		return fmt.Errorf("encode %s: %w", e.Identity(), e.Err) // The record may be valid.
 	}
+	if handled, err := badrecord.Divert(ctx.Context(), e, w.deadLetter != nil); handled {
+		return err
+	}
 	if w.deadLetter == nil {
-		e.Err = fmt.Errorf("%w; correct the record or the codec, or set writeahead.DeadLetter", e.Err)
+		e.Err = badrecord.WithRemedy(ctx.Context(), fmt.Errorf("%w; correct the record or the codec, or set writeahead.DeadLetter", e.Err))
 		return e
 	}
 	if err := w.deadLetter(ctx.Context(), e); err != nil {

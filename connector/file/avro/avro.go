@@ -95,8 +95,12 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 			return fmt.Errorf("value %d of the block at offset %d: %w", r.done, r.at, err)
 		}
 	}
-	into.End, into.Epoch = r.done, r.at
+	into.End, into.Epoch, into.Position = r.done, r.at, valuePosition
 	return nil
+}
+
+func valuePosition(end, block int64) string {
+	return fmt.Sprintf("value %d of the block at offset %d", end-1, block)
 }
 
 // decode reads the next value.

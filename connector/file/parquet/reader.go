@@ -84,8 +84,10 @@ func groupOffset(g *meta.RowGroup, size int64) int64 {
 	return max(0, min(at, size-1))
 }
 
+func rowPosition(end, _ int64) string { return fmt.Sprintf("row %d", end) }
+
 func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
-	into.End = r.at
+	into.End, into.Position = r.at, rowPosition
 	if len(r.groups) == 0 {
 		return io.EOF
 	}

@@ -9,6 +9,8 @@ import (
 const (
 	BadRecordsDir        = "bad-records.ID.dir"
 	BadRecordsMaxPerHour = "bad-records.ID.max-per-hour"
+	BadRecordsTable      = "bad-records.ID.table"
+	BadRecordsTopic      = "bad-records.ID.topic"
 	BadRecordsLogContent = "bad-records.log-content"
 )
 
@@ -17,6 +19,10 @@ var badRecordOptions = []*Option{
 		Help: "Directory or URL in which the source, operator or sink ID sets bad records aside as JSON lines, instead of failing. Several ids and jobs may share it."},
 	{Key: BadRecordsMaxPerHour, Kind: limit(), DefaultText: "1000 with a directory or stream.FailuresTo, otherwise no limit",
 		Help: "The job fails if ID has more bad records within an hour in one process. It overrides stream.MaxBadRecordsPerHour."},
+	{Key: BadRecordsTable, Kind: text(), DefaultText: "none",
+		Help: "Dead-letter table of the PostgreSQL sink ID, also for the rows of a completed checkpoint. It overrides postgres.DeadLetterTable."},
+	{Key: BadRecordsTopic, Kind: text(), DefaultText: "none",
+		Help: "Dead-letter topic of the Kafka sink ID, also for the records of a completed checkpoint. It overrides kafka.DeadLetterTopic."},
 	{Key: BadRecordsLogContent, Kind: boolean(), Default: "false",
 		Help: "Include the beginning of a bad record in errors and warnings, and so in the log."},
 }

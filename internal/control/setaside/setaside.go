@@ -43,7 +43,7 @@ func Add(g *graph.Graph, n *graph.Node, dir string, o Options) error {
 	added.ID, added.Name, added.Site, added.Parallelism = id, id, n.Site, n.Parallelism
 	added.Inputs[0].From, added.Inputs[0].Tag = n, stage.SetAsideTag
 	added.Options["dir"] = to.name
-	n.Failures.SetAside = true
+	n.Failures.SetAside, n.Failures.SetAsideNow = true, stage.SetAsideNow(to.publishNow)
 	g.Nodes = append(g.Nodes, added)
 	return nil
 }

@@ -7,6 +7,10 @@ type Failures struct {
 	Outputs map[string]any
 	// SetAside is true if a chained sink consumes the output stage.SetAsideTag.
 	SetAside bool
+	// SetAsideNow is the stage.SetAsideNow of a node with SetAside.
+	SetAsideNow any
+	// Table and Topic name the dead-letter output of a PostgreSQL or a Kafka sink, or are empty.
+	Table, Topic string
 	// MaxPerHour limits the bad records of the node in one process. It is 0 if it is not set, and
 	// negative for no limit.
 	MaxPerHour int64

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -21,16 +22,22 @@ import (
 // Close closes those that were created.
 func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) error {
 	m.committers = map[string]stage.Committer{}
+	now := m.cfg.Start.Now
+	if now == nil {
+		now = func() int64 { return time.Now().UnixMilli() }
+	}
 	for _, n := range withRemovedSinks(m.cfg.Graph, attempt.Restored) {
 		b, ok := n.Body.(stage.SinkFactory)
 		if !ok {
 			continue
 		}
 		skipped := health.DropsOf(health.WithOperator(ctx, n.ID), health.Skipped)
+		host := committerContext{&m.cfg, attempt, n.ID, skipped}
+		bad := stage.NewCommitterRecords(n, host, now)
 		err := worker.Guard(func() error {
-			c, err := b.NewCommitter(committerContext{&m.cfg, attempt, n.ID, skipped})
+			c, err := b.NewCommitter(limitedContext{host, bad})
 			if c != nil {
-				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat()}
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad}
 			}
 			return err
 		})
@@ -98,12 +105,28 @@ func (c committerContext) SinkStorage() storage.Blobs {
 	return storage.Sub(c.cfg.Observe(c.cfg.Start.Blobs), snapshot.SinkDir(c.cfg.Graph.Job, c.op))
 }
 
+// limitedContext adds the records that a committer skips to their limit.
+type limitedContext struct {
+	committerContext
+	bad *stage.ConnectorRecords
+}
+
+func (c limitedContext) Count(name string, n int64) {
+	c.committerContext.Count(name, n)
+	c.bad.Count(name, n)
+}
+
 // guardedCommitter turns the panics of a sink's committer into errors, and attributes
 // the committer's retries to the sink.
 type guardedCommitter struct {
 	inner    stage.Committer
 	operator string
 	format   codec.Format
+	bad      *stage.ConnectorRecords
+}
+
+func (g guardedCommitter) bind(ctx context.Context) context.Context {
+	return g.bad.Bind(health.WithOperator(ctx, g.operator))
 }
 
 // CommittableFormat implements stage.FormatReporter.
@@ -111,7 +134,8 @@ func (g guardedCommitter) CommittableFormat() codec.Format { return g.format }
 
 // Commit implements stage.Committer.
 func (g guardedCommitter) Commit(ctx context.Context, committables [][]byte) error {
-	return worker.Guard(func() error { return g.inner.Commit(health.WithOperator(ctx, g.operator), committables) })
+	g.bad.Begin()
+	return g.bad.End(worker.Guard(func() error { return g.inner.Commit(g.bind(ctx), committables) }))
 }
 
 // Inspect implements stage.Inspector.
@@ -120,12 +144,12 @@ func (g guardedCommitter) Inspect(ctx context.Context, committables [][]byte) er
 	if !ok {
 		return nil
 	}
-	return worker.Guard(func() error { return inspector.Inspect(health.WithOperator(ctx, g.operator), committables) })
+	return worker.Guard(func() error { return inspector.Inspect(g.bind(ctx), committables) })
 }
 
 // Sweep implements stage.Committer.
 func (g guardedCommitter) Sweep(ctx context.Context, stillNewest func() error) error {
-	return worker.Guard(func() error { return g.inner.Sweep(health.WithOperator(ctx, g.operator), stillNewest) })
+	return worker.Guard(func() error { return g.inner.Sweep(g.bind(ctx), stillNewest) })
 }
 
 // Close implements stage.Committer.

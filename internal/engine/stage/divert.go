@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -123,18 +124,23 @@ func (c *Context) Divert(r BadRecord) error {
 // reportSetAside counts and logs a record as a sink does for a dead letter.
 func (c *Context) reportSetAside(r BadRecord) {
 	drops := health.DropsOf(c.Context, health.Skipped)
+	describeSetAside(drops, r, &c.Failures)
+	drops.Add(1)
+	c.Metrics.Counter(connector.SkippedCounter).Add(1)
+	c.Metrics.Counter(connector.DeadLetteredCounter).Add(1)
+}
+
+// describeSetAside gives the next warning its example.
+func describeSetAside(drops *health.Drops, r BadRecord, f *graph.Failures) {
 	if drops.NeedsExample() {
 		record := r.identity()
 		if r.Key != "" {
 			record += " and key " + printable.Excerpt(r.Key)
 		}
-		if c.Failures.LogContent {
+		if f.LogContent {
 			record += ": " + r.content()
 		}
 		cause, _, _ := strings.Cut(r.Err.Error(), "\n")
-		drops.SetExample(record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, c.Operator))
+		drops.SetExample(record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, r.Operator))
 	}
-	drops.Add(1)
-	c.Metrics.Counter(connector.SkippedCounter).Add(1)
-	c.Metrics.Counter(connector.DeadLetteredCounter).Add(1)
 }

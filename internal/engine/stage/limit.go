@@ -3,6 +3,7 @@ package stage
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -22,6 +23,8 @@ type Limit struct {
 	// minutes holds the counts of the last hour, oldest first, and total is their sum.
 	minutes []minuteCount
 	total   int64
+	// exceeded is true once Add has failed.
+	exceeded atomic.Bool
 }
 
 type minuteCount struct{ minute, records int64 }
@@ -46,11 +49,7 @@ func (l *Limit) Add(n int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	minute := l.now() / 60_000
-	for len(l.minutes) > 0 && l.minutes[0].minute <= minute-60 {
-		l.total -= l.minutes[0].records
-		l.minutes = l.minutes[1:]
-	}
+	minute := l.expire()
 	if len(l.minutes) == 0 || l.minutes[len(l.minutes)-1].minute < minute {
 		l.minutes = append(l.minutes, minuteCount{minute: minute})
 	}
@@ -58,6 +57,34 @@ func (l *Limit) Add(n int64) error {
 	if l.total += n; l.total <= l.max {
 		return nil
 	}
+	l.exceeded.Store(true)
+	return l.failure()
+}
+
+// Check returns the error of Add if Add has ever failed, or would fail for n records.
+func (l *Limit) Check(n int64) error {
+	if l == nil || n == 0 && !l.exceeded.Load() {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.expire(); l.exceeded.Load() || l.total+n > l.max {
+		return l.failure()
+	}
+	return nil
+}
+
+// expire drops the counts that are older than an hour, and returns the current minute.
+func (l *Limit) expire() int64 {
+	minute := l.now() / 60_000
+	for len(l.minutes) > 0 && l.minutes[0].minute <= minute-60 {
+		l.total -= l.minutes[0].records
+		l.minutes = l.minutes[1:]
+	}
+	return minute
+}
+
+func (l *Limit) failure() error {
 	return connector.Fatal(fmt.Errorf("more than %d bad records within an hour: correct the job or its input, or raise bad-records.%s.max-per-hour",
 		l.max, l.operator))
 }
