@@ -79,6 +79,8 @@ type reader[T any] struct {
 	at      int64  // file offset of the current block
 	done    int64  // number of values read from the current block
 	count   int64
+	// intact is true if the current block is known to consist of well-formed values.
+	intact bool
 }
 
 func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
@@ -88,11 +90,19 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 			return err
 		}
 	}
-	for r.memory = 0; len(into.Vals) < n && r.done < r.count && r.memory < batchMemory; {
+	for r.memory = 0; n > 0 && r.done < r.count && r.memory < batchMemory; n-- {
 		var zero T
 		into.Append(zero, connector.NoTimestamp, r.done+1)
 		if err := r.decode(&into.Vals[len(into.Vals)-1]); err != nil {
-			return fmt.Errorf("value %d of the block at offset %d: %w", r.done, r.at, err)
+			last := len(into.Vals) - 1
+			into.Vals, into.Times, into.Ends = into.Vals[:last], into.Times[:last], into.Ends[:last]
+			err = fmt.Errorf("value %d of the block at offset %d: %w", r.done, r.at, err)
+			if raw, ok := r.skipValue(); ok {
+				err = r.part.Undecodable(r.at, raw, err)
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	into.End, into.Epoch, into.Position = r.done, r.at, valuePosition
@@ -117,13 +127,31 @@ func (r *reader[T]) decode(v *T) error {
 	return nil
 }
 
+// skipValue moves past a value that does not fit the Go type, and returns its bytes. ok is false if the
+// block is corrupt, because the beginning of the next value is then unknown.
+func (r *reader[T]) skipValue() (raw []byte, ok bool) {
+	if !r.intact {
+		if rest, ok := r.decoder.Skip(r.values, r.count-r.done); !ok || len(rest) > 0 {
+			return nil, false
+		}
+		r.intact = true
+	}
+	rest, ok := r.decoder.Skip(r.values, 1)
+	if !ok || r.done == r.count {
+		return nil, false
+	}
+	raw, r.values = r.values[:len(r.values)-len(rest)], rest
+	r.done++
+	return raw, true
+}
+
 // next loads the next block and skips the values that were read before the restore.
 func (r *reader[T]) next() error {
 	stored, count, err := r.blocks.next()
 	if err != nil {
 		return err
 	}
-	r.at, r.done, r.count = r.blocks.began, 0, count
+	r.at, r.done, r.count, r.intact = r.blocks.began, 0, count, false
 	if r.content, err = r.header.decompress(r.content, stored); err != nil {
 		return fmt.Errorf("block at offset %d: %w", r.at, unexpectedEOF(err))
 	}
@@ -140,6 +168,9 @@ func (r *reader[T]) next() error {
 	for r.done < skip {
 		var v T
 		if err := r.decode(&v); err != nil {
+			if _, ok := r.skipValue(); ok {
+				continue // The value was reported before the restore.
+			}
 			return fmt.Errorf("value %d of the block at offset %d: %w", r.done, r.at, err)
 		}
 	}

@@ -3,6 +3,7 @@ package avro
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -231,5 +232,34 @@ func TestNoMatchingFieldIsAnError(t *testing.T) {
 	_, err := read(t, source[struct{ Other string }](container(t, visits(2), 10)))
 	if err == nil || !strings.Contains(err.Error(), "d/f.avro") || !strings.Contains(err.Error(), `no field matches a column: the columns are "user"`) {
 		t.Errorf("error %v", err)
+	}
+}
+
+func TestValueThatDoesNotFitIsUndecodable(t *testing.T) {
+	type narrow struct{ N int8 }
+	content := container(t, []visit{{N: 1}, {User: "wide", N: 300}, {N: 2}, {N: 3}, {User: "wide", N: 400}}, 10)
+	bad := 0
+	got, err := read(t, source[narrow](content, file.OnUndecodable(func(u file.Undecodable) error {
+		bad += bytes.Count(u.Raw, []byte("wide"))
+		return nil
+	})))
+	if err != nil || bad != 2 || !slices.Equal(got, []narrow{{1}, {2}, {3}}) {
+		t.Fatalf("got %v and %d undecodable values: %v", got, bad, err)
+	}
+
+	// A reader that resumes after the first bad value reports only the second.
+	fsys := fstest.MapFS{"f": {Data: content}}
+	split := file.Split{Info: file.Info{Path: "f", Size: int64(len(content))}, To: int64(len(content)), Next: file.Begin}
+	for _, want := range []string{"value 1 ", "value 4 "} {
+		r, err := Format[narrow]().Open(file.NewPart(t.Context(), file.FS(fsys), split, file.Uncompressed))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = errors.Join(r.Read(&splitreader.Batch[narrow]{}, 10), r.Close())
+		e, ok := errors.AsType[*file.UndecodableError](err)
+		if !ok || !strings.Contains(err.Error(), want) {
+			t.Fatalf("got %v, want %q", err, want)
+		}
+		split = split.At(3, e.Position)
 	}
 }

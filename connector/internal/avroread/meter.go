@@ -220,3 +220,15 @@ func (w *walk) items(n *node, count int64, depth int) bool {
 	}
 	return count > 0
 }
+
+// Skip returns the bytes after the first n values of src. ok is false if a value is malformed or too large.
+func (d *Decoder) Skip(src []byte, n int64) (rest []byte, ok bool) {
+	for range n {
+		w := walk{meter: d.meter, src: src}
+		if !w.value(d.meter.root, 0) || w.corrupt {
+			return nil, false
+		}
+		src = w.src
+	}
+	return src, true
+}
