@@ -167,7 +167,7 @@ func (t *table) freePages(s *slot, a *memory.Arena) {
 func (t *table) runs(s *slot, v memory.View, fn func(entries []byte)) {
 	n, stride := int(s.count), int(t.stride)
 	if !s.paged() {
-		fn(v.Bytes(s.entries, small+n*stride)[small:])
+		fn(v.Range(s.entries, small, small+n*stride)) // An insert changes the hash bytes in place.
 		return
 	}
 	d := start(v.Bytes(s.entries, int(headSize)))

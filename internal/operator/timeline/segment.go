@@ -44,7 +44,7 @@ func (at location) bytes(a *memory.Arena) []byte {
 
 func (at location) frozen(v memory.View) []byte {
 	start, end := at.bounds()
-	return v.Bytes(at.block, end)[start:]
+	return v.Range(at.block, start, end)
 }
 
 func liveRecords(a *memory.Arena, segment memory.Handle) *uint32 { return (*uint32)(a.At(segment)) }

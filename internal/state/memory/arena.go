@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/bits"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/invariants"
 )
 
 // Handle identifies a block of an arena. The zero Handle means no block.
@@ -41,8 +43,20 @@ type header struct {
 // Freeze starts a snapshot and Thaw ends it; any number may be pending. The arena never changes or
 // reuses data that a pending snapshot may read, and the caller must not change it either: see
 // Writable.
+//
+// These invariants hold between calls:
+//
+//   - A handle is the position of a block's header, in units. Unit 0 is never allocated. Every other
+//     unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest.
+//   - A block never moves and is within one run of the pool, so its bytes are contiguous even if it
+//     spans chunks. Its size is exactly that of a size class.
+//   - Snapshot s contains the blocks that were allocated in an epoch up to s and not freed in an
+//     epoch up to s. pending is ascending, newest is its last element, and epoch is greater.
+//   - A block in a free list is in no pending snapshot.
+//   - live and withheld are the sums of the sizes of the allocated and the deferred blocks.
 type Arena struct {
-	pool *Pool
+	shadow invariants.Value[*shadow]
+	pool   *Pool
 	// chunks maps the upper bits of a handle to memory. It is append-only, so a View can keep a
 	// copy of the slice.
 	chunks []unsafe.Pointer
@@ -85,7 +99,13 @@ type deferral struct {
 }
 
 // NewArena returns an empty arena that takes its memory from p.
-func NewArena(p *Pool) *Arena { return &Arena{pool: p, epoch: 1} }
+func NewArena(p *Pool) *Arena {
+	a := &Arena{pool: p, epoch: 1}
+	if invariants.Enabled {
+		a.shadow.Set(newShadow())
+	}
+	return a
+}
 
 // OnGrowth registers f, which is called with the number of bytes before the arena takes more memory
 // from the pool. f must not use the arena's blocks, because a block may be half written.
@@ -110,6 +130,9 @@ func (a *Arena) Fail(err error) {
 // ErrBudget when the pool's budget is used up: the stage turns that into the
 // task's failure.
 func (a *Arena) Alloc(n int) Handle {
+	if invariants.Enabled && n < 0 {
+		a.Fail(violation("Alloc of %d bytes", n))
+	}
 	want := uint64(max(n, 1)+headerBytes+unit-1) / unit
 	if want > maxSmall {
 		return a.allocLarge(want)
@@ -126,6 +149,9 @@ func (a *Arena) Alloc(n int) Handle {
 	a.next, a.left = a.next+units, a.left-units
 	*a.header(h) = header{a.epoch, units}
 	a.live += uint64(units)
+	if invariants.Enabled {
+		a.noteAlloc(h)
+	}
 	return h
 }
 
@@ -135,10 +161,16 @@ func (a *Arena) pop(class int) Handle {
 	if h == 0 {
 		return 0
 	}
+	if invariants.Enabled {
+		a.checkUntouched(h, class)
+	}
 	a.free[class] = *(*Handle)(a.data(h))
 	p := a.header(h)
 	p.epoch = a.epoch
 	a.live += uint64(p.units)
+	if invariants.Enabled {
+		a.noteAlloc(h)
+	}
 	return h
 }
 
@@ -159,6 +191,9 @@ func (a *Arena) allocLarge(want uint64) Handle {
 	h := a.extend(int(units) >> chunkShift)
 	*a.header(h) = header{a.epoch, units}
 	a.live += uint64(units)
+	if invariants.Enabled {
+		a.noteAlloc(h)
+	}
 	return h
 }
 
@@ -176,6 +211,9 @@ func (a *Arena) refill(units uint32) {
 		if h := a.pop(class); h != 0 {
 			a.next, a.left = uint32(h), a.header(h).units
 			a.live -= uint64(a.left)
+			if invariants.Enabled {
+				a.forget(h)
+			}
 			return
 		}
 	}
@@ -211,21 +249,37 @@ func (a *Arena) extend(n int) Handle {
 // Bytes returns the first n bytes of the block; the capacity of the slice is
 // Cap(h). It is valid until the block is freed.
 func (a *Arena) Bytes(h Handle, n int) []byte {
+	if invariants.Enabled {
+		a.checkAccess("Bytes", h, n)
+	}
 	p := a.header(h)
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(p), headerBytes)), int(p.units)*unit-headerBytes)[:n]
 }
 
 // At returns the address of the block's first byte. Unlike Bytes, it does not read the header.
-func (a *Arena) At(h Handle) unsafe.Pointer { return a.data(h) }
+func (a *Arena) At(h Handle) unsafe.Pointer {
+	if invariants.Enabled {
+		a.checkAccess("At", h, 0)
+	}
+	return a.data(h)
+}
 
 // Cap returns the usable bytes of the block.
-func (a *Arena) Cap(h Handle) int { return int(a.header(h).units)*unit - headerBytes }
+func (a *Arena) Cap(h Handle) int {
+	if invariants.Enabled {
+		a.checkAccess("Cap", h, 0)
+	}
+	return int(a.header(h).units)*unit - headerBytes
+}
 
 // Free frees the block. It can be reused at once unless a pending snapshot may still read it.
 // Freeing 0 does nothing.
 func (a *Arena) Free(h Handle) {
 	if h == 0 {
 		return
+	}
+	if invariants.Enabled {
+		a.noteFree(h)
 	}
 	p := a.header(h)
 	a.live -= uint64(p.units)
@@ -237,16 +291,27 @@ func (a *Arena) Free(h Handle) {
 	a.push(h)
 }
 
+// push adds a block to its free list. The link overwrites the block's first bytes, so no pending
+// snapshot may contain the block.
 func (a *Arena) push(h Handle) {
+	if invariants.Enabled {
+		a.forget(h)
+	}
 	class, _ := sizeClass(a.header(h).units)
 	*(*Handle)(a.data(h)) = a.free[class]
 	a.free[class] = h
+	if invariants.Enabled {
+		a.notePush(h)
+	}
 }
 
 // Writable reports whether the bytes of the block may be changed in place. If not, a pending
 // snapshot may read them: allocate a new block, copy the bytes and free the old block. Appending
 // after the bytes that were in use at the barrier is always allowed.
 func (a *Arena) Writable(h Handle) bool {
+	if invariants.Enabled {
+		a.checkAccess("Writable", h, 0)
+	}
 	return a.newest == 0 || a.header(h).epoch > a.newest // without a snapshot the header is not read
 }
 
@@ -271,10 +336,16 @@ func (a *Arena) Live() int { return int(a.live) * unit }
 
 // Close returns all memory to the pool. No snapshot may be pending.
 func (a *Arena) Close() {
+	if invariants.Enabled {
+		a.shadow.Get().change(func(s *shadow) {
+			clear(s.blocks)
+			clear(s.images)
+		})
+	}
 	for _, r := range a.runs {
 		a.pool.Free(r)
 	}
-	*a = Arena{pool: a.pool, epoch: 1}
+	*a = Arena{shadow: a.shadow, pool: a.pool, epoch: 1}
 }
 
 // sizeClass returns the smallest class that holds n units, and its size: every

@@ -20,4 +20,12 @@
 //     Arena.Writable before they change a block in place.
 //   - A Pool is safe for concurrent use. An Arena belongs to one goroutine; only a frozen View may
 //     be read from another.
+//
+// # Checks
+//
+// With the build tag invariants, new blocks, freed blocks and freed runs are filled with 0xdb. The
+// package panics on a handle that is not allocated, a length beyond the block, an overwritten header,
+// a write to a freed block, and a snapshot that reads bytes which have changed since Freeze. It does
+// not detect a stale handle whose block has been reused, or a read beyond the requested bytes
+// through a pointer.
 package memory

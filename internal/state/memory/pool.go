@@ -6,6 +6,8 @@ import (
 	"sort"
 	"sync"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/invariants"
 )
 
 // ErrBudget is wrapped by the error of an allocation that would exceed the
@@ -163,6 +165,10 @@ func (p *Pool) Free(b []byte) {
 	}
 	for _, r := range p.regions {
 		if base := uintptr(r.base); at >= base && at < base+uintptr(r.size) {
+			if invariants.Enabled {
+				r.checkInUse(run{int(at - base), size})
+				fillWithPoison(b[:size])
+			}
 			p.inUse -= int64(size)
 			r.insert(run{int(at - base), size})
 			return

@@ -3,10 +3,13 @@ package memory
 import (
 	"slices"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/invariants"
 )
 
 // View is a read-only, point-in-time view of an arena's blocks.
 type View struct {
+	shadow invariants.Value[*shadow]
 	chunks []unsafe.Pointer
 	seq    uint32
 }
@@ -19,7 +22,10 @@ func (a *Arena) Freeze() View {
 	if a.failed != nil {
 		panic(a.failed)
 	}
-	v := View{a.chunks, a.epoch}
+	v := View{a.shadow, a.chunks, a.epoch}
+	if invariants.Enabled {
+		a.noteFreeze(v.seq)
+	}
 	a.pending = append(a.pending, a.epoch)
 	a.newest = a.epoch
 	a.epoch++
@@ -32,6 +38,9 @@ func (a *Arena) Thaw(v View) {
 	i := slices.Index(a.pending, v.seq)
 	if i < 0 {
 		panic("memory: Thaw of a view that is not frozen")
+	}
+	if invariants.Enabled {
+		a.shadow.Get().change(func(s *shadow) { delete(s.images, v.seq) })
 	}
 	a.pending = slices.Delete(a.pending, i, i+1)
 	a.newest = 0
@@ -83,13 +92,33 @@ func (a *Arena) anyPending(from, to uint32) bool {
 
 // View returns a view of the current blocks without freezing them. Use it only on the owner's
 // goroutine, before the next change.
-func (a *Arena) View() View { return View{chunks: a.chunks} }
+func (a *Arena) View() View {
+	if invariants.Enabled {
+		return View{shadow: a.shadow, chunks: a.chunks}
+	}
+	return View{chunks: a.chunks}
+}
 
 // Bytes returns the first n bytes of the block, which must not be changed. n must not exceed the
 // bytes that were in use when the view was taken.
 func (v View) Bytes(h Handle, n int) []byte {
+	if invariants.Enabled {
+		v.checkRead(h, 0, n)
+	}
 	p := unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
 	return unsafe.Slice((*byte)(p), n)
+}
+
+// Range is like Bytes(h, to)[from:], for a block whose earlier bytes the owner changes in place.
+func (v View) Range(h Handle, from, to int) []byte {
+	if invariants.Enabled {
+		v.checkRead(h, from, to)
+	}
+	return unsafe.Slice((*byte)(v.data(h)), to)[from:]
+}
+
+func (v View) data(h Handle) unsafe.Pointer {
+	return unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
 }
 
 // Touch prefetches blocks: it loads the first, middle and last of the first n bytes of each block
@@ -97,6 +126,9 @@ func (v View) Bytes(h Handle, n int) []byte {
 func (v View) Touch(blocks []Handle, n uintptr) (sum byte) {
 	middle, last := n/2, n-1
 	for _, h := range blocks {
+		if invariants.Enabled {
+			v.checkRead(h, 0, int(n))
+		}
 		p := unsafe.Add(v.chunks[h>>chunkShift], uintptr(h&(chunkUnits-1))*unit+headerBytes)
 		sum += *(*byte)(p) + *(*byte)(unsafe.Add(p, middle)) + *(*byte)(unsafe.Add(p, last))
 	}
