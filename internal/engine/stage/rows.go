@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
-	"unsafe"
 )
 
 // batchBytes bounds the size of a batch; batchMin and batchMax its records.
@@ -16,8 +15,7 @@ const (
 
 // BatchLimit returns the number of records in a full batch of T.
 func BatchLimit[T any]() int {
-	var t T
-	n := batchBytes / max(int(unsafe.Sizeof(t)), 1)
+	n := batchBytes / max(int(reflect.TypeFor[T]().Size()), 1)
 	return min(max(n, batchMin), batchMax)
 }
 

@@ -1,10 +1,10 @@
 package keygroup
 
 import (
+	"encoding/binary"
 	"fmt"
 	"reflect"
 	"strings"
-	"unsafe"
 )
 
 // op is the operation with which a step encodes a part of a key.
@@ -47,10 +47,7 @@ type plan struct {
 	text bool
 }
 
-var littleEndian = func() bool {
-	one := uint16(1)
-	return *(*byte)(unsafe.Pointer(&one)) == 1
-}()
+var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
 func newPlan(t reflect.Type) (*plan, error) {
 	p := &plan{}
