@@ -11,6 +11,19 @@ import (
 
 // plan is the fast path that writes and reads a value as JSON through offsets. Types without a
 // plan, and any unusual input, fall back to the JSON library.
+//
+// These invariants keep a plan correct and its memory accesses valid:
+//
+//   - A plan gives the result of the library or declines. It has no errors of its own.
+//   - The address given to a planField points to a value of exactly its type. Offsets and kinds come
+//     from that type; the input only selects among the fields.
+//   - The target of reading is zero, so a pointer, slice or map that is not nil means a repeated
+//     member. After a plan declines, the library starts from a zero value.
+//   - Only the strings in texts may alias the input, and copyStrings runs before user code receives
+//     the value. The bytes of a copied string never change.
+//   - Targets of pointers and elements of slices are allocated with their own types, so the garbage
+//     collector scans them.
+//   - A hook may keep its receiver, so it never receives an address on the stack.
 type plan struct {
 	root *planField
 	// texts holds the offsets of the strings that read leaves pointing into its input: the root,

@@ -20,6 +20,15 @@ const endOfColumn = -1
 // column reads the entries of a leaf in a row group. An entry is a value, a null
 // or an empty list; its definition and repetition levels say which, and where in
 // the row it belongs.
+//
+// These invariants hold until a method returns an error:
+//
+//   - A column holds one decompressed data page and one dictionary. defs, reps and values point into
+//     its buffers, so the next page is read only when pageLeft is 0, and a row copies what it keeps.
+//   - If peeked is true, the levels of the next entry are consumed and its value is not. The levels
+//     do not exceed those of node.
+//   - Exactly the entries with def == node.def have a value. Skipping such an entry consumes the value.
+//   - The rows of a group consume all entries of the column, which finish checks.
 type column struct {
 	node    *node
 	pages   pages

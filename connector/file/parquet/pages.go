@@ -13,6 +13,14 @@ import (
 const heldPages = 4
 
 // input is the file that all columns read, and the memory that they share.
+//
+// Every size, count and offset in a file is untrusted. These invariants bound the memory:
+//
+//   - measureThrift checks a footer or a page header before the library decodes it.
+//   - hold counts each buffer for a page or a dictionary before it is allocated, and refuses a total
+//     above heldPages times pageLimit.
+//   - A page is decompressed into a buffer of its declared size, and must fill that buffer exactly.
+//   - Levels and values are decoded one at a time, so the length of a run allocates nothing.
 type input struct {
 	file      io.ReaderAt
 	size      int64
@@ -55,6 +63,7 @@ func (in *input) resize(b []byte, n int) ([]byte, error) {
 }
 
 // pages reads the pages of a column chunk as they are stored.
+// After start, 0 <= offset <= end <= size, and unread holds the bytes just before offset.
 type pages struct {
 	*input
 	codec       meta.CompressionCodec

@@ -9,6 +9,21 @@
 //
 // The address of a value never escapes, so the caller can keep it on the stack.
 // For this reason a plan is a list of steps and not a tree of function values.
+//
+// # Invariants
+//
+// The compiler cannot check these rules, and a violation corrupts memory.
+//
+//   - The address given to a program points to a value of exactly program.typ. Offsets and
+//     operations come from that type, never from the input.
+//   - The target of decoding is zero, because a step stores nothing for an empty string or a null.
+//   - Pointers, strings and slices are stored through typed pointers, never copied as bytes, so the
+//     garbage collector sees each store.
+//   - The collector does not scan the arena. A part whose program has hasPointers set is allocated
+//     with its own type.
+//   - A count from the input is compared with the remaining bytes before memory is allocated.
+//   - A marshaler may keep its receiver, so it never receives an address on the stack; see onHeap.
+//   - A decoded value shares no bytes with the input or with another value.
 package avroplan
 
 import (
