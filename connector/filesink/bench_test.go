@@ -43,3 +43,17 @@ func BenchmarkJSONLines(b *testing.B) {
 		}
 	})
 }
+
+// BenchmarkCSV measures the writer. An operation is a batch of 1,024 records.
+func BenchmarkCSV(b *testing.B) {
+	orders, times := make([]order, 1024), make([]int64, 1024)
+	for i := range orders {
+		orders[i] = order{int64(i) * 7919, "customer-12345", "a product with a name", float64(i) / 4}
+	}
+	a := start(b, New(localOutput(b).to, CSV[order]()), 1)
+	for batches := 1; b.Loop(); batches++ {
+		if check(b, a.writer.Write(orders, times)); batches%4096 == 0 {
+			a.commit(a.barrier())
+		}
+	}
+}
