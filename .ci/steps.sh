@@ -18,6 +18,7 @@ step_lint() {
   local -x GOGC=400 GOMEMLIMIT=4GiB
   "$lint" run
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
+  "$lint" run --build-tags invariants ./internal/base/invariants ./internal/state/memory
   (cd bench && "$lint" run)
 }
 
@@ -31,6 +32,12 @@ step_api() { scripts/check-api.sh; }
 
 # This is the test command of the README.
 step_test() { go test ./...; }
+
+# The tag checks every access to state memory; see internal/state/memory.
+step_invariants() {
+  go test -tags disable_grpc_modules,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline' \
+    ./state ./internal/state/{heap,lsm,memory} ./internal/operator/{pane,timeline} ./internal/tests/{aggregates,join,patterns,windows}
+}
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 
