@@ -86,3 +86,14 @@ func FuzzTransaction(f *testing.F) {
 		}
 	})
 }
+
+func BenchmarkAppendRow(b *testing.B) {
+	e, record := sampleEncoder(b), sample{7, "a product with a name", time.Unix(epochSeconds+1, 5e8), nil}
+	var row []byte
+	var err error
+	for b.Loop() {
+		if row, err = e.appendRow(row[:0], unsafe.Pointer(&record)); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
