@@ -32,7 +32,7 @@ func jsonError(t reflect.Type, src []byte, err error) error {
 	offset, message := len(src), shorten(err.Error())
 	if syntax, ok := errors.AsType[*stdjson.SyntaxError](err); ok {
 		offset = int(syntax.Offset)
-	} else if typ, ok := errors.AsType[*stdjson.UnmarshalTypeError](err); ok {
+	} else if typ, ok := errors.AsType[*stdjson.UnmarshalTypeError](err); ok && !isTimeWithoutString(err) {
 		offset = int(typ.Offset)
 		short := *typ
 		if literal, ok := strings.CutPrefix(typ.Value, "number "); ok && len(message) < len(err.Error()) {
@@ -97,10 +97,21 @@ func explainValue(err error) string {
 		return fmt.Sprintf("parsing time %s: it is not RFC 3339; for a time with a space or without a zone use the field type codec.Timestamp, for a number %s",
 			printable.Excerpt(parse.Value), epoch)
 	}
-	if strings.HasPrefix(err.Error(), "Time.UnmarshalJSON: input is not a JSON string") { // It has no type.
-		return err.Error() + "; for a number use the field type " + epoch
+	if isTimeWithoutString(err) {
+		return timeWithoutString + "; for a number use the field type " + epoch
 	}
 	return ""
+}
+
+const timeWithoutString = "Time.UnmarshalJSON: input is not a JSON string"
+
+// isTimeWithoutString reports whether the JSON value of a time.Time was not a string.
+// Go 1.27 returns an UnmarshalTypeError for that, and Go 1.26 an error without a type.
+func isTimeWithoutString(err error) bool {
+	if typ, ok := errors.AsType[*stdjson.UnmarshalTypeError](err); ok {
+		return typ.Type == reflect.TypeFor[time.Time]()
+	}
+	return strings.HasPrefix(err.Error(), timeWithoutString)
 }
 
 // failingMember returns the path of the member for which decode fails with a message,
