@@ -2,12 +2,16 @@
 # Each step installs what it needs and does not depend on another step. Temporary files
 # go into $work.
 
+# The module of the tests that need libraries which Weir does not use.
+thirdparty=internal/tests/thirdparty
+
 step_format() {
   local unformatted
   unformatted=$(git ls-files -z '*.go' | xargs -0 gofmt -l)
   [ -z "$unformatted" ] || fail "run gofmt -w on: $unformatted"
   go mod tidy -diff
   go -C bench mod tidy -diff
+  go -C "$thirdparty" mod tidy -diff
 }
 
 # The linters include the type checker and the analyzers of go vet.
@@ -20,6 +24,7 @@ step_lint() {
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
   "$lint" run --build-tags invariants ./internal/base/invariants ./internal/state/memory
   (cd bench && "$lint" run)
+  (cd "$thirdparty" && "$lint" run)
 }
 
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
@@ -30,8 +35,19 @@ step_unused() {
 
 step_api() { scripts/check-api.sh; }
 
-# This is the test command of the README.
-step_test() { go test ./...; }
+step_test() {
+  go test ./...
+  go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
+}
+
+# The go command downloads the toolchain from the module proxy.
+step_newest_go() {
+  local version
+  version=$(go list -m -f '{{.Version}}' go@latest)
+  local -x GOTOOLCHAIN=go$version
+  go version
+  step_test
+}
 
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
@@ -64,6 +80,7 @@ step_race_all() {
     -e '/weir/storage/' -e /cmd/weir/storages/)
   # shellcheck disable=SC2086 # The variable is a list of words.
   go test -race -timeout 20m $packages
+  go -C "$thirdparty" test -race ./apitest ./sketchtest
   # The backend suite is mostly single-threaded, so only the variants with the most
   # background work run under the race detector.
   go test -race -timeout 20m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/state/lsm
@@ -169,6 +186,7 @@ step_platforms() {
     echo "go vet for $platform"
     # Vet needs only the types of the compiled packages, so optimization is turned off.
     GOOS=${platform%/*} GOARCH=${platform#*/} go vet -gcflags='all=-N -l -dwarf=false' ./...
+    GOOS=${platform%/*} GOARCH=${platform#*/} go -C "$thirdparty" vet -gcflags='all=-N -l -dwarf=false' ./...
   done
   for program in ./cmd/weir ./examples/quickstart; do
     CGO_ENABLED=0 go build -ldflags=-w -o "$work/static" "$program"
@@ -193,7 +211,7 @@ step_storages() {
   concurrently "real_tests ./storage/s3 ^TestReal $s3" "real_tests ./storage/azure ^TestReal $azurite" \
     "real_tests ./storage/hdfs ^TestReal $hdfs" "real_tests ./connector/kafka/registry ^TestReal WEIR_REGISTRY=$work/registry"
   # The tests above stop and restart their servers, so these tests run after them.
-  real_tests ./cmd/weir/storages/weir ^TestReal "$s3" "$azurite" "$hdfs"
+  real_tests "$thirdparty/storages" ^TestReal "$s3" "$azurite" "$hdfs"
   real_tests ./connector/kafka/registry/protoschema ^TestReal "WEIR_REGISTRY=$work/registry"
   stop_servers
 }
@@ -335,10 +353,10 @@ kill_matrix() { # TESTS [FLAG...]
 }
 
 # real_tests runs the tests of a package that need a server.
-real_tests() { # PACKAGE TESTS [VARIABLE=VALUE...]
+real_tests() { # DIRECTORY TESTS [VARIABLE=VALUE...]
   local log passed
   log=$(mktemp "$work/log.XXXXXX")
-  run_without_skips "$log" env "${@:3}" go test -count=1 -v -run "$2" "$1"
+  run_without_skips "$log" env "${@:3}" go -C "$1" test -count=1 -v -run "$2" .
   # A parent test passes even if none of its subtests uses the server, so it is not counted.
   passed=$(grep -cE -- '--- PASS: (Test[A-Za-z0-9]*/real|TestReal)' "$log") || fail "no test of $1 used the server"
   echo "$1: $passed tests passed on a real server"

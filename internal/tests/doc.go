@@ -1,7 +1,6 @@
 // Package tests is the layer of the test suites that span several packages.
 //
 //   - aggregates: running aggregates, deduplication and partitioning.
-//   - apitest: the REST API against its description.
 //   - async: asynchronous calls.
 //   - badrecords: failures of user functions, and panics that user code recovers.
 //   - evolution: changed types in every place that stores a type of the user.
@@ -9,6 +8,6 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - layout: the layers and the dependencies.
 //   - patterns: pattern matching.
-//   - sketchtest: the sketches against independent libraries.
+//   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - windows: windows.
 package tests

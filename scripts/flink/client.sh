@@ -4,8 +4,8 @@
 #
 #   client.sh DIR    keeps the jobs' files and logs in DIR, which must be empty or new
 #
-# Needs Go, curl, and what flink.sh needs. APITEST may name a binary of internal/tests/apitest,
-# which the script otherwise builds.
+# Needs Go, curl, and what flink.sh needs. APITEST may name a binary of
+# internal/tests/thirdparty/apitest, which the script otherwise builds.
 set -euo pipefail
 here=$(dirname "$0")
 . "$here/../server.sh"
@@ -16,7 +16,7 @@ dir=$(full "$1")
 [ -z "$(ls -A "$dir")" ] || fail "$dir is not empty: use another directory"
 home=$("$here/flink.sh" home)
 program=${APITEST:-$dir/apitest}
-[ -n "${APITEST:-}" ] || go -C "$here/../.." build -ldflags=-w -o "$program" ./internal/tests/apitest
+[ -n "${APITEST:-}" ] || go -C "$here/../../internal/tests/thirdparty" build -ldflags=-w -o "$program" ./apitest
 
 token=token-of-the-client-test
 export LC_ALL=C.UTF-8 FLINK_CONF_DIR=$home/conf FLINK_REST_CLIENT_HEADERS="Authorization:Bearer $token"

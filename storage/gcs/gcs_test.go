@@ -12,49 +12,11 @@ import (
 	"testing"
 
 	gcloud "cloud.google.com/go/storage"
-	"github.com/fsouza/fake-gcs-server/fakestorage"
 	"github.com/googleapis/gax-go/v2"
 
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
-
-// server is an in-process fake of Cloud Storage.
-type server struct {
-	fake    *fakestorage.Server
-	down    atomic.Bool
-	buckets atomic.Int32
-}
-
-func newServer(t *testing.T) *server {
-	t.Helper()
-	s := &server{}
-	front := httptest.NewUnstartedServer(nil)
-	host := front.Listener.Addr().String()
-	fake, err := fakestorage.NewServerWithOptions(fakestorage.Options{NoListener: true, Scheme: "http", PublicHost: host, ExternalURL: "http://" + host})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.fake = fake
-	front.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.down.Load() {
-			panic(http.ErrAbortHandler) // drop the connection
-		}
-		fake.HTTPHandler().ServeHTTP(w, r)
-	})
-	front.Start()
-	t.Cleanup(front.Close)
-	t.Setenv("STORAGE_EMULATOR_HOST", host)
-	return s
-}
-
-// bucket makes a bucket and returns its URL.
-func (s *server) bucket() string {
-	name := fmt.Sprint("bucket-", s.buckets.Add(1))
-	s.fake.CreateBucketWithOpts(fakestorage.CreateBucketOpts{Name: name})
-	return "gs://" + name
-}
 
 func open(t *testing.T, where string) storage.Blobs {
 	t.Helper()
@@ -67,33 +29,6 @@ func open(t *testing.T, where string) storage.Blobs {
 		t.Fatal(err)
 	}
 	return b
-}
-
-func TestSuite(t *testing.T) {
-	s := newServer(t)
-	storagetest.Run(t, func(t *testing.T) storage.Blobs { return open(t, s.bucket()+"/weir") })
-}
-
-func TestJob(t *testing.T) {
-	s := newServer(t)
-	jobtest.OnStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: s.bucket() + "/weir", Other: s.bucket()})
-}
-
-func TestFileSource(t *testing.T) { jobtest.ReadFiles(t, Storage(), newServer(t).bucket()+"/logs") }
-
-// A storage that is opened temporarily, for example by a source, leaks no connection.
-func TestCloseEndsConnections(t *testing.T) {
-	s := newServer(t)
-	storagetest.EndsConnections(t, s.fake.HTTPHandler(), func(server string) storage.Blobs {
-		t.Setenv("STORAGE_EMULATOR_HOST", strings.TrimPrefix(server, "http://"))
-		return open(t, "gs://bucket")
-	})
-}
-
-func TestJobWhoseStorageFails(t *testing.T) {
-	s := newServer(t)
-	away, back := func() { s.down.Store(true) }, func() { s.down.Store(false) }
-	jobtest.OnFailingStorage(t, jobtest.StorageSetup{Scheme: Storage(), Dir: s.bucket() + "/weir", Large: 1 << 20}, away, back)
 }
 
 // A failed request is retried, but only a bounded number of times.

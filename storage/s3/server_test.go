@@ -94,37 +94,6 @@ func TestServerWithoutTrailingChecksums(t *testing.T) {
 	}
 }
 
-func TestServerSideEncryption(t *testing.T) {
-	t.Parallel()
-	s := newServer(t)
-	var mu sync.Mutex
-	var got []string
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if q := r.URL.Query(); q.Has("uploads") || r.Method == http.MethodPut && !q.Has("uploadId") {
-			mu.Lock()
-			got = append(got, r.Header.Get("X-Amz-Server-Side-Encryption")+" "+r.Header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id"))
-			mu.Unlock()
-		}
-		s.Config.Handler.ServeHTTP(w, r)
-	}))
-	defer front.Close()
-	for params, want := range map[string]string{
-		"&ssetype=AES256":                        "AES256 ",
-		"&kmskeyid=alias/weir":                   "aws:kms alias/weir",
-		"&ssetype=aws:kms:dsse&kmskeyid=alias/k": "aws:kms:dsse alias/k",
-	} {
-		got = nil
-		b := open(t, strings.Replace(s.bucket(t), s.URL, front.URL, 1)+params)
-		err := errors.Join(b.PutIfAbsent(t.Context(), "small", nil), b.Put(t.Context(), "in-parts", func(w io.Writer) error {
-			_, err := w.Write(make([]byte, 17<<20))
-			return err
-		}))
-		if err != nil || len(got) != 2 || got[0] != want || got[1] != want {
-			t.Errorf("%s: headers %q, want twice %q; error %v", params, got, want, err)
-		}
-	}
-}
-
 func TestInvalidParametersAreRefusedWithoutTheirSecrets(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{

@@ -97,13 +97,28 @@ func TestModuleIsInstallable(t *testing.T) {
 		if err == nil && d.IsDir() && path != "." && strings.HasPrefix(d.Name(), ".") {
 			return fs.SkipDir
 		}
-		if strings.HasSuffix(path, "/go.mod") && path != "bench/go.mod" {
+		if strings.HasSuffix(path, "/go.mod") && path != "bench/go.mod" && path != "internal/tests/thirdparty/go.mod" {
 			t.Errorf("%s starts a nested module, which users cannot install", path)
 		}
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Users inherit every requirement of go.mod, including those that only tests need.
+func TestNoRequirementServesOnlyTests(t *testing.T) {
+	modules := func(args ...string) []string {
+		found := list(t, append([]string{"-deps", "-f", `{{with .Module}}{{if not .Indirect}}{{.Path}}{{end}}{{end}}`}, args...)...)
+		slices.Sort(found)
+		return slices.Compact(found)
+	}
+	used := modules("./...")
+	for _, m := range modules("-test", "./...") {
+		if !slices.Contains(used, m) {
+			t.Errorf("only tests need %s: move them to internal/tests/thirdparty", m)
+		}
 	}
 }
 
