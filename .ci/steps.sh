@@ -51,7 +51,7 @@ step_newest_go() {
 
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
-  go test -tags disable_grpc_modules,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline' \
+  go test -tags disable_grpc_modules,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
     ./state ./internal/state/{heap,lsm,memory} ./internal/operator/{pane,timeline} ./internal/tests/{aggregates,join,patterns,windows}
 }
 

@@ -183,7 +183,13 @@ func (v View) TouchSpans(spans []Span) (sum byte) {
 			if s.Ends {
 				n, step = s.Len, s.Len
 			}
-			b := v.Bytes(s.Block, n)
+			if invariants.Enabled { // The owner may change the bytes between those that are loaded.
+				for at := 0; at < n; at += step {
+					v.checkRead(s.Block, at, at+1)
+				}
+				v.checkRead(s.Block, n-1, n)
+			}
+			b := unsafe.Slice((*byte)(v.data(s.Block)), n)
 			for at := 0; at < n; at += step {
 				lines = append(lines, &b[at])
 			}
