@@ -91,6 +91,8 @@ func TestNeedsStandard(t *testing.T) {
 // sameAsStandard encodes a value and decodes inputs as encoding/json does.
 func sameAsStandard[T any](t *testing.T, v T, inputs ...string) {
 	t.Helper()
+	// Go 1.27 decodes "NaN" in quotes, and only the text of a NaN equals itself.
+	same := func(a, b T) bool { return reflect.DeepEqual(a, b) || fmt.Sprintf("%#v", a) == fmt.Sprintf("%#v", b) }
 	c := JSON[T]()
 	want, wantErr := json.Marshal(&v)
 	got, err := c.Append(nil, v)
@@ -101,11 +103,11 @@ func sameAsStandard[T any](t *testing.T, v T, inputs ...string) {
 		var want T
 		wantErr := json.Unmarshal([]byte(in), &want)
 		got, err := c.Decode([]byte(in))
-		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(got, want) {
+		if (err == nil) != (wantErr == nil) || err == nil && !same(got, want) {
 			t.Errorf("%T: %s decoded as %+v, %v; encoding/json has %+v, %v", v, in, got, err, want, wantErr)
 		}
 		many, err := c.(BatchDecoder[T]).DecodeBatch(nil, [][]byte{[]byte(in)})
-		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(many[0], want) {
+		if (err == nil) != (wantErr == nil) || err == nil && !same(many[0], want) {
 			t.Errorf("%T: %s decoded in a batch as %+v, %v; encoding/json has %+v, %v", v, in, many, err, want, wantErr)
 		}
 	}
