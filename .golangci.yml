@@ -1,6 +1,7 @@
 version: "2"
 run:
   timeout: 0
+  build-tags: [disable_grpc_modules, long]
 linters:
   default: none
   enable:

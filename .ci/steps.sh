@@ -40,6 +40,10 @@ step_test() {
   go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
 }
 
+# This is the test command of the README. It fails if a test without the tag long needs a
+# file with the tag.
+step_test_plain() { GOFLAGS=$user_goflags go test ./...; }
+
 # The go command downloads the toolchain from the module proxy.
 step_newest_go() {
   local version
@@ -51,7 +55,7 @@ step_newest_go() {
 
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
-  go test -tags disable_grpc_modules,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
+  go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
     ./state ./internal/state/{heap,lsm,memory} ./internal/operator/{pane,timeline} ./internal/tests/{aggregates,join,patterns,windows}
 }
 

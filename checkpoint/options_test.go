@@ -1,4 +1,4 @@
-package checkpoint
+package checkpoint_test
 
 import (
 	"bytes"
@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/checkpoint"
 )
 
 func TestDefaults(t *testing.T) {
-	var o Options
+	var o checkpoint.Options
 	o.EnsureDefaults()
-	want := Options{Mode: ExactlyOnce, Timeout: 10 * time.Minute, MaxConcurrent: 1, Retained: 3, Retention: RetainAlways}
+	want := checkpoint.Options{Mode: checkpoint.ExactlyOnce, Timeout: 10 * time.Minute, MaxConcurrent: 1, Retained: 3, Retention: checkpoint.RetainAlways}
 	if o != want {
 		t.Errorf("got %+v, want %+v", o, want)
 	}
@@ -24,12 +26,12 @@ func TestDefaults(t *testing.T) {
 }
 
 func TestIntervalRaisedToMinPause(t *testing.T) {
-	o := Options{Interval: time.Second, MinPause: 3 * time.Second, Dir: Memory}
+	o := checkpoint.Options{Interval: time.Second, MinPause: 3 * time.Second, Dir: checkpoint.Memory}
 	o.EnsureDefaults()
 	if o.Interval != 3*time.Second {
 		t.Errorf("interval %v, want 3s", o.Interval)
 	}
-	off := Options{MinPause: 3 * time.Second}
+	off := checkpoint.Options{MinPause: 3 * time.Second}
 	off.EnsureDefaults()
 	if off.Interval != 0 {
 		t.Errorf("interval %v: a pause alone must not turn checkpoints on", off.Interval)
@@ -37,7 +39,7 @@ func TestIntervalRaisedToMinPause(t *testing.T) {
 }
 
 func TestValidateReportsAll(t *testing.T) {
-	o := Options{
+	o := checkpoint.Options{
 		Interval: time.Second, Mode: "sometimes", Timeout: -1, MinPause: time.Second, MaxConcurrent: 2,
 		TolerableFailures: -2, Retained: -1, Retention: "maybe",
 	}
@@ -59,47 +61,47 @@ func TestValidateReportsAll(t *testing.T) {
 func TestPreferCheckpointWarns(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, nil))
-	(&Options{}).Warn(log)
+	(&checkpoint.Options{}).Warn(log)
 	if out.Len() > 0 {
 		t.Errorf("warned of nothing: %s", &out)
 	}
-	(&Options{PreferCheckpoint: true}).Warn(log)
+	(&checkpoint.Options{PreferCheckpoint: true}).Warn(log)
 	if !strings.Contains(out.String(), "prefer-checkpoint has no effect") {
 		t.Errorf("no warning: %q", &out)
 	}
 }
 
 func TestRestartDefaults(t *testing.T) {
-	if got := DefaultRestart(nil, false); got != (None{}) {
+	if got := checkpoint.DefaultRestart(nil, false); got != (checkpoint.None{}) {
 		t.Errorf("without checkpoints: %v", got)
 	}
-	want := ExponentialDelay{Initial: time.Second, Max: time.Minute, Multiplier: 1.5, Jitter: 0.1, ResetAfter: 10 * time.Minute, Attempts: Unlimited}
-	if got := DefaultRestart(nil, true); got != want {
+	want := checkpoint.ExponentialDelay{Initial: time.Second, Max: time.Minute, Multiplier: 1.5, Jitter: 0.1, ResetAfter: 10 * time.Minute, Attempts: checkpoint.Unlimited}
+	if got := checkpoint.DefaultRestart(nil, true); got != want {
 		t.Errorf("with checkpoints: %v", got)
 	}
-	if got := DefaultRestart(FixedDelay{Attempts: 3}, true); got != (FixedDelay{Attempts: 3, Delay: time.Second}) {
+	if got := checkpoint.DefaultRestart(checkpoint.FixedDelay{Attempts: 3}, true); got != (checkpoint.FixedDelay{Attempts: 3, Delay: time.Second}) {
 		t.Errorf("fixed delay: %v", got)
 	}
-	if got := DefaultRestart(FailureRate{}, true); got != (FailureRate{Max: 1, Interval: time.Minute, Delay: time.Second}) {
+	if got := checkpoint.DefaultRestart(checkpoint.FailureRate{}, true); got != (checkpoint.FailureRate{Max: 1, Interval: time.Minute, Delay: time.Second}) {
 		t.Errorf("failure rate: %v", got)
 	}
-	if got := DefaultRestart(ExponentialDelay{Jitter: -1}, true).(ExponentialDelay).Jitter; got != 0 {
+	if got := checkpoint.DefaultRestart(checkpoint.ExponentialDelay{Jitter: -1}, true).(checkpoint.ExponentialDelay).Jitter; got != 0 {
 		t.Errorf("jitter %v, want none", got)
 	}
 }
 
 func TestRestartValidate(t *testing.T) {
-	for _, r := range []Restart{
-		FixedDelay{Attempts: -2}, FixedDelay{Delay: -1}, FailureRate{Max: -1}, FailureRate{Interval: -1},
-		FailureRate{Delay: -1}, ExponentialDelay{Initial: time.Hour}, ExponentialDelay{Multiplier: 0.5},
-		ExponentialDelay{Jitter: 2}, ExponentialDelay{Attempts: -3}, ExponentialDelay{ResetAfter: -1},
+	for _, r := range []checkpoint.Restart{
+		checkpoint.FixedDelay{Attempts: -2}, checkpoint.FixedDelay{Delay: -1}, checkpoint.FailureRate{Max: -1}, checkpoint.FailureRate{Interval: -1},
+		checkpoint.FailureRate{Delay: -1}, checkpoint.ExponentialDelay{Initial: time.Hour}, checkpoint.ExponentialDelay{Multiplier: 0.5},
+		checkpoint.ExponentialDelay{Jitter: 2}, checkpoint.ExponentialDelay{Attempts: -3}, checkpoint.ExponentialDelay{ResetAfter: -1},
 	} {
-		if r.withDefaults().Validate() == nil {
+		if checkpoint.DefaultRestart(r, true).Validate() == nil {
 			t.Errorf("accepted: %v", r)
 		}
 	}
-	for _, r := range []Restart{None{}, FixedDelay{}, FailureRate{}, ExponentialDelay{}} {
-		if err := r.withDefaults().Validate(); err != nil {
+	for _, r := range []checkpoint.Restart{checkpoint.None{}, checkpoint.FixedDelay{}, checkpoint.FailureRate{}, checkpoint.ExponentialDelay{}} {
+		if err := checkpoint.DefaultRestart(r, true).Validate(); err != nil {
 			t.Errorf("%v: %v", r, err)
 		}
 	}

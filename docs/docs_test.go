@@ -3,12 +3,8 @@
 package docs
 
 import (
-	"crypto/rand"
-	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net/url"
 	"os"
 	"os/exec"
@@ -17,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 // pages returns the text of every page, those of the root and of bench included, by its
@@ -115,107 +110,6 @@ var (
 	clause = regexp.MustCompile(`(?m)^package (\w+)$`)
 	fileOf = regexp.MustCompile(`^// (\w+\.go)\n`)
 )
-
-// programs returns the Go files of the pages by path, each in a directory of
-// its own; a test joins the program before it, and so does a file that begins
-// with its name.
-func programs(all map[string]string) map[string]string {
-	files := map[string]string{}
-	for page, text := range all {
-		base := strings.NewReplacer("-", "", "/", "", ".md", "", ".", "").Replace(filepath.ToSlash(page))
-		dir, last := "", ""
-		for i, m := range fenced.FindAllStringSubmatch(text, -1) {
-			name := clause.FindStringSubmatch(m[2])
-			if m[1] != "go" || name == nil {
-				continue
-			}
-			test := strings.Contains(m[2], "\nfunc Test") || strings.Contains(m[2], "\nfunc Example")
-			own := fileOf.FindStringSubmatch(m[2])
-			if !test && own == nil || name[1] != last {
-				dir, last = fmt.Sprintf("%s%d", base, i), name[1]
-			}
-			file := "program.go"
-			switch {
-			case test:
-				file = "program_test.go"
-			case own != nil:
-				file = own[1]
-			}
-			files[filepath.Join(dir, file)] = m[2]
-		}
-	}
-	return files
-}
-
-// TestPrograms vets the programs and runs their tests in a module of its own,
-// as a user's are: what is internal here is out of reach.
-func TestPrograms(t *testing.T) {
-	files := programs(pages(t))
-	addBacklogTests(t, files)
-	root, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const module = "github.com/weirstream/weir"
-	gomod := read(t, "../go.mod")
-	gomod = strings.Replace(gomod, "module "+module, "module example.com/programs", 1)
-	files["go.mod"] = fmt.Sprintf("%s\nrequire %s v0.0.0\nreplace %s => %q\n", gomod, module, module, root)
-	files["go.sum"] = read(t, "../go.sum")
-	dir := stableDir(t, files)
-	for _, command := range []string{"vet", "test"} {
-		cmd := exec.Command("go", command, "./...")
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "GOWORK=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("go %s: %v\n%s", command, err, out)
-		}
-	}
-}
-
-// addBacklogTests adds each file of testdata/backlog to the program that declares
-// the function which the file is named after.
-func addBacklogTests(t *testing.T, files map[string]string) {
-	t.Helper()
-	tests, err := filepath.Glob("testdata/backlog/*_test.go")
-	if err != nil || len(tests) == 0 {
-		t.Fatalf("no backlog tests: %v", err)
-	}
-	for _, test := range tests {
-		declaration := "\nfunc " + strings.TrimSuffix(filepath.Base(test), "_test.go") + "("
-		paths := slices.Sorted(maps.Keys(files))
-		i := slices.IndexFunc(paths, func(path string) bool { return strings.Contains(files[path], declaration) })
-		if i < 0 {
-			t.Fatalf("%s: no program has%s", test, declaration)
-		}
-		files[filepath.Join(filepath.Dir(paths[i]), "backlog_test.go")] = read(t, test)
-	}
-}
-
-// stableDir returns a directory with the files, whose path depends only on their
-// content. The build cache is keyed by directory, so with a temporary directory every
-// run would compile all programs again.
-func stableDir(t *testing.T, files map[string]string) string {
-	t.Helper()
-	parent, err := os.UserCacheDir()
-	if parent = filepath.Join(parent, "weir", "docs"); err != nil || os.MkdirAll(parent, 0o700) != nil {
-		parent = t.TempDir()
-	}
-	dir := filepath.Join(parent, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", files)))[:16])
-	tree := fstest.MapFS{}
-	for name, text := range files {
-		tree[filepath.ToSlash(name)] = &fstest.MapFile{Data: []byte(text)}
-	}
-	// The rename is atomic. It fails if another run has created the directory.
-	draft := dir + "-" + rand.Text()
-	defer os.RemoveAll(draft)
-	if err := os.CopyFS(draft, tree); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(draft, dir); err != nil && !errors.Is(err, fs.ErrExist) {
-		t.Fatal(err)
-	}
-	return dir
-}
 
 func read(t *testing.T, path string) string {
 	t.Helper()

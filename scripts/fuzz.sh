@@ -23,7 +23,7 @@ packages() {
 # test. A failing input is saved in the package's testdata.
 fuzz() { # DIR
   local test=$bin/${1//\//_} name said
-  go test -c -fuzz . -o "$test" "$1" > /dev/null || exit 255 # ends xargs
+  go test -tags disable_grpc_modules,long -c -fuzz . -o "$test" "$1" > /dev/null || exit 255 # ends xargs
   cd "$1"
   for name in $(grep -ho '^func Fuzz[A-Za-z0-9_]*' ./*_test.go | sed 's/^func //'); do
     echo "$1 $name"

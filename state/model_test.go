@@ -1,3 +1,5 @@
+//go:build long
+
 package state
 
 import (
@@ -18,11 +20,6 @@ type flat24 struct {
 type flat80 struct {
 	A [9]int64
 	B int32
-}
-type nested struct {
-	Name string
-	Tags []string
-	More *nested
 }
 type pair struct {
 	A int8
@@ -236,5 +233,28 @@ func checkAll(t *testing.T, s *store, sub subject) {
 	for key := range modelKeys {
 		s.seek(key)
 		sub.check(t, key, s.cur.Now)
+	}
+}
+
+// Memory use does not grow when state is written and cleared repeatedly.
+func TestNothingLeaks(t *testing.T) {
+	for name, declare := range kinds {
+		for _, l := range []life{{}, {ttl: 50}} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				s, sub := newStore(t, 1, func(r *Registry) subject { return declare(r, "state", l) })
+				r := rand.New(rand.NewPCG(5, 6))
+				var warm int64
+				for round := range 120 {
+					rounds(t, s, sub, r)
+					if round == 40 {
+						warm = s.pool.InUse()
+					}
+				}
+				if got := s.pool.InUse(); got > warm+warm/4+64<<10 {
+					t.Errorf("%d bytes in use after 120 rounds, %d after 40", got, warm)
+				}
+			})
+		}
 	}
 }

@@ -10,29 +10,6 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Memory use does not grow when state is written and cleared repeatedly.
-func TestNothingLeaks(t *testing.T) {
-	for name, declare := range kinds {
-		for _, l := range []life{{}, {ttl: 50}} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				s, sub := newStore(t, 1, func(r *Registry) subject { return declare(r, "state", l) })
-				r := rand.New(rand.NewPCG(5, 6))
-				var warm int64
-				for round := range 120 {
-					rounds(t, s, sub, r)
-					if round == 40 {
-						warm = s.pool.InUse()
-					}
-				}
-				if got := s.pool.InUse(); got > warm+warm/4+64<<10 {
-					t.Errorf("%d bytes in use after 120 rounds, %d after 40", got, warm)
-				}
-			})
-		}
-	}
-}
-
 // rounds fills the state, takes a snapshot on the way, and clears it.
 func rounds(t *testing.T, s *store, sub subject, r *rand.Rand) {
 	t.Helper()

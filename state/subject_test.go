@@ -508,3 +508,9 @@ var (
 	lastSmall                                          = lastFixed[smallAcc]{func(a *smallAcc) (*uint8, []uint16) { return &a.N, a.Of[:] }}
 	lastLarge                                          = lastFixed[largeAcc]{func(a *largeAcc) (*uint8, []uint16) { return &a.N, a.Of[:] }}
 )
+
+type nested struct {
+	Name string
+	Tags []string
+	More *nested
+}

@@ -1,4 +1,4 @@
-package window
+package window_test
 
 import (
 	"errors"
@@ -7,11 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/window"
 )
 
 const ms = time.Millisecond
 
-func windows(t *testing.T, a Assigner, ts int64) []Span {
+func windows(t *testing.T, a window.Assigner, ts int64) []window.Span {
 	t.Helper()
 	if a.Err() != nil {
 		t.Fatal(a.Err())
@@ -23,29 +25,29 @@ func TestW01NegativeTimestamps(t *testing.T) {
 	for _, c := range []struct {
 		offset time.Duration
 		ts     int64
-		want   Span
+		want   window.Span
 	}{
-		{0, -1, Span{-10, 0}}, {0, -10, Span{-10, 0}}, {0, -11, Span{-20, -10}},
-		{0, 0, Span{0, 10}}, {0, 9, Span{0, 10}}, {0, 10, Span{10, 20}},
-		{3 * ms, -1, Span{-7, 3}}, {3 * ms, -8, Span{-17, -7}}, {3 * ms, 2, Span{-7, 3}}, {3 * ms, 3, Span{3, 13}},
-		{-3 * ms, -1, Span{-3, 7}}, {-3 * ms, 7, Span{7, 17}}, {-3 * ms, -4, Span{-13, -3}},
+		{0, -1, window.Span{-10, 0}}, {0, -10, window.Span{-10, 0}}, {0, -11, window.Span{-20, -10}},
+		{0, 0, window.Span{0, 10}}, {0, 9, window.Span{0, 10}}, {0, 10, window.Span{10, 20}},
+		{3 * ms, -1, window.Span{-7, 3}}, {3 * ms, -8, window.Span{-17, -7}}, {3 * ms, 2, window.Span{-7, 3}}, {3 * ms, 3, window.Span{3, 13}},
+		{-3 * ms, -1, window.Span{-3, 7}}, {-3 * ms, 7, window.Span{7, 17}}, {-3 * ms, -4, window.Span{-13, -3}},
 	} {
-		if got := windows(t, Tumbling(10*ms, Offset(c.offset)), c.ts); !slices.Equal(got, []Span{c.want}) {
+		if got := windows(t, window.Tumbling(10*ms, window.Offset(c.offset)), c.ts); !slices.Equal(got, []window.Span{c.want}) {
 			t.Errorf("offset %v, %d: %v, want %v", c.offset, c.ts, got, c.want)
 		}
 	}
 }
 
 func TestK17NegativeKafkaTimestamp(t *testing.T) {
-	got := windows(t, Tumbling(10*ms), -6795364578871)
-	if want := (Span{-6795364578880, -6795364578870}); !slices.Equal(got, []Span{want}) {
+	got := windows(t, window.Tumbling(10*ms), -6795364578871)
+	if want := (window.Span{-6795364578880, -6795364578870}); !slices.Equal(got, []window.Span{want}) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
 
 func TestW04GapsBetweenWindows(t *testing.T) {
-	a := Sliding(3*ms, 5*ms)
-	for ts, want := range map[int64][]Span{0: {{0, 3}}, 2: {{0, 3}}, 3: nil, 4: nil, 5: {{5, 8}}, -1: nil, -3: {{-5, -2}}} {
+	a := window.Sliding(3*ms, 5*ms)
+	for ts, want := range map[int64][]window.Span{0: {{0, 3}}, 2: {{0, 3}}, 3: nil, 4: nil, 5: {{5, 8}}, -1: nil, -3: {{-5, -2}}} {
 		if got := windows(t, a, ts); !slices.Equal(got, want) {
 			t.Errorf("%d: %v, want %v", ts, got, want)
 		}
@@ -60,20 +62,20 @@ func TestW04GapsBetweenWindows(t *testing.T) {
 
 func TestW05FarFromAlignment(t *testing.T) {
 	const ts = 1709315512577
-	for slide, want := range map[time.Duration][]Span{
+	for slide, want := range map[time.Duration][]window.Span{
 		800 * ms: {{1709315511200, 1709315512800}, {1709315512000, 1709315513600}},
 		700 * ms: {{1709315511400, 1709315513000}, {1709315512100, 1709315513700}},
 	} {
-		if got := windows(t, Sliding(1600*ms, slide), ts); !slices.Equal(got, want) {
+		if got := windows(t, window.Sliding(1600*ms, slide), ts); !slices.Equal(got, want) {
 			t.Errorf("slide %v: %v, want %v", slide, got, want)
 		}
 	}
 }
 
 func TestW05LimitsAreErrors(t *testing.T) {
-	a := Tumbling(10 * ms)
+	a := window.Tumbling(10 * ms)
 	for _, ts := range []int64{math.MaxInt64 - 1, math.MaxInt64, math.MinInt64 + 1} {
-		if err := a.Check(ts); !errors.Is(err, ErrOutOfRange) {
+		if err := a.Check(ts); !errors.Is(err, window.ErrOutOfRange) {
 			t.Errorf("%d: %v, want ErrOutOfRange", ts, err)
 		}
 		if s, ok := a.Slice(ts); ok {
@@ -86,9 +88,9 @@ func TestW05LimitsAreErrors(t *testing.T) {
 }
 
 func TestW06EndIsExclusive(t *testing.T) {
-	a := Tumbling(10 * ms)
+	a := window.Tumbling(10 * ms)
 	first, second := windows(t, a, 9)[0], windows(t, a, 10)[0]
-	if first != (Span{0, 10}) || second != (Span{10, 20}) {
+	if first != (window.Span{0, 10}) || second != (window.Span{10, 20}) {
 		t.Fatalf("%v, %v", first, second)
 	}
 	if first.MaxTimestamp() != 9 || second.MaxTimestamp() != 19 {
@@ -100,28 +102,28 @@ func TestW06EndIsExclusive(t *testing.T) {
 }
 
 func TestW15LatenessEndsAtCleanup(t *testing.T) {
-	a := Tumbling(10 * ms)
+	a := window.Tumbling(10 * ms)
 	if a.Late(1, 13, 5) || !a.Late(1, 14, 5) {
 		t.Error("with lateness 5, [0,10) expires at watermark 14")
 	}
-	if got := (Span{0, 10}).Expiry(math.MaxInt64); got != math.MaxInt64 {
+	if got := (window.Span{0, 10}).Expiry(math.MaxInt64); got != math.MaxInt64 {
 		t.Errorf("expiry with endless lateness: %d", got)
 	}
 }
 
 func TestW23HugeJump(t *testing.T) {
-	a := Tumbling(time.Second)
+	a := window.Tumbling(time.Second)
 	if end, ok := a.EndAfter(1600000000000, 1000); !ok || end != 1600000001000 {
 		t.Errorf("%d, %v", end, ok)
 	}
-	s := Sliding(time.Hour, ms)
+	s := window.Sliding(time.Hour, ms)
 	if end, ok := s.EndAfter(0, 1_000_000); !ok || end != 1_000_001 {
 		t.Errorf("%d, %v", end, ok)
 	}
 }
 
 func TestW26Bounds(t *testing.T) {
-	s := windows(t, Tumbling(20*time.Minute), 1199999)[0]
+	s := windows(t, window.Tumbling(20*time.Minute), 1199999)[0]
 	if !s.StartTime().Equal(time.UnixMilli(0)) || !s.EndTime().Equal(time.UnixMilli(1200000)) || s.MaxTimestamp() != 1199999 {
 		t.Errorf("%v", s)
 	}
@@ -138,15 +140,15 @@ func TestW24FixedOffsetDays(t *testing.T) {
 		}
 		return v.UnixMilli()
 	}
-	got := windows(t, Tumbling(24*time.Hour, Offset(5*time.Hour)), at("2026-03-09T04:30:00Z"))
-	if want := (Span{at("2026-03-08T05:00:00Z"), at("2026-03-09T05:00:00Z")}); !slices.Equal(got, []Span{want}) {
+	got := windows(t, window.Tumbling(24*time.Hour, window.Offset(5*time.Hour)), at("2026-03-09T04:30:00Z"))
+	if want := (window.Span{at("2026-03-08T05:00:00Z"), at("2026-03-09T05:00:00Z")}); !slices.Equal(got, []window.Span{want}) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
 
 func TestW27NoTimestamp(t *testing.T) {
-	a := Tumbling(10 * ms)
-	if err := a.Check(math.MinInt64); !errors.Is(err, ErrNoTimestamp) {
+	a := window.Tumbling(10 * ms)
+	if err := a.Check(math.MinInt64); !errors.Is(err, window.ErrNoTimestamp) {
 		t.Errorf("%v", err)
 	}
 	if _, ok := a.Slice(math.MinInt64); ok {
@@ -156,34 +158,34 @@ func TestW27NoTimestamp(t *testing.T) {
 
 func TestInvalidArguments(t *testing.T) {
 	for _, c := range []struct {
-		a    Assigner
+		a    window.Assigner
 		part string
 	}{
-		{Tumbling(0), "window size 0s: it must be positive"},
-		{Tumbling(-time.Second), "must be positive"},
-		{Sliding(time.Second, 0), "window slide 0s"},
-		{Tumbling(1500 * time.Microsecond), "window size 1.5ms: it must be a whole number"},
-		{Sliding(time.Second, time.Microsecond), "window slide 1µs"},
-		{Tumbling(time.Second, Offset(time.Second)), "window offset 1s: it must be shorter than the 1s"},
-		{Sliding(time.Minute, time.Second, Offset(-time.Second)), "window offset -1s"},
-		{Tumbling(time.Second, Offset(1)), "window offset 1ns"},
-		{Assigner{}, "no window is given"},
+		{window.Tumbling(0), "window size 0s: it must be positive"},
+		{window.Tumbling(-time.Second), "must be positive"},
+		{window.Sliding(time.Second, 0), "window slide 0s"},
+		{window.Tumbling(1500 * time.Microsecond), "window size 1.5ms: it must be a whole number"},
+		{window.Sliding(time.Second, time.Microsecond), "window slide 1µs"},
+		{window.Tumbling(time.Second, window.Offset(time.Second)), "window offset 1s: it must be shorter than the 1s"},
+		{window.Sliding(time.Minute, time.Second, window.Offset(-time.Second)), "window offset -1s"},
+		{window.Tumbling(time.Second, window.Offset(1)), "window offset 1ns"},
+		{window.Assigner{}, "no window is given"},
 	} {
 		if err := c.a.Err(); err == nil || !strings.Contains(err.Error(), c.part) {
 			t.Errorf("error %v, want one that contains %q", err, c.part)
 		}
 	}
-	if err := Sliding(time.Minute, time.Hour, Offset(-59*time.Minute)).Err(); err != nil {
+	if err := window.Sliding(time.Minute, time.Hour, window.Offset(-59*time.Minute)).Err(); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestString(t *testing.T) {
-	for want, a := range map[string]Assigner{
-		"tumbling(10s)":                    Tumbling(10 * time.Second),
-		"sliding(1h0m0s,1m0s)":             Sliding(time.Hour, time.Minute),
-		"tumbling(24h0m0s,offset=-8h0m0s)": Tumbling(24*time.Hour, Offset(-8*time.Hour)),
-		"sliding(1.6s,700ms,offset=1ms)":   Sliding(1600*ms, 700*ms, Offset(ms)),
+	for want, a := range map[string]window.Assigner{
+		"tumbling(10s)":                    window.Tumbling(10 * time.Second),
+		"sliding(1h0m0s,1m0s)":             window.Sliding(time.Hour, time.Minute),
+		"tumbling(24h0m0s,offset=-8h0m0s)": window.Tumbling(24*time.Hour, window.Offset(-8*time.Hour)),
+		"sliding(1.6s,700ms,offset=1ms)":   window.Sliding(1600*ms, 700*ms, window.Offset(ms)),
 	} {
 		if got := a.String(); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -192,11 +194,11 @@ func TestString(t *testing.T) {
 }
 
 // naive lists the windows of ts by trying all starts near it.
-func naive(size, slide, offset, ts int64) []Span {
-	var out []Span
+func naive(size, slide, offset, ts int64) []window.Span {
+	var out []window.Span
 	for s := ts - size + 1; s <= ts; s++ {
 		if ((s-offset)%slide+slide)%slide == 0 {
-			out = append(out, Span{s, s + size})
+			out = append(out, window.Span{s, s + size})
 		}
 	}
 	return out
@@ -206,7 +208,7 @@ func TestAgainstNaive(t *testing.T) {
 	for size := int64(1); size <= 12; size++ {
 		for slide := int64(1); slide <= 14; slide++ {
 			for offset := 1 - slide; offset < slide; offset++ {
-				a := Sliding(time.Duration(size)*ms, time.Duration(slide)*ms, Offset(time.Duration(offset)*ms))
+				a := window.Sliding(time.Duration(size)*ms, time.Duration(slide)*ms, window.Offset(time.Duration(offset)*ms))
 				for ts := int64(-30); ts <= 30; ts++ {
 					compare(t, a, ts)
 				}
@@ -215,7 +217,7 @@ func TestAgainstNaive(t *testing.T) {
 	}
 }
 
-func compare(t *testing.T, a Assigner, ts int64) {
+func compare(t *testing.T, a window.Assigner, ts int64) {
 	t.Helper()
 	want := naive(a.Size(), a.Slide(), a.Offset(), ts)
 	if got := windows(t, a, ts); !slices.Equal(got, want) {
@@ -237,7 +239,7 @@ func compare(t *testing.T, a Assigner, ts int64) {
 		}
 	}
 	for after := want[0].End - 2; after <= want[len(want)-1].End; after++ {
-		i := slices.IndexFunc(want, func(w Span) bool { return w.End > after })
+		i := slices.IndexFunc(want, func(w window.Span) bool { return w.End > after })
 		end, ok := a.EndAfter(ts, after)
 		if ok != (i >= 0) || ok && end != want[i].End {
 			t.Fatalf("%v: end of %d after %d: %d %v, windows %v", a, ts, after, end, ok, want)
@@ -263,7 +265,7 @@ func FuzzSlice(f *testing.F) {
 	f.Add(int64(3e6), int64(3e6), int64(0), int64(1<<52-1))
 	f.Add(int64(3e6), int64(3e6), int64(-2e6), int64(-1<<52+2))
 	f.Fuzz(func(t *testing.T, size, slide, offset, ts int64) {
-		a := Sliding(time.Duration(size), time.Duration(slide), Offset(time.Duration(offset)))
+		a := window.Sliding(time.Duration(size), time.Duration(slide), window.Offset(time.Duration(offset)))
 		if a.Err() != nil {
 			return
 		}
@@ -271,7 +273,7 @@ func FuzzSlice(f *testing.F) {
 		if a.Check(ts) != nil && ok || ok && !s.Contains(ts) {
 			t.Fatalf("%v, %d: slice %v %v, %v", a, ts, s, ok, a.Check(ts))
 		}
-		if into := (s.Start - a.Offset()) % a.Slide(); ok && into != 0 && into != a.cut && into+a.Slide() != a.cut {
+		if into, cut := (s.Start-a.Offset())%a.Slide(), a.Size()%a.Slide(); ok && into != 0 && into != cut && into+a.Slide() != cut {
 			t.Fatalf("%v, %d: slice %v is not aligned", a, ts, s)
 		}
 		first, ok1 := a.FirstEnd(ts)
@@ -287,7 +289,7 @@ func FuzzSlice(f *testing.F) {
 }
 
 func BenchmarkSlice(b *testing.B) {
-	a := Sliding(time.Minute, time.Second)
+	a := window.Sliding(time.Minute, time.Second)
 	var sum int64
 	for i := range b.N {
 		s, _ := a.Slice(int64(i) * 7)

@@ -1,4 +1,4 @@
-package console
+package console_test
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/console"
 )
 
 func TestLines(t *testing.T) {
@@ -18,7 +19,7 @@ func TestLines(t *testing.T) {
 		"":    "3> {1 x}\n3> {2 y}\n",
 	} {
 		var buf bytes.Buffer
-		w, err := Sink[pair](&buf, label).NewWriter(&connectortest.Context{SubtaskIndex: 3})
+		w, err := console.Sink[pair](&buf, label).NewWriter(&connectortest.Context{SubtaskIndex: 3})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +41,7 @@ func (b broken) Write([]byte) (int, error) { return 0, b.err }
 
 func TestWriteErrorIsReported(t *testing.T) {
 	full := errors.New("no space left")
-	w, err := Sink[int](broken{full}, "x").NewWriter(&connectortest.Context{})
+	w, err := console.Sink[int](broken{full}, "x").NewWriter(&connectortest.Context{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,13 @@
-package console
+package console_test
 
 import (
 	"io/fs"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/console"
 )
 
 // device is a file of a given mode.
@@ -18,9 +21,12 @@ func (d *device) Stat() (fs.FileInfo, error) { return fstest.MapFS{"f": {Mode: d
 func TestOnlyATerminalGetsEscapes(t *testing.T) {
 	for mode, want := range map[fs.FileMode]string{0: "\x1b[2J\n", fs.ModeDevice | fs.ModeCharDevice: `\x1b[2J` + "\n"} {
 		out := &device{mode: mode}
-		w := &writer[string]{sink: Sink[string](out, "").(*sink[string])}
-		if err := w.Write([]string{"\x1b[2J"}, nil); err != nil || out.String() != want {
-			t.Errorf("mode %v: got %q, %v; want %q", mode, out.String(), err, want)
+		w, err := console.Sink[string](out, "").NewWriter(&connectortest.Context{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Write([]string{"\x1b[2J"}, nil); err != nil || out.String() != "0> "+want {
+			t.Errorf("mode %v: got %q, %v; want %q", mode, out.String(), err, "0> "+want)
 		}
 	}
 }

@@ -1,4 +1,5 @@
-// Package tests is the layer of the test suites that span several packages.
+// Package tests is the layer of the test suites that span several packages. All but
+// layout and thirdparty need the build tag long.
 //
 //   - aggregates: running aggregates, deduplication and partitioning.
 //   - async: asynchronous calls.

@@ -125,3 +125,21 @@ func (c *crashJob) checkOutput(t *testing.T, when string) {
 		t.Fatalf("%s:\n got %v\nwant %v", when, got, c.want)
 	}
 }
+
+// launch runs the job in a simulated process, concurrently with the test.
+func (c *crashJob) launch(t *testing.T, blobs storage.Blobs, s *steps, parallelism int) chan error {
+	s.contested = true
+	ended := make(chan error, 2)
+	go func() { ended <- c.run(t, blobs, s, parallelism) }()
+	return ended
+}
+
+// finish runs the job to its end, undisturbed, and checks what is committed.
+func (c *crashJob) finish(t *testing.T, blobs storage.Blobs, parallelism int, when string) {
+	t.Helper()
+	c.openAll()
+	if err := c.run(t, blobs, unlimited(), parallelism); err != nil && !errors.Is(err, coord.ErrFinished) {
+		t.Fatalf("%s: the following run: %v", when, err)
+	}
+	c.check(t, when)
+}

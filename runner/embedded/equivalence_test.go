@@ -1,3 +1,5 @@
+//go:build long
+
 package embedded_test
 
 import (
@@ -204,9 +206,6 @@ func windowed(in stream.Stream[string], id string, w window.Assigner, opts ...st
 			return fmt.Sprintf("%s [%d,%d) %d %d", k, s.Start, s.End, r.First, r.Second)
 		}, opts...)
 }
-
-// key is the part before the dash.
-func key(v string) string { k, _, _ := strings.Cut(v, "-"); return k }
 
 var shapes = []shape{
 	{"five kinds of state", true, false, func(in stream.Stream[string], w *writer) {

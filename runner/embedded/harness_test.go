@@ -267,3 +267,6 @@ func (r *run) passed(t *testing.T, stage string) {
 		runtime.Gosched()
 	}
 }
+
+// key is the part before the dash.
+func key(v string) string { k, _, _ := strings.Cut(v, "-"); return k }

@@ -1,3 +1,5 @@
+//go:build long
+
 package embedded_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/engine/coord"
-	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
@@ -124,14 +125,6 @@ func TestRule01KilledRepeatedly(t *testing.T) {
 	}
 }
 
-// launch runs the job in a simulated process, concurrently with the test.
-func (c *crashJob) launch(t *testing.T, blobs storage.Blobs, s *steps, parallelism int) chan error {
-	s.contested = true
-	ended := make(chan error, 2)
-	go func() { ended <- c.run(t, blobs, s, parallelism) }()
-	return ended
-}
-
 // wait waits until a process has halted or ended.
 func wait(s *steps, ended chan error) (halted bool) {
 	select {
@@ -141,16 +134,6 @@ func wait(s *steps, ended chan error) (halted bool) {
 		ended <- err
 		return false
 	}
-}
-
-// finish runs the job to its end, undisturbed, and checks what is committed.
-func (c *crashJob) finish(t *testing.T, blobs storage.Blobs, parallelism int, when string) {
-	t.Helper()
-	c.openAll()
-	if err := c.run(t, blobs, unlimited(), parallelism); err != nil && !errors.Is(err, coord.ErrFinished) {
-		t.Fatalf("%s: the following run: %v", when, err)
-	}
-	c.check(t, when)
 }
 
 // wantEveryStep checks that the runs covered the steps that the rules refer to.

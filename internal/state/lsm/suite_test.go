@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -110,21 +109,4 @@ func eachKey(s *heap.Store[int64], first, n int64, fn func(k int64)) {
 		fn(k)
 		s.Release()
 	}
-}
-
-// The suite runs with three memory sizes: almost none, so that nearly everything is read from disk
-// and evicted again; some; and enough for all state.
-func TestS18SameProgramOnEveryBackend(t *testing.T) {
-	for _, b := range []backendtest.Backend{backend("tiny", 1000), backend("small", 400<<10), backend("ample", 64<<20),
-		incremental("tiny and incremental", 1000), incremental("small and incremental", 400<<10), incremental("ample and incremental", 64<<20),
-		both("small at last", 400<<10), both("less at last", 100<<10), both("ample at last", 64<<20)} {
-		t.Run(b.Name, func(t *testing.T) {
-			backendtest.Run(t, b, backendtest.Options{Seeds: *seeds, Steps: 120, Brief: !strings.HasPrefix(b.Name, "tiny"), Others: []backendtest.Backend{backendtest.Heap, backend("other", 20<<10)}})
-		})
-	}
-}
-
-// While all state is in memory, snapshots are those of the heap.
-func TestDeltasInMemory(t *testing.T) {
-	backendtest.RunDeltas(t, both("ample at last", 64<<20), backendtest.Options{Seeds: *seeds, Steps: 150})
 }

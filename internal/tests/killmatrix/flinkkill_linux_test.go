@@ -1,3 +1,5 @@
+//go:build long || killpoints
+
 package killmatrix
 
 import (

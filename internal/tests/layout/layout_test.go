@@ -21,7 +21,7 @@ var layers string
 // list runs go list and returns its lines.
 func list(t *testing.T, args ...string) []string {
 	t.Helper()
-	cmd := exec.Command("go", append([]string{"list"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-tags=long"}, args...)...)
 	cmd.Dir = "../../.."
 	out, err := cmd.Output()
 	if err != nil {
