@@ -22,7 +22,7 @@ func newFakeEdge(t *testing.T, subtasks int) *fakeEdge {
 	e := &fakeEdge{}
 	for range subtasks {
 		tap, emitter := &stage.Tap{}, stage.NewEmitter[int]()
-		if err := emitter.Connect(stage.Connection{Receiver: e, Tap: tap}); err != nil {
+		if err := emitter.Connect(stage.Connection{Receiver: e, Tap: tap, From: &stage.Context{}}); err != nil {
 			t.Fatal(err)
 		}
 		e.taps, e.emitters = append(e.taps, tap), append(e.emitters, emitter)
