@@ -343,7 +343,7 @@ kill_with_state_on_disk() {
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.
 whole_kill_matrix() { # [FLAG...]
   kill_matrix Random -seeds 5 "$@"
-  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime' "$@"
+  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime|SetAside' "$@"
 }
 
 build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/tests/killmatrix; }
