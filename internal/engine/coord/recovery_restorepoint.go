@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -57,6 +58,11 @@ func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
 		return nil
 	}
 	stored, own := *a.Restored.Operators[i].CommittableFormat, reporter.CommittableFormat()
+	if avroFieldsDiffer(stored, own) {
+		return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, and the type of its committables has changed. "+
+			"Start the job once with the previous type, and suspend it (no loss, no duplicates); then change the type",
+			a.recovery.Job, a.recovery.Blobs, a.from.ref, op)
+	}
 	builtIn := func(f codec.Format) bool {
 		return strings.HasPrefix(f.ID[strings.LastIndexByte(f.ID, '+')+1:], "weir.")
 	}
@@ -66,6 +72,21 @@ func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
 	return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, in the format %s version %d, and the sink now commits the format %s version %d. "+
 		"Start the job once with the previous sink, delivery and version of Weir, and suspend it (no loss, no duplicates); then change the sink",
 		a.recovery.Job, a.recovery.Blobs, a.from.ref, op, stored.ID, stored.Version, own.ID, own.Version)
+}
+
+// avroFieldsDiffer reports whether two formats are Avro, alone or as the handle of a two-phase
+// sink, and have different fields. The bytes of Avro have no field names.
+func avroFieldsDiffer(stored, own codec.Format) bool {
+	if stored.ID != own.ID || !strings.HasSuffix("+"+own.ID, "+avro") || stored.Schema == own.Schema {
+		return false
+	}
+	from, errFrom := schema.Parse("avro", 1, stored.Schema, 0)
+	to, errTo := schema.Parse("avro", 1, own.Schema, 0)
+	if errFrom != nil || errTo != nil {
+		return true
+	}
+	conv, err := schema.Convert(from, to, nil)
+	return err != nil || !conv.Same
 }
 
 // inspect returns a *LossError if sinks report lost committables and the user has not accepted the

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -48,6 +50,10 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 		log.Warn("dropping state that the job does not declare, because --allow-non-restored-state is set", "snapshot", from.ID, "dropped", dropped)
 	}
 	for _, note := range conversionNotes(r, g) {
+		if strings.Contains(note, entry.Warning) {
+			log.Warn("restored state may be wrong", "snapshot", from.ID, "note", note)
+			continue
+		}
 		log.Info("state is converted", "snapshot", from.ID, "note", note)
 	}
 	return plan, r, nil

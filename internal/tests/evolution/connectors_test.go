@@ -3,6 +3,7 @@
 package evolution
 
 import (
+	"context"
 	"errors"
 	"sync"
 
@@ -110,4 +111,25 @@ func (r *reader[S]) Poll(*connector.Output[int]) (connector.Status, error) {
 		return connector.End, nil
 	}
 	return connector.Nothing, nil
+}
+
+// sink stores the record as its committable. It is its own writer and committer.
+type sink[C record] struct {
+	idle
+	r *run
+}
+
+func (sink[C]) Delivery() connector.Delivery              { return connector.ExactlyOnce }
+func (sink[C]) CommittableCodec() codec.Codec[C]          { return codecOf[C]() }
+func (sink[C]) Write(_, _ []int64) error                  { return nil }
+func (sink[C]) Flush(context.Context) error               { return nil }
+func (sink[C]) PreCommit(int64) ([]C, error)              { return []C{sale[C](1)}, nil }
+func (sink[C]) Committed(int64) error                     { return nil }
+func (sink[C]) Sweep(context.Context, func() error) error { return nil }
+func (s sink[C]) Commit(_ context.Context, all []C) error { return commit(s.r, all...) }
+
+func (s sink[C]) NewWriter(connector.SinkContext) (connector.Writer[int64, C], error) { return s, nil }
+
+func (s sink[C]) NewCommitter(connector.CommitterContext) (connector.Committer[C], error) {
+	return s, nil
 }

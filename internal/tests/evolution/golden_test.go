@@ -23,7 +23,7 @@ func restoreNested[T comparable](t *testing.T, path string) (log string) {
 
 func TestGoldenAccumulatorsWithoutSchema(t *testing.T) {
 	path := golden.Copy(t, "testdata/golden/62153cb", func() string { return stop(t, "", nested[original]()) })
-	if log := restoreNested[original](t, path); strings.Count(log, unchecked) != 9 {
+	if log := restoreNested[original](t, path); strings.Count(log, unchecked) != 9 || strings.Count(log, "level=WARN") < 9 {
 		t.Errorf("want a warning for each of 9 accumulators:\n%s", log)
 	}
 	// The next snapshot has the schema.

@@ -219,6 +219,9 @@ func connectorPlaces[T record]() map[string]place {
 				return b.Records(ctx, func(v T, _ int64) error { return commit(r, v) })
 			}))
 		}},
+		"committables": {refusal: "type of its committables has changed", uncommitted: true, declare: func(r *run) {
+			stream.To(r.in, "op", sink[T]{r: r})
+		}},
 		"function sink": {seen: 1, uncommitted: true, declare: func(r *run) {
 			stream.To(stream.Map(r.in, sale[T]), "op", funcsink.WriteAhead(codecOf[T](), func(_ context.Context, all []T) error { return commit(r, all...) }))
 		}},
