@@ -1,12 +1,14 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"time"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -46,6 +48,20 @@ func (j job) build(s *stream.Job) {
 	stream.To(counts, "views", kafka.Sink("views", codec.JSON[views](), servers, kafka.AtLeastOnce()))
 	failed := stream.Filter(clicks, func(c click) bool { return c.Status >= 500 }, stream.ID("failed"))
 	stream.To(failed, "errors", kafka.Sink("errors", codec.JSON[click](), servers, kafka.AtLeastOnce()))
+	if j.scenario == "slow-sink" {
+		archive(enriched)
+	}
+}
+
+// archive adds nine operators. Their sink takes 50 records per second in each subtask.
+func archive(clicks stream.Stream[click]) {
+	for range 8 {
+		clicks = stream.Filter(clicks, func(click) bool { return true })
+	}
+	stream.To(clicks, "archive", funcsink.New(func(_ context.Context, batch []click) error {
+		<-time.After(time.Duration(len(batch)) * 20 * time.Millisecond)
+		return nil
+	}), stream.Parallelism(2))
 }
 
 type enrich struct {

@@ -3,6 +3,7 @@
 //
 //	healthy           nothing
 //	slow-operator     the operator enrich is too slow for its input
+//	slow-sink         the job has 15 operators, and the sink archive has half the speed of its input
 //	hot-key           the operator enrich is too slow for one key
 //	silent-partition  partition 2 receives only one record
 //	failing           the operator enrich fails on every record

@@ -1,92 +1,76 @@
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { Operator, Report, Stage } from "./api";
 import * as format from "./format";
 import { type Box, captionOf, layOut } from "./layout";
 import { Badge, Bar, nameOf } from "./parts";
 import { linkTo, type Route } from "./route";
-
-/** A wide graph shrinks to this scale, and then scrolls. */
-const minScale = 0.7;
+import { Viewport } from "./viewport";
 
 /** The plan of a process never changes, so the graph is laid out once. */
 export function Graph({ report, selected }: { report: Report; selected: Route }) {
   const [layout] = useState(() => layOut(report));
-  const frame = useRef<HTMLDivElement>(null);
-  const [zoom, setZoom] = useState(1);
-  useLayoutEffect(() => {
-    const element = frame.current;
-    if (!element) return;
-    const fit = () => setZoom(Math.min(Math.max((element.clientWidth - 1) / layout.width, minScale), 1));
-    fit();
-    addEventListener("resize", fit);
-    return () => removeEventListener("resize", fit);
-  }, [layout]);
   const { width, height } = layout;
   const bottleneck = report.stages.find((s) => s.bottleneck);
   // The diagnosis names the operator if it knows which one takes the stage's time.
   const named = [report.health, ...report.findings].find((f) => f.subtask !== undefined)?.operator;
   const marked = named && bottleneck?.operators.includes(named) ? named : bottleneck?.id;
+  const failing = [report.health, ...report.findings].find((f) => f.level === "error" || f.rule === "failed-records")?.operator;
+  const focus = layout.operators.get(failing ?? marked ?? selected.operator ?? "");
   return (
-    <div class="graph" ref={frame}>
-      <div class="canvas" style={{ width: `${width}px`, height: `${height}px`, zoom }}>
-        {report.stages.map((stage) => (
-          <div
-            key={stage.id}
-            class={stage.bottleneck ? "stage bottleneck" : "stage"}
-            style={place(layout.stages.get(stage.id))}
+    <Viewport width={width} height={height} focus={focus}>
+      {report.stages.map((stage) => (
+        <div key={stage.id} class={stage.bottleneck ? "stage bottleneck" : "stage"} style={place(layout.stages.get(stage.id))} />
+      ))}
+      <svg width={width} height={height} aria-hidden="true">
+        <marker
+          id="arrow"
+          viewBox="0 0 8 8"
+          refX="7"
+          refY="4"
+          markerWidth="8"
+          markerHeight="8"
+          markerUnits="userSpaceOnUse"
+          orient="90"
+        >
+          <path d="M0 0 8 4 0 8z" />
+        </marker>
+        {report.edges.map((edge) => (
+          <path
+            key={edge.id}
+            class={edge.rate > 0 ? "line" : "line idle"}
+            d={layout.edges.get(edge.id)?.path}
+            marker-end="url(#arrow)"
           />
         ))}
-        <svg width={width} height={height} aria-hidden="true">
-          <marker
-            id="arrow"
-            viewBox="0 0 8 8"
-            refX="7"
-            refY="4"
-            markerWidth="8"
-            markerHeight="8"
-            markerUnits="userSpaceOnUse"
-            orient="90"
+      </svg>
+      {report.stages.map((stage) => (
+        <StageHead key={stage.id} stage={stage} box={layout.heads.get(stage.id)} />
+      ))}
+      {report.operators.map((o) => (
+        <Node
+          key={o.id}
+          operator={o}
+          box={layout.operators.get(o.id)}
+          selected={o.id === selected.operator}
+          mark={o.id === failing ? "failing" : o.id === marked ? "bottleneck" : undefined}
+        />
+      ))}
+      {report.edges.map((edge) => {
+        const at = layout.edges.get(edge.id)?.label;
+        return (
+          <a
+            key={edge.id}
+            class="edge"
+            href={linkTo({ edge: edge.id })}
+            aria-current={edge.id === selected.edge}
+            title={`Sample the records from ${nameOf(report, edge.from)} to ${nameOf(report, edge.to)}`}
+            style={{ left: `${at?.x}px`, top: `${at?.y}px` }}
           >
-            <path d="M0 0 8 4 0 8z" />
-          </marker>
-          {report.edges.map((edge) => (
-            <path
-              key={edge.id}
-              class={edge.rate > 0 ? "line" : "line idle"}
-              d={layout.edges.get(edge.id)?.path}
-              marker-end="url(#arrow)"
-            />
-          ))}
-        </svg>
-        {report.stages.map((stage) => (
-          <StageHead key={stage.id} stage={stage} box={layout.heads.get(stage.id)} />
-        ))}
-        {report.operators.map((o) => (
-          <Node
-            key={o.id}
-            operator={o}
-            box={layout.operators.get(o.id)}
-            selected={o.id === selected.operator}
-            bottleneck={o.id === marked}
-          />
-        ))}
-        {report.edges.map((edge) => {
-          const at = layout.edges.get(edge.id)?.label;
-          return (
-            <a
-              key={edge.id}
-              class="edge"
-              href={linkTo({ edge: edge.id })}
-              aria-current={edge.id === selected.edge}
-              title={`Sample the records from ${nameOf(report, edge.from)} to ${nameOf(report, edge.to)}`}
-              style={{ left: `${at?.x}px`, top: `${at?.y}px` }}
-            >
-              <b>{format.rate(edge.rate)}</b> {captionOf(edge)}
-            </a>
-          );
-        })}
-      </div>
-    </div>
+            <b>{format.rate(edge.rate)}</b> {captionOf(edge)}
+          </a>
+        );
+      })}
+    </Viewport>
   );
 }
 
@@ -113,12 +97,12 @@ function Node({
   operator: o,
   box,
   selected,
-  bottleneck,
+  mark,
 }: {
   operator: Operator;
   box?: Box;
   selected: boolean;
-  bottleneck: boolean;
+  mark?: "failing" | "bottleneck";
 }) {
   const lag = o["watermark-lag"];
   const dropped = [
@@ -126,10 +110,10 @@ function Node({
     o["records-skipped"] > 0 && `${format.compact(o["records-skipped"])} skipped`,
   ].filter(Boolean);
   return (
-    <a class="node" href={linkTo({ operator: o.id })} aria-current={selected} style={place(box)} title={o.name}>
+    <a class="node" data-mark={mark} href={linkTo({ operator: o.id })} aria-current={selected} style={place(box)} title={o.name}>
       <span class="row">
         <span class="name">{o.name}</span>
-        {bottleneck ? <Badge level="warning">bottleneck</Badge> : <span class="note">{o.kind}</span>}
+        {mark ? <Badge level={mark === "failing" ? "error" : "warning"}>{mark}</Badge> : <span class="note">{o.kind}</span>}
       </span>
       <span class="row note">
         <span>{lag === undefined ? "no watermark" : `${format.duration(lag)} behind`}</span>

@@ -17,6 +17,7 @@ export function OperatorCard({ report, operator: o, timeline }: { report: Report
         <Figure label="Out" value={format.rate(o.role === "sink" ? undefined : o["rate-out"])} />
         <Figure label="Watermark" value={format.time(o.watermark)} />
         <Figure label="State" value={format.bytes(o["state-bytes"])} />
+        {o["memory-bytes"] !== undefined && <Figure label="In memory" value={format.bytes(o["memory-bytes"])} />}
         <Figure label="Late" value={format.compact(o["records-late"])} />
         <Figure label="Skipped" value={format.compact(o["records-skipped"])} />
       </dl>

@@ -6,10 +6,12 @@ import { Bar, Card, Empty, Table } from "./parts";
 import { linkTo } from "./route";
 
 export function State({ report, timeline }: { report: Report; timeline?: Timeline }) {
-  const stateful = report.operators.filter((o) => o["state-bytes"] !== undefined);
+  const stateful = report.operators.filter((o) => (o["state-bytes"] ?? o["memory-bytes"]) !== undefined);
   if (stateful.length === 0)
     return <Empty>The size of the state is known once a checkpoint of a stateful operator has completed.</Empty>;
   const total = report.totals["state-bytes"] ?? 0;
+  const budget = report.totals["memory-budget"];
+  const memory = format.bytes(report.totals["memory-bytes"] ?? 0) + (budget ? ` of ${format.bytes(budget)}` : "");
   const rows = stateful
     .map((operator) => ({ operator, size: operator["state-bytes"] ?? 0 }))
     .sort((a, b) => b.size - a.size)
@@ -20,8 +22,9 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
           {operator.name}
         </a>,
         operator.kind,
-        format.bytes(size),
-        <Bar key="bar" parts={{ records: size / total }} />,
+        format.bytes(operator["state-bytes"]),
+        format.bytes(operator["memory-bytes"]),
+        <Bar key="bar" parts={{ records: size / Math.max(total, 1) }} />,
       ],
     }));
   const lines = stateful
@@ -29,8 +32,11 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
     .map((o) => ({ metric: "state-bytes" as const, operator: o.id, label: o.name }));
   return (
     <div class="grid">
-      <Card title="State per operator" note={`${format.bytes(total)} stored in the last completed checkpoint`}>
-        <Table columns={["Operator", "Kind", ">Size", ""]} rows={rows} />
+      <Card
+        title="State per operator"
+        note={`${format.bytes(total)} stored in the last completed checkpoint; ${memory} of memory in use`}
+      >
+        <Table columns={["Operator", "Kind", ">Stored", ">In memory", ""]} rows={rows} />
       </Card>
       <Card title="State over time">
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}

@@ -71,6 +71,31 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.screenshot("slow-operator");
   });
 
+  scenario("fits 15 operators, and zooms to the bottleneck", "slow-sink", {}, async (d) => {
+    await d.page.setViewportSize({ width: 1440, height: 900 });
+    await d.shows(".node", /archive\s*bottleneck/);
+    const awaitVisible = (selector: string, least: number, most: number) =>
+      d.page.waitForFunction(
+        (want) => {
+          const visible = Array.from(document.querySelectorAll(want.selector)).filter((node) => {
+            const box = node.getBoundingClientRect();
+            return node.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2));
+          });
+          return want.least <= visible.length && visible.length <= want.most;
+        },
+        { selector, least, most },
+      );
+    await awaitVisible(".node", 15, 15);
+    await d.screenshot("large");
+    for (let i = 0; i < 3; i++) await d.press("Zoom in");
+    await awaitVisible(".node", 1, 14);
+    await awaitVisible(".node[data-mark]", 1, 1);
+    await d.press("Fit");
+    await awaitVisible(".node", 15, 15);
+    await d.open("State");
+    await d.shows("tr", /enrich.*\d\s\w?B.*\d\s\w?B/);
+  });
+
   scenario("names a hot key", "hot-key", { args: ["-p", "4"] }, async (d) => {
     await d.showsHealth(/^Falling behind: enrich is busy \d+ % on subtask \d, which gets \d+ % of the records$/);
     await d.shows(".health .advice", "A hot key is likely");
