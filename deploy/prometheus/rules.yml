@@ -147,3 +147,10 @@ groups:
         annotations:
           summary: "{{ $labels.weir_job }} has skipped records in the last 15 minutes."
           description: The log gives the operator, the cause and an example.
+
+      - alert: WeirStateNearBudget
+        expr: weir_state_memory_bytes / (weir_state_memory_budget_bytes > 0) >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: The state of {{ $labels.weir_job }} uses {{ $value | humanizePercentage }} of its memory budget.
+          description: '"weir status" names the largest operator and the time left. The job fails at 100%.'

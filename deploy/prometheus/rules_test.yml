@@ -272,3 +272,17 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: []
+
+  - name: state grows toward its budget
+    interval: 1m
+    input_series:
+      - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x20}
+      - {series: 'weir_state_memory_bytes{job="pods", instance="a", weir_job="visits"}', values: 700+10x20}
+      - {series: 'weir_state_memory_budget_bytes{job="pods", instance="a", weir_job="visits"}', values: 1000x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="WeirStateNearBudget", weir_job="visits"}', value: 1}]

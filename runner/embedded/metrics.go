@@ -29,6 +29,7 @@ type metrics struct {
 	state, changed, health         *prometheus.Desc
 	jobRecords, pending, lag       *prometheus.Desc
 	interval, checkpointTime       *prometheus.Desc
+	memory, budget                 *prometheus.Desc
 	stateSize, busiest             *prometheus.Desc
 
 	mu                sync.Mutex
@@ -73,6 +74,8 @@ func newMetrics(j *Job) *metrics {
 		interval:       d("checkpoint_interval_seconds", "Interval of periodic checkpoints, or 0 if they are off."),
 		checkpointTime: d("checkpoint_last_timestamp_seconds", "Time when this process last completed a checkpoint, in seconds since the epoch."),
 		stateSize:      d("operator_state_bytes", "Stored size of an operator's state in the last completed checkpoint.", "operator"),
+		memory:         d("state_memory_bytes", "Memory that keyed state uses."),
+		budget:         d("state_memory_budget_bytes", "Memory above which keyed state fails the job, or 0 if there is no such limit."),
 		busiest:        d("busiest_subtask_ratio", "Share of the last five seconds in which the busiest subtask of a stage was busy.", "stage"),
 
 		counters: map[[2]string]int64{},
@@ -140,7 +143,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.records, m.late, m.load, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
-		m.checkpointTime, m.stateSize, m.busiest,
+		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget,
 	} {
 		ch <- d
 	}
@@ -248,6 +251,8 @@ func (m *metrics) collectReport(r rest.Report, gauge gaugeFunc) {
 	if r.Attempt == 0 {
 		return // No subtask is running.
 	}
+	gauge(m.memory, float64(r.Totals.MemoryBytes))
+	gauge(m.budget, float64(r.Totals.MemoryBudget))
 	for _, s := range r.Stages {
 		busiest := 0.0
 		for _, t := range s.Subtasks {

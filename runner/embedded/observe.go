@@ -33,7 +33,9 @@ func (j *Job) observedState() observe.State {
 	counts := j.done
 	j.mu.Unlock()
 	s.RecordsLate, s.RecordsSkipped, s.Retries = j.health.Dropped(health.Late), j.health.Dropped(health.Skipped), j.health.Problems()
+	s.Late, s.Skipped = j.health.DroppedByOperator(health.Late), j.health.DroppedByOperator(health.Skipped)
 	if a != nil {
+		s.Memory = j.pool.Usage()
 		counts.add(a.counts())
 		w := a.wiring.Load()
 		s.Attempt, s.Metrics, s.Loads, s.Pending = a.number(), w.metrics, w.loads, a.coordinator.Status().Pending

@@ -127,6 +127,17 @@ func (m *Monitor) Dropped(kind DropKind) int64 {
 	return total
 }
 
+// DroppedByOperator divides the result of Dropped by operator.
+func (m *Monitor) DroppedByOperator(kind DropKind) map[string]int64 {
+	totals := map[string]int64{}
+	for _, d := range m.allDrops() {
+		if d.kind == kind {
+			totals[d.operator] = d.total.Load()
+		}
+	}
+	return totals
+}
+
 func (m *Monitor) allDrops() []*Drops {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -24,8 +24,6 @@ const (
 	slowSnapshot = 30 * time.Second
 	// Opening the operators is a warning after slowOpen.
 	slowOpen = time.Minute
-	// Dropped records are a warning from this share of the input.
-	droppedShare = 0.01
 )
 
 // facts is the input of the diagnosis.
@@ -42,6 +40,8 @@ type facts struct {
 	// busiest has the operator that takes most of a stage's time, by stage, where that is known.
 	busiest map[string]string
 	trend   trend
+	// recent covers rateWindow.
+	recent interval
 }
 
 // diagnose sets Health and Findings, and marks the bottleneck. The rules are ordered by importance:
@@ -51,7 +51,7 @@ func (f *facts) diagnose() {
 	switch f.state.Phase {
 	case Running:
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.failingCheckpoints(), f.stalls(),
-			f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
+			f.stateBudget(), f.failedRecords(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -79,7 +79,7 @@ func (f *facts) regions() []rest.Finding {
 	last := f.attempts[len(f.attempts)-1].Failures[0]
 	return []rest.Finding{{
 		Level: rest.LevelError, Rule: "region-restarting", Summary: "Restarting a part of the job after a failure: " + firstLine(last.Message),
-		Advice: "No checkpoint is taken until that part runs again.",
+		Operator: f.failedOperator(last.Message), Advice: "No checkpoint is taken until that part runs again.",
 	}}
 }
 
@@ -99,7 +99,7 @@ func (f *facts) open() []rest.Finding {
 
 // phase describes a job that is not running.
 func (f *facts) phase() rest.Finding {
-	x := rest.Finding{Level: rest.LevelInfo, Rule: strings.ReplaceAll(string(f.state.Phase), " ", "-")}
+	x := rest.Finding{Level: rest.LevelInfo, Rule: strings.ReplaceAll(string(f.state.Phase), " ", "-"), Operator: f.failedOperator(f.state.Failure)}
 	switch f.state.Phase {
 	case StandingBy:
 		x.Summary = "Standing by: another process runs the job"
@@ -177,7 +177,7 @@ func (f *facts) instability() []rest.Finding {
 	}
 	return []rest.Finding{{
 		Level: rest.LevelError, Rule: "unstable", Summary: fmt.Sprintf("Unstable: %d failures in the last 5 minutes", recent),
-		Advice: "The last error: " + firstLine(last.Message),
+		Operator: f.failedOperator(last.Message), Advice: "The last error: " + firstLine(last.Message),
 	}}
 }
 
@@ -214,32 +214,14 @@ func (f *facts) holder(source, split string) string {
 	return fmt.Sprintf("split %s of %s", quote(split), f.name(source))
 }
 
-func (f *facts) drops() []rest.Finding {
-	var all []rest.Finding
-	add := func(rule, verb, advice string, rate float64, count func(rest.OperatorReport) int64) {
-		if rate <= 0 {
-			return
+// failedOperator returns the operator that an error message names, or "".
+func (f *facts) failedOperator(message string) string {
+	for _, o := range f.Operators {
+		if strings.Contains(firstLine(message), fmt.Sprintf("operator %q", o.ID)) {
+			return o.ID
 		}
-		x := rest.Finding{Level: rest.LevelInfo, Rule: rule, Summary: "Dropping records: " + recordRate(rate) + " " + verb, Advice: advice}
-		if rate >= droppedShare*f.Totals.RateIn {
-			x.Level = rest.LevelWarning
-		}
-		var most int64
-		for _, o := range f.Operators {
-			if count(o) > most {
-				most, x.Operator = count(o), o.ID
-			}
-		}
-		if most > 0 {
-			x.Summary += " in " + f.name(x.Operator)
-		}
-		all = append(all, x)
 	}
-	add("late-records", "arrive too late", "Raise the delay of the watermark strategy or the allowed lateness, or send late records to a side output.",
-		f.Totals.RateLate, func(o rest.OperatorReport) int64 { return o.RecordsLate })
-	add("skipped-records", "are skipped", "The log gives the cause and an example.",
-		f.Totals.RateSkipped, func(o rest.OperatorReport) int64 { return o.RecordsSkipped })
-	return all
+	return ""
 }
 
 // name returns the quoted name of an operator.

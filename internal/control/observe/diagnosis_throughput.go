@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +21,8 @@ const (
 	settled = 10 * time.Second
 	// A subtask limits the job from this busy share.
 	bottleneckShare = 0.85
-	// A subtask has a hot key if it receives hotKeyFactor times the mean rate of the other subtasks.
+	// A subtask has a hot key if it receives hotKeyFactor times the mean rate of the other subtasks,
+	// and is busy for at least twice as long.
 	hotKeyFactor = 3
 	// Pending records are a backlog if they exceed minBacklog and the records of backlogSeconds.
 	minBacklog     = 100
@@ -28,12 +30,6 @@ const (
 	// Event time is losing ground if its lag grows by this share of the time that passes.
 	lagGrowthShare = 0.2
 )
-
-// trend holds earlier figures of the running attempt. The zero value stands for none.
-type trend struct {
-	elapsed               time.Duration
-	pending, watermarkLag *int64
-}
 
 // bottleneck is the busiest subtask of the job.
 type bottleneck struct {
@@ -60,8 +56,9 @@ func (f *facts) throughput() []rest.Finding {
 		return nil
 	}
 	t := f.Totals
-	backlog := t.Pending != nil && f.trend.pending != nil && float64(*t.Pending) > max(minBacklog, backlogSeconds*t.RateIn)
-	shrinking := backlog && *t.Pending < *f.trend.pending
+	backlog := t.Pending != nil && float64(*t.Pending) > max(minBacklog, backlogSeconds*t.RateIn)
+	decline, input := f.trend.backlogDecline()
+	shrinking := backlog && decline > 0
 	b, found := f.findBottleneck()
 	var x rest.Finding
 	switch {
@@ -80,13 +77,13 @@ func (f *facts) throughput() []rest.Finding {
 	}
 	switch {
 	case shrinking:
-		left := float64(*t.Pending) / float64(*f.trend.pending-*t.Pending) * float64(f.trend.elapsed.Milliseconds())
+		left := math.Round(1000 * float64(*t.Pending) / decline)
 		advice := ""
 		if found {
 			advice = "The limit: " + x.Summary + "."
 		}
 		x.Level, x.Rule, x.Advice = rest.LevelInfo, "catching-up", advice
-		x.Summary = fmt.Sprintf("Catching up: %s records to read at %s, about %s left", humanize.Thousands(rounded(float64(*t.Pending))), recordRate(t.RateIn), humanize.Age(int64(left)))
+		x.Summary = fmt.Sprintf("Catching up: %s records to read at %s, about %s left", humanize.Thousands(rounded(float64(*t.Pending))), recordRate(input), humanize.Age(int64(left)))
 	case f.state.Bounded && found:
 		x.Level, x.Summary = rest.LevelInfo, "At full speed, "+recordRate(t.RateIn)+": "+x.Summary
 	case backlog || f.losesEventTime():
@@ -98,8 +95,9 @@ func (f *facts) throughput() []rest.Finding {
 }
 
 func (f *facts) losesEventTime() bool {
-	now, before := f.Totals.WatermarkLag, f.trend.watermarkLag
-	return now != nil && before != nil && float64(*now-*before) > lagGrowthShare*float64(f.trend.elapsed.Milliseconds())
+	known := slices.DeleteFunc(slices.Clone(f.trend.readings), func(r *reading) bool { return r.watermark == nil })
+	millisPerSecond, _ := fitLine(known, func(r *reading) int64 { return *r.watermarkLag() })
+	return millisPerSecond > 1000*lagGrowthShare
 }
 
 // describeBottleneck returns a finding without a level, whose summary lacks its first words.
@@ -119,19 +117,33 @@ func (f *facts) describeBottleneck(b bottleneck) rest.Finding {
 		}
 		name = "the stage of " + strings.Join(names, ", ")
 	}
-	hot := s.Subtasks[b.subtask]
-	x.Summary = fmt.Sprintf("%s is busy %.0f %% on subtask %d", name, 100*hot.Busy, b.subtask)
-	var total float64
-	for _, t := range s.Subtasks {
-		total += t.Rate
-	}
-	if others := len(s.Subtasks) - 1; others == 0 || hot.Rate == 0 || hot.Rate < hotKeyFactor*(total-hot.Rate)/float64(others) {
+	x.Summary = fmt.Sprintf("%s is busy %.0f %% on subtask %d", name, 100*s.Subtasks[b.subtask].Busy, b.subtask)
+	share, skewed := f.trend.skew(s.ID, b.subtask)
+	if !skewed {
 		return x
 	}
-	x.Summary += fmt.Sprintf(", which gets %.0f %% of the records", 100*hot.Rate/total)
+	x.Summary += fmt.Sprintf(", which gets %.0f %% of the records", 100*share)
 	x.Rule, x.Advice = "skew", "The splits of the source, or the partitioning before the operator, spread the records unevenly. Rebalance the stream, or use more splits."
 	if slices.ContainsFunc(f.Edges, func(e rest.EdgeReport) bool { return e.To == s.ID && e.Partition == string(graph.Hash) }) {
 		x.Rule, x.Advice = "hot-key", "A hot key is likely, and more parallelism does not help. A sample of the incoming edge shows the frequent keys. Divide such a key, or aggregate its records in two steps."
 	}
 	return x
+}
+
+// skew returns the share of a stage's records that a subtask has received, and whether that overloads it.
+func (t trend) skew(stage string, subtask int) (share float64, skewed bool) {
+	var own, others taskReading
+	for k, to := range t.to.tasks[stage] {
+		from, total := t.from.tasks[stage][k], &others
+		if k == subtask {
+			total = &own
+		}
+		total.records, total.busy = total.records+to.records-from.records, total.busy+to.busy-from.busy
+	}
+	n := int64(len(t.to.tasks[stage]) - 1)
+	if n == 0 || t.elapsed < settled || own.records < minAffected {
+		return 0, false
+	}
+	return float64(own.records) / float64(own.records+others.records),
+		n*own.records >= hotKeyFactor*others.records && n*int64(own.busy) >= 2*int64(others.busy)
 }

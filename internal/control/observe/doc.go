@@ -10,7 +10,7 @@
 //   - The recorder starts no goroutine, and the job's subtasks never wait for it. It reads their
 //     atomic counters.
 //   - Its memory is bounded: by the size of the graph for the history, and by the number of subtasks
-//     for the last seconds.
+//     for the last minute.
 //   - Rates compare two readings of the same attempt, so a restart produces no negative rate.
 //   - The diagnosis is a pure function of the report and a few further facts; see diagnosis.go.
 package observe

@@ -43,6 +43,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 			RateIn: i.rate(i.from.job.in, now.job.in), RateOut: i.rate(i.from.job.out, now.job.out),
 			RateLate: i.rate(i.from.job.late, now.job.late), RateSkipped: i.rate(i.from.job.skipped, now.job.skipped),
 			Pending: now.pending, Watermark: now.watermark, WatermarkLag: now.watermarkLag(),
+			MemoryBytes: s.Memory.InUse, MemoryBudget: s.Memory.Budget,
 		},
 	}
 	if !s.Started.IsZero() {
@@ -54,6 +55,9 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 			o := i.operator(st, n)
 			if size, ok := r.stateBytes[n.ID]; ok && n.Stateful {
 				o.StateBytes, doc.Totals.StateBytes = &size, sum(doc.Totals.StateBytes, size)
+			}
+			if size, ok := s.Memory.ByOperator[n.ID]; ok {
+				o.MemoryBytes = &size
 			}
 			doc.Operators = append(doc.Operators, o)
 		}

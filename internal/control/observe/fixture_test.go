@@ -80,6 +80,7 @@ func (f *fixture) run(seconds int, s second) {
 			f.job.Loads[stage.TaskID{Stage: "p99", Subtask: i}].Busy.Add(int64(s.busy[i] * 1e9))
 		}
 		f.job.RecordsLate += s.late
+		f.job.Late = map[string]int64{"p99": f.job.RecordsLate}
 		m["p99"][0].Late.Add(s.late)
 		m["clicks"][0].SetGauge(lagGauge, m["clicks"][0].Gauges()[lagGauge]+s.pending)
 		f.Tick()

@@ -25,6 +25,9 @@ type reading struct {
 	edges map[string]int64
 	// pending and watermark are nil if they are unknown.
 	pending, watermark *int64
+	// late and skipped are as in State, and memory is State.Memory.InUse.
+	late, skipped map[string]int64
+	memory        int64
 	// opening is an operator that is being opened, or "".
 	opening string
 }
@@ -33,7 +36,9 @@ type counts struct{ in, out, late, skipped int64 }
 
 type operatorReading struct {
 	counts
-	watermark *int64
+	// failed counts the records that went to a side output or were set aside because of an error.
+	failed, unmatched int64
+	watermark         *int64
 }
 
 type taskReading struct {
@@ -47,7 +52,7 @@ type taskReading struct {
 
 func read(s State, now time.Time) *reading {
 	r := &reading{
-		at: now, job: counts{s.RecordsIn, s.RecordsOut, s.RecordsLate, s.RecordsSkipped},
+		at: now, job: counts{s.RecordsIn, s.RecordsOut, s.RecordsLate, s.RecordsSkipped}, late: s.Late, skipped: s.Skipped, memory: s.Memory.InUse,
 		operators: map[string]operatorReading{}, tasks: map[string][]taskReading{}, edges: map[string]int64{},
 	}
 	if s.Metrics == nil {
@@ -84,11 +89,12 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 	var o operatorReading
 	for _, m := range subtasks {
 		o.in, o.out, o.late = o.in+m.RecordsIn.Load(), o.out+m.RecordsOut.Load(), o.late+m.Late.Load()
-		m.Each(func(name string, v int64) {
-			if name == connector.SkippedCounter {
-				o.skipped += v
-			}
-		})
+		counters := map[string]int64{}
+		m.Each(func(name string, v int64) { counters[name] = v })
+		o.skipped += counters[connector.SkippedCounter]
+		o.unmatched += counters["recordsUnmatched"]
+		// A failed asynchronous call can be set aside too.
+		o.failed += counters[stage.FailedCounter] + max(counters[connector.DeadLetteredCounter], counters["asyncFailures"])
 		wm := finite(m.Watermark.Load())
 		if n.Role == graph.Source && m.Slowest.Load() == nil {
 			wm = nil // An idle subtask keeps its last watermark, which holds nothing back.

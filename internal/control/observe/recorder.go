@@ -15,8 +15,8 @@ import (
 const (
 	// rateWindow is the time that rates and shares cover.
 	rateWindow = 5 * time.Second
-	// trendWindow is the time over which the diagnosis compares the lag and finds the busy operator.
-	trendWindow = 15 * time.Second
+	// trendWindow is the time over which the diagnosis judges the lag and finds the busy operator.
+	trendWindow = time.Minute
 )
 
 // Recorder keeps the recent past of one job. It is safe for concurrent use.
@@ -98,10 +98,7 @@ func (r *Recorder) Report() rest.Report {
 	report := r.figures(s, now)
 	f := facts{
 		Report: &report, state: s, snapshots: r.snapshots, attempts: r.attempts, runningSince: r.runningSince, regionsDown: r.regionsDown,
-		opening: now.opening, busiest: r.busiestOperators(s.Plan, now),
-	}
-	if old := r.baseline(now, trendWindow); old != now {
-		f.trend = trend{now.at.Sub(old.at), old.pending, old.watermarkLag()}
+		opening: now.opening, busiest: r.busiestOperators(s.Plan, now), trend: r.trendUntil(now), recent: interval{r.baseline(now, rateWindow), now},
 	}
 	f.diagnose()
 	return report

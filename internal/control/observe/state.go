@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // Phase is where a job is in its life. The values are those of embedded.Status.State.
@@ -41,6 +42,10 @@ type State struct {
 	Bounded bool
 	// The counts cover all attempts of the process.
 	RecordsIn, RecordsOut, RecordsLate, RecordsSkipped int64
+	// Late and Skipped divide RecordsLate and RecordsSkipped by operator.
+	Late, Skipped map[string]int64
+	// Memory is zero unless an attempt is running.
+	Memory memory.Usage
 	// Metrics, by operator and subtask, and Loads are nil unless an attempt is running.
 	Metrics map[string][]*stage.Metrics
 	Loads   map[stage.TaskID]*stage.Load

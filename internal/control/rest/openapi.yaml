@@ -919,6 +919,8 @@ components:
         watermark: {type: integer, format: int64, description: The lowest watermark of any sink.}
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The sum over the operators.}
+        memory-bytes: {type: integer, format: int64, description: The memory that keyed state uses.}
+        memory-budget: {type: integer, format: int64, description: The limit of that memory with the heap backend.}
     LastCheckpoint:
       description: The last checkpoint that this process has completed.
       type: object
@@ -965,6 +967,7 @@ components:
         watermark: {type: integer, format: int64, description: The lowest watermark of any subtask.}
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The stored size of the state in the last completed checkpoint.}
+        memory-bytes: {type: integer, format: int64, description: The memory that the keyed state uses.}
     EdgeReport:
       description: An edge between two operators, within a stage or between stages.
       type: object

@@ -80,6 +80,9 @@ type Totals struct {
 	// the wall clock.
 	Watermark    *int64 `json:"watermark,omitempty"`
 	WatermarkLag *int64 `json:"watermark-lag,omitempty"`
+	// MemoryBytes is the memory that keyed state uses, and MemoryBudget its limit with the heap backend.
+	MemoryBytes  int64 `json:"memory-bytes,omitempty"`
+	MemoryBudget int64 `json:"memory-budget,omitempty"`
 	// StateBytes is the sum of OperatorReport.StateBytes.
 	StateBytes *int64 `json:"state-bytes,omitempty"`
 }
@@ -130,6 +133,8 @@ type OperatorReport struct {
 	RecordsSkipped int64   `json:"records-skipped"`
 	Watermark      *int64  `json:"watermark,omitempty"`
 	WatermarkLag   *int64  `json:"watermark-lag,omitempty"`
+	// MemoryBytes is the memory that the operator's keyed state uses.
+	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.
 	StateBytes *int64 `json:"state-bytes,omitempty"`
 }

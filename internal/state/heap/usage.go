@@ -40,9 +40,9 @@ type usage struct {
 func (c *core) openUsage() {
 	u := &c.usage
 	for _, f := range c.fields {
-		u.accounts = append(u.accounts, c.pool.OpenAccount(fmt.Sprintf("operator %q state %q", c.operator, f.Name)))
+		u.accounts = append(u.accounts, c.pool.OpenAccount(c.operator, fmt.Sprintf("operator %q state %q", c.operator, f.Name)))
 	}
-	u.accounts = append(u.accounts, c.pool.OpenAccount(fmt.Sprintf("operator %q keys", c.operator)))
+	u.accounts = append(u.accounts, c.pool.OpenAccount(c.operator, fmt.Sprintf("operator %q keys", c.operator)))
 	u.shares = make([]float64, len(u.accounts))
 	u.next = usageMinBytes
 	c.arena.OnGrowth(func(bytes int) { c.reportUsage(0, bytes) })

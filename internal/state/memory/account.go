@@ -11,8 +11,8 @@ import (
 // Account records how much of a pool one state of an operator uses in one subtask. When the budget
 // is exhausted, the pool's error names the largest accounts. An Account is safe for concurrent use.
 type Account struct {
-	name  string
-	bytes atomic.Int64
+	operator, name string
+	bytes          atomic.Int64
 }
 
 // Set records the current usage in bytes.
@@ -20,8 +20,8 @@ func (a *Account) Set(bytes int64) { a.bytes.Store(bytes) }
 
 // OpenAccount returns a new account with no usage. Accounts with the same name are summed in the
 // error.
-func (p *Pool) OpenAccount(name string) *Account {
-	a := &Account{name: name}
+func (p *Pool) OpenAccount(operator, name string) *Account {
+	a := &Account{operator: operator, name: name}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.accounts = append(p.accounts, a)
@@ -35,6 +35,25 @@ func (p *Pool) CloseAccount(a *Account) {
 	if i := slices.Index(p.accounts, a); i >= 0 {
 		p.accounts = slices.Delete(p.accounts, i, i+1)
 	}
+}
+
+// Usage describes a pool at one moment, in bytes.
+type Usage struct {
+	// Budget is 0 if there is none.
+	Budget, InUse int64
+	// ByOperator sums the accounts. They leave out the index of timers and the pages saved for snapshots.
+	ByOperator map[string]int64
+}
+
+// Usage returns the current usage.
+func (p *Pool) Usage() Usage {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	u := Usage{p.budget, p.inUse, map[string]int64{}}
+	for _, a := range p.accounts {
+		u.ByOperator[a.operator] += a.bytes.Load()
+	}
+	return u
 }
 
 // largest lists the largest accounts, or returns "" if there are none. The caller holds p.mu.

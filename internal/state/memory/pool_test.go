@@ -99,12 +99,12 @@ func TestBudgetNamesTheLargest(t *testing.T) {
 	p := NewPool(1 << 20)
 	defer p.Close()
 	for i := range 7 {
-		a := p.OpenAccount(fmt.Sprintf("state %d", i))
+		a := p.OpenAccount("op", fmt.Sprintf("state %d", i))
 		a.Set(int64(100 * i))
 	}
-	second := p.OpenAccount("state 2")
+	second := p.OpenAccount("op", "state 2")
 	second.Set(1000)
-	gone := p.OpenAccount("gone")
+	gone := p.OpenAccount("op", "gone")
 	gone.Set(5000)
 	p.CloseAccount(gone)
 	if _, err := p.Alloc(1 << 19); err != nil {
