@@ -14,7 +14,7 @@ import (
 )
 
 // The accumulator of Distinct is a []byte in one of three little-endian formats (see
-// docs/adr/0021-own-hyperloglog.md):
+// docs/internals/adr/0021-own-hyperloglog.md):
 //
 //	empty      nothing
 //	hashes     0, the 64-bit hashes of the values seen, ascending

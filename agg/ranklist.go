@@ -9,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// rankList is the accumulator of Top and TopFunc; see docs/format/aggregates.md. The lowest rank
+// rankList is the accumulator of Top and TopFunc; see docs/internals/format/aggregates.md. The lowest rank
 // comes first, so a record that does not enter a full list is compared with one entry.
 type rankList []byte
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// A quantile sketch is a DDSketch (see docs/adr/0020-own-quantile-sketch.md) in a []byte. It has
+// A quantile sketch is a DDSketch (see docs/internals/adr/0020-own-quantile-sketch.md) in a []byte. It has
 // one of three little-endian formats:
 //
 //	empty   nothing

@@ -54,7 +54,7 @@ type SinkContext interface {
 	// Job returns the name of the job.
 	Job() string
 	// Lineage returns the lineage that the job's ledger records for this attempt. Lineage and
-	// Attempt together identify the attempt; see docs/format/ledger.md.
+	// Attempt together identify the attempt; see docs/internals/format/ledger.md.
 	Lineage() string
 	// Attempt returns the number of this attempt. An attempt is one run of the job between
 	// restarts.

@@ -1,5 +1,5 @@
 // Package connector defines the interfaces between Weir and the systems that it reads from and
-// writes to. docs/write-a-source.md and docs/write-a-sink.md explain how to implement them.
+// writes to. docs/connectors/write-a-source.md and docs/connectors/write-a-sink.md explain how to implement them.
 //
 // # Sources
 //

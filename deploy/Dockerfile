@@ -1,4 +1,4 @@
-# An image with one Weir job; see docs/deploy.md. Build it in the root of the job's module:
+# An image with one Weir job; see docs/operate/deploy.md. Build it in the root of the job's module:
 #
 #   docker build --build-arg PACKAGE=./cmd/visits -t visits:1 .
 

@@ -167,14 +167,14 @@ func (s server) ruleQueries(t *testing.T) (queries []string) {
 		}
 	}
 	s.get(t, "rules", &data)
-	manual := read(t, "../docs/monitoring.md")
+	manual := read(t, "../docs/operate/monitoring.md")
 	for _, g := range data.Groups {
 		for _, r := range g.Rules {
 			if r.LastError != "" {
 				t.Errorf("rule %s: %s", r.Name, r.LastError)
 			}
 			if !strings.Contains(manual, "`"+r.Name+"`") {
-				t.Errorf("docs/monitoring.md does not list the alert %s", r.Name)
+				t.Errorf("docs/operate/monitoring.md does not list the alert %s", r.Name)
 			}
 			queries = append(queries, r.Query)
 		}
@@ -287,11 +287,11 @@ func TestRealPrometheus(t *testing.T) {
 		t.Error("the standby has raised an alert")
 	}
 
-	metrics, manual := fetch(t, leader.server.URL), read(t, "../docs/monitoring.md")
+	metrics, manual := fetch(t, leader.server.URL), read(t, "../docs/reference/metrics.md")
 	promtool(t, metrics, "check", "metrics")
 	for _, m := range regexp.MustCompile(`(?m)^# TYPE (weir_\w+)`).FindAllStringSubmatch(metrics, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
-			t.Errorf("docs/monitoring.md does not list the metric %s", m[1])
+			t.Errorf("docs/reference/metrics.md does not list the metric %s", m[1])
 		}
 	}
 

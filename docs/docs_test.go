@@ -23,7 +23,7 @@ func pages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	paths = append(paths, filepath.FromSlash("../bench/README.md"))
+	paths = append(paths, filepath.FromSlash("../bench/README.md"), filepath.FromSlash("../examples/README.md"))
 	err = filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" {
 			paths = append(paths, path)
@@ -100,7 +100,7 @@ func TestEveryPageIsInTheIndex(t *testing.T) {
 	all := pages(t)
 	for page := range all {
 		name := filepath.ToSlash(page)
-		if !strings.Contains(name, "/") && name != "README.md" && !strings.Contains(all["README.md"], "]("+name+")") {
+		if !strings.HasPrefix(name, "../") && !strings.Contains(name, "/adr/") && name != "README.md" && !strings.Contains(all["README.md"], "]("+name+")") {
 			t.Errorf("README.md does not link to %s", name)
 		}
 	}
@@ -133,7 +133,7 @@ var (
 func TestMessagesExist(t *testing.T) {
 	program := source(t)
 	all := pages(t)
-	rows := row.FindAllStringSubmatch(all["errors.md"], -1)
+	rows := row.FindAllStringSubmatch(all[filepath.FromSlash("reference/errors.md")], -1)
 	if len(rows) < 40 {
 		t.Errorf("only %d messages were found", len(rows))
 	}
@@ -178,5 +178,22 @@ func TestProgramsAreFormatted(t *testing.T) {
 				t.Errorf("%s: %v\n%s", page, err, out)
 			}
 		}
+	}
+}
+
+func TestGuidesAreShort(t *testing.T) {
+	const pageLimit, totalLimit = 1500, 40_000
+	total := 0
+	for page, text := range pages(t) {
+		if !slices.Contains([]string{"start", "jobs", "connectors", "operate"}, filepath.Dir(page)) {
+			continue
+		}
+		words := len(strings.Fields(text))
+		if total += words; words > pageLimit {
+			t.Errorf("%s has %d words, more than %d: move corner cases to the reference", page, words, pageLimit)
+		}
+	}
+	if total == 0 || total > totalLimit {
+		t.Errorf("the guides have %d words, want at most %d", total, totalLimit)
 	}
 }

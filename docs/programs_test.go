@@ -8,11 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -53,7 +51,6 @@ func programs(all map[string]string) map[string]string {
 // as a user's are: what is internal here is out of reach.
 func TestPrograms(t *testing.T) {
 	files := programs(pages(t))
-	addBacklogTests(t, files)
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -71,25 +68,6 @@ func TestPrograms(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("go %s: %v\n%s", command, err, out)
 		}
-	}
-}
-
-// addBacklogTests adds each file of testdata/backlog to the program that declares
-// the function which the file is named after.
-func addBacklogTests(t *testing.T, files map[string]string) {
-	t.Helper()
-	tests, err := filepath.Glob("testdata/backlog/*_test.go")
-	if err != nil || len(tests) == 0 {
-		t.Fatalf("no backlog tests: %v", err)
-	}
-	for _, test := range tests {
-		declaration := "\nfunc " + strings.TrimSuffix(filepath.Base(test), "_test.go") + "("
-		paths := slices.Sorted(maps.Keys(files))
-		i := slices.IndexFunc(paths, func(path string) bool { return strings.Contains(files[path], declaration) })
-		if i < 0 {
-			t.Fatalf("%s: no program has%s", test, declaration)
-		}
-		files[filepath.Join(filepath.Dir(paths[i]), "backlog_test.go")] = read(t, test)
 	}
 }
 

@@ -1,6 +1,6 @@
 package runner
 
-// The tests in this file enforce the promise of docs/upgrading.md for the flags, routes
+// The tests in this file enforce the promise of docs/operate/upgrading.md for the flags, routes
 // and metrics of a job.
 
 import (

@@ -4,7 +4,7 @@
 //
 // Options come from these sources, in increasing order of precedence: defaults, a configuration
 // file, the environment, the job's build function, [Option] values, and flags.
-// docs/configuration.md lists all keys.
+// docs/reference/configuration.md lists all keys.
 package runner
 
 import (
@@ -39,7 +39,7 @@ import (
 //
 // By default a running job serves its dashboard and its REST API on the loopback interface, so that
 // the weir command can find it, take savepoints, and stop or cancel it. The --http flag changes the
-// address or disables the server. docs/security.md explains how to protect the server.
+// address or disables the server. docs/operate/security.md explains how to protect the server.
 func Main(name string, build func(*stream.Job), opts ...Option) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

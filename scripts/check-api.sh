@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compares the exported Go API of the working tree with that of each released commit,
-# using apidiff, and fails on an incompatible change. See docs/upgrading.md.
+# using apidiff, and fails on an incompatible change. See docs/operate/upgrading.md.
 #
 # The API of a release is computed once and kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
 set -euo pipefail

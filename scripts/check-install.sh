@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the HEAD commit of Weir as a user does, outside the checkout and without
-# replace directives, and runs the job of docs/first-job.md. It does so twice: from a
+# replace directives, and runs the job of docs/start/first-job.md. It does so twice: from a
 # git repository at @main, and from the folder that scripts/module-proxy.sh writes.
 #
 # Dependencies come from the local module cache, so that their compiled packages are
@@ -27,10 +27,10 @@ trap 'remove_weir_from_cache; rm -rf "$work"' EXIT
 
 # go_block prints the Nth Go block of the page.
 go_block() { # N
-  awk -v want="$1" '/^```/ { inside = $0 == "```go" && ++n == want; next } inside' "$root/docs/first-job.md"
+  awk -v want="$1" '/^```/ { inside = $0 == "```go" && ++n == want; next } inside' "$root/docs/start/first-job.md"
 }
 
-# new_job follows docs/first-job.md in a new directory and leaves the shell there.
+# new_job follows docs/start/first-job.md in a new directory and leaves the shell there.
 new_job() { # DIR
   mkdir "$1"
   cd "$1"

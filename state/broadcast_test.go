@@ -148,7 +148,7 @@ func TestBroadcastKeysAreCanonical(t *testing.T) {
 	equals(t, "zero", v, "d")
 }
 
-// The stored format must not change: see docs/format/metadata.md.
+// The stored format must not change: see docs/internals/format/metadata.md.
 func TestBroadcastStoredFormat(t *testing.T) {
 	r, b := newBroadcast[string, int32](t)
 	lists, err := r.SnapshotLists()

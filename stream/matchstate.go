@@ -11,7 +11,7 @@ import (
 )
 
 // matchState holds the states of a Match that do not depend on the type of its records; see
-// docs/format/patterns.md. Its methods concern the current key.
+// docs/internals/format/patterns.md. Its methods concern the current key.
 type matchState struct {
 	partials state.List[cep.Partial]
 	held     state.List[cep.Held]

@@ -10,7 +10,7 @@ import (
 )
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
-// or Flink's output contradicts the pattern. docs/patterns.md has an example of each reason. The model
+// or Flink's output contradicts the pattern. docs/jobs/patterns.md has an example of each reason. The model
 // in internal/tests/patterns checks these patterns too.
 func exclusion(p ceptest.Pattern) string {
 	for i, s := range p.Steps {
@@ -77,7 +77,7 @@ func step(link, letter string, refine ceptest.Step) ceptest.Step {
 
 const letters = "abcx"
 
-// defects holds the examples of docs/patterns.md, with the matches of both engines. The ids of the
+// defects holds the examples of docs/jobs/patterns.md, with the matches of both engines. The ids of the
 // records count from 1.
 var defects = func() []defect {
 	type s = ceptest.Step

@@ -6,7 +6,7 @@
 //
 // A file appears under its final name when the checkpoint that covers its last record is complete,
 // and never changes afterwards. Until then its data is staged in the folder _weir of the
-// destination. docs/file-sink.md is the manual, and docs/format/file-sink.md specifies the staging
+// destination. docs/connectors/file-sink.md is the manual, and docs/internals/format/file-sink.md specifies the staging
 // folder and the commit protocol.
 package filesink
 

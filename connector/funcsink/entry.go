@@ -11,7 +11,7 @@ import (
 )
 
 // An entry is one batch in the write-ahead log: its key, followed by its records. Each record has a
-// header with its size and its event time. See docs/format/function-sink.md.
+// header with its size and its event time. See docs/internals/format/function-sink.md.
 const (
 	entryFormatID      = "weir.funcsink"
 	entryFormatVersion = 1

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
-// logRecordCodec encodes a record for the write-ahead log; see docs/format/kafka-write-ahead.md. The
+// logRecordCodec encodes a record for the write-ahead log; see docs/internals/format/kafka-write-ahead.md. The
 // timestamp is not included, because the log stores it as the event time of the entry.
 type logRecordCodec struct{}
 

@@ -10,7 +10,7 @@ import (
 
 const markerVersion = 1
 
-// markerValue is the value of a record in the marker topic; see docs/format/kafka-write-ahead.md.
+// markerValue is the value of a record in the marker topic; see docs/internals/format/kafka-write-ahead.md.
 // The key of the record is the string of its writeahead.Key.
 type markerValue struct {
 	Version int               `json:"version"`

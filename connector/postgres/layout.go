@@ -21,7 +21,7 @@ const (
 var errCorruptRow = errors.New("an encoded row is corrupt")
 
 // layout describes encoded rows. An encoded row is a tuple of COPY's binary format: the number of
-// values, and each value after its length. See docs/format/postgres.md.
+// values, and each value after its length. See docs/internals/format/postgres.md.
 type layout struct {
 	names []string
 	types []wireType

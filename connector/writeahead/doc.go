@@ -33,5 +33,5 @@
 // failover. A marker that is ahead means that the job's directory is outdated, or that a copy of the
 // job has published. The sink reads the marker at the start of an attempt and after an error.
 //
-// docs/format/write-ahead.md specifies what the sink stores.
+// docs/internals/format/write-ahead.md specifies what the sink stores.
 package writeahead

@@ -9,7 +9,7 @@ import (
 // Key names the marker of one sink of one job. A job gets a new key when it starts from scratch or
 // in another checkpoint directory, so any number of jobs can share a destination.
 type Key struct {
-	// Lineage is the lineage of the attempt that wrote the records; see docs/format/ledger.md.
+	// Lineage is the lineage of the attempt that wrote the records; see docs/internals/format/ledger.md.
 	Lineage string
 	// Operator is the id of the sink.
 	Operator string

@@ -1,4 +1,4 @@
-# A Weir job as a leader and a standby, with checkpoints on S3; see docs/deploy.md.
+# A Weir job as a leader and a standby, with checkpoints on S3; see docs/operate/deploy.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# A Weir job as one pod, with checkpoints on a volume; see docs/deploy.md.
+# A Weir job as one pod, with checkpoints on a volume; see docs/operate/deploy.md.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

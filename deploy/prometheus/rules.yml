@@ -1,4 +1,4 @@
-# Alert rules for Weir jobs; see docs/monitoring.md. After a change, run
+# Alert rules for Weir jobs; see docs/operate/monitoring.md. After a change, run
 #
 #   promtool test rules rules_test.yml
 #

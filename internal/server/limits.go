@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The limits of an Endpoint. docs/security.md states them.
+// The limits of an Endpoint. docs/operate/security.md states them.
 const (
 	maxHeaderBytes = 64 << 10
 	maxBodyBytes   = 1 << 20

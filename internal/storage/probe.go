@@ -115,5 +115,5 @@ func altered(b Blobs, wrote, read []byte) error {
 
 func notAtomic(b Blobs, how string) error {
 	return fmt.Errorf("%s does not support atomic conditional writes: %s. The ledger and the exactly-once guarantee depend on them: "+
-		"use a storage that supports them (docs/storage.md lists some), or a newer version of this server: %w", b, how, ErrFatal)
+		"use a storage that supports them (docs/reference/storages.md lists some), or a newer version of this server: %w", b, how, ErrFatal)
 }

@@ -28,7 +28,7 @@ var fatal = map[string]string{
 	"InvalidBucketName":                  "the bucket name is invalid",
 	"KMS.NotFoundException":              "the KMS key does not exist in the region of the bucket: correct ?kmskeyid=",
 	"KMS.DisabledException":              "the KMS key is disabled: enable it, or correct ?kmskeyid=",
-	"NotImplemented":                     "the server does not support a required request (docs/storage.md)",
+	"NotImplemented":                     "the server does not support a required request (docs/reference/storages.md)",
 }
 
 const unknownKey = "the server does not know the access key: correct AWS_ACCESS_KEY_ID or the profile"

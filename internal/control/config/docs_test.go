@@ -10,7 +10,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the table in the documentation")
 
-const page = "../../../docs/configuration.md"
+const page = "../../../docs/reference/configuration.md"
 
 func TestDocumentation(t *testing.T) {
 	data, err := os.ReadFile(page)

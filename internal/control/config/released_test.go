@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/testutil/released"
 )
 
-// TestReleasedKeys enforces the promise of docs/upgrading.md for configuration keys,
+// TestReleasedKeys enforces the promise of docs/operate/upgrading.md for configuration keys,
 // their environment variables, their values and their defaults.
 func TestReleasedKeys(t *testing.T) {
 	for _, line := range released.Lines(t, "keys.txt") {

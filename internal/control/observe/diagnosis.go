@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/coord"
 )
 
-// The thresholds of the rules. docs/dashboard.md states them too.
+// The thresholds of the rules. docs/reference/metrics.md states them too.
 const (
 	// A job is unstable after unstableFailures failures within unstableWindow, until it has run for
 	// stableAfter.

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 )
 
-// The shares of an operator's input from which these rules warn. docs/dashboard.md states them too.
+// The shares of an operator's input from which these rules warn. docs/reference/metrics.md states them too.
 const (
 	droppedShare   = 0.01
 	failedShare    = 0.05

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 )
 
-// The thresholds of the rules for the throughput. docs/dashboard.md states them too.
+// The thresholds of the rules for the throughput. docs/reference/metrics.md states them too.
 const (
 	// minTrend is how long a job must have run before these rules apply.
 	minTrend = 3 * time.Second

@@ -1,5 +1,5 @@
 // Package setaside is the sink behind the key bad-records.ID.dir. It writes the bad records of a node
-// as JSON lines with the file sink; docs/format/bad-records.md specifies what it stores.
+// as JSON lines with the file sink; docs/internals/format/bad-records.md specifies what it stores.
 //
 // The key comes and goes between runs, so the sink has no state, and each committable names its
 // directory. A recovery can therefore commit it under any later configuration.

@@ -6,7 +6,7 @@
 // # Ledger and recovery
 //
 // The ledger (ledger*.go) is an append-only log of numbered records in the job's
-// directory; docs/format/ledger.md specifies it. It records each attempt, the
+// directory; docs/internals/format/ledger.md specifies it. It records each attempt, the
 // snapshot that the attempt restored, and how the attempt ended. Records are
 // written with put-if-absent, so concurrent processes agree on their order.
 //

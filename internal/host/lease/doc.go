@@ -1,5 +1,5 @@
 // Package lease decides when a standby starts a job whose checkpoints are on a storage without
-// locks. docs/format/lease.md describes the files and the protocol.
+// locks. docs/internals/format/lease.md describes the files and the protocol.
 //
 // A process gets the lease with [Lease.Await] or [Lease.Seize], keeps it with [Lease.Hold], and
 // ends it with [Lease.Release].

@@ -237,7 +237,7 @@ func TestReleaseHandsOverAtOnce(t *testing.T) {
 	})
 }
 
-// The numbers are those of docs/format/lease.md, per minute.
+// The numbers are those of docs/internals/format/lease.md, per minute.
 func TestRequests(t *testing.T) {
 	inWorld(t, func(w *world) {
 		calls := func(p *process) (n [5]int) {

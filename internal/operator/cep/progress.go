@@ -1,6 +1,6 @@
 package cep
 
-// The types of this file are stored in snapshots; see docs/format/patterns.md.
+// The types of this file are stored in snapshots; see docs/internals/format/patterns.md.
 
 // RecordID identifies a record of a key. Records are matched in the order of their ids.
 type RecordID struct {

@@ -12,7 +12,7 @@ import (
 const fewSlices = 16
 
 // partials computes windows of many slices from partial aggregates, which it caches per key. See
-// docs/adr/0025-partial-aggregates-of-sliding-windows.md.
+// docs/internals/adr/0025-partial-aggregates-of-sliding-windows.md.
 //
 // Time is cut into chunks of about the square root of a window's slides. A window has three parts:
 // its front, which is a suffix of one chunk, its middle, which is whole chunks, and its back, which

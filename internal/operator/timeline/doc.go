@@ -6,7 +6,7 @@
 // record and finding a time take O(log n) with 64 items per node, in any order of arrival. Records
 // are removed only from the front, and without being decoded.
 //
-// Snapshots store a timeline as a map state (docs/format/joins.md), so the tools that read
+// Snapshots store a timeline as a map state (docs/internals/format/joins.md), so the tools that read
 // snapshots need not know this package.
 //
 // # Invariants

@@ -20,5 +20,5 @@
 //   - Before Engine.Add or Engine.Shortcut, the operator has fired the key's event timers up to the
 //     watermark.
 //
-// docs/format/windows.md describes the stored states.
+// docs/internals/format/windows.md describes the stored states.
 package windowing

@@ -1,5 +1,5 @@
 // Package accschema describes the contents of []byte accumulators, so that a restore can check and
-// convert the user's types inside them. The stored format is in docs/format/aggregates.md.
+// convert the user's types inside them. The stored format is in docs/internals/format/aggregates.md.
 package accschema
 
 import (

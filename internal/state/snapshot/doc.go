@@ -1,5 +1,5 @@
 // Package snapshot reads and writes the stored format of checkpoints and savepoints.
-// docs/format specifies the format byte by byte.
+// docs/internals/format specifies the format byte by byte.
 //
 // A snapshot is a directory with a _metadata file (Metadata), which describes all
 // operators and lists the data files. A data file holds keyed state as one payload per

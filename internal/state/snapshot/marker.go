@@ -7,7 +7,7 @@ import (
 
 // MarkerName is the name of the commit marker, a file beside a snapshot's _metadata. The
 // marker records that all committables of the snapshot are committed. Its format is in
-// docs/format/ledger.md.
+// docs/internals/format/ledger.md.
 const MarkerName = "_committed"
 
 // Marker is the content of a commit marker. It identifies its snapshot, because a paused

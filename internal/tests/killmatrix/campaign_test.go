@@ -60,7 +60,7 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	c.address, c.names = startBroker(t)
 	kind, ok := sinkKinds[*sinkName]
 	if !ok {
-		t.Fatalf("-sink %s is unknown; docs/kill-matrix.md lists the sinks", *sinkName)
+		t.Fatalf("-sink %s is unknown; docs/internals/kill-matrix.md lists the sinks", *sinkName)
 	}
 	c.output = kind.create(c)
 	c.readings = newReadings(n, c.random)

@@ -12,5 +12,5 @@
 // With -servers HOST:PORT, the tests use a real Kafka cluster instead of an in-process fake.
 // With -sink, the job writes to PostgreSQL, to files, or to Kafka through a write-ahead log.
 // With the tag long alone, they kill only at random moments. With WEIR_FLINK=1, the tests
-// named TestFlink run the job on a real Flink cluster. See docs/kill-matrix.md.
+// named TestFlink run the job on a real Flink cluster. See docs/internals/kill-matrix.md.
 package killmatrix

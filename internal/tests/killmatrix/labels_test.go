@@ -34,11 +34,11 @@ func TestKillPointLabelsExist(t *testing.T) {
 			paused++
 		}
 	}
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "kill-matrix.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "internals", "kill-matrix.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := fmt.Sprintf("(SIGSTOP) at up to %d points,", paused); !strings.Contains(string(page), want) {
-		t.Errorf("docs/kill-matrix.md does not contain %q", want)
+		t.Errorf("docs/internals/kill-matrix.md does not contain %q", want)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var sinkName = flag.String("sink", kafkaTwoPhase, "the sinks of the job; docs/kill-matrix.md lists them")
+var sinkName = flag.String("sink", kafkaTwoPhase, "the sinks of the job; docs/internals/kill-matrix.md lists them")
 
 // The values of -sink.
 const (

@@ -83,7 +83,7 @@ func TestImportsPointDown(t *testing.T) {
 }
 
 // go install refuses a module with a replace directive, and a nested module could only
-// require an older commit of Weir. See docs/adr/0016-one-module.md.
+// require an older commit of Weir. See docs/internals/adr/0016-one-module.md.
 func TestModuleIsInstallable(t *testing.T) {
 	root := os.DirFS("../../..")
 	gomod, err := fs.ReadFile(root, "go.mod")

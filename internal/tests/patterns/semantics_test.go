@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/pattern"
 )
 
-// TestExamples has the examples of docs/patterns.md. Records are numbered from 1.
+// TestExamples has the examples of docs/jobs/patterns.md. Records are numbered from 1.
 func TestExamples(t *testing.T) {
 	a, b := pattern.Begin("a", isA), pattern.Begin("b", isB)
 	run, limit := b.OneOrMore().Consecutive().Next("c", isC), 10*time.Millisecond

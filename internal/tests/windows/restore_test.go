@@ -75,7 +75,7 @@ func TestGapAndLatenessMayChange(t *testing.T) {
 	})
 }
 
-// This is the example of docs/windows.md.
+// This is the example of docs/jobs/windows.md.
 func TestHigherLatenessReopensExpiredWindows(t *testing.T) {
 	eachOperator(t, func(t *testing.T, op operator) {
 		w := window.Sliding(20*ms, 10*ms)

@@ -133,7 +133,7 @@ func TestEarlyResultsByTheWallClock(t *testing.T) {
 	h.Expect("k[0,3600000)[1]", "k[0,3600000)[1 2]", "k[0,3600000)[1 2 3]")
 }
 
-// untilLogout is the trigger of docs/windows.md. The id 0 is a logout.
+// untilLogout is the trigger of docs/jobs/windows.md. The id 0 is a logout.
 type untilLogout struct{ window.Trigger }
 
 func (t untilLogout) OnRecord(c *window.TriggerContext) (window.Action, error) {

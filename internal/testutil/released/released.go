@@ -1,6 +1,6 @@
 // Package released reads the lists of released flags, configuration keys, metrics and
 // routes, which packages keep in testdata/released. Tests check that every line still
-// works, which is the first promise of docs/upgrading.md.
+// works, which is the first promise of docs/operate/upgrading.md.
 package released
 
 import (

@@ -12,7 +12,7 @@ import (
 )
 
 // readAccumulator decodes an accumulator of agg.Fields, agg.Top or agg.TopFunc, as
-// docs/format/aggregates.md describes it. It returns other values and invalid bytes unchanged.
+// docs/internals/format/aggregates.md describes it. It returns other values and invalid bytes unchanged.
 func readAccumulator(kind string, v any) any {
 	src, flat := v.([]byte)
 	name, rest, _ := strings.Cut(kind, "(")

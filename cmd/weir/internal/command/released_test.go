@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/testutil/released"
 )
 
-// TestReleasedFlags enforces the promise of docs/upgrading.md for the weir command.
+// TestReleasedFlags enforces the promise of docs/operate/upgrading.md for the weir command.
 func TestReleasedFlags(t *testing.T) {
 	for _, line := range released.Lines(t, "flags.txt") {
 		// Flags are parsed in order, so the help is printed only if all flags before it

@@ -11,7 +11,7 @@ import (
 )
 
 // textColumnsOf returns the columns of a text table. It interprets the states of Weir's own operators
-// as docs/format describes them, whereas the other output formats show the stored values.
+// as docs/internals/format describes them, whereas the other output formats show the stored values.
 func textColumnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 	columns := columnsOf(op, st)
 	value := slices.IndexFunc(columns, func(c column) bool { return c.name == "value" })

@@ -3,7 +3,7 @@ package io.weirstream.flink;
 import java.nio.charset.StandardCharsets;
 
 /**
- * All that a checkpoint or savepoint of Flink stores; see docs/format/flink.md.
+ * All that a checkpoint or savepoint of Flink stores; see docs/internals/format/flink.md.
  *
  * @param job the id of the Flink job that wrote it
  * @param attempt the number of Weir's attempt
