@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/connector/internal/retry"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
@@ -47,26 +47,22 @@ func (s *blobStore) Close() error   { return s.opener.Close() }
 
 // retry calls try until it succeeds or fails permanently, or ctx ends.
 func (s *blobStore) retry(ctx context.Context, try func(storage.Dated) error) error {
-	report := connector.NewRetry(ctx, "accessing the storage of the file sink")
-	defer report.Succeeded()
-	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
+	loop := retry.Loop{Operation: "accessing the storage of the file sink", Address: s.to.name, First: minRetryPause, Limit: maxRetryPause}
+	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		b, err := s.open(ctx)
 		if err == nil {
 			if err = try(b); errors.Is(err, storage.ErrNotFound) {
-				return fmt.Errorf("%w: %w", errMissing, err)
+				return true, fmt.Errorf("%w: %w", errMissing, err)
 			}
 		}
 		switch {
-		case err == nil, errors.Is(err, errMissing):
-			return err
+		case errors.Is(err, errMissing):
+			return true, err
 		case errors.Is(err, storage.ErrFatal), errors.Is(err, blobs.ErrName), errors.Is(err, connector.ErrFatal):
-			return connector.Fatal(err)
+			return true, connector.Fatal(err)
 		}
-		report.Failed(s.to.name, err)
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("%w; the last request to %s failed: %w", context.Cause(ctx), s, err)
-		}
-	}
+		return false, err
+	})
 }
 
 func (s *blobStore) open(ctx context.Context) (storage.Dated, error) {

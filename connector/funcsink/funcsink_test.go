@@ -168,7 +168,11 @@ func TestRetryRepeatsTheBatchAndItsKey(t *testing.T) {
 		want(t, "error", deliver(&connectortest.Context{}, s, []Option{Retries(3), Backoff(time.Second, 3*time.Second)}, 1, 2), nil)
 		want(t, "batches", s.batches, slices.Repeat([][]int{{1, 2}}, 4))
 		want(t, "distinct keys", len(slices.Compact(s.keys)), 1)
-		want(t, "times of the calls", calls, []time.Duration{0, time.Second, 3 * time.Second, 6 * time.Second})
+		for i, least := range []time.Duration{0, time.Second, 3 * time.Second, 6 * time.Second} {
+			if calls[i] < least || calls[i] > least+least/5 {
+				t.Errorf("call %d is at %v, want %v plus at most a fifth", i, calls[i], least)
+			}
+		}
 	})
 }
 

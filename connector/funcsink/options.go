@@ -67,7 +67,7 @@ func Retries(n int) Option {
 }
 
 // Backoff sets the pause before the first retry, and the limit up to which the pause doubles. The
-// defaults are 100 ms and 10 s.
+// defaults are 100 ms and 10 s. Each pause is up to a fifth longer, at random.
 func Backoff(first, limit time.Duration) Option {
 	return func(c *config) {
 		c.firstPause, c.maxPause = first, limit

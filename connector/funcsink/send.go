@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/connector/internal/retry"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
@@ -88,32 +88,28 @@ func (c *config) deliver(ctx context.Context, key batchKey, size int, write func
 
 // retry calls write until it succeeds, rejects records or fails permanently.
 func (c *config) retry(ctx context.Context, key batchKey, size int, write func(context.Context) error) ([]*rejection, error) {
-	report := connector.NewRetry(ctx, "writing a batch with the sink's function")
-	defer report.Succeeded()
-	pause := backoff.New(c.firstPause, c.maxPause)
-	for retries := 0; ; retries++ {
+	var rejected []*rejection
+	calls := 0
+	loop := retry.Loop{Operation: "writing a batch with the sink's function", First: c.firstPause, Limit: c.maxPause}
+	err := loop.Do(ctx, func(*connector.Retry) (bool, error) {
+		calls++
 		err := c.call(ctx, key, write)
-		if err == nil {
-			return nil, nil
-		}
 		// The end of the attempt may be the cause of a rejection, which then says nothing about the record.
-		if ctx.Err() == nil {
-			if rejected := rejectionsIn(err); len(rejected) > 0 {
-				return rejected, checkIndexes(rejected, size)
-			}
-			if errors.Is(err, connector.ErrFatal) {
-				return nil, fmt.Errorf("write a batch of %s: %w", humanize.Count(int64(size), "record"), err)
-			}
-			if retries == c.retries {
-				return nil, fmt.Errorf("write a batch of %s: %w; the function has failed %s, so check the destination or raise funcsink.Retries",
-					humanize.Count(int64(size), "record"), err, humanize.Count(int64(retries+1), "time"))
-			}
-			report.Failed("", err)
+		if err == nil || ctx.Err() != nil {
+			return false, err
 		}
-		if !pause.Wait(ctx) {
-			return nil, fmt.Errorf("%w; the last call of the sink's function failed: %w", context.Cause(ctx), err)
+		switch rejected = rejectionsIn(err); {
+		case len(rejected) > 0:
+			return true, checkIndexes(rejected, size)
+		case errors.Is(err, connector.ErrFatal):
+			return true, fmt.Errorf("write a batch of %s: %w", humanize.Count(int64(size), "record"), err)
+		case calls-1 == c.retries:
+			return true, fmt.Errorf("write a batch of %s: %w; the function has failed %s, so check the destination or raise funcsink.Retries",
+				humanize.Count(int64(size), "record"), err, humanize.Count(int64(calls), "time"))
 		}
-	}
+		return false, err
+	})
+	return rejected, err
 }
 
 // call calls write once, with the key and the timeout in its context.

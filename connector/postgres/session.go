@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/connector/internal/retry"
 )
 
 const (
@@ -124,18 +124,11 @@ func (s *session) try(ctx context.Context, fn func() error) (err error) {
 // retry repeats try until it succeeds or fails permanently, or ctx ends. The operation is a phrase
 // such as "writing to PostgreSQL".
 func (s *session) retry(ctx context.Context, operation string, fn func() error) error {
-	report := connector.NewRetry(ctx, operation)
-	defer report.Succeeded()
-	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
+	loop := retry.Loop{Operation: operation, Address: s.address, First: minRetryPause, Limit: maxRetryPause}
+	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		err := s.try(ctx, fn)
-		if err == nil || errors.Is(err, connector.ErrFatal) || errors.Is(err, errFenced) {
-			return err
-		}
-		report.Failed(s.address, err)
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("%s: %w; the last try failed: %w", operation, context.Cause(ctx), err)
-		}
-	}
+		return errors.Is(err, connector.ErrFatal) || errors.Is(err, errFenced), err
+	})
 }
 
 // exec runs statements that have no parameters, and returns the tag of the last statement.

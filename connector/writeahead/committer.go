@@ -90,7 +90,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 // publishCheckpoint publishes the segments of a checkpoint that the marker has not passed.
 func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *checkpointLog) error {
 	for deleted := 0; deleted < len(log.segments); {
-		if err := retry(ctx, "publishing the write-ahead log", func(progress func()) error { return c.publishNext(ctx, cur, log, progress) }); err != nil {
+		if err := retryWatched(ctx, "publishing the write-ahead log", func(progress func()) error { return c.publishNext(ctx, cur, log, progress) }); err != nil {
 			return err
 		}
 		killpoint.Reach("commit.sent")

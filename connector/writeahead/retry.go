@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/connector/internal/retry"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -19,21 +19,14 @@ const (
 	stallTime = 15 * time.Second
 )
 
-// retry calls try until it succeeds or fails permanently, or ctx ends. It reports failed tries, and
+// retryWatched calls try until it succeeds or fails permanently, or ctx ends. It reports failed tries, and
 // tries that neither return nor call progress.
-func retry(ctx context.Context, operation string, try func(progress func()) error) error {
-	report := connector.NewRetry(ctx, operation)
-	defer report.Succeeded()
-	for pause := backoff.New(minRetryPause, maxRetryPause); ; {
+func retryWatched(ctx context.Context, operation string, try func(progress func()) error) error {
+	loop := retry.Loop{Operation: operation, First: minRetryPause, Limit: maxRetryPause}
+	return loop.Do(ctx, func(report *connector.Retry) (bool, error) {
 		err := watch(report, try)
-		if err == nil || errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost) {
-			return err
-		}
-		report.Failed("", err)
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("%w; the last try failed: %w", context.Cause(ctx), err)
-		}
-	}
+		return errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost), err
+	})
 }
 
 // watch calls try, and marks the operation as failing while try makes no progress.

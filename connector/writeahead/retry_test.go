@@ -14,7 +14,7 @@ func TestCallWithoutProgressIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		monitor := health.NewMonitor(slog.New(slog.DiscardHandler))
 		ctx := health.NewContext(t.Context(), monitor)
-		err := retry(ctx, "publishing", func(progress func()) error {
+		err := retryWatched(ctx, "publishing", func(progress func()) error {
 			for range 4 {
 				backoff.Sleep(ctx, stallTime/2) // The clock is virtual.
 				progress()

@@ -66,7 +66,7 @@ func (c *committer) checkDestination(ctx context.Context) error {
 	recorded[c.ctx.Lineage()] = 0
 	for _, lineage := range slices.Sorted(maps.Keys(recorded)) {
 		cur := c.cursor(lineage)
-		if err := retry(ctx, "reading the marker of the write-ahead log", func(func()) error { return c.refresh(ctx, cur) }); err != nil {
+		if err := retryWatched(ctx, "reading the marker of the write-ahead log", func(func()) error { return c.refresh(ctx, cur) }); err != nil {
 			return err
 		}
 		if cur.marker > cur.expected {
