@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -52,13 +53,13 @@ func TestS10NilKey(t *testing.T) {
 		k := stream.KeyBy(s, func(v string) *string { return &v })
 		stream.To(stream.Process(k, "by-pointer", newCounts[*string]), "out", connector.Discard[*string]())
 	})
-	wantError(t, err, "*string", "cannot be a key", "build_cases_test.go")
+	expect.Error(t, err, "*string", "cannot be a key", "build_cases_test.go")
 	err = buildFails(t, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"a"})
 		k := stream.KeyBy(s, func(v string) any { return nil })
 		stream.To(stream.Process(k, "by-interface", newCounts[any]), "out", connector.Discard[any]())
 	})
-	wantError(t, err, "interface {}", "cannot be a key", "build_cases_test.go")
+	expect.Error(t, err, "interface {}", "cannot be a key", "build_cases_test.go")
 
 	out := collect.New[string]()
 	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
@@ -75,7 +76,7 @@ func TestC12DuplicateOperatorIDs(t *testing.T) {
 		stream.To(s, "twice", connector.Discard[string]())
 		stream.To(s, "twice", connector.Discard[string]())
 	})
-	wantError(t, err, `"twice"`, "build_cases_test.go")
+	expect.Error(t, err, `"twice"`, "build_cases_test.go")
 
 	out := collect.New[string]()
 	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
@@ -115,7 +116,7 @@ func TestNilFunctions(t *testing.T) {
 		},
 	} {
 		err := buildFails(t, func(j *stream.Job) { build(stream.FromSlice(j, "in", []string{"a"})) })
-		wantError(t, err, want, "build_cases_test.go")
+		expect.Error(t, err, want, "build_cases_test.go")
 	}
 }
 
@@ -141,6 +142,6 @@ func TestSideOutputsOfAnAggregate(t *testing.T) {
 			stream.To(w, "out", connector.Discard[string]())
 			stream.To(stream.SideOutput(w, stream.NewTag[string]("late")), "side", connector.Discard[string]())
 		})
-		wantError(t, err, `side output of "w"`, want, "build_cases_test.go")
+		expect.Error(t, err, `side output of "w"`, want, "build_cases_test.go")
 	}
 }

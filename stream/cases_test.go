@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -43,15 +43,6 @@ func fails(t *testing.T, build func(*stream.Job)) error {
 	return err
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, p := range parts {
-		if err == nil || !strings.Contains(err.Error(), p) {
-			t.Errorf("the error lacks %q: %v", p, err)
-		}
-	}
-}
-
 // countWindows adds a count per window to a stream, printed as in counts.
 func countWindows(s stream.Stream[string], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
 	k := stream.KeyBy(s, func(string) string { return "k" })
@@ -78,7 +69,7 @@ func TestW05NearTheLimit(t *testing.T) {
 		s := jobtest.Script(j, "in", records(math.MaxInt64-1)...)
 		stream.To(countWindows(s, "count", window.Tumbling(10*ms)), "out", collect.New[string]())
 	})
-	wantError(t, err, `"count"`, "9223372036854775806")
+	expect.Error(t, err, `"count"`, "9223372036854775806")
 }
 
 func TestW15CountsOfRepeatedFirings(t *testing.T) {
@@ -133,7 +124,7 @@ func TestW27NoTimestamp(t *testing.T) {
 		s := stream.FromSlice(j, "in", []string{"x"}, watermark.Monotonous(func(string) time.Time { return time.Time{} }))
 		stream.To(countWindows(s, "count", window.Tumbling(10*ms)), "out", out)
 	})
-	wantError(t, err, `"count"`, "no timestamp", "watermark.Bounded")
+	expect.Error(t, err, `"count"`, "no timestamp", "watermark.Bounded")
 	want(t, "results", out.Values())
 }
 
@@ -397,7 +388,7 @@ func TestJ09SumOverflow(t *testing.T) {
 		stream.To(r, "out", collect.New[string]())
 	}
 	err := fails(t, func(j *stream.Job) { sum(j, math.MaxInt64, 1) })
-	wantError(t, err, `"sum"`, "total", "9223372036854775807", "overflow")
+	expect.Error(t, err, `"sum"`, "total", "9223372036854775807", "overflow")
 
 	out := collect.New[string]()
 	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {

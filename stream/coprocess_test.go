@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -148,7 +149,7 @@ func TestCoProcessOfTwoSourcesSurvivesCrashes(t *testing.T) {
 
 func TestCoProcessErrorNamesOperatorAndKey(t *testing.T) {
 	err := fails(t, func(j *stream.Job) { stream.Print(balances(j, nil, []payment{{"anna", -1, 5}}), "out") })
-	wantError(t, err, `operator "balance"`, "key anna: negative payment")
+	expect.Error(t, err, `operator "balance"`, "key anna: negative payment")
 }
 
 func TestCoProcessRefusesBroadcastState(t *testing.T) {
@@ -160,7 +161,7 @@ func TestCoProcessRefusesBroadcastState(t *testing.T) {
 		return newBalancer(r)
 	}), "out")
 	_, err := j.Build()
-	wantError(t, err, "coprocess_test.go", "without a broadcast input")
+	expect.Error(t, err, "coprocess_test.go", "without a broadcast input")
 }
 
 func TestGraphOfCoProcessMarksTheSecondInput(t *testing.T) {

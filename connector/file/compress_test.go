@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestF06ConcatenatedAndTruncated(t *testing.T) {
@@ -33,9 +34,9 @@ func TestF06ConcatenatedAndTruncated(t *testing.T) {
 				if !errors.Is(err, io.ErrUnexpectedEOF) {
 					t.Fatalf("cut to %d of %d bytes: %v", cut, len(whole), err)
 				}
-				wantError(t, err, name, "unexpected end of compressed data")
+				expect.Error(t, err, name, "unexpected end of compressed data")
 			}
-			wantError(t, fails(t, src("this is no compressed text")), name, "compressed data")
+			expect.Error(t, fails(t, src("this is no compressed text")), name, "compressed data")
 		})
 	}
 }
@@ -54,14 +55,14 @@ func TestBzip2(t *testing.T) {
 		return Source("f.log.bz2", Lines(), In(FS(files("f.log.bz2", content))))
 	}
 	want(t, read(t, src(bzipped)), "one", "two", "three")
-	wantError(t, fails(t, src(bzipped[:len(bzipped)-5])), "f.log.bz2", "unexpected end of compressed data")
+	expect.Error(t, fails(t, src(bzipped[:len(bzipped)-5])), "f.log.bz2", "unexpected end of compressed data")
 }
 
 // A file that cannot be decompressed must not be read as text.
 func TestUnknownCompression(t *testing.T) {
 	storage := In(FS(files("logs/a", "a\n", "logs/b.XZ", "\xfd7zXZ\n")))
 	err := fails(t, Source("logs", Lines(), storage))
-	wantError(t, err, "logs/b.XZ", "file.Ignore")
+	expect.Error(t, err, "logs/b.XZ", "file.Ignore")
 	if !errors.Is(err, connector.ErrFatal) {
 		t.Error("the error is not fatal")
 	}
@@ -137,5 +138,5 @@ func TestResumeCompressedAtAShorterFile(t *testing.T) {
 	packed := gzipped("a\n")
 	s := Split{Info: Info{Path: "f.gz", Size: int64(len(packed))}, To: Whole, Next: 10}
 	_, err := Lines().Open(NewPart(t.Context(), FS(files("f.gz", packed)), s, BySuffix))
-	wantError(t, err, fmt.Sprint("file has ", 2, " bytes"), "resume at offset 10")
+	expect.Error(t, err, fmt.Sprint("file has ", 2, " bytes"), "resume at offset 10")
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type sale struct {
@@ -80,7 +82,7 @@ func TestCSVErrorsIncludeThePosition(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := fails(t, src(CSV[sale](), head+c.rows))
-			wantError(t, err, append(c.parts, "in/f.csv", "file.SkipUndecodable")...)
+			expect.Error(t, err, append(c.parts, "in/f.csv", "file.SkipUndecodable")...)
 		})
 	}
 	t.Run("skipped", func(t *testing.T) {
@@ -91,12 +93,12 @@ func TestCSVErrorsIncludeThePosition(t *testing.T) {
 		}
 	})
 	t.Run("columns", func(t *testing.T) {
-		wantError(t, fails(t, src(CSV[sale](), "Item,count\na,1\n")), "in/f.csv", `no column "price"`, `"Item", "count"`)
-		wantError(t, fails(t, src(CSV[sale](), "Item,price,count,Item\n")), "in/f.csv", `two columns "Item"`)
+		expect.Error(t, fails(t, src(CSV[sale](), "Item,count\na,1\n")), "in/f.csv", `no column "price"`, `"Item", "count"`)
+		expect.Error(t, fails(t, src(CSV[sale](), "Item,price,count,Item\n")), "in/f.csv", `two columns "Item"`)
 	})
 	t.Run("record without end", func(t *testing.T) {
 		content := head + "\"" + strings.Repeat("x\n", 1<<20)
-		wantError(t, fails(t, src(CSV[sale](MaxRecord(1000)), content)), "in/f.csv", "longer than 1000 bytes", "file.MaxRecord")
+		expect.Error(t, fails(t, src(CSV[sale](MaxRecord(1000)), content)), "in/f.csv", "longer than 1000 bytes", "file.MaxRecord")
 	})
 }
 
@@ -119,13 +121,13 @@ func TestCSVTypes(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	_, err := columnsOf[struct{ M map[string]int }]()
-	wantError(t, err, "M", "map[string]int", "UnmarshalText")
+	expect.Error(t, err, "M", "map[string]int", "UnmarshalText")
 	_, err = columnsOf[string]()
-	wantError(t, err, "structs", "string")
+	expect.Error(t, err, "structs", "string")
 	_, err = columnsOf[struct {
 		A string `csv:"a,maybe"`
 	}]()
-	wantError(t, err, "maybe", "optional")
+	expect.Error(t, err, "maybe", "optional")
 }
 
 // FuzzCSV reads a file, resumes from every record, and compares the result with encoding/csv. It

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type person struct {
@@ -57,7 +58,7 @@ func TestCSVDialectsAndEncodings(t *testing.T) {
 	want(t, read(t, source(CSV[partly](), "Customer\n\"customer\", \"amount\"\n\"Anna\", 12\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer,,\ncustomer,amount,size 5\"\nAnna,12,x\n")), partly{"Anna", 12})
 	want(t, read(t, source(CSV[partly](LazyQuotes()), "Customer\ncustomer;amount;\"a \"b\" c\"\nAnna;12;x\n")), partly{"Anna", 12})
-	wantError(t, fails(t, source(CSV[partly](), "Customer,,\ncustomer,amount,amount\nAnna,12,13\n")), "two columns")
+	expect.Error(t, fails(t, source(CSV[partly](), "Customer,,\ncustomer,amount,amount\nAnna,12,13\n")), "two columns")
 	want(t, read(t, source(CSV[partly](), ",customer,a,b\n0,Anna,amount,amount\n")), partly{"Anna", 0})
 	want(t, read(t, source(CSV[partly](), "\tcustomer\n0\tAnna\n")), partly{"Anna", 0})
 	want(t, read(t, source(CSV[value[string]](), "\tV\n0\tAnna\n")), value[string]{"Anna"})
@@ -79,11 +80,11 @@ func TestCSVDialectsAndEncodings(t *testing.T) {
 		t.Errorf("a clean file is warned about: %s", &log)
 	}
 	want(t, read(t, source(CSV[partly](), "Customer,x\na,b\ncustomer,amount\n")), partly{"a", 0}, partly{"customer", 0})
-	wantError(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
-	wantError(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
-	wantError(t, fails(t, source(CSV[pair](Comma(',')), "A;B\n")), "file.Comma")
-	wantError(t, fails(t, source(CSV[pair](), "A,B,C\r1,2,3\n")), "mixes CR and LF")
-	wantError(t, fails(t, source(CSV[pair](Comma('"')), "")), "file.Comma")
+	expect.Error(t, fails(t, source(CSV[optional](), "x,y\n1,2\n")), "no field matches", "file.NoHeader")
+	expect.Error(t, fails(t, source(CSV[pair](), "Title\nA;C\n")), `no column "B"`, `"A", "C"`)
+	expect.Error(t, fails(t, source(CSV[pair](Comma(',')), "A;B\n")), "file.Comma")
+	expect.Error(t, fails(t, source(CSV[pair](), "A,B,C\r1,2,3\n")), "mixes CR and LF")
+	expect.Error(t, fails(t, source(CSV[pair](Comma('"')), "")), "file.Comma")
 }
 
 func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
@@ -99,8 +100,8 @@ func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
 	if err := fails(t, source(CSV[pair](), "A,B\n\"1,2\n")); !errors.Is(err, csv.ErrQuote) {
 		t.Error(err)
 	}
-	wantError(t, fails(t, source(CSV[pair](LazyQuotes()), "A,B\n1,\"2\n3,4\n", SkipUndecodable())), "quote is not closed")
-	wantError(t, fails(t, source(CSV[pair](OneLinePerRecord()), "A,B\n1,\"2\n3,4\n5\"\n", SplitSize(8))), "file.OneLinePerRecord")
+	expect.Error(t, fails(t, source(CSV[pair](LazyQuotes()), "A,B\n1,\"2\n3,4\n", SkipUndecodable())), "quote is not closed")
+	expect.Error(t, fails(t, source(CSV[pair](OneLinePerRecord()), "A,B\n1,\"2\n3,4\n5\"\n", SplitSize(8))), "file.OneLinePerRecord")
 }
 
 func TestCSVWarnings(t *testing.T) {
@@ -142,13 +143,13 @@ func TestCSVNumbers(t *testing.T) {
 	want(t, read(t, oneValue[float64]("1.234,5", DecimalComma(), Thousands('.'))), value[float64]{1234.5})
 	want(t, read(t, oneValue[int]("\u22123")), value[int]{-3})
 	want(t, read(t, oneValue[int]("1,234,567.00", Thousands(','))), value[int]{1234567})
-	wantError(t, fails(t, oneValue[float64]("1,5")), "column V", `"1,5"`, "file.DecimalComma")
-	wantError(t, fails(t, oneValue[float64]("1.234", DecimalComma())), "file.Thousands")
-	wantError(t, fails(t, oneValue[float64]("1,5", Thousands(','))), "file.DecimalComma")
-	wantError(t, fails(t, oneValue[int]("1.000")), "file.Thousands")
-	wantError(t, fails(t, oneValue[int]("1.5")), "float")
-	wantError(t, fails(t, oneValue[int]("")), "pointer")
-	wantError(t, fails(t, oneValue[int]("1", Thousands('.'))), "decimal separator")
+	expect.Error(t, fails(t, oneValue[float64]("1,5")), "column V", `"1,5"`, "file.DecimalComma")
+	expect.Error(t, fails(t, oneValue[float64]("1.234", DecimalComma())), "file.Thousands")
+	expect.Error(t, fails(t, oneValue[float64]("1,5", Thousands(','))), "file.DecimalComma")
+	expect.Error(t, fails(t, oneValue[int]("1.000")), "file.Thousands")
+	expect.Error(t, fails(t, oneValue[int]("1.5")), "float")
+	expect.Error(t, fails(t, oneValue[int]("")), "pointer")
+	expect.Error(t, fails(t, oneValue[int]("1", Thousands('.'))), "decimal separator")
 }
 
 func TestCSVTimes(t *testing.T) {
@@ -186,7 +187,7 @@ func TestCSVTimes(t *testing.T) {
 	} {
 		src := oneValue[time.Time](c.text, c.option)
 		if !strings.HasSuffix(c.want, "Z") {
-			wantError(t, fails(t, src), "column V", c.text, c.want)
+			expect.Error(t, fails(t, src), "column V", c.text, c.want)
 		} else if got := read(t, src)[0].V.UTC().Format(time.RFC3339Nano); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
 		}
@@ -199,7 +200,7 @@ func TestCSVMillionsOfCommas(t *testing.T) {
 		src := source(CSV[pair](), content)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		wantError(t, fails(t, src), cause)
+		expect.Error(t, fails(t, src), cause)
 		runtime.ReadMemStats(&after)
 		if n := after.TotalAlloc - before.TotalAlloc; n > 150<<20 {
 			t.Errorf("%s: %d MB allocated", cause, n>>20)

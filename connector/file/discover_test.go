@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestFileSelection(t *testing.T) {
@@ -95,7 +96,7 @@ func TestInvalidUsage(t *testing.T) {
 		{Source("a", Lines(), Compressed(7)), "file.Compressed"},
 	} {
 		err := fails(t, c.src)
-		wantError(t, err, "file source", c.part)
+		expect.Error(t, err, "file source", c.part)
 		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v: not fatal", err)
 		}
@@ -105,7 +106,7 @@ func TestInvalidUsage(t *testing.T) {
 func TestMissingInput(t *testing.T) {
 	for _, where := range []string{"no/dir", "no/file.txt", "no/*.txt"} {
 		err := fails(t, Source(where, Lines(), In(FS(files("a", "")))))
-		wantError(t, err, where, "there is no file or directory")
+		expect.Error(t, err, where, "there is no file or directory")
 		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v: not fatal", err)
 		}
@@ -315,7 +316,7 @@ func TestVanished(t *testing.T) {
 
 	r = begun()
 	err := r.Run(deadline(t))
-	wantError(t, err, "in/b", "was removed before", "file.SkipVanished")
+	expect.Error(t, err, "in/b", "was removed before", "file.SkipVanished")
 	if !errors.Is(err, fs.ErrNotExist) || errors.Is(err, connector.ErrFatal) {
 		t.Errorf("%v: must not be fatal, because the file may reappear", err)
 	}
@@ -349,7 +350,7 @@ func TestChangedWhileItWasRead(t *testing.T) {
 			if !errors.As(err, &changed) || !errors.Is(err, connector.ErrFatal) {
 				t.Fatalf("%v, %d records", err, len(r.Records()))
 			}
-			wantError(t, err, changed.Found.Path, "changed", "file.QuietFor")
+			expect.Error(t, err, changed.Found.Path, "changed", "file.QuietFor")
 		})
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -149,18 +148,6 @@ func want[T comparable](t testing.TB, got []T, want ...T) {
 func show[T any](vals []T) string {
 	s := fmt.Sprintf("%+v", vals)
 	return s[:min(len(s), 400)]
-}
-
-func wantError(t testing.TB, err error, parts ...string) {
-	t.Helper()
-	if err == nil {
-		t.Fatalf("no error, want one about %q", parts)
-	}
-	for _, p := range parts {
-		if !strings.Contains(err.Error(), p) {
-			t.Errorf("error %q does not contain %q", err, p)
-		}
-	}
 }
 
 func gzipped(members ...string) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 var lineCases = []struct {
@@ -98,10 +99,10 @@ func TestLineLimit(t *testing.T) {
 		}
 		want(t, read(t, src("0123456789\r\n0123456789\n0123456789")), "0123456789", "0123456789", "0123456789")
 		for _, content := range []string{"ab\n0123456789X\nc\n", "ab\n0123456789X"} {
-			wantError(t, fails(t, src(content)), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
+			expect.Error(t, fails(t, src(content)), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
 		}
 		decoded := Source("d/f", LinesOf(codec.String(), MaxLine(10), blockOf(block)), In(FS(files("d/f", "ab\n0123456789X\nc\n"))))
-		wantError(t, fails(t, decoded), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
+		expect.Error(t, fails(t, decoded), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
 	}
 }
 
@@ -117,7 +118,7 @@ func TestJSONLines(t *testing.T) {
 
 func TestJSONDocumentIsNamed(t *testing.T) {
 	for _, content := range []string{"[\n{}\n]", "{\n}", `[{"n":1}]`} {
-		wantError(t, fails(t, source(JSONLines[click](), content)), "each line must be one record")
+		expect.Error(t, fails(t, source(JSONLines[click](), content)), "each line must be one record")
 	}
 }
 
@@ -125,7 +126,7 @@ func TestF14UndecodableLines(t *testing.T) {
 	content := "{\"n\":1}\n{\"n\":2}\n{\"n\":{\"x\":1}}\n{\"n\":4}\n"
 	storage := In(FS(files("in/f", content)))
 	err := fails(t, Source("in/f", JSONLines[click](), storage))
-	wantError(t, err, "in/f", "position 16", "file.SkipUndecodable")
+	expect.Error(t, err, "in/f", "position 16", "file.SkipUndecodable")
 
 	r := start(t, Source("in/f", JSONLines[click](), storage, SkipUndecodable()), 1, nil, nil)
 	want(t, r.toEnd(), click{"", 1}, click{"", 2}, click{"", 4})
@@ -143,7 +144,7 @@ func TestF14UndecodableLines(t *testing.T) {
 	}
 
 	refuse := OnUndecodable(func(Undecodable) error { return fmt.Errorf("no more") })
-	wantError(t, fails(t, Source("in/f", JSONLines[click](), storage, refuse)), "in/f", "position 16", "no more")
+	expect.Error(t, fails(t, Source("in/f", JSONLines[click](), storage, refuse)), "in/f", "position 16", "no more")
 }
 
 // remote is a codec that needs an unavailable service to decode "far".
@@ -164,7 +165,7 @@ func TestUnavailableIsNotUndecodable(t *testing.T) {
 	storage := In(FS(files("in/f", "a\nbad\nfar\nb\n")))
 	r := start(t, Source("in/f", LinesOf[string](remote{codec.String()}), storage, SkipUndecodable()), 1, nil, nil)
 	err := r.Run(deadline(t))
-	wantError(t, err, "in/f", "position 6", "the registry is away")
+	expect.Error(t, err, "in/f", "position 6", "the registry is away")
 	if bad := (*UndecodableError)(nil); errors.As(err, &bad) {
 		t.Errorf("got %v", bad)
 	}
@@ -186,7 +187,7 @@ func TestCodecPanicIsAttributedToTheRecord(t *testing.T) {
 	src := func(opts ...Option) *Files[string] {
 		return Source("f", LinesOf[string](exploding{codec.String()}), append(opts, In(FS(files("f", "a\nbomb\nb\n"))))...)
 	}
-	wantError(t, fails(t, src()), "position 2", "boom")
+	expect.Error(t, fails(t, src()), "position 2", "boom")
 	want(t, read(t, src(SkipUndecodable())), "a", "b")
 }
 
@@ -208,7 +209,7 @@ func TestBatchDecoderReturnsWrongNumberOfValues(t *testing.T) {
 		"appended 4 values for 3 records": func(dst []string, _ [][]byte) []string { return append(dst, "a", "b", "c", "d") },
 	} {
 		src := Source("f", LinesOf[string](batches{codec.String(), fn}), SkipUndecodable(), In(FS(files("f", "a\nb\nc\n"))))
-		wantError(t, fails(t, src), "file.batches", count)
+		expect.Error(t, fails(t, src), "file.batches", count)
 	}
 }
 

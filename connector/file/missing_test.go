@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // warningsOf reads a source to its end and returns its log.
@@ -31,7 +32,7 @@ func TestJSONFieldsThatStayZero(t *testing.T) {
 					t.Errorf("%s: logged %s", line, log)
 				}
 			}
-			wantError(t, fails(t, source(strict, content)), `json:"`+member+`"`)
+			expect.Error(t, fails(t, source(strict, content)), `json:"`+member+`"`)
 		}
 	}
 	if log := warningsOf(t, source(strict, good)); strings.Contains(log, "WARN") {
@@ -51,9 +52,9 @@ func TestCSVNullValues(t *testing.T) {
 	if !reflect.DeepEqual(got, []reading{{}, {Name: "NA", Note: new("NA")}, {Name: "na", Value: new(1.0)}}) {
 		t.Errorf("got %+v", got)
 	}
-	wantError(t, fails(t, source(CSV[reading](), content)), `file.NullValues("NA")`)
-	wantError(t, fails(t, oneValue[int]("-999", NullValues("-999"))), "pointer")
-	wantError(t, errors.New(warningsOf(t, oneValue[*string]("NULL"))), "file.NullValues")
+	expect.Error(t, fails(t, source(CSV[reading](), content)), `file.NullValues("NA")`)
+	expect.Error(t, fails(t, oneValue[int]("-999", NullValues("-999"))), "pointer")
+	expect.Error(t, errors.New(warningsOf(t, oneValue[*string]("NULL"))), "file.NullValues")
 }
 
 func TestCSVWithoutTheColumnOfAnEmbeddedTime(t *testing.T) {
@@ -63,11 +64,11 @@ func TestCSVWithoutTheColumnOfAnEmbeddedTime(t *testing.T) {
 	}
 	for content, opts := range map[string][]CSVOption{"User\na\n": nil, "a\n": {NoHeader()}} {
 		want(t, read(t, source(CSV[visit](opts...), content)), visit{User: "a"})
-		wantError(t, errors.New(warningsOf(t, source(CSV[visit](opts...), content))), "field Time", "stays zero")
+		expect.Error(t, errors.New(warningsOf(t, source(CSV[visit](opts...), content))), "field Time", "stays zero")
 	}
 }
 
 func TestZstdWindowErrorNamesTheLimit(t *testing.T) {
 	const windowOf256MiB = "\x28\xb5\x2f\xfd\x00\x90\x11\x00\x00a\n"
-	wantError(t, fails(t, source(Lines(), windowOf256MiB)), "128 MiB")
+	expect.Error(t, fails(t, source(Lines(), windowOf256MiB)), "128 MiB")
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/storage"
 )
@@ -168,7 +169,7 @@ func TestRemoteWatch(t *testing.T) {
 		reads("d")
 		b.Script(storagetest.Fault{Op: storagetest.List, Err: fmt.Errorf("access is denied: %w", storage.ErrFatal)})
 		err := r.Run(t.Context())
-		wantError(t, err, "access is denied", "in/*.log in test://bucket")
+		expect.Error(t, err, "access is denied", "in/*.log in test://bucket")
 		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v: not fatal", err)
 		}
@@ -237,7 +238,7 @@ func TestRemoteMisuse(t *testing.T) {
 		{Source(".", Lines(), b.at("/lgos?region=here")), "no file or directory . in test://bucket/lgos;"},
 	} {
 		err := fails(t, c.src)
-		wantError(t, err, c.part)
+		expect.Error(t, err, c.part)
 		if !errors.Is(err, connector.ErrFatal) || strings.Contains(fmt.Sprint(err), "secret") {
 			t.Errorf("%v: not fatal, or reveals a secret", err)
 		}

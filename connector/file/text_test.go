@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // isPlain reports whether content is read without decompression or conversion.
@@ -112,7 +113,7 @@ func TestArchivesAreRefused(t *testing.T) {
 		"PAR1\x15\x04": "parquet.Format", "Obj\x01": "avro.Format", "a\x00b\x00c\x00\n\x00": `file.Encoding("utf-16le")`,
 	} {
 		for _, err := range []error{fails(t, source(Lines(), content, SkipUndecodable())), fails(t, source(CSV[pair](), content))} {
-			if wantError(t, err, what); !errors.Is(err, connector.ErrFatal) {
+			if expect.Error(t, err, what); !errors.Is(err, connector.ErrFatal) {
 				t.Errorf("%v: not fatal", err)
 			}
 		}
@@ -122,9 +123,9 @@ func TestArchivesAreRefused(t *testing.T) {
 
 func TestEncoding(t *testing.T) {
 	const table, objects = "A,B\nM\xfcller,\x80\nx,y\n", "\"M\xfcller\"\n\"x\"\n"
-	wantError(t, fails(t, source(CSV[pair](), table)), "column A", "UTF-8", "file.Encoding")
-	wantError(t, fails(t, source(CSV[pair](), "A,\xc4\n")), "header", "file.Encoding")
-	wantError(t, fails(t, source(JSONLines[string](), objects)), "UTF-8", "file.Encoding")
+	expect.Error(t, fails(t, source(CSV[pair](), table)), "column A", "UTF-8", "file.Encoding")
+	expect.Error(t, fails(t, source(CSV[pair](), "A,\xc4\n")), "header", "file.Encoding")
+	expect.Error(t, fails(t, source(JSONLines[string](), objects)), "UTF-8", "file.Encoding")
 	want(t, read(t, source(JSONLines[string](), objects, SkipUndecodable())), "x")
 	want(t, read(t, source(Lines(), "M\xfcller\n")), "M\xfcller")
 
@@ -134,9 +135,9 @@ func TestEncoding(t *testing.T) {
 	want(t, read(t, source(Lines(), "\ufeffü\n", windows)), "ü")
 	want(t, read(t, source(CSV[pair](), "A|B\n\x83\x7c|x\n", Encoding("shift_jis"))), pair{"ポ", "x"})
 	want(t, read(t, source(Lines(), "a\x00\n\x00b\x00\n\x00", Encoding("utf-16le"))), "a", "b")
-	wantError(t, fails(t, source(Lines(), "\xff\xfea\x00\x00\xd8\n\x00")), "not valid UTF-16LE")
-	wantError(t, fails(t, source(Lines(), "\xff\xfea\x00b")), "not valid UTF-16LE")
-	wantError(t, fails(t, source(Lines(), "", Encoding("klingon"))), "klingon", "not supported")
+	expect.Error(t, fails(t, source(Lines(), "\xff\xfea\x00\x00\xd8\n\x00")), "not valid UTF-16LE")
+	expect.Error(t, fails(t, source(Lines(), "\xff\xfea\x00b")), "not valid UTF-16LE")
+	expect.Error(t, fails(t, source(Lines(), "", Encoding("klingon"))), "klingon", "not supported")
 }
 
 func TestNamesWithBrackets(t *testing.T) {

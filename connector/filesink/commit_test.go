@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/storage"
 )
@@ -218,7 +219,7 @@ func TestMovedCheckpointDirectory(t *testing.T) {
 
 			// If the directory was a copy, the original job reports the conflict and loses nothing.
 			closed := a.savepoint()
-			wantError(t, a.committer.Commit(t.Context(), closed), "exists with 4 bytes instead of 6")
+			expect.Error(t, a.committer.Commit(t.Context(), closed), "exists with 4 bytes instead of 6")
 			out.remove(out.names(false)...)
 			a.commit(closed)
 			out.wantFinal("a\nb\nc\n")
@@ -358,7 +359,7 @@ func TestSweepReportsLostPartOfOpenFile(t *testing.T) {
 		out.remove(data)
 		next := start(t, openLines(out), 2)
 		err := next.sweep()
-		if wantError(t, err, record, "delete that record"); !errors.Is(err, connector.ErrFatal) {
+		if expect.Error(t, err, record, "delete that record"); !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v is not fatal", err)
 		}
 		out.remove(record)

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestVersion1IsRestored(t *testing.T) {
@@ -22,9 +24,9 @@ func TestVersion1IsRestored(t *testing.T) {
 
 func TestLaterVersionIsRefused(t *testing.T) {
 	_, err := committableCodec{}.Decode([]byte(`{"version":2}`))
-	wantError(t, err, "version 2")
+	expect.Error(t, err, "version 2")
 	_, err = parseLineageNote([]byte(`{"version":2}`))
-	wantError(t, err, "version 2")
+	expect.Error(t, err, "version 2")
 }
 
 func FuzzCommittable(f *testing.F) {

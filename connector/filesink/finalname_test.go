@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestFolderThatTheDestinationRefusesIsABadRecord(t *testing.T) {
@@ -29,5 +30,5 @@ func TestFolderThatTheDestinationRefusesIsABadRecord(t *testing.T) {
 			t.Errorf("%.40s: got %v", to, err)
 		}
 	}
-	wantError(t, New(remote("s3://bucket/"+long+"/"+long), Lines()).err, "longer than 1024 bytes")
+	expect.Error(t, New(remote("s3://bucket/"+long+"/"+long), Lines()).err, "longer than 1024 bytes")
 }

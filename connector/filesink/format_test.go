@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -44,7 +45,7 @@ func wantEncoded[T any](t *testing.T, format Format[T], records []T, want string
 func wantRefused[T any](t *testing.T, format Format[T], want string) {
 	t.Helper()
 	_, err := format.NewEncoder(nil)
-	wantError(t, err, want)
+	expect.Error(t, err, want)
 }
 
 func TestLines(t *testing.T) {

@@ -35,15 +35,6 @@ func check(t testing.TB, err error) {
 	}
 }
 
-func wantError(t testing.TB, err error, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if err == nil || !strings.Contains(err.Error(), part) {
-			t.Fatalf("got the error %v, want one with %q", err, part)
-		}
-	}
-}
-
 // output gives a test direct access to a destination.
 type output struct {
 	t  testing.TB

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
@@ -44,7 +45,7 @@ func TestFoldersByFunctionAndTime(t *testing.T) {
 			t.Errorf("the folders are %q, want %q", got, want)
 		}
 		out.wantFinal("4\n", "1\n2\n6\n", "3\n", "5eu/de\n")
-		wantError(t, a.tryWrite("7"), "needs an event time")
+		expect.Error(t, a.tryWrite("7"), "needs an event time")
 	})
 }
 
@@ -103,7 +104,7 @@ func TestDeadLettersAreCommittedOnce(t *testing.T) {
 		if a.ctx.Counter(connector.DeadLetteredCounter) != 4 || a.ctx.Counter(connector.SkippedCounter) != 4 {
 			t.Error("the dead letters were not counted")
 		}
-		wantError(t, start(t, New(out.to, Lines()), 4).committer.Commit(t.Context(), restored), "no destination for dead letters")
+		expect.Error(t, start(t, New(out.to, Lines()), 4).committer.Commit(t.Context(), restored), "no destination for dead letters")
 	})
 }
 
@@ -119,7 +120,7 @@ func TestFullDisk(t *testing.T) {
 	check(t, data.file.Close())
 	data.file = full
 	err = a.tryWrite(strings.Repeat("b", rowBufferSize))
-	if wantError(t, err, out.to.name+" is full", "free some space"); errors.Is(err, connector.ErrFatal) {
+	if expect.Error(t, err, out.to.name+" is full", "free some space"); errors.Is(err, connector.ErrFatal) {
 		t.Errorf("%v prevents a restart", err)
 	}
 	check(t, a.writer.Close())
@@ -204,7 +205,7 @@ func TestInvalidArguments(t *testing.T) {
 		"must be structs":          New(to, CSV[string]()),
 	} {
 		_, err := sink.NewCommitter(contextOf(t, "L", 1))
-		if wantError(t, err, want); !errors.Is(err, connector.ErrFatal) {
+		if expect.Error(t, err, want); !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v is not fatal", err)
 		}
 	}

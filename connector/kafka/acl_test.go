@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // allow creates ACLs for a user, and waits until the broker has applied them.
@@ -84,13 +85,13 @@ func TestDocumentedACLs(t *testing.T) {
 		as := s.user(literal(kadm.OpWrite).Topics(topic))
 		ctx, log := loggingContext()
 		s.mustWrite(writeBatches(s.cluster, Sink(topic, text{}, as[0], as[1]), ctx, []string{"a"}))
-		wantError(t, errors.New(log.String()), "allow DescribeConfigs")
+		expect.Error(t, errors.New(log.String()), "allow DescribeConfigs")
 		as = s.user(literal(kadm.OpWrite, kadm.OpDescribeConfigs).Topics(topic))
 		s.mustWrite(writeBatches(s.cluster, Sink(topic, text{}, as[0], as[1]), &connectortest.Context{}, []string{strings.Repeat("b", 2<<20)}))
 
 		// Without the transactional ids, an exactly-once sink fails fatally.
 		err := commitOneRecord(s.deadline(), Sink(topic, text{}, ExactlyOnce("team.orders"), as[0], as[1]))
-		wantError(t, err, kerr.TransactionalIDAuthorizationFailed.Message, `Write on the transactional ids with the prefix "team.orders."`)
+		expect.Error(t, err, kerr.TransactionalIDAuthorizationFailed.Message, `Write on the transactional ids with the prefix "team.orders."`)
 		wantFatal(t, err, true)
 
 		j := newJob(s.cluster)

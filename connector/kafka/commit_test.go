@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // Case 7.
@@ -280,7 +281,7 @@ func TestAbortOfOrphansIsRepeatedAndBounded(t *testing.T) {
 	j.crash()
 	j.opts = append(j.opts, StartTimeout(shortTimeout))
 	fault(c.fake, kmsg.EndTxn, -1, endTxn(kerr.ConcurrentTransactions))
-	wantError(t, j.tryStart(1, nil), "did not complete", "after "+shortTimeout.String(), "CONCURRENT_TRANSACTIONS")
+	expect.Error(t, j.tryStart(1, nil), "did not complete", "after "+shortTimeout.String(), "CONCURRENT_TRANSACTIONS")
 }
 
 // Case 46.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func wantFatal(t *testing.T, err error, want bool) {
@@ -50,7 +51,7 @@ func TestRecreatedTopicIsFatal(t *testing.T) {
 	}
 	c.create(topic, 1)
 	err := c.failed(src, snap)
-	wantError(t, err, "deleted and recreated")
+	expect.Error(t, err, "deleted and recreated")
 	wantFatal(t, err, true)
 }
 
@@ -105,7 +106,7 @@ func TestRefusedLoginIsFatal(t *testing.T) {
 	})
 	wrong := Client(kgo.SASL(plain.Auth{User: "admin", Pass: "wrong"}.AsMechanism()))
 	err := c.failed(Source("t", text{}, c.brokers(), wrong), nil)
-	wantError(t, err, "SASL")
+	expect.Error(t, err, "SASL")
 	wantFatal(t, err, true)
 	_, err = Sink("t", text{}, c.brokers(), wrong).NewWriter(&connectortest.Context{Ctx: t.Context()})
 	wantFatal(t, err, true)

@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // wantRefused starts each kind of source, sink and tool. Each must fail at once with a fatal error
@@ -251,9 +252,9 @@ func TestRefusedWhileRunning(t *testing.T) {
 	}
 	want := func(t *testing.T, c *cluster, err error) {
 		t.Helper()
-		wantError(t, err, "unknown authority")
-		wantError(t, err, "RootCAs")
-		wantError(t, err, c.servers[0])
+		expect.Error(t, err, "unknown authority")
+		expect.Error(t, err, "RootCAs")
+		expect.Error(t, err, c.servers[0])
 		wantFatal(t, err, true)
 	}
 	t.Run("source", func(t *testing.T) {
@@ -334,6 +335,6 @@ func TestOneRefusalIsNotFatal(t *testing.T) {
 	if len(told) != 1 {
 		t.Fatalf("told of %v", told)
 	}
-	wantError(t, told[0], "kafka broker one:9092 refuses connections")
+	expect.Error(t, told[0], "kafka broker one:9092 refuses connections")
 	wantFatal(t, told[0], true)
 }

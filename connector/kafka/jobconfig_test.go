@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -136,7 +137,7 @@ func TestUnusableFilesOfTheJobConfigAreFatal(t *testing.T) {
 		sink := Sink("t", text{}, ExactlyOnce("p"), c.brokers())
 		_, ofWriter := sink.NewWriter(&connectortest.Context{Ctx: ctx})
 		for _, err := range []error{ofWriter, c.transactions().Commit(ctx, Transaction{EndTxn: endTxnV1})} {
-			wantError(t, err, want)
+			expect.Error(t, err, want)
 			wantFatal(t, err, true)
 		}
 	}
@@ -153,7 +154,7 @@ func TestBrokersAsOneString(t *testing.T) {
 	malformed := Brokers(c.servers[0] + ";" + c.servers[0])
 	_, ofSink := Sink(topic, text{}, malformed).NewWriter(&connectortest.Context{})
 	for _, err := range []error{ofSink, c.failed(Source(topic, text{}, malformed), nil)} {
-		wantError(t, err, "kafka.Brokers: invalid broker address", "commas")
+		expect.Error(t, err, "kafka.Brokers: invalid broker address", "commas")
 		wantFatal(t, err, true)
 	}
 }

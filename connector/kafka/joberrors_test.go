@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -32,15 +33,6 @@ func failing(t *testing.T, build func(*stream.Job)) error {
 	return err
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, p := range parts {
-		if err == nil || !strings.Contains(err.Error(), p) {
-			t.Errorf("the error lacks %q: %v", p, err)
-		}
-	}
-}
-
 func discarded(j *stream.Job, src *TopicSource[string]) {
 	stream.To(stream.From(j, "clicks", src), "out", connector.Discard[string]())
 }
@@ -50,12 +42,12 @@ func TestJobFailsOnUnreachableBroker(t *testing.T) {
 	err := failing(t, func(j *stream.Job) {
 		discarded(j, Source("clicks", text{}, Brokers("127.0.0.1:1"), StartTimeout(300*time.Millisecond)))
 	})
-	wantError(t, err, `"clicks"`, "127.0.0.1:1", "300ms")
+	expect.Error(t, err, `"clicks"`, "127.0.0.1:1", "300ms")
 	err = failing(t, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"a"})
 		stream.To(s, "rows", Sink("rows", text{}, Brokers("127.0.0.1:1"), StartTimeout(300*time.Millisecond)))
 	})
-	wantError(t, err, `"rows"`, "127.0.0.1:1")
+	expect.Error(t, err, `"rows"`, "127.0.0.1:1")
 }
 
 func TestJobFailsOnMissingTopic(t *testing.T) {
@@ -64,12 +56,12 @@ func TestJobFailsOnMissingTopic(t *testing.T) {
 	err := failing(t, func(j *stream.Job) {
 		discarded(j, Source("nowhere", text{}, c.brokers(), StartTimeout(shortTimeout)))
 	})
-	wantError(t, err, `"clicks"`, "no topic nowhere", c.servers[0])
+	expect.Error(t, err, `"clicks"`, "no topic nowhere", c.servers[0])
 	err = failing(t, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"a"})
 		stream.To(s, "rows", Sink("nowhere", text{}, c.brokers(), StartTimeout(shortTimeout)))
 	})
-	wantError(t, err, `"rows"`, "no topic nowhere")
+	expect.Error(t, err, `"rows"`, "no topic nowhere")
 	if strings.Contains(err.Error(), "did not answer") {
 		t.Errorf("the broker did answer: %v", err)
 	}
@@ -118,7 +110,7 @@ func TestJobFailsOnUndecodableRecord(t *testing.T) {
 		if !errors.As(err, &bad) || bad.Topic != topic || bad.Partition != 0 || bad.Offset != 2 {
 			t.Errorf("got %v, want the record at offset 2 of partition 0", err)
 		}
-		wantError(t, err, `"bills"`, topic+"[0] at offset 2", "kafka.SkipUndecodable")
+		expect.Error(t, err, `"bills"`, topic+"[0] at offset 2", "kafka.SkipUndecodable")
 		hold.Open()
 		if err := <-done; err != nil {
 			t.Error(err)

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestSourceWarnsOfFieldsThatStayZero(t *testing.T) {
@@ -26,6 +27,6 @@ func TestSourceWarnsOfFieldsThatStayZero(t *testing.T) {
 		if err := errors.Join(run.Run(c.deadline()), run.Close()); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, errors.New(log.String()), "field UserID", "user_id", "payload", "codec.StrictJSON")
+		expect.Error(t, errors.New(log.String()), "field UserID", "user_id", "payload", "codec.StrictJSON")
 	}
 }

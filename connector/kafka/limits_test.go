@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // noise returns n bytes that cannot be compressed.
@@ -99,7 +100,7 @@ func TestBatchLimitOfTheCodeWins(t *testing.T) {
 		return writeBatches(c, sink, &connectortest.Context{}, []string{strings.Repeat("a", 20000)})
 	}
 	c.mustWrite(write(30000)) // The topic's limit applies to the compressed batch.
-	wantError(t, write(15000), "15000 bytes (kgo.ProducerBatchMaxBytes")
+	expect.Error(t, write(15000), "15000 bytes (kgo.ProducerBatchMaxBytes")
 }
 
 func TestUnreadableTopicSettings(t *testing.T) {
@@ -109,7 +110,7 @@ func TestUnreadableTopicSettings(t *testing.T) {
 	fault(c.fake, kmsg.DescribeConfigs, -1, refuseDescribeConfigs)
 	ctx, log := loggingContext()
 	err := writeBatches(c, Sink(topic, codec.String(), SkipUnwritable(), c.brokers()), ctx, []string{"a"}, []string{noise(20000)})
-	wantError(t, err, topic, "max.message.bytes", "allow DescribeConfigs")
+	expect.Error(t, err, topic, "max.message.bytes", "allow DescribeConfigs")
 	wantFatal(t, err, true)
 	wantValues(t, c.values(topic), "a")
 	if strings.Count(log.String(), "cannot read the settings of a topic") != 1 || !strings.Contains(log.String(), "max.message.bytes=1000012") {
@@ -130,7 +131,7 @@ func TestRefusedContentIsFatalAndNamesTheSetting(t *testing.T) {
 		j.write(1)
 		_, exactlyOnce := j.tryCheckpoint()
 		for _, err := range []error{exactlyOnce, writeBatches(c, Sink(j.topic, text{}, c.brokers()), &connectortest.Context{}, []string{"a"})} {
-			wantError(t, err, j.topic, answer.Message, setting)
+			expect.Error(t, err, j.topic, answer.Message, setting)
 			wantFatal(t, err, true)
 		}
 	}
@@ -147,7 +148,7 @@ func TestLoweredLimitRestartsTheJob(t *testing.T) {
 	}
 	c.mustWrite(w.Write([]string{noise(20000)}, []int64{now()}))
 	err := w.Flush(c.deadline())
-	wantError(t, err, "the settings of the topic have changed")
+	expect.Error(t, err, "the settings of the topic have changed")
 	wantFatal(t, err, false)
 }
 

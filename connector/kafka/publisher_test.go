@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestPublisherLosesTheResponseToItsCommit(t *testing.T) {
@@ -65,7 +66,7 @@ func TestOlderProcessOnlyCausesARetry(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newLogJob(c)
 		err := j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), j.pausedBeforeCommit(func() { j.wantMarker(j.publisher(j.sink()), 0) }))
-		wantError(t, err, "another process of the job")
+		expect.Error(t, err, "another process of the job")
 		j.wantPublished("a")
 	})
 }
@@ -75,10 +76,10 @@ func TestPublishComparesTheMarker(t *testing.T) {
 	j := newLogJob(newCluster(t))
 	err := j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), func(p *publisher, b *logBatch) error {
 		j.mustWrite(p.Publish(j.deadline(), b))
-		wantError(t, j.publisher(j.sink()).Publish(j.deadline(), b), "is 1000001 instead of 0")
+		expect.Error(t, j.publisher(j.sink()).Publish(j.deadline(), b), "is 1000001 instead of 0")
 		return p.Publish(j.deadline(), b)
 	})
-	wantError(t, err, "is 1000001 instead of 0")
+	expect.Error(t, err, "is 1000001 instead of 0")
 	j.wantPublished("a")
 }
 
@@ -105,7 +106,7 @@ func TestPublisherNoticesThatTheLibraryReinitializes(t *testing.T) {
 		return failure
 	}})
 	j.mustWrite(j.publish(&s, stored))
-	wantError(t, failure, "the producer was reinitialized")
+	expect.Error(t, failure, "the producer was reinitialized")
 	j.wantPublished("a", "b")
 }
 
@@ -116,7 +117,7 @@ func TestOutageLongerThanTheTransactionTimeout(t *testing.T) {
 		s := j.sink(TransactionTimeout(shortTimeout))
 		stored := j.store(s, 1, "a", "b")
 		err := j.publishWith(s, stored, j.pausedBeforeCommit(func() { j.wantPublished() }))
-		wantError(t, err, "kafka.TransactionTimeout is 3s", "writeahead.MaxBatchBytes")
+		expect.Error(t, err, "kafka.TransactionTimeout is 3s", "writeahead.MaxBatchBytes")
 		wantFatal(t, err, false)
 		j.mustWrite(j.publish(s, stored))
 		j.wantPublished("a", "b")
@@ -167,7 +168,7 @@ func TestMarkerThatHasGoneBackwardsIsFatal(t *testing.T) {
 		j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
 		c.record(&kgo.Record{Topic: j.markers, Key: []byte(j.key.String())})
 		err := j.publish(j.sink(), j.store(j.sink(), 1, "b"))
-		wantError(t, err, "has gone backwards from 1000001 to 0")
+		expect.Error(t, err, "has gone backwards from 1000001 to 0")
 		wantFatal(t, err, true)
 		j.wantPublished("a")
 	})
@@ -217,7 +218,7 @@ func TestMarkerIsFoundAmongOtherRecords(t *testing.T) {
 
 		c.record(&kgo.Record{Topic: j.markers, Key: []byte(j.key.String()), Value: []byte(`{"version":2}`)})
 		_, err := p.Marker(j.deadline(), j.key)
-		wantError(t, err, "marker topic "+j.markers, "it has version 2")
+		expect.Error(t, err, "marker topic "+j.markers, "it has version 2")
 		wantFatal(t, err, true)
 	})
 }
@@ -238,7 +239,7 @@ func TestMarkerTopicMustBeCompactedOnly(t *testing.T) {
 		for _, policy := range []string{"delete", "compact,delete"} {
 			j := newLogJob(c)
 			err := j.publish(j.sink(MarkerTopic(c.topicWith("cleanup.policy="+policy))), nil)
-			wantError(t, err, "it has cleanup.policy="+policy, "set cleanup.policy=compact")
+			expect.Error(t, err, "it has cleanup.policy="+policy, "set cleanup.policy=compact")
 			wantFatal(t, err, true)
 		}
 	})
@@ -255,7 +256,7 @@ func TestMarkerTopicWithoutPermission(t *testing.T) {
 		stored := j.store(j.sink(), 1, "b")
 		fault(j.fake, key, -1, refuse)
 		err := j.publish(j.sink(), stored)
-		wantError(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs")
+		expect.Error(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs")
 		wantFatal(t, err, true)
 	}
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -225,7 +226,7 @@ func TestSecureBrokerRefusesARunningJob(t *testing.T) {
 			ended := s.running(t, again, Brokers(s.login), l.dialer(), Client(kgo.SASL(login)))
 			set("new")
 			err := <-ended
-			wantError(t, err, "SASL_AUTHENTICATION_FAILED", "check user, password and mechanism", s.login)
+			expect.Error(t, err, "SASL_AUTHENTICATION_FAILED", "check user, password and mechanism", s.login)
 			wantFatal(t, err, true)
 		})
 		t.Run("certificate no longer trusted", func(t *testing.T) {
@@ -233,7 +234,7 @@ func TestSecureBrokerRefusesARunningJob(t *testing.T) {
 			ended := s.running(t, func() bool { return true }, Brokers(s.certificate), l.dialer())
 			l.distrust()
 			err := <-ended
-			wantError(t, err, "signed by unknown authority", "RootCAs", s.certificate)
+			expect.Error(t, err, "signed by unknown authority", "RootCAs", s.certificate)
 			wantFatal(t, err, true)
 		})
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // topicWith creates a topic of one partition with settings of the form KEY=VALUE.
@@ -117,9 +118,9 @@ func TestTombstoneIf(t *testing.T) {
 	if key := string(c.fetch(topic)[1].Key); key != "bad" {
 		t.Errorf("the tombstone has the key %q", key)
 	}
-	wantError(t, writeBatches(c, sink, &connectortest.Context{}, []string{"bad"}), "cannot be encoded")
+	expect.Error(t, writeBatches(c, sink, &connectortest.Context{}, []string{"bad"}), "cannot be encoded")
 
 	_, err := Sink(topic, text{}, c.brokers()).TombstoneIf(deleted).NewWriter(&connectortest.Context{})
-	wantError(t, err, "kafka.KeyedSink")
+	expect.Error(t, err, "kafka.KeyedSink")
 	wantFatal(t, err, true)
 }

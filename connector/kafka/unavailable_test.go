@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // remote is a codec that needs an unavailable service to decode values beginning with "far".
@@ -40,7 +41,7 @@ func TestUnavailableIsNotUndecodable(t *testing.T) {
 	c.put(topic, 0, "a", "bad", "far", "b")
 	want := func(t *testing.T, err error, counted int64) {
 		t.Helper()
-		wantError(t, err, "decode "+topic+"[0] at offset 2", "the registry is away")
+		expect.Error(t, err, "decode "+topic+"[0] at offset 2", "the registry is away")
 		wantFatal(t, err, false)
 		if bad := (*UndecodableError)(nil); errors.As(err, &bad) {
 			t.Errorf("got %v", bad)

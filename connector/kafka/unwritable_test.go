@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func header(r Record, key string) string {
@@ -63,7 +64,7 @@ func TestUnwritableRecordIsFatal(t *testing.T) {
 		topic := c.strictTopic()
 		for v, cause := range unwritable {
 			err := writeBatches(c, SinkFunc(topic, spoil, c.brokers()), &connectortest.Context{}, []string{v})
-			wantError(t, err, cause, "event time 2", "kafka.SkipUnwritable")
+			expect.Error(t, err, cause, "event time 2", "kafka.SkipUnwritable")
 			wantFatal(t, err, true)
 		}
 	})
@@ -84,7 +85,7 @@ func TestSkippedRecordsAreReported(t *testing.T) {
 		wantValues(t, c.values(topic), "a", "b")
 		// The engine passes the counter on to the monitor, which then logs the example.
 		health.DropsOf(ctx.Ctx, health.Skipped).Add(ctx.Counter(connector.SkippedCounter))
-		wantError(t, errors.New(log.String()), "records=2", "key", "event time 2", cause)
+		expect.Error(t, errors.New(log.String()), "records=2", "key", "event time 2", cause)
 	}
 }
 
@@ -186,7 +187,7 @@ func TestUnusableDeadLetterTopic(t *testing.T) {
 		"": "differs from the sink's topic", topic: "differs from the sink's topic", "nowhere": "no topic nowhere", c.strictTopic(): "use cleanup.policy=delete",
 	} {
 		_, err := Sink(topic, text{}, DeadLetterTopic(dead), StartTimeout(shortTimeout), c.brokers()).NewWriter(&connectortest.Context{Ctx: t.Context()})
-		wantError(t, err, want)
+		expect.Error(t, err, want)
 		wantFatal(t, err, true)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestExactlyOnceOnKafka3(t *testing.T) {
@@ -48,7 +49,7 @@ func TestBrokerWithoutTransactionRequestsIsRefused(t *testing.T) {
 		committer.Sweep(ctx.Ctx, func() error { return nil }),
 		committer.Commit(ctx.Ctx, []committable{{Txn: Transaction{ID: "p-1", EndTxn: endTxnV1}}}),
 	} {
-		wantError(t, err, c.servers[0], "exactly-once delivery needs Kafka 3.0 or newer", "ListTransactions")
+		expect.Error(t, err, c.servers[0], "exactly-once delivery needs Kafka 3.0 or newer", "ListTransactions")
 		wantFatal(t, err, true)
 	}
 	// This broker has all that the other deliveries need.
@@ -60,11 +61,11 @@ func TestBrokerWithoutRecordBatchesIsRefused(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, kfake.MaxVersions(kversion.V0_10_2()))
 	_, err := Sink("t", text{}, c.brokers()).NewWriter(&connectortest.Context{Ctx: c.deadline()})
-	wantError(t, err, "a Kafka sink needs Kafka 3.0 or newer", "Produce v3")
+	expect.Error(t, err, "a Kafka sink needs Kafka 3.0 or newer", "Produce v3")
 	wantFatal(t, err, true)
 
 	_, err = Source("t", text{}, c.brokers()).config.checkBroker(c.deadline(), c.client, featureSource)
-	wantError(t, err, "a Kafka source needs Kafka 3.0 or newer", "Fetch v4")
+	expect.Error(t, err, "a Kafka source needs Kafka 3.0 or newer", "Fetch v4")
 	wantFatal(t, err, true)
 }
 
@@ -72,7 +73,7 @@ func TestCommitOfSecondProtocolOnKafka3IsRefused(t *testing.T) {
 	parallel(t)
 	c := newV1(t)
 	err := c.transactions().Commit(c.deadline(), Transaction{ID: "p-1", EndTxn: endTxnV2})
-	wantError(t, err, "needs Kafka 4.0 or newer", "EndTxn v5")
+	expect.Error(t, err, "needs Kafka 4.0 or newer", "EndTxn v5")
 	wantFatal(t, err, true)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestWriteAheadKeepsEveryField(t *testing.T) {
@@ -93,18 +94,18 @@ func TestWriteAheadRejectsContradictoryOptions(t *testing.T) {
 		_, writer := s.NewWriter(j.attempt())
 		_, committer := s.NewCommitter(j.attempt())
 		for _, err := range []error{writer, committer} {
-			wantError(t, err, want)
+			expect.Error(t, err, want)
 			wantFatal(t, err, true)
 		}
 	}
 	plain := Sink(j.topic, text{}, j.options()...)
 	plain.WriteAhead("p") // It must not change the receiver.
 	_, err := plain.NewWriter(j.attempt())
-	wantError(t, err, "kafka.MarkerTopic has no effect without WriteAhead")
+	expect.Error(t, err, "kafka.MarkerTopic has no effect without WriteAhead")
 	wantFatal(t, err, true)
 
 	s := j.sink(TransactionTimeout(time.Hour))
-	wantError(t, j.publish(s, nil), "transaction timeout exceeds broker maximum")
+	expect.Error(t, j.publish(s, nil), "transaction timeout exceeds broker maximum")
 }
 
 func wantRecordError(t *testing.T, err error, key string, eventTime int64, parts ...string) {
@@ -112,7 +113,7 @@ func wantRecordError(t *testing.T, err error, key string, eventTime int64, parts
 	if e, ok := errors.AsType[*connector.RecordError](err); !ok || e.Key != key || e.EventTime != eventTime {
 		t.Errorf("got %v, want the error of the record with key %s and event time %d", err, key, eventTime)
 	}
-	wantError(t, err, parts...)
+	expect.Error(t, err, parts...)
 }
 
 func TestWriteAheadChecksRecordsBeforeItStoresThem(t *testing.T) {
@@ -182,7 +183,7 @@ func TestWriteAheadKeepsRecordsOfADeletedTopic(t *testing.T) {
 	stored := j.store(j.sink(), 1000, "a")
 	j.deleteTopic()
 	err := j.publish(j.sink(StartTimeout(shortTimeout), SkipUnwritable()), stored)
-	wantError(t, err, "has no topic "+j.topic)
+	expect.Error(t, err, "has no topic "+j.topic)
 	wantFatal(t, err, true)
 	j.create(j.topic, 1)
 	j.mustWrite(j.publish(j.sink(), stored))
@@ -217,7 +218,7 @@ func TestWriteAheadRejectsAnotherRecordFormat(t *testing.T) {
 	parallel(t)
 	j := newLogJob(newCluster(t))
 	err := j.publisher(j.sink()).Publish(j.deadline(), &writeahead.Batch[*kgo.Record]{Format: codec.Format{ID: "weir.kafka.record", Version: 2}})
-	wantError(t, err, "weir.kafka.record version 2", "previous version of the job")
+	expect.Error(t, err, "weir.kafka.record version 2", "previous version of the job")
 	wantFatal(t, err, true)
 }
 
@@ -240,11 +241,11 @@ func TestWriteAheadACLs(t *testing.T) {
 		const read, write, describe, create = kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs, kadm.OpCreate
 		for _, granted := range [][]kadm.ACLOperation{{read, write, describe}, {read, write, create}, {write, describe, create}, {read, describe}} {
 			err := publishAs(topic(), ids(), markers(granted...))
-			wantError(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs on the topic, and also Create")
+			expect.Error(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs on the topic, and also Create")
 			wantFatal(t, err, true)
 		}
 		err := publishAs(topic(), markers(read, write, describe))
-		wantError(t, err, `Write on the transactional ids with the prefix "weir.test."`)
+		expect.Error(t, err, `Write on the transactional ids with the prefix "weir.test."`)
 		wantFatal(t, err, true)
 		s.mustWrite(publishAs(topic(), ids(), markers(read, write, describe)))
 		j.wantPublished("a")
@@ -262,7 +263,7 @@ func TestLostTransactionPointsToWriteAhead(t *testing.T) {
 	txn := j.pending[0].Txn
 	fault(j.fake, kmsg.EndTxn, 1, endTxn(kerr.InvalidTxnState))
 	fault(j.fake, kmsg.DescribeTransactions, 1, describeTransactions("CompleteAbort", txn.ProducerID, txn.Epoch+1, 0))
-	wantError(t, tool.Commit(j.deadline(), txn), "transaction lost", "WriteAhead")
+	expect.Error(t, tool.Commit(j.deadline(), txn), "transaction lost", "WriteAhead")
 }
 
 // The suite checks for leaked goroutines, so it cannot run in parallel with other tests.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestADirectoryHasOneBroker(t *testing.T) {
@@ -17,7 +19,7 @@ func TestADirectoryHasOneBroker(t *testing.T) {
 	}
 	f := newFixture(t, nil)
 	_, err := Start(f.config)
-	wantError(t, err, "is in use by another process")
+	expect.Error(t, err, "is in use by another process")
 }
 
 func TestADirectoryWithOtherFilesIsRefused(t *testing.T) {
@@ -26,15 +28,15 @@ func TestADirectoryWithOtherFilesIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Start(Config{Dir: dir})
-	wantError(t, err, "choose a new or empty directory")
+	expect.Error(t, err, "choose a new or empty directory")
 }
 
 func TestInvalidTopicsAreRefused(t *testing.T) {
 	f := newFixture(t, map[string]int{"a.b": 2})
-	wantError(t, f.broker.CreateTopic("a.b", 3), "already exists with 2 partitions")
-	wantError(t, f.broker.CreateTopic("a_b", 1), "only in dots and underscores")
-	wantError(t, f.broker.CreateTopic("a b", 1), "invalid topic name")
-	wantError(t, f.broker.CreateTopic("c", 0), "from 1 to 1000")
+	expect.Error(t, f.broker.CreateTopic("a.b", 3), "already exists with 2 partitions")
+	expect.Error(t, f.broker.CreateTopic("a_b", 1), "only in dots and underscores")
+	expect.Error(t, f.broker.CreateTopic("a b", 1), "invalid topic name")
+	expect.Error(t, f.broker.CreateTopic("c", 0), "from 1 to 1000")
 }
 
 func TestReadingCreatesNoTopic(t *testing.T) {

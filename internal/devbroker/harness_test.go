@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -112,12 +111,5 @@ func (f *fixture) expect(name string, want ...string) {
 	}))
 	if !slices.Equal(got, want) {
 		f.Fatalf("topic %s has %q, want %q", name, got, want)
-	}
-}
-
-func wantError(t *testing.T, err error, text string) {
-	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Errorf("got %v, want an error with %q", err, text)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // afterEachEnd runs a test with a restart after a clean stop, after a crash, and after both.
@@ -167,7 +169,7 @@ func TestACorruptBatchIsReported(t *testing.T) {
 		data[at] ^= 1
 		f.must(os.WriteFile(f.segment(".dat"), data, 0o600))
 		_, err = Start(f.config)
-		wantError(t, err, "0.dat has a corrupt batch at byte 0")
+		expect.Error(t, err, "0.dat has a corrupt batch at byte 0")
 		data[at] ^= 1
 	}
 }
@@ -201,7 +203,7 @@ func TestDamageIsReported(t *testing.T) {
 				f.must(os.WriteFile(path, data, 0o600))
 			}
 			_, err = Start(f.config)
-			wantError(t, err, c.want)
+			expect.Error(t, err, c.want)
 		})
 	}
 }

@@ -2,6 +2,7 @@
 //
 //   - backendtest: the acceptance suite of state backends.
 //   - ceptest: random patterns.
+//   - expect: assertions on errors.
 //   - golden: checked-in snapshots.
 //   - jobtest: whole jobs in tests.
 //   - prototest: Protobuf messages without generated code.

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -164,7 +165,7 @@ func TestC01AcknowledgementAfterExpiry(t *testing.T) {
 	r := launch(t, checkpoint.Memory, o, build)
 	r.reach(gate)
 	_, err := r.job.TakeCheckpoint(r.ctx)
-	wantError(t, err, "timed out")
+	expect.Error(t, err, "timed out")
 	<-disk.reached
 	close(disk.release) // the late file is written, and acknowledged
 	id := r.checkpoint()
@@ -205,9 +206,9 @@ func TestR01NoSavepointDirectory(t *testing.T) {
 	r := launch(t, dir, embedded.Options{}, countJob(out, script(records("a"), hold(gate), records("a"))))
 	r.reach(gate)
 	_, err := r.job.TakeSavepoint(r.ctx, "")
-	wantError(t, err, "no savepoint directory", "execution.checkpointing.savepoint-dir")
+	expect.Error(t, err, "no savepoint directory", "execution.checkpointing.savepoint-dir")
 	_, err = r.job.TakeLastSavepoint(r.ctx, "")
-	wantError(t, err, "no savepoint directory")
+	expect.Error(t, err, "no savepoint directory")
 	if s := r.job.Status().State; s != "running" {
 		t.Errorf("the job is %s, want running", s)
 	}

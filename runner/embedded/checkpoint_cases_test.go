@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -111,8 +112,8 @@ func TestC07CommitFailsAfterStop(t *testing.T) {
 	r.reach(gate)
 	sink.fail.Store(true)
 	path, err := r.job.TakeLastSavepoint(r.ctx, filepath.Join(dir, "savepoints"))
-	wantError(t, err, "is complete, but its output is not known to be committed", "savepoint-test-1", "no commits today", "starting the job again commits it")
-	wantError(t, r.result(), "is complete, but its output is not known to be committed")
+	expect.Error(t, err, "is complete, but its output is not known to be committed", "savepoint-test-1", "no commits today", "starting the job again commits it")
+	expect.Error(t, r.result(), "is complete, but its output is not known to be committed")
 	if slices.ContainsFunc(r.kinds(), func(k string) bool { return strings.HasPrefix(k, string(embedded.Restarting)) }) {
 		t.Errorf("the job was restarted: %v", r.kinds())
 	}
@@ -136,7 +137,7 @@ func TestC07DeclinedSavepoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.job.TakeSavepoint(r.ctx, blocked)
-	wantError(t, err, blocked)
+	expect.Error(t, err, blocked)
 	r.checkpoint()
 	gate.Open()
 	r.end()
@@ -199,7 +200,7 @@ func TestC10OperatorRemoved(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			r := launch(t, dir, o, build(false))
-			wantError(t, r.result(), "operator-y", "no longer has")
+			expect.Error(t, r.result(), "operator-y", "no longer has")
 			if s := r.job.Status(); s.Restarts != 0 {
 				t.Errorf("%d restarts after an unrecoverable error", s.Restarts)
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -51,10 +52,10 @@ func TestCheckWireRefusesAType(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = embedded.New(g, checkedWire)
-	wantError(t, err, "checkwire_test.go:", "Content (interface {}) is an interface", "stream.WireCodec")
+	expect.Error(t, err, "checkwire_test.go:", "Content (interface {}) is an interface", "stream.WireCodec")
 	withJSONForAny(withJSONForAny(func(j *stream.Job) { stream.WireCodec[any](j, nil) }))(j)
 	_, err = j.Build()
-	wantError(t, err, "already has a codec from checkwire_test.go:", "the codec is nil")
+	expect.Error(t, err, "already has a codec from checkwire_test.go:", "the codec is nil")
 }
 
 func TestWireCodecAppliesOnlyWithCheckWire(t *testing.T) {
@@ -71,7 +72,7 @@ func TestCheckWireFailsOnACycle(t *testing.T) {
 	p := &parcel{}
 	p.Next = p
 	err := launch(t, t.TempDir(), checkedWire, withJSONForAny(parcelJob(p, collect.New[string]()))).result()
-	wantError(t, err, "cannot send a record", "refers to itself")
+	expect.Error(t, err, "cannot send a record", "refers to itself")
 }
 
 func TestAsyncFailureCrossesTheWire(t *testing.T) {
@@ -117,7 +118,7 @@ func TestCheckWireEncodesEvents(t *testing.T) {
 		func(j *stream.Job) stream.Stream[string] { return stream.From(j, "in", greeting{last}) },
 	} {
 		err := launch(t, t.TempDir(), checkedWire, func(j *stream.Job) { stream.To(source(j), "out", out) }).result()
-		wantError(t, err, `source "in" cannot send an event`, "embedded_test.greeting has no EventCodec", "implement connector.EventCodec")
+		expect.Error(t, err, `source "in" cannot send an event`, "embedded_test.greeting has no EventCodec", "implement connector.EventCodec")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -76,7 +77,7 @@ func TestDrainFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.job.DrainWithSavepoint(r.ctx, filepath.Join(file, "below"))
-	wantError(t, err, "savepoint 2 failed", "not a directory")
+	expect.Error(t, err, "savepoint 2 failed", "not a directory")
 	r.wait(embedded.Restarting)
 	gate.Open()
 	r.end()
@@ -101,7 +102,7 @@ func TestHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = r.job.Savepoint(r.ctx, filepath.Join(file, "below"))
-	wantError(t, err, "not a directory")
+	expect.Error(t, err, "not a directory")
 	h := r.job.History()
 	if h.Completed != 2 || h.Failed != 1 || h.Restored != 0 || h.LastRestored != nil || len(h.Snapshots) != 3 {
 		t.Fatalf("got %+v", h)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -251,7 +252,7 @@ func TestTimerThatSetsItselfAgain(t *testing.T) {
 				}, c.opts...), "out", connector.Discard[int]())
 			}).result()
 			if c.failure != "" {
-				wantError(t, err, `operator "ticks"`, "key 7", c.failure, "stream.TimerLimit")
+				expect.Error(t, err, `operator "ticks"`, "key 7", c.failure, "stream.TimerLimit")
 			} else if err != nil {
 				t.Error(err)
 			}

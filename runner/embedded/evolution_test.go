@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -195,7 +196,7 @@ func TestEvolutionRefusedAtOnce(t *testing.T) {
 		func(r *state.Registry) { state.ValueIn[int32](r, "x") },
 		func(r *state.Registry) { state.ListIn[totalV3](r, "y") },
 		func(r *state.Registry) { state.ListIn[int64](r, "z") })).result()
-	wantError(t, err, `operator "op0"`, `state "x"`, "int64 in the snapshot and int32 now", `operator "op1"`, `state "y"`, "struct{Euros int32; Seen bool}",
+	expect.Error(t, err, `operator "op0"`, `state "x"`, "int64 in the snapshot and int32 now", `operator "op1"`, `state "y"`, "struct{Euros int32; Seen bool}",
 		`operator "op2"`, `state "z"`, "value of int64", "list of int64", "state.Migrate")
 	if n := strings.Count(err.Error(), "incompatible state"); n != 3 {
 		t.Errorf("%d refusals: %v", n, err)

@@ -181,15 +181,6 @@ func (r *run) result() error {
 	return <-r.done
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, p := range parts {
-		if err == nil || !strings.Contains(err.Error(), p) {
-			t.Errorf("the error lacks %q: %v", p, err)
-		}
-	}
-}
-
 // want compares as multisets.
 func want(t *testing.T, what string, got []string, want ...string) {
 	t.Helper()

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -113,7 +114,7 @@ func TestCheckpointThatTimesOutFailsTheJobAndLeavesNoFiles(t *testing.T) {
 		r := launch(t, checkpoint.Memory, o, failsAtGate(gate))
 		synctest.Wait()
 		_, err := r.job.Checkpoint(r.ctx)
-		wantError(t, err, "timed out")
+		expect.Error(t, err, "timed out")
 		elapse(40 * time.Second)
 		want(t, "files left", snapshotFiles(t, blobs))
 		if text := log.String(); !strings.Contains(text, "cannot continue until its code returns") || !strings.Contains(text, "task other/0 to end") {
@@ -121,7 +122,7 @@ func TestCheckpointThatTimesOutFailsTheJobAndLeavesNoFiles(t *testing.T) {
 		}
 		gate.Open()
 		err = r.result()
-		wantError(t, err, "other/0", "back-pressure", "execution.checkpointing.timeout")
+		expect.Error(t, err, "other/0", "back-pressure", "execution.checkpointing.timeout")
 		if strings.Contains(err.Error(), "tolerable-failed-checkpoints") {
 			t.Errorf("wrong advice: %v", err)
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -57,9 +58,9 @@ func TestKeyWithReorderedFieldsIsRefused(t *testing.T) {
 	gate.Open()
 
 	err := failsAtOnce(t, dir, embedded.Options{}, tripsJob(out, items, exchanged, plain))
-	wantError(t, err, `operator "trips"`, "incompatible state", "keys of type struct{From string; To string}", "keys of type struct{To string; From string}")
+	expect.Error(t, err, `operator "trips"`, "incompatible state", "keys of type struct{From string; To string}", "keys of type struct{To string; From string}")
 	err = failsAtOnce(t, dir, embedded.Options{}, tripsJob(out, items, plain, exchanged))
-	wantError(t, err, `operator "trips"`, `state "by"`, "map of struct{From string; To string} to int64", "map of struct{To string; From string} to int64", "the keys of a map cannot change")
+	expect.Error(t, err, `operator "trips"`, `state "by"`, "map of struct{From string; To string} to int64", "map of struct{To string; From string} to int64", "the keys of a map cannot change")
 
 	renamed := func(v string) renamedRoute { return renamedRoute{v, "x"} }
 	launch(t, dir, embedded.Options{}, tripsJob(out, items, renamed, renamed)).end()

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/host/lease"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -156,7 +157,7 @@ func TestRule16StartWithoutStandbyTakesTheLease(t *testing.T) {
 			storagetest.Fault{Op: storagetest.Get, Name: "test/ledger/summary", Err: errors.New("reset by peer")})
 		leader.wait(embedded.Failed)
 		next, _ := b.start(embedded.Options{})
-		wantError(b.T, leader.result(), "fenced", "has taken the job's lease (host ", "start this process again")
+		expect.Error(b.T, leader.result(), "fenced", "has taken the job's lease (host ", "start this process again")
 		b.finish(next)
 	})
 }
@@ -173,7 +174,7 @@ func TestRule16LedgerChoosesBetweenTwoStarts(t *testing.T) {
 		close(claim)
 		b.wantState(first, "running")
 		second.job.Suspend() // Without Standby, it reads the ledger only for a snapshot.
-		wantError(b.T, second.result(), "fenced")
+		expect.Error(b.T, second.result(), "fenced")
 		b.finish(first)
 	})
 }
@@ -190,7 +191,7 @@ func TestRule16FencedHolderEnds(t *testing.T) {
 		second.wait(embedded.Started)
 		close(claim)
 		b.wantState(second, "failed")
-		wantError(b.T, second.result(), "fenced")
+		expect.Error(b.T, second.result(), "fenced")
 		b.finish(first)
 	})
 }
@@ -204,7 +205,7 @@ func TestRule16EarlierClaimWithoutALeaseFencesNoProcess(t *testing.T) {
 			storagetest.Fault{Op: storagetest.Get, Name: "test/ledger/summary", Err: errors.New("reset by peer")})
 		leader.wait(embedded.Failed)
 		refused, _ := b.start(embedded.Options{}, storagetest.Fault{Op: storagetest.Get, Name: "test/ledger/summary", Err: storage.ErrFatal})
-		wantError(b.T, refused.result(), storage.ErrFatal.Error())
+		expect.Error(b.T, refused.result(), storage.ErrFatal.Error())
 		b.wantState(leader, "restarting")
 		b.finish(leader)
 	})
@@ -231,7 +232,7 @@ func TestRule16StartThatFailsBeforeItsClaimEndsNoLeader(t *testing.T) {
 		leader, _ := b.start(embedded.Options{Standby: true})
 		leader.reach(b.gate)
 		refused, _ := b.start(embedded.Options{}, storagetest.Fault{Op: storagetest.Get, Name: "test/ledger/summary", Err: storage.ErrFatal})
-		wantError(b.T, refused.result(), storage.ErrFatal.Error())
+		expect.Error(b.T, refused.result(), storage.ErrFatal.Error())
 		b.wantState(leader, "running")
 		b.finish(leader)
 	})
@@ -298,7 +299,7 @@ func TestMetricsOfAStandby(t *testing.T) {
 		second, _ := b.start(embedded.Options{Registerer: registry})
 		second.wait(embedded.Started)
 		wantMetric("weir_records_total", true)
-		wantError(b.T, first.result(), "fenced")
+		expect.Error(b.T, first.result(), "fenced")
 		second.suspend()
 		standby.wait(embedded.Started)
 		wantMetric("weir_records_total", true)

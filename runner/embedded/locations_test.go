@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -51,7 +52,7 @@ func TestBadURLWithoutAtomicWrites(t *testing.T) {
 	s := &storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs { return unconditional{b} }}
 	err := failsAtOnce(t, "test://bucket/weir", embedded.Options{Schemes: []storage.Scheme{s}}, countJob(collect.New[string](), records("a")))
 	t.Log(err)
-	wantError(t, err, "test://bucket/weir", `"test"`, "atomic conditional writes", "exactly-once")
+	expect.Error(t, err, "test://bucket/weir", `"test"`, "atomic conditional writes", "exactly-once")
 }
 
 // An error that needs an operator's action ends the job. An error that may be transient is retried.
@@ -69,7 +70,7 @@ func TestBadURLThatIsNotUsable(t *testing.T) {
 		r := launch(t, "test://bucket/weir", embedded.Options{Schemes: []storage.Scheme{s}, Restart: thrice}, countJob(collect.New[string](), records("a")))
 		err := r.result()
 		if c.restarts == 0 {
-			wantError(t, err, "make it")
+			expect.Error(t, err, "make it")
 		} else if err != nil {
 			t.Error(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -121,13 +122,13 @@ func TestLostTransactions(t *testing.T) {
 
 			for range 2 { // as a supervisor would restart it
 				err := launch(t, dir, embedded.Options{}, build).result()
-				wantError(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: this is exact", "--accept-loss 2")
+				expect.Error(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: this is exact", "--accept-loss 2")
 				if !errors.Is(err, coord.ErrRefused) {
 					t.Errorf("got %v", err)
 				}
 			}
 			wrong := launch(t, dir, embedded.Options{AcceptLoss: 1}, build).result()
-			wantError(t, wrong, "--accept-loss 1 was for another snapshot")
+			expect.Error(t, wrong, "--accept-loss 1 was for another snapshot")
 
 			second.Open()
 			last.Open()

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -191,7 +192,7 @@ func TestBadSharedFileIsNamed(t *testing.T) {
 				o := lsm(t)
 				o.Parallelism, o.Restart = parallelism, checkpoint.FixedDelay{Attempts: 100, Delay: ms}
 				o.RestorePath = filepath.Join(dir, snapshot.CheckpointDir("test", id))
-				wantError(t, launch(t, t.TempDir(), o, build).result(), filepath.Base(name))
+				expect.Error(t, launch(t, t.TempDir(), o, build).result(), filepath.Base(name))
 			})
 		}
 	}

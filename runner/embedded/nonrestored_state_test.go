@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -98,7 +99,7 @@ func TestC10StateDropped(t *testing.T) {
 			elsewhere, out := t.TempDir(), collect.New[string]()
 			o.Parallelism = 3
 			err := launch(t, elsewhere, o, build(false, out)).result()
-			wantError(t, err, `state "n" of operator "gone" (process), which is now a map`, "--allow-non-restored-state")
+			expect.Error(t, err, `state "n" of operator "gone" (process), which is now a map`, "--allow-non-restored-state")
 			var log bytes.Buffer
 			o.AllowNonRestoredState, o.Logger = true, slog.New(slog.NewTextHandler(&log, nil))
 			r := launch(t, elsewhere, o, build(false, out))
@@ -118,7 +119,7 @@ func TestC10StateDropped(t *testing.T) {
 		r := stream.Process(stream.KeyBy(s, itself), "lean", newLean(false))
 		stream.To(stream.Process(stream.KeyBy(r, itself), "gone", newCounter), "out", collect.New[string]())
 	}).result()
-	wantError(t, err, `operator "lean"`, `state "sum"`, `state "seen"`, "no longer declared", "drop it with --allow-non-restored-state")
+	expect.Error(t, err, `operator "lean"`, `state "sum"`, `state "seen"`, "no longer declared", "drop it with --allow-non-restored-state")
 }
 
 // The error points out a snapshot that belongs to another job.
@@ -139,7 +140,7 @@ func TestASnapshotOfAnotherJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, job.Run(t.Context()), fmt.Sprintf("snapshot %d of another job, test, holds state of operator", id))
+	expect.Error(t, job.Run(t.Context()), fmt.Sprintf("snapshot %d of another job, test, holds state of operator", id))
 }
 
 // A source that was replaced by something else loses its position in the input.
@@ -157,6 +158,6 @@ func TestSourceReplacedByAnotherKind(t *testing.T) {
 	r.checkpoint()
 	r.kill()
 	gate.Open()
-	wantError(t, launch(t, dir, embedded.Options{}, build("new", "in")).result(), `state of operator "in" (source), which the job no longer has`)
+	expect.Error(t, launch(t, dir, embedded.Options{}, build("new", "in")).result(), `state of operator "in" (source), which the job no longer has`)
 	launch(t, dir, embedded.Options{AllowNonRestoredState: true}, build("new", "in")).end()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -161,7 +162,7 @@ func TestOperatorStateOfAnotherKindIsRefused(t *testing.T) {
 				continue
 			}
 			err := launch(t, dir, embedded.Options{Parallelism: 2}, build(is.declare)).result()
-			wantError(t, err, `operator "pass"`, `state "x" is stored as `+was.form+" and declared as "+is.form)
+			expect.Error(t, err, `operator "pass"`, `state "x" is stored as `+was.form+" and declared as "+is.form)
 			if !errors.Is(err, state.ErrIncompatible) {
 				t.Errorf("%v is not ErrIncompatible", err)
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -226,7 +227,7 @@ func panicAt(t *testing.T, b *bomb) {
 	defer r.mu.Unlock()
 	failed := slices.IndexFunc(r.events, func(e embedded.Event) bool { return e.Kind == embedded.Failed })
 	if failed >= 0 {
-		wantError(t, r.events[failed].Err, "panic: bomb at "+b.place)
+		expect.Error(t, r.events[failed].Err, "panic: bomb at "+b.place)
 		return
 	}
 	// Some panics may happen after the job has ended, such as in the notifications of its last

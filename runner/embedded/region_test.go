@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -350,7 +351,7 @@ func TestRegionFailsDuringACheckpoint(t *testing.T) {
 	}()
 	r.passed(t, "in") // by subtask 0
 	f.release.Open()
-	wantError(t, <-taken, "a region of the job failed", "broken while a checkpoint is under way")
+	expect.Error(t, <-taken, "a region of the job failed", "broken while a checkpoint is under way")
 	r.wait(embedded.RegionRestarted)
 	id := r.checkpoint()
 	held.Store(false)
@@ -411,7 +412,7 @@ func TestRegionOutOfRestarts(t *testing.T) {
 		})
 		stream.To(s, "out", collect.New[string]())
 	})
-	wantError(t, r.result(), "it is always broken")
+	expect.Error(t, r.result(), "it is always broken")
 	if n := r.job.Status().Restarts; n != 3 {
 		t.Errorf("%d restarts, want 3", n)
 	}

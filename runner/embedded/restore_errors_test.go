@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -74,7 +75,7 @@ func TestBadRestorePath(t *testing.T) {
 		t.Run(filepath.Base(p), func(t *testing.T) {
 			err := failsAtOnce(t, filepath.Join(t.TempDir(), "chk"), embedded.Options{RestorePath: p}, build)
 			t.Log(err)
-			wantError(t, err, p, "snapshot")
+			expect.Error(t, err, p, "snapshot")
 		})
 	}
 }
@@ -118,8 +119,8 @@ func TestBadMetadata(t *testing.T) {
 				if err := os.WriteFile(name, edit(whole), 0o600); err != nil {
 					t.Fatal(err)
 				}
-				wantError(t, failsAtOnce(t, dir, embedded.Options{}, build), "chk-1/_metadata", "no older snapshot remains", "or delete the job's directory")
-				wantError(t, failsAtOnce(t, dir, embedded.Options{RestorePath: chk, Rewind: true}, build), "chk-1/_metadata")
+				expect.Error(t, failsAtOnce(t, dir, embedded.Options{}, build), "chk-1/_metadata", "no older snapshot remains", "or delete the job's directory")
+				expect.Error(t, failsAtOnce(t, dir, embedded.Options{RestorePath: chk, Rewind: true}, build), "chk-1/_metadata")
 			})
 		}
 	}
@@ -168,7 +169,7 @@ func TestBadDataFile(t *testing.T) {
 		}
 		r := launch(t, copied, embedded.Options{RestorePath: chk, Rewind: true, Restart: thrice}, countJob(out, items))
 		err := r.result()
-		wantError(t, err, "start refused", "chk-1", file)
+		expect.Error(t, err, "start refused", "chk-1", file)
 		if n := r.job.Status().Restarts; n != 0 {
 			t.Errorf("%d restarts: %v", n, err)
 		}
@@ -233,7 +234,7 @@ func TestBadDataFileOfExactlyOnceJob(t *testing.T) {
 	if err := flipMiddleBit(name); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, failsAtOnce(t, dir, embedded.Options{}, build), "start refused", "chk-1/count-0-a1", "restore its files from a backup (no loss, no duplicates)", "no older snapshot remains")
+	expect.Error(t, failsAtOnce(t, dir, embedded.Options{}, build), "start refused", "chk-1/count-0-a1", "restore its files from a backup (no loss, no duplicates)", "no older snapshot remains")
 	want(t, "output", out.Values(), counted(1, 1, keys...)...)
 	if err := flipMiddleBit(name); err != nil { // repaired
 		t.Fatal(err)
@@ -288,7 +289,7 @@ func TestBadStateType(t *testing.T) {
 			gate.Open()
 			err := failsAtOnce(t, dir, embedded.Options{}, tc.is(items))
 			t.Log(err)
-			wantError(t, err, `"typed"`, `"v"`, "stored", "another name")
+			expect.Error(t, err, `"typed"`, `"v"`, "stored", "another name")
 		})
 	}
 }
@@ -305,7 +306,7 @@ func TestBadKeyType(t *testing.T) {
 		stream.To(stream.Process(stream.KeyBy(s, floatKey), "count", newFloatCounter), "out", collect.New[string]())
 	})
 	t.Log(err)
-	wantError(t, err, `"count"`, "key type", "--fresh")
+	expect.Error(t, err, `"count"`, "key type", "--fresh")
 }
 
 func TestBadSourceKind(t *testing.T) {
@@ -321,7 +322,7 @@ func TestBadSourceKind(t *testing.T) {
 		stream.To(stream.FromSlice(j, "in", []string{"a"}), "out", out)
 	})
 	t.Log(err)
-	wantError(t, err, `"in"`, "a new id", "--fresh")
+	expect.Error(t, err, `"in"`, "a new id", "--fresh")
 }
 
 func TestBadMaxParallelism(t *testing.T) {
@@ -331,8 +332,8 @@ func TestBadMaxParallelism(t *testing.T) {
 	r := launch(t, dir, embedded.Options{MaxParallelism: 16}, build)
 	r.reach(gate)
 	r.suspend()
-	wantError(t, failsAtOnce(t, dir, embedded.Options{MaxParallelism: 32}, build), `"count"`, "32", "16", "--fresh")
-	wantError(t, failsAtOnce(t, dir, embedded.Options{Parallelism: 17}, build), `"count"`, "17", "at most 16")
+	expect.Error(t, failsAtOnce(t, dir, embedded.Options{MaxParallelism: 32}, build), `"count"`, "32", "16", "--fresh")
+	expect.Error(t, failsAtOnce(t, dir, embedded.Options{Parallelism: 17}, build), `"count"`, "17", "at most 16")
 }
 
 func TestBadTwoProcesses(t *testing.T) {
@@ -347,7 +348,7 @@ func TestBadTwoProcesses(t *testing.T) {
 		t.Fatal(herr)
 	}
 	t.Log(err)
-	wantError(t, err, dir, "in use by another process", "host "+host, fmt.Sprint("pid ", os.Getpid()), "stop it first", `"test"`)
+	expect.Error(t, err, dir, "in use by another process", "host "+host, fmt.Sprint("pid ", os.Getpid()), "stop it first", `"test"`)
 	r.checkpoint() // the first is not disturbed
 	r.kill()
 	gate.Open()
@@ -371,7 +372,7 @@ func TestBadDiskFull(t *testing.T) {
 			for range 2 {
 				disk.FullAfter(room)
 				_, err := r.job.TakeCheckpoint(r.ctx)
-				wantError(t, err, syscall.ENOSPC.Error(), "chk-")
+				expect.Error(t, err, syscall.ENOSPC.Error(), "chk-")
 				if e := r.wait(embedded.CheckpointFailed); e.Err == nil {
 					t.Error("a failed checkpoint without a reason")
 				}
@@ -386,10 +387,10 @@ func TestBadDiskFull(t *testing.T) {
 			r, disk, _, out := begin(t, 0)
 			disk.FullAfter(room)
 			_, err := r.job.TakeCheckpoint(r.ctx)
-			wantError(t, err, syscall.ENOSPC.Error())
+			expect.Error(t, err, syscall.ENOSPC.Error())
 			err = r.result()
 			t.Log(err)
-			wantError(t, err, syscall.ENOSPC.Error(), "chk-", "memory:", "execution.checkpointing.tolerable-failed-checkpoints")
+			expect.Error(t, err, syscall.ENOSPC.Error(), "chk-", "memory:", "execution.checkpointing.tolerable-failed-checkpoints")
 			want(t, "counts", out.Values(), counted(1, 1, keys...)...)
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -124,7 +125,7 @@ func TestIncompatibleRewindChangesNothing(t *testing.T) {
 				// Nothing proves that the newest snapshot is committed.
 				back = embedded.Options{RestorePath: filepath.Join(dir, "test", "chk-2")}
 			}
-			wantError(t, launch(t, dir, back, c.build).result(), c.says)
+			expect.Error(t, launch(t, dir, back, c.build).result(), c.says)
 
 			r := launch(t, dir, embedded.Options{}, build)
 			if e := r.wait(embedded.Started); e.Checkpoint != 2 {
@@ -160,7 +161,7 @@ func TestFailureAfterRewindReportsRestorePoint(t *testing.T) {
 		in := scripted(j, "in", last, last, last)
 		stream.To(stream.Process(stream.KeyBy(in, itself), "count", newBroken), "out", sink)
 	}).result()
-	wantError(t, err, "no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in this attempt", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 2 restored the older snapshot test/chk-1")
+	expect.Error(t, err, "no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in this attempt", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 2 restored the older snapshot test/chk-1")
 	r := launch(t, dir, embedded.Options{}, build)
 	if e := r.wait(embedded.Started); e.Checkpoint != 1 {
 		t.Errorf("the ordinary command resumed from %d", e.Checkpoint)
@@ -181,16 +182,16 @@ func TestRestorePointIsReportedAfterRestarts(t *testing.T) {
 	}
 	o := embedded.Options{RestorePath: filepath.Join(dir, "test", "chk-1"), Rewind: true, Restart: checkpoint.FixedDelay{Attempts: 2, Delay: time.Millisecond}}
 	says := []string{"no access", "the restore point changed to test/chk-1 (id 1, attempt 1) in attempt 2", "not from test/chk-2", "The previous restore point cannot be restored: test/chk-2 (id 2, attempt 1) is superseded: attempt 4 restored the older snapshot test/chk-1"}
-	wantError(t, launch(t, dir, o, fails).result(), says...)
+	expect.Error(t, launch(t, dir, o, fails).result(), says...)
 	says[3] = "attempt 5 restored the older snapshot test/chk-1"
-	wantError(t, launch(t, dir, embedded.Options{}, fails).result(), says...)
+	expect.Error(t, launch(t, dir, embedded.Options{}, fails).result(), says...)
 
 	r := launch(t, dir, embedded.Options{}, build)
 	r.wait(embedded.Started)
 	r.checkpoint()
 	r.kill()
 	err := launch(t, dir, embedded.Options{}, fails).result()
-	wantError(t, err, "no access")
+	expect.Error(t, err, "no access")
 	if strings.Contains(err.Error(), "the restore point changed") {
 		t.Errorf("the error mentions the restore point after a newer checkpoint: %v", err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -57,7 +58,7 @@ func wantStall(r *run, timeout time.Duration, parts ...string) {
 	if took := time.Since(began); !errors.Is(err, embedded.ErrStopStalled) || took < timeout || took > timeout+4*time.Second {
 		r.t.Errorf("after %v the job ended with %v, want a stalled stop after %v", took, err, timeout)
 	}
-	wantError(r.t, err, parts...)
+	expect.Error(r.t, err, parts...)
 }
 
 func TestBlockedFunctionDoesNotKeepAStoppingJobAlive(t *testing.T) {

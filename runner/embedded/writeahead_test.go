@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -71,7 +72,7 @@ func newUnpublished(t *testing.T) unpublished {
 	r := launch(t, u.dir, embedded.Options{}, u.build)
 	r.reach(u.gate)
 	r.checkpoint()
-	wantError(t, r.result(), "the table is down")
+	expect.Error(t, r.result(), "the table is down")
 	u.table.down = false
 	return u
 }
@@ -135,7 +136,7 @@ func TestLostWriteAheadLogNeedsADecision(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		wantError(t, launch(t, u.dir, embedded.Options{}, u.build).result(), "1 lost", filepath.Base(segment), "--accept-loss 1")
+		expect.Error(t, launch(t, u.dir, embedded.Options{}, u.build).result(), "1 lost", filepath.Base(segment), "--accept-loss 1")
 	}
 	u.finish(t, u.dir, embedded.Options{AcceptLoss: 1}, "b")
 }
@@ -144,6 +145,6 @@ func TestCommittablesOfAnotherKindOfSinkAreRefused(t *testing.T) {
 	t.Parallel()
 	u := newUnpublished(t)
 	changed := func(j *stream.Job) { stream.To(u.input(j), "out", collect.NewExactlyOnce[string]()) }
-	wantError(t, launch(t, u.dir, embedded.Options{}, changed).result(), "format weir.writeahead version 1", "weir.collect.committable", "previous sink")
+	expect.Error(t, launch(t, u.dir, embedded.Options{}, changed).result(), "format weir.writeahead version 1", "weir.collect.committable", "previous sink")
 	u.finish(t, u.dir, embedded.Options{}, "a", "b")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func logicalType(kind, name string) string {
@@ -22,7 +23,7 @@ func wantWritten[V any](t *testing.T, column string, v V, want ...any) {
 	schema := `{"type":"record","name":"Row","fields":[{"name":"V","type":` + column + `}]}`
 	got, err := newAvro[row](t, newServer(t).client(), Subject("rows-value"), Schema(schema)).Append(nil, row{v})
 	if text, ok := want[0].(string); ok {
-		wantError(t, err, "V", text)
+		expect.Error(t, err, "V", text)
 		return
 	}
 	b := prefix(1)

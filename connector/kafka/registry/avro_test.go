@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestAvroMissingColumnIsLoggedOnce(t *testing.T) {
@@ -60,7 +61,7 @@ func TestAvroSchemasAndReferencesOfTheRegistry(t *testing.T) {
 		t.Errorf("soft-deleted reference: %q, %v", got, err)
 	}
 	_, err := decode(refers, http.StatusNotFound, notFound)
-	wantError(t, err, "version 1 of kind", "restore")
+	expect.Error(t, err, "version 1 of kind", "restore")
 	wantKind(t, err, true, true)
 	_, err = decode(refers, http.StatusBadGateway, "")
 	wantKind(t, err, true, false)
@@ -69,7 +70,7 @@ func TestAvroSchemasAndReferencesOfTheRegistry(t *testing.T) {
 	_, err = decode("<html>", 0, "")
 	wantKind(t, err, true, false)
 	_, err = decode(`{"schema":"{}","schemaType":"JSON"}`, 0, "")
-	wantError(t, err, "of type JSON, not Avro")
+	expect.Error(t, err, "of type JSON, not Avro")
 	wantKind(t, err, false, false)
 }
 

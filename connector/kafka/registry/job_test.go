@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -174,7 +175,7 @@ func TestJobFailsAtUnknownID(t *testing.T) {
 	b, s := newBroker(t), seeded(t)
 	b.put(record(t, 9, firstPayment, map[string]any{"id": "a", "amount": int32(1)}))
 	err := b.copyJob(limit(t), s.client(), checkpoint.None{})
-	wantError(t, err, "cannot decode record in[", "at offset 0", "get schema 9", "kafka.SkipUndecodable")
+	expect.Error(t, err, "cannot decode record in[", "at offset 0", "get schema 9", "kafka.SkipUndecodable")
 }
 
 // A refused registry login is fatal, because a restart would not help.
@@ -184,5 +185,5 @@ func TestJobEndsAtRefusedLogin(t *testing.T) {
 	s.answer(http.StatusUnauthorized)
 	restart := checkpoint.FixedDelay{Attempts: 1 << 30, Delay: time.Millisecond}
 	err := b.copyJob(limit(t), s.client(), restart, kafka.SkipUndecodable())
-	wantError(t, err, "kafka source: decode in[", "401 Unauthorized", "check sr.BasicAuth")
+	expect.Error(t, err, "kafka source: decode in[", "401 Unauthorized", "check sr.BasicAuth")
 }

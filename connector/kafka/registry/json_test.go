@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type jsonOrder struct {
@@ -42,7 +43,7 @@ func TestJSONWireFormat(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	_, err = c.Decode(append(prefix(7), `{"id":1}`...))
-	wantError(t, err, "decode json: at byte 12")
+	expect.Error(t, err, "decode json: at byte 12")
 	for range 3 {
 		_, err = c.Decode(prefix(8))
 		wantKind(t, err, false, false)
@@ -65,7 +66,7 @@ func TestJSONOfAnotherType(t *testing.T) {
 		s.SeedSchema("in", 1, 1, sr.Schema{Schema: schema, Type: sr.TypeJSON})
 		_, err := newJSONOrders(t, s.client()).Decode(append(prefix(1), "{}"...))
 		if want != "" {
-			wantError(t, err, want)
+			expect.Error(t, err, want)
 			wantKind(t, err, false, false)
 		} else if err != nil {
 			t.Errorf("%s: %v", schema, err)
@@ -89,7 +90,7 @@ func TestInferredJSONSchema(t *testing.T) {
 		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
 	_, err := inferJSONSchema(reflect.TypeFor[struct{ C chan int }]())
-	wantError(t, err, "field C")
+	expect.Error(t, err, "field C")
 }
 
 func TestNestedJSONProperties(t *testing.T) {
@@ -122,7 +123,7 @@ func TestNestedJSONProperties(t *testing.T) {
 	} {
 		err := checkProperties(`{"$defs":{"a/b c":`+bad+`},"properties":{`+c.properties+`}}`, reflect.TypeFor[order]())
 		if c.want != "" {
-			wantError(t, err, c.want)
+			expect.Error(t, err, c.want)
 		} else if err != nil {
 			t.Errorf("%s: %v", c.properties, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
@@ -88,7 +89,7 @@ func TestRealJob(t *testing.T) {
 func TestRealUnknownID(t *testing.T) {
 	r := newReal(t)
 	_, err := newAvro[order](t, r.client()).Decode(record(t, 1<<30, orderSchema, order{"a", 1}))
-	wantError(t, err, "get schema 1073741824", "404", "is this the registry that the record was written with?")
+	expect.Error(t, err, "get schema 1073741824", "404", "is this the registry that the record was written with?")
 	wantKind(t, err, false, false)
 }
 
@@ -109,7 +110,7 @@ func TestRealCompatibility(t *testing.T) {
 			{"name":"id","type":"string"},{"name":"amount","type":"int"},{"name":"currency","type":"string"` + currency + `}]}`)
 	}
 	_, err := newAvro[priced](t, r.client(), Subject(subject), schema("")).Append(nil, priced{"a", 1, "CHF"})
-	wantError(t, err, "409", "register the schema for subject "+subject, "compatible")
+	expect.Error(t, err, "409", "register the schema for subject "+subject, "compatible")
 	wantKind(t, err, true, true)
 	evolved, err := newAvro[priced](t, r.client(), Subject(subject), schema(`,"default":"EUR"`)).Append(nil, priced{"a", 1, "CHF"})
 	if err != nil {
@@ -131,7 +132,7 @@ func TestRealLookUp(t *testing.T) {
 	subject := r.Unused() + "-value"
 	c := newAvro[order](t, r.client(), Subject(subject), Schema(orderSchema), LookUp())
 	_, err := c.Append(nil, order{"a", 1})
-	wantError(t, err, "subject "+subject, "404", "register the schema, or leave out registry.LookUp")
+	expect.Error(t, err, "subject "+subject, "404", "register the schema, or leave out registry.LookUp")
 	wantKind(t, err, true, true)
 	want := record(t, r.register(subject, orderSchema), orderSchema, order{"a", 1})
 	if got, err := c.Append(nil, order{"a", 1}); err != nil || !slices.Equal(got, want) {

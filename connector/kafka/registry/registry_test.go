@@ -24,6 +24,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -106,15 +107,6 @@ func record(t testing.TB, id int, schema string, value any) []byte {
 	return b
 }
 
-func wantError(t *testing.T, err error, want ...string) {
-	t.Helper()
-	for _, w := range want {
-		if err == nil || !strings.Contains(err.Error(), w) {
-			t.Errorf("got %v, want %q in it", err, w)
-		}
-	}
-}
-
 // wantKind checks how an error is classified.
 func wantKind(t *testing.T, err error, unavailable, fatal bool) {
 	t.Helper()
@@ -167,7 +159,7 @@ func TestWrongBytes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := c.Decode([]byte(test.src))
-			wantError(t, err, test.want)
+			expect.Error(t, err, test.want)
 			wantKind(t, err, false, false)
 			if got != (order{}) {
 				t.Errorf("got %+v with the error", got)
@@ -185,7 +177,7 @@ func TestUnknownID(t *testing.T) {
 	src := record(t, 7, orderSchema, order{"a", 1})
 	for range 3 {
 		_, err := c.Decode(src)
-		wantError(t, err, "get schema 7", s.URL(), "404", "is this the registry that the record was written with?")
+		expect.Error(t, err, "get schema 7", s.URL(), "404", "is this the registry that the record was written with?")
 		wantKind(t, err, false, false)
 	}
 	s.SeedSchema("orders-value", 1, 7, sr.Schema{Schema: orderSchema})
@@ -302,10 +294,10 @@ func TestOutage(t *testing.T) {
 			src := record(t, 7, orderSchema, order{"a", 1})
 			s.answer(status)
 			_, err := c.Decode(src)
-			wantError(t, err, "get schema 7", s.URL(), fmt.Sprint(status))
+			expect.Error(t, err, "get schema 7", s.URL(), fmt.Sprint(status))
 			wantKind(t, err, true, false)
 			dst, err := c.Append([]byte("x"), order{"a", 1})
-			wantError(t, err, "register the schema for subject orders-value", fmt.Sprint(status))
+			expect.Error(t, err, "register the schema for subject orders-value", fmt.Sprint(status))
 			wantKind(t, err, true, false)
 			if string(dst) != "x" {
 				t.Errorf("wrote %q with the error", dst)
@@ -320,7 +312,7 @@ func TestOutage(t *testing.T) {
 		})
 	}
 	_, err := newAvro[order](t, client(t, "http://127.0.0.1:1")).Decode(record(t, 7, orderSchema, order{"a", 1}))
-	wantError(t, err, "http://127.0.0.1:1", "refused")
+	expect.Error(t, err, "http://127.0.0.1:1", "refused")
 	wantKind(t, err, true, false)
 }
 
@@ -333,10 +325,10 @@ func TestLogin(t *testing.T) {
 	}
 	c := newAvro[order](t, s.client(sr.BasicAuth("user", "wrong")), Subject("orders-value"))
 	_, err := c.Decode(src)
-	wantError(t, err, "403 Forbidden", s.URL(), "check sr.BasicAuth")
+	expect.Error(t, err, "403 Forbidden", s.URL(), "check sr.BasicAuth")
 	wantKind(t, err, true, true)
 	_, err = c.Append(nil, order{})
-	wantError(t, err, "403", "check sr.BasicAuth")
+	expect.Error(t, err, "403", "check sr.BasicAuth")
 	wantKind(t, err, true, true)
 }
 
@@ -356,7 +348,7 @@ func TestTLS(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	_, err := newAvro[order](t, client(t, secret.URL)).Decode(src)
-	wantError(t, err, "unknown authority", "sr.DialTLSConfig")
+	expect.Error(t, err, "unknown authority", "sr.DialTLSConfig")
 	wantKind(t, err, true, true)
 }
 
@@ -364,7 +356,7 @@ func TestNoRegistry(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	_, err := newAvro[order](t, client(t, web.URL)).Decode(record(t, 7, orderSchema, order{"a", 1}))
-	wantError(t, err, "404", web.URL, "check sr.URLs")
+	expect.Error(t, err, "404", web.URL, "check sr.URLs")
 	wantKind(t, err, true, true)
 }
 
@@ -372,7 +364,7 @@ func TestRefusedSchema(t *testing.T) {
 	s := newServer(t)
 	s.answer(http.StatusConflict)
 	_, err := newAvro[order](t, s.client(), Subject("orders-value")).Append(nil, order{})
-	wantError(t, err, "409", "subject orders-value", "compatible")
+	expect.Error(t, err, "409", "subject orders-value", "compatible")
 	wantKind(t, err, true, true)
 }
 
@@ -380,7 +372,7 @@ func TestLookUp(t *testing.T) {
 	s := newServer(t)
 	c := newAvro[order](t, s.client(), Subject("orders-value"), Schema(orderSchema), LookUp())
 	_, err := c.Append(nil, order{"a", 1})
-	wantError(t, err, "subject orders-value", "register the schema, or leave out registry.LookUp", "com.example")
+	expect.Error(t, err, "subject orders-value", "register the schema, or leave out registry.LookUp", "com.example")
 	wantKind(t, err, true, true)
 	s.SeedSchema("orders-value", 1, 7, sr.Schema{Schema: orderSchema})
 	got, err := c.Append(nil, order{"a", 1})
@@ -395,15 +387,15 @@ func TestLookUp(t *testing.T) {
 func TestUnusableTypes(t *testing.T) {
 	r := newServer(t).client()
 	_, err := Avro[order](nil)
-	wantError(t, err, "the registry is nil")
+	expect.Error(t, err, "the registry is nil")
 	_, err = Avro[struct{ C chan int }](r)
-	wantError(t, err, "no Avro schema for struct")
+	expect.Error(t, err, "no Avro schema for struct")
 	_, err = Avro[order](r, Schema("{"))
-	wantError(t, err, "writer schema for registry.order")
+	expect.Error(t, err, "writer schema for registry.order")
 	_, err = Avro[any](r, Subject("s"))
-	wantError(t, err, "set the schema with registry.Schema")
+	expect.Error(t, err, "set the schema with registry.Schema")
 	_, err = newAvro[order](t, r).Append(nil, order{})
-	wantError(t, err, "registry.Subject")
+	expect.Error(t, err, "registry.Subject")
 	if !errors.Is(err, connector.ErrFatal) {
 		t.Errorf("not fatal: %v", err)
 	}

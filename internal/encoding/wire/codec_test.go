@@ -17,6 +17,8 @@ import (
 	"time"
 	"unique"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func compile[T any](t testing.TB, customs map[reflect.Type]Custom) *Codec {
@@ -64,13 +66,6 @@ func same[T any](t testing.TB, values ...T) {
 	t.Helper()
 	if got := travel(t, nil, values...); !reflect.DeepEqual(got, values) {
 		t.Errorf("%T:\n got %+v\nwant %+v", values, got, values)
-	}
-}
-
-func wantError(t *testing.T, err error, part string) {
-	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), part) {
-		t.Errorf("the error lacks %q: %v", part, err)
 	}
 }
 
@@ -194,7 +189,7 @@ func TestMarshalersComeLast(t *testing.T) {
 	same(t, secret{"kept"})
 	same(t, &guarded{kept: []byte("a")}, nil)
 	_, err := encode(compile[*guarded](t, nil), &guarded{kept: []byte("panic")})
-	wantError(t, err, "panicked: broken marshaler")
+	expect.Error(t, err, "panicked: broken marshaler")
 }
 
 func TestRefusals(t *testing.T) {
@@ -216,7 +211,7 @@ func TestRefusals(t *testing.T) {
 		reflect.TypeFor[tagged]():                      "Done (func()) is a function",
 	} {
 		_, err := Compile(typ, nil)
-		wantError(t, err, want)
+		expect.Error(t, err, want)
 	}
 }
 
@@ -237,7 +232,7 @@ func TestCustomCodecAppliesInsideOtherTypes(t *testing.T) {
 	custom.Append = func([]byte, unsafe.Pointer) ([]byte, error) { return []byte("only the value"), nil }
 	customs[reflect.TypeFor[any]()] = custom
 	_, err := encode(compile[record](t, customs), want)
-	wantError(t, err, "dropped dst")
+	expect.Error(t, err, "dropped dst")
 }
 
 func TestCyclesAndDepth(t *testing.T) {
@@ -248,11 +243,11 @@ func TestCyclesAndDepth(t *testing.T) {
 	l.next, s[0], m[0] = l, s, m
 	lists := compile[*list](t, nil)
 	_, err := encode(lists, l)
-	wantError(t, err, "refers to itself")
+	expect.Error(t, err, "refers to itself")
 	_, err = encode(compile[slice](t, nil), s)
-	wantError(t, err, "refers to itself")
+	expect.Error(t, err, "refers to itself")
 	_, err = encode(compile[table](t, nil), m)
-	wantError(t, err, "refers to itself")
+	expect.Error(t, err, "refers to itself")
 
 	l = nil
 	for range maxDepth {
@@ -266,9 +261,9 @@ func TestCyclesAndDepth(t *testing.T) {
 		t.Error(err)
 	}
 	_, err = encode(lists, &list{l})
-	wantError(t, err, "levels deep")
+	expect.Error(t, err, "levels deep")
 	_, err = decode[*list](lists, append(bytes.Repeat([]byte{2}, maxDepth+1), 0), 1)
-	wantError(t, err, "nested too deeply")
+	expect.Error(t, err, "nested too deeply")
 }
 
 // Each slice alone fits the rest of the input, but all together do not.
@@ -276,7 +271,7 @@ func TestNestedLengthsAreBoundedTogether(t *testing.T) {
 	type slice []slice
 	data := append(bytes.Repeat(binary.AppendUvarint(nil, 1000), 1000), make([]byte, 1000)...)
 	_, err := decode[slice](compile[slice](t, nil), data, 1)
-	wantError(t, err, "a length exceeds the data")
+	expect.Error(t, err, "a length exceeds the data")
 }
 
 func TestInvalidBoolIsMalformed(t *testing.T) {
@@ -285,7 +280,7 @@ func TestInvalidBoolIsMalformed(t *testing.T) {
 		On [2]bool
 	}
 	_, err := decode[record](compile[record](t, nil), []byte{9, 0, 1, 9, 1, 2}, 2)
-	wantError(t, err, "invalid bool")
+	expect.Error(t, err, "invalid bool")
 }
 
 // source makes values from the bytes of a fuzzer.

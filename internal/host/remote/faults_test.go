@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 )
 
@@ -180,7 +181,7 @@ func TestLostControlMessageFailsTheAttempt(t *testing.T) {
 			}
 			e := f.start()
 			e.finish()
-			wantError(t, &e.Failures()[0], "the host has lost or reordered a control message")
+			expect.Error(t, &e.Failures()[0], "the host has lost or reordered a control message")
 			f.wantCountsAndSums(in.end)
 		})
 	}
@@ -196,7 +197,7 @@ func TestMasterFencedByTheSameJob(t *testing.T) {
 	if got := e.Failures()[0]; got.Attempt != 1 || got.Fatal {
 		t.Errorf("got %+v, want a failure of attempt 1 that is not fatal", got)
 	}
-	wantError(t, &e.Failures()[0], "fenced")
+	expect.Error(t, &e.Failures()[0], "fenced")
 	in.release(in.end)
 	e.finish()
 	f.wantCountsAndSums(in.end)

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/internal/testutil/testparallel"
 	"github.com/weirstream/weir/stream"
@@ -206,16 +207,7 @@ func (e *execution) wantFailure(fatal bool, parts ...string) {
 	if !ok || failure.Fatal != fatal {
 		e.Fatalf("got %#v, want a failure with Fatal = %t", e.err, fatal)
 	}
-	wantError(e.T, failure, parts...)
-}
-
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if err == nil || !strings.Contains(err.Error(), part) {
-			t.Errorf("got the error %v, want one with %q", err, part)
-		}
-	}
+	expect.Error(e.T, failure, parts...)
 }
 
 // wantRows compares the committed records with a label, in any order.

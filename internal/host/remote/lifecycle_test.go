@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -108,9 +109,9 @@ func TestRefusedSavepointLeavesTheJobRunning(t *testing.T) {
 	e.awaitRows(counts, 500)
 	f.must(e.Request(frame.Savepoint, savepointURL))
 	for _, purpose := range []frame.Purpose{frame.Savepoint, frame.Stop, frame.Drain} {
-		wantError(t, e.Request(purpose, "local://bucket/savepoint"), "the savepoint directory local://bucket", "is not shared")
-		wantError(t, e.Request(purpose, "unknown://bucket/savepoint"), "unknown")
-		wantError(t, e.Request(purpose, savepointURL), "savepoint-weir", "is not empty")
+		expect.Error(t, e.Request(purpose, "local://bucket/savepoint"), "the savepoint directory local://bucket", "is not shared")
+		expect.Error(t, e.Request(purpose, "unknown://bucket/savepoint"), "unknown")
+		expect.Error(t, e.Request(purpose, savepointURL), "savepoint-weir", "is not empty")
 	}
 	f.must(shared.blobs.List(f.ctx, "", func(name string, _ int64) error {
 		t.Errorf("the file %s is left", name)

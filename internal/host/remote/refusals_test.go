@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
 )
@@ -39,7 +40,7 @@ func TestCheckRefusesOptions(t *testing.T) {
 		job := f.job
 		c.change(&job)
 		_, err := job.Check()
-		wantError(t, err, c.want)
+		expect.Error(t, err, c.want)
 	}
 }
 
@@ -53,7 +54,7 @@ func TestCheckNamesEveryPartThatCannotTravel(t *testing.T) {
 		return stream.Map(requests, func(request) record { return record{} }, stream.ID("answer"), stream.Parallelism(1))
 	})
 	_, err := f.job.Check()
-	wantError(t, err, `source "in" cannot run on a cluster: it reads from memory`, `sink "memory" cannot run on a cluster: it writes to memory`,
+	expect.Error(t, err, `source "in" cannot run on a cluster: it reads from memory`, `sink "memory" cannot run on a cluster: it writes to memory`,
 		`the edge from "ask"`, "refusals_test.go:", "Reply", "stream.WireCodec")
 }
 
@@ -107,6 +108,6 @@ func TestBatchThatCannotBeEncodedFailsTheAttempt(t *testing.T) {
 		stream.WireCodec(j, codec.Codec[record](brokenCodec{codec.JSON[record]()}))
 		return count(read(j, "in", newFeed(10).release(10)))
 	})
-	wantError(t, f.start().wait(), `the edge from "in"`, `to "count" cannot send a record`, "the record has no encoding")
+	expect.Error(t, f.start().wait(), `the edge from "in"`, `to "count" cannot send a record`, "the record has no encoding")
 	f.wantRows(counts, nil)
 }

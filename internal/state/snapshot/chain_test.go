@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // entries are the values of a state by key.
@@ -169,7 +170,7 @@ func TestChain(t *testing.T) {
 		t.Errorf("the last files: %v, %v", got, err)
 	}
 	_, err = readChain(t.Context(), blobs, files[2:], 1)
-	wantErr(t, err, ErrMalformed)
+	expect.ErrorIs(t, err, ErrMalformed)
 }
 
 // Deltas are prefetched in one read, not one key group at a time.
@@ -226,7 +227,7 @@ func TestChainRefuses(t *testing.T) {
 	blobs := mem.New()
 	files := putChain(t, blobs, base)
 	_, err := OpenChain(t.Context(), blobs, "", append(files, files...), anyGroup)
-	wantErr(t, err, ErrMalformed)
+	expect.ErrorIs(t, err, ErrMalformed)
 	w := NewFileWriter(io.Discard, None)
 	check(t, w.BeginGroup(0))
 	if err := w.Section("op", keyFormat, State{Kind: ChangedKeys}, 0, nil); err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestSharedNames(t *testing.T) {
@@ -98,9 +99,9 @@ func TestVerifyFindsCorruptionInSharedFiles(t *testing.T) {
 		check(t, err)
 		damaged := append([]byte{original[0] ^ 1}, original[1:]...)
 		store(t, blobs, name, damaged)
-		wantErr(t, Verify(t.Context(), blobs, "job/chk-7", m), ErrChecksum)
+		expect.ErrorIs(t, Verify(t.Context(), blobs, "job/chk-7", m), ErrChecksum)
 		check(t, blobs.Delete(t.Context(), name))
-		wantErr(t, Verify(t.Context(), blobs, "job/chk-7", m), storage.ErrNotFound)
+		expect.ErrorIs(t, Verify(t.Context(), blobs, "job/chk-7", m), storage.ErrNotFound)
 		store(t, blobs, name, original)
 	}
 }
@@ -186,7 +187,7 @@ func TestUploadChecksumsAndAbandon(t *testing.T) {
 	}
 	broken := errors.New("broken")
 	_, err = up.Put(t.Context(), func(io.Writer) error { return broken })
-	wantErr(t, err, broken)
+	expect.ErrorIs(t, err, broken)
 	if up.StorageFailed() {
 		t.Error("the error is reported as a storage failure")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
@@ -111,7 +112,7 @@ func storeAndLoad(t *testing.T, blobs storage.Blobs, sample func(int) *Metadata,
 	if want := 1; large > maxInline && len(files) != want+1 || large <= maxInline && len(files) != want {
 		t.Errorf("files %q", files)
 	}
-	wantErr(t, Store(t.Context(), blobs, dir, sample(large)), storage.ErrExists)
+	expect.ErrorIs(t, Store(t.Context(), blobs, dir, sample(large)), storage.ErrExists)
 }
 
 func TestLoadRefuses(t *testing.T) {
@@ -139,8 +140,8 @@ func TestLoadRefuses(t *testing.T) {
 	}
 	for _, dir := range []string{"nothing", "dir/data", "dir/data/_metadata"} {
 		_, err := Load(t.Context(), blobs, dir)
-		wantErr(t, err, ErrNotSnapshot)
-		wantErr(t, err, storage.ErrNotFound)
+		expect.ErrorIs(t, err, ErrNotSnapshot)
+		expect.ErrorIs(t, err, storage.ErrNotFound)
 	}
 	// A job's directory is not a snapshot, and the error names the snapshots in it.
 	for _, c := range []struct{ name, want string }{
@@ -150,7 +151,7 @@ func TestLoadRefuses(t *testing.T) {
 	} {
 		store(t, blobs, c.name, nil)
 		_, err := Load(t.Context(), blobs, "job")
-		wantErr(t, err, ErrNotSnapshot)
+		expect.ErrorIs(t, err, ErrNotSnapshot)
 		if !strings.Contains(err.Error(), c.want) {
 			t.Errorf("with %s: %v, want %q", c.name, err, c.want)
 		}
@@ -171,7 +172,7 @@ func TestLoadDoesNotWaitForNames(t *testing.T) {
 		blobs := storagetest.NewFaulty(mem.New())
 		blobs.Script(storagetest.Fault{Op: storagetest.List, Wait: make(chan struct{})})
 		_, err := Load(t.Context(), blobs, "data")
-		wantErr(t, err, ErrNotSnapshot)
+		expect.ErrorIs(t, err, ErrNotSnapshot)
 	})
 }
 
@@ -186,7 +187,7 @@ func TestNewerDataFile(t *testing.T) {
 	blobs := mem.New()
 	store(t, blobs, "data", data)
 	_, err := OpenFile(t.Context(), blobs, "data", file)
-	wantErr(t, err, ErrNewer)
+	expect.ErrorIs(t, err, ErrNewer)
 }
 
 func TestStorageFailures(t *testing.T) {
@@ -195,10 +196,10 @@ func TestStorageFailures(t *testing.T) {
 	blobs.Script(storagetest.Fault{Op: storagetest.PutIfAbsent, Err: lost},
 		storagetest.Fault{Op: storagetest.Put, Name: "job/chk-1/blob-*", Partial: 100, Err: lost},
 		storagetest.Fault{Op: storagetest.List, Err: lost})
-	wantErr(t, Store(t.Context(), blobs, "job/chk-1", sampleMetadata(8)), lost)
-	wantErr(t, Store(t.Context(), blobs, "job/chk-1", sampleMetadata(8<<10)), lost)
+	expect.ErrorIs(t, Store(t.Context(), blobs, "job/chk-1", sampleMetadata(8)), lost)
+	expect.ErrorIs(t, Store(t.Context(), blobs, "job/chk-1", sampleMetadata(8<<10)), lost)
 	_, err := List(t.Context(), blobs, "job")
-	wantErr(t, err, lost)
+	expect.ErrorIs(t, err, lost)
 	found, err := Dirs(t.Context(), blobs, "job")
 	check(t, err)
 	if len(found) != 0 {
@@ -214,7 +215,7 @@ func TestStorageFailures(t *testing.T) {
 	}))
 	check(t, blobs.Vanish(blob))
 	_, err = Load(t.Context(), blobs, "job/chk-1")
-	wantErr(t, err, storage.ErrNotFound)
+	expect.ErrorIs(t, err, storage.ErrNotFound)
 	if !strings.Contains(err.Error(), blob) {
 		t.Errorf("error %v does not name %s", err, blob)
 	}
@@ -382,7 +383,7 @@ func TestVerifyFindsAppendedBytes(t *testing.T) {
 			store(t, blobs, name, append(data, 0))
 		}
 	}
-	wantErr(t, Verify(t.Context(), blobs, "job/chk-7", m), ErrMalformed)
+	expect.ErrorIs(t, Verify(t.Context(), blobs, "job/chk-7", m), ErrMalformed)
 }
 
 func le32(v uint32) []byte { return []byte{byte(v), byte(v >> 8), byte(v >> 16), byte(v >> 24)} }
@@ -427,7 +428,7 @@ func TestVerifyReadsInPieces(t *testing.T) {
 	}
 	data[len(data)-trailerSize+2] ^= 0x80 // the footer's size, now 8 MiB more
 	store(t, blobs, "job/chk-1/data", data)
-	wantErr(t, Verify(t.Context(), blobs, "job/chk-1", m), ErrChecksum)
+	expect.ErrorIs(t, Verify(t.Context(), blobs, "job/chk-1", m), ErrChecksum)
 	if blobs.bytes > 4<<20 {
 		t.Errorf("the corrupt file was read in pieces of up to %d", blobs.bytes)
 	}

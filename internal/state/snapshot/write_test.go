@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // section is one section as tests write and compare it.
@@ -64,13 +65,6 @@ func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func wantErr(t testing.TB, err, want error) {
-	t.Helper()
-	if !errors.Is(err, want) {
-		t.Fatalf("error %v, want one that wraps %v", err, want)
 	}
 }
 
@@ -296,12 +290,12 @@ func TestWriteErrorsStick(t *testing.T) {
 	full := errors.New("disk full")
 	w := NewFileWriter(brokenWriter{full}, None)
 	check(t, w.BeginGroup(0))
-	wantErr(t, w.Section("op", keyFormat, countState, 1, make([]byte, 3*maxChunk)), full)
-	wantErr(t, w.EndGroup(), full)
-	wantErr(t, w.BeginGroup(1), full)
-	check2 := func(_ int64, _ uint32, err error) { wantErr(t, err, full) }
+	expect.ErrorIs(t, w.Section("op", keyFormat, countState, 1, make([]byte, 3*maxChunk)), full)
+	expect.ErrorIs(t, w.EndGroup(), full)
+	expect.ErrorIs(t, w.BeginGroup(1), full)
+	check2 := func(_ int64, _ uint32, err error) { expect.ErrorIs(t, err, full) }
 	check(t, nil)
-	wantErr(t, w.EndGroup(), full)
+	expect.ErrorIs(t, w.EndGroup(), full)
 	check2(w.Close())
 }
 

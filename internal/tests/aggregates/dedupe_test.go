@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -43,7 +44,7 @@ func TestDedupeForgetsKeysThatNeverReturn(t *testing.T) {
 
 func TestDedupeInEventTimeNeedsTimestamps(t *testing.T) {
 	h := streamtest.New(t, func(in bids) bids { return inEventTime(in, time.Second) })
-	wantError(t, h.Try(func() { h.Push(bid{Key: "a"}) }), "no timestamp", "watermark.Bounded")
+	expect.Error(t, h.Try(func() { h.Push(bid{Key: "a"}) }), "no timestamp", "watermark.Bounded")
 }
 
 func TestDedupeWithLatenessPassesFirstRecordsOfOpenWindows(t *testing.T) {
@@ -97,6 +98,6 @@ func TestDedupeRefusesAnInvalidLateness(t *testing.T) {
 		j := stream.NewJob("job")
 		stream.Dedupe(stream.KeyBy(stream.FromSlice(j, "in", []bid{}), func(b bid) string { return b.Key }), "dedupe", time.Hour, stream.AllowedLateness(lateness))
 		_, err := j.Build()
-		wantError(t, err, want)
+		expect.Error(t, err, want)
 	}
 }

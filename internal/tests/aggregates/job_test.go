@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -89,15 +90,6 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if err == nil || !strings.Contains(err.Error(), part) {
-			t.Errorf("got the error %v, want one with %q", err, part)
-		}
-	}
-}
-
 // wantSame compares records in any order.
 func wantSame(t *testing.T, got []bid, want ...bid) {
 	t.Helper()
@@ -135,6 +127,6 @@ func TestMistakesAreBuildErrors(t *testing.T) {
 		j := stream.NewJob("test")
 		stream.Print(build(stream.FromSlice(j, "in", []bid{})), "")
 		_, err := j.Build()
-		wantError(t, err, "job_test.go:", want)
+		expect.Error(t, err, "job_test.go:", want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -84,11 +85,11 @@ func TestInvalidPartitionFailsTheJob(t *testing.T) {
 		"it panicked: no region":                   func(bid, int) int { panic("no region") },
 	} {
 		h := streamtest.New(t, func(in bids) bids { return consume(stream.PartitionBy(in, partition)) }, streamtest.Parallelism(2))
-		wantError(t, h.Try(func() { h.Push(bid{}) }), "partition_test.go:", want)
+		expect.Error(t, h.Try(func() { h.Push(bid{}) }), "partition_test.go:", want)
 		j := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
 			stream.To(stream.PartitionBy(consume(stream.FromSlice(j, "in", []bid{{}})), partition), "out", collect.New[bid]())
 		})
-		wantError(t, j.Run(t.Context()), "partition_test.go:", want)
+		expect.Error(t, j.Run(t.Context()), "partition_test.go:", want)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
@@ -53,7 +54,7 @@ func TestRestoreRefusesChangedParameters(t *testing.T) {
 		h := streamtest.New(t, func(in bids) bids { return pipeline(in, 1) }, streamtest.Timestamps(bid.time))
 		h.Push(bid{Key: "a"})
 		h = streamtest.New(t, func(in bids) bids { return pipeline(in, 2) }, streamtest.From(h.Snapshot()))
-		wantError(t, h.Try(h.End), want, "another id")
+		expect.Error(t, h.Try(h.End), want, "another id")
 	}
 }
 

@@ -8,12 +8,12 @@ import (
 	"math"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -60,15 +60,6 @@ func (o observer) Process(ctx *stream.Ctx[stream.NoKey, int64], v int64) error {
 
 func observe(s stream.Stream[int64], see func(v, wm int64)) stream.Stream[int64] {
 	return stream.ProcessUnkeyed(s, "observe", func(*state.Registry) observer { return observer{see} })
-}
-
-func wantError(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if err == nil || !strings.Contains(err.Error(), part) {
-			t.Errorf("error %v; want %q in it", err, part)
-		}
-	}
 }
 
 func wantFailure(t *testing.T, out *streamtest.Output[failure], record int64, attempts int, causes ...error) {
@@ -222,7 +213,7 @@ func TestFailuresThatFailTheJob(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t, c.f, c.opts...)
 			err := h.Try(func() { h.Push(60_000); h.AdvanceClock(time.Minute) })
-			wantError(t, err, append(c.want, `operator "lookup", subtask 0`)...)
+			expect.Error(t, err, append(c.want, `operator "lookup", subtask 0`)...)
 			if c.cause != nil && !errors.Is(err, c.cause) {
 				t.Errorf("error %v does not wrap %v", err, c.cause)
 			}
@@ -232,14 +223,14 @@ func TestFailuresThatFailTheJob(t *testing.T) {
 
 func TestPanicIsNotAFailureForTheSideOutput(t *testing.T) {
 	h, failures := withFailures(t, func(context.Context, int64) (int64, error) { panic("boom") })
-	wantError(t, h.Try(func() { h.Push(1) }), "panic: boom")
+	expect.Error(t, h.Try(func() { h.Push(1) }), "panic: boom")
 	failures.Expect()
 }
 
 func TestHarnessReportsACallThatBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, func(ctx context.Context, _ int64) (int64, error) { <-ctx.Done(); return 0, ctx.Err() })
-		wantError(t, h.Try(func() { h.Push(1) }), `operator "lookup"`, "use streamtest.Sleep")
+		expect.Error(t, h.Try(func() { h.Push(1) }), `operator "lookup"`, "use streamtest.Sleep")
 	})
 }
 
@@ -315,6 +306,6 @@ func TestBuildErrors(t *testing.T) {
 		stream.SideOutput(out, failed)
 		stream.Filter(out, func(int64) bool { return true }, stream.AsyncLimit(1))
 		_, err := j.Build()
-		wantError(t, err, want, "harness_test.go:")
+		expect.Error(t, err, want, "harness_test.go:")
 	}
 }

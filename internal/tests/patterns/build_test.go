@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
@@ -65,7 +66,7 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 		{a.SkipToNext().SkipPastLast(), "already has the skip strategy SkipToNext"},
 	} {
 		err := buildError(func(in stream.Stream[event]) stream.Stream[string] { return matched(in, c.pattern) })
-		wantError(t, err, "harness_test.go:", `operator "match": invalid pattern: `, c.want)
+		expect.Error(t, err, "harness_test.go:", `operator "match": invalid pattern: `, c.want)
 	}
 }
 
@@ -78,7 +79,7 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 		`tag "late" is used with two types`:                {stream.LateTo(lateTag), stream.TimedOutTo(stream.NewTag[match]("late"))},
 		"are options of windows":                           {stream.AllowedLateness(time.Second)},
 	} {
-		wantError(t, buildError(func(in stream.Stream[event]) stream.Stream[string] {
+		expect.Error(t, buildError(func(in stream.Stream[event]) stream.Stream[string] {
 			return matched(in, a.Within(time.Second), opts...)
 		}), want)
 	}
@@ -95,6 +96,6 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 			return stream.Match[int, event, string](stream.KeyBy(in, func(event) int { return 0 }), "match", a, nil)
 		},
 	} {
-		wantError(t, buildError(build), want)
+		expect.Error(t, buildError(build), want)
 	}
 }

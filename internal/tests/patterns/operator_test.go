@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
@@ -68,7 +69,7 @@ func TestC22LateRecordStaysLateAfterRestore(t *testing.T) {
 
 func TestRecordWithoutEventTimeFailsTheJob(t *testing.T) {
 	h := newHarness(t, aThenB, false)
-	wantError(t, h.Try(func() { h.Push(event{}) }), "no event time", "watermark.Bounded")
+	expect.Error(t, h.Try(func() { h.Push(event{}) }), "no event time", "watermark.Bounded")
 }
 
 func TestLimitOfPartialMatches(t *testing.T) {
@@ -78,7 +79,7 @@ func TestLimitOfPartialMatches(t *testing.T) {
 	h.PushAt(at(1), event{Key: 7}, event{Key: 7}, event{Key: 8})
 	h.Watermark(at(1))
 	h.PushAt(at(2), event{Key: 7})
-	wantError(t, h.Try(h.End), "key 7", "3 partial matches", "the limit of 2", "stream.MaxPartialMatches")
+	expect.Error(t, h.Try(h.End), "key 7", "3 partial matches", "the limit of 2", "stream.MaxPartialMatches")
 }
 
 func TestHeldMatchIsEmittedAtTheEndOfTheInput(t *testing.T) {
@@ -109,7 +110,7 @@ func TestRestoreWithAChangedPattern(t *testing.T) {
 	for _, p := range []pattern.Pattern[event]{aThenB.Within(time.Minute), aThenB.Times(2).Within(time.Second)} {
 		changed := newHarness(t, p, false, streamtest.From(snapshot))
 		err := changed.Try(changed.End)
-		if wantError(t, err, "the pattern has changed", "a new id", p.String(), "Within(1s)"); !errors.Is(err, state.ErrIncompatible) {
+		if expect.Error(t, err, "the pattern has changed", "a new id", p.String(), "Within(1s)"); !errors.Is(err, state.ErrIncompatible) {
 			t.Errorf("%v does not wrap ErrIncompatible", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -81,7 +82,7 @@ func TestConditionThatNamesNoRecordFailsTheJob(t *testing.T) {
 			return earlier.Last(step).ID > 0
 		}), false)
 		h.push(1, "a")
-		wantError(t, h.Try(h.End), want, `"match"`, "key 0")
+		expect.Error(t, h.Try(h.End), want, `"match"`, "key 0")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // dated tests the methods of storage.Dated, which all of Weir's storages implement.
@@ -28,14 +29,14 @@ func dated(t *testing.T, b storage.Blobs) {
 	}
 	for _, name := range []string{"nothing", "logs", "logs/a/below"} {
 		_, _, err := d.Stat(t.Context(), name)
-		wantErr(t, err, storage.ErrNotFound)
+		expect.ErrorIs(t, err, storage.ErrNotFound)
 	}
 	_, _, err := d.Stat(t.Context(), "../a")
-	wantErr(t, err, storage.ErrName)
+	expect.ErrorIs(t, err, storage.ErrName)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, _, err = d.Stat(ctx, "logs/a")
-	wantErr(t, err, context.Canceled)
+	expect.ErrorIs(t, err, context.Canceled)
 }
 
 // wantDated checks that a listing and Stat agree, and returns the times.

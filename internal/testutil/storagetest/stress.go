@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // noPartIsSeen checks that Get and List never see a partial blob during PutIfAbsent.
@@ -133,7 +134,7 @@ func listMany(t *testing.T, b storage.Blobs) {
 		}
 		return nil
 	})
-	wantErr(t, err, enough)
+	expect.ErrorIs(t, err, enough)
 }
 
 // largeSize is more than twice what any storage sends in one part.
@@ -183,7 +184,7 @@ func largeFails(t *testing.T, b storage.Blobs) {
 	err := b.Put(t.Context(), "job/chk-1/large", func(w io.Writer) error {
 		return errors.Join(writeLarge(w, largeSize), broken)
 	})
-	wantErr(t, err, broken)
+	expect.ErrorIs(t, err, broken)
 	wantList(t, b, "")
 }
 
@@ -194,7 +195,7 @@ func largeCancelled(t *testing.T, b storage.Blobs) {
 		cancel()
 		return errors.Join(err, writeLarge(w, largeSize))
 	})
-	wantErr(t, err, context.Canceled)
+	expect.ErrorIs(t, err, context.Canceled)
 	wantList(t, b, "")
 }
 
@@ -204,17 +205,17 @@ func faults(t *testing.T, b storage.Blobs) {
 	broken := errors.New("reset by peer")
 	for _, partial := range []int64{0, 100} {
 		f.Script(Fault{Op: Put, Err: broken, Partial: partial})
-		wantErr(t, f.Put(t.Context(), "a", write(strings.Repeat("x", 1000))), broken)
+		expect.ErrorIs(t, f.Put(t.Context(), "a", write(strings.Repeat("x", 1000))), broken)
 		wantList(t, b, "")
 	}
 	// The response is lost but the blob is written. A retry must not replace it.
 	f.Script(Fault{Op: PutIfAbsent, Err: broken, After: true})
-	wantErr(t, f.PutIfAbsent(t.Context(), "b", []byte("1")), broken)
-	wantErr(t, f.PutIfAbsent(t.Context(), "b", []byte("2")), storage.ErrExists)
+	expect.ErrorIs(t, f.PutIfAbsent(t.Context(), "b", []byte("1")), broken)
+	expect.ErrorIs(t, f.PutIfAbsent(t.Context(), "b", []byte("2")), storage.ErrExists)
 	wantBlob(t, b, "b", "1")
 	must(t, f.Vanish("b"))
 	_, err := f.Get(t.Context(), "b")
-	wantErr(t, err, storage.ErrNotFound)
+	expect.ErrorIs(t, err, storage.ErrNotFound)
 	must(t, f.PutIfAbsent(t.Context(), "b", []byte("3")))
 	wantBlob(t, f, "b", "3")
 
@@ -223,7 +224,7 @@ func faults(t *testing.T, b storage.Blobs) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err = f.Get(ctx, "b")
-	wantErr(t, err, context.Canceled)
+	expect.ErrorIs(t, err, context.Canceled)
 	f.Script(Fault{Op: Put, Wait: slow})
 	put := make(chan error, 1)
 	go func() { put <- f.Put(t.Context(), "c", write("late")) }()

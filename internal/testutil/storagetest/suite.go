@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // Run tests a storage against the contract of storage.Blobs. open returns an
@@ -75,13 +76,6 @@ func wantBlob(t *testing.T, b storage.Blobs, name, want string) {
 	}
 }
 
-func wantErr(t *testing.T, err, want error) {
-	t.Helper()
-	if !errors.Is(err, want) {
-		t.Fatalf("error %v, want one that wraps %v", err, want)
-	}
-}
-
 func listed(t *testing.T, b storage.Blobs, prefix string) []string {
 	t.Helper()
 	var got []string
@@ -139,7 +133,7 @@ func putAllOrNothing(t *testing.T, b storage.Blobs) {
 			}
 			return broken
 		})
-		wantErr(t, err, broken)
+		expect.ErrorIs(t, err, broken)
 	}
 	wantList(t, b, "", "old=3")
 	wantBlob(t, b, "old", "old")
@@ -147,10 +141,10 @@ func putAllOrNothing(t *testing.T, b storage.Blobs) {
 
 func putIfAbsent(t *testing.T, b storage.Blobs) {
 	must(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("first")))
-	wantErr(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("second")), storage.ErrExists)
+	expect.ErrorIs(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("second")), storage.ErrExists)
 	wantBlob(t, b, "ledger/1", "first")
 	must(t, b.Put(t.Context(), "ledger/2", write("by Put")))
-	wantErr(t, b.PutIfAbsent(t.Context(), "ledger/2", nil), storage.ErrExists)
+	expect.ErrorIs(t, b.PutIfAbsent(t.Context(), "ledger/2", nil), storage.ErrExists)
 	must(t, b.Delete(t.Context(), "ledger/1"))
 	must(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("third")))
 	wantBlob(t, b, "ledger/1", "third")
@@ -175,7 +169,7 @@ func putIfAbsentOneWinner(t *testing.T, b storage.Blobs) {
 			if err == nil {
 				winner = i
 			} else {
-				wantErr(t, err, storage.ErrExists)
+				expect.ErrorIs(t, err, storage.ErrExists)
 			}
 		}
 		if winner < 0 {
@@ -202,7 +196,7 @@ func getRange(t *testing.T, b storage.Blobs) {
 		if got, err := b.GetRange(t.Context(), "a", r[0], r[1]); err == nil {
 			t.Errorf("%d bytes at %d of 10: %q and no error", r[1], r[0], got)
 		} else {
-			wantErr(t, err, io.ErrUnexpectedEOF)
+			expect.ErrorIs(t, err, io.ErrUnexpectedEOF)
 		}
 	}
 }
@@ -211,9 +205,9 @@ func notFound(t *testing.T, b storage.Blobs) {
 	must(t, b.Put(t.Context(), "dir/blob", write("x")))
 	for _, name := range []string{"nothing", "dir", "dir/other", "dir/blob/below", "nodir/blob"} {
 		_, err := b.Get(t.Context(), name)
-		wantErr(t, err, storage.ErrNotFound)
+		expect.ErrorIs(t, err, storage.ErrNotFound)
 		_, err = b.GetRange(t.Context(), name, 0, 1)
-		wantErr(t, err, storage.ErrNotFound)
+		expect.ErrorIs(t, err, storage.ErrNotFound)
 	}
 }
 
@@ -248,7 +242,7 @@ func listEndsWithFn(t *testing.T, b storage.Blobs) {
 		}
 		return nil
 	})
-	wantErr(t, err, enough)
+	expect.ErrorIs(t, err, enough)
 	if !slices.Equal(got, []string{"d/1", "d/2"}) {
 		t.Errorf("listed %q before the end", got)
 	}
@@ -298,15 +292,15 @@ func deleteRacesPut(t *testing.T, b storage.Blobs) {
 
 func names(t *testing.T, b storage.Blobs) {
 	for _, name := range []string{"", ".", "..", "/", "/abs", "a/", "a//b", "../a", "a/../b", "a/./b", "a/..", ".hidden", "a/.tmp-1", "a\x00b", `a\b`, "\xff"} {
-		wantErr(t, b.Put(t.Context(), name, write("x")), storage.ErrName)
-		wantErr(t, b.PutIfAbsent(t.Context(), name, nil), storage.ErrName)
+		expect.ErrorIs(t, b.Put(t.Context(), name, write("x")), storage.ErrName)
+		expect.ErrorIs(t, b.PutIfAbsent(t.Context(), name, nil), storage.ErrName)
 		_, err := b.Get(t.Context(), name)
-		wantErr(t, err, storage.ErrName)
+		expect.ErrorIs(t, err, storage.ErrName)
 		_, err = b.GetRange(t.Context(), name, 0, 0)
-		wantErr(t, err, storage.ErrName)
-		wantErr(t, b.Delete(t.Context(), name), storage.ErrName)
+		expect.ErrorIs(t, err, storage.ErrName)
+		expect.ErrorIs(t, b.Delete(t.Context(), name), storage.ErrName)
 	}
-	wantErr(t, b.List(t.Context(), "../a", nil), storage.ErrName)
+	expect.ErrorIs(t, b.List(t.Context(), "../a", nil), storage.ErrName)
 	for _, name := range []string{"_metadata", "a b", "ü/ß", "a.b/c..d", "page-latency/chk-7/0-1.a3"} {
 		must(t, b.PutIfAbsent(t.Context(), name, []byte(name)))
 		wantBlob(t, b, name, name)
@@ -320,13 +314,13 @@ func cancelled(t *testing.T, b storage.Blobs) {
 		cancel()
 		return write("x")(w)
 	})
-	wantErr(t, err, context.Canceled)
-	wantErr(t, b.Put(ctx, "b", write("x")), context.Canceled)
-	wantErr(t, b.PutIfAbsent(ctx, "b", nil), context.Canceled)
+	expect.ErrorIs(t, err, context.Canceled)
+	expect.ErrorIs(t, b.Put(ctx, "b", write("x")), context.Canceled)
+	expect.ErrorIs(t, b.PutIfAbsent(ctx, "b", nil), context.Canceled)
 	_, err = b.Get(ctx, "a")
-	wantErr(t, err, context.Canceled)
-	wantErr(t, b.List(ctx, "", func(string, int64) error { return nil }), context.Canceled)
-	wantErr(t, b.Delete(ctx, "a"), context.Canceled)
+	expect.ErrorIs(t, err, context.Canceled)
+	expect.ErrorIs(t, b.List(ctx, "", func(string, int64) error { return nil }), context.Canceled)
+	expect.ErrorIs(t, b.Delete(ctx, "a"), context.Canceled)
 	wantList(t, b, "", "a=1")
 }
 

@@ -1,0 +1,30 @@
+// Package expect holds the assertions on errors that the tests of many packages share. Each ends the
+// test if it fails.
+package expect
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+// Error requires an error whose message contains all parts.
+func Error(t testing.TB, err error, parts ...string) {
+	t.Helper()
+	if err == nil {
+		t.Fatalf("got no error, want one with %q", parts)
+	}
+	for _, part := range parts {
+		if !strings.Contains(err.Error(), part) {
+			t.Fatalf("the error lacks %q: %v", part, err)
+		}
+	}
+}
+
+// ErrorIs requires an error that matches target.
+func ErrorIs(t testing.TB, err, target error) {
+	t.Helper()
+	if !errors.Is(err, target) {
+		t.Fatalf("got the error %v, want one that wraps %v", err, target)
+	}
+}
