@@ -16,12 +16,14 @@ import (
 // 2% between the smallest and the greatest magnitude, which is a few hundred bytes for a factor of
 // 1,000. It takes more once a bin counts more than 255 values. The bins cover at most 35 orders of
 // magnitude below the greatest value; smaller numbers lose accuracy.
+//
+// Prefer [QuantileOf], which takes numbers of any type.
 func Quantile[T any](q float64, of func(T) float64, opts ...Option) Aggregator[T, []byte, float64] {
 	return &quantile[T]{newQuantiles([]float64{q}, of, opts)}
 }
 
 // Quantiles is like Quantile, but estimates several quantiles from one sketch. The results are in
-// the order of qs.
+// the order of qs. Prefer [QuantilesOf], which takes numbers of any type.
 func Quantiles[T any](qs []float64, of func(T) float64, opts ...Option) Aggregator[T, []byte, []float64] {
 	a := newQuantiles(slices.Clone(qs), of, opts)
 	return &a
@@ -103,7 +105,8 @@ func (a *quantile[T]) Result(acc *[]byte) (float64, bool) {
 	return a.scale.quantile(b, n, a.qs[0]), true
 }
 
-// QuantileOf is Quantile for numbers of any type, which it converts to float64. Each of the four
+// QuantileOf is the recommended way to estimate a quantile; for several, use [QuantilesOf]. It is
+// [Quantile] for numbers of any type, which it converts to float64. Each of the four
 // quantile aggregators restores the accumulators of the others.
 func QuantileOf[T any, N Number](q float64, of func(T) N, opts ...Option) Aggregator[T, []byte, float64] {
 	a := newQuantilesOf([]float64{q}, of, opts)
