@@ -22,7 +22,7 @@ type cellParser struct {
 }
 
 func newCellParser(c *csvConfig, warn func(string)) *cellParser {
-	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn, c.nulls}
+	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn, c.nullValues()}
 }
 
 var errEmpty = errors.New("the value is empty; a field that is a pointer takes it as nil")
