@@ -34,7 +34,7 @@ func (p protocol) NewParticipant(connector.SinkContext) (twophase.Participant[st
 }
 
 func (p protocol) NewCoordinator(connector.CommitterContext) (twophase.Coordinator[string], error) {
-	return coordinator{p.dir}, os.MkdirAll(p.dir, 0o755)
+	return coordinator(p), os.MkdirAll(p.dir, 0o755)
 }
 
 const open = ".open" // suffix of uncommitted files

@@ -26,14 +26,14 @@ type operand struct {
 	// Completion offers file names if isPath is true, and otherwise the result of candidates, which may be
 	// nil. flags holds the flags before the cursor.
 	isPath     bool
-	candidates func(p *Program, ctx context.Context, flags map[string]string) []candidate
+	candidates func(ctx context.Context, p *Program, flags map[string]string) []candidate
 	// repeats is true for a last operand that may be given several times.
 	repeats bool
 }
 
 // commands returns the table. A subcommand follows its parent.
 func commands() []command {
-	job := func(text string) operand { return operand{text: text, candidates: (*Program).jobCandidates} }
+	job := func(text string) operand { return operand{text: text, candidates: jobCandidates} }
 	path := func(text string) operand { return operand{text: text, isPath: true} }
 	return []command{
 		{"list", nil, "", "list the running jobs on this machine", (*Program).list},

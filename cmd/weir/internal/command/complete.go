@@ -76,7 +76,7 @@ func (p *Program) candidates(ctx context.Context, before []string, current strin
 		switch {
 		case i != len(given) && !o.repeats:
 		case o.candidates != nil:
-			return o.candidates(p, ctx, values), false
+			return o.candidates(ctx, p, values), false
 		default:
 			return nil, o.isPath
 		}
@@ -154,15 +154,15 @@ func (f *flags) valueCandidates(name, prefix string) (all []candidate, files boo
 	return all, slices.Contains([]string{"PATH", "DIR", "FILE"}, f.rows[cmp.Or(f.long[name], name)].placeholder)
 }
 
-func topicCandidates(*Program, context.Context, map[string]string) []candidate { return subcommands() }
+func topicCandidates(context.Context, *Program, map[string]string) []candidate { return subcommands() }
 
-func shellCandidates(*Program, context.Context, map[string]string) []candidate {
+func shellCandidates(context.Context, *Program, map[string]string) []candidate {
 	return []candidate{{value: "bash"}, {value: "zsh"}, {value: "fish"}}
 }
 
 // jobCandidates returns the names of the local jobs, or of the jobs at --address if values has that
 // flag. It ignores errors, because completion has no place to show them.
-func (p *Program) jobCandidates(ctx context.Context, values map[string]string) (all []candidate) {
+func jobCandidates(ctx context.Context, p *Program, values map[string]string) (all []candidate) {
 	f := newFlags("")
 	var where addressFlag
 	where.declare(f)
