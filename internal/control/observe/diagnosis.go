@@ -184,7 +184,10 @@ func (f *facts) instability() []rest.Finding {
 func (f *facts) stalls() []rest.Finding {
 	var all []rest.Finding
 	for _, s := range f.state.Stalls {
-		if s.Source == "" {
+		unread := slices.ContainsFunc(f.Splits, func(p rest.SplitReport) bool {
+			return p.Source == s.Source && p.ID == s.Split && p.Pending != nil && *p.Pending > minBacklog
+		})
+		if _, slow := f.findBottleneck(); s.Source == "" || slow && unread {
 			continue // The rule for the throughput names the slow operator.
 		}
 		x := rest.Finding{

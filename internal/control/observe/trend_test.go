@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/engine/stall"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -81,4 +82,11 @@ func TestStateNearItsBudget(t *testing.T) {
 	f.wantHealth("state-near-budget", sentence+"about 1 min 40 s left")
 	f.run(61, steady)
 	f.wantHealth("state-near-budget", sentence+"and has not grown for 1 min 0 s")
+}
+
+func TestBottleneckIsWhyAnUnreadSplitHoldsEventTime(t *testing.T) {
+	f := newFixture(t)
+	f.job.Stalls = []stall.Stall{{Operator: "p99", Source: "clicks", Split: "clicks-2"}}
+	f.run(20, second{records: [subtasks]int64{5, 5, 5, 5}, busy: [subtasks]float64{1}, pending: 500})
+	f.wantHealth("bottleneck", "Falling behind: the stage of `p99`, `rows` is busy 100 % on subtask 0")
 }
