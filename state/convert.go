@@ -182,7 +182,7 @@ func (f *representation[T]) value(src []byte) (v T, err error) {
 		err = f.place.layout.Load(unsafe.Pointer(&v), src)
 		return v, err
 	}
-	return f.decode(src)
+	return f.decode(src, nil)
 }
 
 var errMapKey = errors.New("the keys of a map cannot change their type")

@@ -60,7 +60,7 @@ func (e *encodedValues[T]) Decode(src []byte, v *T) (err error) {
 		return f.place.layout.Load(unsafe.Pointer(v), src)
 	}
 	if f.decoder == nil || !f.decoder.Decode(src, unsafe.Pointer(v)) {
-		*v, err = f.decode(src)
+		*v, err = f.decode(src, nil)
 	}
 	return err
 }

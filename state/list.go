@@ -101,7 +101,7 @@ func (l *List[T]) Get() ([]T, error) {
 		var err error
 		if c.raw {
 			vs[i] = *(*T)(start(b))
-		} else if vs[i], err = l.repr.decode(b); err != nil {
+		} else if vs[i], err = l.repr.decode(b, c.cur.Arena); err != nil {
 			if c.err = err; i == 0 {
 				return nil, err
 			}
@@ -135,7 +135,7 @@ func (l *List[T]) each(yield func(T) bool) {
 		var err error
 		if c.raw {
 			v = *(*T)(start(b))
-		} else if v, err = repr.decode(b); err != nil {
+		} else if v, err = repr.decode(b, c.cur.Arena); err != nil {
 			c.err = err
 			return
 		}

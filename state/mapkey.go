@@ -140,6 +140,9 @@ func (m *mapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
 
 // get reads a key from an entry.
 func (m *mapKey[K]) get(at unsafe.Pointer, t *table, a *memory.Arena) (K, error) {
+	if m.codec != nil {
+		defer failOnPanic(a)
+	}
 	if m.native {
 		return *(*K)(at), nil
 	}

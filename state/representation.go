@@ -199,8 +199,8 @@ func nilable(t reflect.Type) bool {
 // isNil reports whether a value of a nilable type is nil.
 func isNil[T any](v *T) bool { return *(*unsafe.Pointer)(unsafe.Pointer(v)) == nil }
 
-// decode is the inverse of bytes; the value does not alias b.
-func (f *representation[T]) decode(b []byte) (T, error) {
+// decode is the inverse of bytes; the value does not alias b. a is as for failOnPanic.
+func (f *representation[T]) decode(b []byte, a *memory.Arena) (T, error) {
 	if f.decoder != nil {
 		var v T
 		if f.decoder.Decode(b, unsafe.Pointer(&v)) {
@@ -215,11 +215,23 @@ func (f *representation[T]) decode(b []byte) (T, error) {
 		c := append(make([]byte, 0, len(b)), b...)
 		return *(*T)(unsafe.Pointer(&c)), nil
 	}
+	defer failOnPanic(a)
 	v, err := f.codec.Decode(f.input(b))
 	if err != nil {
 		return v, fmt.Errorf("%w a %s: %w", entry.ErrDecode, typeName[T](), err)
 	}
 	return v, nil
+}
+
+// failOnPanic makes the panic of a decoder a failure of the store, which user code cannot recover. a is nil
+// if no user function is on the stack.
+func failOnPanic(a *memory.Arena) {
+	if a == nil {
+		return
+	}
+	if p := recover(); p != nil {
+		a.Fail(fmt.Errorf("%v", p))
+	}
 }
 
 // input returns the stored bytes to pass to the codec, copied if necessary.
@@ -255,7 +267,7 @@ func (f *representation[T]) get(p unsafe.Pointer, a *memory.Arena) (T, error) {
 	case block:
 		return *(*T)(f.place.blockAt(p, a)), nil
 	}
-	return f.decode(byteStringAt(p).bytes(a))
+	return f.decode(byteStringAt(p).bytes(a), a)
 }
 
 var errTruncated = errors.New("the stored value is truncated")

@@ -95,16 +95,6 @@ func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assig
 	return out
 }
 
-// checkAdd makes a node that diverts add each record to an empty accumulator first, because an Add that
-// fails may have changed a part of the accumulator.
-func checkAdd[In, Acc, Mid any](n *graph.Node, a agg.Aggregator[In, Acc, Mid]) {
-	n.Failures.Checks[0] = func(v *In) error {
-		var acc Acc
-		a.Init(&acc)
-		return a.Add(&acc, *v)
-	}
-}
-
 // windowsWithoutKey gives all records of a stream the same key.
 func windowsWithoutKey[T any](s Stream[T]) Keyed[NoKey, T] {
 	return Keyed[NoKey, T]{stream: s, key: func(T) NoKey { return NoKey{} }}

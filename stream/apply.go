@@ -25,6 +25,7 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 	d.require(f != nil, "the function")
 	d.holdRecords(reflect.TypeFor[windowing.Run]())
 	stored := d.set.recordOptions(in)
+	checkStorable[In](d.set, 0)
 	bind := func(h *windowHost, r *state.Registry) {
 		out := newWindowResults[Out](h)
 		records := windowing.NewRecords[In](r, "records", h.engine.Table, 0, stored)
@@ -35,9 +36,10 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 			if err != nil {
 				return err
 			}
-			return input.op.Context.TryStored(stage.Stored{Value: &all, EventTime: out.at}, func() error {
+			c := input.op.Context
+			return c.TryGroup(stage.Stored{Value: &all, EventTime: out.at}, func() error {
 				return f(input.op.key, w, all, out.emit)
-			})
+			}, func(failure stage.BadRecord) error { return divertWindow(c, records, i, j, failure) })
 		}}
 	}
 	return from[Out](j, d.add(newWindowFactory[K](d, bind), in))

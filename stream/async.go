@@ -46,6 +46,7 @@ func AsyncMap[A, B any](s Stream[A], id string, f func(ctx context.Context, v A)
 func addAsync[A, B any](j *Job, n *graph.Node, f func(context.Context, A) (B, error), hash func(A) uint32,
 	keyedInput func(*asyncMapper[A, B]) any, opts []Option) Stream[B] {
 	spec := declareAsync(j, n, reflect.TypeFor[A](), f == nil, opts)
+	checkStorable[A](spec.set, 0)
 	spec.config.Keyed, n.Calls.Ordered = keyedInput != nil, !spec.config.Unordered
 	if hash != nil {
 		n.Calls.KeyHashes = func(lists []snapshot.ListState) ([]uint32, error) { return storedKeyHashes(spec, hash, lists) }
@@ -114,6 +115,7 @@ func asyncOption(name string, value any) Option {
 
 // asyncSpec is the declaration of an AsyncMap. All subtasks share it.
 type asyncSpec struct {
+	set    *settings
 	config async.Config
 	// failures has no newSide without the option AsyncFailuresTo.
 	failures asyncFailureTag
@@ -133,8 +135,8 @@ func declareAsync(j *Job, n *graph.Node, records reflect.Type, missing bool, opt
 		fail("its function is nil")
 	}
 	spec := &asyncSpec{
-		config:   async.Config{Limit: 100, Timeout: 20 * time.Second, Attempts: 1},
-		registry: state.NewRegistry(n.ID), stored: set.recordOptions(records),
+		config: async.Config{Limit: 100, Timeout: 20 * time.Second, Attempts: 1},
+		set:    set, registry: state.NewRegistry(n.ID), stored: set.recordOptions(records),
 	}
 	c := &spec.config
 	_, c.Unordered = set.take("AsyncUnordered")

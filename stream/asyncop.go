@@ -147,7 +147,25 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 
 func (o *asyncMapper[A, B]) Receive(b *stage.Rows[A]) error {
 	o.CountIn(len(b.Vals))
-	o.add(b.Vals, b.Times, nil)
+	for i := range b.Vals {
+		if o.Context.Diverts() {
+			if err := o.storable(&b.Vals[i]); err != nil && o.Context.CausedByRecord(err) {
+				if err := o.Context.Divert(stage.BadRecord{Value: &b.Vals[i], EventTime: b.Times[i], Err: err}); err != nil {
+					return o.Fail(err)
+				}
+				continue
+			}
+		}
+		o.add(b.Vals[i:i+1], b.Times[i:i+1], nil)
+	}
+	return nil
+}
+
+// storable returns an error if a snapshot cannot hold the record.
+func (o *asyncMapper[A, B]) storable(v *A) error {
+	if check, ok := o.Context.Failures.Checks[0].(func(*A) error); ok {
+		return stage.CallUser(func() error { return check(v) }, false)
+	}
 	return nil
 }
 
@@ -224,7 +242,15 @@ func (o *asyncMapper[A, B]) Snapshot(*stage.Barrier) (stage.Part, error) {
 		o.records.Add(r.in)
 		o.times.Add(r.millis)
 	}
-	return o.snapshotLists()
+	part, err := o.snapshotLists()
+	if err != nil {
+		for _, record := range o.Records() {
+			if o.storable(&record.(*asyncRecord[A, B]).in) != nil {
+				return part, o.Describe(record, err)
+			}
+		}
+	}
+	return part, err
 }
 
 func (o *asyncMapper[A, B]) clearLists() {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -19,10 +20,8 @@ import (
 // watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first []A, second []B, emit func(Out)) error, opts ...Option) Stream[Out] {
-	group := func(c *stage.Context, key K, w window.Span, first []A, second []B, out *windowResults[Out]) error {
-		return c.TryStored(stage.Stored{Value: &first, Partner: &second, EventTime: out.at}, func() error {
-			return f(key, w, first, second, out.emit)
-		})
+	group := func(_ *stage.Context, key K, w window.Span, first []A, second []B, out *windowResults[Out]) error {
+		return f(key, w, first, second, out.emit)
 	}
 	if f == nil {
 		group = nil
@@ -68,6 +67,8 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 	}
 	d.holdRecords(reflect.TypeFor[windowing.Runs]())
 	storedA, storedB := d.set.recordOptions(typeA), d.set.recordOptions(typeB)
+	checkStorable[A](d.set, 0)
+	checkStorable[B](d.set, 1)
 	bind := func(h *windowHost, r *state.Registry) {
 		out := newWindowResults[Out](h)
 		first := windowing.NewRecords[A](r, "first", h.engine.Table, 0, storedA)
@@ -87,7 +88,15 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 			if err != nil {
 				return err
 			}
-			return f(input.op.Context, input.op.key, w, as, bs, out)
+			c := input.op.Context
+			if inner { // WindowJoin diverts single pairs.
+				return f(c, input.op.key, w, as, bs, out)
+			}
+			return c.TryGroup(stage.Stored{Value: new(as), Partner: new(bs), EventTime: out.at}, func() error {
+				return f(c, input.op.key, w, as, bs, out)
+			}, func(failure stage.BadRecord) error {
+				return cmp.Or(divertWindow(c, first, i, j, failure), divertWindow(c, second, i, j, failure))
+			})
 		}}
 	}
 	return from[Out](job, d.add(newWindowFactory[K](d, bind), typeA, typeB))

@@ -101,6 +101,8 @@ func addIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed
 	checkJoinFunction(j, n, join == nil)
 	a, b := reflect.TypeFor[A](), reflect.TypeFor[B]()
 	spec := newIntervalSpec(j, set, kind, lower, upper, a, b)
+	checkStorable[A](set, 0)
+	checkStorable[B](set, 1)
 	declareIntervalStates[A, B](spec, spec.registry, nil)
 	if err := spec.registry.Err(); err != nil {
 		j.failf(n.Site, "%w", err)

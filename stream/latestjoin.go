@@ -69,6 +69,8 @@ func addLatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K
 	set := applyWithLateOutput(j, n, opts)
 	checkJoinFunction(j, n, join == nil)
 	spec, isDeletion := newLatestSpec(j, set, left, ttl, reflect.TypeFor[A](), reflect.TypeFor[B]()), lookupDeletions[B](j, set)
+	checkStorable[A](set, 0)
+	checkStorable[B](set, 1)
 	declareLatestStates[A, B](spec, spec.registry, nil)
 	if err := spec.registry.Err(); err != nil {
 		j.failf(n.Site, "%w", err)

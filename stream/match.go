@@ -41,6 +41,9 @@ func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern
 	if emit == nil {
 		j.failf(n.Site, "operator %q: emit is nil", n.ID)
 	}
+	checkStorable[T](set, 0)
+	// Every record meets the first condition, but only after the partial matches may have captured it.
+	addCheck(n, 0, func(v *T) error { spec.program.Steps[0].Is.(func(T) bool)(*v); return nil })
 	new(matchHost[T]).declare(spec.registry, new(entry.Cursor), spec)
 	f := operator.NewKeyedFactory(operator.RegistryStates(spec.registry), func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &matchOp[K, T, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec, emit: emit}

@@ -33,6 +33,8 @@ type settings struct {
 	specific []specificOption
 	// stored holds the results of recordOptions.
 	stored map[reflect.Type][]state.Option
+	// codecs holds the values of RecordCodec that recordOptions has taken.
+	codecs map[reflect.Type]any
 }
 
 type option func(*settings)

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -28,7 +29,7 @@ func Reduce[K comparable, T any](s Keyed[K, T], id string, f func(a, b T) T, opt
 	}
 	stored, immutable := set.recordOptions(reflect.TypeFor[T]()), alias.Immutable(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, T] {
-		return &reduceFold[K, T]{f: f, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
+		return &reduceFold[K, T]{f: f, diverts: e.diverts, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
 	})
 }
 
@@ -38,6 +39,7 @@ type reduceFold[K comparable, T any] struct {
 	value state.Value[T]
 	// immutable is true if f cannot change anything that a T refers to.
 	immutable bool
+	diverts   bool
 	// latest is the value after the last Add.
 	latest T
 }
@@ -48,6 +50,9 @@ func (r *reduceFold[K, T]) Add(v *T) (bool, error) {
 		return false, err
 	}
 	if !ok {
+		if err := r.checkFirst(v); err != nil {
+			return false, err
+		}
 		r.latest = *v
 		return true, r.value.Set(r.latest)
 	}
@@ -56,6 +61,22 @@ func (r *reduceFold[K, T]) Add(v *T) (bool, error) {
 		return true, nil // f has returned the stored value, which need not be encoded again.
 	}
 	return true, r.value.Set(r.latest)
+}
+
+// checkFirst calls f with two copies of a key's first record if the operator diverts. A bad record would
+// otherwise be stored, and make f fail on all later records. The key has no value when f runs.
+func (r *reduceFold[K, T]) checkFirst(v *T) error {
+	if !r.diverts {
+		return nil
+	}
+	errSet := r.value.Set(*v)
+	a, errA := r.value.Get()
+	b, errB := r.value.Get()
+	err := cmp.Or(errSet, errA, errB, r.value.Clear())
+	if err == nil {
+		r.f(a, b)
+	}
+	return err
 }
 
 func (r *reduceFold[K, T]) Result(_ K, out *T, added bool) (ok bool, err error) {

@@ -31,6 +31,8 @@ type runningFold[K comparable, In, Out any] interface {
 
 // runningEnv is what a runningFold is created with.
 type runningEnv struct {
+	// diverts is true if the operator has an output for bad records.
+	diverts  bool
 	registry *state.Registry
 	// ttl holds the options for the time to live, if it applies.
 	ttl []state.Option
@@ -91,6 +93,7 @@ func (o *runningOp[K, In, Out]) Open(c *stage.Context) error {
 	if o.env.registry = r; c.Batch {
 		o.env.ttl = nil // A key that expired would lose a result that has not been emitted.
 	}
+	o.env.diverts = c.Diverts()
 	o.fold = o.newFold(&o.env)
 	if o.defers = runningDefers(c); o.defers {
 		o.pending = runningPending(r)

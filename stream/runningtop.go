@@ -62,6 +62,7 @@ func (spec runningTopSpec[K, T, Out]) addTo(s Keyed[K, T], id string, opts []Opt
 		spec.compare(*v, *v)
 		return nil
 	}
+	checkStorable[T](set, 0)
 	spec.ties = tiebreak.Of(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, Out] {
 		list := state.ListIn[T](e.registry, "ranking", slices.Concat(stored, e.ttl)...)

@@ -13,14 +13,14 @@ import (
 // records that a join buffers. The default is that of state.ValueIn. An operator that stores two
 // types takes the option once for each.
 func RecordCodec[T any](c codec.Codec[T]) Option {
-	return storedRecords{records: reflect.TypeFor[T](), option: state.Codec(c)}.named("RecordCodec")
+	return storedRecords{records: reflect.TypeFor[T](), option: state.Codec(c), codec: c}.named("RecordCodec")
 }
 
 // MigrateRecords lets an operator that stores records of type New restore records that were stored
 // as Old. The rules of state.Migrate apply: several options form a chain that ends in the current
 // type.
 func MigrateRecords[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Old]) Option {
-	return storedRecords{reflect.TypeFor[New](), reflect.TypeFor[Old](), state.Migrate(convert, old...)}.named("MigrateRecords")
+	return storedRecords{reflect.TypeFor[New](), reflect.TypeFor[Old](), state.Migrate(convert, old...), nil}.named("MigrateRecords")
 }
 
 // storedRecords is the value of an option for the state that holds records of one type.
@@ -28,6 +28,7 @@ type storedRecords struct {
 	// old is the type from which a migration converts, and nil for a codec.
 	records, old reflect.Type
 	option       state.Option
+	codec        any
 }
 
 func (r storedRecords) named(name string) Option {
@@ -40,6 +41,9 @@ func (s *settings) recordOptions(records reflect.Type) []state.Option {
 	if opts, ok := s.stored[records]; ok {
 		return opts
 	}
+	if s.stored == nil {
+		s.stored, s.codecs = map[reflect.Type][]state.Option{}, map[reflect.Type]any{}
+	}
 	var opts []state.Option
 	for chain := []reflect.Type{records}; len(chain) > 0; chain = chain[1:] {
 		for _, v := range s.takeIf(func(o specificOption) bool {
@@ -49,11 +53,10 @@ func (s *settings) recordOptions(records reflect.Type) []state.Option {
 			r := v.(storedRecords)
 			if opts = append(opts, r.option); r.old != nil {
 				chain = append(chain, r.old)
+			} else {
+				s.codecs[records] = r.codec
 			}
 		}
-	}
-	if s.stored == nil {
-		s.stored = map[reflect.Type][]state.Option{}
 	}
 	s.stored[records] = slices.Clip(opts)
 	return s.stored[records]

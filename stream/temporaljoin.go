@@ -61,6 +61,8 @@ func addTemporalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed
 	checkJoinFunction(j, n, join == nil)
 	a, b := reflect.TypeFor[A](), reflect.TypeFor[B]()
 	spec, isDeletion := newTemporalSpec(j, set, left, retention, a, b), lookupDeletions[B](j, set)
+	checkStorable[A](set, 0)
+	checkStorable[B](set, 1)
 	declareTemporalStates[A, B](spec, spec.registry, nil)
 	if err := spec.registry.Err(); err != nil {
 		j.failf(n.Site, "%w", err)

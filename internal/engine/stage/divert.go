@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -65,7 +66,9 @@ func (c *Context) Diverts() bool { return c.failureOutputs != nil }
 // Try calls f, which runs user code for the current record. If the operator diverts and the user code
 // fails, Try diverts the record and returns nil. The operator must be able to continue after a panic
 // of f.
-func (c *Context) Try(f func() error) error {
+func (c *Context) Try(f func() error) error { return c.try(f, c.Divert) }
+
+func (c *Context) try(f func() error, divert func(BadRecord) error) error {
 	if !c.Diverts() {
 		return f()
 	}
@@ -74,16 +77,19 @@ func (c *Context) Try(f func() error) error {
 		return err
 	}
 	if r, ok := c.current(err); ok {
-		return c.Divert(r)
+		return divert(r)
 	}
 	return err
 }
 
 // TryStored is Try for a record that need not be in the current batch.
-func (c *Context) TryStored(s Stored, f func() error) error {
+func (c *Context) TryStored(s Stored, f func() error) error { return c.TryGroup(s, f, c.Divert) }
+
+// TryGroup is TryStored for a function of several records. divert must call Divert for each of them.
+func (c *Context) TryGroup(s Stored, f func() error, divert func(BadRecord) error) error {
 	outer := c.Current.Stored
 	c.Current.Stored = s
-	err := c.Try(f)
+	err := c.try(f, divert)
 	if err == nil {
 		c.Current.Stored = outer
 	}
@@ -94,7 +100,7 @@ func (c *Context) TryStored(s Stored, f func() error) error {
 // the failures of the engine that user code passes on.
 func (c *Context) CausedByRecord(err error) bool {
 	ending := c.Aborted() != nil || c.Context != nil && c.Context.Err() != nil
-	return !ending && !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode)
+	return !ending && !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode) && !errors.Is(err, codec.ErrUnavailable)
 }
 
 // Divert sends a record to the operator's side output for its type, or else sets it aside. It returns

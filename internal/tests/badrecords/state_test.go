@@ -1,0 +1,124 @@
+//go:build long
+
+package badrecords
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+func oneKey(s numbers) stream.Keyed[int64, int64] {
+	return stream.KeyBy(s, func(int64) int64 { return 1 })
+}
+
+// faultyCodec runs a check when it encodes or decodes a number.
+type faultyCodec struct{ encode, decode check }
+
+func (faultyCodec) Format() codec.Format { return codec.Format{ID: "faulty", Version: 1} }
+
+func (c faultyCodec) Append(dst []byte, n int64) ([]byte, error) {
+	return append(dst, byte(n)), c.encode(n)
+}
+func (c faultyCodec) Decode(src []byte) (int64, error) { return c.decode.must(int64(src[0])), nil }
+
+func TestBadRecordLeavesNoTraceInState(t *testing.T) {
+	bad, divert, hour := check(rejectSevenths), stream.FailuresTo(failures), window.Tumbling(time.Hour)
+	sum := func(a, b int64) int64 { return a + bad.must(b) }
+	requireOutput(t, []int64{-3, 7}, func(j *stream.Job) numbers {
+		return stream.Aggregate(oneKey(read(j, 5)), "op", hour, agg.Reduce(sum), result, divert)
+	})
+	requireOutput(t, []int64{-3, 4}, func(j *stream.Job) numbers {
+		return stream.Aggregate(oneKey(read(j, 5)), "op", hour, agg.TopFunc(1, func(a, b int64) int { return int(bad.must(a) - bad.must(b)) }),
+			func(_ int64, _ window.Span, top []int64) int64 { return top[0] }, divert)
+	})
+	requireOutput(t, []int64{-3, 4, 9}, func(j *stream.Job) numbers {
+		return stream.Reduce(oneKey(stream.FromSlice(j, "in", []int64{3, 4, 5})), "op", sum, divert)
+	})
+	requireOutput(t, []int64{-3, 1, 2, 4}, func(j *stream.Job) numbers {
+		return stream.Match(oneKey(read(j, 5)), "op", pattern.Begin("a", bad.holds).FollowedBy("b", pattern.Any),
+			func(_ int64, m pattern.Match[int64]) int64 { return m.First("b") }, divert)
+	})
+	for _, name := range []string{"Match", "IntervalJoin", "TemporalJoin", "LatestJoin", "WindowJoin"} {
+		want := []int64{-3, -3, 0, 1, 2, 4} // A join receives the record on both inputs.
+		if name == "Match" {
+			want = want[1:]
+		}
+		requireOutput(t, want, func(j *stream.Job) numbers {
+			return operators[name](read(j, 5), rejectPoison, divert, stream.RecordCodec[int64](faultyCodec{bad, rejectPoison}))
+		})
+	}
+}
+
+func TestFailedWindowIsDivertedUnchanged(t *testing.T) {
+	divert, hour := stream.FailuresTo(failures), window.Tumbling(time.Hour)
+	requireOutput(t, []int64{-2, -1, 0}, func(j *stream.Job) numbers {
+		return stream.Apply(oneKey(read(j, 3)), "op", hour, func(_ int64, _ window.Span, all []int64, _ func(int64)) error {
+			clear(all)
+			return errBad
+		}, divert)
+	})
+	requireOutput(t, []int64{-1, -1, 0, 0}, func(j *stream.Job) numbers {
+		return stream.CoGroup(twice(read(j, 2)), "op", hour, func(_ int64, _ window.Span, a, _ []int64, _ func(int64)) error {
+			clear(a)
+			panic(errBad)
+		}, divert)
+	})
+}
+
+func TestUnreadableStateIsNeitherRecoveredNorDiverted(t *testing.T) {
+	for want, c := range map[string]faultyCodec{
+		"bad number":                 {rejectPoison, rejectSevenths},
+		codec.ErrUnavailable.Error(): {func(int64) error { return codec.ErrUnavailable }, rejectPoison},
+	} {
+		requireHeadline(t, run(t, func(j *stream.Job) {
+			discard(stream.SideOutput(stream.Process(oneKey(read(j, 9)), "op", func(r *state.Registry) function[int64] {
+				last := state.ValueIn[int64](r, "last", state.Codec[int64](c))
+				return recovering(func(_ *ctx, n int64) error {
+					_, _ = last.Get()
+					return last.Set(n)
+				})
+			}, stream.FailuresTo(failures)), failures))
+		}), want)
+	}
+}
+
+func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
+	for _, c := range []struct{ call, encode check }{{rejectSevenths, rejectPoison}, {rejectPoison, rejectSevenths}} {
+		dir, out := t.TempDir(), collect.New[int64]()
+		err := run(t, func(j *stream.Job) {
+			stream.To(stream.AsyncMap(read(j, 5), "op", func(_ context.Context, n int64) (int64, error) { return c.call.must(n), nil },
+				stream.RecordCodec[int64](faultyCodec{c.encode, rejectPoison})), "out", out)
+		}, runner.WithOption("bad-records.op.dir", dir))
+		files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+		if err != nil || out.Len() != 4 || len(files) != 1 {
+			t.Fatalf("got %v, the files %q and %v", out.Values(), files, err)
+		}
+		if text, err := os.ReadFile(files[0]); err != nil || !strings.Contains(string(text), `"record":3`) {
+			t.Errorf("got %s, %v", text, err)
+		}
+	}
+}
+
+func TestPositionSurvivesFiltersAndFlatMaps(t *testing.T) {
+	requireHeadline(t, run(t, func(j *stream.Job) {
+		s := stream.FlatMap(stream.Filter(read(j, 5000), func(n int64) bool { return n%3 != 0 }), func(n int64, emit func(int64)) {
+			for range n % 11 {
+				emit(n)
+			}
+		})
+		discard(operators["KeyBy"](s, rejectPoison))
+	}), "index 3217")
+}
