@@ -149,7 +149,7 @@ groups:
           description: The log gives the operator, the cause and an example.
 
       - alert: WeirStateNearBudget
-        expr: weir_state_memory_bytes / (weir_state_memory_budget_bytes > 0) >= 0.8
+        expr: weir_state_budget_ratio >= 0.8
         labels: {severity: warning}
         annotations:
           summary: The state of {{ $labels.weir_job }} uses {{ $value | humanizePercentage }} of its memory budget.

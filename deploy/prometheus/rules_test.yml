@@ -277,8 +277,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x20}
-      - {series: 'weir_state_memory_bytes{job="pods", instance="a", weir_job="visits"}', values: 700+10x20}
-      - {series: 'weir_state_memory_budget_bytes{job="pods", instance="a", weir_job="visits"}', values: 1000x20}
+      - {series: 'weir_state_budget_ratio{job="pods", instance="a", weir_job="visits"}', values: 0.79x9 0.8x10}
     promql_expr_test:
       - expr: *firing
         eval_time: 9m

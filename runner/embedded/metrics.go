@@ -75,7 +75,7 @@ func newMetrics(j *Job) *metrics {
 		checkpointTime: d("checkpoint_last_timestamp_seconds", "Time when this process last completed a checkpoint, in seconds since the epoch."),
 		stateSize:      d("operator_state_bytes", "Stored size of an operator's state in the last completed checkpoint.", "operator"),
 		memory:         d("state_memory_bytes", "Memory that keyed state uses."),
-		budget:         d("state_memory_budget_bytes", "Memory above which keyed state fails the job, or 0 if there is no such limit."),
+		budget:         d("state_budget_ratio", "Share of the memory budget that keyed state has used up. The job fails at 1."),
 		busiest:        d("busiest_subtask_ratio", "Share of the last five seconds in which the busiest subtask of a stage was busy.", "stage"),
 
 		counters: map[[2]string]int64{},
@@ -252,7 +252,9 @@ func (m *metrics) collectReport(r rest.Report, gauge gaugeFunc) {
 		return // No subtask is running.
 	}
 	gauge(m.memory, float64(r.Totals.MemoryBytes))
-	gauge(m.budget, float64(r.Totals.MemoryBudget))
+	if t := r.Totals; t.MemoryBudget > 0 {
+		gauge(m.budget, float64(t.MemorySpent)/float64(t.MemoryBudget))
+	}
 	for _, s := range r.Stages {
 		busiest := 0.0
 		for _, t := range s.Subtasks {

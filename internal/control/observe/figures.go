@@ -43,7 +43,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 			RateIn: i.rate(i.from.job.in, now.job.in), RateOut: i.rate(i.from.job.out, now.job.out),
 			RateLate: i.rate(i.from.job.late, now.job.late), RateSkipped: i.rate(i.from.job.skipped, now.job.skipped),
 			Pending: now.pending, Watermark: now.watermark, WatermarkLag: now.watermarkLag(),
-			MemoryBytes: s.Memory.InUse, MemoryBudget: s.Memory.Budget,
+			MemoryBytes: s.Memory.InUse, MemoryBudget: s.Memory.Budget, MemorySpent: s.Memory.Spent,
 		},
 	}
 	if !s.Started.IsZero() {

@@ -25,7 +25,7 @@ type reading struct {
 	edges map[string]int64
 	// pending and watermark are nil if they are unknown.
 	pending, watermark *int64
-	// late and skipped are as in State, and memory is State.Memory.InUse.
+	// late and skipped are as in State, and memory is State.Memory.Spent.
 	late, skipped map[string]int64
 	memory        int64
 	// opening is an operator that is being opened, or "".
@@ -52,7 +52,7 @@ type taskReading struct {
 
 func read(s State, now time.Time) *reading {
 	r := &reading{
-		at: now, job: counts{s.RecordsIn, s.RecordsOut, s.RecordsLate, s.RecordsSkipped}, late: s.Late, skipped: s.Skipped, memory: s.Memory.InUse,
+		at: now, job: counts{s.RecordsIn, s.RecordsOut, s.RecordsLate, s.RecordsSkipped}, late: s.Late, skipped: s.Skipped, memory: s.Memory.Spent,
 		operators: map[string]operatorReading{}, tasks: map[string][]taskReading{}, edges: map[string]int64{},
 	}
 	if s.Metrics == nil {

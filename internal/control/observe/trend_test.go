@@ -70,15 +70,15 @@ func TestLateRecordsBelongToTheOperatorThatDropsThem(t *testing.T) {
 
 func TestStateNearItsBudget(t *testing.T) {
 	f := newFixture(t)
-	f.job.Memory = memory.Usage{Budget: 1000, InUse: 700, ByOperator: map[string]int64{"p99": 600, "rows": 100}}
+	f.job.Memory = memory.Usage{Budget: 1000, Spent: 700, ByOperator: map[string]int64{"p99": 600, "rows": 100}}
 	for range 50 {
 		if h := f.Report().Health; h.Rule == "state-near-budget" {
 			t.Fatal(h.Summary)
 		}
-		f.job.Memory.InUse += 2
+		f.job.Memory.Spent += 2
 		f.run(1, steady)
 	}
-	const sentence = "Running out of memory: state uses 80 % of its budget, the largest part in `p99`, "
+	const sentence = "Running out of memory: state has reached 80 % of its budget, the largest part in `p99`, "
 	f.wantHealth("state-near-budget", sentence+"about 1 min 40 s left")
 	f.run(61, steady)
 	f.wantHealth("state-near-budget", sentence+"and has not grown for 1 min 0 s")

@@ -920,6 +920,7 @@ components:
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The sum over the operators.}
         memory-bytes: {type: integer, format: int64, description: The memory that keyed state uses.}
+        memory-spent: {type: integer, format: int64, description: The part of the budget that is used up. It exceeds memory-bytes if the key tables have no room to double.}
         memory-budget: {type: integer, format: int64, description: The limit of that memory with the heap backend.}
     LastCheckpoint:
       description: The last checkpoint that this process has completed.

@@ -83,6 +83,8 @@ type Totals struct {
 	// MemoryBytes is the memory that keyed state uses, and MemoryBudget its limit with the heap backend.
 	MemoryBytes  int64 `json:"memory-bytes,omitempty"`
 	MemoryBudget int64 `json:"memory-budget,omitempty"`
+	// MemorySpent is the part of the budget that is used up; see memory.Usage.
+	MemorySpent int64 `json:"memory-spent,omitempty"`
 	// StateBytes is the sum of OperatorReport.StateBytes.
 	StateBytes *int64 `json:"state-bytes,omitempty"`
 }

@@ -20,6 +20,8 @@ const (
 	usageBytes     = 1 << 20
 	// usageMinBytes is the memory size at which the first sample is taken.
 	usageMinBytes = 64 << 10
+	// The load of the tables is reported once in usageBatches batches.
+	usageBatches = 16
 )
 
 // usage is a store's memory accounting. It is off if accounts is nil.
@@ -35,6 +37,8 @@ type usage struct {
 	// next is the memory size at which the next sample is taken.
 	next    int64
 	scratch []byte
+	// batches counts the calls of resampleUsage.
+	batches uint
 }
 
 func (c *core) openUsage() {
@@ -80,6 +84,19 @@ func (c *core) resampleUsage() {
 		u.next = 2 * held
 		c.reportUsage(0, 0)
 	}
+	if u.batches++; u.accounts != nil && u.batches%usageBatches == 0 {
+		c.reportTables()
+	}
+}
+
+// reportTables tells the pool how soon the tables double.
+func (c *core) reportTables() {
+	var keys, room int64
+	for i := range c.tables {
+		keys, room = keys+int64(c.tables[i].used), room+int64(c.tables[i].limit)
+	}
+	u := &c.usage
+	u.accounts[0].SetTables(u.arrays, int64(float64(u.arrays)*float64(keys)/float64(max(room, 1))))
 }
 
 // guessUsage estimates the shares by dividing the arena evenly among the variable-size states.

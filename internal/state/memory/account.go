@@ -3,6 +3,7 @@ package memory
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,14 @@ import (
 type Account struct {
 	operator, name string
 	bytes          atomic.Int64
+	tables, filled atomic.Int64
+}
+
+// SetTables records the size of hash tables that double when they are full, and the part of that size
+// which is filled.
+func (a *Account) SetTables(bytes, filled int64) {
+	a.tables.Store(bytes)
+	a.filled.Store(filled)
 }
 
 // Set records the current usage in bytes.
@@ -41,6 +50,9 @@ func (p *Pool) CloseAccount(a *Account) {
 type Usage struct {
 	// Budget is 0 if there is none.
 	Budget, InUse int64
+	// Spent is the part of Budget that is used up. It exceeds InUse if the tables of an operator have no
+	// room to double, because the budget then ends when those tables are full.
+	Spent int64
 	// ByOperator sums the accounts. They leave out the index of timers and the pages saved for snapshots.
 	ByOperator map[string]int64
 }
@@ -49,9 +61,21 @@ type Usage struct {
 func (p *Pool) Usage() Usage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	u := Usage{p.budget, p.inUse, map[string]int64{}}
+	u := Usage{p.budget, p.inUse, p.inUse, map[string]int64{}}
+	tables, filled := map[string]int64{}, map[string]int64{}
 	for _, a := range p.accounts {
 		u.ByOperator[a.operator] += a.bytes.Load()
+		tables[a.operator] += a.tables.Load()
+		filled[a.operator] += a.filled.Load()
+	}
+	// The tables of an operator fill evenly, so they double at almost the same time. The fuller ones
+	// double first, and about a third of the freed tables is too fragmented for reuse.
+	load := func(op string) float64 { return min(float64(filled[op])/float64(max(tables[op], 1)), 1) }
+	needed := p.inUse
+	for _, op := range slices.SortedFunc(maps.Keys(tables), func(a, b string) int { return cmp.Compare(load(b), load(a)) }) {
+		if needed += tables[op] * 4 / 3; needed > p.budget {
+			u.Spent = max(u.Spent, int64(load(op)*float64(p.budget)))
+		}
 	}
 	return u
 }

@@ -158,3 +158,17 @@ func TestPoolConcurrent(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+func TestTablesThatCannotDoubleSpendTheBudget(t *testing.T) {
+	for budget, want := range map[int64]int64{8 << 20: 7 << 20, 16 << 20: 4 << 20} {
+		p := NewPool(budget)
+		defer p.Close()
+		if _, err := p.Alloc(4 << 20); err != nil {
+			t.Fatal(err)
+		}
+		p.OpenAccount("op", "keys").SetTables(4<<20, 7<<19)
+		if u := p.Usage(); u.Spent != want || u.InUse != 4<<20 {
+			t.Errorf("got %+v, want %d spent", u, want)
+		}
+	}
+}
