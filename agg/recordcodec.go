@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
@@ -43,6 +44,14 @@ var errRevised = errors.New("the record was stored by codec.For or codec.Avro fo
 
 // decode decodes a record. revised is the record's mark.
 func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {
+	defer func() { // A user's function on the stack must not recover the panic, or blame its record.
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v", p)
+		}
+		if err != nil {
+			err = decodeError{err}
+		}
+	}()
 	if r.copiesInput {
 		src = bytes.Clone(src)
 	}
@@ -59,5 +68,10 @@ func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {
 // accumulator. Result cannot return an error, and "no result" would drop the output
 // silently. The engine turns the panic into a failure that names the operator.
 func unreadable(kind string, err error) error {
-	return fmt.Errorf("aggregator %s cannot read its accumulator: %w; if the state was restored, use the record type and the codec that stored it", kind, err)
+	return fmt.Errorf("aggregator %s cannot read its accumulator: %w; if the state was restored, use the record type and the codec that stored it", kind, decodeError{err})
 }
+
+// decodeError makes an error about a stored accumulator match entry.ErrDecode.
+type decodeError struct{ error }
+
+func (e decodeError) Unwrap() []error { return []error{e.error, entry.ErrDecode} }

@@ -131,6 +131,9 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 		return out, false, nil
 	}
 	a := c.base.cur.Arena
+	if c.flat { // Result panics if it cannot decode the accumulator.
+		defer failOnPanic(a)
+	}
 	if !c.base.ttl.on() {
 		out, ok = c.result(p, a)
 		return out, ok, nil

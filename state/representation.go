@@ -230,7 +230,11 @@ func failOnPanic(a *memory.Arena) {
 		return
 	}
 	if p := recover(); p != nil {
-		a.Fail(fmt.Errorf("%v", p))
+		err, ok := p.(error)
+		if !ok {
+			err = fmt.Errorf("%v", p)
+		}
+		a.Fail(err)
 	}
 }
 

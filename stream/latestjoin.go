@@ -69,8 +69,18 @@ func addLatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K
 	set := applyWithLateOutput(j, n, opts)
 	checkJoinFunction(j, n, join == nil)
 	spec, isDeletion := newLatestSpec(j, set, left, ttl, reflect.TypeFor[A](), reflect.TypeFor[B]()), lookupDeletions[B](j, set)
-	checkStorable[A](set, 0)
-	checkStorable[B](set, 1)
+	if spec.wait != 0 {
+		checkStorable[A](set, 0)
+	}
+	if checkStorable[B](set, 1); isDeletion != nil { // A deletion is not stored.
+		check := n.Failures.Checks[1].(func(*B) error)
+		n.Failures.Checks[1] = func(b *B) error {
+			if isDeletion(*b) {
+				return nil
+			}
+			return check(b)
+		}
+	}
 	declareLatestStates[A, B](spec, spec.registry, nil)
 	if err := spec.registry.Err(); err != nil {
 		j.failf(n.Site, "%w", err)

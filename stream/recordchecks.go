@@ -32,13 +32,13 @@ func addCheck[T any](n *graph.Node, input int, check func(*T) error) {
 // checkAdd adds each record to an empty accumulator, because an Add that fails may have changed a part of
 // the accumulator.
 func checkAdd[In, Acc, Mid any](n *graph.Node, a agg.Aggregator[In, Acc, Mid]) {
-	// Reductions and rankings call their function only with a second record.
-	pairwise := strings.Contains(a.Kind(), "reduce") || strings.Contains(a.Kind(), "rank")
+	// A ranking calls its comparison only with a second record.
+	compares := strings.Contains(a.Kind(), "ranking(")
 	addCheck(n, 0, func(v *In) error {
 		acc := new(Acc)
 		a.Init(acc)
 		err := a.Add(acc, *v)
-		if err == nil && pairwise {
+		if err == nil && compares {
 			_ = a.Merge(acc, alias.Copy(acc)) // Only a panic counts: an error could be an overflow of the doubled value.
 		}
 		return err

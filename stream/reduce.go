@@ -3,10 +3,13 @@ package stream
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/state"
 )
@@ -50,33 +53,29 @@ func (r *reduceFold[K, T]) Add(v *T) (bool, error) {
 		return false, err
 	}
 	if !ok {
-		if err := r.checkFirst(v); err != nil {
-			return false, err
-		}
 		r.latest = *v
 		return true, r.value.Set(r.latest)
 	}
-	r.latest = r.f(old, *v)
+	if !r.diverts {
+		r.latest = r.f(old, *v)
+	} else if err := stage.CallUser(func() error { r.latest = r.f(old, *v); return nil }, false); err != nil {
+		return false, r.blame(err)
+	}
 	if r.immutable && reduceSameMemory(unsafe.Pointer(&old), unsafe.Pointer(&r.latest), unsafe.Sizeof(old)) {
 		return true, nil // f has returned the stored value, which need not be encoded again.
 	}
 	return true, r.value.Set(r.latest)
 }
 
-// checkFirst calls f with two copies of a key's first record if the operator diverts. A bad record would
-// otherwise be stored, and make f fail on all later records. The key has no value when f runs.
-func (r *reduceFold[K, T]) checkFirst(v *T) error {
-	if !r.diverts {
-		return nil
-	}
-	errSet := r.value.Set(*v)
+// blame returns the failure of f. It is fatal if f also fails on the stored value alone, because all
+// further records of the key would otherwise be diverted.
+func (r *reduceFold[K, T]) blame(failure error) error {
 	a, errA := r.value.Get()
 	b, errB := r.value.Get()
-	err := cmp.Or(errSet, errA, errB, r.value.Clear())
-	if err == nil {
-		r.f(a, b)
+	if stage.CallUser(func() error { r.f(a, b); return cmp.Or(errA, errB) }, false) != nil {
+		return connector.Fatal(fmt.Errorf("%w; the function also fails on the stored value, so correct the function", failure))
 	}
-	return err
+	return failure
 }
 
 func (r *reduceFold[K, T]) Result(_ K, out *T, added bool) (ok bool, err error) {

@@ -36,16 +36,9 @@ func (c faultyCodec) Decode(src []byte) (int64, error) { return c.decode.must(in
 
 func TestBadRecordLeavesNoTraceInState(t *testing.T) {
 	bad, divert, hour := check(rejectSevenths), stream.FailuresTo(failures), window.Tumbling(time.Hour)
-	sum := func(a, b int64) int64 { return a + bad.must(b) }
-	requireOutput(t, []int64{-3, 7}, func(j *stream.Job) numbers {
-		return stream.Aggregate(oneKey(read(j, 5)), "op", hour, agg.Reduce(sum), result, divert)
-	})
 	requireOutput(t, []int64{-3, 4}, func(j *stream.Job) numbers {
 		return stream.Aggregate(oneKey(read(j, 5)), "op", hour, agg.TopFunc(1, func(a, b int64) int { return int(bad.must(a) - bad.must(b)) }),
 			func(_ int64, _ window.Span, top []int64) int64 { return top[0] }, divert)
-	})
-	requireOutput(t, []int64{-3, 4, 9}, func(j *stream.Job) numbers {
-		return stream.Reduce(oneKey(stream.FromSlice(j, "in", []int64{3, 4, 5})), "op", sum, divert)
 	})
 	requireOutput(t, []int64{-3, 1, 2, 4}, func(j *stream.Job) numbers {
 		return stream.Match(oneKey(read(j, 5)), "op", pattern.Begin("a", bad.holds).FollowedBy("b", pattern.Any),
@@ -121,4 +114,37 @@ func TestPositionSurvivesFiltersAndFlatMaps(t *testing.T) {
 		})
 		discard(operators["KeyBy"](s, rejectPoison))
 	}), "index 3217")
+}
+
+func TestReduceDivertsNoGoodRecord(t *testing.T) {
+	divert := stream.FailuresTo(failures)
+	requireOutput(t, upTo(3), func(j *stream.Job) numbers {
+		return stream.Reduce(oneKey(read(j, 3)), "op", func(a, b int64) int64 { return b / (b - a) }, divert)
+	})
+	requireHeadline(t, run(t, func(j *stream.Job) {
+		discard(withFailures(stream.Reduce(oneKey(read(j, 9)), "op", func(a, b int64) int64 { return max(check(rejectSevenths).must(a), b) }, divert), errBad))
+	}), "also fails on the stored value")
+}
+
+func TestLatestJoinDivertsNoRecordThatItDoesNotStore(t *testing.T) {
+	requireOutput(t, upTo(5), func(j *stream.Job) numbers {
+		return stream.LeftLatestJoin(twice(read(j, 5)), "op", time.Hour, func(a int64, _ *int64) int64 { return a }, stream.FailuresTo(failures),
+			stream.DeleteWhen(func(n int64) bool { return n == 3 }), stream.RecordCodec[int64](faultyCodec{rejectSevenths, rejectPoison}))
+	})
+}
+
+func TestUnreadableAccumulatorIsNeitherRecoveredNorDiverted(t *testing.T) {
+	for _, reads := range []bool{false, true} {
+		requireHeadline(t, run(t, func(j *stream.Job) {
+			discard(stream.SideOutput(stream.Process(oneKey(read(j, 9)), "op", func(r *state.Registry) function[int64] {
+				last := state.AggregatingIn(r, "last", agg.ReduceEncoded(func(_, b int64) int64 { return b }, faultyCodec{rejectPoison, rejectSevenths}))
+				return recovering(func(_ *ctx, n int64) error {
+					if reads {
+						_, _, _ = last.Get()
+					}
+					return last.Add(n)
+				})
+			}, stream.FailuresTo(failures)), failures))
+		}), "bad number")
+	}
 }
