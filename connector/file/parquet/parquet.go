@@ -22,7 +22,7 @@ import (
 //
 // Values are converted by the column's logical type; a null is the zero value.
 // A column or value that does not fit its field fails the job, as does a file
-// that is corrupt or exceeds the default [Limits]. docs/connectors/file-source.md lists the
+// that is corrupt or exceeds the default [Limits]. docs/reference/types.md lists the
 // conversions.
 //
 // Large files are read in ranges, each with the row groups that begin in it.
