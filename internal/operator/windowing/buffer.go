@@ -146,8 +146,8 @@ func (b *Buffer) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byt
 // each calls fn with each record of an entry, including the length that precedes it.
 func (b *Buffer) each(p unsafe.Pointer, v memory.View, fn func(id, index int64, item []byte)) error {
 	t := b.runs
-	for rows := t.rowsIn(p, v); len(rows) > 0; rows = rows[t.rowSize:] {
-		id, r := (*window.Span)(unsafe.Pointer(&rows[0])).Start, (*bytesRef)(unsafe.Pointer(&rows[spanSize]))
+	for row := range t.rowsOf(p, v) {
+		id, r := (*window.Span)(row).Start, (*bytesRef)(unsafe.Add(row, spanSize))
 		if r.block == 0 {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"reflect"
 	"unsafe"
 
@@ -53,6 +54,15 @@ func (t *Table) rowsIn(p unsafe.Pointer, v memory.View) []byte {
 		return t.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
 	}
 	return v.Bytes(h.block, int(h.first+h.count)*int(t.rowSize))[int(h.first)*int(t.rowSize):]
+}
+
+// rowsOf iterates over the rows of an entry, read through a view.
+func (t *Table) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer] {
+	return func(yield func(unsafe.Pointer) bool) {
+		for rows := t.rowsIn(p, v); len(rows) > 0 && yield(unsafe.Pointer(&rows[0])); {
+			rows = rows[t.rowSize:]
+		}
+	}
 }
 
 // appendField implements entry.Field.Append.
