@@ -5,6 +5,7 @@
 #
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
 #                                   Kafka jobs, "state" compares lsm with RocksDB
+#   bench/compare.sh orders [JOB ...]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -16,6 +17,10 @@
 # 1 and 8 GB), which are written once and then updated with the uniform and the hot
 # distribution. The first size also runs with a checkpoint every second. UPDATES is the
 # number of updates.
+#
+# orders compares lsm with RocksDB on the jobs of bench/orders, and fails unless both
+# finish with equal sums. RECORDS and KEYS replace the sizes of every job, and
+# TIME_LIMIT is the number of seconds that one run may take (default 900).
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -32,7 +37,6 @@ cleanup() {
   rm -rf "$bin"
 }
 trap cleanup EXIT
-go build -o "$bin/rate" ./rate
 
 # job, records, keys
 workload() {
@@ -161,6 +165,51 @@ compare_state() {
   done
 }
 
+orders_pair() { # JOB
+  local n k flink weir sums limit=${TIME_LIMIT:-900}
+  case $1 in
+    index | buffer)   n=4000000 k=10000 ;;
+    sessions | join)  n=3000000 k=100000 ;;
+    totals)           n=4000000 k=100000 ;;
+    pattern)          n=1000000 k=100000 ;;
+    *) echo "unknown job $1" >&2; exit 2 ;;
+  esac
+  n=${RECORDS:-$n} k=${KEYS:-$k}
+  mkdir "$bin/flink"
+  flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" MANAGED=256mb \
+    ./flink/run.sh "orders-$1" "$n" "$k" rocksdb "$limit" 2>"$bin/log") || cat "$bin/log" >&2
+  rm -rf "$bin/flink"
+  weir=$("$bin/orders" -job "$1" -records "$n" -keys "$k" -backend lsm -memory 256mb -limit "${limit}s") || true
+  sums=$(anchor sum <<< "$weir")
+  if [[ $flink != *" finished "* ]]; then
+    sums="Flink did not finish" status=1
+  elif [[ $weir != *" finished "* ]]; then
+    sums="Weir did not finish" status=1
+  elif [ "$sums" != "$(anchor sum <<< "$flink")" ]; then
+    sums="$sums, but Flink has $(anchor sum <<< "$flink")" status=1
+  else
+    sums="$sums, equal"
+  fi
+  awk -v j="$1" -v n="$n" -v k="$k" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v s="$sums" \
+    'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, s }'
+}
+
+compare_orders() { # [JOB ...]
+  local job status=0
+  [ $# -gt 0 ] || set -- index buffer sessions join totals pattern
+  go build -o "$bin/orders" ./orders
+  printf '| job | records | keys | Flink M/s | Weir M/s | ratio | Weir peak resident MB | sum |\n|---|---|---|---|---|---|---|---|\n'
+  for _ in $(seq "${PAIRS:-1}"); do
+    for job; do orders_pair "$job"; done
+  done
+  return $status
+}
+
+if [ "${1:-}" = orders ]; then
+  compare_orders "${@:2}"
+  exit
+fi
+go build -o "$bin/rate" ./rate
 if [ "${1:-}" = state ]; then
   compare_state
   exit

@@ -1,0 +1,124 @@
+// Command orders measures the rate and the peak memory of jobs whose state has maps and buffers
+// of records, with checkpoints. "bench/compare.sh orders" compares it with Flink.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime"
+	"runtime/pprof"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+const parallelism = 2
+
+type options struct {
+	job, backend, memory, profile string
+	records                       int64
+	keys                          uint64
+	interval, limit               time.Duration
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.job, "job", "join", "one of "+strings.Join(jobs, ", "))
+	flag.Int64Var(&o.records, "records", 4e6, "number of records, even")
+	flag.Uint64Var(&o.keys, "keys", 1e5, "number of customers")
+	flag.StringVar(&o.backend, "backend", "lsm", "heap or lsm")
+	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
+	flag.DurationVar(&o.interval, "checkpoint-interval", 5*time.Second, "time between checkpoints")
+	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
+	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
+	flag.Parse()
+	if err := run(o); err != nil {
+		fmt.Fprintln(os.Stderr, "orders:", err)
+		os.Exit(1)
+	}
+}
+
+func run(o options) error {
+	if !slices.Contains(jobs, o.job) {
+		return fmt.Errorf("unknown job %q; use one of %s", o.job, strings.Join(jobs, ", "))
+	}
+	if o.records <= 0 || o.records%parallelism != 0 || o.keys == 0 {
+		return errors.New("-records must be positive and even, and -keys must be positive")
+	}
+	if o.profile != "" {
+		f, err := os.Create(o.profile)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := pprof.StartCPUProfile(f); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	dir, err := os.MkdirTemp("", "orders")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return measure(ctx, o, dir)
+}
+
+// measure runs the job with its files in dir, and prints one line. The rate of a finished job
+// excludes the first third of the records.
+func measure(ctx context.Context, o options, dir string) error {
+	share := o.records / parallelism
+	record := generator(share, o.keys)
+	var steady, progress, sum atomic.Int64
+	generate := func(i int64) order {
+		if i == share/3 {
+			steady.Store(time.Now().UnixNano())
+		}
+		if i&1023 == 0 {
+			progress.Add(1024)
+		}
+		return record(i)
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.limit)
+	defer cancel()
+	err := runner.Run(ctx, "orders", func(j *stream.Job) {
+		j.Parallelism(parallelism)
+		j.StateBackend(stream.StateBackend(o.backend))
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval})
+		s := stream.From(j, "source", datagen.Source(o.records, generate),
+			watermark.Bounded[order](100*time.Millisecond, nil).WithTimestamps(func(o order, _ int64) int64 { return o.TS }))
+		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
+	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
+	outcome, rate := "finished", float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		outcome, rate = "unfinished", float64(progress.Load())/o.limit.Seconds()
+	} else if err != nil {
+		return err
+	}
+	var use syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &use); err != nil {
+		return err
+	}
+	if runtime.GOOS == "darwin" {
+		use.Maxrss >>= 10 // The unit is bytes instead of KiB.
+	}
+	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(), use.Maxrss/1024, use.Oublock/2048, rate)
+	return nil
+}
