@@ -17,23 +17,38 @@ func Limit() int64 { return limitUnder("/") }
 func limitUnder(root string) int64 {
 	limit := total(filepath.Join(root, "proc/meminfo"))
 	for _, name := range groupLimits(filepath.Join(root, "proc/self/cgroup")) {
-		b, err := os.ReadFile(filepath.Join(root, "sys/fs/cgroup", name))
-		if err != nil {
-			continue
-		}
-		// "max" and a number beyond the machine's memory are no limit.
-		if n, err := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && n > 0 && (n < limit || limit == 0) {
+		if n := groupLimit(filepath.Join(root, "sys/fs/cgroup", name)); n > 0 && (n < limit || limit == 0) {
 			limit = n
 		}
 	}
 	return limit
 }
 
+// groupLimit returns the limit in one file of groupLimits, or 0 if the file sets no limit.
+func groupLimit(name string) int64 {
+	if filepath.Base(name) == "memory.stat" {
+		return number(name, "hierarchical_memory_limit ")
+	}
+	return number(name, "")
+}
+
+// filesV1 returns the files with the limits of a group in cgroup v1. Only memory.stat shows the
+// limit of an ancestor that the container cannot see, such as a task of Amazon ECS.
+func filesV1(dir string) []string {
+	return []string{filepath.Join("memory", dir, "memory.limit_in_bytes"), filepath.Join("memory", dir, "memory.stat")}
+}
+
+// filesV2 returns the files with the limits of a group in cgroup v2. Above memory.high, the kernel
+// throttles the process.
+func filesV2(dir string) []string {
+	return []string{filepath.Join(dir, "memory.max"), filepath.Join(dir, "memory.high")}
+}
+
 // groupLimits returns the files, relative to the cgroup mount, that may hold the limit of the
 // process's control group or of an ancestor. In a container the group has the host's path but is
 // mounted as the root.
 func groupLimits(name string) []string {
-	files := []string{"memory.max", "memory/memory.limit_in_bytes"}
+	files := append(filesV1(""), filesV2("")...)
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return files
@@ -46,9 +61,9 @@ func groupLimits(name string) []string {
 		for dir := path.Clean("/" + parts[2]); dir != "/"; dir = path.Dir(dir) {
 			switch {
 			case parts[1] == "":
-				files = append(files, filepath.Join(dir, "memory.max"))
+				files = append(files, filesV2(dir)...)
 			case slices.Contains(strings.Split(parts[1], ","), "memory"):
-				files = append(files, filepath.Join("memory", dir, "memory.limit_in_bytes"))
+				files = append(files, filesV1(dir)...)
 			}
 		}
 	}
@@ -56,13 +71,17 @@ func groupLimits(name string) []string {
 }
 
 // total reads the machine's memory from a file in the format of /proc/meminfo.
-func total(name string) int64 {
+func total(name string) int64 { return number(name, "MemTotal:") << 10 }
+
+// number returns the number on the first line of a file that begins with prefix. It returns 0 if
+// there is no such line, or if the line has a word such as "max".
+func number(name, prefix string) int64 {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return 0
 	}
 	for line := range strings.Lines(string(b)) {
-		text, ok := strings.CutPrefix(line, "MemTotal:")
+		text, ok := strings.CutPrefix(line, prefix)
 		if !ok {
 			continue
 		}
@@ -70,7 +89,7 @@ func total(name string) int64 {
 		if err != nil {
 			return 0
 		}
-		return n << 10
+		return n
 	}
 	return 0
 }

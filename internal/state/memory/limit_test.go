@@ -50,6 +50,19 @@ func TestLimit(t *testing.T) {
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n", "sys/fs/cgroup/memory/a/b/memory.limit_in_bytes": "2000\n",
 			"sys/fs/cgroup/memory/x/memory.limit_in_bytes": "7\n",
 		}, 2000},
+		{"memory.high of a container", map[string]string{"sys/fs/cgroup/memory.max": "5000\n", "sys/fs/cgroup/memory.high": "4000\n"}, 4000},
+		{"memory.high above memory.max", map[string]string{"sys/fs/cgroup/memory.max": "5000\n", "sys/fs/cgroup/memory.high": "6000\n"}, 5000},
+		{"memory.high of an ancestor", map[string]string{
+			"proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/memory.high": "3000\n", "sys/fs/cgroup/a/b/memory.high": "max\n",
+		}, 3000},
+		{"a hidden ancestor, version 1", map[string]string{
+			"proc/meminfo": "MemTotal: 1000 kB\n", "proc/self/cgroup": "4:memory:/ecs/task/container\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "cache 7\nhierarchical_memory_limit 2000\nhierarchical_memsw_limit 4000\n",
+		}, 2000},
+		{"no limit, version 1", map[string]string{
+			"proc/meminfo": "MemTotal: 1000 kB\n", "sys/fs/cgroup/memory/memory.stat": "cache 7\nhierarchical_memory_limit 9223372036854771712\n",
+		}, 1000 << 10},
 		{"only a group", map[string]string{"proc/self/cgroup": "odd\n", "sys/fs/cgroup/memory.max": "6000\n"}, 6000},
 	} {
 		root := t.TempDir()
