@@ -1,6 +1,9 @@
 package operator
 
-import "github.com/weirstream/weir/internal/state/entry"
+import (
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/sequence"
+)
 
 // SetTimer sets a timer for the current key at a time in milliseconds.
 func (k *Keyed[K]) SetTimer(domain entry.Domain, at int64) { k.Cursor.Timers.Set(domain, at) }
@@ -12,7 +15,9 @@ func (k *Keyed[K]) NextTimer(domain entry.Domain) (at int64, ok bool) {
 
 // LaterTimers returns the current key's timers in a domain after the earliest one, in ascending order.
 // The result is for reading only, and valid until the key's state or timers change.
-func (k *Keyed[K]) LaterTimers(domain entry.Domain) []int64 { return k.store.LaterTimers(domain) }
+func (k *Keyed[K]) LaterTimers(domain entry.Domain) sequence.Int64s {
+	return k.store.LaterTimers(domain)
+}
 
 // Advance implements stage.Operator.
 func (k *Keyed[K]) Advance(wm int64, budget int) (more bool, err error) {

@@ -22,6 +22,9 @@
 //	offset 8  the inline slices; with a block, a uint32 that counts the dropped
 //	          slices at the front of the block, and the uint32 handle of the cache, or 0
 //
+// After an insertion far from the end, the block is the root of a sequence.Tree, and the count of
+// dropped slices is treeFlag.
+//
 // A slice is its start (int64, milliseconds) followed by the accumulator. For a []byte
 // accumulator, called flat, the slice holds the handle and length of the bytes instead.
 package pane

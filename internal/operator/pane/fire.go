@@ -28,7 +28,7 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	}
 	base, n := s.slices(p, a)
 	i := 0
-	if *startOf(base) < span.Start {
+	if *startOf(s.slice(base, 0)) < span.Start {
 		i, _ = s.search(base, n, span.Start)
 	}
 	if i == n || *startOf(s.slice(base, i)) >= span.End {
@@ -37,7 +37,7 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 	if i+1 == n || *startOf(s.slice(base, i+1)) >= span.End {
 		return s.read(s.slice(base, i), a), true, nil
 	}
-	if s.partials != nil && s.mergeParts(&run{base, n, s.size, s.flat, a}, i, span) {
+	if s.partials != nil && s.mergeParts(&run{base, n, s.size, s.flat, a, &s.locator}, i, span) {
 		return &s.merged, true, nil
 	}
 	s.reset()
@@ -150,7 +150,7 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 		return 0, false
 	}
 	base, n := s.slices(p, s.cur.Arena)
-	if end, ok = s.windows.EndAfter(*startOf(base), after); ok {
+	if end, ok = s.windows.EndAfter(*startOf(s.slice(base, 0)), after); ok {
 		return end, true
 	}
 	i := 1
@@ -176,7 +176,7 @@ func (s *Store[Acc]) NextExpiry() (watermark int64, ok bool) {
 		return 0, false
 	}
 	base, _ := s.slices(p, s.cur.Arena)
-	end, ok := s.windows.LastEnd(*startOf(base))
+	end, ok := s.windows.LastEnd(*startOf(s.slice(base, 0)))
 	return window.Span{End: end}.Expiry(s.lateness), ok
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/sequence"
 )
 
 // insert makes room for a slice at index i, in an entry that may lack the
@@ -17,6 +18,8 @@ func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int6
 	}
 	base, n := s.slices(p, a)
 	switch {
+	case base == nil || n-i > sequence.MaxShift:
+		return s.insertInTree(h, a, base, i, start)
 	case h.block == 0 && n == s.inline:
 		base = s.move(h, a, base, n, max(4, 2*n))
 		*cacheOf(h) = 0
@@ -71,6 +74,14 @@ func (s *Store[Acc]) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointe
 // the slices of its whole input one by one.
 func (s *Store[Acc]) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
 	h := s.headOf(p)
+	if isTree(h) {
+		s.tree(h, a).Remove(0, k)
+		if h.count -= uint32(k); h.count > sequence.Few {
+			return
+		}
+		s.tree(h, a).ToArray(int(h.count))
+		*dropped(h), k = 0, 0
+	}
 	base, n := s.slices(p, a)
 	rest := s.slice(base, k)
 	left := n - k

@@ -152,6 +152,15 @@ func model[Acc any](t *testing.T, sub subject[Acc]) {
 			m.run()
 		}
 	}
+	for _, w := range []window.Assigner{window.Tumbling(ms), window.Sliding(60*ms, 2*ms)} {
+		m := &modelRun[Acc]{
+			t: t, sub: sub, w: w, disorder: 2000, burst: 900,
+			r: rand.New(rand.NewPCG(1, 7)), want: map[int64][]int64{}, name: fmt.Sprint(w, " with bursts"),
+		}
+		if m.run(); m.treeSteps < 100 {
+			t.Errorf("%s: the slices were in a tree for only %d steps", m.name, m.treeSteps)
+		}
+	}
 }
 
 // modelRun drives a key and a map of slices with the same records.
@@ -166,6 +175,8 @@ type modelRun[Acc any] struct {
 	want               map[int64][]int64
 	watermark          int64
 	frozen             []frozen
+	// burst is the number of records that precede every 50th step.
+	burst, treeSteps int
 }
 
 // frozen is a pending snapshot and what it must contain.
@@ -178,6 +189,12 @@ type frozen struct {
 func (m *modelRun[Acc]) run() {
 	m.k = newKey(m.t, m.sub.config, m.w, time.Duration(m.lateness)*ms)
 	for step := range 1500 {
+		for i := 0; step%50 == 0 && i < m.burst; i++ {
+			m.record(i)
+		}
+		if m.k.Len() > 0 && isTree(m.k.headOf(m.k.cur.P)) {
+			m.treeSteps++
+		}
 		switch op := m.r.IntN(100); {
 		case op < 70:
 			m.record(step)

@@ -233,16 +233,14 @@ const minSuffixBytes = 64 << 10
 // accumulator that grows with its records, every suffix would repeat a burst at the end of the chunk.
 type suffixBudget struct {
 	left int
-	// raised is true once left includes the size of the slices, which takes a pass over them.
-	raised bool
+	// counted is the number of slices whose size left includes. They are counted only as needed,
+	// because a key may have far more slices than a window.
+	counted int
 }
 
 func (b *suffixBudget) spend(bytes int, r *run) {
-	if b.left -= bytes; b.left < 0 && !b.raised {
-		b.raised = true
-		for i := range r.n {
-			b.left += len(r.acc(i))
-		}
+	for b.left -= bytes; b.left < 0 && b.counted < r.n; b.counted++ {
+		b.left += len(r.acc(b.counted))
 	}
 }
 

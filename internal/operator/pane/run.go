@@ -6,21 +6,33 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// run is a read-only view of the slices of one key, for code that does not know the type of the
+// run is a read-only view of the slices of the current key, for code that does not know the type of the
 // accumulator.
 type run struct {
-	base  unsafe.Pointer
-	n     int
-	size  uintptr
-	flat  bool
-	arena *memory.Arena
+	// base is nil if the slices are in a tree.
+	base    unsafe.Pointer
+	n       int
+	size    uintptr
+	flat    bool
+	arena   *memory.Arena
+	locator *locator
 }
 
-func (r *run) start(i int) int64 { return *startOf(unsafe.Add(r.base, uintptr(i)*r.size)) }
+func (r *run) start(i int) int64 {
+	if r.base == nil {
+		return r.startInTree(i)
+	}
+	return *(*int64)(unsafe.Add(r.base, uintptr(i)*r.size))
+}
+
+// startInTree is a separate call so that start can be inlined.
+//
+//go:noinline
+func (r *run) startInTree(i int) int64 { return *startOf(r.locator.sliceInTree(i)) }
 
 // acc returns the bytes of a flat accumulator, or the memory of any other accumulator.
 func (r *run) acc(i int) []byte {
-	at := unsafe.Add(r.base, uintptr(i)*r.size)
+	at := r.locator.slice(r.base, i)
 	if r.flat {
 		return bytesRefOf(at).bytes(r.arena)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/sequence"
 )
 
 // In a snapshot the field is a uvarint count followed by the slices in ascending order. Each slice
@@ -19,8 +20,20 @@ var errShort = errors.New("the value is truncated")
 
 // appendField implements entry.Field.Append.
 func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	base, n := s.slicesIn(s.headOf(p), v)
-	dst = binary.AppendUvarint(dst, uint64(n))
+	h := s.headOf(p)
+	dst = binary.AppendUvarint(dst, uint64(h.count))
+	if isTree(h) {
+		for r := range sequence.All(h.block, v, s.size) {
+			dst = s.appendSlices(dst, r, 1, v)
+		}
+		return dst, nil
+	}
+	base, n := s.slicesIn(h, v)
+	return s.appendSlices(dst, base, n, v), nil
+}
+
+// appendSlices encodes an array of n slices.
+func (s *Store[Acc]) appendSlices(dst []byte, base unsafe.Pointer, n int, v memory.View) []byte {
 	for i := range n {
 		r := s.slice(base, i)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*startOf(r)))
@@ -34,17 +47,17 @@ func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([
 			dst = append(dst, v.Bytes(t.block, int(t.len))...)
 		}
 	}
-	return dst, nil
+	return dst
 }
 
-// slicesIn is like slices but reads through a view.
+// slicesIn is like slices but reads through a view. The slices must not be in a tree.
 func (s *Store[Acc]) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n int) {
 	n = int(h.count)
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize), n
 	}
 	first := int(*dropped(h))
-	return s.slice(unsafe.Pointer(unsafe.SliceData(v.Bytes(h.block, (first+n)*int(s.size)))), first), n
+	return unsafe.Add(unsafe.Pointer(unsafe.SliceData(v.Bytes(h.block, (first+n)*int(s.size)))), first*int(s.size)), n
 }
 
 // load implements entry.Field.Load.
@@ -132,11 +145,18 @@ func (s *Store[Acc]) cut(src []byte) (acc, rest []byte, err error) {
 
 // clear implements entry.Field.Clear.
 func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
-	base, n := s.slices(p, a)
-	s.release(base, n, a)
-	if h := s.headOf(p); h.block != 0 {
+	h := s.headOf(p)
+	if h.block != 0 {
 		s.partials.free(cacheOf(h), a)
+	}
+	if base, n := s.slices(p, a); base != nil {
+		s.release(base, n, a)
 		a.Free(h.block)
+	} else {
+		for r := range sequence.All(h.block, a.View(), s.size) {
+			s.release(r, 1, a)
+		}
+		s.tree(h, a).Free()
 	}
 	*entry.Bits(p) &^= s.field.Bit
 }
@@ -145,7 +165,7 @@ func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
 // likely belongs.
 func (s *Store[Acc]) touch(p unsafe.Pointer, v memory.View) byte {
 	h := s.headOf(p)
-	if h.block == 0 && !s.flat {
+	if h.block == 0 && !s.flat || isTree(h) {
 		return 0
 	}
 	base, n := s.slicesIn(h, v)

@@ -48,6 +48,7 @@ type Config[Acc any] struct {
 //
 // A returned pointer to an accumulator is valid until the next method call.
 type Store[Acc any] struct {
+	locator
 	windows  window.Assigner
 	lateness int64
 	init     func(*Acc)
@@ -57,11 +58,8 @@ type Store[Acc any] struct {
 	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
 	flat   bool
 	layout *fixed.Layout
-	// size is the size of a slice in bytes. inline is how many slices fit in the entry.
-	size   uintptr
+	// inline is how many slices fit in the entry.
 	inline int
-	field  *entry.Field
-	cur    *entry.Cursor
 	// span is the slice that was located last.
 	span window.Span
 	// partials is nil if all windows have few slices. Then no key has a cache.
@@ -173,15 +171,18 @@ func (s *Store[Acc]) At(start int64) *Acc {
 		s.partials.invalidate(*cacheOf(h), a, start)
 	}
 	base, n := s.slices(p, a)
-	r := s.slice(base, n-1)
+	i := n - 1
+	r := s.slice(base, i)
 	if *startOf(r) != start {
-		i, found := s.search(base, n, start)
-		if !found {
+		var found bool
+		if i, found = s.search(base, n, start); !found {
 			return s.initAcc(s.insert(p, a, i, start))
 		}
 		r = s.slice(base, i)
 	}
-	if h := s.headOf(p); h.block != 0 && !a.Writable(h.block) {
+	if h := s.headOf(p); base == nil {
+		r = s.tree(h, a).Write(i)
+	} else if h.block != 0 && !a.Writable(h.block) {
 		r = s.copyOnWrite(h, a, base, r)
 	}
 	if s.flat {
@@ -200,13 +201,16 @@ func (s *Store[Acc]) Keep() {
 // headOf returns the head of the entry's field.
 func (s *Store[Acc]) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
 
-// slices returns the slices of an entry that has the field.
+// slices returns the slices of an entry that has the field. base is nil if they are in a tree.
 func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, n int) {
 	h := s.headOf(p)
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize), int(h.count)
 	}
-	return s.slice(a.At(h.block), int(*dropped(h))), int(h.count)
+	if isTree(h) {
+		return nil, int(h.count)
+	}
+	return unsafe.Add(a.At(h.block), uintptr(*dropped(h))*s.size), int(h.count)
 }
 
 // dropped returns the count of dropped slices at the front of the block. The field must have a
@@ -219,10 +223,6 @@ func cacheOf(h *head) *memory.Handle {
 	return (*memory.Handle)(unsafe.Add(unsafe.Pointer(h), headSize+4))
 }
 
-func (s *Store[Acc]) slice(base unsafe.Pointer, i int) unsafe.Pointer {
-	return unsafe.Add(base, uintptr(i)*s.size)
-}
-
 func startOf(r unsafe.Pointer) *int64 { return (*int64)(r) }
 
 func bytesRefOf(r unsafe.Pointer) *bytesRef { return (*bytesRef)(unsafe.Add(r, startSize)) }
@@ -231,6 +231,9 @@ func bytesRefOf(r unsafe.Pointer) *bytesRef { return (*bytesRef)(unsafe.Add(r, s
 // slice starts exactly there. Records arrive roughly in order, so it checks the newest slices
 // first.
 func (s *Store[Acc]) search(base unsafe.Pointer, n int, start int64) (i int, found bool) {
+	if base == nil {
+		return s.searchTree(n, start)
+	}
 	const few = 8
 	low, high := 0, n
 	for ; high > 0 && n-high < few; high-- {

@@ -1,11 +1,12 @@
 package windowing
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"sort"
 
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/sequence"
 )
 
 // marksFlag is the last event timer of a key that has marks. It is just below the two times at which
@@ -17,7 +18,7 @@ type TimerReader interface {
 	// NextTimer returns the earliest timer.
 	NextTimer(domain entry.Domain) (at int64, ok bool)
 	// LaterTimers returns the other timers in ascending order. They are valid until a timer changes.
-	LaterTimers(domain entry.Domain) []int64
+	LaterTimers(domain entry.Domain) sequence.Int64s
 }
 
 // Marks records which windows of the current key must fire after a restore has lowered the watermark.
@@ -38,10 +39,10 @@ type Marks struct {
 // regular returns the regular timer of a key that has marks. ok is false for any other key.
 func (m *Marks) regular() (at int64, ok bool) {
 	switch later := m.Timers.LaterTimers(entry.EventTime); {
-	case len(later) == 0 || later[len(later)-1] != marksFlag:
+	case later.Len == 0 || later.At(later.Len-1) != marksFlag:
 		return 0, false
-	case len(later) > 1:
-		return later[len(later)-2], true
+	case later.Len > 1:
+		return later.At(later.Len - 2), true
 	}
 	return m.Timers.NextTimer(entry.EventTime)
 }
@@ -83,10 +84,10 @@ func (m *Marks) Add(first, last, step int64) {
 	last, step = min(last, regular-1), max(step, 1)
 	for at := first; at <= last; at += step {
 		later := m.Timers.LaterTimers(entry.EventTime)
-		if i, found := slices.BinarySearch(later, at); found {
+		if i, found := sort.Find(later.Len, func(i int) int { return cmp.Compare(at, later.At(i)) }); found {
 			// Most records find their marks set, so a run of marks is skipped at once.
-			run := sort.Search(len(later)-i, func(n int) bool { return later[i+n] != at+int64(n)*step })
-			at = later[i+run-1]
+			run := sort.Search(later.Len-i, func(n int) bool { return later.At(i+n) != at+int64(n)*step })
+			at = later.At(i + run - 1)
 		} else {
 			m.Cursor.Timers.Set(entry.EventTime, at)
 		}

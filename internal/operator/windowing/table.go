@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/window"
 )
 
@@ -42,6 +43,9 @@ type head struct {
 	// open is true if a record of the last row needs no new timer and fires nothing. Snapshots do
 	// not store it.
 	open bool
+	// tree is true if block is the root of a tree of the rows. first is then the root of the key's
+	// agenda, or 0.
+	tree bool
 }
 
 // bytesRef locates the bytes of a flat accumulator in the arena. block is 0 if there are none.
@@ -52,6 +56,19 @@ type bytesRef struct {
 
 func (t *Table) head(p unsafe.Pointer) *head { return (*head)(t.field.At(p)) }
 
+func (t *Table) tree(h *head, a *memory.Arena) sequence.Tree {
+	return sequence.Tree{Root: &h.block, Arena: a, Size: t.rowSize}
+}
+
+// makeTree moves the rows to a tree, unless they are in a tree.
+func (t *Table) makeTree(h *head, a *memory.Arena) {
+	if !h.tree {
+		t.tree(h, a).FromArray(t.rowIn(h, a, 0), int(h.count))
+		h.first, h.tree = 0, true
+	}
+}
+
+// rowIn returns a row of a table that is not a tree.
 func (t *Table) rowIn(h *head, a *memory.Arena, i int) unsafe.Pointer {
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize)
@@ -59,11 +76,20 @@ func (t *Table) rowIn(h *head, a *memory.Arena, i int) unsafe.Pointer {
 	return unsafe.Add(a.At(h.block), uintptr(int(h.first)+i)*t.rowSize)
 }
 
-func (t *Table) row(i int) unsafe.Pointer { return t.rowIn(t.head(t.cur.P), t.cur.Arena, i) }
+func (t *Table) row(i int) unsafe.Pointer {
+	h, a := t.head(t.cur.P), t.cur.Arena
+	if h.tree {
+		return t.tree(h, a).At(i)
+	}
+	return t.rowIn(h, a, i)
+}
 
 // writableRow is row for a change. It copies a block that a pending snapshot reads.
 func (t *Table) writableRow(i int) unsafe.Pointer {
 	h, a := t.head(t.cur.P), t.cur.Arena
+	if h.tree {
+		return t.tree(h, a).Write(i)
+	}
 	if h.block != 0 && !a.Writable(h.block) {
 		t.move(h, a, int(h.count))
 	}
@@ -84,6 +110,9 @@ func (t *Table) setSpan(i int, w window.Span) { *(*window.Span)(t.writableRow(i)
 // search returns the index of the first row whose end is greater than ts, or the number of rows.
 func (t *Table) search(ts int64) int {
 	low, high := 0, t.len()
+	if high > sequence.Few && t.head(t.cur.P).tree {
+		return t.tree(t.head(t.cur.P), t.cur.Arena).Search(func(row unsafe.Pointer) bool { return (*window.Span)(row).End > ts })
+	}
 	// Records arrive roughly in order, so the last row is tried first.
 	for mid := high - 1; low < high; mid = int(uint(low+high) / 2) {
 		if t.span(mid).End > ts {
@@ -169,7 +198,20 @@ func (t *Table) insertIn(p unsafe.Pointer, a *memory.Arena, i int, w window.Span
 		*h = head{}
 		*entry.Bits(p) |= t.field.Bit
 	}
+	r := t.makeRoom(h, a, i)
+	clear(t.rows(r, 1))
+	*(*window.Span)(r) = w
+	h.count++
+	return r
+}
+
+// makeRoom returns the memory for a new row at index i.
+func (t *Table) makeRoom(h *head, a *memory.Arena, i int) unsafe.Pointer {
 	n := int(h.count)
+	if h.tree || n-i > sequence.MaxShift {
+		t.makeTree(h, a)
+		return t.tree(h, a).Insert(i)
+	}
 	if n > 0 || !t.inline {
 		if h.block == 0 || !a.Writable(h.block) || (int(h.first)+n+1)*int(t.rowSize) > a.Cap(h.block) {
 			t.move(h, a, n+n/2+1)
@@ -178,9 +220,6 @@ func (t *Table) insertIn(p unsafe.Pointer, a *memory.Arena, i int, w window.Span
 	r := t.rowIn(h, a, i)
 	rows := t.rows(r, n-i+1)
 	copy(rows[t.rowSize:], rows)
-	clear(rows[:t.rowSize])
-	*(*window.Span)(r) = w
-	h.count++
 	return r
 }
 
@@ -209,6 +248,14 @@ func (t *Table) remove(i, j int) {
 	}
 	t.freeBytes(h, a, i, j)
 	switch {
+	case h.tree || min(i, n-j) > sequence.MaxShift:
+		t.makeTree(h, a)
+		t.tree(h, a).Remove(i, j)
+		if left := n - (j - i); left <= sequence.Few {
+			agendaIn(h, a).Free()
+			t.tree(h, a).ToArray(left)
+			h.tree = false
+		}
 	case i == 0:
 		h.first += uint32(j)
 	case i < n-j:
@@ -228,6 +275,10 @@ func (t *Table) remove(i, j int) {
 func (t *Table) clear(p unsafe.Pointer, a *memory.Arena) {
 	h := t.head(p)
 	t.freeBytes(h, a, 0, int(h.count))
+	if h.tree {
+		agendaIn(h, a).Free()
+		t.tree(h, a).Free()
+	}
 	a.Free(h.block)
 	*entry.Bits(p) &^= t.field.Bit
 }
@@ -235,7 +286,13 @@ func (t *Table) clear(p unsafe.Pointer, a *memory.Arena) {
 // freeBytes frees the flat accumulators of the rows from i to j-1.
 func (t *Table) freeBytes(h *head, a *memory.Arena, i, j int) {
 	for ; t.Flat() && i < j; i++ {
-		a.Free((*bytesRef)(unsafe.Add(t.rowIn(h, a, i), spanSize)).block)
+		var row unsafe.Pointer
+		if h.tree {
+			row = t.tree(h, a).At(i)
+		} else {
+			row = t.rowIn(h, a, i)
+		}
+		a.Free((*bytesRef)(unsafe.Add(row, spanSize)).block)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
@@ -47,7 +48,7 @@ func newTable(cur *entry.Cursor, acc reflect.Type) (*Table, error) {
 	return t, nil
 }
 
-// rowsIn returns the memory of the rows of an entry, read through a view.
+// rowsIn returns the memory of the rows of an entry, read through a view. They must not be in a tree.
 func (t *Table) rowsIn(p unsafe.Pointer, v memory.View) []byte {
 	h := t.head(p)
 	if h.block == 0 {
@@ -59,6 +60,10 @@ func (t *Table) rowsIn(p unsafe.Pointer, v memory.View) []byte {
 // rowsOf iterates over the rows of an entry, read through a view.
 func (t *Table) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer] {
 	return func(yield func(unsafe.Pointer) bool) {
+		if h := t.head(p); h.tree {
+			sequence.All(h.block, v, t.rowSize)(yield)
+			return
+		}
 		for rows := t.rowsIn(p, v); len(rows) > 0 && yield(unsafe.Pointer(&rows[0])); {
 			rows = rows[t.rowSize:]
 		}
@@ -68,8 +73,8 @@ func (t *Table) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer]
 // appendField implements entry.Field.Append.
 func (t *Table) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	dst = binary.AppendUvarint(dst, uint64(t.head(p).count))
-	for rows := t.rowsIn(p, v); len(rows) > 0; rows = rows[t.rowSize:] {
-		w, acc := (*window.Span)(unsafe.Pointer(&rows[0])), unsafe.Pointer(&rows[spanSize])
+	for row := range t.rowsOf(p, v) {
+		w, acc := (*window.Span)(row), unsafe.Add(row, spanSize)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.Start))
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.End))
 		switch {

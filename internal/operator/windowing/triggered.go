@@ -3,22 +3,27 @@ package windowing
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
 // triggered runs windows with a trigger other than the default. A row is a window, and states has
 // an entry for each row. A window's timer in the domain of the windows is not before its start, so
-// a timer of that domain visits only the windows that have started.
+// a timer of that domain visits only the windows that have started. With an agenda, a timer visits
+// only the windows that have work.
 type triggered struct {
 	*Engine
 	trigger window.Trigger
 	states  state.Map[window.Span, triggerRow]
 	context window.TriggerContext
+	// dueEnds is a buffer of fire.
+	dueEnds []int64
 }
 
 // triggerRow is what the state "triggers" holds for a window.
@@ -101,7 +106,7 @@ func (g *triggered) addToSession(in Input, own window.Span, ts int64) (Outcome, 
 			}
 		}
 		merged = s
-		if err := g.states.Remove(g.Table.span(i)); err != nil {
+		if err := g.setState(g.Table.span(i), nil); err != nil {
 			return Added, err
 		}
 	}
@@ -148,8 +153,46 @@ func (g *triggered) addToRow(in Input, row int, s triggerRow, ts int64) error {
 // processing-time timer sets.
 func (g *triggered) completedEventTime() int64 { return min(*g.watermark, math.MaxInt64-1) + 1 }
 
+// maxIdleVisits is the number of windows without work that a timer may visit before the key gets an
+// agenda.
+const maxIdleVisits = 2 * sequence.Few
+
 func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) {
+	a, ok := g.Table.agenda()
+	if !ok {
+		return g.scan(domain, at)
+	}
+	t := g.Table
+	ends := a.appendDue(g.dueEnds[:0], domain, at)
+	for row := 0; domain == g.domain && row < t.len() && g.removal(t.span(row)) <= at; row++ {
+		ends = append(ends, t.span(row).End)
+	}
+	slices.Sort(ends)
+	g.dueEnds = slices.Compact(ends)
+	for _, end := range g.dueEnds {
+		row := t.search(end - 1)
+		s, err := g.stateOf(t.span(row))
+		if err == nil {
+			_, err = g.visit(row, t.span(row), &s, domain, at)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	if a, ok = t.agenda(); !ok { // Few windows are left, and none is due.
+		return g.scan(domain, at)
+	}
+	g.arm(otherDomain(domain), a.next(otherDomain(domain)))
+	if next = a.next(domain); domain == g.domain {
+		next = min(next, g.removal(t.span(0)))
+	}
+	return next, nil
+}
+
+// scan is fire for a key without an agenda.
+func (g *triggered) scan(domain entry.Domain, at int64) (next int64, err error) {
 	next = window.NoTimer
+	idle := 0
 	for row := 0; row < g.Table.len(); {
 		w := g.Table.span(row)
 		if domain == g.domain && w.Start > at && w.Start >= next {
@@ -159,27 +202,75 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 		if err != nil {
 			return 0, err
 		}
-		kept, due := true, *s.timer(domain) <= at
-		if due {
-			if err := g.fireRow(row, &s, domain, at); err != nil {
-				return 0, err
-			}
+		if g.nextWork(w, &s, domain) > at {
+			idle++
 		}
-		if domain == g.domain && g.removal(w) <= at {
-			kept, err = false, g.expire(row, &s)
-		} else if due {
-			kept, err = g.keep(row, &s)
-		}
+		kept, err := g.visit(row, w, &s, domain, at)
 		if err != nil {
 			return 0, err
 		}
 		if kept {
 			next = min(next, g.nextWork(w, &s, domain))
-			g.arm(otherDomain(domain), *s.timer(otherDomain(domain)))
 			row++
 		}
 	}
+	if idle > maxIdleVisits {
+		return next, g.buildAgenda()
+	}
 	return next, nil
+}
+
+// visit fires the timer of the window w if it is due, and removes the window if its time is over.
+func (g *triggered) visit(row int, w window.Span, s *triggerRow, domain entry.Domain, at int64) (kept bool, err error) {
+	kept, due := true, *s.timer(domain) <= at
+	if due {
+		if err := g.fireRow(row, s, domain, at); err != nil {
+			return false, err
+		}
+	}
+	if domain == g.domain && g.removal(w) <= at {
+		return false, g.expire(row, s)
+	}
+	if due {
+		kept, err = g.keep(row, s)
+	}
+	if kept {
+		g.arm(otherDomain(domain), *s.timer(otherDomain(domain)))
+	}
+	return kept, err
+}
+
+func (g *triggered) buildAgenda() error {
+	a := g.Table.newAgenda()
+	for row := range g.Table.len() {
+		w := g.Table.span(row)
+		s, err := g.stateOf(w)
+		if err != nil {
+			a.Free()
+			return err
+		}
+		a.update(w, idleRow, s)
+	}
+	return nil
+}
+
+// setState stores the state of a window, or removes it if s is nil, and keeps the agenda current.
+func (g *triggered) setState(w window.Span, s *triggerRow) error {
+	if a, ok := g.Table.agenda(); ok {
+		before, err := g.stateOf(w)
+		if err != nil {
+			return err
+		}
+		after := idleRow
+		if s != nil {
+			after = *s
+		}
+		a.update(w, before, after)
+	}
+	if s == nil {
+		return g.states.Remove(w)
+	}
+	return g.states.Put(w, *s)
 }
 
 // expire removes a window whose time is over.
@@ -294,12 +385,12 @@ func (g *triggered) keep(row int, s *triggerRow) (kept bool, err error) {
 	if g.Table.len() == 1 && s.ProcessingTimer == window.NoTimer && !g.spec.Processing {
 		g.disarm(entry.ProcessingTime) // The end of the input would report the timer as dropped.
 	}
-	return true, g.states.Put(g.Table.span(row), *s)
+	return true, g.setState(g.Table.span(row), s)
 }
 
 // forget removes a window with its state, and the timers of a key without windows.
 func (g *triggered) forget(row int) error {
-	if err := g.states.Remove(g.Table.span(row)); err != nil {
+	if err := g.setState(g.Table.span(row), nil); err != nil {
 		return err
 	}
 	if g.Table.len() == 1 {

@@ -3,6 +3,7 @@ package heap
 import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -24,10 +25,14 @@ func (c *core) NextTimer(at entry.Domain) (millis int64, ok bool) {
 
 // LaterTimers returns the current key's timers in a domain after the earliest one, in ascending order.
 // The result is for reading only, and valid until the key's state or timers change.
-func (c *core) LaterTimers(at entry.Domain) []int64 {
+func (c *core) LaterTimers(at entry.Domain) sequence.Int64s {
 	d, p := c.timersOf(at)
 	if !d.field.Has(p) {
-		return nil
+		return sequence.Int64s{}
 	}
-	return (*timers)(d.field.At(p)).more(c.arena)
+	t := (*timers)(d.field.At(p))
+	if t.inTree {
+		return sequence.Int64s{Len: t.count() - 1, Tree: t.tree(c.arena)}
+	}
+	return sequence.Int64s{Len: t.count() - 1, Array: t.more(c.arena)}
 }

@@ -2,6 +2,7 @@ package heap
 
 import (
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -44,7 +45,7 @@ func (s *Store[K]) Restored() error { return s.core.Restored() }
 func (s *Store[K]) NextTimer(at entry.Domain) (millis int64, ok bool) { return s.core.NextTimer(at) }
 
 // LaterTimers returns the current key's timers after the earliest one.
-func (s *Store[K]) LaterTimers(at entry.Domain) []int64 { return s.core.LaterTimers(at) }
+func (s *Store[K]) LaterTimers(at entry.Domain) sequence.Int64s { return s.core.LaterTimers(at) }
 
 // AdvanceEventTime fires the event-time timers that are due.
 func (s *Store[K]) AdvanceEventTime(to int64, max int, fn func(at int64) error) (fired int, more bool, err error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/sequence"
 )
 
 // timers is the content of a timer field in an entry. The zero value is valid and has no timers.
@@ -23,7 +24,9 @@ type timers struct {
 	// list is a block of int64s. Its elements first to end-1 are the further timers, ascending.
 	list       memory.Handle
 	first, end uint32
-	indexed    uint32
+	indexed    uint8
+	// inTree is true if list is the root of a tree of the further timers instead. first is then 0.
+	inTree bool
 }
 
 // timerFormat is the format of a timer field in a snapshot: a uvarint count, then the times in
@@ -66,12 +69,44 @@ func domainOf(k entry.Kind) (entry.Domain, bool) {
 }
 
 // init makes at the only timer.
-func (t *timers) init(at int64) { t.next, t.list, t.first, t.end = at, 0, 0, 0 }
+func (t *timers) init(at int64) { t.next, t.list, t.first, t.end, t.inTree = at, 0, 0, 0, false }
 
 // count is the number of timers of a present field.
 func (t *timers) count() int { return 1 + int(t.end-t.first) }
 
-// more returns the further timers.
+func (t *timers) tree(a *memory.Arena) sequence.Tree {
+	return sequence.Tree{Root: &t.list, Arena: a, Size: 8}
+}
+
+// useTree prepares a change that may shift all further timers. It moves them to a tree if they are
+// many, and reports whether they are in a tree.
+func (t *timers) useTree(a *memory.Arena) bool {
+	if n := t.end - t.first; !t.inTree && n > sequence.MaxShift {
+		t.tree(a).FromArray(unsafe.Pointer(&t.more(a)[0]), int(n))
+		t.first, t.end, t.inTree = 0, n, true
+	}
+	return t.inTree
+}
+
+// removeFromTree removes the further timer with index i.
+func (t *timers) removeFromTree(i int, a *memory.Arena) {
+	t.tree(a).Remove(i, i+1)
+	if t.end--; t.end == sequence.Few {
+		t.tree(a).ToArray(sequence.Few)
+		t.inTree = false
+	}
+}
+
+// search returns the index of the first further timer that is not before at.
+func (t *timers) search(at int64, a *memory.Arena) (i int, found bool) {
+	if !t.inTree {
+		return slices.BinarySearch(t.more(a), at)
+	}
+	i = t.tree(a).Search(func(p unsafe.Pointer) bool { return *(*int64)(p) >= at })
+	return i, i < int(t.end) && *(*int64)(t.tree(a).At(i)) == at
+}
+
+// more returns the further timers, which must not be in a tree.
 func (t *timers) more(a *memory.Arena) []int64 {
 	if t.list == 0 {
 		return nil
@@ -91,7 +126,7 @@ func (t *timers) add(at int64, a *memory.Arena) {
 		t.insert(0, t.next, a)
 		t.next = at
 	default:
-		if i, found := slices.BinarySearch(t.more(a), at); !found {
+		if i, found := t.search(at, a); !found {
 			t.insert(i, at, a)
 		}
 	}
@@ -100,6 +135,11 @@ func (t *timers) add(at int64, a *memory.Arena) {
 // insert inserts at into the further timers at index i.
 func (t *timers) insert(i int, at int64, a *memory.Arena) {
 	n := int(t.end - t.first)
+	if t.inTree || i < n && t.useTree(a) {
+		*(*int64)(t.tree(a).Insert(i)) = at
+		t.end++
+		return
+	}
 	if i == n && t.list != 0 && (int(t.end)+1)*8 <= a.Cap(t.list) {
 		// This appends after all data that a snapshot may read: see remove.
 		t.end++
@@ -114,10 +154,11 @@ func (t *timers) insert(i int, at int64, a *memory.Arena) {
 }
 
 // makeWritable moves the further timers to the start of a block that no snapshot reads and that has
-// room for n timers.
+// room for n timers. Many timers get a new block, because a queue that almost fills its block would
+// be shifted for each new timer.
 func (t *timers) makeWritable(n int, a *memory.Arena) {
 	old := t.more(a)
-	if t.list != 0 && a.Writable(t.list) && n*8 <= a.Cap(t.list) {
+	if t.list != 0 && n <= sequence.MaxShift && a.Writable(t.list) && n*8 <= a.Cap(t.list) {
 		copy(words(a.Bytes(t.list, len(old)*8)), old)
 		t.first, t.end = 0, uint32(len(old))
 		return
@@ -138,6 +179,11 @@ func (t *timers) pop(a *memory.Arena) bool {
 		t.release(a)
 		return false
 	}
+	if t.inTree {
+		t.next = *(*int64)(t.tree(a).At(0))
+		t.removeFromTree(0, a)
+		return true
+	}
 	t.next = t.more(a)[0]
 	if t.first++; t.first == t.end {
 		t.release(a)
@@ -150,11 +196,15 @@ func (t *timers) remove(at int64, a *memory.Arena) bool {
 	if at == t.next {
 		return t.pop(a)
 	}
-	l := t.more(a)
-	i, found := slices.BinarySearch(l, at)
+	i, found := t.search(at, a)
 	if !found {
 		return true
 	}
+	if t.useTree(a) {
+		t.removeFromTree(i, a)
+		return true
+	}
+	l := t.more(a)
 	if len(l) == 1 {
 		t.release(a)
 		return true
@@ -170,14 +220,21 @@ func (t *timers) remove(at int64, a *memory.Arena) bool {
 
 // release frees the list.
 func (t *timers) release(a *memory.Arena) {
+	if t.inTree {
+		t.tree(a).Free()
+	}
 	a.Free(t.list)
-	t.list, t.first, t.end = 0, 0, 0
+	t.list, t.first, t.end, t.inTree = 0, 0, 0, false
 }
 
 func (t *timers) encode(dst []byte, v memory.View) []byte {
 	dst = binary.AppendUvarint(dst, uint64(t.count()))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(t.next))
-	if t.list != 0 {
+	if t.inTree {
+		for p := range sequence.All(t.list, v, 8) {
+			dst = binary.LittleEndian.AppendUint64(dst, *(*uint64)(p))
+		}
+	} else if t.list != 0 {
 		for _, at := range words(v.Bytes(t.list, int(t.end)*8))[t.first:] {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
 		}

@@ -252,13 +252,29 @@ func (m *model) end() {
 
 func TestAgainstModel(t *testing.T) {
 	for seed := range *seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { compareWithModel(t, seed) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { compareWithModel(t, seed, false) })
 	}
 }
 
-func compareWithModel(t *testing.T, seed int) {
+// One key has hundreds of windows, so that its rows are in a tree and its triggers have an agenda.
+func TestHotKeyAgainstModel(t *testing.T) {
+	for seed := range *seeds / 3 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { compareWithModel(t, seed, true) })
+	}
+}
+
+func compareWithModel(t *testing.T, seed int, hot bool) {
 	r := rand.New(rand.NewPCG(uint64(seed), 21))
 	s, o := randomSetup(r), operators[seed%len(operators)]
+	records, keys, stretch := int64(120), 3, int64(1)
+	if hot {
+		for !s.assigner.Spec().EventTime() {
+			s = randomSetup(r)
+		}
+		records, keys, stretch = 700, 1, 200
+		s.lateness *= stretch
+		o = operators[1+seed%(len(operators)-1)] // The first operator takes only 256 ids.
+	}
 	m := &model{setup: s, arrivals: map[string][]int64{}, last: map[string]int64{}, watermark: math.MinInt64, sent: math.MinInt64}
 	if s.trigger == nil && s.processing {
 		m.trigger = window.ProcessingTimeTrigger()
@@ -279,10 +295,10 @@ func compareWithModel(t *testing.T, seed int) {
 		}
 		m.out = nil
 	}
-	at, disorder, delay := int64(-40), 1+r.Int64N(60), r.Int64N(50)
-	for id := range int64(120) {
+	at, disorder, delay := int64(-40), 1+r.Int64N(60*stretch), r.Int64N(50*stretch)
+	for id := range records {
 		at += r.Int64N(4)
-		v, ts := rec{Key: fmt.Sprint("k", r.IntN(3)), ID: id, Gap: 1 + r.Int64N(9)}, at-r.Int64N(disorder)
+		v, ts := rec{Key: fmt.Sprint("k", r.IntN(keys)), ID: id, Gap: 1 + r.Int64N(9)}, at-r.Int64N(disorder)
 		h.PushAt(time.UnixMilli(ts), v)
 		m.add(v, ts)
 		compare(fmt.Sprint("the record ", v, " at ", ts))
@@ -299,7 +315,7 @@ func compareWithModel(t *testing.T, seed int) {
 			m.fire(1, to)
 			m.now = to
 			compare(fmt.Sprint("the clock reached ", to))
-		case n == 36:
+		case n == 36 && (!hot || id%4 == 0):
 			h.Restore(h.Snapshot(), streamtest.Parallelism(1+r.IntN(3)), streamtest.Backend(backends[r.IntN(len(backends))]))
 			m.late = 0
 			compare("a restore")
