@@ -1,7 +1,6 @@
-package agg
+package agg_test
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 )
 
@@ -29,9 +29,9 @@ func (text) Decode(src []byte) (string, error)           { return string(src), n
 func (text) Format() codec.Format                        { return codec.Format{ID: "string", Version: 1} }
 
 // run adds values to one accumulator.
-func run[In, Acc, Out any](t testing.TB, a Aggregator[In, Acc, Out], ins ...In) *Acc {
+func run[In, Acc, Out any](t testing.TB, a agg.Aggregator[In, Acc, Out], ins ...In) *Acc {
 	t.Helper()
-	if err := Err(a); err != nil {
+	if err := agg.Err(a); err != nil {
 		t.Fatal(err)
 	}
 	acc := new(Acc)
@@ -44,7 +44,7 @@ func run[In, Acc, Out any](t testing.TB, a Aggregator[In, Acc, Out], ins ...In) 
 	return acc
 }
 
-func result[In, Acc, Out any](t testing.TB, a Aggregator[In, Acc, Out], ins ...In) (Out, bool) {
+func result[In, Acc, Out any](t testing.TB, a agg.Aggregator[In, Acc, Out], ins ...In) (Out, bool) {
 	t.Helper()
 	return a.Result(run(t, a, ins...))
 }
@@ -53,20 +53,20 @@ func result[In, Acc, Out any](t testing.TB, a Aggregator[In, Acc, Out], ins ...I
 func same[T any](v T) T { return v }
 
 // aggregate has the signature of stream.Aggregate, to show that all type parameters are inferred.
-func aggregate[T, Acc, Out any](_ []T, a Aggregator[T, Acc, Out]) string { return a.Kind() }
+func aggregate[T, Acc, Out any](_ []T, a agg.Aggregator[T, Acc, Out]) string { return a.Kind() }
 
 func TestInference(t *testing.T) {
 	var clicks []click
 	for want, got := range map[string]string{
-		"quantile(0.01)":             aggregate(clicks, Quantile(0.99, click.Latency)),
-		"quantile(0.02)":             aggregate(clicks, Quantiles([]float64{0.5, 0.9}, click.Latency, Accuracy(0.02))),
-		"sum":                        aggregate(clicks, Sum(func(c click) int64 { return c.N })),
-		"max":                        aggregate(clicks, Max(click.Latency)),
-		"distinct(12)":               aggregate(clicks, Distinct(func(c click) string { return c.User })),
-		"pair(count,quantile(0.01))": aggregate(clicks, Pair(Count[click](), Quantile(0.5, click.Latency))),
-		"pair(quantile(0.01),count)": aggregate(clicks, Pair(Quantile(0.5, click.Latency), Count[click]())),
-		"top(3,string)":              aggregate([]string{}, TopN(3, func(string) float64 { return 0 }, text{})),
-		"reduce(string)":             aggregate([]string{}, ReduceEncoded(func(a, _ string) string { return a }, text{})),
+		"quantile(0.01)":             aggregate(clicks, agg.Quantile(0.99, click.Latency)),
+		"quantile(0.02)":             aggregate(clicks, agg.Quantiles([]float64{0.5, 0.9}, click.Latency, agg.Accuracy(0.02))),
+		"sum":                        aggregate(clicks, agg.Sum(func(c click) int64 { return c.N })),
+		"max":                        aggregate(clicks, agg.Max(click.Latency)),
+		"distinct(12)":               aggregate(clicks, agg.Distinct(func(c click) string { return c.User })),
+		"pair(count,quantile(0.01))": aggregate(clicks, agg.Pair(agg.Count[click](), agg.Quantile(0.5, click.Latency))),
+		"pair(quantile(0.01),count)": aggregate(clicks, agg.Pair(agg.Quantile(0.5, click.Latency), agg.Count[click]())),
+		"top(3,string)":              aggregate([]string{}, agg.TopN(3, func(string) float64 { return 0 }, text{})),
+		"reduce(string)":             aggregate([]string{}, agg.ReduceEncoded(func(a, _ string) string { return a }, text{})),
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -81,67 +81,67 @@ func TestSimpleAggregates(t *testing.T) {
 			t.Errorf("%s: %v %v, want %v %v", name, got, ok, want, wantOK)
 		}
 	}
-	n, ok := result(t, Count[int](), 5, 6)
+	n, ok := result(t, agg.Count[int](), 5, 6)
 	check("count", n, ok, int64(2), true)
-	n, ok = result(t, Sum(same[int]), 5, -7)
+	n, ok = result(t, agg.Sum(same[int]), 5, -7)
 	check("sum", n, ok, int64(-2), true)
-	f, ok := result(t, SumFloat(same[float32]), 0.5, 0.25)
+	f, ok := result(t, agg.SumFloat(same[float32]), 0.5, 0.25)
 	check("sum of floats", f, ok, 0.75, true)
-	i, ok := result(t, Min(same[int]), 5, -7, 3)
+	i, ok := result(t, agg.Min(same[int]), 5, -7, 3)
 	check("min", i, ok, -7, true)
-	f, ok = result(t, Max(same[float64]), -5, -7)
+	f, ok = result(t, agg.Max(same[float64]), -5, -7)
 	check("max of negatives", f, ok, -5.0, true)
-	i, ok = result(t, Max(same[int]))
+	i, ok = result(t, agg.Max(same[int]))
 	check("max of nothing", i, ok, 0, false)
-	i, ok = result(t, Reduce(func(a, b int) int { return a*10 + b }), 1, 2, 3)
+	i, ok = result(t, agg.Reduce(func(a, b int) int { return a*10 + b }), 1, 2, 3)
 	check("reduce", i, ok, 123, true)
-	s, ok := result(t, ReduceEncoded(func(a, b string) string { return a + b }, text{}), "x", "", "yz")
+	s, ok := result(t, agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}), "x", "", "yz")
 	check("reduce strings", s, ok, "xyz", true)
-	s, ok = result(t, ReduceEncoded(func(a, b string) string { return a + b }, text{}), "")
+	s, ok = result(t, agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}), "")
 	check("reduce to the empty string", s, ok, "", true)
-	_, ok = result(t, ReduceEncoded(func(a, b string) string { return a + b }, text{}))
+	_, ok = result(t, agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}))
 	check("reduce nothing", s, ok, "", false)
 }
 
 func TestJ09SumOverflow(t *testing.T) {
-	s := Sum(same[int64])
+	s := agg.Sum(same[int64])
 	acc := run(t, s, math.MaxInt64)
 	err := s.Add(acc, 1)
-	if !errors.Is(err, ErrOverflow) || !strings.Contains(err.Error(), "9223372036854775807 + 1") || *acc != math.MaxInt64 {
+	if !errors.Is(err, agg.ErrOverflow) || !strings.Contains(err.Error(), "9223372036854775807 + 1") || *acc != math.MaxInt64 {
 		t.Errorf("MaxInt64 + 1: %v, accumulator %d", err, *acc)
 	}
 	acc = run(t, s, math.MinInt64)
-	if err := s.Merge(acc, run(t, s, -1)); !errors.Is(err, ErrOverflow) {
+	if err := s.Merge(acc, run(t, s, -1)); !errors.Is(err, agg.ErrOverflow) {
 		t.Errorf("MinInt64 merged with -1: %v", err)
 	}
 	if got, _ := result(t, s, math.MinInt64, math.MaxInt64, 1); got != 0 {
 		t.Errorf("MinInt64 + MaxInt64 + 1 = %d", got)
 	}
 	for _, ins := range [][]int32{{2147483647, 1}, {1, 2147483647}} {
-		if got, _ := result(t, Sum(same[int32]), ins...); got != 2147483648 {
+		if got, _ := result(t, agg.Sum(same[int32]), ins...); got != 2147483648 {
 			t.Errorf("int32 %v: %d", ins, got)
 		}
 	}
-	u := Sum(same[uint64])
-	if err := u.Add(run(t, u), 1<<63); !errors.Is(err, ErrOverflow) {
+	u := agg.Sum(same[uint64])
+	if err := u.Add(run(t, u), 1<<63); !errors.Is(err, agg.ErrOverflow) {
 		t.Errorf("2^63: %v", err)
 	}
-	if got, _ := result(t, SumWrapping(same[int64]), math.MaxInt64, 1); got != math.MinInt64 {
+	if got, _ := result(t, agg.SumWrapping(same[int64]), math.MaxInt64, 1); got != math.MinInt64 {
 		t.Errorf("wrapping: %d", got)
 	}
-	if got, _ := result(t, SumFloat(same[int64]), math.MaxInt64, 1); got != float64(1<<63) {
+	if got, _ := result(t, agg.SumFloat(same[int64]), math.MaxInt64, 1); got != float64(1<<63) {
 		t.Errorf("as float: %v", got)
 	}
-	c := Count[int]()
+	c := agg.Count[int]()
 	full := int64(math.MaxInt64)
-	if err := c.Merge(&full, run(t, c, 1)); !errors.Is(err, ErrOverflow) {
+	if err := c.Merge(&full, run(t, c, 1)); !errors.Is(err, agg.ErrOverflow) {
 		t.Errorf("count: %v", err)
 	}
 }
 
 func TestJ10NothingNaNAndOne(t *testing.T) {
 	nan := math.NaN()
-	median, mean := Quantile(0.5, same[float64]), Avg(same[float64])
+	median, mean := agg.Quantile(0.5, same[float64]), agg.Avg(same[float64])
 	for _, ins := range [][]float64{nil, {nan, nan}} {
 		if v, ok := result(t, median, ins...); ok {
 			t.Errorf("median of %v: %v", ins, v)
@@ -157,30 +157,30 @@ func TestJ10NothingNaNAndOne(t *testing.T) {
 		if v, ok := result(t, mean, ins...); !ok || v != 1.5 {
 			t.Errorf("mean of %v: %v %v", ins, v, ok)
 		}
-		if n := Skipped(median, run(t, median, ins...)); n != 1 {
+		if n := agg.Skipped(median, run(t, median, ins...)); n != 1 {
 			t.Errorf("median left out %d", n)
 		}
-		if n := Skipped(mean, run(t, mean, ins...)); n != 1 {
+		if n := agg.Skipped(mean, run(t, mean, ins...)); n != 1 {
 			t.Errorf("mean left out %d", n)
 		}
-		if v, ok := result(t, Min(same[float64]), ins...); !ok || v != 1 {
+		if v, ok := result(t, agg.Min(same[float64]), ins...); !ok || v != 1 {
 			t.Errorf("min of %v: %v", ins, v)
 		}
 	}
-	qs := Quantiles([]float64{0, 0.25, 0.5, 0.99, 1}, same[float64])
+	qs := agg.Quantiles([]float64{0, 0.25, 0.5, 0.99, 1}, same[float64])
 	if v, ok := result(t, qs, 7); !ok || !slices.Equal(v, []float64{7, 7, 7, 7, 7}) {
 		t.Errorf("quantiles of a single 7: %v", v)
 	}
 	if v, ok := result(t, mean, 7); !ok || v != 7 {
 		t.Errorf("mean of a single 7: %v", v)
 	}
-	if n := Skipped(Count[float64](), run(t, Count[float64](), nan)); n != 0 {
+	if n := agg.Skipped(agg.Count[float64](), run(t, agg.Count[float64](), nan)); n != 0 {
 		t.Errorf("count left out %d", n)
 	}
 }
 
 func TestTopN(t *testing.T) {
-	top := TopN(3, func(s string) float64 {
+	top := agg.TopN(3, func(s string) float64 {
 		if s == "nan" {
 			return math.NaN()
 		}
@@ -190,7 +190,7 @@ func TestTopN(t *testing.T) {
 	if !ok || !slices.Equal(got, []string{"eeee", "bbb", "cc"}) {
 		t.Errorf("%q", got)
 	}
-	if n := Skipped(top, run(t, top, "nan", "x", "nan")); n != 2 {
+	if n := agg.Skipped(top, run(t, top, "nan", "x", "nan")); n != 2 {
 		t.Errorf("left out %d", n)
 	}
 	if got, ok := result(t, top, "nan"); ok {
@@ -206,8 +206,8 @@ func TestTopN(t *testing.T) {
 }
 
 func TestPair(t *testing.T) {
-	inner := Pair(Count[float64](), Max(same[float64]))
-	p := Pair(Pair(Quantile(0.5, same[float64]), Avg(same[float64])), inner)
+	inner := agg.Pair(agg.Count[float64](), agg.Max(same[float64]))
+	p := agg.Pair(agg.Pair(agg.Quantile(0.5, same[float64]), agg.Avg(same[float64])), inner)
 	acc := run(t, p)
 	if _, ok := p.Result(acc); ok {
 		t.Error("an empty accumulator has a result")
@@ -226,38 +226,38 @@ func TestPair(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkPair(t, p, half, vs)
-	only := run(t, Pair(Quantile(0.5, same[float64]), Count[float64]()), math.NaN())
-	r, ok := Pair(Quantile(0.5, same[float64]), Count[float64]()).Result(only)
+	only := run(t, agg.Pair(agg.Quantile(0.5, same[float64]), agg.Count[float64]()), math.NaN())
+	r, ok := agg.Pair(agg.Quantile(0.5, same[float64]), agg.Count[float64]()).Result(only)
 	if !ok || r.FirstOK || !r.SecondOK || r.Second != 1 {
 		t.Errorf("of a NaN: %+v", r)
 	}
 }
 
-func checkPair(t *testing.T, p Aggregator[float64, []byte, Both[Both[float64, float64], Both[int64, float64]]], acc *[]byte, vs []float64) {
+func checkPair(t *testing.T, p agg.Aggregator[float64, []byte, agg.Both[agg.Both[float64, float64], agg.Both[int64, float64]]], acc *[]byte, vs []float64) {
 	t.Helper()
 	r, ok := p.Result(acc)
-	median, _ := result(t, Quantile(0.5, same[float64]), vs...)
-	mean, _ := result(t, Avg(same[float64]), vs...)
-	want := Both[Both[float64, float64], Both[int64, float64]]{
-		Both[float64, float64]{median, mean, true, true}, Both[int64, float64]{int64(len(vs)), slices.Max(vs), true, true}, true, true}
+	median, _ := result(t, agg.Quantile(0.5, same[float64]), vs...)
+	mean, _ := result(t, agg.Avg(same[float64]), vs...)
+	want := agg.Both[agg.Both[float64, float64], agg.Both[int64, float64]]{
+		agg.Both[float64, float64]{median, mean, true, true}, agg.Both[int64, float64]{int64(len(vs)), slices.Max(vs), true, true}, true, true}
 	if !ok || r != want {
 		t.Fatalf("%d values: %+v, want %+v", len(vs), r, want)
 	}
 }
 
 func TestPairRefusesPointers(t *testing.T) {
-	p := Pair(Count[string](), Reduce(func(a, b string) string { return a }))
-	if err := Err(p); err == nil || !strings.Contains(err.Error(), "free of pointers") {
+	p := agg.Pair(agg.Count[string](), agg.Reduce(func(a, b string) string { return a }))
+	if err := agg.Err(p); err == nil || !strings.Contains(err.Error(), "free of pointers") {
 		t.Errorf("%v", err)
 	}
 }
 
 func TestInvalidArguments(t *testing.T) {
 	for part, err := range map[string]error{
-		"quantile 1.5": Err(Quantile(1.5, same[float64])), "quantile NaN": Err(Quantiles([]float64{0.5, math.NaN()}, same[float64])),
-		"accuracy 0.5": Err(Quantile(0.5, same[float64], Accuracy(0.5))), "accuracy 0": Err(Distinct(same[string], Accuracy(0))),
-		"top 0":       Err(TopN(0, func(string) float64 { return 0 }, text{})),
-		"quantile -1": Err(Pair(Count[float64](), Quantile(-1, same[float64]))),
+		"quantile 1.5": agg.Err(agg.Quantile(1.5, same[float64])), "quantile NaN": agg.Err(agg.Quantiles([]float64{0.5, math.NaN()}, same[float64])),
+		"accuracy 0.5": agg.Err(agg.Quantile(0.5, same[float64], agg.Accuracy(0.5))), "accuracy 0": agg.Err(agg.Distinct(same[string], agg.Accuracy(0))),
+		"top 0":       agg.Err(agg.TopN(0, func(string) float64 { return 0 }, text{})),
+		"quantile -1": agg.Err(agg.Pair(agg.Count[float64](), agg.Quantile(-1, same[float64]))),
 	} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("error %v, want one that contains %q", err, part)
@@ -267,7 +267,7 @@ func TestInvalidArguments(t *testing.T) {
 
 // mergeEqualsAdd compares an accumulator that got all values with one merged
 // from those of consecutive parts.
-func mergeEqualsAdd[In, Acc, Out any](t *testing.T, a Aggregator[In, Acc, Out], r *rand.Rand, gen func(*rand.Rand) In) {
+func mergeEqualsAdd[In, Acc, Out any](t *testing.T, a agg.Aggregator[In, Acc, Out], r *rand.Rand, gen func(*rand.Rand) In) {
 	t.Helper()
 	ins := make([]In, r.IntN(400))
 	for i := range ins {
@@ -291,8 +291,8 @@ func mergeEqualsAdd[In, Acc, Out any](t *testing.T, a Aggregator[In, Acc, Out], 
 	if okX != okY || okX && !reflect.DeepEqual(x, y) {
 		t.Fatalf("%s of %d values: %v %v, merged %v %v", a.Kind(), len(ins), x, okX, y, okY)
 	}
-	if Skipped(a, whole) != Skipped(a, merged) {
-		t.Fatalf("%s: %d and %d left out", a.Kind(), Skipped(a, whole), Skipped(a, merged))
+	if agg.Skipped(a, whole) != agg.Skipped(a, merged) {
+		t.Fatalf("%s: %d and %d left out", a.Kind(), agg.Skipped(a, whole), agg.Skipped(a, merged))
 	}
 }
 
@@ -320,28 +320,28 @@ func TestMergeEqualsAdd(t *testing.T) {
 	words := func(r *rand.Rand) string { return strings.Repeat("x", r.IntN(9)) + string(rune('a'+r.IntN(26))) }
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		mergeEqualsAdd(t, Count[int64](), r, ints)
-		mergeEqualsAdd(t, Sum(same[int64]), r, ints)
-		mergeEqualsAdd(t, SumWrapping(same[int64]), r, ints)
-		mergeEqualsAdd(t, Min(same[float64]), r, floats)
-		mergeEqualsAdd(t, Max(same[float64]), r, floats)
-		mergeEqualsAdd(t, Avg(same[float64]), r, whole)
-		mergeEqualsAdd(t, SumFloat(same[float64]), r, whole)
-		mergeEqualsAdd(t, Quantiles([]float64{0, 0.01, 0.5, 0.9, 1}, same[float64]), r, floats)
-		mergeEqualsAdd(t, Quantiles([]float64{0, 0.5, 1}, same[float64], Accuracy(0.1)), r, floats)
-		mergeEqualsAdd(t, Distinct(same[int64]), r, ints)
-		mergeEqualsAdd(t, Distinct(same[string], Accuracy(0.1)), r, words)
-		mergeEqualsAdd(t, TopN(4, func(s string) float64 { return float64(len(s)) }, text{}), r, words)
-		mergeEqualsAdd(t, ReduceEncoded(func(a, b string) string { return a + b }, text{}), r, words)
-		mergeEqualsAdd(t, Reduce(func(a, b int64) int64 { return max(a, b) }), r, ints)
-		mergeEqualsAdd(t, Pair(Quantile(0.5, same[float64]), Min(same[float64])), r, floats)
-		mergeEqualsAdd(t, Pair(Quantile(0.5, same[float64]), Quantile(0.9, same[float64])), r, floats)
+		mergeEqualsAdd(t, agg.Count[int64](), r, ints)
+		mergeEqualsAdd(t, agg.Sum(same[int64]), r, ints)
+		mergeEqualsAdd(t, agg.SumWrapping(same[int64]), r, ints)
+		mergeEqualsAdd(t, agg.Min(same[float64]), r, floats)
+		mergeEqualsAdd(t, agg.Max(same[float64]), r, floats)
+		mergeEqualsAdd(t, agg.Avg(same[float64]), r, whole)
+		mergeEqualsAdd(t, agg.SumFloat(same[float64]), r, whole)
+		mergeEqualsAdd(t, agg.Quantiles([]float64{0, 0.01, 0.5, 0.9, 1}, same[float64]), r, floats)
+		mergeEqualsAdd(t, agg.Quantiles([]float64{0, 0.5, 1}, same[float64], agg.Accuracy(0.1)), r, floats)
+		mergeEqualsAdd(t, agg.Distinct(same[int64]), r, ints)
+		mergeEqualsAdd(t, agg.Distinct(same[string], agg.Accuracy(0.1)), r, words)
+		mergeEqualsAdd(t, agg.TopN(4, func(s string) float64 { return float64(len(s)) }, text{}), r, words)
+		mergeEqualsAdd(t, agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}), r, words)
+		mergeEqualsAdd(t, agg.Reduce(func(a, b int64) int64 { return max(a, b) }), r, ints)
+		mergeEqualsAdd(t, agg.Pair(agg.Quantile(0.5, same[float64]), agg.Min(same[float64])), r, floats)
+		mergeEqualsAdd(t, agg.Pair(agg.Quantile(0.5, same[float64]), agg.Quantile(0.9, same[float64])), r, floats)
 	}
 }
 
 func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
-	q, d := Quantile(0.5, same[float64]), Distinct(same[int64])
-	p := Pair(Quantile(0.5, same[float64]), Count[float64]())
+	q, d := agg.Quantile(0.5, same[float64]), agg.Distinct(same[int64])
+	p := agg.Pair(agg.Quantile(0.5, same[float64]), agg.Count[float64]())
 	accQ, accD, accP := make([]byte, 0, 1<<13), make([]byte, 0, 1<<13), make([]byte, 0, 1<<13)
 	q.Init(&accQ)
 	d.Init(&accD)
@@ -361,51 +361,4 @@ func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
 	if n != 0 {
 		t.Errorf("%v allocations", n)
 	}
-}
-
-func fuzzFlat[In, Out any](t *testing.T, a Aggregator[In, []byte, Out], b, o []byte, in In) {
-	b, o = slices.Clone(b), slices.Clone(o)
-	result := func() {
-		defer func() {
-			p := recover()
-			if err, _ := p.(error); p != nil && (err == nil || !strings.Contains(err.Error(), "cannot read its accumulator")) {
-				panic(p)
-			}
-		}()
-		a.Result(&b)
-	}
-	result()
-	Skipped(a, &b)
-	if a.Add(&b, in) == nil {
-		result()
-	}
-	if a.Merge(&b, &o) == nil {
-		result()
-	}
-}
-
-func FuzzForeignAccumulators(f *testing.F) {
-	q := Quantiles([]float64{0, 0.3, 1}, same[float64])
-	bins := run(f, q, 1, 2, -3)
-	for i := range 300 {
-		_ = q.Add(bins, float64(i-100))
-	}
-	top := TopN(2, func(s string) float64 { return float64(len(s)) }, text{})
-	f.Add(*run(f, q, 1, 2), *bins)
-	f.Add(*bins, *run(f, q, 1e300, -1e-300))
-	f.Add(*run(f, Distinct(same[int64]), 1, 2, 3), []byte{1, 12})
-	f.Add(*run(f, top, "a", "bb"), *run(f, top, "cc"))
-	f.Add(*run(f, Pair(Count[float64](), q), 1, 2), []byte{4, 0, 0, 0, 1})
-	wild := slices.Clone(*bins)
-	binary.LittleEndian.PutUint32(wild[offStores+4:], 1<<31-1)
-	f.Add(wild, wild)
-	f.Fuzz(func(t *testing.T, b, o []byte) {
-		fuzzFlat(t, q, b, o, 1.5)
-		fuzzFlat(t, Distinct(same[int64]), b, o, 7)
-		fuzzFlat(t, Distinct(same[int64], Accuracy(0.1)), b, o, 7)
-		fuzzFlat(t, top, b, o, "abc")
-		fuzzFlat(t, Pair(Count[float64](), q), b, o, 2)
-		fuzzFlat(t, Pair(q, q), b, o, 2)
-		fuzzFlat(t, ReduceEncoded(func(a, b string) string { return a + b }, text{}), b, o, "x")
-	})
 }

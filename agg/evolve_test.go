@@ -1,14 +1,15 @@
-package agg
+package agg_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/state/accschema"
 )
 
 func TestSchemaOfANewerVersionIsRefused(t *testing.T) {
-	_, err := accschema.ConvertText(Pair(Count[int](), Count[int]()), `{"version":2}`)
+	_, err := accschema.ConvertText(agg.Pair(agg.Count[int](), agg.Count[int]()), `{"version":2}`)
 	if err == nil || !strings.Contains(err.Error(), "newer version of Weir") {
 		t.Errorf("got %v", err)
 	}
@@ -17,12 +18,12 @@ func TestSchemaOfANewerVersionIsRefused(t *testing.T) {
 // A conversion either fails or gives an accumulator that converts again.
 func FuzzConvertAccumulator(f *testing.F) {
 	type result struct {
-		Both Both[string, int64]
+		Both agg.Both[string, int64]
 		Top  []string
 	}
-	a := Fields(
-		Into(func(r *result) *Both[string, int64] { return &r.Both }, Pair(ReduceEncoded(func(a, b string) string { return a + b }, text{}), Count[string]())),
-		Into(func(r *result) *[]string { return &r.Top }, TopN(2, func(string) float64 { return 0 }, text{})),
+	a := agg.Fields(
+		agg.Into(func(r *result) *agg.Both[string, int64] { return &r.Both }, agg.Pair(agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}), agg.Count[string]())),
+		agg.Into(func(r *result) *[]string { return &r.Top }, agg.TopN(2, func(string) float64 { return 0 }, text{})),
 	)
 	var acc []byte
 	again, err := accschema.ConvertText(a, "")

@@ -1,4 +1,4 @@
-package agg
+package agg_test
 
 import (
 	"encoding/hex"
@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/agg"
 )
 
 type report struct {
@@ -28,19 +30,19 @@ type report struct {
 func (c click) user() string  { return c.User }
 func (c click) number() int64 { return c.N }
 
-func intoCount() Field[click, report] {
-	return Into(func(r *report) *int64 { return &r.Count }, Count[click]())
+func intoCount() agg.Field[click, report] {
+	return agg.Into(func(r *report) *int64 { return &r.Count }, agg.Count[click]())
 }
 
-func reportFields() []Field[click, report] {
-	return []Field[click, report]{
+func reportFields() []agg.Field[click, report] {
+	return []agg.Field[click, report]{
 		intoCount(),
-		Into(func(r *report) *[]click { return &r.Slowest }, Top(3, click.Latency)),
-		Into(func(r *report) *int64 { return &r.Sum }, Sum(click.number)),
-		Into(func(r *report) *float64 { return &r.Latency.Medians[1] }, QuantileOf(0.5, click.number)),
-		Into(func(r *report) *int64 { return &r.Users }, Distinct(click.user)),
-		Into(func(r *report) *float64 { return &r.Latency.Max }, Max(click.Latency)),
-		IntoPointer(func(r *report) **float64 { return &r.Latency.Mean }, Avg(click.Latency)),
+		agg.Into(func(r *report) *[]click { return &r.Slowest }, agg.Top(3, click.Latency)),
+		agg.Into(func(r *report) *int64 { return &r.Sum }, agg.Sum(click.number)),
+		agg.Into(func(r *report) *float64 { return &r.Latency.Medians[1] }, agg.QuantileOf(0.5, click.number)),
+		agg.Into(func(r *report) *int64 { return &r.Users }, agg.Distinct(click.user)),
+		agg.Into(func(r *report) *float64 { return &r.Latency.Max }, agg.Max(click.Latency)),
+		agg.IntoPointer(func(r *report) **float64 { return &r.Latency.Mean }, agg.Avg(click.Latency)),
 	}
 }
 
@@ -61,17 +63,17 @@ func randomClicks(r *rand.Rand, n int) []click {
 }
 
 func TestFieldsEqualSeparateAggregates(t *testing.T) {
-	a, r := Fields(reportFields()...), rand.New(rand.NewPCG(1, 1))
+	a, r := agg.Fields(reportFields()...), rand.New(rand.NewPCG(1, 1))
 	for range 40 {
 		in := randomClicks(r, 5+r.IntN(500))
 		var want report
-		want.Count, _ = result(t, Count[click](), in...)
-		want.Sum, _ = result(t, Sum(click.number), in...)
-		want.Slowest, _ = result(t, Top(3, click.Latency), in...)
-		want.Users, _ = result(t, Distinct(click.user), in...)
-		want.Latency.Max, _ = result(t, Max(click.Latency), in...)
-		want.Latency.Medians[1], _ = result(t, Quantile(0.5, func(c click) float64 { return float64(c.N) }), in...)
-		mean, _ := result(t, Avg(click.Latency), in...)
+		want.Count, _ = result(t, agg.Count[click](), in...)
+		want.Sum, _ = result(t, agg.Sum(click.number), in...)
+		want.Slowest, _ = result(t, agg.Top(3, click.Latency), in...)
+		want.Users, _ = result(t, agg.Distinct(click.user), in...)
+		want.Latency.Max, _ = result(t, agg.Max(click.Latency), in...)
+		want.Latency.Medians[1], _ = result(t, agg.Quantile(0.5, func(c click) float64 { return float64(c.N) }), in...)
+		mean, _ := result(t, agg.Avg(click.Latency), in...)
 		want.Latency.Mean = &mean
 		if got, ok := result(t, a, in...); !ok || !reflect.DeepEqual(got, want) {
 			t.Fatalf("got  %+v\nwant %+v", got, want)
@@ -81,7 +83,7 @@ func TestFieldsEqualSeparateAggregates(t *testing.T) {
 }
 
 func TestJ10FieldsWithoutResults(t *testing.T) {
-	a, nan := Fields(reportFields()...), click{Ms: math.NaN()}
+	a, nan := agg.Fields(reportFields()...), click{Ms: math.NaN()}
 	if _, ok := result(t, a); ok {
 		t.Error("a result without records")
 	}
@@ -89,18 +91,18 @@ func TestJ10FieldsWithoutResults(t *testing.T) {
 	if got, ok := result(t, a, nan); !ok || got.Count != 1 || got.Latency.Mean != nil || got.Latency.Max != 0 || got.Slowest != nil {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	if n := Skipped(a, run(t, a, nan)); n != 3 {
+	if n := agg.Skipped(a, run(t, a, nan)); n != 3 {
 		t.Errorf("%d values skipped, want one for each of three aggregates", n)
 	}
-	if _, ok := result(t, Fields(reportFields()[5:]...), nan); ok {
+	if _, ok := result(t, agg.Fields(reportFields()[5:]...), nan); ok {
 		t.Error("a result although no field has one")
 	}
 }
 
 func TestJ09OverflowNamesTheField(t *testing.T) {
-	a := Fields(reportFields()...)
+	a := agg.Fields(reportFields()...)
 	err := a.Add(run(t, a, click{N: math.MaxInt64}), click{N: 1})
-	if !errors.Is(err, ErrOverflow) || !strings.Contains(err.Error(), "field Sum") {
+	if !errors.Is(err, agg.ErrOverflow) || !strings.Contains(err.Error(), "field Sum") {
 		t.Error(err)
 	}
 }
@@ -118,7 +120,7 @@ func (span) Merge(acc, other *[2]int64) error {
 }
 
 func TestResultsOfFieldsDoNotChange(t *testing.T) {
-	a := Fields(reportFields()[5], Into(func(r *report) *[]int64 { return &r.Span }, span{}))
+	a := agg.Fields(reportFields()[5], agg.Into(func(r *report) *[]int64 { return &r.Span }, span{}))
 	acc := run(t, a, click{N: 3}, click{N: 5})
 	got, _ := a.Result(acc)
 	if err := a.Add(acc, click{N: 9}); err != nil || !slices.Equal(got.Span, []int64{3, 5}) {
@@ -128,16 +130,16 @@ func TestResultsOfFieldsDoNotChange(t *testing.T) {
 
 func TestInvalidFields(t *testing.T) {
 	var outside int64
-	into := func(f func(*report) *int64) Field[click, report] { return Into(f, Count[click]()) }
-	for want, f := range map[string]Field[click, report]{
+	into := func(f func(*report) *int64) agg.Field[click, report] { return agg.Into(f, agg.Count[click]()) }
+	for want, f := range map[string]agg.Field[click, report]{
 		"argument 1 already assigns the field Count": intoCount(),
 		"without following a pointer":                into(func(*report) *int64 { return &outside }),
 		"it panicked":                                into(func(r *report) *int64 { return &r.Other.Count }),
 		"is nil":                                     into(nil),
 		"zero Field":                                 {},
-		"top 0":                                      Into(func(r *report) *[]click { return &r.Slowest }, Top(0, click.Latency)),
+		"top 0":                                      agg.Into(func(r *report) *[]click { return &r.Slowest }, agg.Top(0, click.Latency)),
 	} {
-		if err := Err(Fields(intoCount(), f)); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "argument 2") {
+		if err := agg.Err(agg.Fields(intoCount(), f)); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "argument 2") {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -155,7 +157,7 @@ func TestGoldenFields(t *testing.T) {
 		if reverse {
 			slices.Reverse(fields)
 		}
-		a := Fields(fields...)
+		a := agg.Fields(fields...)
 		if got := hex.EncodeToString(*run(t, a, click{"u", 1.5, 2})); a.Kind() != kind || got != stored {
 			t.Errorf("%s\n%s", a.Kind(), got)
 		}
@@ -163,7 +165,7 @@ func TestGoldenFields(t *testing.T) {
 }
 
 func TestFieldsAllocateNothingPerRecord(t *testing.T) {
-	a, in := Fields(reportFields()...), randomClicks(rand.New(rand.NewPCG(1, 1)), 1000)
+	a, in := agg.Fields(reportFields()...), randomClicks(rand.New(rand.NewPCG(1, 1)), 1000)
 	acc, i := run(t, a, in...), 0
 	// The average is rounded down, which allows for the frames that a pool drops.
 	if n := testing.AllocsPerRun(5000, func() { _, i = a.Add(acc, in[i%len(in)]), i+1 }); n != 0 && poolKeepsItems() {
@@ -183,8 +185,8 @@ func poolKeepsItems() bool {
 }
 
 func FuzzFieldsAndRankings(f *testing.F) {
-	fields, top := Fields(reportFields()...), Top(3, click.user)
-	byNumber := TopFunc(3, func(a, b click) int { return int(a.N - b.N) })
+	fields, top := agg.Fields(reportFields()...), agg.Top(3, click.user)
+	byNumber := agg.TopFunc(3, func(a, b click) int { return int(a.N - b.N) })
 	in := randomClicks(rand.New(rand.NewPCG(1, 1)), 6)
 	for _, seed := range []*[]byte{run(f, fields, in...), run(f, top, in...), run(f, byNumber, in[:2]...)} {
 		f.Add(*seed, *seed)
@@ -199,7 +201,7 @@ func FuzzFieldsAndRankings(f *testing.F) {
 }
 
 func BenchmarkFieldsAdd(b *testing.B) {
-	a, in := Fields(reportFields()[0], reportFields()[2], reportFields()[5], reportFields()[6]), randomClicks(rand.New(rand.NewPCG(1, 1)), 1024)
+	a, in := agg.Fields(reportFields()[0], reportFields()[2], reportFields()[5], reportFields()[6]), randomClicks(rand.New(rand.NewPCG(1, 1)), 1024)
 	acc := run(b, a)
 	for i := 0; b.Loop(); i++ {
 		_ = a.Add(acc, in[i%1024])

@@ -1,9 +1,11 @@
-package watermark
+package watermark_test
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/weirstream/weir/watermark"
 )
 
 func TestIdleNeedsConfirmationsForTheWholeTimeout(t *testing.T) {
@@ -20,7 +22,7 @@ func TestIdleNeedsConfirmationsForTheWholeTimeout(t *testing.T) {
 		"a stale confirmation":     {[]int{0, 1, 1, 1, 1}, false},
 		"one gap, as after a stop": {[]int{0, 1, 600}, false},
 	} {
-		s := tracker(t, Monotonous(click.EventTime).Idle(10*time.Second))
+		s := tracker(t, watermark.Monotonous(click.EventTime).Idle(10*time.Second))
 		var at time.Time
 		s.Confirm(func(string) (time.Time, bool) { return at, true })
 		feed(s, "a", 1)
@@ -40,7 +42,7 @@ func TestIdleNeedsConfirmationsForTheWholeTimeout(t *testing.T) {
 
 func TestWallClockIsFollowedOnlyUpToTheLastConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := tracker(t, Monotonous(click.EventTime).FollowWallClock(2*time.Second))
+		s := tracker(t, watermark.Monotonous(click.EventTime).FollowWallClock(2*time.Second))
 		var at time.Time
 		s.Confirm(func(string) (time.Time, bool) { return at, true })
 		step := func(d time.Duration, confirm bool) int64 {
@@ -69,7 +71,7 @@ func TestWallClockIsFollowedOnlyUpToTheLastConfirmation(t *testing.T) {
 }
 
 func TestWallClockIsNotFollowedAcrossAPauseOfPolling(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).FollowWallClock(time.Second))
+	s := tracker(t, watermark.Monotonous(click.EventTime).FollowWallClock(time.Second))
 	feed(s, "a", 1)
 	step := func(polled, wall int64) int64 {
 		s.Tick(polled, true)
@@ -87,9 +89,9 @@ func TestWallClockIsNotFollowedAcrossAPauseOfPolling(t *testing.T) {
 }
 
 func TestStrategyDescriptionsAndConflicts(t *testing.T) {
-	base := Bounded(5*time.Second, click.EventTime)
-	for want, s := range map[string]Strategy[click]{
-		"none": {}, "no event time": NoEventTime[click](), "monotonous": Monotonous(click.EventTime),
+	base := watermark.Bounded(5*time.Second, click.EventTime)
+	for want, s := range map[string]watermark.Strategy[click]{
+		"none": {}, "no event time": watermark.NoEventTime[click](), "monotonous": watermark.Monotonous(click.EventTime),
 		"bounded(5s) idle(1m0s) await-discovery": base.Idle(time.Minute).AwaitDiscovery(),
 		"bounded(5s) follow-wall-clock(30s)":     base.FollowWallClock(30 * time.Second),
 	} {
@@ -97,9 +99,9 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 			t.Errorf("got %q with error %v, want %q", s, s.Err(), want)
 		}
 	}
-	for _, s := range []Strategy[click]{
+	for _, s := range []watermark.Strategy[click]{
 		base.FollowWallClock(0), base.Idle(time.Second).FollowWallClock(time.Second),
-		NoEventTime[click]().AwaitDiscovery(), Strategy[click]{}.FollowWallClock(time.Second),
+		watermark.NoEventTime[click]().AwaitDiscovery(), watermark.Strategy[click]{}.FollowWallClock(time.Second),
 	} {
 		if s.Err() == nil {
 			t.Errorf("%v is accepted", s)
@@ -109,7 +111,7 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 
 func TestIdleSplitHoldsEventTimeAgainWhenItLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := tracker(t, Monotonous(click.EventTime).Idle(2*time.Second))
+		s := tracker(t, watermark.Monotonous(click.EventTime).Idle(2*time.Second))
 		reachable := true
 		s.Confirm(func(string) (at time.Time, ok bool) {
 			if reachable {

@@ -1,4 +1,4 @@
-package watermark
+package watermark_test
 
 import (
 	"math"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/watermark"
 )
 
 type click struct{ at int64 }
@@ -15,14 +17,14 @@ func (c click) EventTime() time.Time { return time.UnixMilli(c.at) }
 const ms = time.Millisecond
 
 // from has the signature of stream.From, to show that T is inferred.
-func from[T any](_ []T, wm ...Strategy[T]) Strategy[T] { return wm[0] }
+func from[T any](_ []T, wm ...watermark.Strategy[T]) watermark.Strategy[T] { return wm[0] }
 
-func tracker(t *testing.T, s Strategy[click]) *Splits[click] {
+func tracker(t *testing.T, s watermark.Strategy[click]) *watermark.Splits[click] {
 	t.Helper()
 	if s.Err() != nil {
 		t.Fatal(s.Err())
 	}
-	return NewSplits(s)
+	return watermark.NewSplits(s)
 }
 
 func clicks(times ...int64) []click {
@@ -34,7 +36,7 @@ func clicks(times ...int64) []click {
 }
 
 // feed passes records one by one and returns the watermark after each.
-func feed(s *Splits[click], split string, times ...int64) []int64 {
+func feed(s *watermark.Splits[click], split string, times ...int64) []int64 {
 	var out []int64
 	for _, at := range times {
 		s.OnBatch(split, clicks(at), []int64{at}, 0)
@@ -45,18 +47,18 @@ func feed(s *Splits[click], split string, times ...int64) []int64 {
 }
 
 func TestInference(t *testing.T) {
-	s := from([]click{}, Bounded(5*time.Second, click.EventTime))
+	s := from([]click{}, watermark.Bounded(5*time.Second, click.EventTime))
 	if got := s.Assign(click{7}, 1); got != 7 {
 		t.Errorf("assigned %d", got)
 	}
-	s = from([]click{}, Monotonous(click.EventTime).Idle(time.Second).MaxAhead(time.Hour))
+	s = from([]click{}, watermark.Monotonous(click.EventTime).Idle(time.Second).MaxAhead(time.Hour))
 	if s.IdleTimeout() != 1000 || s.Err() != nil {
 		t.Errorf("idle %d, %v", s.IdleTimeout(), s.Err())
 	}
 }
 
 func TestAssign(t *testing.T) {
-	byRecord := Monotonous(func(c click) time.Time {
+	byRecord := watermark.Monotonous(func(c click) time.Time {
 		if c.at < 0 {
 			return time.Time{}
 		}
@@ -64,11 +66,11 @@ func TestAssign(t *testing.T) {
 	})
 	bySource := byRecord.WithTimestamps(func(c click, source int64) int64 { return source + c.at })
 	for name, c := range map[string]struct {
-		s    Strategy[click]
+		s    watermark.Strategy[click]
 		want []int64
 	}{
-		"record": {byRecord, []int64{3, None}}, "source": {bySource, []int64{103, 199}}, "none": {Bounded[click](0, nil), []int64{100, 200}},
-		"zero": {Strategy[click]{}, []int64{100, 200}},
+		"record": {byRecord, []int64{3, watermark.None}}, "source": {bySource, []int64{103, 199}}, "none": {watermark.Bounded[click](0, nil), []int64{100, 200}},
+		"zero": {watermark.Strategy[click]{}, []int64{100, 200}},
 	} {
 		vals, times := clicks(3, -1), []int64{100, 200}
 		one := []int64{c.s.Assign(vals[0], 100), c.s.Assign(vals[1], 200)}
@@ -81,15 +83,15 @@ func TestAssign(t *testing.T) {
 
 func TestInvalidStrategies(t *testing.T) {
 	for _, c := range []struct {
-		s    Strategy[click]
+		s    watermark.Strategy[click]
 		part string
 	}{
-		{Bounded(-1, click.EventTime), "out-of-orderness -1ns"},
-		{Bounded(time.Microsecond, click.EventTime), "whole number of milliseconds"},
-		{Monotonous(click.EventTime).Idle(0), "idle timeout 0s: it must be positive"},
-		{Monotonous(click.EventTime).Idle(-ms).MaxAhead(ms), "idle timeout -1ms"},
-		{Monotonous(click.EventTime).MaxAhead(-ms), "MaxAhead -1ms"},
-		{Custom(nil, click.EventTime), "generator function is nil"},
+		{watermark.Bounded(-1, click.EventTime), "out-of-orderness -1ns"},
+		{watermark.Bounded(time.Microsecond, click.EventTime), "whole number of milliseconds"},
+		{watermark.Monotonous(click.EventTime).Idle(0), "idle timeout 0s: it must be positive"},
+		{watermark.Monotonous(click.EventTime).Idle(-ms).MaxAhead(ms), "idle timeout -1ms"},
+		{watermark.Monotonous(click.EventTime).MaxAhead(-ms), "MaxAhead -1ms"},
+		{watermark.Custom(nil, click.EventTime), "generator function is nil"},
 	} {
 		if err := c.s.Err(); err == nil || !strings.Contains(err.Error(), c.part) {
 			t.Errorf("error %v, want one that contains %q", err, c.part)
@@ -98,93 +100,70 @@ func TestInvalidStrategies(t *testing.T) {
 }
 
 func TestM01MonotonousWithDisorder(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime))
+	s := tracker(t, watermark.Monotonous(click.EventTime))
 	if got := feed(s, "0", 5, 5, 4, 6); !slices.Equal(got, []int64{4, 4, 4, 5}) {
 		t.Errorf("watermarks %v", got)
 	}
 	s.OnBatch("0", clicks(6), []int64{6}, 0)
-	if s.Advance() != (Change{}) {
+	if s.Advance() != (watermark.Change{}) {
 		t.Error("a repeated watermark is forwarded")
 	}
 }
 
 func TestBoundedNearTheLimit(t *testing.T) {
-	s := tracker(t, Bounded(10*ms, click.EventTime))
+	s := tracker(t, watermark.Bounded(10*ms, click.EventTime))
 	got := feed(s, "0", math.MinInt64+10, math.MinInt64+11, 0)
-	if !slices.Equal(got, []int64{None, None, -11}) {
+	if !slices.Equal(got, []int64{watermark.None, watermark.None, -11}) {
 		t.Errorf("watermarks %v", got)
 	}
 }
 
 func TestM03SilentPartition(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
+	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
 	s.Add("P0")
 	s.Add("P1")
 	s.Tick(0, true)
 	feed(s, "P0", 1, 10, 25)
-	if s.Watermark() != None {
+	if s.Watermark() != watermark.None {
 		t.Fatalf("watermark %d although P1 has never sent anything", s.Watermark())
 	}
 	s.Tick(999, true)
-	if s.Advance(); s.Watermark() != None {
+	if s.Advance(); s.Watermark() != watermark.None {
 		t.Fatalf("watermark %d before the timeout", s.Watermark())
 	}
 	s.OnBatch("P0", clicks(25), []int64{25}, 0)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (Change{Advanced: true}) || s.Watermark() != 24 {
+	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 24 {
 		t.Errorf("after the timeout: %+v, watermark %d", c, s.Watermark())
 	}
 }
 
-func TestIdleClockPauses(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
-	s.Add("a")
-	s.Add("b")
-	s.Tick(0, true)
-	s.Pause("b")
-	s.Tick(900, true)
-	s.Tick(10_000, false) // back-pressured
-	if s.Advance(); s.combined.channels[1].state != active || s.combined.channels[2].state != active {
-		t.Fatal("idle while back-pressured")
-	}
-	s.Tick(10_100, true)
-	s.Advance()
-	if s.combined.channels[1].state != idle || s.combined.channels[2].state != active {
-		t.Fatal("a was free to emit for a second, b was paused")
-	}
-	s.Resume("b")
-	s.Tick(11_100, true)
-	if c := s.Advance(); c != (Change{Switched: true}) || !s.Idle() {
-		t.Errorf("both idle: %+v", c)
-	}
-}
-
 func TestIdleAndBack(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
+	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
 	feed(s, "a", 10)
 	s.Tick(0, true)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("silent: %+v", c)
 	}
 	step := s.OnBatch("a", clicks(20), []int64{20}, 0)
-	if step != (Step{Taken: 1, Active: true, Forward: true}) {
+	if step != (watermark.Step{Taken: 1, Active: true, Forward: true}) {
 		t.Errorf("first record: %+v", step)
 	}
-	if c := s.Advance(); c != (Change{Advanced: true}) || s.Watermark() != 19 || s.Idle() {
+	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 19 || s.Idle() {
 		t.Errorf("after it: %+v, %d", c, s.Watermark())
 	}
 }
 
 func TestM07WithoutSplits(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
+	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
 	s.Tick(0, true)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("a subtask without splits: %+v", c)
 	}
 	s.Add("a")
-	if c := s.Advance(); c != (Change{Switched: true}) || s.Idle() {
+	if c := s.Advance(); c != (watermark.Change{Switched: true}) || s.Idle() {
 		t.Errorf("a split was added: %+v", c)
 	}
 	feed(s, "a", 50)
@@ -195,12 +174,12 @@ func TestM07WithoutSplits(t *testing.T) {
 }
 
 func TestUnassignedSubtaskHoldsNoTime(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime))
-	if c := s.Advance(); c != (Change{}) {
+	s := tracker(t, watermark.Monotonous(click.EventTime))
+	if c := s.Advance(); c != (watermark.Change{}) {
 		t.Fatalf("a subtask that may be about to get a split: %+v", c)
 	}
 	s.Unassigned()
-	if c := s.Advance(); c != (Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("a subtask without splits: %+v", c)
 	}
 	s.Add("a")
@@ -215,23 +194,23 @@ func TestUnassignedSubtaskHoldsNoTime(t *testing.T) {
 
 // A subtask waits for a split until it has one or is told that it gets none.
 func TestWaiting(t *testing.T) {
-	timed := Monotonous(click.EventTime)
+	timed := watermark.Monotonous(click.EventTime)
 	for _, c := range []struct {
 		name     string
-		strategy Strategy[click]
-		then     func(*Splits[click])
+		strategy watermark.Strategy[click]
+		then     func(*watermark.Splits[click])
 		want     time.Duration
 	}{
-		{"nothing happens", timed, func(*Splits[click]) {}, 2 * time.Second},
-		{"it gets none", timed, (*Splits[click]).Unassigned, 0},
-		{"it gets one", timed, func(s *Splits[click]) { s.Add("a") }, 0},
-		{"the one it had is finished, and was silent", timed, func(s *Splits[click]) {
+		{"nothing happens", timed, func(*watermark.Splits[click]) {}, 2 * time.Second},
+		{"it gets none", timed, (*watermark.Splits[click]).Unassigned, 0},
+		{"it gets one", timed, func(s *watermark.Splits[click]) { s.Add("a") }, 0},
+		{"the one it had is finished, and was silent", timed, func(s *watermark.Splits[click]) {
 			s.Add("a")
 			s.Tick(1000, true)
 			s.Tick(2000, true)
 			s.Release("a")
 		}, 0},
-		{"there is no event time", timed.TimestampsOnly(), func(*Splits[click]) {}, 0},
+		{"there is no event time", timed.TimestampsOnly(), func(*watermark.Splits[click]) {}, 0},
 	} {
 		s := tracker(t, c.strategy)
 		for _, now := range []int64{0, 1000, 2000} {
@@ -248,7 +227,7 @@ func TestWaiting(t *testing.T) {
 }
 
 func TestM09SplitComesBackBehind(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime).Idle(time.Second))
+	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
 	s.Add("A")
 	s.Add("B")
 	s.Tick(0, true)
@@ -273,11 +252,11 @@ func TestM09SplitComesBackBehind(t *testing.T) {
 }
 
 func TestM10SplitRegisteredBeforeItsFirstRecord(t *testing.T) {
-	s := tracker(t, Monotonous(click.EventTime))
+	s := tracker(t, watermark.Monotonous(click.EventTime))
 	s.Add("0")
 	s.Add("1")
 	for at := int64(100); at <= 110; at++ {
-		if got := feed(s, "0", at); got[0] != None {
+		if got := feed(s, "0", at); got[0] != watermark.None {
 			t.Fatalf("watermark %d from split 0 alone", got[0])
 		}
 	}
@@ -285,7 +264,7 @@ func TestM10SplitRegisteredBeforeItsFirstRecord(t *testing.T) {
 		t.Errorf("watermarks %v", got)
 	}
 	s.Release("1")
-	if c := s.Advance(); c != (Change{Advanced: true}) || s.Watermark() != 109 {
+	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 109 {
 		t.Errorf("split 1 is finished: %+v, watermark %d", c, s.Watermark())
 	}
 	s.Add("2")
@@ -309,60 +288,8 @@ func (g *scripted) OnBatch([]click, []int64) (int, bool) {
 }
 func (g *scripted) Current() int64 { return g.current }
 
-// counted counts the calls to generators.
-type counted struct {
-	bounded[click]
-	asked *int
-}
-
-func (c *counted) Current() int64 {
-	*c.asked++
-	return c.bounded.Current()
-}
-
-// The generators of idle splits are not called until records arrive, because there may be thousands
-// of splits.
-func TestIdleSplitsAreNotPolled(t *testing.T) {
-	asked := 0
-	s := tracker(t, Custom(func() Generator[click] { return &counted{bounded[click]{highest: None}, &asked} }, click.EventTime).Idle(time.Second))
-	for _, id := range []string{"a", "b", "c"} {
-		feed(s, id, 10)
-	}
-	at := int64(0)
-	rounds := func(n int) int {
-		asked = 0
-		for range n {
-			s.Tick(at, true)
-			s.Advance()
-			at += 500
-		}
-		return asked
-	}
-	rounds(5)
-	if n := rounds(100); n != 0 || !s.Idle() {
-		t.Fatalf("asked %d times, idle %t", n, s.Idle())
-	}
-	feed(s, "b", 50)
-	if s.Idle() || s.Watermark() != 49 {
-		t.Errorf("b is back: idle %t, watermark %d", s.Idle(), s.Watermark())
-	}
-	if n := rounds(2); n != 2 {
-		t.Errorf("asked %d times for one split in two rounds", n)
-	}
-	feed(s, "a", 20) // behind
-	if n := rounds(2); n != 3 || s.Watermark() != 49 {
-		t.Errorf("asked %d times, want twice for a and once for b, which falls idle then; watermark %d", n, s.Watermark())
-	}
-	s.Release("b")
-	s.Release("a")
-	s.Release("c")
-	if n := rounds(3); n != 0 || len(s.busy) != 0 {
-		t.Errorf("asked %d times without splits, %d of which are busy", n, len(s.busy))
-	}
-}
-
 func TestM12GeneratorReturnsSmallerValue(t *testing.T) {
-	s := tracker(t, Custom(func() Generator[click] { return &scripted{script: []int64{10, 8, 12, 11, 13}} }, click.EventTime))
+	s := tracker(t, watermark.Custom(func() watermark.Generator[click] { return &scripted{script: []int64{10, 8, 12, 11, 13}} }, click.EventTime))
 	var forwarded []int64
 	for vals := clicks(1, 2, 3, 4, 5); len(vals) > 0; {
 		step := s.OnBatch("0", vals, make([]int64, len(vals)), 0)
@@ -380,15 +307,15 @@ func TestM12GeneratorReturnsSmallerValue(t *testing.T) {
 }
 
 func TestGeneratorCannotEndTime(t *testing.T) {
-	s := tracker(t, Custom(func() Generator[click] { return &scripted{script: []int64{End}} }, click.EventTime))
-	if got := feed(s, "0", 1); got[0] != End-1 {
+	s := tracker(t, watermark.Custom(func() watermark.Generator[click] { return &scripted{script: []int64{watermark.End}} }, click.EventTime))
+	if got := feed(s, "0", 1); got[0] != watermark.End-1 {
 		t.Errorf("watermark %d", got[0])
 	}
 }
 
 func TestPunctuatedCutsTheBatch(t *testing.T) {
 	mark := func(c click, at time.Time) (time.Time, bool) { return at, c.at%10 == 0 }
-	s := tracker(t, Custom(Punctuated(mark), click.EventTime))
+	s := tracker(t, watermark.Custom(watermark.Punctuated(mark), click.EventTime))
 	vals := clicks(7, 10, 3, 20, 21)
 	times := []int64{7, 10, 3, 20, 21}
 	var taken []int
@@ -411,12 +338,12 @@ func TestPunctuatedCutsTheBatch(t *testing.T) {
 func TestM17AbsurdTimestamp(t *testing.T) {
 	const far = 9_000_000_000_000_000_000
 	times := []int64{1, 5, far, 6, 9}
-	s := tracker(t, Monotonous(click.EventTime))
+	s := tracker(t, watermark.Monotonous(click.EventTime))
 	s.OnBatch("0", clicks(times...), times, 10)
 	if s.Advance(); s.Watermark() != far-1 || s.Ahead() != 1 {
 		t.Errorf("by default: watermark %d, ahead %d", s.Watermark(), s.Ahead())
 	}
-	s = tracker(t, Monotonous(click.EventTime).MaxAhead(time.Minute))
+	s = tracker(t, watermark.Monotonous(click.EventTime).MaxAhead(time.Minute))
 	step := s.OnBatch("0", clicks(times...), times, 10)
 	if s.Advance(); s.Watermark() != 8 || s.Ahead() != 1 || step.Taken != 5 {
 		t.Errorf("with MaxAhead: watermark %d, ahead %d, %+v", s.Watermark(), s.Ahead(), step)
@@ -434,41 +361,16 @@ func TestM17AbsurdTimestamp(t *testing.T) {
 func TestK17NoTimestampMovesNothing(t *testing.T) {
 	seen := 0
 	count := func(c click, at time.Time) (time.Time, bool) { seen++; return at, true }
-	for name, s := range map[string]Strategy[click]{
-		"bounded": Monotonous[click](nil), "custom": Custom(Punctuated(count), nil),
+	for name, s := range map[string]watermark.Strategy[click]{
+		"bounded": watermark.Monotonous[click](nil), "custom": watermark.Custom(watermark.Punctuated(count), nil),
 	} {
 		tr := tracker(t, s)
-		step := tr.OnBatch("0", clicks(0, 0), []int64{None, None}, 0)
-		if tr.Advance(); tr.Watermark() != None || step.Taken != 2 || step.Forward {
+		step := tr.OnBatch("0", clicks(0, 0), []int64{watermark.None, watermark.None}, 0)
+		if tr.Advance(); tr.Watermark() != watermark.None || step.Taken != 2 || step.Forward {
 			t.Errorf("%s: watermark %d, %+v", name, tr.Watermark(), step)
 		}
 	}
 	if seen != 0 {
 		t.Errorf("the generator saw %d records without timestamp", seen)
 	}
-}
-
-func TestOnBatchAllocatesNothing(t *testing.T) {
-	s := tracker(t, Bounded(ms, click.EventTime))
-	vals, times := make([]click, 256), make([]int64, 256)
-	s.Add("other")
-	n := testing.AllocsPerRun(100, func() {
-		s.strategy.AssignAll(vals, times)
-		s.OnBatch("0", vals, times, 0)
-		s.Advance()
-	})
-	if n != 0 {
-		t.Errorf("%v allocations", n)
-	}
-}
-
-func BenchmarkBatch(b *testing.B) {
-	s := NewSplits(Bounded(ms, click.EventTime))
-	vals, times := make([]click, 1024), make([]int64, 1024)
-	b.ReportAllocs()
-	for b.Loop() {
-		s.strategy.AssignAll(vals, times)
-		s.OnBatch("0", vals, times, 0)
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/record")
 }

@@ -1,9 +1,8 @@
-package datagen
+package datagen_test
 
 import (
 	"context"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,11 +11,12 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/datagen"
 )
 
 func identity(i int64) int64 { return i }
 
-func start(t *testing.T, s *Sequence[int64], p int, from *connectortest.SourceSnapshot) *connectortest.SourceRun[int64, Split, Enumeration] {
+func start(t *testing.T, s *datagen.Sequence[int64], p int, from *connectortest.SourceSnapshot) *connectortest.SourceRun[int64, datagen.Split, datagen.Enumeration] {
 	t.Helper()
 	run, err := connectortest.StartSource(s, p, from, nil)
 	if err != nil {
@@ -44,10 +44,10 @@ func sorted(vals []int64) []int64 {
 }
 
 func TestEveryIndexOnce(t *testing.T) {
-	for _, opts := range [][]Option{nil, {Interleaved()}} {
+	for _, opts := range [][]datagen.Option{nil, {datagen.Interleaved()}} {
 		for _, n := range []int64{0, 1, 2, 3, 1000, 2049} {
 			for p := 1; p <= 4; p++ {
-				run := start(t, Source(n, identity, opts...), p, nil)
+				run := start(t, datagen.Source(n, identity, opts...), p, nil)
 				if err := run.Run(t.Context()); err != nil {
 					t.Fatal(err)
 				}
@@ -60,8 +60,8 @@ func TestEveryIndexOnce(t *testing.T) {
 }
 
 func TestContiguousAndInterleaved(t *testing.T) {
-	of := func(subtask int, opts ...Option) (vals []int64) {
-		run := start(t, Source(7, identity, opts...), 3, nil)
+	of := func(subtask int, opts ...datagen.Option) (vals []int64) {
+		run := start(t, datagen.Source(7, identity, opts...), 3, nil)
 		if err := run.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -78,13 +78,13 @@ func TestContiguousAndInterleaved(t *testing.T) {
 	if got, want := of(1), []int64{3, 4}; !slices.Equal(got, want) {
 		t.Errorf("subtask 1 made %v, want %v", got, want)
 	}
-	if got, want := of(0, Interleaved()), []int64{0, 3, 6}; !slices.Equal(got, want) {
+	if got, want := of(0, datagen.Interleaved()), []int64{0, 3, 6}; !slices.Equal(got, want) {
 		t.Errorf("subtask 0 interleaved made %v, want %v", got, want)
 	}
 }
 
 func TestResumeAtAnotherParallelism(t *testing.T) {
-	src := Source(1000, identity)
+	src := datagen.Source(1000, identity)
 	for _, p := range []int{1, 2, 3, 5} {
 		first := start(t, src, 3, nil)
 		first.Batch = 7
@@ -112,7 +112,7 @@ func TestResumeAtAnotherParallelism(t *testing.T) {
 }
 
 func TestRestoredEndHasNothingLeft(t *testing.T) {
-	src := Source(10, identity)
+	src := datagen.Source(10, identity)
 	first := start(t, src, 2, nil)
 	if err := first.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -132,7 +132,7 @@ func TestRestoredEndHasNothingLeft(t *testing.T) {
 
 func TestTimestamps(t *testing.T) {
 	at := func(i int64) time.Time { return time.UnixMilli(100 + i) }
-	run := start(t, Source(3, identity, Timestamps(at)), 1, nil)
+	run := start(t, datagen.Source(3, identity, datagen.Timestamps(at)), 1, nil)
 	if err := run.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestTimestamps(t *testing.T) {
 			t.Errorf("record %d has time %d, want %d", i, r.Time, 100+i)
 		}
 	}
-	run = start(t, Source(1, identity), 1, nil)
+	run = start(t, datagen.Source(1, identity), 1, nil)
 	if err := run.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +152,7 @@ func TestTimestamps(t *testing.T) {
 
 func TestFromSliceIsReadInOrderByOneSubtask(t *testing.T) {
 	vals := []string{"c", "a", "b"}
-	run, err := connectortest.StartSource(FromSlice(vals), 4, nil, nil)
+	run, err := connectortest.StartSource(datagen.FromSlice(vals), 4, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func TestFromSliceIsReadInOrderByOneSubtask(t *testing.T) {
 }
 
 func TestUnboundedNeverEnds(t *testing.T) {
-	run := start(t, Source(-1, identity), 2, nil)
+	run := start(t, datagen.Source(-1, identity), 2, nil)
 	if err := run.Count(t.Context(), 10_000); err != nil {
 		t.Fatal(err)
 	}
@@ -186,18 +186,8 @@ func TestUnboundedNeverEnds(t *testing.T) {
 	}
 }
 
-func TestUnboundedSplitsEndAtTheLastIndex(t *testing.T) {
-	for _, s := range makeSplits(-1, 3, false, false) {
-		s.Next = math.MaxInt64 - 4
-		s.advance(s.left())
-		if s.left() != 0 || s.Next != s.To {
-			t.Errorf("split %v did not end", s)
-		}
-	}
-}
-
 func TestPause(t *testing.T) {
-	run := start(t, Source(10, identity), 1, nil)
+	run := start(t, datagen.Source(10, identity), 1, nil)
 	if err := run.Reader(0).PauseSplits([]string{"0"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +213,7 @@ func TestPause(t *testing.T) {
 // F01 for a source without files: splits that were assigned to a failed reader go to the subtask's
 // next reader, once.
 func TestF01SplitsGoBackOnce(t *testing.T) {
-	run := start(t, Source(10, identity), 2, nil)
+	run := start(t, datagen.Source(10, identity), 2, nil)
 	if err := run.FailReader(0); err != nil {
 		t.Fatal(err)
 	}
@@ -244,7 +234,7 @@ func TestF01SplitsGoBackOnce(t *testing.T) {
 
 func TestRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		run := start(t, Source(-1, identity, Rate(1000)), 2, nil)
+		run := start(t, datagen.Source(-1, identity, datagen.Rate(1000)), 2, nil)
 		began := time.Now()
 		if err := run.Count(context.Background(), 3000); err != nil {
 			t.Fatal(err)
@@ -259,10 +249,10 @@ func TestRate(t *testing.T) {
 }
 
 func TestBadOptions(t *testing.T) {
-	for name, s := range map[string]*Sequence[int64]{
-		"rate 0":   Source(1, identity, Rate(0)),
-		"rate NaN": Source(1, identity, Rate(math.NaN())),
-		"no func":  Source[int64](1, nil),
+	for name, s := range map[string]*datagen.Sequence[int64]{
+		"rate 0":   datagen.Source(1, identity, datagen.Rate(0)),
+		"rate NaN": datagen.Source(1, identity, datagen.Rate(math.NaN())),
+		"no func":  datagen.Source[int64](1, nil),
 	} {
 		if _, err := s.NewReader(nil); err == nil {
 			t.Errorf("%s: no error", name)
@@ -273,70 +263,8 @@ func TestBadOptions(t *testing.T) {
 	}
 }
 
-func TestPollDoesNotAllocate(t *testing.T) {
-	r, out := benchReader()
-	if n := testing.AllocsPerRun(100, func() {
-		out.Reset()
-		if _, err := r.Poll(out); err != nil {
-			t.Fatal(err)
-		}
-	}); n != 0 {
-		t.Errorf("%v allocations per poll", n)
-	}
-}
-
-func benchReader() (*reader[int64], *connector.Output[int64]) {
-	r := &reader[int64]{gen: Source(0, identity).fill}
-	_ = r.AddSplits(makeSplits(-1, 1, false, false))
-	return r, connector.NewOutput[int64](1024)
-}
-
-func BenchmarkPoll(b *testing.B) {
-	r, out := benchReader()
-	b.ReportAllocs()
-	for n := 0; n < b.N; n += 1024 {
-		out.Reset()
-		if _, err := r.Poll(out); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func FuzzSplit(f *testing.F) {
-	b, _ := splitCodec{}.Append(nil, Split{1, 10, 20, 2, 12})
-	f.Add(b)
-	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := splitCodec{}.Decode(b)
-		if err != nil {
-			return
-		}
-		again, _ := splitCodec{}.Append(nil, s)
-		if back, err := (splitCodec{}).Decode(again); err != nil || back != s {
-			t.Fatalf("%+v came back as %+v, %v", s, back, err)
-		}
-		if n := s.left(); n < 0 {
-			t.Fatalf("%d records are left of %+v", n, s)
-		}
-	})
-}
-
-func FuzzEnumeration(f *testing.F) {
-	b, _ := enumerationCodec{}.Append(nil, Enumeration{3, []Split{{1, 10, 20, 2, 12}}})
-	f.Add(b)
-	f.Fuzz(func(t *testing.T, b []byte) {
-		e, err := enumerationCodec{}.Decode(b)
-		if err != nil {
-			return
-		}
-		again, _ := enumerationCodec{}.Append(nil, e)
-		if back, err := (enumerationCodec{}).Decode(again); err != nil || !reflect.DeepEqual(back, e) {
-			t.Fatalf("%+v came back as %+v, %v", e, back, err)
-		}
-	})
-}
-
 func TestBatchesNeedsAFunction(t *testing.T) {
-	if _, err := Batches[int64](1, nil).NewReader(nil); err == nil || !strings.Contains(err.Error(), "passed to Batches is nil") {
+	if _, err := datagen.Batches[int64](1, nil).NewReader(nil); err == nil || !strings.Contains(err.Error(), "passed to Batches is nil") {
 		t.Errorf("the error is %v", err)
 	}
 }

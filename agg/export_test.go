@@ -1,0 +1,16 @@
+//go:build long
+
+package agg
+
+const (
+	OffStores  = offStores
+	MaxValues  = maxValues
+	BinsHeader = binsHeader
+)
+
+var (
+	AppendScore = appendScore
+	RankingKind = rankingKind
+)
+
+func Bins(accuracy float64) int { return int(newScale(accuracy).bins) }

@@ -1,0 +1,164 @@
+//go:build long
+
+package agg_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"unsafe"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+)
+
+func fuzzFlat[In, Out any](t *testing.T, a agg.Aggregator[In, []byte, Out], b, o []byte, in In) {
+	b, o = slices.Clone(b), slices.Clone(o)
+	result := func() {
+		defer func() {
+			p := recover()
+			if err, _ := p.(error); p != nil && (err == nil || !strings.Contains(err.Error(), "cannot read its accumulator")) {
+				panic(p)
+			}
+		}()
+		a.Result(&b)
+	}
+	result()
+	agg.Skipped(a, &b)
+	if a.Add(&b, in) == nil {
+		result()
+	}
+	if a.Merge(&b, &o) == nil {
+		result()
+	}
+}
+
+func FuzzForeignAccumulators(f *testing.F) {
+	q := agg.Quantiles([]float64{0, 0.3, 1}, same[float64])
+	bins := run(f, q, 1, 2, -3)
+	for i := range 300 {
+		_ = q.Add(bins, float64(i-100))
+	}
+	top := agg.TopN(2, func(s string) float64 { return float64(len(s)) }, text{})
+	f.Add(*run(f, q, 1, 2), *bins)
+	f.Add(*bins, *run(f, q, 1e300, -1e-300))
+	f.Add(*run(f, agg.Distinct(same[int64]), 1, 2, 3), []byte{1, 12})
+	f.Add(*run(f, top, "a", "bb"), *run(f, top, "cc"))
+	f.Add(*run(f, agg.Pair(agg.Count[float64](), q), 1, 2), []byte{4, 0, 0, 0, 1})
+	wild := slices.Clone(*bins)
+	binary.LittleEndian.PutUint32(wild[agg.OffStores+4:], 1<<31-1)
+	f.Add(wild, wild)
+	f.Fuzz(func(t *testing.T, b, o []byte) {
+		fuzzFlat(t, q, b, o, 1.5)
+		fuzzFlat(t, agg.Distinct(same[int64]), b, o, 7)
+		fuzzFlat(t, agg.Distinct(same[int64], agg.Accuracy(0.1)), b, o, 7)
+		fuzzFlat(t, top, b, o, "abc")
+		fuzzFlat(t, agg.Pair(agg.Count[float64](), q), b, o, 2)
+		fuzzFlat(t, agg.Pair(q, q), b, o, 2)
+		fuzzFlat(t, agg.ReduceEncoded(func(a, b string) string { return a + b }, text{}), b, o, "x")
+	})
+}
+
+func TestScoresKeepTheirOrder(t *testing.T) {
+	for _, ascending := range []any{
+		[]int{math.MinInt, -1, 0, math.MaxInt}, []int8{-128, -1, 0, 127}, []int16{-300, 0, 300}, []int32{-1 << 20, 0, 1 << 20},
+		[]int64{math.MinInt64, 1 << 60, 1<<60 + 1}, []uint{0, math.MaxUint}, []uint8{0, 255}, []uint16{1, 256}, []uint32{1, 1 << 31},
+		[]uint64{1, 1 << 63}, []float32{-2, -1, 0, 1}, []float64{math.Inf(-1), -1e-320, math.Copysign(0, -1), 1e-320, math.Inf(1)},
+		[]string{"", "a", "aa", "b"},
+	} {
+		var before []byte
+		for i, v := range reflect.ValueOf(ascending).Seq2() {
+			score := agg.AppendScore(nil, v.Kind(), unsafe.Pointer(v.UnsafeAddr()))
+			if i.Int() > 0 && bytes.Compare(before, score) >= 0 {
+				t.Errorf("%T: %v is not above the previous score", ascending, v)
+			}
+			before = score
+		}
+	}
+}
+
+func TestRankingKindDependsOnFieldsOnly(t *testing.T) {
+	type renamed click
+	type reordered struct {
+		Ms   float64
+		User string
+		N    int64
+	}
+	kind := func(c interface{ Format() codec.Format }, err error) string {
+		if err != nil {
+			t.Fatal(err)
+		}
+		return agg.RankingKind(1, "int", c.Format())
+	}
+	if own := kind(codec.For[click]()); own != kind(codec.For[renamed]()) || own == kind(codec.For[reordered]()) {
+		t.Errorf("%s, renamed %s, reordered %s", own, kind(codec.For[renamed]()), kind(codec.For[reordered]()))
+	}
+}
+
+func TestSketchErrorBound(t *testing.T) {
+	distributions := map[string]func(*rand.Rand) float64{
+		"uniform":     func(r *rand.Rand) float64 { return r.Float64() * 1000 },
+		"exponential": func(r *rand.Rand) float64 { return r.ExpFloat64() },
+		"lognormal":   func(r *rand.Rand) float64 { return math.Exp(3 * r.NormFloat64()) },
+		"negative":    func(r *rand.Rand) float64 { return -math.Exp(r.NormFloat64()) },
+		"integers":    func(r *rand.Rand) float64 { return float64(1 + r.IntN(50)) },
+		"constant":    func(*rand.Rand) float64 { return 42 },
+	}
+	qs := []float64{0, 0.001, 0.25, 0.5, 0.75, 0.9, 0.99, 0.999, 1}
+	for name, draw := range distributions {
+		for _, n := range []int{1, 2, 31, 32, 33, 500, 20_000} {
+			for _, accuracy := range []float64{0.001, 0.01, 0.1} {
+				r := rand.New(rand.NewPCG(uint64(n), 1))
+				vs := make([]float64, n)
+				for i := range vs {
+					vs[i] = draw(r)
+				}
+				got, ok := result(t, agg.Quantiles(qs, same[float64], agg.Accuracy(accuracy)), vs...)
+				slices.Sort(vs)
+				for i, q := range qs {
+					want := exactQuantile(vs, q)
+					bound := accuracy * math.Abs(want) * (1 + 1e-9)
+					if n <= agg.MaxValues {
+						bound = 0
+					}
+					if !ok || math.Abs(got[i]-want) > bound {
+						t.Errorf("%s, %d values, accuracy %v: %v-quantile %v, exact %v", name, n, accuracy, q, got[i], want)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestSketchExtremes(t *testing.T) {
+	inf := math.Inf(1)
+	vs := []float64{-inf, -math.MaxFloat64, -1, -math.SmallestNonzeroFloat64, 0, math.SmallestNonzeroFloat64, 1, math.MaxFloat64, inf}
+	for len(vs) < 45 {
+		vs = append(vs, vs[:9]...)
+	}
+	a := agg.Quantiles([]float64{0, 0.5, 1}, same[float64])
+	acc := run(t, a, vs...)
+	got, ok := a.Result(acc)
+	if !ok || got[0] != -inf || got[1] != 0 || got[2] != inf {
+		t.Errorf("%v", got)
+	}
+	limit := agg.BinsHeader + 2*agg.Bins(0.01)
+	if len(*acc) > limit {
+		t.Errorf("%d bytes, more than %d", len(*acc), limit)
+	}
+}
+
+func TestSketchSize(t *testing.T) {
+	acc := run(t, agg.Quantile(0.5, same[float64]))
+	for i := range 100_000 {
+		_ = agg.Quantile(0.5, same[float64]).Add(acc, 1+float64(i%1000))
+	}
+	if want := agg.BinsHeader + 2*347; len(*acc) != want {
+		t.Errorf("1 to 1000, each a hundred times: %d bytes, want %d", len(*acc), want)
+	}
+}
