@@ -1,8 +1,9 @@
+//go:build long
+
 package postgres
 
 import (
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"math"
 	"net/netip"
@@ -16,10 +17,6 @@ import (
 )
 
 type audit struct{ CreatedBy string }
-
-type cents int64
-
-func (c cents) Value() (driver.Value, error) { return float64(c) / 100, nil }
 
 // binaryRow has only columns that are copied in the binary format.
 type binaryRow struct {

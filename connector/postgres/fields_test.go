@@ -1,19 +1,14 @@
+//go:build long
+
 package postgres
 
 import (
-	"database/sql"
 	"net/netip"
 	"reflect"
 	"strings"
 	"sync"
 	"testing"
 )
-
-// review has the method Value of its first field.
-type review struct {
-	sql.NullTime
-	By string
-}
 
 func TestNoFieldIsOmittedSilently(t *testing.T) {
 	type tagged struct {

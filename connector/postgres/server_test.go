@@ -1,9 +1,10 @@
+//go:build long
+
 package postgres
 
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -126,25 +127,6 @@ func (s *privateServer) restart(db *testDB) {
 	s.run("restart")
 	closeConn(&db.conn)
 	db.conn = db.connect()
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func wantFatal(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	if !errors.Is(err, connector.ErrFatal) {
-		t.Fatalf("got %v, want a fatal error with %q", err, parts)
-	}
-	for _, part := range parts {
-		if !strings.Contains(err.Error(), part) {
-			t.Errorf("the error lacks %q: %v", part, err)
-		}
-	}
 }
 
 func await(t *testing.T, what string, condition func() bool) {
@@ -309,11 +291,6 @@ func inBackground(fn func() error) func() error {
 	result := make(chan error, 1)
 	go func() { result <- fn() }()
 	return func() error { return <-result }
-}
-
-type item struct {
-	ID   int
-	Name string
 }
 
 const (

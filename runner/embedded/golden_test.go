@@ -1,3 +1,5 @@
+//go:build long
+
 package embedded_test
 
 import (
@@ -51,7 +53,7 @@ func TestGoldenSnapshotsRestore(t *testing.T) {
 			writeSnapshot(t, dir, backend)
 		}
 		if !exists(filepath.Join(golden, backend, "chk-1", "_metadata")) {
-			t.Errorf("%s has no snapshot of the present versions: go test ./runner/embedded -run TestGolden -write-golden", filepath.Join(golden, backend))
+			t.Errorf("%s has no snapshot of the present versions: go test -tags long ./runner/embedded -run TestGolden -write-golden", filepath.Join(golden, backend))
 		}
 	}
 	stored, err := filepath.Glob("testdata/golden/*[0-9]/*")
@@ -78,7 +80,7 @@ func TestGoldenIncrementsRestore(t *testing.T) {
 		}
 		m, err := snapshot.Load(t.Context(), file.New(dir), "chk-2")
 		if err != nil {
-			t.Fatalf("no snapshot of the present versions: go test ./runner/embedded -run TestGolden -write-golden: %v", err)
+			t.Fatalf("no snapshot of the present versions: go test -tags long ./runner/embedded -run TestGolden -write-golden: %v", err)
 		}
 		shared := 0
 		for _, f := range m.Files {

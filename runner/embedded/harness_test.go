@@ -1,3 +1,5 @@
+//go:build long
+
 package embedded_test
 
 import (
@@ -13,23 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/internal/testutil/testparallel"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
-
-// TestMain finds goroutines left by jobs that ended, failed, were cancelled
-// or suspended.
-func TestMain(m *testing.M) {
-	testparallel.AtLeast(4)
-	goleak.VerifyTestMain(m)
-}
 
 // onDisk runs all jobs with the lsm backend.
 var onDisk = flag.Bool("lsm", false, "keep the state of the jobs on local disk, with next to no memory")

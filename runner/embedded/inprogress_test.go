@@ -1,3 +1,5 @@
+//go:build long
+
 package embedded
 
 // SnapshotsInProgress returns the number of snapshots that have been triggered and have not ended.

@@ -1,3 +1,5 @@
+//go:build long
+
 package parquet
 
 import (
@@ -20,8 +22,6 @@ import (
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
-
-var noon = time.Date(2026, 3, 1, 12, 0, 5, 0, time.UTC)
 
 func TestTypesThatAreNotTheirUnderlyingKind(t *testing.T) {
 	gives(t, plain(t, "10.0.0.1"), net.ParseIP("10.0.0.1"))

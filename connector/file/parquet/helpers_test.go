@@ -19,6 +19,8 @@ import (
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
+var noon = time.Date(2026, 3, 1, 12, 0, 5, 0, time.UTC)
+
 type cell[T any] struct{ V T }
 
 // batches reads a file from a position, without a source.
