@@ -362,3 +362,24 @@ func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func fuzzFlat[In, Out any](t *testing.T, a agg.Aggregator[In, []byte, Out], b, o []byte, in In) {
+	b, o = slices.Clone(b), slices.Clone(o)
+	result := func() {
+		defer func() {
+			p := recover()
+			if err, _ := p.(error); p != nil && (err == nil || !strings.Contains(err.Error(), "cannot read its accumulator")) {
+				panic(p)
+			}
+		}()
+		a.Result(&b)
+	}
+	result()
+	agg.Skipped(a, &b)
+	if a.Add(&b, in) == nil {
+		result()
+	}
+	if a.Merge(&b, &o) == nil {
+		result()
+	}
+}

@@ -9,34 +9,12 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 )
-
-func fuzzFlat[In, Out any](t *testing.T, a agg.Aggregator[In, []byte, Out], b, o []byte, in In) {
-	b, o = slices.Clone(b), slices.Clone(o)
-	result := func() {
-		defer func() {
-			p := recover()
-			if err, _ := p.(error); p != nil && (err == nil || !strings.Contains(err.Error(), "cannot read its accumulator")) {
-				panic(p)
-			}
-		}()
-		a.Result(&b)
-	}
-	result()
-	agg.Skipped(a, &b)
-	if a.Add(&b, in) == nil {
-		result()
-	}
-	if a.Merge(&b, &o) == nil {
-		result()
-	}
-}
 
 func FuzzForeignAccumulators(f *testing.F) {
 	q := agg.Quantiles([]float64{0, 0.3, 1}, same[float64])
