@@ -5,6 +5,7 @@
 //   - async: asynchronous calls.
 //   - badrecords: failures of user functions, and panics that user code recovers.
 //   - evolution: changed types in every place that stores a type of the user.
+//   - growth: the cost of every operator and state method as one key grows.
 //   - join: joins.
 //   - killmatrix: jobs that are killed and recovered.
 //   - layout: the layers and the dependencies.

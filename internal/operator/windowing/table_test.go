@@ -17,7 +17,7 @@ import (
 )
 
 // The rows of a key grow into a tree and shrink into an array while snapshots are pending.
-func TestManyRowsOfOneKey(t *testing.T) {
+func TestManyRowsUnderSnapshots(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	a, r := memory.NewArena(pool), rand.New(rand.NewPCG(1, 2))

@@ -11,7 +11,7 @@ import (
 )
 
 // The timers of a key grow into a tree and shrink into an array while snapshots are pending.
-func TestManyTimersOfOneKey(t *testing.T) {
+func TestManyTimersUnderSnapshots(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	a, r := memory.NewArena(pool), rand.New(rand.NewPCG(1, 2))
