@@ -28,11 +28,13 @@ type Schema struct {
 	Records codec.Format `json:"records,omitzero"`
 	// Parts are the nested accumulators, in stored order.
 	Parts []Schema `json:"parts,omitempty"`
+	// Wraps describes the aggregators inside a user's aggregator of another Kind.
+	Wraps []Schema `json:"wraps,omitempty"`
 }
 
 // Describer is an aggregator whose []byte accumulator holds types that the user chooses.
 type Describer interface {
-	// AccumulatorSchema returns a schema with Records or Parts.
+	// AccumulatorSchema returns a schema with Records, Parts or Wraps.
 	AccumulatorSchema() Schema
 	// ConvertAccumulator returns the conversion of the accumulators that an aggregator of the same
 	// Kind has stored. stored has neither Records nor Parts if the snapshot has no schema. The
@@ -48,7 +50,7 @@ const maxWrappers = 8
 
 // find returns the Describer of an aggregator, or nil. A wrapper hides the methods of Describer, so
 // find also searches the fields of a for an aggregator of the same Kind: equal Kinds declare that
-// the accumulators are interchangeable.
+// the accumulators are interchangeable. If it finds only other Kinds, the result is opaque.
 func find(a Aggregator, depth int) Describer {
 	if d, ok := a.(Describer); ok {
 		return d
@@ -62,17 +64,42 @@ func find(a Aggregator, depth int) Describer {
 		copied.Set(v)
 		v = copied
 	}
+	var wrapped opaque
 	for i := range v.NumField() {
 		f := v.Field(i)
 		if f.Kind() != reflect.Interface || !f.Type().Implements(reflect.TypeFor[Aggregator]()) {
 			continue
 		}
 		inner, _ := reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem().Interface().(Aggregator)
-		if d := find(inner, depth+1); d != nil && inner.Kind() == a.Kind() {
+		d := find(inner, depth+1)
+		if d == nil {
+			continue
+		}
+		if inner.Kind() == a.Kind() {
 			return d
 		}
+		s := d.AccumulatorSchema()
+		s.Kind = inner.Kind()
+		wrapped = append(wrapped, s)
 	}
-	return nil
+	if wrapped == nil {
+		return nil
+	}
+	return wrapped
+}
+
+// opaque is the Describer of a wrapper with its own Kind. Only the wrapper knows where its bytes hold the
+// wrapped accumulators, so their schemas can be compared but their values cannot be converted.
+type opaque []Schema
+
+func (o opaque) AccumulatorSchema() Schema { return Schema{Wraps: o} }
+
+func (o opaque) ConvertAccumulator(stored Schema) (conv entry.Conversion, _ error) {
+	if !reflect.DeepEqual(stored.Wraps, []Schema(o)) {
+		conv.Notes = []string{entry.Warning + "the aggregator has its own Kind and wraps an aggregator whose schema has changed or is not in the snapshot, " +
+			"so the type cannot be checked; if its fields have changed, the values are wrong: restore with the old type"}
+	}
+	return conv, nil
 }
 
 // Of returns the schema of an aggregator whose accumulator is a []byte.

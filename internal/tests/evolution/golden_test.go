@@ -6,8 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
 )
 
 const unchecked = "the type cannot be checked"
@@ -44,4 +47,44 @@ func TestGoldenAccumulatorsWithSchema(t *testing.T) {
 	if log := restoreNested[removed](t, path); strings.Count(log, "Tax") < 9 {
 		t.Errorf("want a note on each dropped field:\n%s", log)
 	}
+}
+
+func chained[T record](r *run) { discard(stream.From(r.job, "op", hybrid.New(newSource[T, T](r)))) }
+
+// requireWarnings restores a snapshot. The job must show the stored record and warn, each a number of times.
+func requireWarnings(t *testing.T, path string, declare func(*run), seen, warnings int) {
+	t.Helper()
+	r := &run{t: t, restored: true}
+	err := r.finish(embedded.Options{RestorePath: path}, declare)
+	if err != nil || r.seen != seen || strings.Count(r.log.String(), "cannot be checked") != warnings {
+		t.Errorf("the job showed the record %d times, want %d and %d warnings; error: %v\n%s", r.seen, seen, warnings, err, &r.log)
+	}
+}
+
+func TestGoldenHybridSource(t *testing.T) {
+	take := func() string { return stop(t, "", chained[original]) }
+	requireWarnings(t, golden.Copy(t, "testdata/golden/hybrid-62153cb", take), chained[original], 2, 1)
+	requireWarnings(t, golden.Copy(t, "testdata/golden/hybrid-schema", take), chained[reordered], 2, 0)
+}
+
+type renamed[T any] struct{ agg.Aggregator[T, []byte, T] }
+
+func (renamed[T]) Kind() string { return "renamed" }
+
+// ownKind shows the stored record only if its values are right.
+func ownKind[T comparable]() func(*run) {
+	return aggregates[T, []byte](renamed[T]{agg.ReduceEncoded(first[T], codecOf[T]())}, func(v T) []T {
+		if v != sale[T](1) {
+			return nil
+		}
+		return []T{v}
+	})
+}
+
+func TestGoldenWrapperWithItsOwnKind(t *testing.T) {
+	take := func() string { return stop(t, "", ownKind[original]()) }
+	requireWarnings(t, golden.Copy(t, "testdata/golden/wrapper-62153cb", take), ownKind[original](), 3, 3)
+	path := golden.Copy(t, "testdata/golden/wrapper-schema1", take)
+	requireWarnings(t, path, ownKind[original](), 3, 0)
+	requireWarnings(t, path, ownKind[reordered](), 0, 3)
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/funcsink"
-	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
@@ -213,7 +212,7 @@ func connectorPlaces[T record]() map[string]place {
 	return map[string]place{
 		"splits":        refuses("type of its splits has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[T, original](r))) }),
 		"enumerator":    refuses("type of its enumerator's state has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[original, T](r))) }),
-		"hybrid source": converts(2, func(r *run) { discard(stream.From(r.job, "op", hybrid.New(newSource[T, T](r)))) }),
+		"hybrid source": converts(2, chained[T]),
 		"write-ahead log": {seen: 1, uncommitted: true, declare: func(r *run) {
 			stream.To(stream.Map(r.in, sale[T]), "op", writeahead.Idempotent(codecOf[T](), func(ctx context.Context, b *writeahead.Batch[T]) error {
 				return b.Records(ctx, func(v T, _ int64) error { return commit(r, v) })
