@@ -21,7 +21,8 @@ import (
 // A map of strings or of any has an entry for each such folder that is no column.
 //
 // Values are converted by the column's logical type; a null is the zero value.
-// A column or value that does not fit its field fails the job, as does a file
+// A row with a value that does not fit its field is undecodable; see [file.SkipUndecodable].
+// A column or variant that does not fit its field fails the job, as does a file
 // that is corrupt or exceeds the default [Limits]. docs/reference/types.md lists the
 // conversions.
 //
@@ -80,7 +81,7 @@ func (f format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader[T]{file: content, at: max(p.Next, 0)}
+	r := &reader[T]{file: content, part: p, at: max(p.Next, 0)}
 	if err := guard(func() error { return r.open(p, f.limits) }); err != nil {
 		return nil, errors.Join(err, content.Close())
 	}

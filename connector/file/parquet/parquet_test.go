@@ -224,3 +224,19 @@ func benchmarkRead[T any](b *testing.B, rows []T) {
 		}
 	}
 }
+
+func TestRowThatDoesNotConvertIsUndecodable(t *testing.T) {
+	type row[N any] struct {
+		List []N
+		Name string
+	}
+	content := written(t, []row[int64]{{[]int64{1, 300, 2}, "a"}, {[]int64{3}, "b"}, {[]int64{400}, "c"}, {[]int64{4, 5}, "d"}, {[]int64{500}, "e"}}, 3)
+	var positions []int64
+	got, err := read(t, source[row[int8]](content, file.OnUndecodable(func(u file.Undecodable) error {
+		positions = append(positions, u.Position)
+		return nil
+	})))
+	if err != nil || fmt.Sprint(got, positions) != "[{[3] b} {[4 5] d}] [1 3 5]" {
+		t.Errorf("got %v without the rows %v, and %v", got, positions, err)
+	}
+}

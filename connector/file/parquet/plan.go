@@ -24,6 +24,9 @@ type plan struct {
 	columns  []*column
 	repeated []*column // those of columns that are in a list
 	rowBytes int64     // the size of the current row so far
+	// unconverted is the error for the first value of the current row that does not fit its field. The
+	// rest of the row is still read, so that all columns reach the next row.
+	unconverted error
 }
 
 func (p *plan) readRow(dst reflect.Value) error {
@@ -35,7 +38,7 @@ func (p *plan) readRow(dst reflect.Value) error {
 			return c.node.wrap(errLevels)
 		}
 	}
-	p.rowBytes = 0
+	p.rowBytes, p.unconverted = 0, nil
 	return p.row(dst)
 }
 
@@ -223,8 +226,8 @@ func (p *plan) leaf(n *node, t reflect.Type, tag tag) (decoder, error) {
 		if err := p.spend(n, len(v)); err != nil {
 			return err
 		}
-		if err := convert(dst, v); err != nil {
-			return n.wrap(err)
+		if err := convert(dst, v); err != nil && p.unconverted == nil {
+			p.unconverted = n.wrap(err)
 		}
 		return nil
 	}, nil

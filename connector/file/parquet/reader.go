@@ -30,6 +30,7 @@ type group struct {
 // reader reads row groups one after the other.
 type reader[T any] struct {
 	file    file.ReaderAtCloser // nil for a file of no bytes
+	part    *file.Part
 	groups  []group
 	started bool // the columns are positioned in groups[0]
 	plan    *plan
@@ -118,6 +119,14 @@ func (r *reader[T]) read(into *splitreader.Batch[T], n int) error {
 			return fmt.Errorf("row %d: %w", r.at+1, err)
 		}
 		size += r.plan.rowBytes
+		if err := r.plan.unconverted; err != nil {
+			into.Vals = into.Vals[:len(into.Ends)]
+			if err := r.part.Undecodable(r.at+1, nil, fmt.Errorf("row %d: %w", r.at+1, err)); err != nil {
+				return err
+			}
+			r.at++
+			continue
+		}
 		r.at++
 		into.Times = append(into.Times, connector.NoTimestamp)
 		into.Ends = append(into.Ends, r.at)
