@@ -95,6 +95,17 @@ type AsyncRetry struct {
 
 func (r AsyncRetry) apply(s *settings) { asyncOption("AsyncRetry", r).apply(s) }
 
+// AsyncFailure is a record for which the function of an AsyncMap has produced no result.
+type AsyncFailure[T any] struct {
+	Record T
+	// Err is the error of the last attempt, or an error that wraps ErrAsyncTimeout.
+	Err error
+	// Attempts is the number of calls for the record since the job was last restored.
+	Attempts int
+	// ErrText is the message of Err, as in Failure.
+	ErrText string `json:",omitempty"`
+}
+
 // AsyncFailuresTo sends the failures of an AsyncMap to a side output, with the event times of their
 // records. T is the type of the operator's input. Read the failures with SideOutput; without a
 // consumer, a failure still fails the attempt of the job.

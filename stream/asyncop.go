@@ -205,7 +205,7 @@ func (o *asyncMapper[A, B]) Deliver(record async.Record, outcome async.Outcome) 
 	case outcome.Err == nil:
 		o.Main.Emit(r.out, r.millis)
 	case o.failures != nil:
-		o.failures.Emit(AsyncFailure[A]{r.in, outcome.Err, outcome.Attempts}, r.millis)
+		o.failures.Emit(AsyncFailure[A]{r.in, outcome.Err, outcome.Attempts, errText(outcome.Err)}, r.millis)
 	default:
 		if err := o.Context.Divert(r.describe(outcome.Err)); err != nil {
 			o.undelivered = o.Describe(r, err)

@@ -1,11 +1,11 @@
 package stream
 
 import (
-	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
-	"github.com/weirstream/weir/internal/encoding/errorcopy"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -15,32 +15,14 @@ type Failure[T any] struct {
 	Record T
 	// Err is the error that the function has returned, or describes its panic and the line.
 	Err error
+	// ErrText is the message of Err as valid UTF-8. The operator sets it, because JSON writes most errors
+	// as {}. To read that JSON, use a struct without Err.
+	ErrText string `json:",omitempty"`
 }
 
-// failureJSON is the JSON format of a Failure.
-type failureJSON[T any] struct {
-	Record T
-	errorcopy.JSON
-}
-
-// MarshalJSON writes the members Record, Err and Causes, as [AsyncFailure.MarshalJSON] does.
-func (f Failure[T]) MarshalJSON() ([]byte, error) {
-	cause, err := errorcopy.ToJSON(f.Err)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(&failureJSON[T]{f.Record, cause})
-}
-
-// UnmarshalJSON reads what MarshalJSON writes; see [AsyncFailure.UnmarshalJSON].
-func (f *Failure[T]) UnmarshalJSON(src []byte) error {
-	var stored *failureJSON[T]
-	if err := json.Unmarshal(src, &stored); err != nil || stored == nil {
-		return err
-	}
-	*f = Failure[T]{stored.Record, stored.Copy()}
-	return nil
-}
+// errText returns the ErrText of a failure. A MarshalJSON method cannot replace the field, because a
+// struct that embeds the failure would inherit the method. A wrapper around Err would break == and type switches.
+func errText(err error) string { return strings.ToValidUTF8(fmt.Sprint(err), "?") }
 
 // FailuresTo sends the records on which an operator's own function returns an error or panics to a side
 // output, with their event times, and lets the operator continue. T is the type of the operator's
@@ -54,7 +36,7 @@ func (f *Failure[T]) UnmarshalJSON(src []byte) error {
 // Nothing is undone: the records that the function emitted before it failed are passed on, and its
 // changes of state and timers stay. Validate a record before you act on it.
 //
-// These failures are never diverted: those of the engine, of a later operator, of OnTimer and the other
+// The option never diverts these failures: those of the engine, of a later operator, of OnTimer and the other
 // hooks, and errors that match connector.ErrFatal. More than 1,000 failures within an hour fail the
 // job; see MaxBadRecordsPerHour.
 func FailuresTo[T any](tag Tag[Failure[T]]) Option {
@@ -89,7 +71,7 @@ func (*failureOutput[T]) Accepts(value any) bool {
 }
 
 func (o *failureOutput[T]) Send(r stage.BadRecord) error {
-	o.Emit(Failure[T]{*r.Value.(*T), r.Err}, r.EventTime)
+	o.Emit(Failure[T]{*r.Value.(*T), r.Err, errText(r.Err)}, r.EventTime)
 	return o.Flush()
 }
 

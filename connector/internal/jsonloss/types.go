@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/weirstream/weir/internal/encoding/errorcopy"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -107,6 +108,7 @@ func collectJSONFields(t reflect.Type, index []int, seen map[reflect.Type]bool) 
 		switch embedded := f.Anonymous && inner.Kind() == reflect.Struct; {
 		case f.Tag.Get("json") == "-":
 			excluded = true
+		case errorcopy.IsFailureCause(t, f.Name): // The field ErrText has the message.
 		case embedded && name == "":
 			if !seen[inner] {
 				promoted, innerExcluded := collectJSONFields(inner, f.Index, seen)

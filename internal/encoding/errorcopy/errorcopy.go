@@ -1,5 +1,5 @@
 // Package errorcopy turns an error into plain data, for records that carry an error to another
-// process or into JSON.
+// process.
 package errorcopy
 
 import (
@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"slices"
+	"strings"
 )
 
 // maxCauses bounds the wrapped errors that a copy lists. The bound also ends a cycle.
@@ -69,26 +71,7 @@ func (e *Error) add(err error) bool {
 	return !slices.ContainsFunc(wrapped, func(inner error) bool { return !e.add(inner) })
 }
 
-// JSON holds the members with which a record's error is written to JSON. Embed it in a struct.
-type JSON struct {
-	// Err is the message, or nil if there is no error.
-	Err    *string
-	Causes []string `json:",omitempty"`
-}
-
-// ToJSON is Of for JSON.
-func ToJSON(original error) (JSON, error) {
-	e, err := Of(original)
-	if e == nil {
-		return JSON{}, err
-	}
-	return JSON{&e.Message, e.Causes}, nil
-}
-
-// Copy returns the copy of the error, or nil if there is no error.
-func (j JSON) Copy() error {
-	if j.Err == nil {
-		return nil
-	}
-	return &Error{*j.Err, j.Causes}
+// IsFailureCause reports whether a field of the struct t is Err of stream.Failure or stream.AsyncFailure.
+func IsFailureCause(t reflect.Type, field string) bool {
+	return field == "Err" && t.PkgPath() == "github.com/weirstream/weir/stream" && strings.HasPrefix(strings.TrimPrefix(t.Name(), "Async"), "Failure[")
 }

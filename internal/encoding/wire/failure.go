@@ -2,7 +2,6 @@ package wire
 
 import (
 	"encoding/binary"
-	"strings"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/errorcopy"
@@ -13,8 +12,7 @@ import (
 // custom codec. It is the only interface that travels, because the user cannot change the type that holds it.
 func (c *compiler) isFailureCause(n *typewalk.Node, f typewalk.Field) bool {
 	_, custom := c.customs[f.Type]
-	return !custom && f.Name == "Err" && n.Type.PkgPath() == "github.com/weirstream/weir/stream" &&
-		strings.HasPrefix(strings.TrimPrefix(n.Type.Name(), "Async"), "Failure[")
+	return !custom && errorcopy.IsFailureCause(n.Type, f.Name)
 }
 
 func errorCodec() Custom { return Custom{Format: "error", Append: appendError, Decode: decodeError} }

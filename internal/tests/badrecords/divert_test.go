@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
@@ -204,16 +203,5 @@ func TestBuildErrors(t *testing.T) {
 		build(read(j, 1))
 		_, err := j.Build()
 		requireHeadline(t, err, want, "divert_test.go")
-	}
-}
-
-func TestFailureKeepsItsErrorInJSON(t *testing.T) {
-	c := codec.JSON[stream.Failure[int64]]()
-	data, err := c.Append(nil, stream.Failure[int64]{Record: 3, Err: errBad})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if f, err := c.Decode(data); err != nil || f.Record != 3 || !errors.Is(f.Err, errBad) {
-		t.Errorf("%s is read as %v, %v", data, f, err)
 	}
 }
