@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"strings"
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
@@ -9,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/reduction"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -23,6 +25,8 @@ type aggregate[In, Acc, Out any] struct {
 	flat bool
 	// detach is true if a result could point into the accumulator.
 	detach bool
+	// combines is true if a function of the user receives stored records.
+	combines bool
 	// acc is the accumulator being used, unless it is used in place.
 	acc Acc
 }
@@ -55,6 +59,7 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	f.fresh = c.agg.Init // never called for a []byte
 	c.base.adopt(f.place, &f)
 	c.base.f.Detail = c.agg.Kind()
+	c.combines = strings.Contains(c.base.f.Detail, "reduce") || strings.Contains(c.base.f.Detail, "ranking(")
 	c.flat = c.base.place.class == byt
 	if c.flat {
 		c.base.describeContents(c.agg)
@@ -98,7 +103,18 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 		c.agg.Init(acc)
 	}
 	c.base.written(p)
+	if held && c.combines {
+		return c.combine(acc, v)
+	}
 	return c.agg.Add(acc, v)
+}
+
+// combine adds v to an accumulator that may hold a bad record.
+func (c *aggregate[In, Acc, Out]) combine(acc *Acc, v In) (err error) {
+	returned := false
+	defer reduction.CheckStored(&returned, func() { _ = c.agg.Merge(alias.Copy(acc), alias.Copy(acc)) })
+	err, returned = c.agg.Add(acc, v), true
+	return err
 }
 
 func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) error {
@@ -116,6 +132,9 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 		*b = nil
 		c.base.written(p)
 	}()
+	if held && c.combines {
+		return c.combine(&c.acc, v)
+	}
 	return c.agg.Add(&c.acc, v)
 }
 

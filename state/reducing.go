@@ -1,6 +1,9 @@
 package state
 
-import "github.com/weirstream/weir/internal/state/entry"
+import (
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/reduction"
+)
 
 // Reducing is a handle on one value per key, into which added values are folded.
 type Reducing[T any] struct {
@@ -31,7 +34,10 @@ func (s *Reducing[T]) Add(v T) error {
 	if err != nil {
 		return err
 	}
-	return c.set(s.reduce(old, v))
+	returned := false
+	defer reduction.CheckStored(&returned, func() { s.reduce(old, old) })
+	v, returned = s.reduce(old, v), true
+	return c.set(v)
 }
 
 // Get returns the value, the zero T if nothing was added.

@@ -92,6 +92,8 @@ type asyncMapper[A, B any] struct {
 	// hash returns the hash of a restored record's key. Only KeyedAsyncMap calls it.
 	hash  func(A) uint32
 	input any
+	// check encodes a record. It is nil if every record can be stored.
+	check func(*A) error
 	// failures is nil unless the side output has a consumer.
 	failures *stage.Emitter[AsyncFailure[A]]
 	// undelivered is the error for the first failure that could not be set aside.
@@ -126,6 +128,9 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 	if o.records.Len() != o.times.Len() {
 		return o.lengthError(o.records.Len())
 	}
+	if o.check, _ = c.Failures.Checks[0].(func(*A) error); c.CheckpointInterval == 0 {
+		c.Failures.Checks[0] = nil // Without checkpoints, a record passes even if it cannot be stored.
+	}
 	if f := o.f; c.Diverts() { // A panic is then a failure of its record.
 		o.f = func(ctx context.Context, v A) (out B, err error) {
 			err = stage.CallUser(func() (err error) { out, err = f(ctx, v); return err }, false)
@@ -148,7 +153,7 @@ func (o *asyncMapper[A, B]) Open(c *stage.Context) error {
 func (o *asyncMapper[A, B]) Receive(b *stage.Rows[A]) error {
 	o.CountIn(len(b.Vals))
 	for i := range b.Vals {
-		if o.Context.Diverts() {
+		if o.Context.Diverts() && o.Context.CheckpointInterval > 0 {
 			if err := o.storable(&b.Vals[i]); err != nil && o.Context.CausedByRecord(err) {
 				if err := o.Context.Divert(stage.BadRecord{Value: &b.Vals[i], EventTime: b.Times[i], Err: err}); err != nil {
 					return o.Fail(err)
@@ -163,8 +168,8 @@ func (o *asyncMapper[A, B]) Receive(b *stage.Rows[A]) error {
 
 // storable returns an error if a snapshot cannot hold the record.
 func (o *asyncMapper[A, B]) storable(v *A) error {
-	if check, ok := o.Context.Failures.Checks[0].(func(*A) error); ok {
-		return stage.CallUser(func() error { return check(v) }, false)
+	if o.check != nil {
+		return stage.CallUser(func() error { return o.check(v) }, false)
 	}
 	return nil
 }
@@ -228,7 +233,7 @@ func (o *asyncMapper[A, B]) CheckFailure(record async.Record, outcome async.Outc
 
 // Describe implements async.Output.
 func (o *asyncMapper[A, B]) Describe(record async.Record, err error) error {
-	return o.Context.Describe(record.(*asyncRecord[A, B]).describe(err))
+	return o.Context.Describe(record.(*asyncRecord[A, B]).describe(err), true)
 }
 
 func (r *asyncRecord[A, B]) describe(err error) stage.BadRecord {
@@ -245,8 +250,8 @@ func (o *asyncMapper[A, B]) Snapshot(*stage.Barrier) (stage.Part, error) {
 	part, err := o.snapshotLists()
 	if err != nil {
 		for _, record := range o.Records() {
-			if o.storable(&record.(*asyncRecord[A, B]).in) != nil {
-				return part, o.Describe(record, err)
+			if r := record.(*asyncRecord[A, B]); o.storable(&r.in) != nil {
+				return part, o.Context.Describe(r.describe(err), o.Context.CheckpointInterval > 0)
 			}
 		}
 	}

@@ -204,7 +204,7 @@ func (o *keyedFunction[K, Out, P]) onTimer(key K, domain entry.Domain, at int64)
 	if domain == entry.ProcessingTime {
 		o.ctx.domain = ProcessingTime
 	}
-	if err := o.hooks.onTimer.OnTimer(&o.ctx, time.UnixMilli(at).UTC()); err != nil {
+	if err := o.Context.Try(func() error { return o.hooks.onTimer.OnTimer(&o.ctx, time.UnixMilli(at).UTC()) }); err != nil {
 		return o.FailKey(err)
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 )
 
 // PartitionBy sends each record of s to the subtask of the consumer whose index partition returns.
-// subtasks is the consumer's parallelism. An index outside 0 to subtasks-1 or a panic fails the job.
-// The function must be safe for concurrent use.
+// subtasks is the consumer's parallelism. An index outside 0 to subtasks-1 or a panic fails the job,
+// unless the producer of s has the key bad-records.ID.dir. The function must be safe for concurrent use.
 //
 // The stream has no keys, so keyed state needs KeyBy instead. A later KeyBy, Rebalance, Broadcast or
 // ToOne replaces this partitioning.

@@ -92,6 +92,7 @@ func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) er
 	}
 	vals := b.Vals
 	keys, times := b.Keys[:len(vals)], b.Times[:len(vals)]
+	o.Context.Current.InTry = true
 	for i := range vals {
 		o.Tick(i)
 		o.Seek(i)
@@ -100,6 +101,7 @@ func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) er
 			return o.FailKey(err)
 		}
 	}
+	o.Context.Current.InTry = false
 	o.EndBatch()
 	return o.ctx.out.Main.Err()
 }

@@ -2,15 +2,12 @@ package stream
 
 import (
 	"bytes"
-	"cmp"
-	"fmt"
 	"reflect"
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/reduction"
 	"github.com/weirstream/weir/state"
 )
 
@@ -32,7 +29,7 @@ func Reduce[K comparable, T any](s Keyed[K, T], id string, f func(a, b T) T, opt
 	}
 	stored, immutable := set.recordOptions(reflect.TypeFor[T]()), alias.Immutable(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, T] {
-		return &reduceFold[K, T]{f: f, diverts: e.diverts, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
+		return &reduceFold[K, T]{f: f, immutable: immutable, value: state.ValueIn[T](e.registry, "value", slices.Concat(stored, e.ttl)...)}
 	})
 }
 
@@ -42,7 +39,6 @@ type reduceFold[K comparable, T any] struct {
 	value state.Value[T]
 	// immutable is true if f cannot change anything that a T refers to.
 	immutable bool
-	diverts   bool
 	// latest is the value after the last Add.
 	latest T
 }
@@ -56,26 +52,22 @@ func (r *reduceFold[K, T]) Add(v *T) (bool, error) {
 		r.latest = *v
 		return true, r.value.Set(r.latest)
 	}
-	if !r.diverts {
-		r.latest = r.f(old, *v)
-	} else if err := stage.CallUser(func() error { r.latest = r.f(old, *v); return nil }, false); err != nil {
-		return false, r.blame(err)
-	}
+	r.reduce(&old, v)
 	if r.immutable && reduceSameMemory(unsafe.Pointer(&old), unsafe.Pointer(&r.latest), unsafe.Sizeof(old)) {
 		return true, nil // f has returned the stored value, which need not be encoded again.
 	}
 	return true, r.value.Set(r.latest)
 }
 
-// blame returns the failure of f. It is fatal if f also fails on the stored value alone, because all
-// further records of the key would otherwise be diverted.
-func (r *reduceFold[K, T]) blame(failure error) error {
-	a, errA := r.value.Get()
-	b, errB := r.value.Get()
-	if stage.CallUser(func() error { r.f(a, b); return cmp.Or(errA, errB) }, false) != nil {
-		return connector.Fatal(fmt.Errorf("%w; the function also fails on the stored value, so correct the function", failure))
-	}
-	return failure
+// reduce sets r.latest.
+func (r *reduceFold[K, T]) reduce(old, v *T) {
+	returned := false
+	defer reduction.CheckStored(&returned, func() {
+		a, _ := r.value.Get() // f may have changed old. Add has read the value without an error.
+		b, _ := r.value.Get()
+		r.f(a, b)
+	})
+	r.latest, returned = r.f(*old, *v), true
 }
 
 func (r *reduceFold[K, T]) Result(_ K, out *T, added bool) (ok bool, err error) {

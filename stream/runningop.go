@@ -31,8 +31,6 @@ type runningFold[K comparable, In, Out any] interface {
 
 // runningEnv is what a runningFold is created with.
 type runningEnv struct {
-	// diverts is true if the operator has an output for bad records.
-	diverts  bool
 	registry *state.Registry
 	// ttl holds the options for the time to live, if it applies.
 	ttl []state.Option
@@ -93,7 +91,6 @@ func (o *runningOp[K, In, Out]) Open(c *stage.Context) error {
 	if o.env.registry = r; c.Batch {
 		o.env.ttl = nil // A key that expired would lose a result that has not been emitted.
 	}
-	o.env.diverts = c.Diverts()
 	o.fold = o.newFold(&o.env)
 	if o.defers = runningDefers(c); o.defers {
 		o.pending = runningPending(r)
@@ -139,10 +136,17 @@ func (o *runningOp[K, In, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 // add folds a record into the current key. A fold without checks changes no state before its function
 // has returned, so its failures can be diverted here.
 func (o *runningOp[K, In, Out]) add(v *In) (changed bool, err error) {
-	if !o.Context.Diverts() || o.Context.Failures.Checks[0] != nil {
+	c := o.Context
+	if c.Failures.Checks[0] != nil {
 		return o.fold.Add(v)
 	}
-	err = o.Context.Try(func() error {
+	if !c.Diverts() {
+		c.Current.InTry = true
+		changed, err = o.fold.Add(v)
+		c.Current.InTry = err != nil
+		return changed, err
+	}
+	err = c.Try(func() error {
 		added, err := o.fold.Add(v)
 		changed = added && err == nil
 		return err

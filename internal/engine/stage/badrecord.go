@@ -27,10 +27,15 @@ type BadRecord struct {
 	// EventTime is in milliseconds since the epoch, or connector.NoTimestamp.
 	EventTime int64
 	Err       error
+	// timer is true for a timer, which has only a Key and a Position.
+	timer bool
 }
 
 // identity describes the record without its key and its content.
 func (r *BadRecord) identity() string {
+	if r.timer {
+		return r.Position
+	}
 	text := "the record without event time"
 	if r.EventTime != connector.NoTimestamp {
 		text = "the record with event time " + humanize.EventTime(r.EventTime)
@@ -51,6 +56,8 @@ const contentBytes = 1024
 func (r *BadRecord) content() string {
 	render := func(p any) string { return dump.Prefix(reflect.ValueOf(p).Elem().Interface(), contentBytes) }
 	switch {
+	case r.timer:
+		return ""
 	case r.Value == nil:
 		return fmt.Sprintf("%q", r.Data[:min(len(r.Data), contentBytes)])
 	case r.Partner == nil:
@@ -70,9 +77,9 @@ type RecordError struct {
 }
 
 // newRecordError returns the error for r. divertible is true if the configuration could set r aside.
-func newRecordError(r BadRecord, f *graph.Failures, divertible bool) error {
+func newRecordError(r BadRecord, f *graph.Failures, divertible bool) *RecordError {
 	e := &RecordError{Content: r.content(), err: r.Err, note: "; it failed on " + r.identity()}
-	if f.LogContent {
+	if f.LogContent && !r.timer {
 		e.note += ": " + e.Content
 	}
 	if divertible && !f.SetAside {
@@ -110,6 +117,9 @@ type Current struct {
 	// Timer is the time of the timer that fires, if InTimer is true.
 	Timer   int64
 	InTimer bool
+	// InTry is true during Context.Try. A keyed operator that omits Try while it does not divert sets
+	// InTry itself.
+	InTry bool
 	// Stored takes precedence over Batch if its Value is not nil.
 	Stored Stored
 }
@@ -133,7 +143,7 @@ func (b *Rows[T]) describe(i int) BadRecord {
 	return r
 }
 
-// current describes the record on which the operator has failed with err, if there is one.
+// current describes the record or timer on which the operator has failed with err, if there is one.
 func (c *Context) current(err error) (r BadRecord, ok bool) {
 	switch cur := &c.Current; {
 	case cur.Stored.Value != nil:
@@ -141,34 +151,46 @@ func (c *Context) current(err error) (r BadRecord, ok bool) {
 		if r.Partner != nil && reflect.ValueOf(r.Partner).IsNil() {
 			r.Partner = nil
 		}
+	case cur.InTimer:
+		r = BadRecord{timer: true, Position: "the timer for " + humanize.EventTime(cur.Timer), EventTime: connector.NoTimestamp}
 	case cur.Batch != nil && cur.Index != NoRecord:
 		r = cur.Batch.describe(cur.Index)
 	default:
 		return r, false
 	}
-	if r.Operator, r.Err = c.Operator, err; c.running != nil {
-		if _, forKey := c.running.Running(); forKey {
-			r.Key = c.running.Key()
-		}
+	if r.Operator, r.Err = c.Operator, err; c.runsForKey() {
+		r.Key = c.running.Key()
 	}
 	return r, true
+}
+
+func (c *Context) runsForKey() (forKey bool) {
+	if c.running != nil {
+		_, forKey = c.running.Running()
+	}
+	return forKey
 }
 
 // WithRecord adds the current record or timer to an error of the operator, if there is one.
 func (c *Context) WithRecord(err error) error { return c.withRecord(err, c.CausedByRecord(err)) }
 
-func (c *Context) withRecord(err error, divertible bool) error {
-	if r, ok := c.current(err); ok {
-		return newRecordError(r, &c.Failures, divertible)
+func (c *Context) withRecord(err error, byRecord bool) error {
+	r, ok := c.current(err)
+	if !ok {
+		return err
 	}
-	if c.Current.InTimer {
-		return &RecordError{err: err, note: "; it failed on the timer for " + humanize.EventTime(c.Current.Timer)}
+	// An operator without keys can divert each failure of its function.
+	divertible := byRecord && (!c.runsForKey() || c.Current.InTry || c.Current.Stored.Value != nil || c.failsScreen(r))
+	e := newRecordError(r, &c.Failures, divertible)
+	if byRecord && !divertible {
+		e.note += "; this failure cannot be set aside, so if it repeats, correct the job and start it again"
 	}
-	return err
+	return e
 }
 
-// Describe returns the error for a record that is not the current record.
-func (c *Context) Describe(r BadRecord) error {
+// Describe returns the error for a record that is not the current record. divertible is false if the
+// operator cannot divert such a failure.
+func (c *Context) Describe(r BadRecord, divertible bool) error {
 	r.Operator = c.Operator
-	return newRecordError(r, &c.Failures, c.CausedByRecord(r.Err))
+	return newRecordError(r, &c.Failures, divertible && c.CausedByRecord(r.Err))
 }

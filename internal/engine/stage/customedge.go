@@ -2,7 +2,6 @@ package stage
 
 import (
 	"fmt"
-	"runtime/debug"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 )
@@ -25,25 +24,31 @@ func (e CustomEdge[T]) NewWriter(_ graph.Partition, targets []Channel, _, _ int)
 
 type customWriter[T any] struct {
 	channels
-	consumer
-	edge CustomEdge[T]
+	// producer is the operator that emits the records.
+	producer *Context
+	edge     CustomEdge[T]
 	// open holds the open batch of each target, or nil. It is pushed at the target's limit.
 	open     []*Rows[T]
 	limits   []int
 	free     *freeList[Rows[T]]
 	capacity int
-	// selected holds the target of each record of the current batch.
+	// selected holds the target of each record of the current batch, or -1 if it is set aside.
 	selected []int
 }
 
 func (w *customWriter[T]) Receiver() any { return w }
 
+func (w *customWriter[T]) setConnection(edge Connection) { w.producer = edge.From }
+
 // Receive implements Receiver.
 func (w *customWriter[T]) Receive(b *Rows[T]) error {
-	if err := w.selectTargets(b.Vals); err != nil {
-		return w.fail(b, len(w.selected), err, false)
+	if err := w.selectTargets(b); err != nil {
+		return err
 	}
 	for i, t := range w.selected {
+		if t < 0 {
+			continue
+		}
 		o := w.open[t]
 		if o == nil {
 			if o = w.free.take(); o == nil {
@@ -59,31 +64,36 @@ func (w *customWriter[T]) Receive(b *Rows[T]) error {
 	return nil
 }
 
-// selectTargets runs the user's function. It recovers a panic itself, because the task would
-// attribute the panic to the producing operator.
-func (w *customWriter[T]) selectTargets(vals []T) (err error) {
-	defer recoverPartition(w.edge.Site, &err)
+// selectTargets fills w.selected. The producer sets aside the records on which the function fails. The
+// consumer could not find them again, because the function need not be deterministic.
+func (w *customWriter[T]) selectTargets(b *Rows[T]) error {
+	c := w.producer
+	for w.selected = w.selected[:0]; ; w.selected = append(w.selected, -1) {
+		err := CallUser(func() error { return w.partition(b.Vals[len(w.selected):]) }, !c.Failures.SetAside)
+		if err == nil {
+			return nil
+		}
+		r := b.describe(len(w.selected))
+		if r.Err = fmt.Errorf("%s: the function of PartitionBy: %w", w.edge.Site, err); c.CausedByRecord(err) {
+			r.Err = c.divertTo(SetAsideTag, r)
+		}
+		if r.Err != nil {
+			return fmt.Errorf("output of operator %q: %w", c.Operator, c.Describe(r, true))
+		}
+	}
+}
+
+// partition appends to w.selected until the function fails.
+func (w *customWriter[T]) partition(vals []T) error {
 	n := len(w.channels)
-	w.selected = w.selected[:0]
 	for i := range vals {
 		t := w.edge.Partition(vals[i], n)
 		if t < 0 || t >= n {
-			return errPartitionRange(w.edge.Site, t, n)
+			return fmt.Errorf("it returned %d; return an index from 0 to %d, which is one less than its argument subtasks", t, n-1)
 		}
 		w.selected = append(w.selected, t)
 	}
 	return nil
-}
-
-func recoverPartition(site string, err *error) {
-	if p := recover(); p != nil {
-		*err = fmt.Errorf("%s: the function of PartitionBy must return a subtask for every record, but it panicked: %v\n%s", site, p, debug.Stack())
-	}
-}
-
-func errPartitionRange(site string, index, subtasks int) error {
-	return fmt.Errorf("%s: the function of PartitionBy returned %d; return an index from 0 to %d, which is one less than its argument subtasks",
-		site, index, subtasks-1)
 }
 
 func (w *customWriter[T]) push(t int) {

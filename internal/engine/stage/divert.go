@@ -63,15 +63,23 @@ func (c *Context) FailureOutput(tag string) FailureOutput {
 // Diverts reports whether the operator has an output for bad records.
 func (c *Context) Diverts() bool { return c.failureOutputs != nil }
 
-// Try calls f, which runs user code for the current record. If the operator diverts and the user code
-// fails, Try diverts the record and returns nil. The operator must be able to continue after a panic
+// Try calls f, which runs user code for the current record or timer. If the operator diverts and the user
+// code fails, Try diverts the record and returns nil. The operator must be able to continue after a panic
 // of f.
 func (c *Context) Try(f func() error) error { return c.try(f, c.Divert) }
 
-func (c *Context) try(f func() error, divert func(BadRecord) error) error {
-	if !c.Diverts() {
-		return f()
+func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) {
+	outer := c.Current.InTry
+	if c.Current.InTry = true; c.Diverts() {
+		err = c.callOrDivert(f, divert)
+	} else {
+		err = f()
 	}
+	c.Current.InTry = outer || err != nil
+	return err
+}
+
+func (c *Context) callOrDivert(f func() error, divert func(BadRecord) error) error {
 	err := CallUser(f, false)
 	if err == nil || !c.CausedByRecord(err) {
 		return err
@@ -100,26 +108,34 @@ func (c *Context) TryGroup(s Stored, f func() error, divert func(BadRecord) erro
 // the failures of the engine that user code passes on.
 func (c *Context) CausedByRecord(err error) bool {
 	ending := c.Aborted() != nil || c.Context != nil && c.Context.Err() != nil
-	return !ending && !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode) && !errors.Is(err, codec.ErrUnavailable)
+	return !ending && causedByRecord(err)
+}
+
+func causedByRecord(err error) bool {
+	return !errors.Is(err, connector.ErrFatal) && !errors.Is(err, entry.ErrDecode) && !errors.Is(err, codec.ErrUnavailable)
 }
 
 // Divert sends a record to the operator's side output for its type, or else sets it aside. It returns
 // r.Err if the operator has neither output. The caller must fail with any error. Divert runs on the
 // stage's goroutine, after Open and not between PrepareSnapshot and the end of Snapshot.
 func (c *Context) Divert(r BadRecord) error {
-	out, setAside := c.failureOutputs[SetAsideTag], true
 	for tag, o := range c.failureOutputs {
 		if tag != SetAsideTag && o.Accepts(r.Value) {
-			out, setAside = o, false
+			return c.divertTo(tag, r)
 		}
 	}
+	return c.divertTo(SetAsideTag, r)
+}
+
+func (c *Context) divertTo(tag string, r BadRecord) error {
+	out := c.failureOutputs[tag]
 	if out == nil {
 		return r.Err
 	}
 	if err := c.Limit.Add(1); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, r.Err)
 	}
-	if r.Operator = c.Operator; setAside {
+	if r.Operator = c.Operator; tag == SetAsideTag {
 		c.reportSetAside(r)
 	} else {
 		c.Metrics.Counter(FailedCounter).Add(1)
@@ -143,7 +159,7 @@ func describeSetAside(drops *health.Drops, r BadRecord, f *graph.Failures) {
 		if r.Key != "" {
 			record += " and key " + printable.Excerpt(r.Key)
 		}
-		if f.LogContent {
+		if f.LogContent && !r.timer {
 			record += ": " + r.content()
 		}
 		cause, _, _ := strings.Cut(r.Err.Error(), "\n")

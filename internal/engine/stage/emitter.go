@@ -3,8 +3,6 @@ package stage
 import (
 	"fmt"
 	"sync/atomic"
-
-	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // Emitter collects an operator's records into batches and passes them to its receivers. Create it
@@ -38,8 +36,8 @@ func (e *Emitter[T]) Connect(receiver any) error {
 		return fmt.Errorf("output of %T cannot be connected to %T", t, receiver)
 	}
 	if tapped {
-		if w, ok := r.(interface{ setConsumer(*graph.Node, int) }); ok {
-			w.setConsumer(c.Consumer, c.Port)
+		if w, ok := r.(interface{ setConnection(Connection) }); ok {
+			w.setConnection(c)
 		}
 		r = &connection[T]{c, r}
 	}

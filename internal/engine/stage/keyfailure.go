@@ -3,6 +3,7 @@ package stage
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/connector"
@@ -21,7 +22,7 @@ type consumer struct {
 	port int
 }
 
-func (c *consumer) setConsumer(n *graph.Node, port int) { c.node, c.port = n, port }
+func (c *consumer) setConnection(edge Connection) { c.node, c.port = edge.Consumer, edge.Port }
 
 func (c *consumer) diverts() bool { return c.node != nil && c.node.Failures.Diverts() }
 
@@ -62,7 +63,7 @@ func (w *hashWriter[K, T]) computeKeys(b *Rows[T]) error {
 	for at := 0; at < len(b.Vals); at++ {
 		if err := CallUser(func() error { w.extractKeys(b.Vals, &at); return nil }, !diverts); err != nil {
 			if !diverts {
-				return w.fail(b, at, keyFailure(err), true)
+				return w.fail(b, at, keyFailure(err), causedByRecord(err))
 			}
 			clear(w.keys[at : at+1])
 		}
@@ -137,8 +138,26 @@ func (s *screen[K, T]) check(b *KeyedRows[K, T], i int, hasKey *bool) error {
 	}
 	*hasKey = true
 	err := s.checkTime(b.Times[i])
-	if check, ok := s.node.Failures.Checks[s.input()].(func(*T) error); ok && err == nil {
+	if check, ok := s.context.Failures.Checks[s.input()].(func(*T) error); ok && err == nil {
 		return check(&b.Vals[i])
 	}
 	return err
+}
+
+// failsScreen reports whether a screen would divert r, on which the operator has failed.
+func (c *Context) failsScreen(r BadRecord) bool {
+	if r.timer {
+		return false
+	}
+	defer func() { _ = recover() }() // A screen does not divert after a panic of the engine.
+	if check := c.Failures.CheckTime; check != nil && check(0, r.EventTime) != nil {
+		return true
+	}
+	record := reflect.ValueOf(r.Value)
+	return slices.ContainsFunc(c.Failures.Checks[:], func(check any) bool {
+		return check != nil && reflect.TypeOf(check).In(0) == record.Type() && CallUser(func() error {
+			err, _ := reflect.ValueOf(check).Call([]reflect.Value{record})[0].Interface().(error)
+			return err
+		}, false) != nil
+	})
 }

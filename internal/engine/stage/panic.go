@@ -42,8 +42,9 @@ func (c *Context) Aborted() error {
 // its disk fails, because the current record cannot be completed. Those errors need no stack trace.
 func (t *Task) panicked(p any, inEngine bool) error {
 	where := fmt.Sprintf("stage %s, subtask %d", t.ID.Stage, t.ID.Subtask)
-	if err, ok := p.(error); ok && (errors.Is(err, memory.ErrBudget) || errors.Is(err, heap.ErrTier)) {
-		return fmt.Errorf("%s: %w", where, err)
+	cause, _ := p.(error)
+	if errors.Is(cause, memory.ErrBudget) || errors.Is(cause, heap.ErrTier) {
+		return fmt.Errorf("%s: %w", where, cause)
 	}
 	err := fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 	// If several operators of the chain run user code, the last was called by the others.
@@ -52,7 +53,7 @@ func (t *Task) panicked(p any, inEngine bool) error {
 			continue
 		}
 		if running, forKey := c.running.Running(); running {
-			return fmt.Errorf("%s, %s: %w", where, describe(c.Operator, c.running, forKey), c.withRecord(err, !inEngine))
+			return fmt.Errorf("%s, %s: %w", where, describe(c.Operator, c.running, forKey), c.withRecord(err, !inEngine && causedByRecord(cause)))
 		}
 	}
 	return fmt.Errorf("%s: %w", where, err)

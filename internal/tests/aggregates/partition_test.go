@@ -82,7 +82,7 @@ func TestInvalidPartitionFailsTheJob(t *testing.T) {
 	for want, partition := range map[string]func(bid, int) int{
 		"returned -1; return an index from 0 to 1": func(bid, int) int { return -1 },
 		"returned 2; return an index from 0 to 1":  func(_ bid, n int) int { return n },
-		"it panicked: no region":                   func(bid, int) int { panic("no region") },
+		"panic: no region":                         func(bid, int) int { panic("no region") },
 	} {
 		h := streamtest.New(t, func(in bids) bids { return consume(stream.PartitionBy(in, partition)) }, streamtest.Parallelism(2))
 		expect.Error(t, h.Try(func() { h.Push(bid{}) }), "partition_test.go:", want)

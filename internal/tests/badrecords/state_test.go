@@ -3,18 +3,12 @@
 package badrecords
 
 import (
-	"context"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -85,23 +79,6 @@ func TestUnreadableStateIsNeitherRecoveredNorDiverted(t *testing.T) {
 				})
 			}, stream.FailuresTo(failures)), failures))
 		}), want)
-	}
-}
-
-func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
-	for _, c := range []struct{ call, encode check }{{rejectSevenths, rejectPoison}, {rejectPoison, rejectSevenths}} {
-		dir, out := t.TempDir(), collect.New[int64]()
-		err := run(t, func(j *stream.Job) {
-			stream.To(stream.AsyncMap(read(j, 5), "op", func(_ context.Context, n int64) (int64, error) { return c.call.must(n), nil },
-				stream.RecordCodec[int64](faultyCodec{c.encode, rejectPoison})), "out", out)
-		}, runner.WithOption("bad-records.op.dir", dir))
-		files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl"))
-		if err != nil || out.Len() != 4 || len(files) != 1 {
-			t.Fatalf("got %v, the files %q and %v", out.Values(), files, err)
-		}
-		if text, err := os.ReadFile(files[0]); err != nil || !strings.Contains(string(text), `"record":3`) {
-			t.Errorf("got %s, %v", text, err)
-		}
 	}
 }
 

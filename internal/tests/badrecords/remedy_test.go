@@ -1,0 +1,157 @@
+//go:build long
+
+package badrecords
+
+import (
+	"context"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// requireSetAside runs a job on 6 records with the key of "op". One record must be set aside, in a line
+// that contains want, or no record if want is empty.
+func requireSetAside(t *testing.T, want string, build func(*stream.Job) numbers) {
+	t.Helper()
+	dir, out := t.TempDir(), collect.New[int64]()
+	err := run(t, func(j *stream.Job) { stream.To(build(j), "out", out) }, runner.WithOption("bad-records.op.dir", dir))
+	var text []byte
+	if files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl")); err == nil && len(files) == 1 {
+		text, err = os.ReadFile(files[0])
+	}
+	lines := strings.Count(string(text), "\n")
+	if err != nil || lines != min(len(want), 1) || out.Len() != 6-lines || !strings.Contains(string(text), want) {
+		t.Errorf("got %v, the lines %s and %v", out.Values(), text, err)
+	}
+}
+
+// delayed emits each key from a timer.
+type delayed struct{ timers state.Timers }
+
+func (d *delayed) Process(_ *ctx, n int64) error { return d.timers.Set(timeOf(n)) }
+
+func (*delayed) OnTimer(c *ctx, _ time.Time) error {
+	c.Emit(check(rejectSevenths).must(c.Key()))
+	return nil
+}
+
+func TestAdvisedKeyGetsPastTheFailure(t *testing.T) {
+	for want, build := range map[string]func(*stream.Job) numbers{
+		`"key":"3","position":"the timer for`: func(j *stream.Job) numbers {
+			return stream.Process(keyed(read(j, 6)), "op", func(r *state.Registry) *delayed { return &delayed{state.EventTimers(r)} })
+		},
+		"PartitionBy: panic: bad number": func(j *stream.Job) numbers {
+			return stream.PartitionBy(stream.Map(read(j, 6), same, stream.ID("op")), func(n int64, _ int) int { check(rejectSevenths).must(n); return 0 })
+		},
+		"PartitionBy: it returned 1": func(j *stream.Job) numbers {
+			return stream.PartitionBy(stream.FromSlice(j, "op", upTo(6)), func(n int64, _ int) int { return int(n / 5) })
+		},
+		"no timestamp": func(j *stream.Job) numbers {
+			s := stream.Rebalance(stream.FromSlice(j, "in", upTo(6), withoutTime(rejectSevenths)))
+			return operators["Aggregate"](stream.Map(s, same), rejectPoison)
+		},
+		`"record":3`: func(j *stream.Job) numbers {
+			return operators["Match"](read(j, 6), rejectPoison, stream.RecordCodec[int64](faultyCodec{rejectSevenths, rejectPoison}))
+		},
+		`"key":"1"`: func(j *stream.Job) numbers { return reducing(read(j, 6), failOnAdded) },
+	} {
+		requireHeadline(t, run(t, func(j *stream.Job) { discard(build(j)) }), "bad-records.op.dir")
+		requireSetAside(t, want, build)
+	}
+}
+
+func failOnAdded(_, b int64) int64  { return check(rejectSevenths).must(b) }
+func failOnStored(a, b int64) int64 { return max(check(rejectSevenths).must(a), b) }
+
+// adding emits each record after it has added the record to a state.
+func adding(s numbers, declare func(*state.Registry) check) numbers {
+	return stream.Process(oneKey(s), "op", func(r *state.Registry) function[int64] { return forward[int64](declare(r)) })
+}
+
+func reducing(s numbers, f func(a, b int64) int64) numbers {
+	return adding(s, func(r *state.Registry) check { return new(state.ReducingIn(r, "v", f)).Add })
+}
+
+func TestKeyIsNotAdvisedInVain(t *testing.T) {
+	hour, encoded := window.Tumbling(time.Hour), codec.Int64()
+	for remedy, builds := range map[string][]func(numbers) numbers{
+		"correct the job": {
+			func(s numbers) numbers {
+				return stream.Aggregate(oneKey(s), "op", hour, agg.Reduce(failOnAdded), result)
+			},
+			func(s numbers) numbers {
+				return stream.Aggregate(oneKey(s), "op", window.Session(time.Hour), agg.ReduceEncoded(failOnAdded, encoded), result)
+			},
+			func(s numbers) numbers {
+				return stream.Aggregate(oneKey(s), "op", hour, agg.Sum(func(int64) int64 { return math.MaxInt64 }), result)
+			},
+			func(s numbers) numbers {
+				return stream.Aggregate(keyed(s), "op", hour, agg.Sum(same), func(k int64, _ window.Span, n int64) int64 { return failOnAdded(k, n) })
+			},
+			func(s numbers) numbers { return stream.RunningAggregate(keyed(s), "op", agg.Sum(same), failOnAdded) },
+		},
+		"also fails on the stored value": {
+			func(s numbers) numbers { return stream.Reduce(oneKey(s), "op", failOnStored) },
+			func(s numbers) numbers { return reducing(s, failOnStored) },
+			func(s numbers) numbers {
+				return adding(s, func(r *state.Registry) check { return new(state.AggregatingIn(r, "v", agg.Reduce(failOnStored))).Add })
+			},
+			func(s numbers) numbers {
+				return adding(s, func(r *state.Registry) check {
+					return new(state.AggregatingIn(r, "v", agg.ReduceEncoded(failOnStored, encoded))).Add
+				})
+			},
+		},
+		"bad number": {
+			func(s numbers) numbers { return operators["Map"](s, fatal, stream.ID("op")) },
+			func(s numbers) numbers { return operators["KeyBy"](s, fatal) },
+		},
+	} {
+		for i, build := range builds {
+			for _, opts := range [][]runner.Option{nil, {runner.WithOption("bad-records.op.dir", t.TempDir())}} {
+				err := run(t, func(j *stream.Job) { discard(build(read(j, 6))) }, opts...)
+				if requireHeadline(t, err, remedy); strings.Contains(err.Error(), "bad-records.op.dir") {
+					t.Errorf("%s, job %d: %v", remedy, i, err)
+				}
+			}
+		}
+	}
+}
+
+func fatal(int64) error { return connector.Fatal(errBad) }
+
+func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
+	for _, c := range []struct {
+		call, encode check
+		checkpoints  bool
+		want         string
+	}{
+		{rejectSevenths, rejectPoison, false, `"record":3`},
+		{rejectPoison, rejectSevenths, true, `"record":3`},
+		{rejectPoison, rejectSevenths, false, ""},
+	} {
+		call := func(_ context.Context, n int64) (int64, error) { return c.call.must(n), nil }
+		stored := stream.RecordCodec[int64](faultyCodec{c.encode, rejectPoison})
+		in := func(j *stream.Job) numbers {
+			if c.checkpoints {
+				j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: time.Minute})
+			}
+			return read(j, 6)
+		}
+		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.AsyncMap(in(j), "op", call, stored) })
+		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.KeyedAsyncMap(keyed(in(j)), "op", call, stored) })
+	}
+}
