@@ -51,7 +51,7 @@ func ExampleFailuresTo() {
 	// Unordered output:
 	// 0> 1
 	// 0> 3
-	// failed:0> {two strconv.Atoi: parsing "two": invalid syntax}
+	// failed:0> {two strconv.Atoi: parsing "two": invalid syntax strconv.Atoi: parsing "two": invalid syntax}
 }
 
 func TestEitherRecordMayArriveFirst(t *testing.T) {

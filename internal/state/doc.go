@@ -7,7 +7,7 @@
 //   - lsm: the tier on local disk, below heap.
 //   - memory: arenas and the memory budget.
 //   - oldcodec: the codecs that earlier releases inferred.
-//   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - reduction: the check whether a reduce function fails on the stored value.
+//   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
 package state
