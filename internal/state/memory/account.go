@@ -48,7 +48,7 @@ func (p *Pool) CloseAccount(a *Account) {
 
 // Usage describes a pool at one moment, in bytes.
 type Usage struct {
-	// Budget is 0 if there is none.
+	// Budget is 0 if the pool has no limit.
 	Budget, InUse int64
 	// Spent is the part of Budget that is used up. It exceeds InUse if the tables of an operator have no
 	// room to double, because the budget then ends when those tables are full.

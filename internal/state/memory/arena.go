@@ -3,7 +3,6 @@ package memory
 import (
 	"errors"
 	"fmt"
-	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/invariants"
@@ -31,7 +30,7 @@ const (
 
 // header precedes every block. Only the arena's owner reads or writes it.
 type header struct {
-	// epoch is the arena's epoch when the block was allocated.
+	// epoch is the arena's epoch when the block was allocated, or 0 if the block is in a free list.
 	epoch uint32
 	// units is the size of the block, header included.
 	units uint32
@@ -46,10 +45,10 @@ type header struct {
 //
 // These invariants hold between calls:
 //
-//   - A handle is the position of a block's header, in units. Unit 0 is never allocated. Every other
-//     unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest.
-//   - A block never moves and is within one run of the pool, so its bytes are contiguous even if it
-//     spans chunks. Its size is exactly that of a size class.
+//   - A handle is the number of a run and the position of a block's header in the run, in units.
+//     There is no run 0. A run is one chunk with small blocks, or one large block.
+//   - Every unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest.
+//   - A block never moves. Its size is exactly that of a size class.
 //   - Snapshot s contains the blocks that were allocated in an epoch up to s and not freed in an
 //     epoch up to s. pending is ascending, newest is its last element, and epoch is greater.
 //   - A block in a free list is in no pending snapshot.
@@ -57,11 +56,14 @@ type header struct {
 type Arena struct {
 	shadow invariants.Value[*shadow]
 	pool   *Pool
-	// chunks maps the upper bits of a handle to memory. It is append-only, so a View can keep a
-	// copy of the slice.
+	// chunks maps the upper bits of a handle to the start of its run. An element changes only while no
+	// snapshot has a block in that run, so a View can keep a copy of the slice.
 	chunks []unsafe.Pointer
-	runs   [][]byte
-
+	// vacant lists the elements of runs that were returned to the pool. extent is the size of the others.
+	runs    [][]byte
+	vacant  []int
+	extent  int
+	sweeper sweeper
 	// free holds the freed blocks of each size class, linked through their
 	// first bytes.
 	free [classes]Handle
@@ -135,60 +137,22 @@ func (a *Arena) Alloc(n int) Handle {
 	}
 	want := uint64(max(n, 1)+headerBytes+unit-1) / unit
 	if want > maxSmall {
-		return a.allocLarge(want)
+		if want = (want + chunkUnits - 1) &^ (chunkUnits - 1); want > maxChunks/2*chunkUnits {
+			a.Fail(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", n))
+		}
 	}
 	class, units := sizeClass(uint32(want))
 	a.reclaimFor(class, units)
-	if h := a.pop(class); h != 0 {
-		return h
-	}
-	if a.left < units {
-		a.refill(units)
-	}
-	h := Handle(a.next)
-	a.next, a.left = a.next+units, a.left-units
-	*a.header(h) = header{a.epoch, units}
-	a.live += uint64(units)
-	if invariants.Enabled {
-		a.noteAlloc(h)
-	}
-	return h
-}
-
-// pop takes a freed block of the class.
-func (a *Arena) pop(class int) Handle {
 	h := a.free[class]
-	if h == 0 {
-		return 0
+	if h != 0 {
+		a.unlink(h, class)
+	} else {
+		if a.left < units {
+			a.refill(class, units)
+		}
+		h = Handle(a.next)
+		a.next, a.left = a.next+units, a.left-units
 	}
-	if invariants.Enabled {
-		a.checkUntouched(h, class)
-	}
-	a.free[class] = *(*Handle)(a.data(h))
-	p := a.header(h)
-	p.epoch = a.epoch
-	a.live += uint64(p.units)
-	if invariants.Enabled {
-		a.noteAlloc(h)
-	}
-	return h
-}
-
-// allocLarge allocates a block of whole chunks.
-func (a *Arena) allocLarge(want uint64) Handle {
-	chunks := (want + chunkUnits - 1) / chunkUnits
-	if chunks > maxChunks/2 {
-		a.Fail(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", want*unit))
-	}
-	class, units := sizeClass(uint32(chunks * chunkUnits))
-	a.reclaimFor(class, units)
-	if h := a.pop(class); h != 0 {
-		return h
-	}
-	if len(a.chunks) == 0 {
-		a.refill(1) // so that the block does not start at unit 0
-	}
-	h := a.extend(int(units) >> chunkShift)
 	*a.header(h) = header{a.epoch, units}
 	a.live += uint64(units)
 	if invariants.Enabled {
@@ -197,53 +161,52 @@ func (a *Arena) allocLarge(want uint64) Handle {
 	return h
 }
 
-// refill makes room for a small block: the rest of the current chunk goes to
-// the free lists, and a freed large block or a new chunk takes its place.
-func (a *Arena) refill(units uint32) {
-	for a.left > 0 {
-		h, piece := Handle(a.next), classBelow(a.left)
-		a.header(h).units = piece
-		a.next, a.left = a.next+piece, a.left-piece
-		a.push(h)
-	}
-	first, _ := sizeClass(chunkUnits)
-	for class := first; class < classes; class++ {
-		if h := a.pop(class); h != 0 {
-			a.next, a.left = uint32(h), a.header(h).units
-			a.live -= uint64(a.left)
-			if invariants.Enabled {
-				a.forget(h)
-			}
+// refill replaces the unused rest with room for a block of the class.
+func (a *Arena) refill(class int, units uint32) {
+	if a.retireRest(); a.isSparse() {
+		if a.split(class) {
+			return
+		}
+		if a.sweepOnCredit(); a.split(class) {
 			return
 		}
 	}
-	h := a.extend(1)
-	a.next, a.left = uint32(h), chunkUnits
-	if h == 0 {
-		a.next, a.left = 1, chunkUnits-1
+	a.releaseLarge()
+	if units = max(units, chunkUnits); a.extend(units) == nil {
+		return
+	}
+	if a.compact(); a.split(class) {
+		return
+	}
+	if err := a.extend(units); err != nil {
+		a.Fail(err)
 	}
 }
 
-// extend appends n adjacent chunks and returns the handle of their first unit.
-func (a *Arena) extend(n int) Handle {
-	if len(a.chunks)+n > maxChunks {
-		a.Fail(errors.New("memory: the state of one operator in one subtask has reached the arena limit of 64 GiB; raise the parallelism"))
+// extend takes a run from the pool and makes it the unused rest.
+func (a *Arena) extend(units uint32) error {
+	if len(a.vacant) == 0 && len(a.runs) == maxChunks {
+		return errors.New("memory: the state of one operator in one subtask has reached the arena limit of 64 GiB; raise the parallelism")
 	}
 	if a.growing != nil {
-		a.growing(n * chunkBytes)
+		a.growing(int(units) * unit)
 	}
-	b, _, err := a.pool.alloc(n * chunkBytes)
+	b, _, err := a.pool.alloc(int(units) * unit)
 	if err != nil {
-		a.Fail(err)
+		return err
 	}
-	h := Handle(len(a.chunks) << chunkShift)
-	base := unsafe.Pointer(unsafe.SliceData(b))
-	for i := range n {
-		a.chunks = append(a.chunks, unsafe.Add(base, i*chunkBytes))
+	i := max(len(a.runs), 1)
+	if last := len(a.vacant) - 1; last >= 0 {
+		i, a.vacant = a.vacant[last], a.vacant[:last]
 	}
-	a.runs = append(a.runs, b)
+	for len(a.runs) <= i {
+		a.runs, a.chunks = append(a.runs, nil), append(a.chunks, nil)
+	}
+	a.runs[i], a.chunks[i] = b, unsafe.Pointer(unsafe.SliceData(b))
+	a.next, a.left = uint32(i<<chunkShift), units
+	a.extent += len(b)
 	a.copies = max(a.copies, a.withheld)
-	return h
+	return nil
 }
 
 // Bytes returns the first n bytes of the block; the capacity of the slice is
@@ -283,26 +246,13 @@ func (a *Arena) Free(h Handle) {
 	}
 	p := a.header(h)
 	a.live -= uint64(p.units)
+	a.sweeper.freed += uint64(p.units)
 	if e := p.epoch; e <= a.newest {
 		a.deferred = append(a.deferred, deferral{h, e, a.newest})
 		a.withheld += uint64(p.units)
 		return
 	}
 	a.push(h)
-}
-
-// push adds a block to its free list. The link overwrites the block's first bytes, so no pending
-// snapshot may contain the block.
-func (a *Arena) push(h Handle) {
-	if invariants.Enabled {
-		a.forget(h)
-	}
-	class, _ := sizeClass(a.header(h).units)
-	*(*Handle)(a.data(h)) = a.free[class]
-	a.free[class] = h
-	if invariants.Enabled {
-		a.notePush(h)
-	}
 }
 
 // Writable reports whether the bytes of the block may be changed in place. If not, a pending
@@ -325,7 +275,7 @@ func (a *Arena) data(h Handle) unsafe.Pointer {
 }
 
 // Extent returns the bytes that the arena has taken from the pool.
-func (a *Arena) Extent() int { return len(a.chunks) * chunkBytes }
+func (a *Arena) Extent() int { return a.extent }
 
 // Needed returns Extent minus the growth that pending snapshots caused, but at least Live.
 func (a *Arena) Needed() int { return max(a.Extent()-int(a.copies)*unit, a.Live()) }
@@ -346,24 +296,4 @@ func (a *Arena) Close() {
 		a.pool.Free(r)
 	}
 	*a = Arena{shadow: a.shadow, pool: a.pool, epoch: 1}
-}
-
-// sizeClass returns the smallest class that holds n units, and its size: every
-// size up to 8, then four per doubling.
-func sizeClass(n uint32) (class int, units uint32) {
-	if n <= 8 {
-		return int(n), n
-	}
-	shift := bits.Len32(n-1) - 3
-	steps := (n + 1<<shift - 1) >> shift // 5..8
-	return 4*shift + int(steps), steps << shift
-}
-
-// classBelow returns the largest size of a class that is at most n.
-func classBelow(n uint32) uint32 {
-	if n <= 8 {
-		return n
-	}
-	shift := bits.Len32(n) - 3
-	return n >> shift << shift
 }

@@ -26,6 +26,9 @@ func NewBudget(total int64, shares int) *Budget {
 	return b
 }
 
+// Reduce takes n bytes out of the common half for good.
+func (b *Budget) Reduce(n int64) { b.rest.Add(-n) }
+
 // Share is one part of a budget. One goroutine owns it.
 type Share struct {
 	budget *Budget
@@ -41,6 +44,15 @@ func (s *Share) IsNone() bool { return s.budget.none }
 // Fits reports whether the share can take n more bytes.
 func (s *Share) Fits(n int64) bool {
 	return s.common(n)-s.common(0) <= max(s.budget.rest.Load(), 0)
+}
+
+// Guaranteed returns the bytes that the share can take whatever the other shares do.
+func (s *Share) Guaranteed() int64 { return s.budget.each }
+
+// Room returns how many more bytes the share can take. It is negative if the share should return bytes,
+// because the common half is overdrawn.
+func (s *Share) Room() int64 {
+	return max(s.budget.each-s.taken, 0) + max(s.budget.rest.Load(), -s.common(0))
 }
 
 // Add takes n bytes, or returns them if n is negative. It does not check the limit.

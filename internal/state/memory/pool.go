@@ -3,6 +3,8 @@ package memory
 import (
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"sort"
 	"sync"
 	"unsafe"
@@ -22,6 +24,8 @@ const (
 	minRegion = 2 << 20
 	// maxGrowth bounds the region that is mapped ahead of need.
 	maxGrowth = 64 << 20
+	// minReturned is the amount of free memory below which only the budget makes the pool return any.
+	minReturned = 16 << 20
 )
 
 // Pool allocates runs of state memory. It is safe for concurrent use; it is
@@ -31,25 +35,28 @@ type Pool struct {
 
 	mu      sync.Mutex
 	regions []*region
-	// carved counts the bytes ever allocated from fresh memory. The process keeps all of them until
-	// Close.
+	// carved counts the bytes that are in use or free, but not those returned to the system.
 	carved   int64
 	inUse    int64
 	closed   bool
 	accounts []*Account
 }
 
-// region is one large mapping. Memory from bump on is fresh; memory before it is in use or in free.
-// free is sorted by offset and has no adjacent runs.
+// region is one large mapping. Memory from bump on is fresh; memory before it is in use, in free, or in
+// returned, whose pages the system has taken back.
 type region struct {
 	mem  mapping
 	base unsafe.Pointer
 	size int
 	bump int
-	free []run
+
+	free, returned runs
 }
 
 type run struct{ off, n int }
+
+// runs is sorted by offset and has no adjacent runs.
+type runs []run
 
 // NewPool returns an empty pool. budget is the maximum number of bytes that it takes from the
 // system for runs; 0 means no limit.
@@ -76,10 +83,9 @@ func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 	if p.closed {
 		return nil, false, errors.New("memory pool is closed")
 	}
-	r, off := p.recycled(size)
+	r, off := p.bestFit(size, func(r *region) *runs { return &r.free })
 	if r == nil {
-		fresh = true
-		if r, off, err = p.carve(size); err != nil {
+		if r, off, fresh, err = p.carve(size); err != nil {
 			return nil, false, err
 		}
 	}
@@ -87,50 +93,64 @@ func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 	return unsafe.Slice((*byte)(unsafe.Add(r.base, off)), size)[:n], fresh, nil
 }
 
-// recycled takes size bytes from the freed run that fits best.
-func (p *Pool) recycled(size int) (*region, int) {
-	var best *region
-	at := 0
+// bestFit takes size bytes from the run that fits best, in one list of each region.
+func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off int) {
+	at, least := 0, math.MaxInt
 	for _, r := range p.regions {
-		for i, f := range r.free {
-			if f.n >= size && (best == nil || f.n < best.free[at].n) {
-				best, at = r, i
+		for i, all := 0, *list(r); i < len(all) && least > size; i++ {
+			if n := all[i].n; n >= size && n < least {
+				best, at, least = r, i, n
 			}
 		}
 	}
 	if best == nil {
 		return nil, 0
 	}
-	f := &best.free[at]
-	off := f.off
+	all := list(best)
+	f := &(*all)[at]
+	off = f.off
 	if f.off, f.n = f.off+size, f.n-size; f.n == 0 {
-		best.free = append(best.free[:at], best.free[at+1:]...)
+		*all = slices.Delete(*all, at, at+1)
 	}
 	return best, off
 }
 
-// carve takes size bytes of fresh memory, mapping a region if need be.
-func (p *Pool) carve(size int) (*region, int, error) {
-	if p.budget > 0 && p.carved+int64(size) > p.budget {
-		return nil, 0, p.exceeded(size)
+// carve takes size bytes from the system, mapping a region if need be. No free run is large enough, so
+// it first returns free memory if there is much of it or if the budget requires that.
+func (p *Pool) carve(size int) (r *region, off int, fresh bool, err error) {
+	exceeds := func() bool { return p.budget > 0 && p.carved+int64(size) > p.budget }
+	if canReturn && (exceeds() || p.carved-p.inUse > max(p.carved/4, minReturned)) {
+		p.returnFree(size)
 	}
-	var r *region
-	for _, c := range p.regions {
-		if c.size-c.bump >= size {
-			r = c
-			break
+	if exceeds() {
+		return nil, 0, false, p.exceeded(size)
+	}
+	if r, off = p.bestFit(size, func(r *region) *runs { return &r.returned }); r == nil {
+		if i := slices.IndexFunc(p.regions, func(r *region) bool { return r.size-r.bump >= size }); i >= 0 {
+			r = p.regions[i]
+		} else if r, err = p.grow(size); err != nil {
+			return nil, 0, false, err
 		}
+		off, fresh = r.bump, true
+		r.bump += size
 	}
-	if r == nil {
-		var err error
-		if r, err = p.grow(size); err != nil {
-			return nil, 0, err
-		}
-	}
-	off := r.bump
-	r.bump += size
 	p.carved += int64(size)
-	return r, off, nil
+	return r, off, fresh, nil
+}
+
+// returnFree returns free runs to the system until they add up to size bytes.
+func (p *Pool) returnFree(size int) {
+	for _, r := range p.regions {
+		r.free = slices.DeleteFunc(r.free, func(f run) bool {
+			if size <= 0 || f.n < chunkBytes {
+				return false
+			}
+			r.mem.discard(f)
+			r.returned.insert(f)
+			size, p.carved = size-f.n, p.carved-int64(f.n)
+			return true
+		})
+	}
 }
 
 // grow maps a region of at least size bytes. Regions get larger as the pool grows.
@@ -170,31 +190,27 @@ func (p *Pool) Free(b []byte) {
 				fillWithPoison(b[:size])
 			}
 			p.inUse -= int64(size)
-			r.insert(run{int(at - base), size})
+			r.free.insert(run{int(at - base), size})
 			return
 		}
 	}
 	panic("memory: Free of bytes that the pool did not allocate")
 }
 
-// insert adds a freed run and merges it with its neighbors.
-func (r *region) insert(f run) {
-	i := sort.Search(len(r.free), func(i int) bool { return r.free[i].off > f.off })
-	joinsPrev := i > 0 && r.free[i-1].off+r.free[i-1].n == f.off
-	joinsNext := i < len(r.free) && f.off+f.n == r.free[i].off
-	switch {
-	case joinsPrev && joinsNext:
-		r.free[i-1].n += f.n + r.free[i].n
-		r.free = append(r.free[:i], r.free[i+1:]...)
-	case joinsPrev:
-		r.free[i-1].n += f.n
-	case joinsNext:
-		r.free[i].off, r.free[i].n = f.off, r.free[i].n+f.n
-	default:
-		r.free = append(r.free, run{})
-		copy(r.free[i+1:], r.free[i:])
-		r.free[i] = f
+// insert adds a run and merges it with its neighbors.
+func (l *runs) insert(f run) {
+	all := *l
+	i := sort.Search(len(all), func(i int) bool { return all[i].off > f.off })
+	j := i
+	if j < len(all) && f.off+f.n == all[j].off {
+		f.n += all[j].n
+		j++
 	}
+	if i > 0 && all[i-1].off+all[i-1].n == f.off {
+		i--
+		f = run{all[i].off, all[i].n + f.n}
+	}
+	*l = slices.Replace(all, i, j, f)
 }
 
 // InUse returns the bytes allocated and not freed.
@@ -204,7 +220,7 @@ func (p *Pool) InUse() int64 {
 	return p.inUse
 }
 
-// Reserved returns the bytes that the pool has ever taken from fresh memory and keeps for reuse.
+// Reserved returns the bytes that the pool has taken from the system and not returned.
 // The budget limits this number.
 func (p *Pool) Reserved() int64 {
 	p.mu.Lock()

@@ -14,3 +14,8 @@ func mapRegion(size int) (mapping, unsafe.Pointer, error) {
 }
 
 func (mapping) unmap() error { return nil }
+
+// canReturn is false because the Go heap cannot take back a part of an object.
+const canReturn = false
+
+func (mapping) discard(run) {}

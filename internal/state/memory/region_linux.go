@@ -39,3 +39,14 @@ func mapRegion(size int) (mapping, unsafe.Pointer, error) {
 }
 
 func (m mapping) unmap() error { return unix.MunmapPtr(m.base, m.size) }
+
+// canReturn is true if discard returns memory to the system.
+const canReturn = true
+
+// discard returns the whole pages of a run to the system. It ends the advice to use huge pages, which
+// would fill the gap again. Both calls are advice, so their errors are ignored.
+func (m mapping) discard(f run) {
+	all, page := unsafe.Slice((*byte)(m.base), m.size), unix.Getpagesize()
+	_ = unix.Madvise(all, unix.MADV_NOHUGEPAGE)
+	_ = unix.Madvise(all[(f.off+page-1)/page*page:(f.off+f.n)/page*page], unix.MADV_DONTNEED)
+}

@@ -11,7 +11,7 @@ const (
 	// poison fills memory whose content is undefined. As a handle, a length or a count, it is far
 	// out of range.
 	poison = 0xdb
-	// linkBytes is the size of the link at the start of a block in a free list.
+	// linkBytes is the size of each link at the start of a block in a free list.
 	linkBytes = 4
 )
 
@@ -22,8 +22,10 @@ type shadow struct {
 	mu sync.RWMutex
 	// blocks has the allocated blocks and the deferred blocks.
 	blocks map[Handle]shadowBlock
-	// images has a copy of all chunks for each pending snapshot. Block h starts at byte h*unit.
-	images map[uint32][]byte
+	// images has a copy of all runs for each pending snapshot.
+	images map[uint32][][]byte
+	// links has the links of the free blocks. Only the owner uses it.
+	links map[Handle]links
 }
 
 type shadowBlock struct {
@@ -35,7 +37,7 @@ type shadowBlock struct {
 func (p header) capacity() int { return int(p.units)*unit - headerBytes }
 
 func newShadow() *shadow {
-	return &shadow{blocks: map[Handle]shadowBlock{}, images: map[uint32][]byte{}}
+	return &shadow{blocks: map[Handle]shadowBlock{}, images: map[uint32][][]byte{}, links: map[Handle]links{}}
 }
 
 func violation(format string, args ...any) error {
@@ -79,10 +81,14 @@ func (a *Arena) forget(h Handle) {
 	fillWithPoison(a.content(h))
 }
 
-// notePush repeats the link of a free block, so that checkUntouched detects a write to the link.
-func (a *Arena) notePush(h Handle) {
-	links := (*[2]Handle)(a.data(h))
-	links[1] = ^links[0]
+// noteLinks records the links of two free blocks, so that checkUntouched detects a write to them.
+// Either handle may be 0.
+func (a *Arena) noteLinks(first, second Handle) {
+	for _, h := range [...]Handle{first, second} {
+		if h != 0 {
+			a.shadow.Get().links[h] = *a.links(h)
+		}
+	}
 }
 
 // checkUntouched fails if a block has changed since it entered the free list of the class.
@@ -90,8 +96,8 @@ func (a *Arena) checkUntouched(h Handle, class int) {
 	if got, _ := sizeClass(a.header(h).units); got != class {
 		a.Fail(violation("the header of the free block %d was overwritten", h))
 	}
-	links, rest := (*[2]Handle)(a.data(h)), a.content(h)[2*linkBytes:]
-	if links[1] != ^links[0] || bytes.Count(rest, []byte{poison}) != len(rest) {
+	rest := a.content(h)[2*linkBytes:]
+	if *a.links(h) != a.shadow.Get().links[h] || bytes.Count(rest, []byte{poison}) != len(rest) {
 		a.Fail(violation("block %d was written after Free", h))
 	}
 }
@@ -110,7 +116,10 @@ func (a *Arena) checkAccess(op string, h Handle, n int) {
 
 // noteFreeze copies the content that the snapshot seq must see.
 func (a *Arena) noteFreeze(seq uint32) {
-	image := bytes.Join(a.runs, nil)
+	image := make([][]byte, len(a.runs))
+	for i, r := range a.runs {
+		image[i] = bytes.Clone(r)
+	}
 	a.shadow.Get().change(func(s *shadow) { s.images[seq] = image })
 }
 
@@ -134,7 +143,7 @@ func (v View) checkRead(h Handle, from, to int) {
 		panic(violation("read of block %d, which is not in the view", h))
 	case to < 0 || to > b.capacity():
 		panic(violation("read of %d bytes of block %d, which has %d bytes", to, h, b.capacity()))
-	case v.Frozen() && !bytes.Equal(unsafe.Slice((*byte)(v.data(h)), to)[from:], image[int(h)*unit+headerBytes:][from:to]):
+	case v.Frozen() && !bytes.Equal(unsafe.Slice((*byte)(v.data(h)), to)[from:], image[h>>chunkShift][int(h%chunkUnits)*unit+headerBytes:][from:to]):
 		panic(violation("bytes %d to %d of block %d changed under a snapshot", from, to, h))
 	}
 }

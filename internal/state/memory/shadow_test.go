@@ -48,7 +48,7 @@ func TestInvariantsDetectMisuse(t *testing.T) {
 		{"write to a range", "changed under", func(a *Arena, h Handle) { v := a.Freeze(); a.Bytes(h, 9)[8]++; v.Range(h, 8, 9) }},
 		{"length of a span", "which has 40 bytes", func(a *Arena, h Handle) { a.View().TouchSpans([]Span{{Len: 41, Block: h}}) }},
 		{"Touch after Free", "not in the view", func(a *Arena, h Handle) { a.Free(h); a.View().Touch([]Handle{h}, 1) }},
-		{"double free of a run", "Free of a run", func(a *Arena, _ Handle) { a.pool.Free(a.runs[0]); a.pool.Free(a.runs[0]) }},
+		{"double free of a run", "Free of a run", func(a *Arena, _ Handle) { a.pool.Free(a.runs[1]); a.pool.Free(a.runs[1]) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewPool(0)

@@ -1,0 +1,212 @@
+package memory
+
+import (
+	"math/bits"
+
+	"github.com/weirstream/weir/internal/base/invariants"
+)
+
+// A freed block first serves its own size class. While more than 1/idleShare of the arena is free, the
+// arena also splits larger blocks, merges neighbors, and returns empty runs to the pool. So freed memory
+// serves every size and every store.
+const (
+	idleShare = 8
+	// sweepRuns is the number of runs in which one call merges blocks.
+	sweepRuns = 16
+	// Each freed unit pays for a visit to sweepCredit units, which bounds the work on blocks that
+	// cannot be merged.
+	sweepCredit = 8
+	// An arena of up to keptBytes returns nothing to the pool when it empties.
+	keptBytes = 1 << 20
+)
+
+// links is the start of a free block. prev is undefined for the first block of a list.
+type links struct{ next, prev Handle }
+
+// sweeper is the progress of merging.
+type sweeper struct {
+	// hand is the run that was visited last. owed is the number of runs that Tidy must still visit.
+	hand, owed int
+	// freed counts the freed units that have not paid for a visit yet.
+	freed uint64
+	// peak is the highest number of live units that Tidy has seen since it last began a round.
+	peak uint64
+}
+
+func (a *Arena) links(h Handle) *links { return (*links)(a.data(h)) }
+
+// push adds a block to its free list. The links overwrite the block's first bytes, so no pending
+// snapshot may contain the block.
+func (a *Arena) push(h Handle) {
+	if invariants.Enabled {
+		a.forget(h)
+	}
+	p := a.header(h)
+	class, _ := sizeClass(p.units)
+	next := a.free[class]
+	p.epoch, *a.links(h), a.free[class] = 0, links{next: next}, h
+	if next != 0 {
+		a.links(next).prev = h
+	}
+	if invariants.Enabled {
+		a.noteLinks(h, next)
+	}
+}
+
+// unlink removes a block from the free list of its class.
+func (a *Arena) unlink(h Handle, class int) {
+	if invariants.Enabled {
+		a.checkUntouched(h, class)
+	}
+	l := *a.links(h)
+	if a.free[class] == h {
+		a.free[class] = l.next
+		return
+	}
+	if a.links(l.prev).next = l.next; l.next != 0 {
+		a.links(l.next).prev = l.prev
+	}
+	if invariants.Enabled {
+		a.noteLinks(l.prev, l.next)
+	}
+}
+
+// pushRange divides adjacent units into free blocks.
+func (a *Arena) pushRange(h Handle, units uint32) {
+	for units > 0 {
+		piece := classBelow(units)
+		a.header(h).units = piece
+		a.push(h)
+		h, units = h+Handle(piece), units-piece
+	}
+}
+
+// retireRest moves the unused rest to the free lists.
+func (a *Arena) retireRest() {
+	a.pushRange(Handle(a.next), a.left)
+	a.left = 0
+}
+
+// split makes the smallest free block of at least the class the unused rest, which must be empty. It
+// reports whether there is such a block.
+func (a *Arena) split(class int) bool {
+	for last, _ := sizeClass(chunkUnits); class <= last; class++ {
+		if h := a.free[class]; h != 0 {
+			a.unlink(h, class)
+			a.next, a.left = uint32(h), a.header(h).units
+			return true
+		}
+	}
+	return false
+}
+
+// isSparse reports whether enough memory is free to justify splitting and merging.
+func (a *Arena) isSparse() bool { return a.extent-int(a.live+a.withheld)*unit > a.extent/idleShare }
+
+// sweepOnCredit merges the blocks of the next runs, as far as earlier frees have paid for that.
+func (a *Arena) sweepOnCredit() {
+	const price = chunkUnits / sweepCredit
+	s := &a.sweeper
+	s.freed = min(s.freed, uint64(len(a.runs))*price)
+	n := min(s.freed/price, sweepRuns)
+	s.freed -= n * price
+	a.sweep(int(n))
+}
+
+// sweep merges the adjacent free blocks of the next n runs.
+func (a *Arena) sweep(n int) {
+	a.retireRest()
+	for s := &a.sweeper; n > 0; n-- {
+		s.hand = (s.hand + 1) % len(a.runs)
+		a.mergeRun(s.hand)
+	}
+}
+
+// mergeRun merges the adjacent free blocks of a run, and returns an empty run to the pool. The unused
+// rest must not be in the run.
+func (a *Arena) mergeRun(i int) {
+	first, size := Handle(i<<chunkShift), uint32(len(a.runs[i])/unit)
+	for at := uint32(0); at < size; {
+		start := at
+		for at < size && a.header(first+Handle(at)).epoch == 0 {
+			units := a.header(first + Handle(at)).units
+			class, _ := sizeClass(units)
+			a.unlink(first+Handle(at), class)
+			at += units
+		}
+		switch at - start {
+		case 0:
+			at += a.header(first + Handle(at)).units
+		case size:
+			a.extent -= len(a.runs[i])
+			a.copies -= min(a.copies, uint64(size))
+			a.pool.Free(a.runs[i])
+			a.runs[i], a.vacant = nil, append(a.vacant, i)
+		default:
+			a.pushRange(first+Handle(start), at-start)
+		}
+	}
+}
+
+// releaseLarge returns the free blocks that are whole runs to the pool.
+func (a *Arena) releaseLarge() {
+	for class, _ := sizeClass(chunkUnits); class < classes; class++ {
+		for a.free[class] != 0 {
+			a.mergeRun(int(a.free[class] >> chunkShift))
+		}
+	}
+}
+
+// compact merges all free blocks. It is the last resort before an allocation fails.
+func (a *Arena) compact() {
+	for a.scan > 0 {
+		a.reclaim()
+	}
+	a.sweep(len(a.runs))
+}
+
+// Tidy returns some memory to the pool if the live blocks have shrunk by half, or if the arena needs
+// more than limit bytes. Call it regularly: an arena that no longer allocates would otherwise keep its
+// memory.
+func (a *Arena) Tidy(limit int) {
+	if a.extent <= keptBytes {
+		return
+	}
+	s := &a.sweeper
+	if s.peak = max(s.peak, a.live); a.live < s.peak/2 && len(a.pending) == 0 {
+		s.peak, s.owed = a.live, len(a.runs)
+	}
+	if s.owed == 0 && a.Needed() <= limit {
+		return
+	}
+	for n := 0; a.scan > 0 && n < chunkUnits; n++ {
+		a.reclaim()
+	}
+	if a.releaseLarge(); s.owed == 0 {
+		a.sweepOnCredit()
+	} else if a.scan == 0 {
+		n := min(s.owed, sweepRuns)
+		s.owed -= n
+		a.sweep(n)
+	}
+}
+
+// sizeClass returns the smallest class that holds n units, and its size: every
+// size up to 8, then four per doubling.
+func sizeClass(n uint32) (class int, units uint32) {
+	if n <= 8 {
+		return int(n), n
+	}
+	shift := bits.Len32(n-1) - 3
+	steps := (n + 1<<shift - 1) >> shift // 5..8
+	return 4*shift + int(steps), steps << shift
+}
+
+// classBelow returns the largest size of a class that is at most n.
+func classBelow(n uint32) uint32 {
+	if n <= 8 {
+		return n
+	}
+	shift := bits.Len32(n) - 3
+	return n >> shift << shift
+}

@@ -1,0 +1,62 @@
+package memory
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+// Values that grow in steps leave free blocks of sizes that are never requested again.
+func TestFreedMemoryServesOtherSizes(t *testing.T) {
+	const total = 8 << 20
+	for _, size := range []int{400, 4000, 60_000, 1 << 20} {
+		if size > chunkBytes && !canReturn {
+			continue
+		}
+		for _, shuffled := range []bool{false, true} {
+			pool := NewPool(2 * total)
+			a, blocks, rng := NewArena(pool), make([]Handle, total/size), rand.New(rand.NewPCG(1, 2))
+			for n := size / 20; n <= size; n += size / 20 {
+				if shuffled {
+					rng.Shuffle(len(blocks), func(i, j int) { blocks[i], blocks[j] = blocks[j], blocks[i] })
+				}
+				for i, old := range blocks {
+					if old != 0 && a.Bytes(old, 1)[0] != byte(old) {
+						t.Fatalf("size %d: block %d has changed", size, old)
+					}
+					blocks[i] = a.Alloc(n) // It panics if the budget is exceeded.
+					a.Bytes(blocks[i], 1)[0] = byte(blocks[i])
+					a.Free(old)
+				}
+			}
+			if err := pool.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+func TestEmptiedArenaReturnsItsMemory(t *testing.T) {
+	pool := NewPool(0)
+	defer pool.Close()
+	a, blocks := NewArena(pool), make([]Handle, 20_000)
+	for i := range blocks {
+		blocks[i] = a.Alloc(i % 1000)
+	}
+	a.Tidy(math.MaxInt)
+	v := a.Freeze()
+	for _, h := range blocks {
+		a.Free(h)
+	}
+	full := pool.InUse()
+	if a.Tidy(0); pool.InUse() != full {
+		t.Error("memory was returned under a snapshot")
+	}
+	a.Thaw(v)
+	for range 100 {
+		a.Tidy(math.MaxInt)
+	}
+	if n := pool.InUse(); n > keptBytes {
+		t.Errorf("the empty arena keeps %d of %d bytes", n, full)
+	}
+}
