@@ -77,6 +77,14 @@ func (m *MapPatches) cutEntry(p *parser) (key, entry []byte) {
 	return key, from[:len(from)-len(p.src)]
 }
 
+// replace returns what the patches make of an entry of the base, or nil if they remove it.
+func (m *MapPatches) replace(key, entry []byte) []byte {
+	if i, ok := m.index[string(key)]; ok {
+		entry, m.changes[i].placed = m.changes[i].entry, true
+	}
+	return entry
+}
+
 // Apply returns the encoded map that results from applying the patches to the encoded map base. A
 // replaced entry keeps its position, and new entries follow the others. Call Apply once, after at
 // least one Add. The error wraps ErrMalformed.
@@ -89,11 +97,7 @@ func (m *MapPatches) Apply(base []byte) ([]byte, error) {
 	out, count := make([]byte, head, head+room), 0
 	p := parser{src: base}
 	for n := p.number(); n > 0 && p.err == nil; n-- {
-		key, entry := m.cutEntry(&p)
-		if i, ok := m.index[string(key)]; ok {
-			entry, m.changes[i].placed = m.changes[i].entry, true
-		}
-		if entry != nil {
+		if entry := m.replace(m.cutEntry(&p)); entry != nil {
 			out = append(out, entry...)
 			count++
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -25,6 +26,8 @@ type Scanner struct {
 	// decompressed.
 	ranges []byteRange
 	stored []byte
+	// maxAhead, if set, replaces scanAhead for a large section, which saves requests.
+	maxAhead int
 	// raw holds decompressed bytes; those from index at on are not yet consumed.
 	raw  []byte
 	at   int
@@ -105,26 +108,51 @@ func (s *Scanner) Item(size int) ([]byte, error) {
 	if s.left == 0 {
 		return nil, io.EOF
 	}
+	return s.item(size)
+}
+
+// item is Item for an item that must exist.
+func (s *Scanner) item(size int) ([]byte, error) {
+	n, err := s.itemSize(size)
+	if err != nil {
+		return nil, err
+	}
+	return s.take(n)
+}
+
+// itemSize consumes the length of the next item, if it has one, and returns the size of the item.
+func (s *Scanner) itemSize(size int) (int, error) {
 	n := uint64(size)
 	if size <= 0 {
 		if err := s.need(min(s.left, binary.MaxVarintLen64)); err != nil {
-			return nil, err
+			return 0, err
 		}
-		length, k := binary.Uvarint(s.raw[s.at:min(len(s.raw), s.at+s.left)])
+		length, k := binary.Uvarint(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)])
 		if k <= 0 {
-			return nil, s.fail(fmt.Errorf("%w: %w: its length is truncated or too large", ErrMalformed, errItem))
+			return 0, s.fail(fmt.Errorf("%w: %w: its length is truncated or too large", ErrMalformed, errItem))
 		}
 		s.at, s.left, n = s.at+k, s.left-k, length
 	}
 	if n > uint64(s.left) {
-		return nil, s.fail(fmt.Errorf("%w: %w: %d bytes long, but the section has only %d more", ErrMalformed, errItem, n, s.left))
+		return 0, s.fail(fmt.Errorf("%w: %w: %d bytes long, but the section has only %d more", ErrMalformed, errItem, n, s.left))
 	}
-	if err := s.need(int(n)); err != nil {
+	return int(n), nil
+}
+
+// take consumes n bytes, which the section must have.
+func (s *Scanner) take(n int) ([]byte, error) {
+	if err := s.need(n); err != nil {
 		return nil, err
 	}
-	item := s.raw[s.at : s.at+int(n) : s.at+int(n)]
-	s.at, s.left = s.at+int(n), s.left-int(n)
-	return item, nil
+	s.at, s.left = s.at+n, s.left-n
+	return s.raw[s.at-n : s.at : s.at], nil
+}
+
+// fork returns an independent scanner of the rest of the current section.
+func (s *Scanner) fork() *Scanner {
+	c := *s
+	c.ranges, c.raw, c.at, c.zstd = slices.Clone(s.ranges), slices.Clone(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)]), 0, nil
+	return &c
 }
 
 // Left returns the number of unconsumed bytes of the current section.
@@ -278,7 +306,7 @@ func (s *Scanner) read(n int64) error {
 		return fmt.Errorf("%w or corrupt: invalid length %d: %d bytes remain", ErrTruncated, n, have+left)
 	}
 	r := &s.ranges[0]
-	b, err := s.file.read(s.ctx, r.off, min(max(n-have, scanAhead), left))
+	b, err := s.file.read(s.ctx, r.off, min(max(n-have, scanAhead, int64(min(s.left/8, s.maxAhead))), left))
 	if err != nil {
 		return err
 	}

@@ -78,6 +78,52 @@ func (o *OperatorWriter) Section(st State, count int, data []byte) error {
 // Section writes a section of state st with the count entries encoded in data. The sections of one
 // operator must be written consecutively.
 func (g *GroupWriter) Section(operator string, key codec.Format, st State, count int, data []byte) error {
+	if err := g.beginSection(operator, key, st, count, len(data)); err != nil {
+		return err
+	}
+	if len(g.raw)+len(data) > g.chunkSize() {
+		g.endChunk()
+		g.chunks(data) // bypasses raw to avoid a copy
+	} else {
+		g.raw = append(g.raw, data...)
+	}
+	return g.out.err
+}
+
+// StreamSection is Section for data that write produces, which must be exactly size bytes.
+func (o *OperatorWriter) StreamSection(st State, count, size int, write func(io.Writer) error) error {
+	w := &sectionData{group: o.group}
+	err := o.group.beginSection(o.id, o.key, st, count, size)
+	if err == nil {
+		o.group.endChunk()
+		err = write(w)
+	}
+	if err == nil && w.size != size {
+		return fmt.Errorf("snapshot: a section has %d bytes instead of %d", w.size, size)
+	}
+	return err
+}
+
+// sectionData divides the data of a section into chunks.
+type sectionData struct {
+	group *GroupWriter
+	size  int
+}
+
+func (w *sectionData) Write(p []byte) (int, error) {
+	g := w.group
+	for rest := p; len(rest) > 0; {
+		n := min(len(rest), g.chunkSize()-len(g.raw))
+		if g.raw, rest = append(g.raw, rest[:n]...), rest[n:]; len(g.raw) == g.chunkSize() {
+			g.endChunk()
+		}
+	}
+	w.size += len(p)
+	return len(p), g.out.err
+}
+
+// beginSection writes the header of a section with size bytes of data.
+func (g *GroupWriter) beginSection(operator string, key codec.Format, st State, count, size int) error {
 	if !g.open {
 		return errors.New("snapshot: section outside of a key group")
 	}
@@ -94,14 +140,8 @@ func (g *GroupWriter) Section(operator string, key codec.Format, st State, count
 		g.operator = operator
 	}
 	g.skipChunks, g.misses = 0, 0
-	g.raw = appendSectionHeader(g.raw, operator, &key, &st, count, len(data))
-	if len(g.raw)+len(data) > g.chunkSize() {
-		g.endChunk()
-		g.chunks(data) // bypasses raw to avoid a copy
-	} else {
-		g.raw = append(g.raw, data...)
-	}
-	return g.out.err
+	g.raw = appendSectionHeader(g.raw, operator, &key, &st, count, size)
+	return nil
 }
 
 func (g *GroupWriter) chunkSize() int {

@@ -1,0 +1,97 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+)
+
+// Loader receives the keyed state of an operator. A small key group arrives as sections. A large one
+// arrives as BeginGroup, its values, and EndGroup. No method may keep the bytes of its arguments, except
+// for the section of raw state.
+type Loader interface {
+	// BufferBytes returns the size of the largest key group that may be read into memory at once.
+	BufferBytes() int
+	// RestoreSection receives count entries of a state. Raw state always arrives in this form.
+	RestoreSection(group int, st State, count int, data []byte) error
+	// BeginGroup announces the values of a key group. keys and bytes are estimates.
+	BeginGroup(group, keys int, bytes int64) error
+	// TakesPieces reports whether a value of the named state may arrive as several pieces.
+	TakesPieces(state string) bool
+	// RestoreValue receives a value or its next piece. Keys ascend by hash and then by their bytes. The
+	// values of a key are adjacent, and so are the pieces of a value.
+	RestoreValue(st *State, key, value []byte) error
+	EndGroup() error
+}
+
+// StateNamed returns the state of the operator with a name, or nil.
+func (op *Operator) StateNamed(name string) *State {
+	if i := slices.IndexFunc(op.States, func(st State) bool { return st.Name == name }); i >= 0 {
+		return &op.States[i]
+	}
+	return nil
+}
+
+// Load passes the merged state of an operator in key group g to a loader. It skips the states that op does
+// not list. Its memory is bounded by the loader's buffer, the largest element, and the patches of one key.
+func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error {
+	m := groupMerger{group: g, op: op, to: to}
+	defer m.close()
+	held, room := Chain{slices.Clone(c.files)}, int64(to.BufferBytes())
+	for i, f := range slices.Backward(c.files) {
+		f, err := f.holding(ctx, g, op.ID, &room)
+		if err == nil {
+			held.files[i], err = f, m.addFile(ctx, f)
+		}
+		if err != nil {
+			return err
+		}
+		if m.isComplete() {
+			break
+		}
+	}
+	if m.isComplete() && m.bytes > int64(to.BufferBytes()) {
+		return c.inGroup(g, m.run())
+	}
+	sections, err := held.ReadOperator(ctx, g, op.ID)
+	if err != nil {
+		return err
+	}
+	for err == nil {
+		var h SectionHeader
+		var data []byte
+		if h, data, err = sections.Next(); errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil && op.StateNamed(h.State.Name) != nil {
+			err = to.RestoreSection(g, h.State, h.Count, data)
+		}
+	}
+	return c.inGroup(g, err)
+}
+
+func (c *Chain) inGroup(g int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s, key group %d: %w", c.name(), g, err)
+}
+
+// holding returns a reader of the same file that has prefetched the sections of an operator in key group
+// g, if they need at most *room bytes. It subtracts their size from *room.
+func (f *FileReader) holding(ctx context.Context, g int, operator string, room *int64) (*FileReader, error) {
+	ranges := f.Scan(ctx, g, operator).ranges
+	if len(ranges) != 1 || ranges[0].end-ranges[0].off > *room {
+		return f, nil
+	}
+	b, err := f.read(ctx, ranges[0].off, ranges[0].end-ranges[0].off)
+	if err != nil {
+		return nil, f.wrap(err)
+	}
+	held := *f
+	held.ahead, held.aheadAt = b, ranges[0].off
+	*room -= int64(len(b))
+	return &held, nil
+}
