@@ -10,4 +10,5 @@
 //   - reduction: the check whether a reduce function fails on the stored value.
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
+//   - spill: the elements of collections that exceed memory, as rows of the tier.
 package state

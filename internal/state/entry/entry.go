@@ -87,6 +87,9 @@ type Field struct {
 	Prune func(dst, value []byte, now int64) ([]byte, error)
 	// Patcher encodes the changes of a large map. It is nil for other kinds.
 	Patcher Patcher
+	// Collection is nil unless the value can be handled in pieces. A backend with a tier then sets Spill.
+	Collection *Collection
+	Spill      Spill
 	// Touch prefetches the arena data that the next access will need: it loads from each cache line
 	// and returns the sum, so that a loop over many entries overlaps the cache misses. The field
 	// must be present. Touch is nil if the value is stored inline.

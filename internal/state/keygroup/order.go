@@ -107,6 +107,31 @@ func (o Order) Compare(a, b []byte) int {
 	return 0
 }
 
+// AppendSortable appends a form of an encoded key whose bytes compare as Compare compares the keys. The
+// result is stored; see docs/internals/format/native.md.
+func (o Order) AppendSortable(dst, key []byte) []byte {
+	if len(o.parts) == 0 {
+		return append(dst, key...)
+	}
+	for _, p := range o.parts {
+		var head []byte
+		switch head, key = p.cut(key); p.kind {
+		case bytesPart:
+			dst = append(dst, head...)
+		case stringPart:
+			for _, b := range head {
+				if dst = append(dst, b); b == 0 {
+					dst = append(dst, 1)
+				}
+			}
+			dst = append(dst, 0, 0)
+		default:
+			dst = binary.BigEndian.AppendUint64(dst, p.rank(head))
+		}
+	}
+	return dst
+}
+
 // cut splits this part off the front of an encoded key. For a truncated key it returns the bytes
 // that are present.
 func (p part) cut(key []byte) (head, rest []byte) {

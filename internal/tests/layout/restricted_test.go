@@ -28,6 +28,8 @@ var unsafeUsers = map[string]string{
 	"internal/state/entry":        "defines the fields of an entry in state memory",
 	"internal/state/heap":         "stores its hash tables in state memory",
 	"internal/state/keygroup":     "hashes the key of every record by field offsets",
+	"internal/state/sequence":     "keeps its nodes in the arena",
+	"internal/state/spill":        "keeps the heads of collections in entries",
 	"internal/state/memory":       "maps state memory outside the Go heap",
 	"state":                       "reads and writes typed values in state memory",
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
