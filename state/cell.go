@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // ErrNoKey is returned by a handle of keyed state that is used while there is no current key: in a
@@ -50,6 +51,33 @@ func (c *cell) reset(p unsafe.Pointer, a *memory.Arena) {
 
 // expiredAt reports whether a TTL is set and a value last accessed at time at has expired.
 func (c *cell) expiredAt(at, now int64) bool { return c.ttl.on() && c.ttl.expired(at, now) }
+
+// isHidden reports whether a value last accessed at time at has expired and must not be returned.
+func (c *cell) isHidden(at int64) bool { return c.ttl.on() && !c.ttl.visible(at, c.cur.Now) }
+
+// lenOnDisk returns the number of visible elements that a list or a map has on disk.
+func (c *cell) lenOnDisk(p unsafe.Pointer) int {
+	n := c.f.Spilled(p)
+	if n == 0 || !c.ttl.on() || c.ttl.lenient {
+		return n
+	}
+	for rows := c.f.Spill.Rows(p, nil, nil); rows.Next(); {
+		for _, rest := snapshot.OpenPiece(rows.Row().Piece); len(rest) > 0; {
+			var e snapshot.Element
+			if e, rest = c.f.Spill.Cut(rest); c.isHidden(e.Accessed) {
+				n--
+			}
+		}
+	}
+	return n
+}
+
+// clearOnDisk removes the elements that a list or a map has on disk.
+func (c *cell) clearOnDisk(p unsafe.Pointer) {
+	if c.f.Spill != nil {
+		c.f.Spill.Clear(p)
+	}
+}
 
 // loadTime reads the time of last access from the start of src. If timed is false, src has no such
 // time and now is used.

@@ -56,7 +56,7 @@ type declaration struct {
 func declarations(fields []*entry.Field) map[string]declaration {
 	declared := make(map[string]declaration, len(fields))
 	for _, f := range fields {
-		declared[f.Name] = declaration{stateOf(f), f}
+		declared[f.Name] = declaration{f.State(), f}
 	}
 	return declared
 }
@@ -109,11 +109,6 @@ func changedError(operator, name, stored, declared string, cause error) error {
 	}
 	return fmt.Errorf("operator %q: %w: state %q is stored as %s and declared as %s: %w; %s",
 		operator, ErrIncompatible, name, stored, declared, cause, what)
-}
-
-// stateOf returns the description of a field that snapshots store.
-func stateOf(f *entry.Field) snapshot.State {
-	return snapshot.State{Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail, TTL: f.TTL, ItemSize: f.ItemSize}
 }
 
 func isTimers(kind string) bool { return kind == eventTimers || kind == processingTimers }

@@ -158,31 +158,9 @@ func (f *representation[T]) through(size int, decode func([]byte) (T, error)) co
 		if err != nil {
 			return dst, err
 		}
-		return f.encode(dst, v)
+		b, err := f.canonical(&v)
+		return append(dst, b...), err
 	}}
-}
-
-// encode appends v in its snapshot encoding.
-func (f *representation[T]) encode(dst []byte, v T) ([]byte, error) {
-	switch f.place.class {
-	case inline, block:
-		return f.place.layout.Append(dst, unsafe.Pointer(&v)), nil
-	}
-	b, err := f.bytes(&v)
-	if err != nil {
-		return dst, err
-	}
-	return append(dst, b...), nil
-}
-
-// value is the inverse of encode.
-func (f *representation[T]) value(src []byte) (v T, err error) {
-	switch f.place.class {
-	case inline, block:
-		err = f.place.layout.Load(unsafe.Pointer(&v), src)
-		return v, err
-	}
-	return f.decode(src, nil)
 }
 
 var errMapKey = errors.New("the keys of a map cannot change their type")

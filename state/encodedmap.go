@@ -46,12 +46,7 @@ func adoptEncodedMap(f *entry.Field, place placement, values converter, chain mi
 type encodedValues[T any] struct{ repr representation[T] }
 
 func (e *encodedValues[T]) Encode(v *T) ([]byte, error) {
-	f := &e.repr
-	if f.place.layout == nil {
-		return f.bytes(v)
-	}
-	f.scratch = f.place.layout.Append(f.scratch[:0], unsafe.Pointer(v))
-	return f.scratch, nil
+	return e.repr.canonical(v)
 }
 
 func (e *encodedValues[T]) Decode(src []byte, v *T) (err error) {

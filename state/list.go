@@ -8,7 +8,7 @@ import (
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list
-// takes no storage.
+// takes no storage. With the lsm backend, a list can be larger than memory; read such a list with All.
 type List[T any] struct {
 	c    *listCell
 	repr *representation[T]
@@ -37,11 +37,13 @@ func (l *List[T]) Add(v T) error {
 	}
 	if c.raw {
 		*(*T)(c.pushRaw(p)) = v
+		c.f.Grown(p)
 		return nil
 	}
 	b, err := l.repr.bytes(&v)
 	if err == nil {
 		c.pushEncoded(p, c.cur.Arena, c.cur.Now, b)
+		c.f.Grown(p)
 	}
 	return err
 }
@@ -78,13 +80,22 @@ func (l *List[T]) write(vs []T, replace bool) error {
 	} else if len(vs) > 0 {
 		c.pushBuffer(p, len(vs))
 	}
+	c.f.Grown(p)
 	return nil
 }
 
 // Get returns the elements in order, or nil if the list is empty. The caller owns the slice.
 func (l *List[T]) Get() ([]T, error) {
 	c := l.c
-	p := c.startRead()
+	if p := c.cur.P; p != nil && (c.f.Spilled(p) > 0 || c.readers > 0) { // Filtering would end an iteration.
+		var vs []T
+		l.each(func(v T) bool {
+			vs = append(vs, v)
+			return true
+		})
+		return vs, c.err
+	}
+	p := c.startRead(true)
 	if p == nil {
 		return nil, c.err
 	}
@@ -121,16 +132,28 @@ func (l *List[T]) All() iter.Seq[T] {
 // each calls yield for every element of the current list.
 func (l *List[T]) each(yield func(T) bool) {
 	c, repr := l.c, l.repr // The loop may assign another state to *l.
-	p := c.startRead()
+	p := c.startRead(false)
 	if p == nil {
 		return
 	}
 	defer c.endRead(p)
-	gen, off := c.gen, 0
-	for n := c.slot(p).count; n > 0; n-- {
+	gen := c.gen
+	off, end := c.unread(p)
+	if c.f.Spilled(p) > 0 && !c.eachOnDisk(p, func(b []byte) bool {
+		v, err := repr.stored(b, c.cur.Arena)
+		if err != nil {
+			c.err = err
+		}
+		return err == nil && yield(v) && c.gen == gen && c.cur.P == p
+	}) {
+		return
+	}
+	for off < end {
 		s := c.slot(p)
-		_, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
-		off += size
+		at, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
+		if off += size; c.head > 0 && c.isHidden(at) {
+			continue
+		}
 		var v T
 		var err error
 		if c.raw {
@@ -152,17 +175,17 @@ func (l *List[T]) Err() error { return l.c.err }
 // Len returns the number of elements. With a TTL it takes time linear in that number.
 func (l *List[T]) Len() (int, error) {
 	p, err := l.c.current()
-	if err != nil || !l.c.f.Has(p) {
+	if err != nil {
 		return 0, err
 	}
-	return l.c.len(p), nil
+	return l.c.lenOnDisk(p) + l.c.len(p), nil
 }
 
 // Clear removes all elements.
 func (l *List[T]) Clear() error {
 	p, err := l.c.current()
-	if err == nil && l.c.f.Has(p) {
-		l.c.clear(p, l.c.cur.Arena)
+	if err == nil {
+		l.c.truncate(p, false)
 	}
 	return err
 }

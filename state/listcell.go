@@ -27,10 +27,10 @@ type listCell struct {
 	raw          bool
 	plain        bool
 	head, stride int
-	// gen counts the changes that end iterations.
-	gen int
-	buf []byte
-	err error
+	// gen counts the changes that end iterations, and readers counts the reads in progress.
+	gen, readers int
+	buf          []byte
+	err          error
 }
 
 // listSlot is the part of a list that is stored in the key's entry.
@@ -50,13 +50,17 @@ func (c *listCell) adopt(place placement, values converter) {
 	if c.ttl.on() {
 		c.head = timeSize
 		c.stride = timeSize + int(align8(c.place.mem))
-		c.f.Expire = c.expire
+		c.f.Expire, c.f.Size = c.expire, listSlotSize+8
 		c.f.Prune = c.ttl.pruneElements(c.place.format.Size)
 	}
 	c.plain = !c.raw || c.place.layout.Plain() && c.head+c.place.layout.Size() == c.stride
 	c.f.Format = c.place.format
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
+	c.f.Collection = &entry.Collection{
+		Shape: entry.Sequence, Write: c.write, Extend: c.loadMore, Busy: func() bool { return c.readers > 0 },
+		Bytes: func(p unsafe.Pointer, _ memory.View, _ int) int { return int(c.slot(p).used) },
+	}
 	c.prefetch(c.span)
 	c.f.Convert = c.convert
 }
@@ -101,7 +105,7 @@ func (c *listCell) pushBuffer(p unsafe.Pointer, n int) {
 // keeps its block if possible.
 func (c *listCell) truncate(p unsafe.Pointer, refill bool) {
 	c.gen++
-	if !c.f.Has(p) {
+	if c.clearOnDisk(p); !c.f.Has(p) {
 		return
 	}
 	if a, s := c.cur.Arena, c.slot(p); refill && a.Writable(s.block) {
@@ -119,6 +123,9 @@ func (c *listCell) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe
 		*entry.Bits(p) |= c.f.Bit
 	}
 	used := int(s.used)
+	if used == 0 && c.ttl.on() {
+		*c.skipped(p) = 0
+	}
 	b := a.Bytes(s.block, 0)
 	if used+size > cap(b) {
 		h := a.Alloc(max(2*used, used+size))
@@ -153,31 +160,69 @@ func (c *listCell) element(b []byte) (at int64, v []byte, size int) {
 
 func (c *listCell) len(p unsafe.Pointer) int {
 	s := c.slot(p)
+	if !c.f.Has(p) {
+		return 0
+	}
 	if !c.ttl.on() || c.ttl.lenient {
 		return int(s.count)
 	}
 	return c.live(c.cur.Arena.Bytes(s.block, int(s.used)), c.cur.Now)
 }
 
-// startRead begins a read of the whole list and resets err. It returns the current entry, or nil if
-// there is nothing to read. Unless it returns nil, endRead must follow.
-func (c *listCell) startRead() unsafe.Pointer {
+// skipped returns the address of the number of bytes at the start of the list that are known to have
+// expired. With a TTL, that number follows the slot.
+func (c *listCell) skipped(p unsafe.Pointer) *int { return (*int)(unsafe.Add(c.f.At(p), listSlotSize)) }
+
+// skipExpired skips the first elements that have expired, and reports whether they are enough to justify
+// copying the others.
+func (c *listCell) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) bool {
+	s, off := c.slot(p), c.skipped(p)
+	for b := a.Bytes(s.block, int(s.used)); *off < len(b); {
+		at, _, size := c.element(b[*off:])
+		if !c.ttl.expired(at, now) {
+			break
+		}
+		*off += size
+	}
+	return *off*expiredShare >= int(s.used)
+}
+
+// unread returns the bytes in memory that an iteration must visit.
+func (c *listCell) unread(p unsafe.Pointer) (from, to int) {
+	if !c.f.Has(p) {
+		return 0, 0
+	}
+	if c.ttl.on() && !c.ttl.lenient {
+		from = *c.skipped(p)
+	}
+	return from, int(c.slot(p).used)
+}
+
+// startRead begins a read of the list and resets err. It returns the current entry, or nil if there is
+// nothing to read. Unless it returns nil, endRead must follow. If whole is false, the read may stop early,
+// and must skip the hidden elements that a clock which was set back has left behind a visible element.
+func (c *listCell) startRead(whole bool) unsafe.Pointer {
 	p, err := c.current()
 	if c.err = err; err != nil {
 		return nil
 	}
-	if c.ttl.on() && !c.ttl.lenient {
+	switch {
+	case !c.ttl.on() || c.ttl.lenient:
+	case c.ttl.onRead:
 		c.filterCurrent(p)
+	case c.f.Has(p) && (whole || c.skipExpired(p, c.cur.Arena, c.cur.Now)):
+		c.filter(p, c.cur.Arena, c.cur.Now, false)
 	}
-	if !c.f.Has(p) {
+	if !c.f.Has(p) && c.f.Spilled(p) == 0 {
 		return nil
 	}
+	c.readers++
 	return p
 }
 
 // endRead removes the expired elements that a lenient read has returned.
 func (c *listCell) endRead(p unsafe.Pointer) {
-	if c.ttl.on() && c.ttl.lenient {
+	if c.readers--; c.ttl.on() && c.ttl.lenient && c.cur.P == p {
 		c.filterCurrent(p)
 	}
 }
@@ -185,7 +230,10 @@ func (c *listCell) endRead(p unsafe.Pointer) {
 // filterCurrent applies the TTL effects of a read: it removes expired elements and, with
 // OnReadAndWrite, renews the others.
 func (c *listCell) filterCurrent(p unsafe.Pointer) {
-	if c.cur.P == p && c.f.Has(p) {
+	if c.f.Spilled(p) > 0 {
+		c.filterOnDisk(p)
+	}
+	if c.f.Has(p) {
 		c.filter(p, c.cur.Arena, c.cur.Now, c.ttl.onRead)
 	}
 }

@@ -13,6 +13,7 @@ import (
 // remaining elements to now.
 func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
 	s := c.slot(p)
+	*c.skipped(p) = 0
 	live := c.live(a.Bytes(s.block, int(s.used)), now)
 	switch {
 	case live == 0:
@@ -48,22 +49,15 @@ func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bo
 	}
 }
 
-// expire removes expired elements once they make up an eighth of the list, which justifies the
-// copying. Elements are ordered by time, so checking the first is usually enough. If the clock was
-// set back, later elements stay until the earlier elements have expired.
+// Expired elements are removed once they make up 1/expiredShare of a list, which justifies the copying.
+const expiredShare = 8
+
+// expire implements entry.Field.Expire. Elements are ordered by time. If the clock was set back, later
+// elements stay until the earlier elements have expired.
 func (c *listCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
-	const part = 8
-	s := c.slot(p)
-	b, dead := a.Bytes(s.block, int(s.used)), 0
-	for len(b) > 0 && part*dead < int(s.count) {
-		at, _, size := c.element(b)
-		if !c.ttl.expired(at, now) {
-			return
-		}
-		dead++
-		b = b[size:]
+	if c.skipExpired(p, a, now) {
+		c.filter(p, a, now, false)
 	}
-	c.filter(p, a, now, false)
 }
 
 // live counts the elements that have not expired.
@@ -100,17 +94,32 @@ func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 	if c.plain {
 		return append(dst, b...), nil
 	}
-	for ; len(b) > 0; b = b[c.stride:] {
-		if c.head > 0 {
-			dst = append(dst, b[:timeSize]...)
+	w := snapshot.PieceWriter{Buf: dst}
+	c.write(&w, p, v)
+	return w.Buf, nil
+}
+
+// write implements entry.Collection.Write.
+func (c *listCell) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+	s := c.slot(p)
+	for b := v.Bytes(s.block, int(s.used)); len(b) > 0; w.Added(1) {
+		_, value, size := c.element(b)
+		if c.plain {
+			w.Buf = append(w.Buf, b[:size]...)
+		} else {
+			w.Buf = c.place.layout.Append(append(w.Buf, b[:c.head]...), start(value))
 		}
-		dst = c.place.layout.Append(dst, unsafe.Add(start(b), c.head))
+		b = b[size:]
 	}
-	return dst, nil
 }
 
 func (c *listCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
+	return c.loadMore(src, timed, p, a, now)
+}
+
+// loadMore implements entry.Collection.Extend.
+func (c *listCell) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	n, src, err := cutCount(src)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 )
 
 // Map is a handle on one map per key. A map that was never written is empty, and an empty map takes
-// no storage.
+// no storage. With the lsm backend, a map can be larger than memory.
 //
 // Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
 // +0.
@@ -43,6 +43,9 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 	}
 	i, e, err := c.find(p, k)
 	if i < 0 {
+		if c.f.Spilled(p) > 0 {
+			return m.getSpilled(p, k)
+		}
 		return v, false, err
 	}
 	c.lastRead = i + 1
@@ -83,7 +86,13 @@ func (m *Map[K, V]) Put(k K, v V) error {
 		return err
 	}
 	if c.table.timed {
+		if c.isHidden(*timeAt(e)) {
+			c.table.hideFromWalks(s, i)
+		}
 		*timeAt(e) = c.cur.Now
+	}
+	if c.place.class > block {
+		c.f.Grown(p)
 	}
 	return nil
 }
@@ -132,6 +141,8 @@ func (m *Map[K, V]) Clear() error {
 	if err == nil && m.c.f.Has(p) {
 		m.c.f.Clear(p, m.c.cur.Arena)
 		m.c.forgetWalks(m.c.slot(p))
+	} else if err == nil {
+		m.c.clearOnDisk(p)
 	}
 	return err
 }
@@ -139,7 +150,7 @@ func (m *Map[K, V]) Clear() error {
 // Len returns the number of entries. With a TTL it takes time linear in that number.
 func (m *Map[K, V]) Len() (int, error) {
 	p, err := m.c.current()
-	if err != nil || !m.c.f.Has(p) {
+	if err != nil {
 		return 0, err
 	}
 	return m.c.len(p), nil
@@ -147,8 +158,8 @@ func (m *Map[K, V]) Len() (int, error) {
 
 // IsEmpty reports whether there is no entry.
 func (m *Map[K, V]) IsEmpty() (bool, error) {
-	n, err := m.Len()
-	return n == 0, err
+	p, err := m.c.current()
+	return err != nil || m.c.isEmpty(p), err
 }
 
 // All iterates over the entries in the natural order of their keys. Numbers are ordered by value
@@ -161,7 +172,8 @@ func (m *Map[K, V]) IsEmpty() (bool, error) {
 // skipped, even if it is put again, and a new entry is not visited. Clear ends the iteration. Check
 // Err afterwards. The iteration must end before the call for the current record or timer returns.
 //
-// All first scans all keys. It sorts them unless they were inserted in order and none was removed.
+// The first iteration sorts the keys. A large map then keeps their order, so an iteration that stops
+// early takes logarithmic time.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) { m.each(nil, yield) }
 }
@@ -195,9 +207,8 @@ type mapCell[K comparable] struct {
 	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
 	// position may belong to another map or another key by now.
 	lastRead int
-	// words are scratch buffers for comparing keys of at most 8 bytes.
-	words [2][8]byte
-	err   error
+	disk     diskMap
+	err      error
 }
 
 func (c *mapCell[K]) initKey(o options) error {
@@ -214,8 +225,12 @@ func (c *mapCell[K]) adopt(place placement, values converter) {
 	c.layOut()
 	c.f.Format, c.f.Key = c.place.format, c.key.format
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
-	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
+	c.f.Load, c.f.Clear = c.load, c.clear
 	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.table}
+	c.disk.cell, c.table.order = &c.cell, c.key.order
+	all := mapEntries{&c.cell, &c.table, c.plain}
+	c.f.Append = all.appendTo
+	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.table.isWalking}
 	c.prefetch(c.span)
 	if c.ttl.on() {
 		c.f.Expire = c.expire

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"unsafe"
@@ -75,6 +74,10 @@ func (c *mapCell[K]) contains(k K) (bool, error) {
 	if p == nil {
 		return false, ErrNoKey
 	}
+	if c.f.Spilled(p) > 0 {
+		_, ok, err := c.findSpilled(p, k)
+		return ok, err
+	}
 	i, e, err := c.find(p, k)
 	if i < 0 || !c.table.timed {
 		return i >= 0, err
@@ -88,6 +91,13 @@ func (c *mapCell[K]) remove(k K) error {
 	p := c.cur.P
 	if p == nil {
 		return ErrNoKey
+	}
+	if c.f.Spilled(p) > 0 {
+		key, err := c.key.bytes(k)
+		if err == nil {
+			c.disk.remove(p, key)
+		}
+		return err
 	}
 	i, _, err := c.find(p, k)
 	if i >= 0 {
@@ -110,12 +120,15 @@ func (c *mapCell[K]) removeAt(s *slot, i int) {
 func (c *mapCell[K]) forgetWalks(s *slot) {
 	for _, w := range c.table.walks {
 		if w.s == s {
-			w.next = len(w.order)
+			w.next, w.cursor.of = len(w.order), nil
 		}
 	}
 }
 
 func (c *mapCell[K]) len(p unsafe.Pointer) int {
+	if !c.f.Has(p) {
+		return c.lenOnDisk(p)
+	}
 	s, a := c.slot(p), c.cur.Arena
 	if !c.table.timed || c.ttl.lenient {
 		return int(s.count)
@@ -127,6 +140,16 @@ func (c *mapCell[K]) len(p unsafe.Pointer) int {
 		}
 	}
 	return n
+}
+
+// isEmpty removes expired entries until it finds a visible entry.
+func (c *mapCell[K]) isEmpty(p unsafe.Pointer) bool {
+	for s := c.slot(p); c.f.Has(p); c.removeAt(s, int(s.count)-1) {
+		if !c.table.timed || !c.isHidden(*timeAt(c.table.at(s, c.cur.Arena, int(s.count)-1))) {
+			return false
+		}
+	}
+	return c.disk.isEmpty(p)
 }
 
 // dropExpired removes all expired entries of the current map.
@@ -185,31 +208,28 @@ func (c *mapCell[K]) span(p unsafe.Pointer, frozen bool) memory.Span {
 	}
 }
 
-// appendTo encodes a map: the count, then per entry its time with TTL, its
-// key and its value.
-func (c *mapCell[K]) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	s, t := c.slot(p), &c.table
-	dst = binary.AppendUvarint(dst, uint64(s.count))
-	t.runs(s, v, func(entries []byte) {
-		if c.plain {
-			dst = append(dst, entries...)
-			return
-		}
-		for ; len(entries) > 0; entries = entries[t.stride:] {
-			dst = t.appendEntry(dst, start(entries), &c.place, v)
-		}
-	})
-	return dst, nil
-}
-
 func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
+	err := c.extend(src, timed, p, a, now)
+	if s := c.slot(p); err == nil && s.paged() {
+		n, entries := snapshot.OpenPiece(src)
+		mapPatcher{&c.cell, &c.table}.loaded(s, a, entries, n, timed, now)
+	}
+	return err
+}
+
+// extend implements entry.Collection.Extend. Afterwards the changes of the map are not known.
+func (c *mapCell[K]) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	n, src, err := cutCount(src)
 	if err != nil {
 		return err
 	}
-	s, entries := c.slot(p), src
-	*s = slot{}
+	s := c.slot(p)
+	if !c.f.Has(p) {
+		*s = slot{}
+	} else if s.paged() {
+		logOf(s, a).reset(a, c.table.interval()+1)
+	}
 	for range n {
 		if src, err = c.loadEntry(src, timed, p, a, now); err != nil {
 			break
@@ -221,12 +241,8 @@ func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	if err != nil {
 		c.table.drop(s, a)
 		*entry.Bits(p) &^= c.f.Bit
-		return err
 	}
-	if s.paged() {
-		mapPatcher{&c.cell, &c.table}.loaded(s, a, entries, n, timed, now)
-	}
-	return nil
+	return err
 }
 
 var errDuplicateKey = errors.New("duplicate map key")

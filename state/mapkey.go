@@ -153,6 +153,12 @@ func (m *mapKey[K]) get(at unsafe.Pointer, t *table, a *memory.Arena) (K, error)
 	return m.decode(t.keyView(at, a))
 }
 
+// stored is get for an encoded key.
+func (m *mapKey[K]) stored(b []byte, a *memory.Arena) (K, error) {
+	defer failOnPanic(a)
+	return m.decode(b)
+}
+
 // rank returns the rank of an entry's key.
 func (m *mapKey[K]) rank(at unsafe.Pointer, t *table, a *memory.Arena) uint64 {
 	switch {

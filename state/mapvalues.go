@@ -25,6 +25,9 @@ func (m *Map[K, V]) getTimed(s *slot, i int, e unsafe.Pointer) (v V, ok bool, er
 // insert adds a key that has no value yet. On an error the map is unchanged.
 func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 	c := m.c
+	if c.f.Spilled(p) > 0 {
+		return m.putSpilled(p, k, v)
+	}
 	var b []byte
 	if c.place.class > block {
 		if b, err = m.repr.bytes(&v); err != nil {
@@ -47,9 +50,11 @@ func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 	at := unsafe.Add(e, c.table.val)
 	if c.place.class > block {
 		byteStringAt(at).init(a, b, len(b))
-		return nil
+	} else {
+		err = m.repr.put(at, a, false, v)
 	}
-	return m.repr.put(at, a, false, v)
+	c.f.Grown(p)
+	return err
 }
 
 // each calls yield for the entries of the current map in key order. A non-nil from is the lowest
@@ -69,7 +74,11 @@ func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
 			return
 		}
 	}
-	if c.f.Has(p) && c.table.timed && !c.ttl.lenient {
+	if c.f.Spilled(p) > 0 {
+		m.eachSpilled(p, first, yield)
+		return
+	}
+	if c.f.Has(p) && c.table.timed && !c.ttl.lenient && c.table.orderOf(c.slot(p)) == nil {
 		c.dropExpired(p)
 	}
 	if !c.f.Has(p) {
@@ -77,9 +86,9 @@ func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
 	}
 	w := c.table.startWalk(c.slot(p))
 	defer w.end()
-	c.visitInOrder(w, first)
+	c.plan(w, first)
 	for c.cur.P == p && c.f.Has(p) {
-		i, more := w.step()
+		i, more := c.table.step(w)
 		if !more {
 			return
 		}

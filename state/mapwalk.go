@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"unsafe"
-
-	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // walk is an iteration, in key order, over the entries that a map had at its start.
@@ -19,6 +17,8 @@ type walk struct {
 	// Once an entry has been removed, now maps initial positions to current positions, and was is
 	// the inverse. The value gone means that there is no such position.
 	now, was []uint32
+	// cursor replaces the fields above if the map keeps its order.
+	cursor orderCursor
 }
 
 // ranked is a position and a number by which its key is ordered.
@@ -46,10 +46,17 @@ func (t *table) startWalk(s *slot) *walk {
 	return w
 }
 
+// isWalking reports whether an iteration is in progress.
+func (t *table) isWalking() bool {
+	return slices.ContainsFunc(t.walks, func(w *walk) bool { return w.s != nil })
+}
+
 func (w *walk) end() {
-	w.s, w.next = nil, 0
+	added := len(w.cursor.added)
+	w.s, w.next, w.cursor.of = nil, 0, nil
+	clear(w.cursor.added)
 	w.order, w.now, w.was = w.order[:0], w.now[:0], w.was[:0]
-	if cap(w.order) > maxWalk {
+	if cap(w.order) > maxWalk || added > minOrdered {
 		*w = walk{}
 	}
 }
@@ -78,6 +85,10 @@ func (w *walk) inserted(i int) {
 
 // removed records that the entry at i was removed and the entry at last moved there.
 func (w *walk) removed(i, last int) {
+	if added := w.cursor.added; len(added) > 0 {
+		added[i] = added[last]
+		delete(added, last)
+	}
 	if len(w.now) == 0 {
 		w.startTracking()
 	}
@@ -121,6 +132,22 @@ func (w *walk) known() uint32 {
 	return most
 }
 
+// plan decides which entries a walk visits. A non-nil from is the lowest key to include.
+func (c *mapCell[K]) plan(w *walk, from []byte) {
+	t := &c.table
+	if t.orderOf(w.s) == nil {
+		if w.s.count < minOrdered {
+			c.visitInOrder(w, from)
+			return
+		}
+		w.order = slices.Grow(w.order, int(w.s.count))
+		c.visitInOrder(w, nil)
+		t.keepOrder(w.s, w.order)
+		w.order = w.order[:0]
+	}
+	t.follow(w, from)
+}
+
 // visitInOrder fills a walk with the entries of a map in key order. A non-nil from is the lowest
 // key to include.
 func (c *mapCell[K]) visitInOrder(w *walk, from []byte) {
@@ -135,7 +162,7 @@ func (c *mapCell[K]) visitInOrder(w *walk, from []byte) {
 	for i := range int(s.count) {
 		e := t.in(s, b, a, i)
 		rank := c.key.rank(unsafe.Add(e, t.key), t, a)
-		if rank < least || from != nil && rank == least && !exact && order.Compare(c.keyBytes(e, a, &c.words[0]), from) < 0 {
+		if rank < least || from != nil && rank == least && !exact && order.Compare(t.encodedKey(e, a, &t.words[0]), from) < 0 {
 			continue
 		}
 		sorted = sorted && last <= rank
@@ -157,14 +184,5 @@ func (c *mapCell[K]) compareRanked(s *slot, x, y ranked) int {
 		return cmp.Compare(x.rank, y.rank)
 	}
 	a, t := c.cur.Arena, &c.table
-	return c.key.order.Compare(c.keyBytes(t.at(s, a, int(x.at)), a, &c.words[0]), c.keyBytes(t.at(s, a, int(y.at)), a, &c.words[1]))
-}
-
-// keyBytes returns the encoded key of an entry, in w if it is a word.
-func (c *mapCell[K]) keyBytes(e unsafe.Pointer, a *memory.Arena, w *[8]byte) []byte {
-	at := unsafe.Add(e, c.table.key)
-	if c.key.word {
-		return c.key.wordBytes(w, at)
-	}
-	return c.table.keyView(at, a)
+	return c.key.order.Compare(t.encodedKey(t.at(s, a, int(x.at)), a, &t.words[0]), t.encodedKey(t.at(s, a, int(y.at)), a, &t.words[1]))
 }

@@ -225,7 +225,7 @@ func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (fun
 			}
 			src = b
 		}
-		was, err := f.value(src)
+		was, err := f.stored(src, nil)
 		if err != nil {
 			return nil, err
 		}

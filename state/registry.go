@@ -161,7 +161,7 @@ func (r *Registry) descriptions() (forms []string) {
 func (r *Registry) keyedStates() []snapshot.State {
 	var states []snapshot.State
 	for _, f := range r.fields {
-		states = append(states, stateOf(f))
+		states = append(states, f.State())
 	}
 	return append(states, r.RawStates()...)
 }

@@ -106,7 +106,7 @@ func TestCheckNamesBothFormats(t *testing.T) {
 	}
 	states := func(r *Registry) (s []snapshot.State) {
 		for _, f := range r.Fields() {
-			s = append(s, stateOf(f))
+			s = append(s, f.State())
 		}
 		return s
 	}

@@ -189,6 +189,24 @@ func (f *representation[T]) bytes(v *T) ([]byte, error) {
 	return b, nil
 }
 
+// canonical is like bytes, but returns the snapshot encoding for every class.
+func (f *representation[T]) canonical(v *T) ([]byte, error) {
+	if f.place.layout == nil {
+		return f.bytes(v)
+	}
+	f.scratch = f.place.layout.Append(f.scratch[:0], unsafe.Pointer(v))
+	return f.scratch, nil
+}
+
+// stored is the inverse of canonical. a is as for failOnPanic.
+func (f *representation[T]) stored(src []byte, a *memory.Arena) (v T, err error) {
+	if f.place.layout == nil {
+		return f.decode(src, a)
+	}
+	err = f.place.layout.Load(unsafe.Pointer(&v), src)
+	return v, err
+}
+
 // maxScratch is the largest buffer kept for the next encoding, in bytes.
 const maxScratch = 1 << 20
 

@@ -107,7 +107,7 @@ type stored struct {
 func (f *frozen) encode() (*stored, error) {
 	out := &stored{}
 	for _, field := range f.s.reg.Fields() {
-		out.states = append(out.states, stateOf(field))
+		out.states = append(out.states, field.State())
 	}
 	for _, e := range f.entries {
 		p, values := unsafe.Pointer(&e[0]), map[string][]byte{}

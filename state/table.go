@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -38,6 +39,11 @@ type table struct {
 	mul1, mul2 uint64
 	// walks holds the iterations in progress and finished iterations for reuse.
 	walks []*walk
+	// orders holds the key order of some maps, by the handle of their index.
+	orders map[memory.Handle]*keyOrder
+	order  keygroup.Order
+	// words are scratch buffers for comparing keys of at most 8 bytes.
+	words [2][8]byte
 	cur   *entry.Cursor
 	// removed is a scratch buffer for the key of a removed entry.
 	removed []byte
@@ -91,6 +97,16 @@ func (t *table) keyView(at unsafe.Pointer, a *memory.Arena) []byte {
 		return unsafe.Slice((*byte)(at), t.keyBytes)
 	}
 	return byteStringAt(at).bytes(a)
+}
+
+// encodedKey returns the encoded key of an entry, in w if it is a word.
+func (t *table) encodedKey(e unsafe.Pointer, a *memory.Arena, w *[8]byte) []byte {
+	at := unsafe.Add(e, t.key)
+	if t.word {
+		binary.LittleEndian.PutUint64(w[:], *(*uint64)(at))
+		return w[:t.keyBytes]
+	}
+	return t.keyView(at, a)
 }
 
 func (t *table) same(e unsafe.Pointer, a *memory.Arena, k key) bool {

@@ -71,6 +71,9 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 	default:
 		byteStringAt(at).init(a, k.bytes, len(k.bytes))
 	}
+	if len(t.orders) > 0 {
+		t.orderInsert(s, i)
+	}
 	// Storing the key may have allocated in the arena, but that does not move the block.
 	return e
 }
@@ -102,10 +105,12 @@ func (t *table) grow(s *slot, a *memory.Arena) {
 
 // reindex makes a new index of at least the given number of cells.
 func (t *table) reindex(s *slot, a *memory.Arena, cells int) {
-	if s.index != 0 {
-		a.Free(s.index)
+	order := t.orderOf(s)
+	delete(t.orders, s.index)
+	a.Free(s.index)
+	if s.index = a.Alloc(4 << bits.Len(uint(cells-1))); order != nil {
+		t.orders[s.index] = order
 	}
-	s.index = a.Alloc(4 << bits.Len(uint(cells-1)))
 	x, b := indexOf(s, a), base(s, a)
 	clear(x.cells)
 	for i := range int(s.count) {
@@ -122,6 +127,7 @@ func (t *table) remove(s *slot, a *memory.Arena, i int) {
 		t.logRemoval(s, a, t.removed)
 	}
 	if s.index != 0 {
+		t.orderRemove(s, i)
 		hashAt := func(i int) uint64 { return t.keyOf(t.at(s, a, i), a).hash }
 		x := indexOf(s, a)
 		x.remove(x.cellOf(i, hashAt(i)), hashAt)
@@ -185,6 +191,7 @@ func (t *table) drop(s *slot, a *memory.Arena) {
 		a.Free(s.entries)
 	}
 	if s.index != 0 {
+		delete(t.orders, s.index)
 		a.Free(s.index)
 	}
 	*s = slot{}
