@@ -6,6 +6,8 @@
 // record and finding a time take O(log n) with 64 items per node, in any order of arrival. Records
 // are removed only from the front, and without being decoded.
 //
+// With the lsm backend, a large timeline moves to disk (spilled.go).
+//
 // Snapshots store a timeline as a map state (docs/internals/format/joins.md), so the tools that read
 // snapshots need not know this package.
 //

@@ -56,7 +56,8 @@ func newTimeline(cur *entry.Cursor, c Config) *Timeline {
 	l.field = &entry.Field{
 		Name: c.Name, Detail: c.Detail, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
 		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span,
-		Touch: func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
+		Collection: &entry.Collection{Shape: entry.Timeline, Write: l.write, Extend: l.extend, Bytes: l.bytes},
+		Touch:      func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
 	}
 	return l
 }
@@ -86,13 +87,21 @@ func (l *Timeline) ChangedSince(stored []snapshot.State) bool {
 }
 
 func (l *Timeline) clear(p unsafe.Pointer, a *memory.Arena) {
-	l.remove(p, a, math.MaxInt64, math.MaxUint32)
+	if l.field.Has(p) {
+		l.remove(p, a, math.MaxInt64, math.MaxUint32)
+	}
 }
 
 // appendTo encodes a timeline as a map: the count, then the key and the value of each record.
 func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, uint64(l.tree(p).count))}
+	l.write(&w, p, v)
+	return w.Buf, nil
+}
+
+// write implements entry.Collection.Write.
+func (l *Timeline) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
 	t := l.tree(p)
-	dst = binary.AppendUvarint(dst, uint64(t.count))
 	var time int64
 	var seq uint64
 	eachLeaf(v, t.root, t.height, func(items []Item) {
@@ -100,23 +109,47 @@ func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 			if it.Time != time {
 				time, seq = it.Time, 0
 			}
-			dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Time))
-			dst = binary.LittleEndian.AppendUint64(dst, seq)
+			w.Buf = snapshot.AppendItem(l.appendKey(w.Buf, it, seq), l.field.ItemSize, it.frozen(v))
+			w.Added(1)
 			seq++
-			switch l.note {
-			case Flag:
-				dst = append(dst, byte(it.Note))
-			case Number:
-				dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Note))
-			}
-			dst = snapshot.AppendItem(dst, l.field.ItemSize, it.frozen(v))
 		}
 	})
-	return dst, nil
 }
 
-func (l *Timeline) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+// bytes implements entry.Collection.Bytes.
+func (l *Timeline) bytes(p unsafe.Pointer, v memory.View, limit int) int {
+	t := l.tree(p)
+	n := int(t.count) * itemSize
+	if n <= limit {
+		eachLeaf(v, t.root, t.height, func(items []Item) {
+			for _, it := range items {
+				start, end := it.bounds()
+				n += end - start
+			}
+		})
+	}
+	return n
+}
+
+func (l *Timeline) appendKey(dst []byte, it Item, seq uint64) []byte {
+	dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, uint64(it.Time)), seq)
+	return binary.LittleEndian.AppendUint64(dst, uint64(it.Note))[:len(dst)+int(l.note)]
+}
+
+// parseKey is the inverse of appendKey.
+func (l *Timeline) parseKey(key []byte) Item {
+	var note [Number]byte
+	copy(note[:], key[keyHead:])
+	return Item{Time: int64(binary.LittleEndian.Uint64(key)), Note: int64(binary.LittleEndian.Uint64(note[:]))}
+}
+
+func (l *Timeline) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	l.clear(p, a)
+	return l.extend(src, timed, p, a, now)
+}
+
+// extend implements entry.Collection.Extend.
+func (l *Timeline) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
 	if timed {
 		return errors.New("the records of a join are stored with a time to live")
 	}
@@ -148,14 +181,9 @@ func (l *Timeline) loadRecord(src []byte, p unsafe.Pointer, a *memory.Arena) ([]
 	if err != nil {
 		return nil, err
 	}
-	var note int64
-	switch l.note {
-	case Flag:
-		if note = int64(key[keyHead]); note > 1 {
-			return nil, fmt.Errorf("the flag of a record is %#x, which is not a valid bool", note)
-		}
-	case Number:
-		note = int64(binary.LittleEndian.Uint64(key[keyHead:]))
+	it := l.parseKey(key)
+	if l.note == Flag && it.Note > 1 {
+		return nil, fmt.Errorf("the flag of a record is %#x, which is not a valid bool", it.Note)
 	}
-	return rest, l.add(p, a, int64(binary.LittleEndian.Uint64(key)), note, record)
+	return rest, l.add(p, a, it.Time, it.Note, record)
 }

@@ -49,16 +49,20 @@ func (r *Records[T]) Add(time, note int64, v *T) error {
 	if err != nil {
 		return err
 	}
-	return r.Line.add(r.Line.cur.P, r.Line.cur.Arena, time, note, b)
+	return r.Line.addCurrent(time, note, b)
 }
 
 // Added is Get for the record of the last Add, which must not have been removed.
-func (r *Records[T]) Added() (*T, error) { return r.Get(&r.Line.added) }
+func (r *Records[T]) Added() (*T, error) { return r.Get(&r.Line.added.Item) }
 
 // Get returns the record of an item. The pointer is valid until the next call, and the caller must
 // not write through it. A copy of the value belongs to the caller.
 func (r *Records[T]) Get(it *Item) (*T, error) {
 	l, v, slot := r.Line, &r.decoded, it.cacheSlot()
+	if it.onDisk() {
+		*v = *new(T)
+		return v, r.values.Decode(it.diskRecord(), v)
+	}
 	if l.cached[slot] == it.location {
 		return &r.cache[slot], nil
 	}

@@ -14,7 +14,7 @@ import (
 //
 // A Timeline has one position, which First and From set and Next advances. The position and the items that
 // the methods return are valid until the timeline is changed or another key becomes current. The
-// caller must not change an item.
+// caller must not change an item, or pass a copy of an item to Records.Get.
 type Timeline struct {
 	cur   *entry.Cursor
 	field *entry.Field
@@ -24,7 +24,11 @@ type Timeline struct {
 	// cached holds the location of each record in the cache of Records, or the zero location.
 	cached [cacheSlots]location
 	// added is the record that was added last.
-	added Item
+	added diskItem
+	// rows and read are the position in a timeline that has spilled. key is a scratch buffer.
+	rows entry.Rows
+	read *diskItem
+	key  []byte
 }
 
 // step is a position in the items of a node.
@@ -40,7 +44,7 @@ func (l *Timeline) Len() int {
 	if p := l.cur.P; l.field.Has(p) {
 		return int(l.tree(p).count)
 	}
-	return 0
+	return l.field.Spilled(l.cur.P)
 }
 
 // First moves to the first record and returns it, or nil if there is none.
@@ -50,6 +54,9 @@ func (l *Timeline) First() *Item { return l.From(math.MinInt64) }
 func (l *Timeline) From(time int64) *Item {
 	p := l.cur.P
 	if !l.field.Has(p) {
+		if l.field.Spilled(p) > 0 {
+			return l.fromOnDisk(p, time)
+		}
 		return nil
 	}
 	t, a := l.tree(p), l.cur.Arena
@@ -73,6 +80,9 @@ func (l *Timeline) Next() *Item {
 }
 
 func (l *Timeline) nextLeaf() *Item {
+	if !l.field.Has(l.cur.P) {
+		return l.nextOnDisk()
+	}
 	for level := 1; level <= int(l.tree(l.cur.P).height); level++ {
 		s := &l.path[level]
 		if s.at++; s.at >= len(s.items) {
@@ -89,6 +99,9 @@ func (l *Timeline) nextLeaf() *Item {
 
 // SetNote sets the note of the record at the position, which stays valid. It returns the record.
 func (l *Timeline) SetNote(note int64) *Item {
+	if !l.field.Has(l.cur.P) {
+		return l.setNoteOnDisk(note)
+	}
 	t := l.tree(l.cur.P)
 	h := &t.root
 	var it *Item
@@ -110,6 +123,9 @@ func (l *Timeline) RemoveThrough(time int64) { l.remove(l.cur.P, l.cur.Arena, ti
 
 func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limit uint32) {
 	if !l.field.Has(p) {
+		if l.field.Spilled(p) > 0 {
+			l.removeOnDisk(p, through, limit)
+		}
 		return
 	}
 	t := l.tree(p)
@@ -118,7 +134,17 @@ func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limi
 	}
 }
 
-// add adds an encoded record to the timeline of the entry p.
+// addCurrent adds an encoded record. The timeline can spill only before that, so the new item stays valid.
+func (l *Timeline) addCurrent(time, note int64, record []byte) error {
+	p := l.cur.P
+	if l.field.Grown(p); l.field.Spilled(p) > 0 {
+		l.addOnDisk(p, time, note, record)
+		return nil
+	}
+	return l.add(p, l.cur.Arena, time, note, record)
+}
+
+// add adds an encoded record to the tree of the entry p.
 func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, record []byte) error {
 	if len(record) > math.MaxInt32 {
 		return fmt.Errorf("a record takes %d bytes; a join stores at most %d per record", len(record), math.MaxInt32)
@@ -132,8 +158,8 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 	if c := &l.cached[at.cacheSlot()]; *c == at {
 		*c = location{}
 	}
-	l.added = Item{time, note, at}
-	t.add(a, l.added)
+	l.added.Item = Item{time, note, at}
+	t.add(a, l.added.Item)
 	*entry.Bits(p) |= l.field.Bit
 	return nil
 }

@@ -21,6 +21,10 @@ type Runs struct{ First, Second Run }
 
 // Buffer holds the encoded records of one input. In a snapshot it is an ordinary map state from the
 // id of a run and an index to a record, with its entries in ascending order.
+//
+// The records of a row are those of all runs with an id from the row's Run.ID up to the end of its span.
+// A row has several runs if it has spilled or was merged with a large row. Within a row, the records on disk
+// precede those in memory.
 type Buffer struct {
 	windows *Table
 	// offset is that of the input's Run in the accumulators of windows.
@@ -28,10 +32,14 @@ type Buffer struct {
 	// runs has a row for each run with records. Its span starts at the id, and its bytes are the
 	// records as items of a snapshot. The bytes are only appended to, so a pending snapshot needs
 	// no copy.
-	runs *Table
+	runs    *Table
+	loading bufferLoad
 }
 
 const recordKeySize = 16
+
+// maxCopied is the size in bytes up to which a merge copies a run.
+const maxCopied = 4 << 10
 
 // maxRunBytes keeps the length of a run within a bytesRef, and within an int on any platform.
 const maxRunBytes = math.MaxInt32 / 2
@@ -42,6 +50,7 @@ func newBuffer(name string, windows *Table, input int) *Buffer {
 	t.field = &entry.Field{
 		Name: name, Key: codec.Format{ID: "struct", Version: 1, Schema: "struct{Run int64; Index int64}", Size: recordKeySize},
 		Size: headSize + t.rowSize, Append: b.appendField, Load: b.load, Clear: t.clear,
+		Collection: &entry.Collection{Shape: entry.Runs, Write: b.writeRecords, Extend: b.extend, Bytes: b.size},
 	}
 	return b
 }
@@ -49,10 +58,33 @@ func newBuffer(name string, windows *Table, input int) *Buffer {
 func (b *Buffer) read(row int) Run   { return *(*Run)(unsafe.Add(b.windows.Read(row), b.offset)) }
 func (b *Buffer) write(row int) *Run { return (*Run)(unsafe.Add(b.windows.Write(row), b.offset)) }
 
-// find returns the index of a run in runs, or the index at which it belongs.
-func (b *Buffer) find(id int64) (i int, found bool) {
-	i = b.runs.search(id)
-	return i, i < b.runs.len() && b.runs.span(i).Start == id
+// ids returns the range of the ids of the runs in the rows from i to j-1.
+func (b *Buffer) ids(i, j int) (first, end int64) { return b.read(i).ID, b.windows.span(j - 1).End }
+
+// find returns the range of the indexes in runs for the rows from i to j-1.
+func (b *Buffer) find(i, j int) (from, to int) {
+	first, end := b.ids(i, j)
+	return b.runs.search(first), b.runs.search(end)
+}
+
+// Exceeds reports whether the encoded records of the rows from i to j-1 take more than limit bytes.
+func (b *Buffer) Exceeds(i, j, limit int) bool {
+	for ; i < j && limit >= 0; i++ {
+		b.eachOfRow(i, func(record []byte) bool {
+			limit -= len(record) + 1
+			return limit >= 0
+		})
+	}
+	return limit < 0
+}
+
+// spilled returns the number of the current key's records that are on disk.
+func (b *Buffer) spilled() int { return b.runs.field.Spilled(b.runs.cur.P) }
+
+// onDisk iterates over the rows on disk that hold the records of the rows from i to j-1.
+func (b *Buffer) onDisk(i, j int) entry.Rows {
+	first, end := b.ids(i, j)
+	return b.runs.field.Spill.Rows(b.runs.cur.P, entry.AppendLabel(nil, first), entry.AppendLabel(nil, end))
 }
 
 // Count returns the number of records in the rows from i to j-1.
@@ -63,27 +95,66 @@ func (b *Buffer) Count(i, j int) (n int) {
 	return n
 }
 
-// bytes returns the records of a row.
-func (b *Buffer) bytes(row int) []byte {
-	if i, found := b.find(b.read(row).ID); found {
-		return b.runs.ReadBytes(i)
+// each calls fn with the encoded records of the rows from i to j-1, until fn returns false. It fails if it
+// finds more or fewer records than a row counts.
+func (b *Buffer) each(i, j int, fn func(record []byte) bool) error {
+	for ; i < j; i++ {
+		want, found, more := b.read(i).Records, int64(0), true
+		b.eachOfRow(i, func(record []byte) bool {
+			found++
+			more = found > want || fn(record)
+			return more
+		})
+		if !more {
+			break
+		}
+		if found != want {
+			return fmt.Errorf("the state holds %d records of the window instead of %d", found, want)
+		}
 	}
 	return nil
 }
 
-// open returns the bytes of a run for an append. It creates the run if necessary.
-func (b *Buffer) open(id int64) *bytesRef {
-	i, found := b.find(id)
-	if !found {
+func (b *Buffer) eachOfRow(row int, fn func(record []byte) bool) {
+	f := b.runs.field
+	if b.spilled() > 0 {
+		for rows := b.onDisk(row, row+1); rows.Next(); {
+			for _, rest := snapshot.OpenPiece(rows.Row().Piece); len(rest) > 0; {
+				var e snapshot.Element
+				if e, rest = f.Spill.Cut(rest); !fn(e.Value) {
+					return
+				}
+			}
+		}
+	}
+	for i, end := b.find(row, row+1); i < end; i++ {
+		for rest := b.runs.ReadBytes(i); len(rest) > 0; {
+			var record []byte
+			if record, rest, _ = snapshot.Item(rest, f.ItemSize); !fn(record) { // appendRecord wrote the items.
+				return
+			}
+		}
+	}
+}
+
+// open returns the last run of a row for an append. It creates a run if the row has none in memory.
+func (b *Buffer) open(row int) *bytesRef {
+	id, end := b.ids(row, row+1)
+	i := b.runs.search(end) - 1
+	if i < 0 || b.runs.span(i).Start < id {
+		if i++; b.spilled() > 0 {
+			id = end - 1 // No run of the row on disk has a higher id.
+		}
 		b.runs.insert(i, window.Span{Start: id, End: id + 1})
 	}
 	return (*bytesRef)(b.runs.Write(i))
 }
 
 func (b *Buffer) add(row int, record []byte) error {
-	run := b.write(row)
-	run.Records++
-	return b.appendRecord(b.open(run.ID), b.runs.cur.Arena, record)
+	b.write(row).Records++
+	err := b.appendRecord(b.open(row), b.runs.cur.Arena, record)
+	b.runs.field.Grown(b.runs.cur.P)
+	return err
 }
 
 func (b *Buffer) appendRecord(r *bytesRef, a *memory.Arena, record []byte) error {
@@ -98,7 +169,7 @@ func (b *Buffer) appendRecord(r *bytesRef, a *memory.Arena, record []byte) error
 func (r *bytesRef) reserve(a *memory.Arena, n int) error {
 	used := int(r.len)
 	if n > maxRunBytes-used {
-		return fmt.Errorf("the records of one key and window exceed %d bytes; use stream.Aggregate, shorter windows or more keys", maxRunBytes)
+		return fmt.Errorf("the records of one key and window exceed %d bytes; use the lsm backend, stream.Aggregate, shorter windows or more keys", maxRunBytes)
 	}
 	if r.block == 0 || used+n > a.Cap(r.block) {
 		r.replace(a, r.bytes(a), 2*used+n)
@@ -113,85 +184,36 @@ func (b *Buffer) merge(row int) error {
 		*run = later
 		return nil
 	}
-	records, a := b.bytes(row+1), b.runs.cur.Arena
-	r := b.open(run.ID)
+	if run.Records += later.Records; b.spilled() > 0 {
+		b.runs.field.Spill.Flush(b.runs.cur.P) // The next row may have records on disk.
+		return nil
+	}
+	i, end := b.find(row+1, row+2)
+	if end != i+1 || len(b.runs.ReadBytes(i)) > maxCopied {
+		return nil
+	}
+	records, a := b.runs.ReadBytes(i), b.runs.cur.Arena
+	r := b.open(row)
 	if err := r.reserve(a, len(records)); err != nil {
 		return err
 	}
 	r.len = uint32(len(append(r.bytes(a), records...)))
-	run.Records += later.Records
 	b.release(row+1, row+2)
 	return nil
 }
 
-// release removes the runs of the rows from i to j-1. The ids of rows ascend.
+// release removes the runs of the rows from i to j-1.
 func (b *Buffer) release(i, j int) {
-	b.runs.remove(b.runs.search(b.read(i).ID), b.runs.search(b.read(j-1).ID+1))
-}
-
-// appendField implements entry.Field.Append.
-func (b *Buffer) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	count := uint64(0)
-	if err := b.each(p, v, func(_, _ int64, _ []byte) { count++ }); err != nil {
-		return dst, err
+	if b.runs.remove(b.find(i, j)); b.spilled() == 0 {
+		return
 	}
-	dst = binary.AppendUvarint(dst, count)
-	err := b.each(p, v, func(id, index int64, item []byte) {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(id))
-		dst = append(binary.LittleEndian.AppendUint64(dst, uint64(index)), item...)
-	})
-	return dst, err
-}
-
-// each calls fn with each record of an entry, including the length that precedes it.
-func (b *Buffer) each(p unsafe.Pointer, v memory.View, fn func(id, index int64, item []byte)) error {
-	t := b.runs
-	for row := range t.rowsOf(p, v) {
-		id, r := (*window.Span)(row).Start, (*bytesRef)(unsafe.Add(row, spanSize))
-		if r.block == 0 {
-			continue
-		}
-		for index, items := int64(0), v.Bytes(r.block, int(r.len)); len(items) > 0; index++ {
-			_, rest, err := snapshot.Item(items, t.field.ItemSize)
-			if err != nil {
-				return err
-			}
-			fn(id, index, items[:len(items)-len(rest)])
-			items = rest
-		}
+	disk, p := b.runs.field.Spill, b.runs.cur.P
+	if j-i == b.windows.len() {
+		disk.Clear(p)
 	}
-	return nil
-}
-
-// load implements entry.Field.Load.
-func (b *Buffer) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
-	t := b.runs
-	if t.field.Has(p) {
-		t.clear(p, a)
+	for rows := b.onDisk(i, j); rows.Next(); {
+		disk.Replace(p, rows.Row(), nil)
 	}
-	var run *bytesRef
-	var last Run
-	n := 0
-	// The key of a record has the size of a span.
-	err := eachStoredRow(src, t.field.ItemSize, func(key, record []byte) error {
-		id, index := int64(binary.LittleEndian.Uint64(key)), int64(binary.LittleEndian.Uint64(key[8:]))
-		if index == 0 && (n == 0 || id > last.ID) && id < math.MaxInt64 {
-			run, last = (*bytesRef)(unsafe.Add(t.insertIn(p, a, n, window.Span{Start: id, End: id + 1}), spanSize)), Run{ID: id}
-			n++
-		}
-		if n == 0 || last != (Run{id, index}) {
-			return fmt.Errorf("record %d of run %d is out of order", index, id)
-		}
-		last.Records++
-		return b.appendRecord(run, a, record)
-	})
-	if err == nil {
-		return nil
-	}
-	if t.field.Has(p) {
-		t.clear(p, a)
-	}
-	return fmt.Errorf("records of windows: %w", err)
 }
 
 // Buffers implements all methods of Contents except Emit, for the inputs of an operator.

@@ -1,10 +1,10 @@
 package windowing
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -39,20 +39,46 @@ func (s *Records[T]) Get(i, j int) (records []T, err error) {
 	if n == 0 {
 		return nil, nil
 	}
-	records, next, size := make([]T, n), 0, s.Buffer.runs.field.ItemSize
-	for ; i < j; i++ {
-		for rest := s.Buffer.bytes(i); len(rest) > 0; next++ {
-			var encoded []byte
-			if encoded, rest, err = snapshot.Item(rest, size); err == nil && next < n {
-				err = s.values.Decode(encoded, &records[next])
-			}
-			if err != nil {
-				return nil, err
-			}
-		}
-	}
-	if next != n {
-		return nil, fmt.Errorf("the state holds %d records of the window instead of %d", next, n)
+	records = make([]T, 0, n)
+	miscounted := s.Buffer.each(i, j, func(encoded []byte) bool {
+		records = records[:len(records)+1]
+		err = s.values.Decode(encoded, &records[len(records)-1])
+		return err == nil
+	})
+	if err = cmp.Or(err, miscounted); err != nil {
+		return nil, err
 	}
 	return records, nil
+}
+
+// Each calls fn with each record of the rows from i to j-1, until fn returns false. The pointer is valid
+// during the call, and a copy of the value belongs to fn. fn may call Each again, but must not add records.
+// User code may be on the stack, so a record that cannot be decoded is a failure of the store.
+func (s *Records[T]) Each(i, j int, fn func(*T) bool) {
+	v := new(T)
+	s.Buffer.eachDecoded(i, j, func(encoded []byte) error {
+		*v = *new(T)
+		return s.values.Decode(encoded, v)
+	}, func() bool { return fn(v) })
+}
+
+// eachDecoded is the part of Records.Each that does not depend on the type.
+func (b *Buffer) eachDecoded(i, j int, decode func([]byte) error, fn func() bool) {
+	var failed error
+	decoding := false
+	defer func() {
+		if decoding {
+			failed = fmt.Errorf("%w a record: panic: %v", entry.ErrDecode, recover())
+		}
+		if failed != nil {
+			b.runs.cur.Arena.Fail(failed)
+		}
+	}()
+	miscounted := b.each(i, j, func(encoded []byte) bool {
+		decoding = true
+		failed = decode(encoded)
+		decoding = false
+		return failed == nil && fn()
+	})
+	failed = cmp.Or(failed, miscounted)
 }
