@@ -63,7 +63,7 @@ func catalogOptions(t *testing.T, backend embedded.Backend) embedded.Options {
 	o := embedded.Options{StateBackend: backend, Parallelism: 1, MaxParallelism: 4,
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true, Retained: 1}}
 	if backend == embedded.LSM {
-		o.LSMMemory, o.LSMDir = 1000, t.TempDir()
+		o.LSMMemory, o.LSMDir = 1000, t.TempDir() // The map spills.
 	}
 	return o
 }
@@ -102,7 +102,7 @@ func hasFileWith(t *testing.T, dir, text string) bool {
 	})
 }
 
-// Snapshots with patches, new and checked in, are verified, read and restored into either backend.
+// Snapshots with large maps, new and checked in, are verified, read and restored into either backend.
 // The checked-in files are written once per version and never rewritten.
 func TestGoldenPatches(t *testing.T) {
 	t.Parallel()
@@ -120,6 +120,8 @@ func TestGoldenPatches(t *testing.T) {
 		{"data3", "WEIRDATA\x03", embedded.Heap, 0},
 		{"pebble3", `"pebble/3"`, embedded.LSM, 4},
 		{"pebble4", `"pebble/4"`, embedded.LSM, 0},
+		{"pebble5", `"pebble/5"`, embedded.LSM, 4},
+		{"pebble6", `"pebble/6"`, embedded.LSM, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			golden, fresh, copied := filepath.Join("testdata", "golden", c.name), t.TempDir(), t.TempDir()
@@ -128,7 +130,11 @@ func TestGoldenPatches(t *testing.T) {
 				check(t, os.CopyFS(golden, os.DirFS(fresh)))
 			}
 			check(t, os.CopyFS(copied, os.DirFS(golden)))
-			for _, dir := range []string{fresh, copied} {
+			dirs := []string{copied, fresh}
+			if c.name == "pebble3" || c.name == "pebble4" { // Only a map that stays in memory gets patches.
+				dirs = dirs[:1]
+			}
+			for _, dir := range dirs {
 				if !hasFileWith(t, dir, c.version) {
 					t.Fatalf("%s has no file with %q", dir, c.version)
 				}

@@ -197,10 +197,10 @@ func (r *windowRig[Acc]) snapshot() *stage.Restore {
 	all := r.encode(parts)
 	p := parts[0]
 	return &stage.Restore{States: p.Keyed.States(), KeyFormat: p.Keyed.KeyFormat(), Watermark: p.Watermark,
-		Keyed: func(groups keygroup.Range, fn func(int, snapshot.State, int, []byte) error) error {
+		Keyed: func(groups keygroup.Range, to snapshot.Loader) error {
 			for _, s := range all {
 				if groups.Contains(s.group) {
-					if err := fn(s.group, s.st, s.count, s.data); err != nil {
+					if err := to.RestoreSection(s.group, s.st, s.count, s.data); err != nil {
 						return err
 					}
 				}

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"math"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/heap"
@@ -25,7 +24,9 @@ type batch[K comparable] struct {
 	// nextTick is the index at which Tick next does work: the lower of nextClock and nextPrefetch.
 	nextTick, nextClock, nextPrefetch int
 
-	// keys and hashes are those of the whole batch if it is bound in chunks.
+	// If prefetches is false, nextPrefetch is the end of the bound records.
+	prefetches bool
+	// keys and hashes are those of the whole batch.
 	keys   []K
 	hashes []uint32
 	ahead  heap.Lookahead
@@ -39,15 +40,15 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 		k.guard.observe(times)
 	}
 	b, overdue := &k.batch, k.due.overdue()
-	b.nextPrefetch = math.MaxInt
-	if !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes) {
-		b.keys, b.hashes, b.nextPrefetch = keys, hashes, 0
+	b.keys, b.hashes = keys, hashes
+	if b.prefetches = !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
 		k.bindChunk(0)
+		b.nextPrefetch = 0
 	} else {
-		k.bind(keys, hashes)
+		k.bindLimited(0)
 	}
 	if overdue {
-		if err := k.fireOverdue(times); err != nil {
+		if err := k.fireAllOverdue(times); err != nil {
 			return err
 		}
 		k.store.Tick()
@@ -55,6 +56,31 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	b.nextClock = k.store.Pace()
 	b.nextTick = min(b.nextClock, b.nextPrefetch)
 	return nil
+}
+
+// bindLimited looks up the entries from the record first on, as many as the store can hold at once.
+func (k *Keyed[K]) bindLimited(first int) {
+	b := &k.batch
+	k.running = noUserCode
+	k.store.Release() // It updates the limit.
+	end := first + min(len(b.keys)-first, k.store.BatchLimit())
+	k.bind(b.keys[first:end], b.hashes[first:end])
+	b.first, b.nextPrefetch = first, end
+}
+
+// fireAllOverdue fires the overdue timers of all keys of the batch. It ends with the first records bound.
+func (k *Keyed[K]) fireAllOverdue(times []int64) error {
+	for b := &k.batch; ; k.bindLimited(b.nextPrefetch) {
+		if err := k.fireOverdue(times[b.first:b.nextPrefetch]); err != nil {
+			return err
+		}
+		if b.nextPrefetch == len(b.keys) {
+			if b.first > 0 {
+				k.bindLimited(0)
+			}
+			return nil
+		}
+	}
 }
 
 // bind looks up the entries of a whole batch.
@@ -91,7 +117,9 @@ func (k *Keyed[K]) tickAt(i int) {
 	if i == b.nextClock {
 		b.nextClock += k.store.Tick()
 	}
-	if i == b.nextPrefetch {
+	if i == b.nextPrefetch && !b.prefetches {
+		k.bindLimited(i)
+	} else if i == b.nextPrefetch {
 		if i == b.first+chunkRecords {
 			k.bindChunk(i)
 		}

@@ -120,7 +120,7 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 	for g := groups.First; g <= groups.Last; g++ {
 		keys, hashes := k.store.Keys(g)
 		for len(keys) > 0 {
-			n := min(len(keys), eachKeyBatch)
+			n := min(len(keys), eachKeyBatch, k.store.BatchLimit())
 			if err := k.visit(keys[:n], hashes[:n], fn); err != nil {
 				return err
 			}

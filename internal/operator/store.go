@@ -35,7 +35,7 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 		}
 	}()
 	if !options.Filled { // Otherwise the tier consists of the snapshot's files.
-		err = loadSections(s, c, states)
+		err = c.Restore.Keyed(groupsOf(c), rawLoader{s.Loader(), states})
 	}
 	if err == nil {
 		err = finishRestore(s, c.Restore)
@@ -61,14 +61,17 @@ func newStore[K comparable](c *stage.Context, o *heap.Options) (s *heap.Store[K]
 	return heap.New[K](*o)
 }
 
-// loadSections loads the subtask's key groups from the snapshot. Raw state goes to the registry.
-func loadSections[K comparable](s *heap.Store[K], c *stage.Context, states States) error {
-	return c.Restore.Keyed(groupsOf(c), func(group int, st snapshot.State, count int, data []byte) error {
-		if st.Kind == snapshot.RawKind && states.registry != nil {
-			return states.registry.RestoreRaw(group, st, data)
-		}
-		return s.RestoreSection(group, st, count, data)
-	})
+// rawLoader passes raw state to the registry instead of the store.
+type rawLoader struct {
+	snapshot.Loader
+	states States
+}
+
+func (l rawLoader) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
+	if st.Kind == snapshot.RawKind && l.states.registry != nil {
+		return l.states.registry.RestoreRaw(group, st, data)
+	}
+	return l.Loader.RestoreSection(group, st, count, data)
 }
 
 // finishRestore ends a restore. If it can, the next checkpoint adds a delta to the restored files.

@@ -52,7 +52,7 @@ func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 			}
 			c := &stage.Context{Operator: "op", Parallelism: 1, MaxParallelism: 4, Pool: pool, Restore: &stage.Restore{
 				KeyFormat: key, States: heap.Layout(reg.Fields()),
-				Keyed: func(_ keygroup.Range, _ func(int, snapshot.State, int, []byte) error) error { return fail() },
+				Keyed: func(_ keygroup.Range, _ snapshot.Loader) error { return fail() },
 			}}
 			c.Tier = func(o *heap.Options) error {
 				o.Tier, o.Share, o.Filled = tier, memory.NewBudget(1<<20, 1).Share(), filled

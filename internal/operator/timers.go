@@ -96,14 +96,14 @@ func (k *Keyed[K]) fireTimer(at int64) error {
 	return nil
 }
 
-// fireOverdue fires the overdue event timers of the keys in the current batch.
+// fireOverdue fires the overdue event timers of the bound keys, whose records have these times.
 func (k *Keyed[K]) fireOverdue(times []int64) error {
 	k.beginTimers(entry.EventTime, k.Watermark)
 	for i, ts := range times {
 		if k.config.Windowed && ts > k.Watermark {
 			continue
 		}
-		k.Seek(i)
+		k.Seek(k.batch.first + i)
 		if err := k.fireCurrentKey(); err != nil {
 			k.endTimers(true)
 			return err

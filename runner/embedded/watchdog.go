@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -21,7 +22,11 @@ func (j *Job) startWatchdog() (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		stalls := stall.NewDetector(j.log)
-		ballast := memory.NewBallast(memory.Limit())
+		limit := memory.Limit()
+		if bound := worker.LSMProcessMemory(j.opts.LSMMemory); j.opts.StateBackend == LSM && (limit == 0 || bound < limit) {
+			limit = bound
+		}
+		ballast := memory.NewBallast(limit)
 		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
 			j.checkEventTime(stalls)

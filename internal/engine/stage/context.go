@@ -129,7 +129,7 @@ type Restore struct {
 	// Chain is the stored subtask that had the same key groups, if later checkpoints may refer to
 	// its files. Otherwise it is nil.
 	Chain *snapshot.Subtask
-	// Keyed calls fn with each stored section of the given key groups. It is not needed if
+	// Keyed passes the stored state of the given key groups to a loader. It is not needed if
 	// Context.Tier has restored the state.
-	Keyed func(groups keygroup.Range, fn func(group int, st snapshot.State, count int, data []byte) error) error
+	Keyed func(groups keygroup.Range, to snapshot.Loader) error
 }

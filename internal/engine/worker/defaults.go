@@ -11,8 +11,14 @@ import (
 func DefaultHeapMemory(limit int64) int64 { return limit / 4 * 3 }
 
 // DefaultLSMMemory returns the bytes that the LSM backend uses in a process with the given memory
-// limit: 40 percent, or 1 GiB if the limit is 0, which means unknown.
-func DefaultLSMMemory(limit int64) int64 { return cmp.Or(limit/100*40, 1<<30) }
+// limit: 40 percent, or 1 GiB if the limit is 0, which means unknown. In a small process the result is
+// lower, down to 10 percent, so that LSMProcessMemory is within the limit.
+func DefaultLSMMemory(limit int64) int64 {
+	return cmp.Or(min(limit/100*40, max((limit-LSMProcessMemory(0))/2, limit/10)), 1<<30)
+}
+
+// LSMProcessMemory returns the bytes within which a process stays whose LSM backend has a budget.
+func LSMProcessMemory(budget int64) int64 { return 2*budget + 128<<20 }
 
 // DefaultLSMDir returns the directory for the LSM backend's working files.
 func DefaultLSMDir() string { return filepath.Join(os.TempDir(), "weir-state") }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path"
-	"slices"
 
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -15,9 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
-
-// sectionFunc receives one stored section: count entries of a state in a key group.
-type sectionFunc = func(group int, st snapshot.State, count int, data []byte) error
 
 // keyedRestore restores the keyed state of one operator in one subtask. The operator's
 // Open calls its two steps in order, on the task's goroutine:
@@ -54,28 +48,30 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	return nil
 }
 
-// read calls fn with each stored section in groups.
-func (k *keyedRestore) read(groups keygroup.Range, fn sectionFunc) error {
-	return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, fn))
+// read passes the stored state of groups to a loader.
+func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
+	read := func() error { return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to)) }
+	if k.disk == nil {
+		return read()
+	}
+	return k.disk.Read(k.ctx, read)
 }
 
-// readKeyed calls fn with each stored section of an operator whose key group is in groups. It skips
-// dropped states.
-func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, fn sectionFunc) error {
+// readKeyed passes the state of an operator in groups to a loader. It skips dropped states.
+func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups keygroup.Range, to snapshot.Loader) error {
 	for i := range op.Subtasks {
 		s := &op.Subtasks[i]
 		if !mayHold(op, s, groups) {
 			continue
 		}
 		if s.Native != nil {
-			if err := r.readNative(ctx, op, s, groups, fn); err != nil {
+			if err := r.readNative(ctx, op, s, groups, to); err != nil {
 				return err
 			}
 		}
 		if s.File == "" {
 			continue
 		}
-		name := path.Join(r.Dir, s.File)
 		f, err := r.openChain(ctx, s, groups)
 		if err != nil {
 			return err
@@ -84,24 +80,8 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 			if !groups.Contains(g) {
 				continue
 			}
-			sections, err := f.ReadOperator(ctx, g, op.ID)
-			if err != nil {
+			if err := f.Load(ctx, g, op, to); err != nil {
 				return err
-			}
-			for {
-				h, data, err := sections.Next()
-				if errors.Is(err, io.EOF) {
-					break
-				}
-				if err != nil {
-					return fmt.Errorf("%s, key group %d: %w", name, g, err)
-				}
-				if isDropped(op, h.State.Name) {
-					continue
-				}
-				if err := fn(g, h.State, h.Count, data); err != nil {
-					return fmt.Errorf("%s, key group %d: %w", name, g, err)
-				}
 			}
 		}
 	}
@@ -114,11 +94,6 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 func mayHold(op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range) bool {
 	known := keygroup.Check(op.Parallelism, op.MaxParallelism) == nil && s.Index >= 0 && s.Index < op.Parallelism
 	return !known || groupsOf(op, s).Intersect(groups).Len() > 0
-}
-
-// isDropped reports whether a stored state is missing from op, which means that the job drops it.
-func isDropped(op *snapshot.Operator, name string) bool {
-	return !slices.ContainsFunc(op.States, func(s snapshot.State) bool { return s.Name == name })
 }
 
 // openChain opens the data files of a subtask.

@@ -51,9 +51,8 @@ func (r *Restored) database(s *snapshot.Subtask, groups keygroup.Range) (*lsm.St
 	return lsm.NewStored(r.Blobs, r.Dir, s.Native, r.files, groups)
 }
 
-// readNative calls fn with each section of a subtask's database whose key group is in groups. It
-// skips dropped states.
-func (r *Restored) readNative(ctx context.Context, op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range, fn sectionFunc) error {
+// readNative is readKeyed for the database of a subtask.
+func (r *Restored) readNative(ctx context.Context, op *snapshot.Operator, s *snapshot.Subtask, groups keygroup.Range, to snapshot.Loader) (err error) {
 	there := groupsOf(op, s)
 	mine := groups.Intersect(there)
 	if mine.Len() == 0 {
@@ -67,14 +66,6 @@ func (r *Restored) readNative(ctx context.Context, op *snapshot.Operator, s *sna
 	if err != nil {
 		return err
 	}
-	err = v.Sections(mine, *op.KeyFormat, s.Native.States, func(g int, st snapshot.State, count int, data []byte) error {
-		if isDropped(op, st.Name) {
-			return nil
-		}
-		if err := fn(g, st, count, data); err != nil {
-			return fmt.Errorf("key group %d: %w", g, err)
-		}
-		return nil
-	})
-	return errors.Join(err, v.Close())
+	defer func() { err = errors.Join(err, v.Close()) }() // The loader may panic.
+	return v.Load(mine, op, s.Native.States, to)
 }

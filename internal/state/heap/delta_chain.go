@@ -263,12 +263,24 @@ type lazyGroup struct {
 	begun    bool
 }
 
+func (l *lazyGroup) begin() error {
+	if l.begun {
+		return nil
+	}
+	l.begun = true
+	return l.file.BeginGroup(l.group)
+}
+
 func (l *lazyGroup) Section(st snapshot.State, count int, data []byte) error {
-	if !l.begun {
-		if err := l.file.BeginGroup(l.group); err != nil {
-			return err
-		}
-		l.begun = true
+	if err := l.begin(); err != nil {
+		return err
 	}
 	return l.sections.Section(st, count, data)
+}
+
+func (l *lazyGroup) StreamSection(st snapshot.State, count, size int, write func(io.Writer) error) error {
+	if err := l.begin(); err != nil {
+		return err
+	}
+	return l.sections.StreamSection(st, count, size, write)
 }

@@ -11,7 +11,7 @@
 // The stage's goroutine owns the Store and makes these calls:
 //
 //  1. New.
-//  2. To restore: RestoreSection for each section, then Restored.
+//  2. To restore: the calls of Loader, then Restored.
 //  3. For each batch: Bind, Seek for each record, then Release.
 //  4. Between batches: AdvanceEventTime and AdvanceProcessingTime to fire timers, and Freeze at a
 //     barrier.
@@ -62,6 +62,8 @@
 //	tier_patch.go    appending the changes of large maps to their rows
 //	tier_fetch.go    loading the keys that a batch misses
 //	tier_evict.go    eviction by the clock algorithm, and write-back
+//	tier_budget.go   keeping the arena and the batches within the share
+//	tier_spill.go    when collections move to rows of their own (package spill)
 //	tier_timers.go   loading evicted keys whose timers are due
 //	tier_expire.go   the TTL sweep over rows on disk
 //	tier_dirty.go    per-page bitmaps of dirty entries

@@ -28,6 +28,7 @@ type scratch struct {
 	data    []byte
 	value   []byte
 	live    []byte
+	pieces  snapshot.PieceWriter
 	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
 	removed []removedKey
@@ -81,7 +82,7 @@ func (f *Frozen) begin(g int) (*capture, error) {
 // sections writes the values of the collected entries. If since is not 0, it writes large maps as
 // patches against that snapshot where it can.
 func (f *Frozen) sections(since uint32, w GroupWriter) error {
-	for i, field := range f.core.fields {
+	for i, field := range f.core.fields[:len(f.core.states)] {
 		patched := since != 0 && f.largeMaps && field.Patcher != nil
 		err := f.section(field, f.core.states[i], patched, since, w)
 		if err == nil && patched {
@@ -236,7 +237,7 @@ func (f *Frozen) compare(a, b unsafe.Pointer) int {
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
 	s, words, count := f.scratch, int(f.core.size/8), 0
 	data, size := s.data[:0], field.Format.Size
-	touched := []*entry.Field{field}
+	touched, limit := []*entry.Field{field}, f.core.BufferBytes()
 	for i := 0; i < len(s.entries); i += words {
 		if field.Touch != nil && i%(prefetchEntries*words) == 0 {
 			f.prefetch(touched, i)
@@ -244,6 +245,10 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 		e := unsafe.Pointer(&s.entries[i])
 		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
 			continue
+		}
+		if len(data) > limit || field.Collection != nil && field.Exceeds(e, f.view, snapshot.LargeValue) {
+			s.data = data
+			return f.largeSection(field, st, patched, since, w)
 		}
 		if size > 0 && field.Prune == nil {
 			count++
@@ -271,6 +276,47 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 		return nil
 	}
 	return w.Section(st, count, data)
+}
+
+// largeSection is section in bounded memory, at the cost of encoding each value twice.
+func (f *Frozen) largeSection(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) error {
+	s, words := f.scratch, int(f.core.size/8)
+	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes}
+	pass := func() (err error) {
+		for i := 0; i < len(s.entries) && err == nil; i += words {
+			switch e := unsafe.Pointer(&s.entries[i]); {
+			case !field.Has(e) || patched && field.CanPatch(e, f.view, since):
+			case field.Exceeds(e, f.view, snapshot.LargeValue):
+				err = b.addPieces(f.core.encodedKey(e, f.view), f.piecesOf(field, e))
+			default:
+				var value []byte
+				if value, err = f.value(field, e); value != nil {
+					err = b.add(f.core.encodedKey(e, f.view), value)
+				}
+			}
+		}
+		return err
+	}
+	if err := pass(); err != nil {
+		return err
+	}
+	return b.finish(w, pass)
+}
+
+// piecesOf returns the unexpired elements of a collection.
+func (f *Frozen) piecesOf(field *entry.Field, e unsafe.Pointer) pieces {
+	return func(emit func([]byte) error) error {
+		w := &f.scratch.pieces
+		w.Reset(func(piece []byte) error {
+			live, err := f.prune(field, piece)
+			if live == nil {
+				return err
+			}
+			return emit(live)
+		})
+		field.Collection.Write(w, e, f.view)
+		return w.Flush()
+	}
 }
 
 // prefetchEntries is how many entries are prefetched at a time.

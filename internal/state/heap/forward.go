@@ -38,6 +38,12 @@ func (s *Store[K]) RestoreSection(group int, st snapshot.State, count int, data 
 	return s.core.RestoreSection(group, st, count, data)
 }
 
+// Loader returns the receiver of the stored state.
+func (s *Store[K]) Loader() snapshot.Loader { return &s.core }
+
+// BatchLimit returns the highest number of keys to bind at once.
+func (s *Store[K]) BatchLimit() int { return s.core.BatchLimit() }
+
 // Restored ends a restore.
 func (s *Store[K]) Restored() error { return s.core.Restored() }
 

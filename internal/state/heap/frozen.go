@@ -93,10 +93,12 @@ func (s *snapshots) init(size uintptr) {
 // Multiplication, 1994).
 func reciprocal(d uint64) uint64 { return math.MaxUint64/d + 1 }
 
-// Freeze ends the current batch and captures the state for a snapshot. Its cost depends only on the
-// number of key groups. The caller must release every Frozen.
+// Freeze ends the current batch and captures the state for a snapshot. Without a tier, its cost
+// depends only on the number of key groups. The caller must release every Frozen.
 func (c *core) Freeze() *Frozen {
-	c.Release()
+	if c.Release(); c.cache.spill != nil {
+		c.finishSpills()
+	}
 	c.readTime()
 	c.seq++
 	c.newest = c.seq

@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"math"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -24,17 +25,21 @@ func (c *core) Release() {
 		}
 	}
 	c.removeEmpties()
+	records := len(c.ptrs)
 	if len(c.expiring) > 0 {
-		c.expire(c.perRecord * len(c.ptrs))
+		c.expire(c.perRecord * records)
 		if c.cache.tier != nil {
-			c.sweepTier(len(c.ptrs))
+			c.sweepTier(records)
 		}
 	}
 	if c.timed {
-		c.purgeStale(purgePerRecord * len(c.ptrs))
+		c.purgeStale(purgePerRecord * records)
 	}
 	if c.cache.tier != nil {
+		c.noteBatch(records)
 		c.trim()
+	} else {
+		c.arena.Tidy(math.MaxInt)
 	}
 	c.ptrs = c.ptrs[:0]
 	c.resampleUsage()

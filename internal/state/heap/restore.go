@@ -2,6 +2,7 @@ package heap
 
 import (
 	"fmt"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -139,18 +140,21 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 	if err != nil {
 		return nil, fmt.Errorf("key %v: %w", c.decoder.decodedKey(), err)
 	}
+	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
+		c.index(&c.domains[d], p)
+	}
+	c.keepRestored(p)
+	return data, nil
+}
+
+// keepRestored marks a restored entry as unchanged, or removes it if all its state has expired.
+func (c *core) keepRestored(p unsafe.Pointer) {
 	if *entry.Bits(p)&entry.Present == 0 {
 		// Remove it now: a table that grows moves its entries.
 		c.empties = append(c.empties, c.locationOf(p))
 		c.removeEmpties()
-		return data, nil
-	}
-	if c.delta.on {
+	} else if c.delta.on {
 		*c.metaOf(p) = restoredMeta
 		c.markExpired(p)
 	}
-	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
-		c.index(&c.domains[d], p)
-	}
-	return data, nil
 }

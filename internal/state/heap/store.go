@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // Options configures a Store. The fields from Operator to Pool are required.
@@ -98,6 +100,7 @@ type core struct {
 	keyBytes  int
 	seed      maphash.Seed
 
+	// fields has a field for each of states, and may end with the heads of spilled collections.
 	fields []*entry.Field
 	states []snapshot.State
 	// maps are the fields with a Patcher.
@@ -105,6 +108,7 @@ type core struct {
 	// converters holds the converters of restored states, by state name.
 	converters map[string]*converter
 	decoder    keyDecoder
+	load       groupLoad
 	// touched are the fields with a Touch function. expiring are the fields that the TTL sweep
 	// covers; it scans perRecord positions for each record.
 	touched, expiring []*entry.Field
@@ -191,6 +195,13 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
 	}
 	layout, slot := keyLayoutOf(f)
+	states := Layout(o.Fields)
+	var spills *spill.Store
+	if o.Tier != nil {
+		if spills = spill.New(o.Fields); spills != nil {
+			o.Fields = append(slices.Clip(o.Fields), spills.Heads)
+		}
+	}
 	size, err := entry.Plan(slot, o.Fields)
 	if err != nil {
 		return err
@@ -205,7 +216,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), first: firstPositions(size), size: size,
-		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields,
+		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder,
 	}
 	for i := range c.tables {
@@ -213,6 +224,10 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	}
 	if o.Tier != nil {
 		c.cache.init(&o)
+		c.cache.growth = c.BufferBytes() / firstBatch
+	}
+	if c.cache.spill = spills; spills != nil {
+		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
 	c.snapshots.init(size)
 	if o.Incremental && !o.Filled {
@@ -238,16 +253,13 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 func Layout(fields []*entry.Field) []snapshot.State {
 	states := make([]snapshot.State, len(fields))
 	for i, f := range fields {
-		states[i] = snapshot.State{
-			Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail, TTL: f.TTL, ItemSize: f.ItemSize,
-		}
+		states[i] = f.State()
 	}
 	return states
 }
 
 // registerFields records which fields need prefetching, a TTL sweep or a timer domain.
 func (c *core) registerFields(fields []*entry.Field) error {
-	c.states = Layout(fields)
 	for _, f := range fields {
 		if f.Touch != nil {
 			c.touched = append(c.touched, f)
@@ -317,6 +329,9 @@ func (s *Store[K]) Close() { s.core.close() }
 
 func (c *core) close() {
 	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
+	if c.load.rows != nil { // A restore has failed.
+		c.load.rows.Abort()
+	}
 	if c.cache.share != nil {
 		c.cache.share.Close()
 	}

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // ErrTier is wrapped by the error with which a store panics, or a snapshot fails, when the tier
@@ -25,9 +27,13 @@ type Tier interface {
 	Fetch(keys [][]byte, found func(i int, row []byte) error) error
 	// Scan calls found for each key that begins with prefix.
 	Scan(prefix []byte, found func(key, row []byte) error) error
+	// ScanHashes is Scan for ascending prefixes that consist of a key group and a hash.
+	ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) error) error
+	// Elements returns the rows of spilled collections. Only Snapshot and Files include them too.
+	Elements() spill.Table
 	// Walk calls fn for each key from first on, in order, until fn returns false or an error.
 	Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error
-	// Change returns an empty write batch.
+	// Change returns an empty write batch, which takes no patches.
 	Change() Changes
 	// Load returns an empty bulk load. It may be large, and its keys must be added in strictly
 	// ascending order.
@@ -111,12 +117,31 @@ type tierCache struct {
 	// written is true once anything has been, or is being, written to the tier.
 	written bool
 	groups  []cachedGroup
-	// changes holds the uncommitted evictions, or nil.
-	changes Changes
+	// changes holds the uncommitted evictions, or nil. changeBytes is their size.
+	changes     Changes
+	changeBytes int
 	// arena is the number of bytes charged to the share for the arena. turn is the next key group
 	// to evict from when the arena is full.
 	arena int64
 	turn  int
+	// wheels is the number of bytes charged for the timer wheels.
+	wheels int64
+	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to
+	// that per key, and rowBytes is the mean size of recent rows.
+	trimmed, growth, rowBytes int
+
+	// spill is nil if no collection can spill. The next collection that grows is measured once the arena
+	// has allocated nextCheck bytes.
+	spill     *spill.Store
+	nextCheck uint64
+	random    rand.PCG
+	// measured is true once all cached collections have been measured. keepHeads is true while the hands
+	// leave the entries with spilled collections in the cache.
+	measured, keepHeads bool
+	// timerCounts backs evictedTimers.
+	timerCounts []uint8
+	// spared has the bits of the entries that the hands pass over.
+	spared uint32
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
 	// fetch for them, backed by keyBuf, and found their new entries.
 	missing []int

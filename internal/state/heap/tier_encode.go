@@ -1,12 +1,15 @@
 package heap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math/bits"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // encodeFromTier writes the state of a key group from the tier's snapshot.
@@ -21,83 +24,160 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 	if f.scratch == nil {
 		f.scratch = c.borrow()
 	}
-	rows := &Sections{fields: c.fields, layout: c.states, keyBytes: c.keyBytes, parts: make([]part, len(c.fields)), prune: f.prune}
-	prefix := appendPrefix(nil, g, 0)[:groupBytes]
-	if err := f.flush.snap.Scan(prefix, rows.Add); err != nil {
-		return c.tierError(err)
+	r := &RowReader{fields: c.fields, layout: c.states, keyBytes: c.keyBytes, limit: c.BufferBytes(), prune: f.prune, elements: f.flush.snap.Scan}
+	r.entries = func(g int, found func(key, row []byte) error) error {
+		if err := f.flush.snap.Scan(appendPrefix(nil, g, 0)[:groupBytes], found); err != nil {
+			return c.tierError(err)
+		}
+		return nil
 	}
-	return rows.Write(w)
+	return r.Write(g, w)
 }
 
-// Sections converts the rows of a key group to the sections of a canonical snapshot.
-type Sections struct {
-	fields   []*entry.Field
-	layout   []snapshot.State
-	keyBytes int
-	parts    []part
-	rows     rowParser
-	// prune, if set, removes the expired parts of a value. It returns nil if the whole value has
-	// expired.
+// RowReader converts the rows of a tier's snapshot to canonical values.
+type RowReader struct {
+	// fields may have the heads of spilled collections after the states of layout.
+	fields          []*entry.Field
+	layout          []snapshot.State
+	keyBytes, limit int
+	entries         GroupScan
+	elements        spill.ScanFunc
+	// prune removes the expired parts of a value. It returns nil if the whole value has expired.
 	prune func(*entry.Field, []byte) ([]byte, error)
+
+	rows   rowParser
+	values [entry.MaxFields][]byte
+	writer snapshot.PieceWriter
 }
 
-// part is a section that is being built.
-type part struct {
-	count int
-	data  []byte
-}
+// GroupScan calls found with the rows of the entries of a key group, in order.
+type GroupScan func(group int, found func(key, row []byte) error) error
 
-// NewSections returns a Sections for rows with the given key format and layout.
-func NewSections(key codec.Format, layout []snapshot.State) *Sections {
-	s := &Sections{layout: layout, keyBytes: key.Size, parts: make([]part, len(layout))}
+// NewRowReader returns a reader of rows with the given key format and layout. It removes no expired state.
+func NewRowReader(key codec.Format, layout []snapshot.State, entries GroupScan, elements spill.ScanFunc) *RowReader {
+	r := &RowReader{layout: layout, keyBytes: key.Size, limit: maxBuffer, entries: entries, elements: elements}
+	r.prune = func(_ *entry.Field, value []byte) ([]byte, error) { return value, nil }
 	for _, st := range layout {
-		s.fields = append(s.fields, &entry.Field{Name: st.Name, Kind: entry.Kind(st.Kind), Format: st.Format, Key: st.Key, TTL: st.TTL})
+		r.fields = append(r.fields, &entry.Field{Name: st.Name, Kind: entry.Kind(st.Kind), Format: st.Format, Key: st.Key, TTL: st.TTL})
 	}
-	return s
+	r.fields = append(r.fields, &entry.Field{Name: spill.HeadsName})
+	return r
 }
 
-// Add adds a row. The rows of a key group must be added in order.
-func (s *Sections) Add(key, row []byte) error {
-	if len(key) < prefixBytes {
-		return errRow
+// valueFunc receives the value of a key in the state with an index: either whole, or as pieces.
+type valueFunc func(state int, key, value []byte, all pieces) error
+
+// each calls fn with the values of a key group, in key order. mask has a bit for each state to read.
+func (r *RowReader) each(g int, mask uint32, fn valueFunc) error {
+	return r.entries(g, func(key, row []byte) error {
+		if len(key) < prefixBytes {
+			return errRow
+		}
+		present, heads, err := r.parse(row)
+		for i := 0; err == nil && (len(heads) > 0 || present&mask != 0); present &^= 1 << i {
+			if len(heads) > 0 {
+				var h spill.StoredHead
+				if h, heads, err = spill.CutHead(heads); err != nil || h.Field >= len(r.layout) {
+					return errRow
+				}
+				if i = h.Field; mask&(1<<i) != 0 {
+					err = fn(i, key[prefixBytes:], nil, r.piecesOf(g, h))
+				}
+			} else {
+				i = bits.TrailingZeros32(present & mask)
+				err = r.unexpired(i, r.values[i], func(value []byte) error { return fn(i, key[prefixBytes:], value, nil) })
+			}
+			if err != nil {
+				return fmt.Errorf("state %q: %w", r.layout[i].Name, err)
+			}
+		}
+		return err
+	})
+}
+
+// parse sets r.values to the values of a row. It returns their presence bits and the row's heads.
+func (r *RowReader) parse(row []byte) (present uint32, heads []byte, err error) {
+	clear(r.values[:min(len(r.layout), len(r.values))])
+	for err = r.rows.open(r.fields, row); err == nil && r.rows.left != 0; {
+		var i int
+		var value []byte
+		if i, value, _, err = r.rows.next(r.fields); i == len(r.layout) {
+			heads = value
+		} else {
+			r.values[i], present = value, present|1<<i
+		}
 	}
-	key = key[prefixBytes:]
-	r := &s.rows
-	if err := r.open(s.fields, row); err != nil {
+	return present, heads, err
+}
+
+// unexpired calls emit with the part of a value that has not expired, if there is one.
+func (r *RowReader) unexpired(state int, value []byte, emit func([]byte) error) error {
+	value, err := r.prune(r.fields[state], value)
+	if err != nil || value == nil {
 		return err
 	}
-	for r.left != 0 {
-		i, value, _, err := r.next(s.fields)
-		if err != nil {
-			return err
+	return emit(value)
+}
+
+// piecesOf returns a spilled collection of the current row.
+func (r *RowReader) piecesOf(g int, h spill.StoredHead) pieces {
+	return func(emit func([]byte) error) error {
+		r.writer.Reset(func(piece []byte) error { return r.unexpired(h.Field, piece, emit) })
+		err := h.Export(&r.writer, r.elements, g, &r.layout[h.Field], r.values[h.Field])
+		return cmp.Or(err, r.writer.Flush())
+	}
+}
+
+// Write writes the sections of a key group.
+func (r *RowReader) Write(g int, w GroupWriter) error {
+	sections := make([]sectionBuilder, len(r.layout))
+	for i, st := range r.layout {
+		sections[i] = sectionBuilder{state: st, keyBytes: r.keyBytes, limit: r.limit / len(sections)}
+	}
+	add := func(i int, key, value []byte, all pieces) error {
+		if all != nil {
+			return sections[i].addPieces(key, all)
 		}
-		if s.prune != nil {
-			if value, err = s.prune(s.fields[i], value); err != nil {
-				return fmt.Errorf("state %q: %w", s.fields[i].Name, err)
-			}
-			if value == nil {
-				continue
-			}
+		return sections[i].add(key, value)
+	}
+	if err := r.each(g, entry.Present, add); err != nil {
+		return err
+	}
+	for i := range sections {
+		if err := sections[i].finish(w, func() error { return r.each(g, 1<<i, add) }); err != nil {
+			return fmt.Errorf("state %q: %w", r.layout[i].Name, err)
 		}
-		p := &s.parts[i]
-		p.count++
-		p.data = snapshot.AppendItem(p.data, s.keyBytes, key)
-		p.data = snapshot.AppendItem(p.data, s.fields[i].Format.Size, value)
 	}
 	return nil
 }
 
-// Write writes the sections built so far and resets s for the next key group.
-func (s *Sections) Write(w GroupWriter) error {
-	for i := range s.parts {
-		p := &s.parts[i]
-		if p.count == 0 {
-			continue
-		}
-		if err := w.Section(s.layout[i], p.count, p.data); err != nil {
-			return fmt.Errorf("state %q: %w", s.layout[i].Name, err)
-		}
-		p.count, p.data = 0, p.data[:0]
+// Load passes the values of a key group to a loader. It skips the states that op does not list. spilled
+// estimates the bytes of the spilled collections.
+func (r *RowReader) Load(g int, op *snapshot.Operator, spilled int64, to snapshot.Loader) error {
+	keys, size, mask := 0, spilled, uint32(0)
+	err := r.entries(g, func(key, row []byte) error {
+		keys, size = keys+1, size+int64(len(key)+len(row))
+		return nil
+	})
+	if err != nil || keys == 0 {
+		return err
 	}
-	return nil
+	for i, st := range r.layout {
+		if op.StateNamed(st.Name) != nil {
+			mask |= 1 << i
+		}
+	}
+	if err := to.BeginGroup(g, keys, size); err != nil {
+		return err
+	}
+	err = r.each(g, mask, func(i int, key, value []byte, all pieces) error {
+		if all == nil {
+			return to.RestoreValue(&r.layout[i], key, value)
+		}
+		return all(func(piece []byte) error { return to.RestoreValue(&r.layout[i], key, piece) })
+	})
+	if err != nil {
+		return err
+	}
+	return to.EndGroup()
 }

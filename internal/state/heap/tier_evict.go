@@ -15,8 +15,6 @@ const (
 	// table the minimum is 1/evictShare of its entries.
 	evictTogether = 64
 	evictShare    = 8
-	// 1/arenaReserve of a full arena is kept free.
-	arenaReserve = 16
 	// handStride is how many pages the hand advances at a time. It is odd, so the hand reaches
 	// every page. New keys arrive all over the table, so ahead of a hand that moved sequentially
 	// the table would fill up into one long run, which every removal would have to scan.
@@ -66,14 +64,16 @@ func (c *core) dropVacant(g int) {
 	}
 }
 
-// evict evicts up to n entries from a key group's table. It waits for a flush in progress if there
-// are not enough clean entries.
-func (c *core) evict(g int, n uint32) {
-	n -= c.advanceHand(g, n, c.cache.lastFlush.inProgress())
-	if n > 0 && c.cache.lastFlush.inProgress() {
+// evict evicts or spills up to n entries of a key group's table, and returns their number. It waits for a
+// flush in progress if there are not enough clean entries.
+func (c *core) evict(g int, n uint32) uint32 {
+	flushing := c.cache.lastFlush.inProgress()
+	evicted := c.advanceHand(g, n, flushing)
+	if evicted < n && flushing {
 		c.awaitFlush()
-		c.advanceHand(g, n, false)
+		evicted += c.advanceHand(g, n-evicted, false)
 	}
+	return evicted
 }
 
 // advanceHand moves the hand of a key group until n entries are evicted. It passes each page at
@@ -90,10 +90,11 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 	for left := 2 * (t.mask + 1); left > 0 && evicted < n; left-- {
 		pos := b.hand & t.mask
 		p := c.at(t, pos)
-		if m := c.metaOf(p); *entry.Bits(p)&entry.Used != 0 && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
-			c.evictAt(g, pos)
-			evicted++
-			continue // another entry may have moved here
+		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
+			if evicted++; !c.spillIdle(g, pos, kept) {
+				c.evictAt(g, pos)
+				continue // another entry may have moved here
+			}
 		}
 		b.hand = (pos + 1) & t.mask
 		if b.hand&(pagePositions-1) == 0 {
@@ -102,6 +103,25 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 		}
 	}
 	return evicted
+}
+
+// spillIdle spills the collections of an idle entry, and reports whether the entry must stay. Spilling
+// makes the entry dirty, so its eviction must wait for a flush in progress.
+func (c *core) spillIdle(g int, pos uint32, flushing bool) (stays bool) {
+	b, t := &c.cache, &c.tables[g]
+	if b.spill == nil {
+		return false
+	}
+	p := c.at(t, pos)
+	c.preserveAt(g, t, pos)
+	spilled := c.spillEntry(p, c.evictedLimit)
+	if b.keepHeads && b.spill.Heads.Has(p) {
+		return true
+	}
+	if spilled && flushing {
+		c.awaitFlush()
+	}
+	return false
 }
 
 // isIdle reports whether no batch has used an entry since the hand passed. It compares ages, so the
@@ -116,29 +136,34 @@ func (c *core) evictAt(g int, pos uint32) {
 	p := c.at(t, pos)
 	c.preserveAt(g, t, pos)
 	present := *entry.Bits(p) & entry.Present
-	var stored largeRow
 	if b := &c.cache; c.cur.LargeMaps {
 		b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
-		stored = b.large.take(b.keyBuf)
+		b.large.set(b.keyBuf, largeRow{})
 	}
 	if m := c.metaOf(p); c.changed(m) {
-		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0, stored))
+		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0))
 	}
 	if present != 0 {
 		c.cache.groups[g].partial, c.cache.written = true, true
 		c.detachTimers(g, p)
 	}
+	c.clearFields(p)
+	if c.remove(g, t, pos); c.cache.changeBytes >= commitBytes {
+		c.commitEvictions()
+	}
+}
+
+// clearFields frees the memory of an entry's values.
+func (c *core) clearFields(p unsafe.Pointer) {
 	for _, f := range c.fields {
-		if present&f.Bit != 0 {
+		if f.Has(p) {
 			f.Clear(p, c.arena)
 		}
 	}
-	c.remove(g, t, pos)
 }
 
-// writeBack adds the row of an entry, a patch to its stored row, or its deletion to the uncommitted
-// evictions.
-func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool, stored largeRow) (err error) {
+// writeBack adds the row of an entry or its deletion to the uncommitted evictions.
+func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool) (err error) {
 	b := &c.cache
 	empty := *entry.Bits(p)&entry.Present == 0
 	if empty && !deleted {
@@ -151,12 +176,11 @@ func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool, stored largeRow)
 	if empty {
 		return b.changes.Delete(b.keyBuf)
 	}
-	if b.row, err = c.appendPatch(b.row[:0], p, c.arena.View(), stored); err == nil && len(b.row) == 0 {
-		b.row, err = c.appendRow(b.row, p, c.arena.View())
-	}
-	if err != nil {
+	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
 		return err
 	}
+	b.changeBytes += len(b.row)
+	b.noteRow(len(b.row))
 	return b.changes.Put(b.keyBuf, b.row)
 }
 
@@ -174,6 +198,7 @@ func (c *core) detachTimers(g int, p unsafe.Pointer) {
 		if *entry.Bits(p)&entry.Displaced != 0 {
 			d.wheel.add(ref{t.ref, *entry.Hash(p), uint32(g)}) // rows are not displaced
 		}
+		c.countEvictedTimers(*entry.Hash(p), 1)
 		t.indexed = 0 // the reference stays live
 	}
 }
@@ -185,40 +210,8 @@ func (c *core) commitEvictions() {
 		return
 	}
 	changes := b.changes
-	b.changes = nil
+	b.changes, b.changeBytes = nil, 0
 	c.panicOnTierError(changes.Commit())
-}
-
-// trim evicts entries to free arena space if the store's share does not allow the arena to grow.
-func (c *core) trim() {
-	b := &c.cache
-	needed := c.arena.Needed()
-	if int64(needed) != b.arena {
-		b.share.Add(int64(needed) - b.arena)
-		b.arena = int64(needed)
-	}
-	if b.share.IsNone() {
-		c.evictAll()
-		return
-	}
-	const chunk = 64 << 10
-	reserve := needed / arenaReserve
-	if needed-c.arena.Live() >= reserve || b.share.Fits(int64(max(chunk, reserve))) {
-		return
-	}
-	c.stopDeltas()
-	b.batch += batchStep // the last batch is over
-	for range 4 * len(c.tables) {
-		g := b.turn
-		b.turn = (b.turn + 1) % len(c.tables)
-		if used := c.tables[g].used; used > 0 {
-			c.evict(g, min(max(used/evictShare, 1), evictTogether))
-		}
-		if needed-c.arena.Live() >= reserve {
-			break
-		}
-	}
-	c.commitEvictions()
 }
 
 // evictAll empties the cache, so that the next use of any key reads its row. Without it, the
@@ -227,9 +220,7 @@ func (c *core) evictAll() {
 	c.stopDeltas()
 	c.cache.batch += batchStep // the last batch is over
 	for g := range c.tables {
-		// Evicting a displaced entry adds a timer reference. If that happened after every step of an
-		// advance, the advance might never end.
-		if t := &c.tables[g]; t.used > 0 && t.displaced == 0 {
+		if t := &c.tables[g]; t.used > 0 && t.displaced == 0 { // See endAdvance.
 			c.evict(g, t.used)
 		}
 	}

@@ -42,7 +42,9 @@ func (c *core) sweepTier(records int) {
 	}
 	c.keys = encodedKeys{}
 	c.panicOnTierError(err)
-	c.commitEvictions()
+	if c.commitEvictions(); b.spill.Used() {
+		b.spill.Sweep(sweepTogether*c.perRecord, c.cur.Now)
+	}
 }
 
 // sweepRow removes the expired state from a row, and deletes the row if nothing remains. A key that

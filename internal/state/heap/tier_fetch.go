@@ -98,7 +98,18 @@ func (c *core) fetchMissing(hashes []uint32) {
 		return
 	}
 	c.readTime()
-	c.panicOnTierError(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadRow(b.found[i], row) }))
+	c.panicOnTierError(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadEvicted(b.found[i], row) }))
+}
+
+// loadEvicted is loadRow for a key that was evicted, or restored to the tier.
+func (c *core) loadEvicted(p unsafe.Pointer, row []byte) error {
+	err := c.loadRow(p, row)
+	for i := range c.domains {
+		if f := c.domains[i].field; f != nil && f.Has(p) {
+			c.countEvictedTimers(*entry.Hash(p), -1)
+		}
+	}
+	return err
 }
 
 // makeRoomFor makes room for n entries. group(i) returns the table of entry i; the entries of one
@@ -124,27 +135,29 @@ func (c *core) fetchHashes(refs []ref) {
 	})
 	refs = slices.CompactFunc(refs, func(x, y ref) bool { return x.where == y.where && x.hash == y.hash })
 	c.makeRoomFor(len(refs), func(i int) int { return int(refs[i].where) })
+	b.keys, b.keyBuf = b.keys[:0], b.keyBuf[:0]
 	for _, r := range refs {
-		group := int(r.where) + c.groups.First
-		b.keyBuf = appendPrefix(b.keyBuf[:0], group, r.hash)
-		c.panicOnTierError(b.tier.Scan(b.keyBuf, func(key, row []byte) error {
-			p, err := c.insertIfAbsent(r, key[prefixBytes:])
-			if p == nil || err != nil {
-				return err
-			}
-			return c.loadRow(p, row)
-		}))
+		b.keyBuf = appendPrefix(b.keyBuf, int(r.where)+c.groups.First, r.hash)
+		b.keys = append(b.keys, b.keyBuf[len(b.keyBuf)-prefixBytes:])
 	}
+	c.panicOnTierError(b.tier.ScanHashes(b.keys, func(i int, key, row []byte) error {
+		p, err := c.insertIfAbsent(refs[i], key[prefixBytes:])
+		if p == nil || err != nil {
+			return err
+		}
+		return c.loadEvicted(p, row)
+	}))
 	c.keys = encodedKeys{}
 }
 
 // insertIfAbsent creates an entry for an encoded key with the hash of r. It returns nil if the key
-// already has an entry.
+// already has an entry, and pins that entry.
 func (c *core) insertIfAbsent(r ref, key []byte) (unsafe.Pointer, error) {
 	if err := c.bindKey(key); err != nil {
 		return nil, err
 	}
-	if c.find(&c.tables[r.where], r.hash, 0) != nil {
+	if p := c.find(&c.tables[r.where], r.hash, 0); p != nil {
+		c.pin(p)
 		return nil, nil
 	}
 	p, _ := c.insert(r.hash, 0)
@@ -184,7 +197,7 @@ func (c *core) isAbsent(d *domain, r ref) bool {
 	}
 	absent := true
 	b.keyBuf = appendPrefix(b.keyBuf[:0], int(r.where)+c.groups.First, r.hash)
-	c.panicOnTierError(b.tier.Scan(b.keyBuf, func(_, row []byte) error {
+	c.panicOnTierError(b.tier.ScanHashes([][]byte{b.keyBuf}, func(_ int, _, row []byte) error {
 		l := &b.rows
 		if err := l.open(c.fields, row); err != nil {
 			return err

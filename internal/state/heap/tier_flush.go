@@ -82,7 +82,7 @@ func (s *dirtyFlush) skip() {
 // alone.
 func (c *core) startFlush() *dirtyFlush {
 	b := &c.cache
-	partial := b.alwaysFlush && !c.delta.on
+	partial := b.alwaysFlush && !c.delta.on || b.spill.Used()
 	for i := range b.groups {
 		partial = partial || b.groups[i].partial
 	}

@@ -65,17 +65,6 @@ func (l *largeRows) get(key []byte) largeRow {
 	return l.rows[string(key)]
 }
 
-// take is like get, but also forgets the row.
-func (l *largeRows) take(key []byte) largeRow {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	r, ok := l.rows[string(key)]
-	if ok {
-		delete(l.rows, string(key))
-	}
-	return r
-}
-
 func (l *largeRows) set(key []byte, r largeRow) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

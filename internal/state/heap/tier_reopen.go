@@ -20,6 +20,9 @@ func (c *core) restoreFromTier() error {
 	b.written, b.flushed, c.seq = true, 1, 1
 	c.readTime()
 	fits, err := c.fitsInMemory()
+	if err == nil && b.spill != nil {
+		err = errors.Join(b.spill.Reopen(), b.spill.Table.Idle())
+	}
 	for g := range c.tables {
 		if err != nil {
 			break
@@ -116,7 +119,9 @@ func (c *core) indexRowTimers(g int, key, row []byte) error {
 		if k, ok := domainOf(c.fields[i].Kind); ok {
 			d := &c.domains[k]
 			d.live++
-			d.wheel.add(ref{at, binary.BigEndian.Uint32(key[groupBytes:]), uint32(g)})
+			hash := binary.BigEndian.Uint32(key[groupBytes:])
+			d.wheel.add(ref{at, hash, uint32(g)})
+			c.countEvictedTimers(hash, 1)
 		}
 	}
 	return nil

@@ -3,9 +3,7 @@ package heap
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -44,7 +42,7 @@ func (c *core) bufferSection(group int, st snapshot.State, count int, data []byt
 		}
 	}
 	if b.restored[group-c.groups.First] {
-		return errors.New("the key group occurs twice")
+		return errGroupTwice
 	}
 	b.group = group
 	b.restoring = append(b.restoring, storedSection{st: st, field: f, conv: conv, count: count, data: bytes.Clone(data)})
@@ -61,22 +59,29 @@ func (c *core) restoreGroup() error {
 	for _, p := range b.restoring {
 		keys, size = max(keys, p.count), size+len(p.data)
 	}
-	b.restored[b.group-c.groups.First] = true
-	var err error
-	// Tables never shrink, so leave room for the key groups that have no table yet. Each has about
-	// as many keys as this group.
-	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
-	if c.cache.share.Fits(c.bytesOf(uint32(4*keys)) + 2*int64(size) + others) {
-		b.resident++
-		err = c.restoreTable()
-	} else {
-		c.stopDeltas()
-		err = c.restoreRows()
+	restore := c.restoreRows
+	if c.admitGroup(b.group-c.groups.First, keys, int64(size)) {
+		restore = c.restoreTable
 	}
+	err := restore()
 	clear(b.restoring)
 	b.restoring = b.restoring[:0]
 	c.trim()
 	return err
+}
+
+// admitGroup records the restore of a key group, and reports whether the key group fits in memory.
+func (c *core) admitGroup(g, keys int, size int64) bool {
+	b := &c.cache
+	b.restored[g] = true
+	// Tables never shrink, so leave room for the key groups that have no table yet. Each has about
+	// as many keys as this group.
+	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
+	if !b.share.Fits(c.bytesOf(uint32(4*min(keys, 1<<29))) + 2*size + others) {
+		return false
+	}
+	b.resident++
+	return true
 }
 
 func (c *core) restoreTable() error {
@@ -89,46 +94,29 @@ func (c *core) restoreTable() error {
 }
 
 // restoreRows merges the sections into rows.
-func (c *core) restoreRows() (err error) {
+func (c *core) restoreRows() error {
 	b := &c.cache
-	changes, err := b.tier.Load()
-	if err != nil {
-		return c.tierError(err)
-	}
-	if err := c.mergeRows(changes); err != nil {
-		changes.Abort()
+	if err := c.beginRows(b.group); err != nil {
 		return err
 	}
-	b.groups[b.group-c.groups.First].partial, b.written = true, true
-	if err := changes.Commit(); err != nil {
-		return c.tierError(err)
-	}
-	return nil
-}
-
-func (c *core) mergeRows(changes Changes) error {
-	b := &c.cache
-	c.readTime()
 	for i := range b.restoring {
 		if err := c.advanceSection(&b.restoring[i]); err != nil {
 			return fmt.Errorf("state %q: %w", b.restoring[i].st.Name, err)
 		}
 	}
-	scratch := make([]uint64, c.size/8)
-	p := unsafe.Pointer(unsafe.SliceData(scratch))
 	for {
-		least := -1
+		var least *storedSection
 		for i := range b.restoring {
-			if q := &b.restoring[i]; !q.done && (least < 0 || q.compare(&b.restoring[least]) < 0) {
-				least = i
+			if q := &b.restoring[i]; !q.done && (least == nil || q.compare(least) < 0) {
+				least = q
 			}
 		}
-		if least < 0 {
-			return nil
+		if least == nil {
+			return c.EndGroup()
 		}
-		clear(scratch)
-		if err := c.mergeRow(p, b.restoring[least].hash, b.restoring[least].head, changes); err != nil {
-			return err
+		err := c.restoreValue(least.field, least.conv, least.head, least.value)
+		if err = cmp.Or(err, c.advanceSection(least)); err != nil {
+			return fmt.Errorf("state %q: %w", least.st.Name, err)
 		}
 	}
 }
@@ -136,56 +124,6 @@ func (c *core) mergeRows(changes Changes) error {
 // compare orders sections by their next key.
 func (p *storedSection) compare(o *storedSection) int {
 	return cmp.Or(cmp.Compare(p.hash, o.hash), bytes.Compare(p.head, o.head))
-}
-
-// mergeRow consumes the values of key from all sections and writes its row. p is a scratch entry
-// outside the tables.
-func (c *core) mergeRow(p unsafe.Pointer, hash uint32, key []byte, changes Changes) error {
-	b := &c.cache
-	*entry.Hash(p), *entry.Bits(p) = hash, entry.Used
-	for i := range b.restoring {
-		q := &b.restoring[i]
-		if q.done || q.hash != hash || !bytes.Equal(q.head, key) {
-			continue
-		}
-		value, err := q.conv.value(q.value)
-		if err == nil {
-			err = q.field.Load(value, q.st.TTL, p, c.arena, c.cur.Now)
-		}
-		if err == nil {
-			err = c.advanceSection(q)
-		}
-		if err != nil {
-			return fmt.Errorf("state %q: %w", q.st.Name, err)
-		}
-	}
-	return c.putRestored(p, key, changes)
-}
-
-// putRestored indexes the timers of a scratch entry, writes its row and frees its values.
-func (c *core) putRestored(p unsafe.Pointer, key []byte, changes Changes) (err error) {
-	b := &c.cache
-	for i := range c.domains {
-		if d := &c.domains[i]; d.field != nil && d.field.Has(p) {
-			c.index(d, p)
-		}
-	}
-	if *entry.Bits(p)&entry.Present == 0 {
-		return nil
-	}
-	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
-		return err
-	}
-	for _, f := range c.fields {
-		if f.Has(p) {
-			f.Clear(p, c.arena)
-		}
-	}
-	b.keyBuf = append(appendPrefix(b.keyBuf[:0], b.group, *entry.Hash(p)), key...)
-	if err := changes.Put(b.keyBuf, b.row); err != nil {
-		return c.tierError(err)
-	}
-	return nil
 }
 
 // advanceSection moves to the next entry of a section. Keys must be strictly ascending.
@@ -204,14 +142,9 @@ func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.value, q.data, err = snapshot.Item(q.data, q.st.Format.Size); err != nil {
 		return fmt.Errorf("value: %w", err)
 	}
-	if q.hash, err = c.decoder.decodeKey(q.head); err != nil {
-		return err
-	}
-	if g := keygroup.Group(q.hash, c.max); g != c.cache.group {
-		return fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
-	}
-	if before.head != nil && before.compare(q) >= 0 {
-		return fmt.Errorf("key %v occurs twice or is out of order", c.decoder.decodedKey())
+	if q.hash = keygroup.HashEncoded(q.head); before.head != nil && before.compare(q) >= 0 {
+		_, err := c.decoder.decodeKey(q.head)
+		return cmp.Or(err, fmt.Errorf("key %v occurs twice or is out of order", c.decoder.decodedKey()))
 	}
 	return nil
 }

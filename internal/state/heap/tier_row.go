@@ -65,7 +65,7 @@ func checkRowValue(size int) error {
 	if size <= maxRowValue {
 		return nil
 	}
-	return fmt.Errorf("a list, map or value of one key takes %d bytes; the lsm backend stores at most %d per state and key: "+
+	return fmt.Errorf("a value of one key takes %d bytes; the lsm backend stores at most %d per state and key: "+
 		"split the state by making another field part of the key, or use the heap backend", size, maxRowValue)
 }
 
@@ -169,6 +169,9 @@ func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 	c.metaOf(p).seq |= inTierBit
 	if c.cur.LargeMaps {
 		c.noteLoaded(p, r.base, len(row))
+	}
+	if c.cache.noteRow(len(row)); len(row) > minSpilledWhole {
+		c.spillEntry(p, c.cachedLimit)
 	}
 	if c.timed && *entry.Bits(p)&entry.Displaced != 0 {
 		c.reindex(p)

@@ -10,7 +10,24 @@ import (
 
 // mayBeInTier reports whether the row of a reference may be in the tier.
 func (c *core) mayBeInTier(r ref) bool {
-	return r.where&displacedRef == 0 && c.cache.groups[r.where].partial
+	return r.where&displacedRef == 0 && c.cache.groups[r.where].partial && *c.evictedTimers(r.hash) > 0
+}
+
+// evictedTimers returns a counter that many hashes share. It counts the timer fields in the rows of the keys
+// without an entry, so that most stale references need no read.
+func (c *core) evictedTimers(hash uint32) *uint8 {
+	b := &c.cache
+	if b.timerCounts == nil {
+		b.timerCounts = make([]uint8, max(min(b.share.Guaranteed()/bufferShare/2, maxBuffer), 64))
+	}
+	return &b.timerCounts[uint64(hash)*uint64(len(b.timerCounts))>>32]
+}
+
+// countEvictedTimers adds 1 or -1 to a counter. A counter that has overflowed stays at its maximum.
+func (c *core) countEvictedTimers(hash uint32, change int) {
+	if n := c.evictedTimers(hash); *n < math.MaxUint8 {
+		*n += uint8(change)
+	}
 }
 
 // loadDue loads the rows of the due references that have no entry, and pins the entries of the

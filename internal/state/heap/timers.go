@@ -2,6 +2,7 @@ package heap
 
 import (
 	"fmt"
+	"math"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -154,13 +155,10 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	c.readTime()
 	c.resolve(d)
 	defer c.endAdvance()
-	for range max {
+	for range min(max, c.BatchLimit()) {
 		r, p, ok := c.nextDue(d, to)
 		if !ok {
 			return fired, false, nil
-		}
-		if p != nil && !d.hasRef(p, r.at) {
-			p = c.seek(d, r) // the reference may belong to another key with this hash
 		}
 		if p == nil {
 			continue
@@ -180,14 +178,20 @@ func (c *core) endAdvance() {
 	c.cur.P = nil
 	c.removeEmpties()
 	if c.cache.tier != nil {
+		// Evicting a displaced entry adds a timer reference. If that happened after every step of an
+		// advance, the advance might never end.
+		c.cache.spared = entry.Displaced
 		c.trim()
+		c.cache.spared = 0
+	} else {
+		c.arena.Tidy(math.MaxInt)
 	}
 }
 
-// nextDue returns the earliest reference at or before to, and its candidate entry.
+// nextDue returns the earliest reference at or before to, and its entry or nil.
 func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 	if d.next == len(d.due) {
-		d.due = resize(d.due, dueBatch)
+		d.due = resize(d.due, min(dueBatch, c.BatchLimit()))
 		d.due = d.due[:d.wheel.take(to, d.due)]
 		d.next = 0
 		c.resolve(d)
@@ -203,6 +207,9 @@ func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 	i := d.next
 	r, p = d.due[i], d.entries[i]
 	d.next++
+	if p != nil && !d.hasRef(p, r.at) {
+		p = c.lookup(d, r, c.start(r)) // the reference may belong to another key with this hash
+	}
 	if p == nil && c.cache.tier != nil && !d.loaded[i] {
 		p = c.seek(d, r)
 	}

@@ -2,6 +2,7 @@ package heap
 
 import (
 	"fmt"
+	"math"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -166,6 +167,11 @@ func (c *core) measure(p unsafe.Pointer) (encoded int) {
 		rest -= f.Size
 		u.shares[i] += float64(f.Size)
 		if isInline(f) || !f.Has(p) {
+			continue
+		}
+		if f.Exceeds(p, c.arena.View(), usageBytes) {
+			n := f.Collection.Bytes(p, c.arena.View(), math.MaxInt)
+			u.shares[i], encoded = u.shares[i]+float64(n), encoded+n
 			continue
 		}
 		// Ignore a codec error: the next snapshot will hit and report it.

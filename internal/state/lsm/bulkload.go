@@ -84,21 +84,21 @@ func (l *bulkLoad) ensureWriter() error {
 	return nil
 }
 
+// end finishes the current file, if there is one.
 func (l *bulkLoad) end() error {
 	w := l.w
-	l.w = nil
+	if l.w = nil; w == nil {
+		return nil
+	}
 	return withDiskFullHint(w.Close())
 }
 
 // Commit implements heap.Changes.
 func (l *bulkLoad) Commit() error {
-	if l.w != nil {
-		if err := l.end(); err != nil {
-			l.Abort()
-			return err
-		}
+	err := l.end()
+	if err == nil {
+		err = l.tier.awaitFlush()
 	}
-	err := l.tier.awaitFlush()
 	if err == nil && len(l.files) > 0 {
 		err = l.tier.ingest(l.files)
 	}
@@ -111,10 +111,7 @@ func (l *bulkLoad) Commit() error {
 
 // Abort implements heap.Changes.
 func (l *bulkLoad) Abort() {
-	var err error
-	if l.w != nil {
-		err = l.end()
-	}
+	err := l.end()
 	for _, name := range l.files {
 		err = errors.Join(err, l.tier.disk.fs.Remove(name))
 	}

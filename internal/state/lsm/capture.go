@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 const (
@@ -36,7 +37,7 @@ type capture struct {
 func (c *capture) Overlay() heap.Rows { return &c.overlay }
 
 func (c *capture) Capture() error {
-	c.format = formatOf(c.overlay.w != nil, c.overlay.patched || c.tier.patched.Load())
+	c.format = features{c.overlay.w != nil, c.overlay.patched || c.tier.patched.Load(), c.tier.spilled.Load()}.format()
 	if err := c.link(); err != nil || c.overlay.w == nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func (c *capture) Close() error {
 func (t *Tier) Size(prefix []byte) (int64, error) {
 	end := prefixEnd(prefix)
 	if len(prefix) == 0 {
-		end = lastKey
+		end = spill.GroupKey(0)
 	}
 	n, err := t.db.EstimateDiskUsage(prefix, end)
 	return int64(n), err

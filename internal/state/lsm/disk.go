@@ -24,11 +24,16 @@ const (
 	// 1/pebbleShare of the memory goes to the block cache and memtables. Rows are in hash order, so
 	// caching a data block is of little use: the cache is for indexes and filters.
 	pebbleShare = 8
+	// Each entry of a spilled map is in the filters. So once such an entry is read, another 1/filterShare
+	// moves from the cached entries to the block cache.
+	filterShare = 4
 
 	minMemTable = 256 << 10
 	maxMemTable = 64 << 20
 	// openFiles bounds the files that are open for reading, over all tiers.
 	openFiles = 1024
+	// One snapshot is read at a time for each readerMemory bytes of the memory.
+	readerMemory = 64 << 20
 )
 
 // Options configures a Disk. All fields except Incremental and FS are required.
@@ -57,8 +62,12 @@ type Disk struct {
 	cache  *pebble.Cache
 	files  *pebble.FileCache
 	budget *memory.Budget
-	next   atomic.Int64
-	open   sync.WaitGroup
+	// growCache applies filterShare at its first call.
+	growCache func()
+	// readers has an element for each snapshot that is being read.
+	readers chan struct{}
+	next    atomic.Int64
+	open    sync.WaitGroup
 	// fetches counts the fetches in progress that use several readers.
 	fetches atomic.Int32
 	// slowRead is the constant slowRead, unless a test overrides it.
@@ -68,7 +77,7 @@ type Disk struct {
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead}
+	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, readers: make(chan struct{}, max(o.Memory/readerMemory, 1))}
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
@@ -81,8 +90,13 @@ func Open(o Options) (*Disk, error) {
 			return nil, rootError(err)
 		}
 	}
-	pebbles := o.Memory / pebbleShare
-	d.cache = pebble.NewCache(pebbles / pebbleCost)
+	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
+	d.cache = pebble.NewCache((pebbles + more) / pebbleCost)
+	release := d.cache.Reserve(int(more / pebbleCost))
+	d.growCache = sync.OnceFunc(func() {
+		d.budget.Reduce(more)
+		release()
+	})
 	d.files = pebble.NewFileCache(1, openFiles)
 	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
 	return d, nil
@@ -165,6 +179,18 @@ func maybeAbandoned(e os.DirEntry) bool {
 // Dir returns the directory of this attempt.
 func (d *Disk) Dir() string { return d.dir }
 
+// Read calls read, which streams state from a snapshot. It first waits until the memory has room for the
+// buffers of another reader.
+func (d *Disk) Read(ctx context.Context, read func() error) error {
+	select {
+	case d.readers <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { <-d.readers }()
+	return read()
+}
+
 // Share returns a new share of the memory budget, for one store.
 func (d *Disk) Share() *memory.Share { return d.budget.Share() }
 
@@ -184,7 +210,7 @@ func (d *Disk) openTier(name, dir string) (*Tier, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open local state %s: %w", dir, err)
 	}
-	t.db = db
+	t.db, t.elements = db, elements{tier: t, filters: t.filters}
 	d.open.Add(1)
 	return t, nil
 }

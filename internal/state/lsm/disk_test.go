@@ -190,8 +190,10 @@ func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	if got := d.cache.MaxSize() * pebbleCost; got != given/pebbleShare {
-		t.Errorf("the cache takes %d bytes, want %d", got, given/pebbleShare)
+	d.growCache()
+	entries := d.Share().Room() + (stores-1)*d.Share().Guaranteed()
+	if got := d.cache.MaxSize()*pebbleCost + entries; got != given {
+		t.Errorf("the block cache and the entries take %d bytes, want %d", got, given)
 	}
 	if got := 2 * stores * int64(d.memTable()) * pebbleCost; got != given/pebbleShare/2 {
 		t.Errorf("memtables take %d bytes, want %d", got, given/pebbleShare/2)

@@ -1,6 +1,8 @@
 package lsm
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -54,7 +56,7 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 		}
 	}()
 	for i := first; i < len(keys); i++ {
-		if !it.SeekPrefixGE(keys[i]) {
+		if !it.SeekPrefixGE(keys[i]) || !bytes.Equal(it.Key(), keys[i]) {
 			if err := it.Error(); err != nil {
 				return err
 			}
@@ -145,4 +147,28 @@ func (r *reader) deliver(t *Tier, keys [][]byte, found func(i int, row []byte) e
 		return nil
 	}
 	return t.fetch(keys, r.next, found)
+}
+
+// ScanHashes implements heap.Tier.
+func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) error) (err error) {
+	it, err := t.db.NewIter(nil)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, it.Close()) }()
+	for i, prefix := range prefixes {
+		for ok := it.SeekPrefixGE(prefix); ok; ok = it.Next() {
+			row, err := it.ValueAndErr()
+			if err == nil {
+				err = found(i, it.Key(), row)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if err := it.Error(); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -50,17 +50,13 @@ func TestCheckpointBytesFollowTheChange(t *testing.T) {
 func TestEvictionBytesFollowTheChange(t *testing.T) {
 	for _, n := range []int{10_000, 200_000} {
 		s := storeWithMap(t, evictedMaps, n)
-		evict := func() written {
-			before := s.tier.evicted
-			for key := int64(1); s.tier.evicted.patches == before.patches && key < 1000; key++ {
-				eachKey(s.Store, key, 1, func(int64) { s.job.check(s.n.Set(1)) })
-			}
-			return written{s.tier.evicted.patches - before.patches, s.tier.evicted.bytes - before.bytes}
-		}
 		for i := range 2 { // the second change follows a load from the tier
+			s.checkpoint()
 			s.changeEntry(i)
-			if got := evict(); got.patches != 1 || got.bytes > 32 {
-				t.Errorf("%d entries: the eviction writes %d patches and %d bytes", n, got.patches, got.bytes)
+			written := s.tier.Elements().Uncommitted()
+			eachKey(s.Store, 1, 1000, func(int64) { s.job.check(s.n.Set(1)) })
+			if written += s.tier.evicted.bytes; written == 0 || written > 64 {
+				t.Errorf("%d entries: a change and the eviction write %d bytes", n, written)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ type mapBackend struct {
 
 var (
 	heapDeltas  = mapBackend{"heap deltas", 0, true}
-	cachedMaps  = mapBackend{"lsm cached", 64 << 20, false}
+	cachedMaps  = mapBackend{"lsm cached", 256 << 20, false}
 	evictedMaps = mapBackend{"lsm evicting", 1000, false}
 	growingMaps = mapBackend{"lsm outgrowing", 600 << 10, true}
 )
@@ -47,6 +47,8 @@ type mapJob struct {
 	now     int64
 	attempt int64
 	last    int64 // the id of the newest snapshot
+	// declare, if not nil, declares more states.
+	declare func(*state.Registry)
 }
 
 // written counts the patches, and the bytes of patches and of rows with maps.
@@ -93,6 +95,9 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 	s.names = state.MapIn[string, int64](reg, "names")
 	s.recent = state.MapIn[int64, string](reg, "recent", state.TTL(mapLifetime*time.Millisecond, state.OnReadAndWrite, state.CleanupIncremental(20)))
 	s.timers = state.EventTimers(reg)
+	if j.declare != nil {
+		j.declare(reg)
+	}
 	o := heap.Options{Operator: "op", Fields: append(reg.Fields(), heap.NewTimerField(entry.EventTime)), Cursor: cur,
 		MaxParallelism: mapGroups, Range: groups, Pool: pool, Clock: func() int64 { return j.now }, Incremental: b.deltas}
 	var d *Disk
@@ -119,7 +124,7 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 	for _, old := range from {
 		files = append(files, old.files...)
 		if !o.Filled {
-			j.read(old, groups, s.RestoreSection)
+			j.load(old, groups, s.Loader())
 		}
 		if old.groups == groups && s.Chain() != nil {
 			s.Chain().ResumeFrom(&old.sub, old.states)
@@ -164,6 +169,30 @@ func (j *mapJob) stored(s *mapSnapshot) *Stored {
 	stored, err := NewStored(j.blobs, mapDir, s.sub.Native, files, s.groups)
 	j.check(err)
 	return stored
+}
+
+// smallBuffer makes a loader receive its key groups value by value, and its collections in pieces.
+type smallBuffer struct{ snapshot.Loader }
+
+func (smallBuffer) BufferBytes() int { return 100 }
+
+// load restores the part of a snapshot that is in groups. Half of the key groups count as large.
+func (j *mapJob) load(s *mapSnapshot, groups keygroup.Range, to snapshot.Loader) {
+	ctx, op := j.t.Context(), &snapshot.Operator{ID: "op", KeyFormat: &s.key, States: s.states}
+	if groups = groups.Intersect(s.groups); groups.Len() == 0 {
+		return
+	}
+	if s.sub.Native != nil {
+		v, err := OpenSnapshot(ctx, j.stored(s))
+		j.check(err)
+		j.check(errors.Join(v.Load(groups, op, s.states, to), v.Close()))
+		return
+	}
+	chain, err := snapshot.OpenChain(ctx, j.blobs, mapDir, s.files, groups)
+	j.check(err)
+	for g := groups.First; g <= groups.Last; g++ {
+		j.check(chain.Load(ctx, g, op, []snapshot.Loader{to, smallBuffer{to}}[(g+int(j.attempt))%2]))
+	}
 }
 
 // read calls fn with the sections of a snapshot that are in groups.

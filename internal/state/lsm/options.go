@@ -1,44 +1,51 @@
 package lsm
 
 import (
+	"strconv"
+
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 )
 
-const (
-	// plainFormat names the format of a database in a snapshot: rows as package heap writes them,
-	// in files of formatVersion. overlaidFormat also has an overlay. The other two formats are the
-	// same, except that rows may have patches.
-	plainFormat           = "pebble/1"
-	overlaidFormat        = "pebble/2"
-	patchedFormat         = "pebble/3"
-	patchedOverlaidFormat = "pebble/4"
-	formatVersion         = pebble.FormatValueSeparation
-)
+// formatVersion is the version of Pebble's files.
+const formatVersion = pebble.FormatValueSeparation
 
-// formatOf returns the oldest format that can describe a database.
-func formatOf(overlaid, patched bool) string {
-	switch {
-	case overlaid && patched:
-		return patchedOverlaidFormat
-	case patched:
-		return patchedFormat
-	case overlaid:
-		return overlaidFormat
+// features is what a database in a snapshot may have besides the rows of entries: an overlay, patches of
+// rows, and spilled collections.
+type features struct{ overlaid, patched, spilled bool }
+
+// newestFormat is the number in the name of the newest format.
+const newestFormat = 6
+
+// format returns the name of the oldest format with the features.
+func (f features) format() string {
+	n := 1
+	if f.spilled {
+		n = 5
+	} else if f.patched {
+		n = 3
 	}
-	return plainFormat
+	if f.overlaid {
+		n++
+	}
+	return formatName(n)
 }
 
-func hasOverlay(format string) bool {
-	return format == overlaidFormat || format == patchedOverlaidFormat
-}
-func hasPatches(format string) bool {
-	return format == patchedFormat || format == patchedOverlaidFormat
+func formatName(n int) string { return "pebble/" + strconv.Itoa(n) }
+
+// featuresOf is the inverse of features.format. ok is false for an unknown format.
+func featuresOf(format string) (f features, ok bool) {
+	for n := 1; n <= newestFormat; n++ {
+		if format == formatName(n) {
+			return features{overlaid: n%2 == 0, patched: n >= 3, spilled: n >= 5}, true
+		}
+	}
+	return f, false
 }
 
 // SupportsFormat reports whether this version can read databases of the given format.
 func SupportsFormat(format string) bool {
-	return format == formatOf(hasOverlay(format), hasPatches(format))
+	_, ok := featuresOf(format)
+	return ok
 }
 
 // options returns the Pebble options of the database in dir.
@@ -58,7 +65,7 @@ func (d *Disk) options(name, dir string, h *health) *pebble.Options {
 	}
 	o.TargetFileSizes[0] = 16 << 20
 	o.Levels[0].BlockSize = 4 << 10
-	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	usePrefixes(o)
 	// Decompression would take 1 µs of the 6 µs of a read that misses the block cache.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	o.EnsureDefaults()

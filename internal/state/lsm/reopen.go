@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // Reopen restores a tier with the rows of groups from stored databases; stored must not be empty.
@@ -37,6 +38,7 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 	}
 	t.stored = base.nativeFiles()
 	t.patched.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.patched }))
+	t.spilled.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.spilled }))
 	if err := t.cut(ctx, groups, base.Groups); err != nil {
 		t.Close()
 		return nil, base.wrapCorruption(err)
@@ -70,11 +72,19 @@ func (s *Stored) check(ctx context.Context) error {
 // always changes the database: until the first change Pebble has no manifest open, and
 // DB.Checkpoint would write an empty manifest.
 func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
-	err := t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(groups.Last + 1), End: lastKey})
-	if err == nil && there.First < groups.First {
-		err = t.db.Excise(ctx, pebble.KeyRange{Start: groupKey(0), End: groupKey(groups.First)})
+	outside := []pebble.KeyRange{{Start: groupKey(groups.Last + 1), End: spill.GroupKey(groups.First)}}
+	if there.First < groups.First {
+		outside = append(outside, pebble.KeyRange{Start: groupKey(0), End: groupKey(groups.First)})
 	}
-	return err
+	if there.Last > groups.Last && t.spilled.Load() {
+		outside = append(outside, pebble.KeyRange{Start: spill.GroupKey(groups.Last + 1), End: lastKey})
+	}
+	for _, r := range outside {
+		if err := t.db.Excise(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // loadOverlay bulk-loads the rows of groups from the overlay of s.
@@ -111,13 +121,13 @@ func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 	if err := t.flush(); err != nil {
 		return err
 	}
-	n := min(runtime.GOMAXPROCS(0), groups.Len())
+	n := min(runtime.GOMAXPROCS(0), cap(t.disk.readers), groups.Len())
 	parts, errs := make([]bulkLoad, n), make([]error, n)
 	var wg sync.WaitGroup
 	for i := range parts {
 		parts[i].tier = t
 		part := keygroup.Range{First: groups.First + i*groups.Len()/n, Last: groups.First + (i+1)*groups.Len()/n - 1}
-		wg.Go(func() { errs[i] = parts[i].copyFrom(ctx, part, s) })
+		wg.Go(func() { errs[i] = t.disk.Read(ctx, func() error { return parts[i].copyFrom(ctx, part, s) }) })
 	}
 	wg.Wait()
 	all := bulkLoad{tier: t}
@@ -142,11 +152,12 @@ func (l *bulkLoad) copyFrom(ctx context.Context, groups keygroup.Range, s *Store
 	if err != nil {
 		return err
 	}
-	err = errors.Join(v.rows(groups, l.Put), v.Close())
-	if l.w != nil {
-		err = errors.Join(err, l.end())
+	// The files of a load must not overlap, so entries and elements get separate files.
+	err = errors.Join(v.rows(groups, l.Put), l.end())
+	for g := groups.First; g <= groups.Last && s.spilled && err == nil; g++ {
+		err = v.scan(spill.GroupKey(g), l.Put)
 	}
-	return err
+	return errors.Join(err, l.end(), v.Close())
 }
 
 // Stored returns the files that the tier was restored from, with their names in the snapshot.

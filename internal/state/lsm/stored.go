@@ -28,8 +28,7 @@ type Stored struct {
 	Overlay *StoredFile
 	// Groups are the key groups for which the database may have rows.
 	Groups keygroup.Range
-	// patched is true if rows may have patches.
-	patched bool
+	features
 }
 
 // StoredFile is a file of a Stored.
@@ -43,10 +42,11 @@ type StoredFile struct {
 // error wraps snapshot.ErrNewer for an unknown format and snapshot.ErrMalformed for an invalid list
 // of files.
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
-	if !SupportsFormat(n.Format) {
-		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, patchedOverlaidFormat)
+	has, ok := featuresOf(n.Format)
+	if !ok {
+		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, formatName(newestFormat))
 	}
-	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups, patched: hasPatches(n.Format)}
+	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups, features: has}
 	manifests := 0
 	for _, f := range n.Files {
 		file, ok := files[f.File]
@@ -66,9 +66,9 @@ func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[st
 	if manifests != 1 {
 		return nil, fmt.Errorf("%w: the database has %d manifests instead of 1", snapshot.ErrMalformed, manifests)
 	}
-	if (s.Overlay != nil) != hasOverlay(n.Format) {
-		return nil, fmt.Errorf("%w: the database has the format %q; formats %q and %q, and no others, must have a file %s",
-			snapshot.ErrMalformed, n.Format, overlaidFormat, patchedOverlaidFormat, overlayName)
+	if (s.Overlay != nil) != has.overlaid {
+		return nil, fmt.Errorf("%w: the database has the format %q; formats with an even number, and no others, must have a file %s",
+			snapshot.ErrMalformed, n.Format, overlayName)
 	}
 	return s, nil
 }

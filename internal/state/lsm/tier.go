@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // Tier is the heap.Tier of one store.
@@ -28,8 +29,9 @@ type Tier struct {
 	// requested flush ends.
 	dirty    atomic.Bool
 	flushing <-chan struct{}
-	// patched is true if rows may have patches.
-	patched atomic.Bool
+	// patched is true if rows may have patches, and spilled if there may be rows of collections.
+	patched, spilled atomic.Bool
+	elements         elements
 	// added counts the bytes written since awaitRoom last checked the memtables.
 	added   int
 	filters filters
@@ -53,7 +55,7 @@ func scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) err
 
 // Walk implements heap.Tier.
 func (t *Tier) Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error {
-	return walk(t.db, first, nil, fn)
+	return walk(t.db, first, spill.GroupKey(0), fn)
 }
 
 // walk iterates over the keys in [first, end). An empty first or a nil end means no bound.
@@ -103,16 +105,9 @@ type writeBatch struct {
 	b    *pebble.Batch
 }
 
-func (c writeBatch) Put(key, row []byte) error {
-	if heap.IsPatch(row) {
-		c.tier.patched.Store(true)
-		return c.b.Merge(key, row, nil)
-	}
-	return c.b.Set(key, row, nil)
-}
-
-func (c writeBatch) Delete(key []byte) error { return c.b.Delete(key, nil) }
-func (c writeBatch) Abort()                  { c.b.Close() }
+func (c writeBatch) Put(key, row []byte) error { return c.b.Set(key, row, nil) }
+func (c writeBatch) Delete(key []byte) error   { return c.b.Delete(key, nil) }
+func (c writeBatch) Abort()                    { c.b.Close() }
 
 func (c writeBatch) Commit() error {
 	if err := c.tier.awaitRoom(c.b.Len()); err != nil {
@@ -155,7 +150,7 @@ func (m tierSnapshot) Close() error { return m.s.Close() }
 // Close implements heap.Tier.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
-	if err := errors.Join(t.db.Close(), t.disk.fs.RemoveAll(t.dir)); err != nil {
+	if err := errors.Join(t.elements.Idle(), t.db.Close(), t.disk.fs.RemoveAll(t.dir)); err != nil {
 		t.disk.o.Logger.Warn("cannot close local state", "dir", t.dir, "error", err)
 	}
 }

@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
 // View reads a database directly from checkpoint storage. It reads on demand and writes nothing to
@@ -28,6 +30,9 @@ type View struct {
 
 // viewDir is the directory of the database in a viewFS.
 const viewDir = "db"
+
+// viewFiles bounds the open tables of a View, each of which holds a chunk in memory.
+const viewFiles = 16
 
 // OpenSnapshot opens a stored database for reading. Every block is verified when it is read; a
 // corrupt block causes an error that wraps snapshot.ErrChecksum. The caller must close the View.
@@ -44,6 +49,8 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	o.DisableTableStats, o.Merger = true, newMerger()
 	// The default listener exits the process; here the read's error is enough.
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
+	o.FileCache = pebble.NewFileCache(1, viewFiles)
+	defer o.FileCache.Unref()
 	db, err := pebble.Open(viewDir, o)
 	if err != nil {
 		return nil, s.wrapCorruption(err)
@@ -66,13 +73,26 @@ func (s *Stored) wrapCorruption(err error) error {
 // Sections calls fn with the sections of a range of key groups, in the canonical format. layout
 // describes the states in the rows.
 func (v *View) Sections(groups keygroup.Range, key codec.Format, layout []snapshot.State, fn func(group int, st snapshot.State, count int, data []byte) error) error {
-	rows := heap.NewSections(key, layout)
+	rows := heap.NewRowReader(key, layout, v.group, v.scan)
 	for g := groups.First; g <= groups.Last; g++ {
-		if err := v.group(g, rows.Add); err != nil {
+		if err := rows.Write(g, sectionFunc(func(st snapshot.State, count int, data []byte) error { return fn(g, st, count, data) })); err != nil {
 			return err
 		}
-		if err := rows.Write(sectionFunc(func(st snapshot.State, count int, data []byte) error { return fn(g, st, count, data) })); err != nil {
-			return err
+	}
+	return nil
+}
+
+// Load passes the state of an operator in a range of key groups to a loader. layout describes the states in
+// the rows; those that op does not list are skipped.
+func (v *View) Load(groups keygroup.Range, op *snapshot.Operator, layout []snapshot.State, to snapshot.Loader) error {
+	rows := heap.NewRowReader(*op.KeyFormat, layout, v.group, v.scan)
+	for g := groups.First; g <= groups.Last; g++ {
+		spilled, err := v.db.EstimateDiskUsage(spill.GroupKey(g), spill.GroupKey(g+1))
+		if err = v.stored.wrapCorruption(err); err == nil {
+			err = rows.Load(g, op, int64(spilled), to)
+		}
+		if err != nil {
+			return fmt.Errorf("key group %d: %w", g, err)
 		}
 	}
 	return nil
@@ -100,18 +120,20 @@ func (v *View) group(g int, fn func(key, row []byte) error) error {
 		return err
 	}
 	merged := merger{over, fn}
-	var failed error
-	err = walk(v.db, groupKey(g), groupKey(g+1), func(key, row []byte) (bool, error) {
-		failed = merged.add(key, row)
-		return failed == nil, nil
-	})
-	switch {
-	case failed != nil:
-		return failed
-	case err != nil:
-		return v.stored.wrapCorruption(err)
+	if err := v.scan(groupKey(g), merged.add); err != nil {
+		return err
 	}
 	return merged.end()
+}
+
+// scan calls fn with the rows of the database whose keys begin with prefix. It ignores the overlay.
+func (v *View) scan(prefix []byte, fn func(key, row []byte) error) error {
+	var failed error
+	err := walk(v.db, prefix, prefixEnd(prefix), func(key, row []byte) (bool, error) {
+		failed = fn(key, row)
+		return failed == nil, nil
+	})
+	return cmp.Or(failed, v.stored.wrapCorruption(err))
 }
 
 // Close closes the view.
@@ -204,8 +226,9 @@ func (f *viewFile) ReadAt(p []byte, off int64) (n int, err error) {
 			return n, io.EOF
 		}
 		if at < f.start || at >= f.start+int64(len(f.held)) {
-			start := at / readChunk * readChunk
-			b, err := f.fs.stored.Blobs.GetRange(f.fs.ctx, f.fs.stored.name(f.table), start, min(readChunk, f.table.Size-start))
+			chunk := min(max(f.table.Size/viewFiles, readChunk/8), readChunk) // Many small tables are read at once.
+			start := at / chunk * chunk
+			b, err := f.fs.stored.Blobs.GetRange(f.fs.ctx, f.fs.stored.name(f.table), start, min(chunk, f.table.Size-start))
 			if err != nil {
 				return n, f.fs.stored.wrap(f.table, err)
 			}

@@ -90,6 +90,8 @@ type Arena struct {
 	onFailure func(error)
 	// live is the number of units in blocks that are not freed.
 	live uint64
+	// allocated is the number of units in all blocks that were ever allocated.
+	allocated uint64
 	// growing is called before the arena takes more memory from the pool.
 	growing func(bytes int)
 }
@@ -155,6 +157,7 @@ func (a *Arena) Alloc(n int) Handle {
 	}
 	*a.header(h) = header{a.epoch, units}
 	a.live += uint64(units)
+	a.allocated += uint64(units)
 	if invariants.Enabled {
 		a.noteAlloc(h)
 	}
@@ -283,6 +286,9 @@ func (a *Arena) Needed() int { return max(a.Extent()-int(a.copies)*unit, a.Live(
 // Live returns the bytes in allocated blocks. It excludes freed blocks that a pending snapshot
 // still reads.
 func (a *Arena) Live() int { return int(a.live) * unit }
+
+// Allocated returns the bytes in all blocks that were ever allocated.
+func (a *Arena) Allocated() uint64 { return a.allocated * unit }
 
 // Close returns all memory to the pool. No snapshot may be pending.
 func (a *Arena) Close() {

@@ -1,0 +1,134 @@
+package lsm
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/state/spill"
+)
+
+// elements is the spill.Table of a tier. Its uncommitted writes are an indexed batch.
+type elements struct {
+	tier  *Tier
+	batch *pebble.Batch
+	// Opening an iterator costs more than a read, so lookup and cursor stay open until Commit or Idle.
+	lookup, cursor *pebble.Iterator
+	// options are those of lookup. gets and hits count its reads since filters last heard of them.
+	options    pebble.IterOptions
+	filters    filters
+	gets, hits int
+}
+
+// filterGets is the number of reads after which the use of filters is reconsidered.
+const filterGets = 64
+
+// Elements implements heap.Tier.
+func (t *Tier) Elements() spill.Table { return &t.elements }
+
+func (e *elements) writer() *pebble.Batch {
+	if e.batch == nil {
+		e.batch = e.tier.db.NewIndexedBatch()
+	}
+	return e.batch
+}
+
+// open opens an iterator, or lets the iterator see the newest writes.
+func (e *elements) open(it **pebble.Iterator, o *pebble.IterOptions) (err error) {
+	if *it != nil {
+		(*it).SetOptions(o)
+	} else if err = e.tier.health.err(); err == nil {
+		*it, err = e.writer().NewIter(o)
+	}
+	return err
+}
+
+func (e *elements) Get(key []byte) ([]byte, error) {
+	if e.gets == filterGets {
+		if e.reportGets(); e.filters.wanted() != e.options.UseL6Filters {
+			if err := e.Idle(); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if e.lookup == nil {
+		e.tier.disk.growCache()
+		e.options.UseL6Filters = e.filters.wanted()
+	}
+	if err := e.open(&e.lookup, &e.options); err != nil {
+		return nil, err
+	}
+	if e.gets++; !e.lookup.SeekPrefixGE(key) {
+		return nil, e.lookup.Error()
+	}
+	e.hits++
+	return e.lookup.ValueAndErr()
+}
+
+func (e *elements) reportGets() {
+	if e.gets > 0 {
+		stats := e.lookup.Stats().InternalStats
+		e.lookup.ResetStats()
+		e.filters.fetched(e.gets, e.hits, int64(stats.BlockBytes-stats.BlockBytesInCache))
+		e.gets, e.hits = 0, 0
+	}
+}
+
+func (e *elements) Scan(from, to []byte, fn func(key, value []byte) bool) error {
+	if err := e.open(&e.cursor, &pebble.IterOptions{LowerBound: from, UpperBound: to}); err != nil {
+		return err
+	}
+	// Unlike Next, NextPrefix seeks past the many old versions of a row that changes often.
+	for ok := e.cursor.First(); ok; ok = e.cursor.NextPrefix() {
+		if value, err := e.cursor.ValueAndErr(); err != nil || !fn(e.cursor.Key(), value) {
+			return err
+		}
+	}
+	return e.cursor.Error()
+}
+
+func (e *elements) Last(from, to []byte) ([]byte, error) {
+	if err := e.open(&e.cursor, &pebble.IterOptions{LowerBound: from, UpperBound: to}); err != nil {
+		return nil, err
+	}
+	if !e.cursor.Last() {
+		return nil, e.cursor.Error()
+	}
+	return e.cursor.Key(), nil
+}
+
+func (e *elements) Put(key, value []byte) error { return e.writer().Set(key, value, nil) }
+
+func (e *elements) Delete(key []byte, size int) error {
+	return e.writer().DeleteSized(key, uint32(size), nil)
+}
+
+func (e *elements) DeleteRange(from, to []byte) error { return e.writer().DeleteRange(from, to, nil) }
+
+func (e *elements) Uncommitted() int {
+	if e.batch == nil || e.batch.Empty() {
+		return 0
+	}
+	return e.batch.Len()
+}
+
+func (e *elements) Commit() error {
+	if err := e.Idle(); err != nil || e.Uncommitted() == 0 {
+		return err
+	}
+	batch := e.batch
+	e.batch = nil
+	e.tier.spilled.Store(true)
+	return writeBatch{e.tier, batch}.Commit()
+}
+
+func (e *elements) Idle() (err error) {
+	e.reportGets()
+	for _, it := range [...]*pebble.Iterator{e.lookup, e.cursor} {
+		if it != nil {
+			err = errors.Join(err, it.Close())
+		}
+	}
+	e.lookup, e.cursor = nil, nil
+	return err
+}
