@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"iter"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -17,12 +18,39 @@ import (
 // The function may keep and change records, which is never empty. The records are in order of
 // arrival, except that merged sessions, and the slices of overlapping time windows without a
 // trigger, follow each other in time order. emit is valid only during the call. Subtasks call the
-// function concurrently, and an error fails the attempt.
+// function concurrently, and an error fails the attempt. The records must fit in memory; see ApplySeq.
 func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner,
 	f func(key K, w window.Span, records []In, emit func(Out)) error, opts ...Option) Stream[Out] {
+	return applyWindows(s, id, w, f != nil, opts, func(key K, in storedWindow[In], out *windowResults[Out]) error {
+		all, err := in.all()
+		if err != nil {
+			return err
+		}
+		return in.context.TryGroup(stage.Stored{Value: &all, EventTime: out.at}, func() error {
+			return f(key, in.span, all, out.emit)
+		}, in.divert)
+	})
+}
+
+// ApplySeq is Apply with a sequence instead of a slice, so that with the lsm backend a window can be larger
+// than memory. The function may range over records any number of times, but only on its own goroutine; after
+// the call has returned, the sequence panics. Apply and ApplySeq restore each other's state.
+func ApplySeq[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner,
+	f func(key K, w window.Span, records iter.Seq[In], emit func(Out)) error, opts ...Option) Stream[Out] {
+	return applyWindows(s, id, w, f != nil, opts, func(key K, in storedWindow[In], out *windowResults[Out]) error {
+		defer in.close()
+		return in.context.TryGroup(stage.Stored{Value: &in.span, EventTime: out.at}, func() error {
+			return f(key, in.span, in.sequence, out.emit)
+		}, in.divert)
+	})
+}
+
+// applyWindows implements Apply and ApplySeq. hasFunction is false if the user's function is nil.
+func applyWindows[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner, hasFunction bool, opts []Option,
+	fire func(K, storedWindow[In], *windowResults[Out]) error) Stream[Out] {
 	j, in := s.stream.job, reflect.TypeFor[In]()
 	d := declareWindows(j, id, "apply", keyedEdges(s), w, opts, in)
-	d.require(f != nil, "the function")
+	d.require(hasFunction, "the function")
 	d.holdRecords(reflect.TypeFor[windowing.Run]())
 	stored := d.set.recordOptions(in)
 	checkStorable[In](d.set, 0)
@@ -32,14 +60,7 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 		input := newWindowInput[K](h, records.Add)
 		h.inputs = []windowReceiver{input}
 		h.contents = bufferedWindows{windowing.Buffers{records.Buffer}, &out.at, func(w window.Span, i, j int) error {
-			all, err := records.Get(i, j)
-			if err != nil {
-				return err
-			}
-			c := input.op.Context
-			return c.TryGroup(stage.Stored{Value: &all, EventTime: out.at}, func() error {
-				return f(input.op.key, w, all, out.emit)
-			}, func(failure stage.BadRecord) error { return divertWindow(c, records, i, j, failure) })
+			return fire(input.op.key, storedWindow[In]{input.op.Context, records, w, i, j}, out)
 		}}
 	}
 	return from[Out](j, d.add(newWindowFactory[K](d, bind), in))
@@ -56,6 +77,52 @@ func ApplyAll[In, Out any](s Stream[In], id string, w window.Assigner,
 	out := Apply(windowsWithoutKey(s), id, w, keyed, opts...)
 	limitWindowsToOneSubtask(s.job, out.inputs[0].node)
 	return out
+}
+
+// storedWindow is the records of one input in a window that fires: those of the rows from i to j-1.
+type storedWindow[T any] struct {
+	context *stage.Context
+	// records is nil after close.
+	records *windowing.Records[T]
+	span    window.Span
+	i, j    int
+}
+
+func (w *storedWindow[T]) all() ([]T, error) { return w.records.Get(w.i, w.j) }
+func (w *storedWindow[T]) len() int          { return w.records.Buffer.Count(w.i, w.j) }
+func (w *storedWindow[T]) close()            { w.records = nil }
+
+// each calls fn with each record until fn fails.
+func (w *storedWindow[T]) each(fn func(*T) error) (err error) {
+	w.records.Each(w.i, w.j, func(v *T) bool {
+		err = fn(v)
+		return err == nil
+	})
+	return err
+}
+
+// sequence is an iter.Seq for the user's function.
+func (w *storedWindow[T]) sequence(yield func(T) bool) {
+	requireFiring(w.records != nil)
+	w.records.Each(w.i, w.j, func(v *T) bool {
+		more := yield(*v)
+		requireFiring(!more || w.records != nil) // iter.Pull can suspend the sequence.
+		return more
+	})
+}
+
+func requireFiring(ok bool) {
+	if !ok {
+		panic("stream: the records of a window are read after its function has returned; keep them with slices.Collect")
+	}
+}
+
+// divert diverts all records. It decodes them again, because the failed function may have changed them.
+func (w *storedWindow[T]) divert(failure stage.BadRecord) error {
+	return w.each(func(v *T) error {
+		failure.Value, failure.Partner = new(*v), nil
+		return w.context.Divert(failure)
+	})
 }
 
 // bufferedWindows is the windowing.Contents of an operator that stores records.

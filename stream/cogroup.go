@@ -2,6 +2,7 @@ package stream
 
 import (
 	"cmp"
+	"iter"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -20,48 +21,78 @@ import (
 // watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first []A, second []B, emit func(Out)) error, opts ...Option) Stream[Out] {
-	group := func(_ *stage.Context, key K, w window.Span, first []A, second []B, out *windowResults[Out]) error {
-		return f(key, w, first, second, out.emit)
-	}
-	if f == nil {
-		group = nil
-	}
-	return groupWindows(c, id, "co-group", w, group, false, opts)
+	return groupWindows(c, id, "co-group", w, f != nil, opts, func(key K, first storedWindow[A], second storedWindow[B], out *windowResults[Out]) error {
+		as, err := first.all()
+		if err != nil {
+			return err
+		}
+		bs, err := second.all()
+		if err != nil {
+			return err
+		}
+		return first.context.TryGroup(stage.Stored{Value: new(as), Partner: new(bs), EventTime: out.at}, func() error {
+			return f(key, first.span, as, bs, out.emit)
+		}, func(failure stage.BadRecord) error { return cmp.Or(first.divert(failure), second.divert(failure)) })
+	})
 }
+
+// CoGroupSeq is CoGroup with sequences instead of slices; see ApplySeq. One of the two sequences may be
+// empty, but neither is nil.
+func CoGroupSeq[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
+	f func(key K, w window.Span, first iter.Seq[A], second iter.Seq[B], emit func(Out)) error, opts ...Option) Stream[Out] {
+	return groupWindows(c, id, "co-group", w, f != nil, opts, func(key K, first storedWindow[A], second storedWindow[B], out *windowResults[Out]) error {
+		defer first.close()
+		defer second.close()
+		return first.context.TryGroup(stage.Stored{Value: &first.span, EventTime: out.at}, func() error {
+			return f(key, first.span, first.sequence, second.sequence, out.emit)
+		}, func(failure stage.BadRecord) error { return cmp.Or(first.divert(failure), second.divert(failure)) })
+	})
+}
+
+// maxDecodedPartners is the size in bytes up to which WindowJoin decodes the second input's records of a
+// window only once.
+const maxDecodedPartners = 1 << 20
 
 // WindowJoin is an inner join of two streams by key and window. When a window fires, it calls join
 // for each pair of a record of the first stream and a record of the second, and emits the results.
 // A window that fires again emits all its pairs again. join must not change what its arguments
-// refer to, because other pairs share them. Everything else is as for CoGroup.
+// refer to, because other pairs share them. Everything else is as for CoGroupSeq.
 func WindowJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
-	pairs := func(c *stage.Context, _ K, _ window.Span, first []A, second []B, out *windowResults[Out]) error {
-		for i := range first {
-			for j := range second {
-				err := c.TryStored(stage.Stored{Value: &first[i], Partner: &second[j], EventTime: out.at}, func() error {
-					out.emit(join(first[i], second[j]))
-					return nil
-				})
-				if err != nil {
-					return err
-				}
+	return groupWindows(c, id, "window-join", w, join != nil, opts, func(_ K, first storedWindow[A], second storedWindow[B], out *windowResults[Out]) (err error) {
+		if first.len() == 0 || second.len() == 0 {
+			return nil
+		}
+		var decoded []B
+		if !second.records.Buffer.Exceeds(second.i, second.j, maxDecodedPartners) {
+			if decoded, err = second.all(); err != nil {
+				return err
 			}
 		}
-		return nil
-	}
-	if join == nil {
-		pairs = nil
-	}
-	return groupWindows(c, id, "window-join", w, pairs, true, opts)
+		return first.each(func(a *A) (err error) {
+			pair := func(b *B) error {
+				return first.context.TryStored(stage.Stored{Value: a, Partner: b, EventTime: out.at}, func() error {
+					out.emit(join(*a, *b))
+					return nil
+				})
+			}
+			if decoded == nil {
+				return second.each(pair)
+			}
+			for i := 0; i < len(decoded) && err == nil; i++ {
+				err = pair(&decoded[i])
+			}
+			return err
+		})
+	})
 }
 
-// groupWindows implements CoGroup. If inner is true, it skips the windows that lack the records of
-// one input, without decoding the others.
-func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id, kind string, w window.Assigner,
-	f func(*stage.Context, K, window.Span, []A, []B, *windowResults[Out]) error, inner bool, opts []Option) Stream[Out] {
+// groupWindows is applyWindows for two inputs.
+func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id, kind string, w window.Assigner, hasFunction bool, opts []Option,
+	fire func(K, storedWindow[A], storedWindow[B], *windowResults[Out]) error) Stream[Out] {
 	job, typeA, typeB := c.first.stream.job, reflect.TypeFor[A](), reflect.TypeFor[B]()
 	d := declareWindows(job, id, kind, twoInputs(keyedEdges(c.first), keyedEdges(c.second)), w, opts, typeA, typeB)
-	d.require(f != nil, "the function")
+	d.require(hasFunction, "the function")
 	if d.valid && w.Spec().EventTime() {
 		requireJoinEventTime(job, d.set.Node)
 	}
@@ -77,26 +108,8 @@ func groupWindows[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 		h.inputs = append(h.inputs, input)
 		h.inputs = append(h.inputs, newWindowInput[K](h, second.Add))
 		h.contents = bufferedWindows{windowing.Buffers{first.Buffer, second.Buffer}, &out.at, func(w window.Span, i, j int) error {
-			if inner && (first.Buffer.Count(i, j) == 0 || second.Buffer.Count(i, j) == 0) {
-				return nil
-			}
-			as, err := first.Get(i, j)
-			if err != nil {
-				return err
-			}
-			bs, err := second.Get(i, j)
-			if err != nil {
-				return err
-			}
 			c := input.op.Context
-			if inner { // WindowJoin diverts single pairs.
-				return f(c, input.op.key, w, as, bs, out)
-			}
-			return c.TryGroup(stage.Stored{Value: new(as), Partner: new(bs), EventTime: out.at}, func() error {
-				return f(c, input.op.key, w, as, bs, out)
-			}, func(failure stage.BadRecord) error {
-				return cmp.Or(divertWindow(c, first, i, j, failure), divertWindow(c, second, i, j, failure))
-			})
+			return fire(input.op.key, storedWindow[A]{c, first, w, i, j}, storedWindow[B]{c, second, w, i, j}, out)
 		}}
 	}
 	return from[Out](job, d.add(newWindowFactory[K](d, bind), typeA, typeB))

@@ -39,8 +39,8 @@
 // Compute a result for each window. All take [Trigger] and [AllowedLateness]:
 //
 //   - [Aggregate], [AggregateAll]: [LateTo], [MigrateAccumulator].
-//   - [Apply], [ApplyAll], which store all records: [LateTo].
-//   - [WindowJoin], [CoGroup]: [LateFirstTo], [LateSecondTo].
+//   - [Apply], [ApplySeq], [ApplyAll], which store all records: [LateTo].
+//   - [WindowJoin], [CoGroup], [CoGroupSeq]: [LateFirstTo], [LateSecondTo].
 //
 // Join two streams:
 //

@@ -8,9 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
-	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/state"
 )
 
@@ -69,15 +67,4 @@ func checkStorable[T any](s *settings, input int) {
 		}
 		return err
 	})
-}
-
-// divertWindow diverts each record of the rows from i to j-1, on which a window function has failed. It
-// reads the records again, because the function may have changed them.
-func divertWindow[T any](c *stage.Context, records *windowing.Records[T], i, j int, failure stage.BadRecord) error {
-	all, err := records.Get(i, j)
-	for k := 0; k < len(all) && err == nil; k++ {
-		failure.Value, failure.Partner = &all[k], nil
-		err = c.Divert(failure)
-	}
-	return err
 }
