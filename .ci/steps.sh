@@ -124,6 +124,11 @@ step_kill_matrix() {
   concurrently kill_with_state_in_memory kill_with_state_on_disk
 }
 
+step_large_state() {
+  go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all
+  go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
+}
+
 step_sinks() {
   prepare_sinks
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres"

@@ -8,6 +8,7 @@
 //   - growth: the cost of every operator and state method as one key grows.
 //   - join: joins.
 //   - killmatrix: jobs that are killed and recovered.
+//   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
 //   - patterns: pattern matching.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.

@@ -61,6 +61,8 @@ type counter struct {
 	fail *atomic.Bool
 	// delay is the time that every tenth record takes.
 	delay time.Duration
+	// history is nil unless the state is on disk.
+	history *history
 }
 
 func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
@@ -71,6 +73,9 @@ func (c *counter) Process(ctx *stream.Ctx[int64, numbered], r reading) error {
 		<-time.After(c.delay)
 	}
 	n, err := c.n.Get()
+	if err == nil && c.history != nil {
+		err = c.history.add(n)
+	}
 	if err != nil {
 		return err
 	}
@@ -98,6 +103,8 @@ type job struct {
 	disconnected bool
 	// allState passes the readings through every kind of state before they are numbered.
 	allState bool
+	// spills adds a history to the counter.
+	spills bool
 	// delay is the time that numbering every tenth reading takes.
 	delay time.Duration
 }
@@ -144,7 +151,13 @@ func (j *job) build(s *stream.Job) {
 	if j.allState {
 		toNumber = throughAllState(s, toNumber)
 	}
-	count := func(r *state.Registry) *counter { return &counter{state.ValueIn[int64](r, "n"), &j.fail, j.delay} }
+	count := func(r *state.Registry) *counter {
+		c := &counter{n: state.ValueIn[int64](r, "n"), fail: &j.fail, delay: j.delay}
+		if j.spills {
+			c.history = newHistory(r)
+		}
+		return c
+	}
 	numbers := stream.Process(toNumber, "count", count)
 	totals := stream.Aggregate(keyed, "total", window.Tumbling(windowSize), agg.Sum(reading.value),
 		func(key int64, w window.Span, sum int64) total { return total{key, w.Start, sum} })

@@ -4,9 +4,11 @@ package killmatrix
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -149,4 +151,32 @@ func (g *keyGate) ProcessBroadcast(ctx *stream.Ctx[int64, reading], key int64) e
 		}
 		return errors.Join(err, g.held.Update(nil))
 	})
+}
+
+// history keeps the last numbers of a key in a map and in a list, which are large enough to spill.
+type history struct {
+	recent state.Map[int64, string]
+	round  state.List[string]
+}
+
+func newHistory(r *state.Registry) *history {
+	return &history{state.MapIn[int64, string](r, "recent"), state.ListIn[string](r, "round")}
+}
+
+// add adds the number n. If the collections do not hold exactly the numbers before n, add fails the job for good.
+func (h *history) add(n int64) error {
+	const kept = 6
+	text := func(n int64) string { return fmt.Sprintf("%1100d", n) }
+	var want []string
+	for i := max(n-kept, 0); i < n; i++ {
+		want = append(want, text(i))
+	}
+	round, err := h.round.Get()
+	if !slices.Equal(slices.Collect(h.recent.Values()), want) || !slices.Equal(round, want[len(want)-int(n%kept):]) {
+		return errors.Join(fmt.Errorf("%w: the history before the number %d is wrong", connector.ErrFatal, n), err, h.recent.Err())
+	}
+	if err = errors.Join(h.recent.Put(n, text(n)), h.recent.Remove(n-kept), h.round.Add(text(n))); n%kept == kept-1 {
+		return errors.Join(err, h.round.Clear())
+	}
+	return err
 }
