@@ -70,7 +70,7 @@ func (b *Broadcast[K, V]) All() iter.Seq2[K, V] {
 			b.m.walks--
 			b.m.closeGaps()
 		}()
-		for i := range len(b.m.entries) { // the slice may be reallocated, but positions stay the same
+		for i, end := b.m.first, len(b.m.entries); i < end; i++ { // the slice may be reallocated, but positions stay the same
 			if p := &b.m.entries[i]; p.live && !yield(p.key, p.val) {
 				return
 			}
@@ -132,6 +132,8 @@ type broadcastMap[K comparable, V any] struct {
 	index map[string]int
 	// entries are in the order of their first Put, with gaps.
 	entries []broadcastEntry[K, V]
+	// All entries before first are gaps.
+	first int
 	// walks counts the iterations in progress.
 	walks int
 }
@@ -160,6 +162,7 @@ func (m *broadcastMap[K, V]) init(o options) error {
 
 func (m *broadcastMap[K, V]) reset(n int) {
 	m.index, m.entries = make(map[string]int, n), make([]broadcastEntry[K, V], 0, n)
+	m.first = 0
 }
 
 func (m *broadcastMap[K, V]) failed(err error) error {
@@ -193,6 +196,9 @@ func (m *broadcastMap[K, V]) remove(key []byte) {
 	}
 	delete(m.index, string(key))
 	m.entries[i] = broadcastEntry[K, V]{}
+	for m.first < len(m.entries) && !m.entries[m.first].live {
+		m.first++
+	}
 	m.closeGaps()
 }
 
@@ -211,7 +217,7 @@ func (m *broadcastMap[K, V]) closeGaps() {
 	for key, i := range m.index {
 		m.index[key] = moved[i]
 	}
-	m.entries = live
+	m.entries, m.first = live, 0
 }
 
 func (m *broadcastMap[K, V]) describe() snapshot.ListState {
