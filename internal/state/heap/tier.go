@@ -129,6 +129,7 @@ type tierCache struct {
 	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to
 	// that per key, and rowBytes is the mean size of recent rows.
 	trimmed, growth, rowBytes int
+	heavy                     heavyKey
 
 	// spill is nil if no collection can spill. The next collection that grows is measured once the arena
 	// has allocated nextCheck bytes.

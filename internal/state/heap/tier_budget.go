@@ -82,6 +82,7 @@ func (c *core) BatchLimit() int {
 // noteBatch records how much a batch of n keys has added to the arena.
 func (c *core) noteBatch(n int) {
 	b := &c.cache
+	b.heavy.noteRecords(n)
 	b.growth = max((c.arena.Live()-b.trimmed)/n, b.growth/2)
 }
 

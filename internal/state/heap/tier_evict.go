@@ -91,9 +91,11 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 		pos := b.hand & t.mask
 		p := c.at(t, pos)
 		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
-			if evicted++; !c.spillIdle(g, pos, kept) {
-				c.evictAt(g, pos)
-				continue // another entry may have moved here
+			if stays := c.spillIdle(g, pos, kept); !c.isHeavy(p) {
+				if evicted++; !stays {
+					c.evictAt(g, pos)
+					continue // another entry may have moved here
+				}
 			}
 		}
 		b.hand = (pos + 1) & t.mask

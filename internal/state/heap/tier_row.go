@@ -171,6 +171,7 @@ func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 		c.noteLoaded(p, r.base, len(row))
 	}
 	if c.cache.noteRow(len(row)); len(row) > minSpilledWhole {
+		c.cache.heavy.noteLoaded(p, len(row))
 		c.spillEntry(p, c.cachedLimit)
 	}
 	if c.timed && *entry.Bits(p)&entry.Displaced != 0 {

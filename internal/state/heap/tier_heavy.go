@@ -1,0 +1,34 @@
+package heap
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// heavyKey is the key with the largest row that was loaded recently. Timers and window rows do not spill,
+// so a key that exceeds the arena's limit with them would be written and loaded again for every batch. The
+// hands pass over this one key until the store has processed records in proportion to the size of its row.
+type heavyKey struct {
+	hash uint32
+	// records is the number of records for which the key stays.
+	records int
+}
+
+// heavyBytesPerRecord is the number of bytes of a row for which its key stays for one record.
+const heavyBytesPerRecord = 8
+
+// noteLoaded makes an entry the heavy key, unless the current heavy key would stay longer.
+func (k *heavyKey) noteLoaded(p unsafe.Pointer, rowBytes int) {
+	if n := rowBytes / heavyBytesPerRecord; n > k.records {
+		*k = heavyKey{*entry.Hash(p), n}
+	}
+}
+
+func (k *heavyKey) noteRecords(n int) { k.records = max(k.records-n, 0) }
+
+// isHeavy reports whether an entry must stay because it has the heavy key.
+func (c *core) isHeavy(p unsafe.Pointer) bool {
+	b := &c.cache
+	return b.heavy.records > 0 && b.heavy.hash == *entry.Hash(p) && !b.share.IsNone()
+}
