@@ -173,15 +173,22 @@ func (c *mapCell[K]) clear(p unsafe.Pointer, a *memory.Arena) {
 }
 
 // expire removes expired entries. In a large map each call scans only a part, working down from the
-// last position. No iteration may be in progress.
+// last position. Beyond a few entries, insertions and expired entries pay for the scan, because the sweep
+// may visit a hot key every few records. No iteration may be in progress.
 func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
-	const few, parts = 64, 16
+	const few, parts, perEntry = 64, 16, 8
 	s := c.slot(p)
 	at := int(s.sweep &^ pagedBit)
 	if at == 0 || at > int(s.count) {
 		at = int(s.count)
 	}
-	for n := max(few, int(s.count)/parts); n > 0 && at > 0; n-- {
+	for n, most := 0, max(few, int(s.count)/parts); n < most && at > 0; n++ {
+		if n >= few && n%perEntry == 0 {
+			if c.table.unswept == 0 {
+				break
+			}
+			c.table.unswept--
+		}
 		at--
 		if !c.ttl.expired(*timeAt(c.table.at(s, a, at)), now) {
 			continue
@@ -191,6 +198,7 @@ func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 			return
 		}
 		c.table.remove(s, a, at)
+		c.table.unswept++
 	}
 	s.sweep = s.sweep&pagedBit | uint32(at)
 }

@@ -47,6 +47,8 @@ type table struct {
 	cur   *entry.Cursor
 	// removed is a scratch buffer for the key of a removed entry.
 	removed []byte
+	// unswept counts the insertions and expiries that have not paid for a scan for expired entries yet.
+	unswept int
 }
 
 // small is how many entries a map without index holds.

@@ -54,6 +54,7 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 		*(*byte)(unsafe.Add(base(s, a), i)) = byte(k.hash >> 56)
 	}
 	s.count++
+	t.unswept++
 	if s.paged() && t.logs(s, a) {
 		t.logWrite(s, a, i)
 	}
