@@ -84,6 +84,7 @@ func (c *core) noteBatch(n int) {
 	b := &c.cache
 	b.heavy.noteRecords(n)
 	b.growth = max((c.arena.Live()-b.trimmed)/n, b.growth/2)
+	b.rowBytes -= b.rowBytes / 256 // One large row must not keep the batches small for ever.
 }
 
 // noteRow records the size of a row that is read or written.
