@@ -56,7 +56,7 @@ step_newest_go() {
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
-    ./state ./internal/state/{heap,lsm,memory} ./internal/operator/{pane,timeline} ./internal/tests/{aggregates,join,patterns,windows}
+    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{pane,timeline,windowing} ./internal/tests/{aggregates,join,patterns,windows}
 }
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
