@@ -166,7 +166,7 @@ compare_state() {
 }
 
 orders_pair() { # JOB
-  local n k flink weir sums limit=${TIME_LIMIT:-900}
+  local n k flink weir sums expected limit=${TIME_LIMIT:-900}
   case $1 in
     index | buffer)   n=4000000 k=10000 ;;
     sessions | join)  n=3000000 k=100000 ;;
@@ -180,15 +180,19 @@ orders_pair() { # JOB
     ./flink/run.sh "orders-$1" "$n" "$k" rocksdb "$limit" 2>"$bin/log") || cat "$bin/log" >&2
   rm -rf "$bin/flink"
   weir=$("$bin/orders" -job "$1" -records "$n" -keys "$k" -backend lsm -memory 256mb -limit "${limit}s") || true
-  sums=$(anchor sum <<< "$weir")
+  sums=$(anchor sum <<< "$weir") expected=$(anchor sum <<< "$flink")
   if [[ $flink != *" finished "* ]]; then
     sums="Flink did not finish" status=1
   elif [[ $weir != *" finished "* ]]; then
     sums="Weir did not finish" status=1
-  elif [ "$sums" != "$(anchor sum <<< "$flink")" ]; then
-    sums="$sums, but Flink has $(anchor sum <<< "$flink")" status=1
-  else
+  elif [ "$sums" = "$expected" ]; then
     sums="$sums, equal"
+  elif [ "$1" = pattern ] && (((sums - expected) ** 2 <= 1 + 5 * n / (2 * k))); then
+    # A customer has records with the same timestamp in both source subtasks about 2.5 n/k
+    # times. Each engine matches such records in their order of arrival.
+    sums="$sums, Flink $expected: within the effect of ties"
+  else
+    sums="$sums, but Flink has $expected" status=1
   fi
   awk -v j="$1" -v n="$n" -v k="$k" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v s="$sums" \
     'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, s }'
