@@ -62,10 +62,14 @@ func (r *region) hasStage(id string) bool {
 // wire builds the subtasks of the region's current run and puts them into out.
 func (r *region) wire(out *wiring, from *worker.Restored) error {
 	ctx := r.ctx
+	producers := map[stage.TaskID]*exchange.Producer{}
 	return wirer{
 		worker: r.attempt.worker, from: from, reporter: reporter{r.attempt, r.regionRun}, paced: true, check: r.attempt.wireCheck,
 		newQueue: func(producer, consumer *worker.SubtaskConfig, width int) queue {
-			return exchange.New(producer.Waker, consumer.Waker, consumer.Intake, width, ctx.Done())
+			if producers[producer.ID] == nil {
+				producers[producer.ID] = &exchange.Producer{Waker: producer.Waker}
+			}
+			return exchange.New(producers[producer.ID], consumer.Waker, consumer.Intake, width, ctx.Done())
 		},
 	}.wire(ctx, r.Tasks, out)
 }

@@ -16,9 +16,9 @@
 //
 // # Invariants
 //
-//   - A task takes a step only while every output has room, and Channel.Push never blocks.
-//     The engine therefore never blocks inside user code, and control messages are handled
-//     under back-pressure.
+//   - A task takes a step only while every output has room, so control messages are handled
+//     under back-pressure. Channel.Push blocks inside user code only if the output of one step
+//     exceeds the overdraft.
 //   - Records keep their order within a channel. A Writer flushes before it forwards a
 //     watermark or a barrier.
 //   - A watermark is forwarded only after every operator has fired its timers up to it.

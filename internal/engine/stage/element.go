@@ -82,8 +82,8 @@ type TaskID struct {
 // Channel is the producer's end of a queue from one upstream subtask to one
 // downstream subtask.
 type Channel interface {
-	// Push appends an element. It never blocks: the queue exceeds its bound instead, and HasRoom
-	// then returns false.
+	// Push appends an element. The queue may exceed its bound by an overdraft, and HasRoom then
+	// returns false. Beyond the overdraft, Push blocks until the consumer reads or the task is canceled.
 	Push(Element)
 	HasRoom() bool
 	// BatchCapacity is the number of records for which the producer allocates a batch: at least

@@ -60,6 +60,10 @@ func (c *connection[T]) Receive(b *Rows[T]) (err error) {
 	if t := c.From.task; t != nil {
 		defer t.recovered(&err)
 	}
+	// The task's loop notices a cancellation only after a call, which may emit any number of batches.
+	if ctx := c.From.Context; ctx != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	c.Tap.Records.Add(int64(len(b.Vals)))
 	if w := c.Tap.watcher.Load(); w != nil {
 		for i := range b.Vals {

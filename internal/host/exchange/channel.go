@@ -3,6 +3,7 @@ package exchange
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -11,13 +12,15 @@ const (
 	// Bound is the number of elements at which a channel has no room. With full batches it is a few
 	// milliseconds of work.
 	Bound = 8
-	// Overdraft is the number of elements that a channel accepts beyond Bound. A stage reads no
-	// input while an output has no room, so only the output of a single record or timer uses the
-	// overdraft.
+	// Overdraft is the number of full batches that the channels of one producer together accept
+	// beyond their depth. A stage reads no input while an output has no room, so only the output
+	// of a single step uses the overdraft.
 	Overdraft = 64
 	// overdraftRecords keeps the overdraft from shrinking with the batches of a
 	// slow consumer.
 	overdraftRecords = (Bound + Overdraft) * 256
+	// fullWeight is the weight of a batch that has the full capacity.
+	fullWeight = 1024
 )
 
 // The memory of an edge grows with the number of its subtasks, not with the number of its
@@ -32,6 +35,19 @@ const (
 	minCapacity = 8
 )
 
+// Producer is what all channels that leave one subtask share.
+type Producer struct {
+	// Waker is woken when a channel has room again.
+	Waker *stage.Waker
+	// records counts all queued records, and excess the weights of the batches beyond each channel's depth.
+	records, excess atomic.Int64
+}
+
+// overdrawn reports whether the overdraft is exhausted.
+func (p *Producer) overdrawn() bool {
+	return p.excess.Load() >= Overdraft*fullWeight && p.records.Load() >= overdraftRecords
+}
+
 // Channel is a queue from one upstream subtask to one downstream subtask: the
 // producer's end is a stage.Channel, the consumer's a stage.Input.
 //
@@ -40,10 +56,11 @@ const (
 // the intake, so other producers cannot starve this one, and a producer without room is
 // always woken by a Poll of its own channel.
 type Channel struct {
-	producer, consumer *stage.Waker
-	intake             *stage.Intake
-	abort              <-chan struct{}
-	width, depth       int
+	producer     *Producer
+	consumer     *stage.Waker
+	intake       *stage.Intake
+	abort        <-chan struct{}
+	width, depth int
 
 	mu   sync.Mutex
 	ring []stage.Element
@@ -58,6 +75,8 @@ type Channel struct {
 	// relief is closed when a producer that is blocked in Push may continue. It is nil if no
 	// producer is blocked.
 	relief chan struct{}
+	// dropped is true once Push has dropped data. Only the producer uses it.
+	dropped bool
 }
 
 // New returns a channel. It wakes producer when there is room again, and consumer when there is
@@ -65,7 +84,7 @@ type Channel struct {
 //
 // width, at least 1, is the number of channels that share the memory of one subtask: the
 // channels of the edge per subtask of the side that has more subtasks.
-func New(producer, consumer *stage.Waker, intake *stage.Intake, width int, abort <-chan struct{}) *Channel {
+func New(producer *Producer, consumer *stage.Waker, intake *stage.Intake, width int, abort <-chan struct{}) *Channel {
 	intake.AddQueue()
 	depth := min(max(subtaskBatches/width-1, minDepth), Bound)
 	return &Channel{
@@ -79,12 +98,16 @@ func (c *Channel) BatchCapacity(full int) int {
 	return min(max(full*subtaskBatches/(c.width*(c.depth+1)), minCapacity), full)
 }
 
-// Push implements stage.Channel. If the overdraft is exhausted, pushing data blocks until the
-// channel has room. If the attempt is aborted first, the data is dropped. Control elements never
-// block.
+// Push implements stage.Channel. If the overdraft is exhausted, pushing data into a full channel
+// blocks until the channel is below its depth. The wait thus depends only on this channel's consumer.
+// If the attempt is aborted first, the data and all later elements are dropped. Control elements
+// never block.
 func (c *Channel) Push(e stage.Element) {
+	if c.dropped {
+		return
+	}
 	c.mu.Lock()
-	for e.Kind == stage.Data && c.n >= Bound+Overdraft && c.records >= overdraftRecords {
+	for e.Kind == stage.Data && c.batches >= c.depth && c.producer.overdrawn() {
 		if c.relief == nil {
 			c.relief = make(chan struct{})
 		}
@@ -93,6 +116,7 @@ func (c *Channel) Push(e stage.Element) {
 		select {
 		case <-relief:
 		case <-c.abort:
+			c.dropped = true
 			return
 		}
 		c.mu.Lock()
@@ -141,19 +165,24 @@ func (c *Channel) Throttled() bool {
 	return throttled
 }
 
+// count adds or removes one batch.
 func (c *Channel) count(batches, records int) {
+	if max(c.batches, c.batches+batches) > c.depth {
+		c.producer.excess.Add(int64(batches * c.BatchCapacity(fullWeight)))
+	}
+	c.producer.records.Add(int64(records))
 	c.batches += batches
 	c.records += records
 	c.intake.Queued(records)
 }
 
 // BatchLimit implements stage.Channel. In an overdraft the batches grow with the
-// queue: a barrier waits for all its records anyway, and small batches cost more.
+// queues: a barrier waits for all their records anyway, and small batches cost more.
 func (c *Channel) BatchLimit() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.n >= Bound {
-		return max(c.intake.BatchLimit(), c.records/Bound)
+		return max(c.intake.BatchLimit(), c.records*c.width/Bound)
 	}
 	return c.intake.BatchLimit()
 }
@@ -174,13 +203,13 @@ func (c *Channel) Poll() (stage.Element, bool) {
 	}
 	room := c.refused && c.hasRoom()
 	c.refused = c.refused && !room
-	if c.n < Bound && c.relief != nil {
+	if c.batches < c.depth && c.relief != nil {
 		close(c.relief)
 		c.relief = nil
 	}
 	c.mu.Unlock()
 	if room {
-		c.producer.Wake()
+		c.producer.Waker.Wake()
 	}
 	return e, true
 }

@@ -15,7 +15,7 @@ func batch(n int64, records int) stage.Element {
 }
 
 func TestOrderAndRoom(t *testing.T) {
-	c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
+	c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
 	for i := range int64(Bound) {
 		if !c.HasRoom() {
 			t.Fatalf("no room after %d of %d elements", i, Bound)
@@ -44,7 +44,7 @@ func TestOrderAndRoom(t *testing.T) {
 
 func TestWakeUps(t *testing.T) {
 	p, q := stage.NewWaker(), stage.NewWaker()
-	c := New(p, q, &stage.Intake{}, 1, nil)
+	c := New(&Producer{Waker: p}, q, &stage.Intake{}, 1, nil)
 	q.PrepareWait()
 	c.Push(data(0))
 	<-q.C
@@ -68,7 +68,7 @@ func TestWakeUps(t *testing.T) {
 func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abort := make(chan struct{})
-		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, abort)
+		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, abort)
 		for i := range int64(Bound + Overdraft) {
 			c.Push(batch(i, 256))
 		}
@@ -98,13 +98,19 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 		if pushed != 2 {
 			t.Fatal("abort did not end the wait")
 		}
+		c.Push(stage.Element{Kind: stage.CheckpointBarrier})
+		for e, ok := c.Poll(); ok; e, ok = c.Poll() {
+			if e.Kind == stage.CheckpointBarrier {
+				t.Error("a barrier follows dropped data")
+			}
+		}
 	})
 }
 
 func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 	var intake stage.Intake
 	producer := stage.NewWaker()
-	a, b := New(producer, stage.NewWaker(), &intake, 1, nil), New(stage.NewWaker(), stage.NewWaker(), &intake, 1, nil)
+	a, b := New(&Producer{Waker: producer}, stage.NewWaker(), &intake, 1, nil), New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &intake, 1, nil)
 	b.Push(batch(0, 100))
 	if b.HasRoom() || !a.HasRoom() {
 		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
@@ -120,7 +126,7 @@ func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 
 func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // A Push that waits is a deadlock.
-		c := New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, 1, nil)
+		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
 		for i := range int64(1000) {
 			c.Push(batch(i, 1))
 		}
@@ -132,7 +138,7 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 
 func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
 	producer := stage.NewWaker()
-	c := New(producer, stage.NewWaker(), &stage.Intake{}, 64, nil)
+	c := New(&Producer{Waker: producer}, stage.NewWaker(), &stage.Intake{}, 64, nil)
 	c.Push(data(0))
 	c.Push(stage.Element{Kind: stage.Watermark})
 	if !c.HasRoom() {

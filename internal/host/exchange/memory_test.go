@@ -25,7 +25,7 @@ func allocatedRecords(t *testing.T, edge stage.EdgeFactory, p graph.Partition, w
 	t.Helper()
 	targets := make([]stage.Channel, width)
 	for i := range targets {
-		targets[i] = fastChannel{New(stage.NewWaker(), stage.NewWaker(), &stage.Intake{}, width, nil)}
+		targets[i] = fastChannel{New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, width, nil)}
 	}
 	w, err := edge.NewWriter(p, targets, 0, 1024)
 	if err != nil {
