@@ -132,6 +132,9 @@ func (p *program) serveChild(ctx context.Context, role, dir string, memory int64
 		return fmt.Errorf("%w; the path of a socket is limited to about 100 bytes, and --child-dir selects another directory", err)
 	}
 	defer listener.Close()
+	if memory > 0 { // The JVM has the rest of the container.
+		j.kafka.Fetches = jobcontext.NewFetchBudget(config.Get[int64](j.values, config.KafkaSourceMemory), memory)
+	}
 	ctx = jobcontext.WithPostgres(jobcontext.WithKafka(ctx, j.kafka), j.values.Postgres())
 	if role == "worker" {
 		return remote.ServeWorkers(ctx, listener, job, memory)

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
@@ -110,6 +111,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, usageError{err}
 	}
+	kafka.Fetches = jobcontext.NewFetchBudget(config.Get[int64](values, config.KafkaSourceMemory), memory.Limit())
 	j := &job{graph: g, values: values, kafka: kafka}
 	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
 	j.configErr = errors.Join(err, j.check())

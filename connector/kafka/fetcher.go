@@ -21,6 +21,10 @@ import (
 // decoding to several elements.
 const batchRecords = 1024
 
+// batchBytes is the size of the records at which a batch ends. A few batches of each paused split
+// may wait in the reader.
+const batchBytes = 256 << 10
+
 // fetcher implements splitreader's SplitReader. It polls the client and decodes the records into
 // batches, each from one split.
 type fetcher[T any] struct {
@@ -100,6 +104,9 @@ func (f *fetcher[T]) finishBatch(r *activeSplit, into *splitreader.Batch[T]) {
 		f.stop(r.partition())
 		delete(f.splits, r.partition())
 		delete(f.byID, r.id)
+		delete(f.paused, r.partition())
+		delete(f.outOfTurn, r.partition())
+		f.applyPauses([]partition{r.partition()}) // The partition of a deleted topic may return.
 		return
 	}
 	f.probe.moved(r.partition(), r.Next)
@@ -111,12 +118,16 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 		l := &f.undecoded[0]
 		r := f.splits[l.part]
 		if r == nil { // The split has ended since the poll.
-			f.undecoded = f.undecoded[1:]
+			f.takeUndecoded()
+			continue
+		}
+		if f.paused[l.part] {
+			f.hold(r, f.takeUndecoded())
 			continue
 		}
 		f.batchLimit = f.limit.Next(batchRecords)
 		began := time.Now()
-		n, err := f.decodeRecords(r, l.records, into)
+		n, err := f.decodeRecords(r, oneBatch(l.records, f.batchLimit), into)
 		f.limit.Observe(n, time.Since(began))
 		if err != nil {
 			// The records before the failing record are read again after the restart.
@@ -124,7 +135,7 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 			return
 		}
 		if l.records = l.records[n:]; len(l.records) == 0 {
-			f.undecoded = f.undecoded[1:]
+			f.takeUndecoded()
 		}
 		if n > 0 {
 			f.finishBatch(r, into)
@@ -138,6 +149,24 @@ func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
 	if len(f.undecoded) == 0 {
 		f.undecoded = nil
 	}
+}
+
+// takeUndecoded removes and returns the first element of undecoded.
+func (f *poller) takeUndecoded() fetched {
+	l := f.undecoded[0]
+	f.undecoded[0], f.undecoded = fetched{}, f.undecoded[1:]
+	return l
+}
+
+// oneBatch cuts records off at batchBytes, if the first limit records reach that size.
+func oneBatch(records []*kgo.Record, limit int) []*kgo.Record {
+	var size int64
+	for i, rec := range records[:min(len(records), limit)] {
+		if size += payloadBytes(rec); size >= batchBytes {
+			return records[:i+1]
+		}
+	}
+	return records
 }
 
 // decodeRecords decodes records of one split and returns how many it has consumed.

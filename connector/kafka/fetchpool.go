@@ -16,11 +16,15 @@ func pools(unpacked bool) kgo.Opt {
 	return kgo.WithPools(&recordPool{})
 }
 
+// oversized reports whether a reused slice is too large for its content. Otherwise, every small
+// batch could come to occupy the memory of the largest batch.
+func oversized(capacity, length int) bool { return capacity > 4*length+8 }
+
 // recordPool recycles the record slices of fetched batches.
 type recordPool struct{ pool sync.Pool }
 
 func (p *recordPool) GetRecords(n int) []kgo.Record {
-	if s, ok := p.pool.Get().(*[]kgo.Record); ok && cap(*s) >= n {
+	if s, ok := p.pool.Get().(*[]kgo.Record); ok && cap(*s) >= n && !oversized(cap(*s), n) {
 		return (*s)[:n]
 	}
 	return make([]kgo.Record, n)

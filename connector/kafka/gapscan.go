@@ -14,8 +14,10 @@ const (
 	// scanTimeout bounds a round of scans, during which the poller reads nothing else. A scan
 	// queues behind the client's own fetch, so the timeout exceeds the longest wait of that fetch.
 	scanTimeout = 15 * time.Second
-	// scanBytes is the maximum number of bytes per partition in the response to a scan.
+	// scanBytes is the maximum number of bytes in the response to a scan.
 	scanBytes = 1 << 20
+	// scanDecompressed is the number of decompressed bytes at which the scan of a partition ends.
+	scanDecompressed = 2 << 20
 )
 
 // finishQuietSplits ends the bounded splits that have no deliverable record before their stop
@@ -62,7 +64,9 @@ func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSpl
 	req := f.config.scanRequest(len(silent))
 	for _, r := range silent {
 		r.emptyTo = max(r.emptyTo, r.Next)
-		req.Topics = append(req.Topics, scanTopic(r.Split, r.emptyTo))
+		topic := scanTopic(r.Split, r.emptyTo)
+		topic.Partitions[0].PartitionMaxBytes /= int32(len(silent))
+		req.Topics = append(req.Topics, topic)
 	}
 	answer, err := f.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {
@@ -124,13 +128,32 @@ func scanTopic(s Split, from int64) kmsg.FetchRequestTopic {
 }
 
 // parseFetch returns the records of a fetch response that the source would emit, and the offset
-// after the response.
+// after them. It may ignore the end of a response that is large when decompressed.
 func (c *sourceConfig) parseFetch(s Split, from int64, p *kmsg.FetchResponseTopicPartition) (kgo.FetchPartition, int64) {
 	isolation := kgo.ReadCommitted()
 	if c.readUncommitted {
 		isolation = kgo.ReadUncommitted()
 	}
-	return kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: from, IsolationLevel: isolation, Topic: s.Topic, Partition: s.Partition,
-	}, p, kgo.DefaultDecompressor(), nil)
+	}, p, &scanDecompressor{Decompressor: kgo.DefaultDecompressor()}, nil)
+	if isRefused(found) {
+		found.Err = nil
+	}
+	return found, next
+}
+
+// scanDecompressor refuses all batches after the first scanDecompressed bytes.
+type scanDecompressor struct {
+	kgo.Decompressor
+	bytes int
+}
+
+func (d *scanDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if d.bytes >= scanDecompressed {
+		return nil, errNoRoom
+	}
+	out, err := d.Decompressor.Decompress(src, codec)
+	d.bytes += len(out)
+	return out, err
 }

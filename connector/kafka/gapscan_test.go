@@ -158,7 +158,7 @@ func TestFailure53ScanLeavesRecordsToTheClient(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			f := newFetcher(&src.config, consumer{cl, t.Context()}, src.decode(nil), &connectortest.Context{}, nil)
+			f := newFetcher(&src.config, consumer{Client: cl, refused: t.Context()}, src.decode(nil), &connectortest.Context{}, nil)
 			r := &activeSplit{Split: Split{Topic: topic, TopicID: listed[topic].ID, Next: test.next, Stop: test.stop}}
 			for again := []*activeSplit{r}; len(again) > 0; {
 				again = f.scanGaps(c.deadline(), listed[topic].Partitions[0].Leader, again)

@@ -13,7 +13,7 @@ import (
 
 // IgnoreJobConfig makes a source or sink ignore the kafka.* keys of the job's
 // configuration. Use it for a second cluster, which must not receive the first
-// cluster's credentials.
+// cluster's credentials. A source still shares kafka.source.memory with the others.
 func IgnoreJobConfig() ClientOption {
 	return ClientOption{func(c *client) { c.configured = true }}
 }
@@ -83,6 +83,14 @@ func (c *sinkConfig) withJobConfig(ctx context.Context) *sinkConfig {
 	complete.client = *c.client.withJobConfig(ctx)
 	complete.applyTopicKey(ctx)
 	return &complete
+}
+
+// fetchBudget returns the budget that a reader shares with the other readers.
+func (c *sourceConfig) fetchBudget(ctx context.Context) *jobcontext.FetchBudget {
+	if s := jobcontext.KafkaFrom(ctx); s != nil && s.Fetches != nil {
+		return s.Fetches
+	}
+	return c.ownBudget
 }
 
 // applyTopicKey applies the key bad-records.ID.topic.

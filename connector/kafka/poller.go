@@ -37,6 +37,12 @@ type poller struct {
 	failed    error               // returned by Fetch once no batch is produced
 	deleted   sync.Map            // splits of deleted topics, by id, until the reader returns them
 
+	// limiter is nil if the user has set the size of fetches.
+	limiter *fetchLimiter
+	turns   brokerTurns
+	// The client does not fetch a partition that the reader has paused, or whose broker waits for its turn.
+	paused, outOfTurn map[partition]bool
+
 	bounded  bool      // some split has a stop offset
 	lastScan time.Time // when finishQuietSplits last ran
 }
@@ -47,12 +53,22 @@ type activeSplit struct {
 	id         string
 	nextAtScan int64 // Next at the last call of finishQuietSplits
 	emptyTo    int64 // no record from Next up to this offset is ever delivered
+	lagging    bool  // the broker had more records than the last poll returned
+	// held has the records from Next on that were polled before the split was paused.
+	held      []*kgo.Record
+	heldBytes int64
+}
+
+// nextOffset returns the position from which the client must fetch.
+func (r *activeSplit) nextOffset() kgo.Offset {
+	return kgo.NewOffset().At(r.Next).WithEpoch(r.LeaderEpoch)
 }
 
 // fetched holds the records of one partition from one poll.
 type fetched struct {
-	part    partition
-	records []*kgo.Record
+	part     partition
+	records  []*kgo.Record
+	detached bool // see detachRecords
 }
 
 // meter is the part of a reader's context that records metrics.
@@ -68,6 +84,7 @@ func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},
+		limiter: cl.limiter, turns: newBrokerTurns(), paused: map[partition]bool{}, outOfTurn: map[partition]bool{},
 	}
 }
 
@@ -79,21 +96,6 @@ func (f *poller) HandleSplits(added []Split) error {
 	return nil
 }
 
-func (f *poller) PauseSplits(pause, resume []string) {
-	f.client.PauseFetchPartitions(f.byTopic(pause))
-	f.client.ResumeFetchPartitions(f.byTopic(resume))
-}
-
-func (f *poller) byTopic(ids []string) map[string][]int32 {
-	parts := map[string][]int32{}
-	for _, id := range ids {
-		if p, ok := f.byID[id]; ok {
-			parts[p.topic] = append(parts[p.topic], p.number)
-		}
-	}
-	return parts
-}
-
 // start checks the offsets of the splits in added and recheck, and begins to fetch them.
 func (f *poller) start(ctx context.Context) error {
 	wanted := slices.Clone(f.added)
@@ -103,6 +105,9 @@ func (f *poller) start(ctx context.Context) error {
 	admitted, err := f.checker.check(ctx, wanted)
 	if f.dropDeletedTopics(err) {
 		return nil
+	}
+	if err == nil && f.limiter != nil {
+		err = f.limiter.start(ctx, f.config, len(f.byID))
 	}
 	if err != nil {
 		return fmt.Errorf("kafka source: %w", err)
@@ -122,7 +127,7 @@ func (f *poller) start(ctx context.Context) error {
 		if offsets[s.Topic] == nil {
 			offsets[s.Topic] = map[int32]kgo.Offset{}
 		}
-		offsets[s.Topic][s.Partition] = kgo.NewOffset().At(s.Next).WithEpoch(s.LeaderEpoch)
+		offsets[s.Topic][s.Partition] = r.nextOffset()
 	}
 	f.added, f.recheck, f.lastScan = nil, nil, time.Now()
 	f.client.AddConsumePartitions(offsets)
@@ -139,8 +144,8 @@ func (f *poller) stop(p partition) {
 }
 
 // poll waits for records and handles the errors of partitions. It returns early if a broker refuses
-// connections, and after quietPeriod if a split is bounded, because such a split may end without
-// further records.
+// connections, at the end of a turn, and after quietPeriod if a split is bounded, because such a
+// split may end without further records.
 func (f *poller) poll(ctx context.Context) {
 	ctx, cancel := withCancelOn(ctx, f.refused)
 	defer cancel()
@@ -148,14 +153,24 @@ func (f *poller) poll(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, quietPeriod)
 		defer cancel()
 	}
+	if len(f.turns.waiting) > 0 {
+		ctx, cancel = context.WithTimeout(ctx, turnLength)
+		defer cancel()
+	}
 	fetches := f.client.PollFetches(ctx)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		part := partition{p.Topic, p.Partition}
+		if isRefused(p.FetchPartition) {
+			p.Err = nil
+		}
 		if p.Err == nil {
 			f.probe.fetched(part, f.config.readable(p.FetchPartition))
 		}
 		if len(p.Records) > 0 {
-			f.undecoded = append(f.undecoded, fetched{part, p.Records})
+			f.undecoded = append(f.undecoded, fetched{part: part, records: p.Records})
+			if r := f.splits[part]; r != nil {
+				r.lagging = p.Records[len(p.Records)-1].Offset+1 < f.config.readable(p.FetchPartition)
+			}
 		}
 		if r := f.splits[part]; r != nil && isCorrupt(p.FetchPartition) {
 			f.failCorrupt(r, p.FetchPartition)
@@ -163,7 +178,23 @@ func (f *poller) poll(ctx context.Context) {
 			f.handleFetchError(part, p.Err)
 		}
 	})
+	if f.limiter != nil {
+		f.limiter.lagging.Store(f.countLagging())
+		f.takeTurns(fetches)
+	}
 }
+
+func (f *poller) countLagging() (n int64) {
+	for _, r := range f.splits {
+		if r.lagging {
+			n++
+		}
+	}
+	return n
+}
+
+// isRefused reports whether a partition's first batch was not decompressed for lack of room.
+func isRefused(p kgo.FetchPartition) bool { return errors.Is(p.Err, errNoRoom) }
 
 // isCorrupt reports whether the broker or the client could not read a batch. The client
 // has no type for such errors, but unlike those of the network they come with an answer

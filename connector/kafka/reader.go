@@ -33,6 +33,7 @@ type consumer struct {
 	*kgo.Client
 	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
+	limiter *fetchLimiter // may be nil
 }
 
 // newReader returns a reader that fetches with cl. committer commits offsets, and is nil without a

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // TopicSource reads topics. It implements connector.Source.
@@ -39,6 +40,7 @@ type sourceConfig struct {
 	tombstones      tombstonePolicy
 	undecodable     func(Record, error) error // nil: fail
 	skip            bool
+	ownBudget       *jobcontext.FetchBudget // for a host that provides no budget
 	err             error
 }
 
@@ -77,7 +79,7 @@ func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *Topic
 }
 
 func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
-	c := sourceConfig{client: newClientConfig(), discovery: 5 * time.Second}
+	c := sourceConfig{client: newClientConfig(), discovery: 5 * time.Second, ownBudget: jobcontext.NewFetchBudget(0, 0)}
 	if topic != "" {
 		c.topics = []string{topic}
 	}
@@ -222,7 +224,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	d := s.decode(ctx)
 	refused, refuse := context.WithCancelCause(context.Background())
 	hooks := kgo.WithHooks(&refusalHook{onPermanent: refuse, grace: s.config.refusalGrace})
-	cl, err := s.config.client.openWith(consumerDefaults(), append(s.config.consumerOptions(), pools(d.copies), hooks))
+	cl, limiter, err := s.config.openConsumer(s.config.fetchBudget(ctx.Context()), pools(d.copies), hooks)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +235,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 			return nil, err
 		}
 	}
-	return newReader(ctx, &s.config, consumer{cl, refused}, committer, d), nil
+	return newReader(ctx, &s.config, consumer{cl, refused, limiter}, committer, d), nil
 }
 
 // reads reports whether the source's topics or pattern include a topic.
@@ -244,7 +246,7 @@ func (c *sourceConfig) reads(topic string) bool {
 // consumerDefaults limits the wait of a fetch, because a newly assigned partition is not fetched
 // until the fetch in flight has returned.
 func consumerDefaults() []kgo.Opt {
-	return []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond)}
+	return []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond), kgo.FetchMaxBytes(defaultFetchBytes), kgo.FetchMaxPartitionBytes(defaultPartitionBytes)}
 }
 
 // readable returns the offset up to which the source's isolation level allows reading.

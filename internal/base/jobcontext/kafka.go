@@ -33,6 +33,9 @@ type Kafka struct {
 	Password func() string
 	// PasswordFile and TokenFile are read at each login.
 	PasswordFile, TokenFile string
+
+	// Fetches is shared by all sources, whichever cluster they read. It may be nil.
+	Fetches *FetchBudget
 }
 
 type kafkaKey struct{}

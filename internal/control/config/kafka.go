@@ -23,6 +23,9 @@ const (
 	KafkaTokenFile    = "kafka.sasl.token-file"
 )
 
+// KafkaSourceMemory is the key of the budget for fetched records.
+const KafkaSourceMemory = "kafka.source.memory"
+
 var kafkaOptions = []*Option{
 	{Key: KafkaBrokers, Kind: brokers(), DefaultText: "localhost:9092",
 		Help: "Brokers of the Kafka sources and sinks. kafka.Brokers in the code overrides the file and the environment."},
@@ -44,6 +47,8 @@ var kafkaOptions = []*Option{
 		Help: "File with the password, instead of kafka.sasl.password. It is read at each login."},
 	{Key: KafkaTokenFile, Kind: text(), DefaultText: "none",
 		Help: "File with the token for OAUTHBEARER. It is read at each login."},
+	{Key: KafkaSourceMemory, Kind: size(), DefaultText: "16 mb per CPU and at least 128 mb, but at most 1/16 of the available memory",
+		Help: "Memory for the fetched and decompressed records of all Kafka sources and subtasks in the process. 0 selects the default."},
 }
 
 // brokers is a list of addresses. A list with credentials is invalid, and is hidden

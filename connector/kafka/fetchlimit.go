@@ -1,0 +1,252 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/base/jobcontext"
+)
+
+const (
+	// recordOverhead is the memory of a fetched record without its key, value and headers.
+	recordOverhead = int64(unsafe.Sizeof(kgo.Record{})) + 8
+	// The default sizes of fetches differ by one byte from the client's, which distinguishes them
+	// from sizes that the user has set.
+	defaultFetchBytes     = 50<<20 - 1
+	defaultPartitionBytes = 1<<20 + 1
+	// initialExpansion is assumed until responses have been measured, and minExpansion at all times.
+	initialExpansion = 32
+	minExpansion     = 2
+	// abandonedAfter is the time after its last batch at which a response without records counts as dropped.
+	abandonedAfter = time.Second
+)
+
+// errNoRoom makes the client drop the rest of a partition's response. The client keeps its
+// position before the refused batch, and fetches that batch again.
+var errNoRoom = errors.New("no memory for another record batch")
+
+// fetchLimiter bounds the records in the client of one reader.
+//
+// The client decompresses whole responses, one from each broker, before they are polled. The limiter
+// therefore sizes the requests by the memory that earlier responses have needed. If that estimate is
+// too low, it refuses to decompress further batches. An empty client accepts a batch of any size.
+//
+// The client calls the hooks concurrently. They must never wait for a poll, because changes of the
+// assignment wait for them.
+type fetchLimiter struct {
+	budget       *jobcontext.FetchBudget
+	client       *kgo.Client
+	decompressor kgo.Decompressor
+	// minBytes and partitionBytes are the client's options FetchMinBytes and FetchMaxPartitionBytes.
+	minBytes, partitionBytes int64
+	// partitions is the number of the reader's partitions, of which lagging have a backlog.
+	partitions, lagging atomic.Int64
+	// completed is a partition whose response is known to be complete, or nil.
+	completed atomic.Pointer[partition]
+	// large is held while a batch is decompressed, unless batches are known to be small.
+	large sync.Mutex
+
+	mu sync.Mutex
+	// started is true after start. byPartition is true if only the sizes of partitions may be limited.
+	started, byPartition bool
+	// parsing holds, by broker, the responses that the client has not buffered yet.
+	parsing map[int32]response
+	// brokers holds when each broker was last asked, and brokerOf where each partition was last read.
+	brokers  map[int32]time.Time
+	brokerOf map[partition]int32
+	// expansion is the memory per fetched byte, and batch the size of a batch. Both follow an
+	// increase at once and a decrease slowly.
+	expansion float64
+	batch     fetchSize
+}
+
+// fetchSize is the size of records in a response, and after they are decompressed and parsed.
+type fetchSize struct{ wire, memory int64 }
+
+type response struct {
+	fetchSize
+	lastBatch time.Time
+}
+
+// allowance returns the bytes for each of the three places in which a reader has records: in the
+// client, polled, and held for paused splits.
+func allowance(b *jobcontext.FetchBudget) int64 { return max(1, b.Share()/3) }
+
+// openConsumer opens a client whose memory is bounded by budget. The limiter is nil if the user has
+// set kgo.FetchMaxBytes: with a fixed size, refused batches would be fetched many times.
+func (c *sourceConfig) openConsumer(budget *jobcontext.FetchBudget, opts ...kgo.Opt) (*kgo.Client, *fetchLimiter, error) {
+	defaults, opts := consumerDefaults(), append(c.consumerOptions(), opts...)
+	plain, err := c.openWith(defaults, opts)
+	if err != nil || plain.OptValue(kgo.FetchMaxBytes).(int32) != defaultFetchBytes {
+		return plain, nil, err
+	}
+	l := &fetchLimiter{
+		budget: budget, decompressor: plain.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
+		minBytes:       int64(plain.OptValue(kgo.FetchMinBytes).(int32)),
+		partitionBytes: int64(plain.OptValue(kgo.FetchMaxPartitionBytes).(int32)),
+		parsing:        map[int32]response{}, brokers: map[int32]time.Time{}, brokerOf: map[partition]int32{}, expansion: initialExpansion,
+	}
+	plain.Close() // Only a client shows the values of the user's options. It has not connected.
+	cl, err := c.openWith(append(defaults, fairFetches()...), append(opts, kgo.WithDecompressor(l), kgo.WithHooks(l)))
+	return cl, l, err
+}
+
+// OnNewClient implements kgo.HookNewClient.
+func (l *fetchLimiter) OnNewClient(cl *kgo.Client) {
+	l.client = cl
+	l.budget.Join()
+}
+
+// start must precede each assignment of partitions to the client. The first call sizes the first
+// requests, which are small because the numbers of readers and brokers are not known yet.
+func (l *fetchLimiter) start(ctx context.Context, c *sourceConfig, partitions int) error {
+	if l.partitions.Store(int64(partitions)); l.started {
+		return nil
+	}
+	return c.await(ctx, "identifying the Kafka cluster", func(ctx context.Context) error {
+		metadata, err := kadm.NewClient(l.client).BrokerMetadata(ctx)
+		if err != nil {
+			return err
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		// franz-go's broker for tests omits the aborted transactions of the partition at which a
+		// response reaches its limit, so their records would be read as committed.
+		l.started, l.byPartition = true, metadata.Cluster == "kfake"
+		l.requestLocked(min(allowance(l.budget)/initialExpansion, 64<<10))
+		return nil
+	})
+}
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (l *fetchLimiter) OnClientClosed(*kgo.Client) { l.budget.Leave() }
+
+// OnBrokerWrite implements kgo.HookBrokerWrite. A new fetch ends the broker's previous response,
+// which may have had only aborted records.
+func (l *fetchLimiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key != kmsg.Fetch.Int16() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.brokers[broker.NodeID] = time.Now()
+	l.completeLocked(broker.NodeID)
+}
+
+// Decompress implements kgo.Decompressor.
+func (l *fetchLimiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if !l.batchesAreSmall() {
+		l.large.Lock()
+		defer l.large.Unlock()
+	}
+	if l.used() >= allowance(l.budget) {
+		return nil, errNoRoom
+	}
+	out, err := l.decompressor.Decompress(src, codec)
+	if err == nil && oversized(cap(out), len(out)) {
+		out = bytes.Clone(out)
+	}
+	return out, err
+}
+
+// batchesAreSmall reports whether a batch from each broker may be decompressed at the same time.
+func (l *fetchLimiter) batchesAreSmall() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.batch.memory > 0 && l.batch.memory*int64(len(l.brokers)) <= allowance(l.budget)/2
+}
+
+// used returns the memory of the records in the client.
+func (l *fetchLimiter) used() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := l.client.BufferedFetchBytes() + l.client.BufferedFetchRecords()*recordOverhead
+	for _, r := range l.parsing {
+		if time.Since(r.lastBatch) < abandonedAfter {
+			n += r.memory
+		}
+	}
+	return n
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (l *fetchLimiter) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, number int32, m kgo.FetchBatchMetrics) {
+	if m.NumRecords == 0 {
+		return // The batch is refused, empty or before the position.
+	}
+	wire, memory := wireBytes(m), int64(m.UncompressedBytes)+int64(m.NumRecords)*recordOverhead
+	if m.CompressionType != 0 {
+		memory += wire
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := l.parsing[broker.NodeID]
+	l.parsing[broker.NodeID] = response{fetchSize{r.wire + wire, r.memory + memory}, time.Now()}
+	l.batch = fetchSize{max(l.batch.wire, wire), max(l.batch.memory, memory)}
+	l.brokerOf[partition{topic, number}] = broker.NodeID
+	l.completed.Store(nil)
+}
+
+// wireBytes returns the size of a batch in a response.
+func wireBytes(m kgo.FetchBatchMetrics) int64 {
+	const header = 61
+	return int64(m.CompressedBytes) + header
+}
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. The client buffers a response as a
+// whole, and then counts its records itself.
+func (l *fetchLimiter) OnFetchRecordBuffered(r *kgo.Record) {
+	if p := l.completed.Load(); p != nil && p.number == r.Partition && p.topic == r.Topic {
+		return
+	}
+	p := partition{r.Topic, r.Partition}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.completed.Store(&p)
+	l.completeLocked(l.brokerOf[p])
+}
+
+// completeLocked sizes the next requests by the response of a broker.
+func (l *fetchLimiter) completeLocked(broker int32) {
+	r, ok := l.parsing[broker]
+	if !ok {
+		return
+	}
+	delete(l.parsing, broker)
+	newest := l.brokers[broker]
+	maps.DeleteFunc(l.brokers, func(_ int32, asked time.Time) bool { return newest.Sub(asked) > 10*time.Minute })
+	measured := float64(r.memory) / float64(r.wire)
+	l.expansion = max(minExpansion, measured, math.Sqrt(l.expansion*measured))
+	// A third of the allowance is left for errors of the estimate.
+	l.requestLocked(int64(float64(allowance(l.budget)) * 2 / 3 / l.expansion))
+	l.batch = fetchSize{l.batch.wire - l.batch.wire/16, l.batch.memory - l.batch.memory/16}
+}
+
+// requestLocked limits later responses to total bytes from all brokers, as far as the user's options allow.
+func (l *fetchLimiter) requestLocked(total int64) {
+	perBroker := total / int64(max(1, len(l.brokers)))
+	// Small parts of many partitions keep their event times close. A part has several batches,
+	// because the broker fills it up with a truncated batch.
+	perPartition := max(total/max(1, l.lagging.Load()), 8*l.batch.wire)
+	if l.byPartition {
+		perBroker, perPartition = defaultFetchBytes, total/max(1, l.partitions.Load())
+	}
+	least := max(1, 2*l.minBytes) // A broker delays a response that is below minBytes.
+	perBroker = min(max(perBroker, least), defaultFetchBytes)
+	perPartition = min(max(perPartition, least), perBroker, defaultPartitionBytes)
+	if l.partitionBytes != defaultPartitionBytes {
+		perPartition = l.partitionBytes
+	}
+	l.client.UpdateFetchMaxBytes(int32(perBroker), int32(perPartition))
+}

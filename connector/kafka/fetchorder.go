@@ -1,0 +1,100 @@
+package kafka
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// maxDeficit is the number of bytes by which a partition that was quiet may catch up with the others.
+	maxDeficit = 4 << 20
+	// waitOrderEvery is the number of requests of which one is ordered by waiting time.
+	waitOrderEvery = 16
+)
+
+// fetchOrder orders the partitions of fetch requests, because a limited response has room only for
+// the first partitions that have records.
+//
+// Most requests begin with the lagging partition that has delivered the fewest bytes, so that all
+// partitions advance at the same rate. The others begin with the partition that has waited longest.
+// Every partition thus gets to the beginning, the only place for a batch that exceeds the limits.
+type fetchOrder struct {
+	mu    sync.Mutex
+	parts map[partition]fetchHistory
+	// batches counts the batches of all partitions.
+	batches int64
+}
+
+type fetchHistory struct {
+	requests, bytes int64
+	// lastBatch is the value of fetchOrder.batches at the partition's last batch.
+	lastBatch int64
+}
+
+// fairFetches returns the options that give a client a fetchOrder. Within a fetch session, the
+// broker would choose the order.
+func fairFetches() []kgo.Opt {
+	o := &fetchOrder{parts: map[partition]fetchHistory{}}
+	return []kgo.Opt{kgo.DisableFetchSessions(), kgo.ConsumePreferringLagFn(o.order), kgo.WithHooks(o)}
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (o *fetchOrder) OnFetchBatchRead(_ kgo.BrokerMetadata, topic string, number int32, m kgo.FetchBatchMetrics) {
+	if m.NumRecords == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.batches++
+	p := partition{topic, number}
+	h := o.parts[p]
+	h.bytes, h.lastBatch = h.bytes+wireBytes(m), o.batches
+	o.parts[p] = h
+}
+
+// order is a kgo.PreferLagFn.
+func (o *fetchOrder) order(lag map[string]map[int32]int64, topics []string, numbers map[string][]int32) ([]string, map[string][]int32) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var requests, most int64
+	for topic, ns := range numbers {
+		for _, n := range ns {
+			h := o.parts[partition{topic, n}]
+			requests, most = max(requests, h.requests+1), max(most, h.bytes)
+		}
+	}
+	byWait := requests%waitOrderEvery == 0
+	rank := func(topic string, n int32) int64 {
+		h := o.parts[partition{topic, n}]
+		switch {
+		case byWait:
+			return h.lastBatch
+		case lag[topic][n] == 0 && h.lastBatch > 0:
+			return h.bytes + maxDeficit + 1
+		}
+		return h.bytes
+	}
+	numbers = maps.Clone(numbers)
+	// The partitions of a topic are adjacent in a request. A topic has the rank of its first partition
+	// with a backlog, or a quiet partition would keep its topic ahead of all other topics.
+	topicRank := make(map[string]int64, len(topics))
+	for topic, ns := range numbers {
+		for _, n := range ns {
+			h := o.parts[partition{topic, n}]
+			h.requests, h.bytes = requests, max(h.bytes, most-maxDeficit)
+			o.parts[partition{topic, n}] = h
+		}
+		ns = slices.SortedFunc(slices.Values(ns), func(a, b int32) int { return cmp.Compare(rank(topic, a), rank(topic, b)) })
+		first := slices.IndexFunc(ns, func(n int32) bool { return lag[topic][n] > 0 })
+		// The lag of an open transaction cannot be read, so the wait of a topic ends with any batch.
+		if first < 0 || byWait {
+			first = len(ns) - 1
+		}
+		numbers[topic], topicRank[topic] = ns, rank(topic, ns[first])
+	}
+	return slices.SortedFunc(slices.Values(topics), func(a, b string) int { return cmp.Compare(topicRank[a], topicRank[b]) }), numbers
+}
