@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,4 +57,29 @@ func TestSpilledCollectionsLeaveNoRows(t *testing.T) {
 	if all != 0 {
 		t.Errorf("the subtasks have %d rows fewer than the snapshot", all)
 	}
+}
+
+// Each subtask numbers its collections from 1, so after scaling in, several key groups have the same ids.
+func TestSpilledCollectionsOfMergedSubtasksStayApart(t *testing.T) {
+	j, b := &mapJob{t: t, blobs: mem.New()}, mapBackend{memory: memory.NoBudget}
+	hasher, _ := keygroup.NewHasher[int64]()
+	const keys = 20
+	var from []*mapSnapshot
+	for g := range mapGroups {
+		s := j.open(b, keygroup.Range{First: g, Last: g}, nil)
+		for k := range int64(keys) {
+			if keygroup.Group(hasher.Hash(k), mapGroups) == g {
+				eachKey(s.Store, k, 1, func(int64) { j.check(s.recent.Put(-k, "text")) })
+			}
+		}
+		from = append(from, s.checkpoint())
+		s.close()
+	}
+	s := j.open(b, keygroup.RangeOf(0, 1, mapGroups), from)
+	defer s.close()
+	eachKey(s.Store, 0, keys, func(k int64) {
+		if got := slices.Collect(s.recent.Keys()); !slices.Equal(got, []int64{-k}) {
+			t.Errorf("key %d has the entries %v", k, got)
+		}
+	})
 }

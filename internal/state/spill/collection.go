@@ -73,7 +73,7 @@ func (c *collection) Flush(p unsafe.Pointer) {
 }
 
 func (c *collection) Add(p unsafe.Pointer, piece []byte) {
-	s, h := c.store, c.head(p)
+	s, h, group := c.store, c.head(p), c.store.groupOf(p)
 	if h.id == 0 {
 		s.lastID++
 		h.id = s.lastID
@@ -84,11 +84,11 @@ func (c *collection) Add(p unsafe.Pointer, piece []byte) {
 		h.seq++
 		var r entry.Row
 		r, elements = c.cutRow(elements, h.seq)
-		if floor := s.floors[h.id]; bytes.Compare(r.Position, floor) < 0 {
-			s.floors[h.id] = append(floor[:0], r.Position...)
+		if floor := s.floors[name{group, h.id}]; bytes.Compare(r.Position, floor) < 0 {
+			s.floors[name{group, h.id}] = append(floor[:0], r.Position...)
 		}
 		c.noteWrite(r)
-		s.put(s.groupOf(p), h.id, r)
+		s.put(group, h.id, r)
 	}
 	if c.setHead(p, h); c.field.TTL {
 		s.sweep.added += count
@@ -144,7 +144,7 @@ func (c *collection) Replace(p unsafe.Pointer, old entry.Row, piece []byte) {
 
 // end removes the head of a collection that has no rows any more.
 func (c *collection) end(p unsafe.Pointer, id uint64) {
-	delete(c.store.floors, id)
+	delete(c.store.floors, name{c.store.groupOf(p), id})
 	c.removeOwner(p, id)
 	c.setHead(p, head{})
 }

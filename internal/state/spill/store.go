@@ -60,12 +60,18 @@ type Store struct {
 	Heads       *entry.Field
 	collections []*collection
 	lastID      uint64
-	// floors holds, for the ids of some collections, a position before which there are no rows. A queue
+	// floors holds, for some collections, a position before which there are no rows. A queue
 	// would otherwise scan all its tombstones to find its first row.
-	floors map[uint64][]byte
+	floors map[name][]byte
 	sweep  sweep
 	// key, end and value are scratch buffers.
 	key, end, value []byte
+}
+
+// name identifies a collection. After a rescale, several key groups may have the same id.
+type name struct {
+	group int
+	id    uint64
 }
 
 // maxFloors bounds the size of Store.floors.
@@ -74,7 +80,7 @@ const maxFloors = 1 << 12
 // New returns a store for the collections among fields, and sets their Spill. It returns nil if there is
 // no collection, or if no presence bit is left for the heads. The caller must set Options.
 func New(fields []*entry.Field) *Store {
-	s := &Store{floors: map[uint64][]byte{}}
+	s := &Store{floors: map[name][]byte{}}
 	for i, f := range fields {
 		if f.Collection != nil && len(fields) < entry.MaxFields {
 			c := &collection{store: s, field: f, state: f.State(), index: i, slot: len(s.collections)}
@@ -156,7 +162,7 @@ func (s *Store) wrote(err error) {
 
 // scan calls fn with a range of the rows of a collection until fn returns false. fn must not use the table.
 func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) bool) {
-	floor := s.floors[id]
+	floor := s.floors[name{group, id}]
 	fromStart := string(from) <= string(floor)
 	if fromStart {
 		from = floor
@@ -172,7 +178,7 @@ func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) b
 			if fromStart = false; len(s.floors) == maxFloors && floor == nil {
 				s.dropFloor()
 			}
-			s.floors[id] = append(floor[:0], r.Position...)
+			s.floors[name{group, id}] = append(floor[:0], r.Position...)
 		}
 		return fn(r)
 	}))
@@ -180,8 +186,8 @@ func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) b
 
 // dropFloor forgets the floor of an arbitrary collection.
 func (s *Store) dropFloor() {
-	for id := range s.floors {
-		delete(s.floors, id)
+	for n := range s.floors {
+		delete(s.floors, n)
 		return
 	}
 }
