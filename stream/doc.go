@@ -51,7 +51,7 @@
 //
 // Detect a sequence of records:
 //
-//   - [Match]: [TimedOutTo], [LateTo], [MaxPartialMatches].
+//   - [Match]: [TimedOutTo], [LateTo], [MaxPartialMatches], [ShedTo].
 //
 // Run a function with its own state:
 //

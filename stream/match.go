@@ -26,7 +26,7 @@ import (
 //
 // The operator stores the records that wait for the watermark and those that a partial match has
 // captured; see RecordCodec and MigrateRecords. Without Pattern.Within, a partial match can stay in
-// state indefinitely. See also TimedOutTo and MaxPartialMatches.
+// state indefinitely. See also TimedOutTo, ShedTo and MaxPartialMatches.
 //
 // A restore is refused if the pattern has changed in anything but its conditions. Changed conditions
 // apply to the records that have not been matched yet.
@@ -56,27 +56,41 @@ func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern
 // Pattern.Within to a side output, with the time of that limit as its event time; read it with
 // SideOutput. By default such partial matches are discarded.
 func TimedOutTo[T any](tag Tag[pattern.Match[T]]) Option {
-	return specificOption{name: "TimedOutTo", owners: "Match", value: matchTimeouts{
+	return matchSideOption("TimedOutTo", tag)
+}
+
+// ShedTo is an option of Match. A key that exceeds MaxPartialMatches then does not fail the job. All its
+// partial matches, and the complete matches that wait for them, are removed and sent to a side output,
+// with the event time of the record that exceeded the limit; read it with SideOutput. Matching starts
+// from scratch with the key's next record.
+//
+// The matches are sent in the order of their first records. A match is left out if all its records are
+// in matches sent before it, so each captured record appears at least once. The metric matchesShed
+// counts all removed matches, and their records are counted and logged as skipped, whether or not the
+// side output is read.
+func ShedTo[T any](tag Tag[pattern.Match[T]]) Option { return matchSideOption("ShedTo", tag) }
+
+func matchSideOption[T any](name string, tag Tag[pattern.Match[T]]) Option {
+	return specificOption{name: name, owners: "Match", value: matchSide{
 		tag.name, reflect.TypeFor[pattern.Match[T]](), operator.NewSide[pattern.Match[T]],
 	}}
 }
 
-// matchTimeouts is the value of TimedOutTo.
-type matchTimeouts struct {
+// matchSide is the value of TimedOutTo and ShedTo.
+type matchSide struct {
 	tag     string
 	records reflect.Type
 	side    func() operator.Side
 }
 
 // MaxPartialMatches is an option of Match. It sets how many partial matches one key may have,
-// including the complete matches that wait because of a skip strategy. Beyond n the job fails. The
-// default is 10,000, and n must be positive. The work per record grows with the number of the key's
-// partial matches.
+// including the complete matches that wait because of a skip strategy. Beyond n the job fails, unless
+// ShedTo is given. The default is 1,000,000, and n must be positive.
 func MaxPartialMatches(n int) Option {
 	return specificOption{name: "MaxPartialMatches", owners: "Match", value: n}
 }
 
-const defaultMaxPartialMatches = 10_000
+const defaultMaxPartialMatches = 1_000_000
 
 // matchSpec is the declaration of a Match. All subtasks share it.
 type matchSpec struct {
@@ -85,8 +99,8 @@ type matchSpec struct {
 	pattern string
 	limit   int
 	lateTag string
-	// timeouts is zero without the option TimedOutTo.
-	timeouts matchTimeouts
+	// timeouts and shed are zero without the options TimedOutTo and ShedTo.
+	timeouts, shed matchSide
 	// records holds the options of the state of records.
 	records  []state.Option
 	registry *state.Registry
@@ -109,7 +123,10 @@ func newMatchSpec(j *Job, set *settings, p cep.Builder, records reflect.Type) *m
 		}
 	}
 	if v, ok := set.take("TimedOutTo"); ok {
-		s.timeouts = v.(matchTimeouts)
+		s.timeouts = v.(matchSide)
+	}
+	if v, ok := set.take("ShedTo"); ok {
+		s.shed = v.(matchSide)
 	}
 	n.Options = map[string]string{"pattern": s.pattern, "max partial matches": strconv.Itoa(s.limit)}
 	return s
@@ -123,23 +140,29 @@ func (s *matchSpec) finish(j *Job, set *settings, f *operator.Factory, records, 
 	}
 	n.Body, f.AcceptSide = f, s.acceptSide
 	set.declareLate(j, f, records)
-	switch t := s.timeouts; {
-	case t.side == nil:
-	case t.records != matches:
-		j.failf(n.Site, "operator %q: the tag of TimedOutTo has the type %v, but the matches have the type %v", n.ID, t.records, matches)
-	case s.program != nil && s.program.Within == 0:
+	s.timeouts.declare(j, n, f, "TimedOutTo", matches)
+	s.shed.declare(j, n, f, "ShedTo", matches)
+	if s.timeouts.records == matches && s.program != nil && s.program.Within == 0 {
 		j.failf(n.Site, "operator %q: TimedOutTo is given, but no partial match times out; add Within to the pattern", n.ID)
-	default:
-		if err := f.DeclareSide(t.tag, t.side); err != nil {
-			j.failf(n.Site, "operator %q: TimedOutTo: %w", n.ID, err)
-		}
+	}
+}
+
+// declare declares the side output, if the option is given.
+func (t matchSide) declare(j *Job, n *graph.Node, f *operator.Factory, option string, matches reflect.Type) {
+	if t.side == nil {
+		return
+	}
+	if t.records != matches {
+		j.failf(n.Site, "operator %q: the tag of %s has the type %v, but the matches have the type %v", n.ID, option, t.records, matches)
+	} else if err := f.DeclareSide(t.tag, t.side); err != nil {
+		j.failf(n.Site, "operator %q: %s: %w", n.ID, option, err)
 	}
 }
 
 // acceptSide refuses tags to which nothing would ever be emitted.
 func (s *matchSpec) acceptSide(tag string) error {
-	if tag != s.lateTag && tag != s.timeouts.tag {
-		return fmt.Errorf("nothing is emitted to tag %q: pass the tag to LateTo or TimedOutTo", tag)
+	if tag != s.lateTag && tag != s.timeouts.tag && tag != s.shed.tag {
+		return fmt.Errorf("nothing is emitted to tag %q: pass the tag to LateTo, TimedOutTo or ShedTo", tag)
 	}
 	return nil
 }

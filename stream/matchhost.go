@@ -30,6 +30,7 @@ func (h *matchHost[T]) declare(r *state.Registry, cursor *entry.Cursor, spec *ma
 	h.matchState.declare(r, spec.pattern)
 	h.waiting = timeline.Declare[T](r, cursor, timeline.Config{Name: "waiting records"}, spec.records...)
 	h.captured = state.MapIn[cep.RecordID, T](r, "captured records", spec.records...)
+	h.declareLarge(r)
 }
 
 // Record reads a captured record. pattern.Captures calls it.
@@ -40,9 +41,9 @@ func (h *matchHost[T]) Record(id cep.RecordID) T {
 }
 
 // KeepRecord implements cep.Host.
-func (h *matchHost[T]) KeepRecord(id cep.RecordID, captures int32) {
+func (h *matchHost[T]) KeepRecord(id cep.RecordID, uses int32) {
 	h.check(h.captured.Put(id, *h.current))
-	h.check(h.uses.Put(id, captures))
+	h.check(h.uses.Put(id, uses))
 }
 
 // ReleaseRecord implements cep.Host.
@@ -50,6 +51,14 @@ func (h *matchHost[T]) ReleaseRecord(id cep.RecordID) {
 	if !h.removeUse(id) {
 		h.check(h.captured.Remove(id))
 	}
+}
+
+// Clear implements cep.Host.
+func (h *matchHost[T]) Clear() {
+	h.check(h.captured.Clear())
+	h.check(h.uses.Clear())
+	h.check(h.captures.Clear())
+	h.check(h.runs.Clear())
 }
 
 // Is implements cep.Host.

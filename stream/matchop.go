@@ -26,10 +26,10 @@ type matchOp[K comparable, T, Out any] struct {
 	spec    *matchSpec
 	emit    func(K, pattern.Match[T]) Out
 	matcher *cep.Matcher
-	// late and timedOut are nil without a consumer. drops is nil unless late is.
-	late     *stage.Emitter[T]
-	timedOut *stage.Emitter[pattern.Match[T]]
-	drops    *health.Drops
+	// late, timedOut and shed are nil without a consumer. drops is nil unless late is.
+	late           *stage.Emitter[T]
+	timedOut, shed *stage.Emitter[pattern.Match[T]]
+	drops          *health.Drops
 
 	// key is that of the timer that fires, and resultTime is the earliest time of its results.
 	key        K
@@ -50,7 +50,7 @@ func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	o.context, o.steps, o.matcher = c, o.spec.program.Steps, cep.NewMatcher(o.spec.program, o)
+	o.context, o.steps = c, o.spec.program.Steps
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	if e, ok := o.Sides[o.spec.lateTag].(*stage.Emitter[T]); ok && e.Connected() {
 		o.late = e
@@ -60,6 +60,10 @@ func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
 	if e, ok := o.Sides[o.spec.timeouts.tag].(*stage.Emitter[pattern.Match[T]]); ok && e.Connected() {
 		o.timedOut = e
 	}
+	if e, ok := o.Sides[o.spec.shed.tag].(*stage.Emitter[pattern.Match[T]]); ok && e.Connected() {
+		o.shed = e
+	}
+	o.matcher = cep.NewMatcher(o.spec.program, o, o.timedOut != nil)
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
 	o.sent = o.Watermark
 	return err
@@ -148,8 +152,12 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 		m.Accept(id)
 		o.Context.Current.Stored = stage.Stored{}
 		waiting.RemoveFirst()
-		id.Index++
-		o.check(checkMatchLimits(&m.Progress, o.spec.limit, id))
+		if id.Index++; id.Index > math.MaxInt32 { // The next id would not fit a cep.CaptureID.
+			o.check(fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(at)))
+		}
+		if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
+			o.check(o.spec.overLimit(o.Context, m, key, at, func(c cep.Chain) { o.emitSide(o.shed, c) }))
+		}
 	}
 	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
 		m.Expire(at)
@@ -174,24 +182,28 @@ func nextMatchTimer(m *cep.Matcher, waiting *timeline.Timeline) (at int64, ok bo
 	if deadline, has := m.Deadline(); has && (!ok || deadline < at) {
 		return deadline, true
 	}
-	if !ok && len(m.Held) > 0 {
+	if _, held := m.Len(); !ok && held > 0 {
 		return math.MaxInt64, true
 	}
 	return at, ok
 }
 
-// checkMatchLimits returns an error if a key has too many partial matches, or if the id of its next
-// record would not fit a cep.CaptureID.
-func checkMatchLimits(p *cep.Progress, limit int, next cep.RecordID) error {
-	if next.Index > math.MaxInt32 {
-		return fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(next.Time))
+// overLimit handles a key with too many partial matches. With ShedTo it sheds them to emit and reports
+// that. Otherwise it returns an error.
+func (s *matchSpec) overLimit(c *stage.Context, m *cep.Matcher, key any, at int64, emit func(cep.Chain)) error {
+	const remedy = "end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches"
+	partial, held := m.Len()
+	oldest, _ := m.Oldest()
+	cause := fmt.Sprintf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s",
+		partial, held, s.limit, humanize.EventTime(at), humanize.EventTime(oldest.Time))
+	if s.shed.side == nil {
+		return fmt.Errorf("%s: %s; with stream.ShedTo the job continues without the matches of such a key", cause, remedy)
 	}
-	if len(p.Partials)+len(p.Held) <= limit {
-		return nil
-	}
-	return fmt.Errorf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s: "+
-		"end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches",
-		len(p.Partials), len(p.Held), limit, humanize.EventTime(next.Time), humanize.EventTime(p.Partials[0].First.Time))
+	c.Metrics.Counter("matchesShed").Add(int64(partial + held))
+	drops := health.DropsOf(c.Context, health.Skipped)
+	drops.SetExample(describeRecord(key, at), fmt.Sprintf("%s; they were shed to the tag %q: %s", cause, s.shed.tag, remedy))
+	drops.Add(int64(m.Shed(emit)))
+	return nil
 }
 
 // Matched implements cep.Host.
@@ -207,11 +219,13 @@ func (o *matchOp[K, T, Out]) Matched(c cep.Chain) {
 }
 
 // TimedOut implements cep.Host.
-func (o *matchOp[K, T, Out]) TimedOut(c cep.Chain) {
-	if o.timedOut == nil {
+func (o *matchOp[K, T, Out]) TimedOut(c cep.Chain) { o.emitSide(o.timedOut, c) }
+
+func (o *matchOp[K, T, Out]) emitSide(side *stage.Emitter[pattern.Match[T]], c cep.Chain) {
+	if side == nil {
 		return
 	}
 	if m, ok := o.read(c); ok {
-		o.timedOut.Emit(m, o.resultTime)
+		side.Emit(m, o.resultTime)
 	}
 }

@@ -203,6 +203,9 @@ func (b Builder) Until(method string, until, untilWhere any, isNil bool) Builder
 
 func (s *Step) hasUntil() bool { return s.Until != nil || s.UntilWhere != nil }
 
+// readsCaptures reports whether a condition of the step can differ between partial matches.
+func (s *Step) readsCaptures() bool { return len(s.Where) > 0 || s.UntilWhere != nil }
+
 // Within sets the time limit of the pattern.
 func (b Builder) Within(d time.Duration) Builder {
 	switch {

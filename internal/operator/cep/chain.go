@@ -27,15 +27,51 @@ func (c Chain) Step(name string) int {
 	return i
 }
 
-// Backward iterates over the captures from the newest to the oldest.
-func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
-	return func(yield func(RecordID, Capture) bool) {
+// nodes iterates over the stored captures from the newest to the oldest.
+func (c Chain) nodes() iter.Seq[node] {
+	return func(yield func(node) bool) {
 		for id, more := c.last, c.hasLast; more; {
-			capture := c.matcher.host.Capture(id)
-			if !yield(id.Record(), capture) {
+			n := c.matcher.node(id)
+			if !yield(n) {
 				return
 			}
-			id, more = capture.Previous, capture.Position > 0
+			id, more = n.Previous, n.Position > 0
+		}
+	}
+}
+
+// expand passes the records of a capture to yield, from the newest to the oldest. It returns false
+// if yield does.
+func (c Chain) expand(n node, yield func(RecordID, Capture) bool) bool {
+	for id := n.id.Record(); yield(id, n.Capture); n.Position-- {
+		if !n.id.isSpan() || n.Position <= 1 {
+			return true
+		}
+		if id = c.Host().Run(n.runAt(id)).Previous; id == n.Previous.Record() {
+			return true
+		}
+	}
+	return false
+}
+
+// Backward iterates over the records from the newest to the oldest, each with its Step and Position.
+func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
+	return func(yield func(RecordID, Capture) bool) {
+		for n := range c.nodes() {
+			if !c.expand(n, yield) {
+				return
+			}
+		}
+	}
+}
+
+// nodesOf is nodes for one step.
+func (c Chain) nodesOf(step int) iter.Seq[node] {
+	return func(yield func(node) bool) {
+		for n := range c.nodes() {
+			if int(n.Step) < step || int(n.Step) == step && !yield(n) {
+				return
+			}
 		}
 	}
 }
@@ -43,8 +79,8 @@ func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
 // Records iterates over the records of a step from the newest to the oldest.
 func (c Chain) Records(step int) iter.Seq[RecordID] {
 	return func(yield func(RecordID) bool) {
-		for id, capture := range c.Backward() {
-			if int(capture.Step) < step || int(capture.Step) == step && !yield(id) {
+		for n := range c.nodesOf(step) {
+			if !c.expand(n, func(id RecordID, _ Capture) bool { return yield(id) }) {
 				return
 			}
 		}
@@ -53,24 +89,25 @@ func (c Chain) Records(step int) iter.Seq[RecordID] {
 
 // First returns the oldest record of a step.
 func (c Chain) First(step int) (first RecordID, ok bool) {
-	for id := range c.Records(step) {
-		first, ok = id, true
+	for n := range c.nodesOf(step) {
+		first, ok = n.id.Record(), true
 	}
 	return first, ok
 }
 
 // Last returns the newest record of a step.
 func (c Chain) Last(step int) (last RecordID, ok bool) {
-	for id := range c.Records(step) {
-		return id, true
+	for n := range c.nodesOf(step) {
+		return n.id.Record(), true
 	}
 	return last, false
 }
 
 // Count returns the number of records of a step.
-func (c Chain) Count(step int) (n int) {
-	for range c.Records(step) {
-		n++
+func (c Chain) Count(step int) int {
+	var start, end int32
+	for n := range c.nodesOf(step) {
+		start, end = n.Position, max(end, n.Position+1)
 	}
-	return n
+	return int(end - start)
 }

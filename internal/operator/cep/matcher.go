@@ -19,10 +19,20 @@ type Host interface {
 	Capture(id CaptureID) Capture
 	SetCapture(id CaptureID, c Capture)
 	RemoveCapture(id CaptureID)
-	// KeepRecord stores the current record, which has a positive number of captures. ReleaseRecord is
+	// Run is LookupRun for an entry that must exist.
+	Run(id RunID) RunEntry
+	LookupRun(id RunID) (e RunEntry, found bool)
+	SetRun(id RunID, e RunEntry)
+	RemoveRun(id RunID)
+	Member(s Slot) Member
+	SetMember(s Slot, v Member)
+	RemoveMember(s Slot)
+	// KeepRecord stores the current record, which has a positive number of uses. ReleaseRecord is
 	// called when one of them is removed, and removes the record with the last.
-	KeepRecord(id RecordID, captures int32)
+	KeepRecord(id RecordID, uses int32)
 	ReleaseRecord(id RecordID)
+	// Clear removes all captures, runs and records.
+	Clear()
 
 	// Matched and TimedOut receive the results. The chain is valid only during the call.
 	Matched(c Chain)
@@ -33,54 +43,83 @@ type Host interface {
 type Matcher struct {
 	// Progress is that of the current key. The caller loads and stores it.
 	Progress
+	Tuning  Tuning
 	program *Program
 	host    Host
 
-	// record is the current record, and captures is the number of its captures so far.
-	record   RecordID
-	captures int32
+	// timeouts is true if the host receives the partial matches that time out.
+	timeouts bool
+	prunes   pruning
+
+	// record is the current record. numbers counts its capture numbers so far, and uses its uses.
+	record        RecordID
+	numbers, uses int32
 	// is and until cache the conditions that depend only on the current record.
 	is, until results
+	// undecided is true only during advanceGroup; see decide.
+	undecided bool
 	// spare is the buffer for the next value of Partials.
 	spare []Partial
+	// completed holds the matches of the current record or timeout.
+	completed []Held
+	// ended holds the last captures of partial matches that the current record has ended.
+	ended []CaptureID
 }
 
-// results holds the results of one kind of condition, as sets of steps.
-type results struct{ known, satisfied uint64 }
+// Tuning selects between representations that give the same results. It may change at any time.
+type Tuning struct {
+	// Lists of more than ShortList matches move into groups after Passes passes. A move costs as much as
+	// several passes, and is wasted if one of the next records concerns every member.
+	ShortList int
+	Passes    int32
+	// A repetition uses a span for the records after the first ShortRun, which is at least 1.
+	ShortRun int32
+}
 
-func (r *results) set(step int, satisfied bool) {
-	if r.known |= 1 << step; satisfied {
-		r.satisfied |= 1 << step
+// NewMatcher returns a matcher without progress. It calls Host.TimedOut only if timeouts is true.
+func NewMatcher(p *Program, h Host, timeouts bool) *Matcher {
+	m := &Matcher{program: p, host: h, timeouts: timeouts, Tuning: Tuning{ShortList: 24, Passes: 8, ShortRun: 8}}
+	if !timeouts {
+		m.prunes = pruningOf(p)
 	}
+	return m
 }
-
-// NewMatcher returns a matcher without progress.
-func NewMatcher(p *Program, h Host) *Matcher { return &Matcher{program: p, host: h} }
 
 // Deadline returns the earliest time at which a partial match times out.
 func (m *Matcher) Deadline() (at int64, ok bool) {
-	if len(m.Partials) == 0 || m.program.Within == 0 {
-		return 0, false
-	}
-	return m.deadline(&m.Partials[0]), true
+	first, ok := m.Oldest()
+	return m.deadline(first), ok && m.program.Within > 0
 }
 
-func (m *Matcher) deadline(p *Partial) int64 {
-	return min(p.First.Time, math.MaxInt64-m.program.Within) + m.program.Within
+func (m *Matcher) deadline(first RecordID) int64 {
+	return min(first.Time, math.MaxInt64-m.program.Within) + m.program.Within
 }
 
 // Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
 // Deadline, before it passes the records of that time to Accept.
 func (m *Matcher) Expire(now int64) {
-	if m.program.Within == 0 {
+	if at, ok := m.Deadline(); !ok || at > now {
 		return
 	}
+	listed := len(m.Partials)
+	for i := range m.Groups {
+		for g := &m.Groups[i]; g.Step != heldStep && g.Len > 0 && m.deadline(g.First) <= now; {
+			m.list(g, m.pop(g))
+		}
+	}
+	m.sortPartials(listed)
 	n := 0
-	for ; n < len(m.Partials) && m.deadline(&m.Partials[n]) <= now; n++ {
-		p := &m.Partials[n]
+	for n < len(m.Partials) && m.deadline(m.Partials[n].First) <= now {
+		n++
+	}
+	if m.timeouts {
+		slices.SortFunc(m.Partials[:n], func(a, b Partial) int { return m.compareMatches(Held{a.First, a.Last}, Held{b.First, b.Last}) })
+	}
+	for i := range n {
+		p := &m.Partials[i]
 		after := &m.program.after[p.Step]
 		complete := p.Waiting&endBit != 0 && after.endsByTimeout && (!p.Adjacent || after.notNext == 0)
-		if !complete || p.Waiting != endBit {
+		if m.timeouts && (!complete || p.Waiting != endBit) {
 			m.host.TimedOut(m.chain(p.Last))
 		}
 		if complete {
@@ -89,24 +128,32 @@ func (m *Matcher) Expire(now int64) {
 			m.addReferences(p.Last, -1)
 		}
 	}
-	if n > 0 {
-		m.Partials = slices.Delete(m.Partials, 0, n)
-		m.emitHeld()
-	}
+	m.Partials = slices.Delete(m.Partials, 0, n)
+	m.emitHeld()
+	m.endPass()
 }
 
 // Finish discards the partial matches and emits the matches that waited for them.
 func (m *Matcher) Finish() {
+	for i := range m.Groups {
+		for g := &m.Groups[i]; g.Step != heldStep && g.Len > 0; g.Len-- {
+			m.addReferences(m.takeMember(g.slot(g.Len-1)).Last, -1)
+		}
+	}
 	for i := range m.Partials {
 		m.addReferences(m.Partials[i].Last, -1)
 	}
 	m.Partials = m.Partials[:0]
 	m.emitHeld()
+	m.endPass()
 }
 
 // Accept matches the next record of the key. The index of its id must fit an int32.
 func (m *Matcher) Accept(id RecordID) {
-	m.record, m.captures, m.is, m.until = id, 0, results{}, results{}
+	m.record, m.numbers, m.uses, m.is, m.until = id, 0, 0, results{}, results{}
+	if len(m.Groups) > 0 {
+		m.offerToGroups()
+	}
 	old := m.Partials
 	m.Partials = m.spare[:0]
 	for i := range old {
@@ -114,94 +161,62 @@ func (m *Matcher) Accept(id RecordID) {
 	}
 	m.spare = old
 	start := Partial{First: id, Waiting: m.program.first, Step: -1}
-	m.offer(&start, m.program.first, Chain{matcher: m}, true)
-	if m.captures > 0 {
-		m.host.KeepRecord(id, m.captures)
+	for _, steps := m.offer(&start, m.program.first, Chain{matcher: m}); steps != 0; steps &= steps - 1 {
+		m.capture(&start, bits.TrailingZeros64(steps), true)
+	}
+	if m.uses > 0 {
+		m.host.KeepRecord(id, m.uses)
 	}
 	m.emitHeld()
+	if len(m.ended) > 0 {
+		m.releaseEnded()
+	}
+	m.endPass()
+}
+
+// releaseEnded releases m.ended. A record often ends all partial matches of its key, and then no
+// reference needs to be counted.
+func (m *Matcher) releaseEnded() {
+	if _, remain := m.Oldest(); remain {
+		for _, id := range m.ended {
+			m.addReferences(id, -1)
+		}
+	} else {
+		m.host.Clear()
+	}
+	m.ended = m.ended[:0]
 }
 
 // advance appends what becomes of a partial match to m.Partials: first its extensions by the current
 // record, and then the partial match itself if it can still use a later record.
 func (m *Matcher) advance(p *Partial) {
-	step, earlier := int(p.Step), m.chain(p.Last)
-	s, after, own := &m.program.Steps[step], &m.program.after[step], uint64(1)<<step
-	if !p.Ended && m.ends(step, earlier) {
-		p.Ended, p.Waiting = true, p.Waiting&^own
-	}
-	repeats := !p.Ended && (p.Waiting|m.program.greedy)&own != 0 && m.satisfies(step, earlier)
-	if repeats && m.program.greedy&own != 0 {
-		p.Waiting &= own
-	}
-	// A forbidden record may still complete a match, but no partial match survives it.
-	survives := !m.satisfiesAny(after.notFollowedBy, earlier)
-	if p.Adjacent && p.Waiting&^own != 0 && m.satisfiesAny(after.notNext, earlier) {
-		p.Waiting &= own
-		survives = false
-	}
-
-	var waiting uint64
+	e := m.decide(p, m.chain(p.Last))
 	var references int64
-	if p.Waiting&own != 0 {
-		if repeats {
-			references += m.capture(p, step, survives)
-		}
-		if keepsWaiting(s.Inner, repeats) {
-			waiting = own
-		}
+	for steps := e.captures; steps != 0; steps &= steps - 1 {
+		references += m.capture(p, bits.TrailingZeros64(steps), e.survives)
 	}
-	later, captures := m.offer(p, after.steps, earlier, survives)
-	waiting, references = waiting|later, references+captures
-	if waiting&endBit != 0 && !after.endsByTimeout { // The record has passed the NotNext steps.
-		if waiting &^= endBit; survives {
-			m.hold(Held{p.First, p.Last})
-			references++
-		}
+	if e.completes {
+		m.hold(Held{p.First, p.Last})
+		references++
 	}
-	if survives && waiting != 0 {
-		p.Waiting, p.Adjacent = waiting, false
+	if e.survives && e.waiting != 0 {
+		p.Waiting, p.Adjacent = e.waiting, false
 		m.Partials = append(m.Partials, *p)
 		references++
 	}
-	m.addReferences(p.Last, references-1)
-}
-
-// offer offers the current record to those of steps for which p waits, as their first record. It
-// returns the steps that keep waiting and the number of new captures.
-func (m *Matcher) offer(p *Partial, steps uint64, earlier Chain, survives bool) (waiting uint64, captures int64) {
-	for rest := steps &^ endBit; rest != 0 && rest&p.Waiting != 0; rest &= rest - 1 {
-		step := bits.TrailingZeros64(rest)
-		bit := uint64(1) << step
-		if (p.Waiting|m.program.greedy)&bit == 0 {
-			continue
-		}
-		satisfied := m.satisfies(step, earlier)
-		takes := satisfied && !m.ends(step, earlier)
-		if p.Waiting&bit != 0 {
-			if takes {
-				captures += m.capture(p, step, survives)
-			}
-			if keepsWaiting(m.program.Steps[step].Link, satisfied) {
-				waiting |= bit
-			}
-		}
-		if takes && m.program.greedy&bit != 0 {
-			return waiting, captures // No later step may capture or skip the record.
-		}
+	if references == 0 && len(m.Partials) == 0 {
+		m.ended = append(m.ended, p.Last)
+	} else {
+		m.addReferences(p.Last, references-1)
 	}
-	return waiting | p.Waiting&endBit, captures
-}
-
-// keepsWaiting reports whether a step with this link can capture a record after the current one.
-func keepsWaiting(link Link, satisfied bool) bool {
-	return link == FollowedByAny || link == FollowedBy && !satisfied
 }
 
 // capture extends p by the current record, as a record of a step. Unless survives is true, it keeps
-// the result only if it is a complete match. It returns the number of new captures, 0 or 1.
+// the result only if it is a complete match. It returns the number of references that the caller must add
+// to p.Last, 0 or 1.
 func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 	s, after := &m.program.Steps[step], &m.program.after[step]
-	id := CaptureID{m.record.Time, int32(m.record.Index), m.captures}
+	id := CaptureID{m.record.Time, int32(m.record.Index), m.numbers}
 	next := Partial{First: p.First, Last: id, Count: 1, Step: int16(step), Adjacent: true}
 	if next.Step == p.Step {
 		next.Count = min(p.Count, Unbounded-2) + 1
@@ -209,26 +224,40 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 	if int(next.Count) < s.Max {
 		next.Waiting = 1 << step
 	}
-	c := Capture{Step: int32(step)}
+	complete := false
 	if int(next.Count) >= s.Min {
 		if next.Waiting |= after.steps; after.endsAtOnce() {
-			next.Waiting &^= endBit
-			m.hold(Held{p.First, id})
-			c.References++
+			next.Waiting, complete = next.Waiting&^endBit, true
 		}
 	}
-	if survives && next.Waiting != 0 {
+	waits := survives && next.Waiting != 0
+	if !complete && !waits {
+		return 0
+	}
+	m.numbers++
+	if next.Count > m.Tuning.ShortRun && m.link(step, p.Last.Record(), p.Count) {
+		next.Last.Number = ^next.Last.Number
+	}
+	c := Capture{Step: int32(step)}
+	if complete {
+		m.hold(Held{p.First, next.Last})
+		c.References++
+	}
+	if waits {
 		m.Partials = append(m.Partials, next)
 		c.References++
 	}
-	if c.References == 0 {
+	if next.Last.isSpan() {
+		m.addSpan(next.Last, p.Last, 1, c.References)
 		return 0
 	}
-	if p.Step >= 0 {
+	if p.Step == 0 {
+		c.Previous, c.Position = p.Last, p.Count
+	} else if p.Step > 0 {
 		c.Previous, c.Position = p.Last, m.host.Capture(p.Last).Position+1
 	}
-	m.host.SetCapture(id, c)
-	m.captures++
+	m.host.SetCapture(next.Last, c)
+	m.uses++
 	return 1
 }
 
@@ -240,40 +269,14 @@ func (m *Matcher) addReferences(id CaptureID, n int64) {
 			m.host.SetCapture(id, c)
 			return
 		}
-		m.host.RemoveCapture(id)
-		m.host.ReleaseRecord(id.Record())
+		if m.host.RemoveCapture(id); id.isSpan() {
+			m.addRunReferences(c.runAt(c.Previous.Record()), -1)
+		} else {
+			m.host.ReleaseRecord(id.Record())
+		}
 		if c.Position == 0 {
 			return
 		}
 		id, n = c.Previous, -1
 	}
-}
-
-// satisfies reports whether the current record satisfies the conditions of a step.
-func (m *Matcher) satisfies(step int, earlier Chain) bool {
-	if m.is.known&(1<<step) == 0 {
-		m.is.set(step, m.host.Is(step))
-	}
-	return m.is.satisfied&(1<<step) != 0 && (len(m.program.Steps[step].Where) == 0 || m.host.Where(step, earlier))
-}
-
-func (m *Matcher) satisfiesAny(steps uint64, earlier Chain) bool {
-	for ; steps != 0; steps &= steps - 1 {
-		if m.satisfies(bits.TrailingZeros64(steps), earlier) {
-			return true
-		}
-	}
-	return false
-}
-
-// ends reports whether the current record ends the repetition of a step.
-func (m *Matcher) ends(step int, earlier Chain) bool {
-	s := &m.program.Steps[step]
-	if s.Until == nil {
-		return s.UntilWhere != nil && m.host.UntilWhere(step, earlier)
-	}
-	if m.until.known&(1<<step) == 0 {
-		m.until.set(step, m.host.Until(step))
-	}
-	return m.until.satisfied&(1<<step) != 0
 }

@@ -75,6 +75,7 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 	for want, opts := range map[string][]stream.Option{
 		"MaxPartialMatches(0): the limit must be positive": {stream.MaxPartialMatches(0)},
 		"the tag of TimedOutTo has the type":               {stream.TimedOutTo(stream.NewTag[pattern.Match[int]]("t"))},
+		"the tag of ShedTo has the type":                   {stream.ShedTo(stream.NewTag[pattern.Match[int]]("t"))},
 		"TimedOutTo: a tag needs a name":                   {stream.TimedOutTo(stream.NewTag[match](""))},
 		`tag "late" is used with two types`:                {stream.LateTo(lateTag), stream.TimedOutTo(stream.NewTag[match]("late"))},
 		"are options of windows":                           {stream.AllowedLateness(time.Second)},
@@ -87,7 +88,7 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 		"add Within to the pattern": func(in stream.Stream[event]) stream.Stream[string] {
 			return matched(in, a, stream.TimedOutTo(timedOutTag))
 		},
-		"pass the tag to LateTo or TimedOutTo": func(in stream.Stream[event]) stream.Stream[string] {
+		"pass the tag to LateTo, TimedOutTo or ShedTo": func(in stream.Stream[event]) stream.Stream[string] {
 			out := matched(in, a)
 			stream.SideOutput(out, timedOutTag)
 			return out

@@ -78,3 +78,47 @@ func TestGoldenSnapshotIsReadable(t *testing.T) {
 		"waiting records: [{Time 5} {Seq 0}] [{Key 7} {ID 5} {Kind 1} {Value 10}]", "matched until: <nil> 3",
 		"captured records: [{Time 3} {Index 0}] [{Key 7} {ID 3} {Kind 1} {Value 20}]")
 }
+
+// burstJob has the states of version 2 when it reaches the gate, in the middle of a burst.
+func burstJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) {
+	var items []jobtest.Item[event]
+	for id := 1; id <= 70; id++ {
+		if items = append(items, jobtest.R(event{Key: 7, ID: id}, int64(id))); id == 52 {
+			items = append(items, jobtest.WM[event](52), jobtest.Hold[event](gate))
+		}
+	}
+	items = append(items, jobtest.R(event{Key: 7, ID: 71, Kind: 1}, 71))
+	return func(job *stream.Job) {
+		job.MaxParallelism(4)
+		stream.To(matched(jobtest.Script(job, "in", items...), guessed.Within(65*time.Millisecond).SkipPastLast()), "out", out)
+	}
+}
+
+func TestGoldenSnapshotWithGroupsRestores(t *testing.T) {
+	path := golden.Copy(t, "testdata/golden/v2", func() string {
+		gate := jobtest.NewGate()
+		return jobtest.StopAtGate(t, embedded.Options{}, gate, burstJob(gate, collect.New[string]()))
+	})
+	s, err := savepoint.Open(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range largeStates {
+		entries := 0
+		for _, err := range s.Entries(t.Context(), "match", name) {
+			if entries++; err != nil {
+				t.Fatal(err)
+			}
+		}
+		if entries == 0 {
+			t.Errorf("the state %q is empty", name)
+		}
+	}
+	for _, o := range []embedded.Options{{StateBackend: embedded.Heap}, {StateBackend: embedded.LSM, LSMDir: t.TempDir()}} {
+		o.RestorePath, o.Checkpoint.Dir = path, t.TempDir()
+		gate, out := jobtest.NewGate(), collect.New[string]()
+		gate.Open()
+		jobtest.Run(t, o, burstJob(gate, out))
+		equal(t, fmt.Sprint(o.StateBackend), out.Values(), run(7, 70)+" b71")
+	}
+}

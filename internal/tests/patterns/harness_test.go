@@ -103,9 +103,12 @@ var states = []string{
 	"partial matches", "held matches", "captures", "record uses", "waiting records", "matched until", "captured records",
 }
 
+// largeStates are the states of a key with many partial matches.
+var largeStates = []string{"groups", "group members", "passes", "runs"}
+
 func (h *harness) expectNoState() {
 	h.t.Helper()
-	for _, name := range states {
+	for _, name := range slices.Concat(states, largeStates) {
 		if keys := streamtest.Keys[int](h.Harness, name); len(keys) > 0 {
 			h.t.Errorf("the keys %v still have the state %q", keys, name)
 		}

@@ -79,7 +79,7 @@ func TestLimitOfPartialMatches(t *testing.T) {
 	h.PushAt(at(1), event{Key: 7}, event{Key: 7}, event{Key: 8})
 	h.Watermark(at(1))
 	h.PushAt(at(2), event{Key: 7})
-	expect.Error(t, h.Try(h.End), "key 7", "3 partial matches", "the limit of 2", "stream.MaxPartialMatches")
+	expect.Error(t, h.Try(h.End), "key 7", "3 partial matches", "the limit of 2", "stream.MaxPartialMatches", "stream.ShedTo")
 }
 
 func TestHeldMatchIsEmittedAtTheEndOfTheInput(t *testing.T) {

@@ -39,7 +39,8 @@ func compareWithModel(t *testing.T, seed uint64) {
 		}
 		return streamtest.Backend(stream.Heap)
 	}
-	h := newHarness(t, p.Build(), p.Within > 0, streamtest.Parallelism(1+r.IntN(3)), streamtest.MaxParallelism(4), backend())
+	timeouts := p.Within > 0 && seed%3 > 0 // Partial matches are pruned only without TimedOutTo.
+	h := newHarness(t, p.Build(), timeouts, streamtest.Parallelism(1+r.IntN(3)), streamtest.MaxParallelism(4), backend())
 	var onTime [keys][]timed
 	var matches, timedOut [keys][]string
 	var late []int
@@ -84,7 +85,9 @@ func compareWithModel(t *testing.T, seed uint64) {
 		slices.Sort(timedOut[k])
 		what := fmt.Sprintf("%+v\nrecords %v\n", p, onTime[k])
 		equal(t, what+"matches", matches[k], wantMatches...)
-		equal(t, what+"timed out", timedOut[k], wantTimedOut...)
+		if timeouts {
+			equal(t, what+"timed out", timedOut[k], wantTimedOut...)
+		}
 	}
 	if got := h.takeLate(); !slices.Equal(got, late) {
 		t.Errorf("late records %v, want %v", got, late)

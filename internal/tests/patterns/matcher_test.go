@@ -1,0 +1,208 @@
+//go:build long
+
+package patterns
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/pattern"
+)
+
+// table is a map state that counts its accesses, and panics if a required entry is missing.
+type table[K comparable, V any] struct {
+	entries  map[K]V
+	accesses int
+}
+
+func (t *table[K, V]) lookup(k K) (V, bool) {
+	t.accesses++
+	v, found := t.entries[k]
+	return v, found
+}
+
+func (t *table[K, V]) get(k K) V {
+	v, found := t.lookup(k)
+	if !found {
+		panic("an entry is missing")
+	}
+	return v
+}
+
+func (t *table[K, V]) put(k K, v V) {
+	if t.accesses++; t.entries == nil {
+		t.entries = map[K]V{}
+	}
+	t.entries[k] = v
+}
+
+func (t *table[K, V]) remove(k K) {
+	t.get(k)
+	delete(t.entries, k)
+}
+
+// host runs a matcher for one key as the operator does, and counts its work.
+type host struct {
+	*cep.Matcher
+	steps    []cep.Step
+	captures table[cep.CaptureID, cep.Capture]
+	runs     table[cep.RunID, cep.RunEntry]
+	members  table[cep.Slot, cep.Member]
+	records  table[cep.RecordID, event]
+	uses     table[cep.RecordID, int32]
+
+	current event
+	id      cep.RecordID
+	now     int64
+	results []string
+	// loaded counts the elements of the progress at each timer. peak is the most entries so far.
+	loaded, peak int
+}
+
+func newHost(t *testing.T, p pattern.Pattern[event], timeouts bool) *host {
+	program, errs := cep.Compile(cep.Builder(p))
+	if len(errs) > 0 {
+		t.Fatal(errs)
+	}
+	h := &host{steps: program.Steps}
+	h.Matcher = cep.NewMatcher(program, h, timeouts)
+	return h
+}
+
+func (h *host) Is(step int) bool    { return h.steps[step].Is.(func(event) bool)(h.current) }
+func (h *host) Until(step int) bool { return h.steps[step].Until.(func(event) bool)(h.current) }
+
+func (h *host) Where(step int, earlier cep.Chain) bool {
+	return !slices.ContainsFunc(h.steps[step].Where, func(where any) bool { return !h.test(where, earlier) })
+}
+
+func (h *host) UntilWhere(step int, earlier cep.Chain) bool {
+	return h.test(h.steps[step].UntilWhere, earlier)
+}
+
+func (h *host) test(condition any, earlier cep.Chain) bool {
+	return condition.(func(event, pattern.Captures[event]) bool)(h.current, pattern.Captures[event](earlier))
+}
+
+func (h *host) Capture(id cep.CaptureID) cep.Capture        { return h.captures.get(id) }
+func (h *host) SetCapture(id cep.CaptureID, c cep.Capture)  { h.captures.put(id, c) }
+func (h *host) RemoveCapture(id cep.CaptureID)              { h.captures.remove(id) }
+func (h *host) Run(id cep.RunID) cep.RunEntry               { return h.runs.get(id) }
+func (h *host) LookupRun(id cep.RunID) (cep.RunEntry, bool) { return h.runs.lookup(id) }
+func (h *host) SetRun(id cep.RunID, e cep.RunEntry)         { h.runs.put(id, e) }
+func (h *host) RemoveRun(id cep.RunID)                      { h.runs.remove(id) }
+func (h *host) Member(s cep.Slot) cep.Member                { return h.members.get(s) }
+func (h *host) SetMember(s cep.Slot, v cep.Member)          { h.members.put(s, v) }
+func (h *host) RemoveMember(s cep.Slot)                     { h.members.remove(s) }
+func (h *host) Record(id cep.RecordID) event                { return h.records.get(id) }
+func (h *host) Matched(c cep.Chain)                         { h.addResult("", c) }
+func (h *host) TimedOut(c cep.Chain)                        { h.addResult("timed out: ", c) }
+
+func (h *host) KeepRecord(id cep.RecordID, uses int32) {
+	h.records.put(id, h.current)
+	h.uses.put(id, uses)
+}
+
+func (h *host) ReleaseRecord(id cep.RecordID) {
+	if h.uses.put(id, h.uses.get(id)-1); h.uses.get(id) == 0 {
+		h.uses.remove(id)
+		h.records.remove(id)
+	}
+}
+
+func (h *host) Clear() {
+	h.captures.entries, h.runs.entries, h.records.entries, h.uses.entries = nil, nil, nil, nil
+}
+
+func (h *host) addResult(prefix string, c cep.Chain) {
+	var m match
+	for id, capture := range c.Backward() {
+		if m.Records == nil {
+			m.Records = make([]pattern.Record[event], capture.Position+1)
+		}
+		m.Records[capture.Position] = pattern.Record[event]{Step: h.steps[capture.Step].Name, Value: h.Record(id)}
+	}
+	h.results = append(h.results, prefix+withTime(ceptest.Text(m), at(h.now)))
+}
+
+func (h *host) listed() int { return len(h.Partials) + len(h.Held) + len(h.Groups) }
+
+func (h *host) entries() int {
+	return h.listed() + len(h.captures.entries) + len(h.runs.entries) + len(h.members.entries) + len(h.records.entries)
+}
+
+func (h *host) work() int {
+	return h.loaded + h.captures.accesses + h.runs.accesses + h.members.accesses + h.records.accesses
+}
+
+func (h *host) advance(to int64) {
+	for deadline, ok := h.Deadline(); ok && deadline <= to; deadline, ok = h.Deadline() {
+		h.now, h.loaded = deadline, h.loaded+h.listed()
+		h.Expire(deadline)
+	}
+	h.now, h.loaded = to, h.loaded+h.listed()
+}
+
+func (h *host) push(e timed) {
+	h.advance(e.at)
+	if h.id.Index++; h.id.Time != e.at {
+		h.id = cep.RecordID{Time: e.at}
+	}
+	h.current = e.event
+	h.Accept(h.id)
+	h.peak = max(h.peak, h.entries())
+}
+
+func (h *host) end(t *testing.T) {
+	t.Helper()
+	h.advance(math.MaxInt64)
+	if h.Finish(); h.entries() > 0 {
+		t.Errorf("%d entries remain", h.entries())
+	}
+}
+
+// The model checks a matcher that uses lists alone. This test extends that to groups, runs and pruning,
+// with inputs that are too long for the model.
+func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
+	for seed := range 4 * *seeds {
+		r := rand.New(rand.NewPCG(seed, 1))
+		p, timeouts := ceptest.Random(r), r.IntN(4) == 0
+		p.Within *= 1 + r.Int64N(3)
+		for i := range p.Steps {
+			if s := &p.Steps[i]; s.Varies() {
+				s.Max *= 1 + r.IntN(3)
+			}
+		}
+		plain, tuned := newHost(t, p.Build(), true), newHost(t, p.Build(), timeouts)
+		plain.Tuning = cep.Tuning{ShortList: math.MaxInt, ShortRun: math.MaxInt32}
+		tuned.Tuning = cep.Tuning{ShortList: r.IntN(3) * r.IntN(4), Passes: r.Int32N(4), ShortRun: 1 + r.Int32N(2)}
+		e, burst := timed{at: -20}, 1+r.IntN(6)
+		for ; e.ID < 80 && plain.listed() < 200; e.ID++ {
+			if r.IntN(burst) == 0 {
+				e.Kind = r.IntN(ceptest.Kinds)
+			}
+			e.Value, e.at = r.IntN(8), e.at+r.Int64N(3)
+			plain.push(e)
+			tuned.push(e)
+		}
+		if timeouts && r.IntN(2) == 0 {
+			captured := len(plain.records.entries)
+			for _, h := range []*host{plain, tuned} {
+				if n := h.Shed(func(c cep.Chain) { h.addResult("shed: ", c) }); n != captured {
+					t.Errorf("%d records were shed, want %d", n, captured)
+				}
+			}
+		}
+		plain.end(t)
+		tuned.end(t)
+		want := slices.DeleteFunc(plain.results, func(s string) bool { return !timeouts && strings.HasPrefix(s, "timed out") })
+		if equal(t, "results", tuned.results, want...); t.Failed() {
+			t.Fatalf("seed %d: %+v with %+v", seed, p, tuned.Tuning)
+		}
+	}
+}
