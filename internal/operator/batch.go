@@ -14,6 +14,8 @@ const (
 	prefetchRecords = 4 // a divisor of chunkRecords
 	// The arena blocks of a record are prefetched at least spanLead records before it.
 	spanLead = 4
+	// With a tier, the growth of the bound entries is checked every growthRecords records.
+	growthRecords = 16
 )
 
 // batch is the position of a keyed operator in its current batch.
@@ -24,8 +26,9 @@ type batch[K comparable] struct {
 	// nextTick is the index at which Tick next does work: the lower of nextClock and nextPrefetch.
 	nextTick, nextClock, nextPrefetch int
 
-	// If prefetches is false, nextPrefetch is the end of the bound records.
+	// If prefetches is false, the records before end are bound, and their growth is checked at nextPrefetch.
 	prefetches bool
+	end        int
 	// keys and hashes are those of the whole batch.
 	keys   []K
 	hashes []uint32
@@ -62,19 +65,19 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 func (k *Keyed[K]) bindLimited(first int) {
 	b := &k.batch
 	k.running = noUserCode
-	k.store.Release() // It updates the limit.
-	end := first + min(len(b.keys)-first, k.store.BatchLimit())
-	k.bind(b.keys[first:end], b.hashes[first:end])
-	b.first, b.nextPrefetch = first, end
+	b.end = first + k.bind(b.keys[first:], b.hashes[first:])
+	if b.first, b.nextPrefetch = first, b.end; k.Context.Tier != nil {
+		b.nextPrefetch = min(first+growthRecords, b.end)
+	}
 }
 
 // fireAllOverdue fires the overdue timers of all keys of the batch. It ends with the first records bound.
 func (k *Keyed[K]) fireAllOverdue(times []int64) error {
-	for b := &k.batch; ; k.bindLimited(b.nextPrefetch) {
-		if err := k.fireOverdue(times[b.first:b.nextPrefetch]); err != nil {
+	for b := &k.batch; ; k.bindLimited(b.end) {
+		if err := k.fireOverdue(times[b.first:b.end]); err != nil {
 			return err
 		}
-		if b.nextPrefetch == len(b.keys) {
+		if b.end == len(b.keys) {
 			if b.first > 0 {
 				k.bindLimited(0)
 			}
@@ -83,11 +86,12 @@ func (k *Keyed[K]) fireAllOverdue(times []int64) error {
 	}
 }
 
-// bind looks up the entries of a whole batch.
-func (k *Keyed[K]) bind(keys []K, hashes []uint32) {
-	k.store.Bind(keys, hashes)
+// bind looks up the entries of the first keys, as many as the store can hold, and returns their number.
+func (k *Keyed[K]) bind(keys []K, hashes []uint32) int {
+	n := k.store.BindSome(keys, hashes)
 	k.batch.entries, k.batch.first = k.store.Entries(), 0
 	k.running = keyedCode
+	return n
 }
 
 // bindChunk looks up the entries of the chunk that begins at the record first.
@@ -117,9 +121,13 @@ func (k *Keyed[K]) tickAt(i int) {
 	if i == b.nextClock {
 		b.nextClock += k.store.Tick()
 	}
-	if i == b.nextPrefetch && !b.prefetches {
+	switch {
+	case i != b.nextPrefetch:
+	case !b.prefetches && (i == b.end || k.store.HasGrown()):
 		k.bindLimited(i)
-	} else if i == b.nextPrefetch {
+	case !b.prefetches:
+		b.nextPrefetch = min(i+growthRecords, b.end)
+	default:
 		if i == b.first+chunkRecords {
 			k.bindChunk(i)
 		}

@@ -120,8 +120,8 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 	for g := groups.First; g <= groups.Last; g++ {
 		keys, hashes := k.store.Keys(g)
 		for len(keys) > 0 {
-			n := min(len(keys), eachKeyBatch, k.store.BatchLimit())
-			if err := k.visit(keys[:n], hashes[:n], fn); err != nil {
+			n, err := k.visit(keys[:min(len(keys), eachKeyBatch)], hashes, fn)
+			if err != nil {
 				return err
 			}
 			keys, hashes = keys[n:], hashes[n:]
@@ -130,10 +130,11 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 	return nil
 }
 
-func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error) {
+// visit calls fn with the first n keys.
+func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (n int, err error) {
 	caller := k.running
-	k.bind(keys, hashes)
-	for i, key := range keys {
+	n = k.bind(keys, hashes)
+	for i, key := range keys[:n] {
 		k.requireIntact()
 		k.Seek(i)
 		if err = fn(key); err != nil {
@@ -143,7 +144,7 @@ func (k *Keyed[K]) visit(keys []K, hashes []uint32, fn func(K) error) (err error
 	}
 	k.EndBatch()
 	k.running = caller
-	return err
+	return n, err
 }
 
 // EndVisit ends the batch of an EachKey that a panic of its function has interrupted, if there is one.

@@ -14,6 +14,21 @@ import (
 // Release removes unless state was written to it. Bind does not retain either slice.
 func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, false) }
 
+// BindSome is Bind for the first keys, as many as the store can hold at once but at least one. It returns
+// their number.
+func (s *Store[K]) BindSome(keys []K, hashes []uint32) int {
+	b := &s.core.cache
+	s.Release() // It updates the limit.
+	for n := min(len(keys), s.core.batchLimit()); ; n = (n + 3) / 4 {
+		b.capped, b.cutShort = n > 1, false
+		s.bind(keys[:n], hashes, false)
+		if b.capped, b.bound = false, s.core.arena.Live(); !b.cutShort {
+			return n
+		}
+		// The entries that were not loaded are empty and new, so the next bind removes them without a trace.
+	}
+}
+
 // BindChunk is Bind for a caller that calls PrefetchSpans as it works through the keys.
 func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, true) }
 

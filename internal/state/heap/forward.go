@@ -41,8 +41,8 @@ func (s *Store[K]) RestoreSection(group int, st snapshot.State, count int, data 
 // Loader returns the receiver of the stored state.
 func (s *Store[K]) Loader() snapshot.Loader { return &s.core }
 
-// BatchLimit returns the highest number of keys to bind at once.
-func (s *Store[K]) BatchLimit() int { return s.core.BatchLimit() }
+// HasGrown reports whether the batch of BindSome should end, to free memory.
+func (s *Store[K]) HasGrown() bool { return s.core.HasGrown() }
 
 // Restored ends a restore.
 func (s *Store[K]) Restored() error { return s.core.Restored() }

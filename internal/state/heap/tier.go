@@ -141,6 +141,10 @@ type tierCache struct {
 	measured, keepHeads bool
 	// timerCounts backs evictedTimers.
 	timerCounts []uint8
+	// While capped is true, a fetch stops once it has filled a buffer, and sets cutShort. bound is the
+	// arena's live bytes after the last fetch for a batch or for timers.
+	capped, cutShort bool
+	bound            int
 	// spared has the bits of the entries that the hands pass over.
 	spared uint32
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to

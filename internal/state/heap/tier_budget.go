@@ -69,14 +69,19 @@ func (c *core) shrinkTo(target int) {
 	c.commitEvictions()
 }
 
-// BatchLimit returns the highest number of keys to bind at once. The entries of a batch cannot be evicted,
+// batchLimit returns the highest number of keys to bind at once. The entries of a batch cannot be evicted,
 // so with a tier the limit is low while entries are large.
-func (c *core) BatchLimit() int {
+func (c *core) batchLimit() int {
 	b := &c.cache
 	if b.tier == nil {
 		return math.MaxInt
 	}
 	return max(c.BufferBytes()/max(b.growth, b.rowBytes, 1), 1)
+}
+
+// HasGrown reports whether the entries in use have grown so much that their batch should end.
+func (c *core) HasGrown() bool {
+	return c.cache.tier != nil && c.arena.Live()-c.cache.bound > minBuffer && c.arena.Live()-c.cache.bound > c.BufferBytes()
 }
 
 // noteBatch records how much a batch of n keys has added to the arena.

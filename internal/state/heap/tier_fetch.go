@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
+	"math"
 	"slices"
 	"unsafe"
 
@@ -98,16 +100,37 @@ func (c *core) fetchMissing(hashes []uint32) {
 		return
 	}
 	c.readTime()
-	c.panicOnTierError(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadEvicted(b.found[i], row) }))
+	room := c.fetchRoom()
+	c.endFetch(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadEvicted(b.found[i], row, &room) }))
 }
 
-// loadEvicted is loadRow for a key that was evicted, or restored to the tier.
-func (c *core) loadEvicted(p unsafe.Pointer, row []byte) error {
+// fetchRoom returns the bytes of rows after which a fetch stops. The limit of a batch is only an estimate.
+func (c *core) fetchRoom() int {
+	if c.cache.capped {
+		return 2 * c.BufferBytes()
+	}
+	return math.MaxInt
+}
+
+func (c *core) endFetch(err error) {
+	if errors.Is(err, errStopScan) {
+		c.cache.cutShort = true
+	} else {
+		c.panicOnTierError(err)
+	}
+}
+
+// loadEvicted is loadRow for a key that was evicted, or restored to the tier. It stops the fetch once room
+// is used up.
+func (c *core) loadEvicted(p unsafe.Pointer, row []byte, room *int) error {
 	err := c.loadRow(p, row)
 	for i := range c.domains {
 		if f := c.domains[i].field; f != nil && f.Has(p) {
 			c.countEvictedTimers(*entry.Hash(p), -1)
 		}
+	}
+	if *room -= len(row); *room < 0 && err == nil {
+		return errStopScan
 	}
 	return err
 }
@@ -140,12 +163,13 @@ func (c *core) fetchHashes(refs []ref) {
 		b.keyBuf = appendPrefix(b.keyBuf, int(r.where)+c.groups.First, r.hash)
 		b.keys = append(b.keys, b.keyBuf[len(b.keyBuf)-prefixBytes:])
 	}
-	c.panicOnTierError(b.tier.ScanHashes(b.keys, func(i int, key, row []byte) error {
+	room := c.fetchRoom()
+	c.endFetch(b.tier.ScanHashes(b.keys, func(i int, key, row []byte) error {
 		p, err := c.insertIfAbsent(refs[i], key[prefixBytes:])
 		if p == nil || err != nil {
 			return err
 		}
-		return c.loadEvicted(p, row)
+		return c.loadEvicted(p, row, &room)
 	}))
 	c.keys = encodedKeys{}
 }

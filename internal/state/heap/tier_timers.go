@@ -47,7 +47,11 @@ func (c *core) loadDue(d *domain) {
 		}
 	}
 	if len(absent) > 0 {
+		c.cache.capped, c.cache.cutShort = true, false
 		c.fetchHashes(absent)
+		if c.cache.capped = false; c.cache.cutShort {
+			clear(d.loaded)
+		}
 		c.relocate(d)
 	}
 }

@@ -155,7 +155,8 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	c.readTime()
 	c.resolve(d)
 	defer c.endAdvance()
-	for range min(max, c.BatchLimit()) {
+	c.cache.bound = c.arena.Live()
+	for ; max > 0 && (c.cache.tier == nil || !c.HasGrown()); max-- {
 		r, p, ok := c.nextDue(d, to)
 		if !ok {
 			return fired, false, nil
@@ -191,7 +192,7 @@ func (c *core) endAdvance() {
 // nextDue returns the earliest reference at or before to, and its entry or nil.
 func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 	if d.next == len(d.due) {
-		d.due = resize(d.due, min(dueBatch, c.BatchLimit()))
+		d.due = resize(d.due, min(dueBatch, c.batchLimit()))
 		d.due = d.due[:d.wheel.take(to, d.due)]
 		d.next = 0
 		c.resolve(d)

@@ -65,6 +65,7 @@ func (d *Disk) options(name, dir string, h *health) *pebble.Options {
 	}
 	o.TargetFileSizes[0] = 16 << 20
 	o.Levels[0].BlockSize = 4 << 10
+	o.Levels[0].BlockSizeThreshold = 1 // A large row starts a block, so that reads of its neighbors skip it.
 	usePrefixes(o)
 	// Decompression would take 1 µs of the 6 µs of a read that misses the block cache.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })

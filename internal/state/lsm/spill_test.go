@@ -3,6 +3,7 @@ package lsm
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,4 +83,44 @@ func TestSpilledCollectionsOfMergedSubtasksStayApart(t *testing.T) {
 			t.Errorf("key %d has the entries %v", k, got)
 		}
 	})
+}
+
+// Recent small rows do not show that the next keys are large. Neither a batch nor timers may load them all.
+func TestLargeValuesAreLoadedAFewAtATime(t *testing.T) {
+	const keys, size = 100, 256 << 10
+	var text state.Value[string]
+	j := &mapJob{t: t, blobs: mem.New(), declare: func(r *state.Registry) { text = state.ValueIn[string](r, "text") }}
+	s := j.open(mapBackend{memory: 1 << 20}, keygroup.RangeOf(0, 1, mapGroups), nil)
+	defer s.close()
+	hasher, _ := keygroup.NewHasher[int64]()
+	var large []int64
+	var hashes []uint32
+	eachKey(s.Store, 0, keys, func(k int64) {
+		large, hashes = append(large, k), append(hashes, hasher.Hash(k))
+		j.check(errors.Join(text.Set(strings.Repeat("x", size)), s.timers.SetMillis(k)))
+	})
+	forget := func() { eachKey(s.Store, keys, 3000, func(int64) {}) }
+	reads := 0
+	read := func(int64) error {
+		if v, err := text.Get(); len(v) != size || s.Len() > keys/3 {
+			t.Fatalf("a value has %d bytes, with %d keys in memory; error %v", len(v), s.Len(), err)
+		}
+		reads++
+		return nil
+	}
+	for forget(); len(large) > 0; {
+		n := s.BindSome(large, hashes)
+		for i := range n {
+			s.Seek(i)
+			j.check(read(0))
+		}
+		large, hashes = large[n:], hashes[n:]
+	}
+	forget()
+	for more := true; more; {
+		_, more, _ = s.AdvanceEventTime(keys, 1000, read)
+	}
+	if reads != 2*keys {
+		t.Errorf("%d values were read, want %d", reads, 2*keys)
+	}
 }
