@@ -29,6 +29,8 @@ type aggregate[In, Acc, Out any] struct {
 	combines bool
 	// acc is the accumulator being used, unless it is used in place.
 	acc Acc
+	// before is a copy of a flat accumulator during Add.
+	before []byte
 }
 
 // AggregatingIn declares an aggregating state. The aggregator's accumulator must be a pointer-free
@@ -103,7 +105,7 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 		c.agg.Init(acc)
 	}
 	c.base.written(p)
-	if held && c.combines {
+	if held && c.combines && c.base.cur.Diverts {
 		return c.combine(acc, v)
 	}
 	return c.agg.Add(acc, v)
@@ -117,7 +119,7 @@ func (c *aggregate[In, Acc, Out]) combine(acc *Acc, v In) (err error) {
 	return err
 }
 
-func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) error {
+func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) (err error) {
 	t := byteStringAt(c.base.slot(p))
 	if !held {
 		t.init(a, nil, 0)
@@ -127,15 +129,27 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 	if !held {
 		c.agg.Init(&c.acc)
 	}
+	failed := false
 	defer func() { // The job may continue after a panic of Add, which changes the bytes in place.
+		if failed {
+			*b = c.before
+		}
 		t.close(a, *b)
 		*b = nil
 		c.base.written(p)
 	}()
-	if held && c.combines {
-		return c.combine(&c.acc, v)
+	if !c.base.cur.Diverts {
+		return c.agg.Add(&c.acc, v)
 	}
-	return c.agg.Add(&c.acc, v)
+	// A failed Add can leave bytes that are no accumulator.
+	c.before, failed = append(c.before[:0], *b...), true
+	if held && c.combines {
+		err = c.combine(&c.acc, v)
+	} else {
+		err = c.agg.Add(&c.acc, v)
+	}
+	failed = err != nil
+	return err
 }
 
 // Get returns the result, and false if nothing was added or the aggregator

@@ -34,6 +34,9 @@ func (s *Reducing[T]) Add(v T) error {
 	if err != nil {
 		return err
 	}
+	if !c.base.cur.Diverts { // The caller may recover its own panic.
+		return c.set(s.reduce(old, v))
+	}
 	returned := false
 	defer reduction.CheckStored(&returned, func() { s.reduce(old, old) })
 	v, returned = s.reduce(old, v), true

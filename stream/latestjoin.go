@@ -72,8 +72,8 @@ func addLatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K
 	if spec.wait != 0 {
 		checkStorable[A](set, 0)
 	}
-	if checkStorable[B](set, 1); isDeletion != nil { // A deletion is not stored.
-		check := n.Failures.Checks[1].(func(*B) error)
+	checkStorable[B](set, 1)
+	if check, ok := n.Failures.Checks[1].(func(*B) error); ok && isDeletion != nil { // A deletion is not stored.
 		n.Failures.Checks[1] = func(b *B) error {
 			if isDeletion(*b) {
 				return nil

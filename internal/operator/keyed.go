@@ -85,7 +85,7 @@ func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error
 	if k.store, err = openStore[K](c, &k.Cursor, config.States); err != nil {
 		return err
 	}
-	k.tick = k.tickAt
+	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
 	k.Cursor.Arena.OnFailure(k.abort)
 	if !config.Windowed {
 		k.guard = &timerGuard{limit: config.TimerLimit, keys: k.Len, latest: math.MinInt64}

@@ -125,6 +125,8 @@ type Cursor struct {
 	// LargeMaps is set by the first map that becomes large, and stays set. Until then the store need
 	// not ask a Patcher.
 	LargeMaps bool
+	// Diverts is true if the operator continues after a failure of user code.
+	Diverts bool
 }
 
 // Domain is a time domain of timers.

@@ -4,6 +4,7 @@ package badrecords
 
 import (
 	"context"
+	"errors"
 	"math"
 	"os"
 	"path/filepath"
@@ -122,6 +123,9 @@ func TestKeyIsNotAdvisedInVain(t *testing.T) {
 	} {
 		for i, build := range builds {
 			for _, opts := range [][]runner.Option{nil, {runner.WithOption("bad-records.op.dir", t.TempDir())}} {
+				if opts == nil && i > 0 && strings.Contains(remedy, "stored value") {
+					continue // See TestFunctionRecoversThePanicOfItsReduction.
+				}
 				err := run(t, func(j *stream.Job) { discard(build(read(j, 6))) }, opts...)
 				if requireHeadline(t, err, remedy); strings.Contains(err.Error(), "bad-records.op.dir") {
 					t.Errorf("%s, job %d: %v", remedy, i, err)
@@ -153,5 +157,42 @@ func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
 		}
 		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.AsyncMap(in(j), "op", call, stored) })
 		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.KeyedAsyncMap(keyed(in(j)), "op", call, stored) })
+	}
+}
+
+// Without an output for bad records, a state handle passes on the value of a panic unchanged.
+func TestFunctionRecoversThePanicOfItsReduction(t *testing.T) {
+	type limit struct{}
+	var recovered any
+	err := run(t, func(j *stream.Job) {
+		discard(adding(read(j, 2), func(r *state.Registry) check {
+			v := state.ReducingIn(r, "v", func(_, _ int64) int64 { panic(limit{}) })
+			return func(n int64) error {
+				defer func() { recovered = recover() }()
+				return v.Add(n)
+			}
+		}))
+	})
+	if err != nil || recovered != (limit{}) {
+		t.Errorf("recovered %#v; error %v", recovered, err)
+	}
+}
+
+func TestFailedAddLeavesAFlatAccumulatorIntact(t *testing.T) {
+	sum := agg.ReduceEncoded(func(a, b int64) int64 { return a + b }, codec.JSON[int64]())
+	var got, want int64
+	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
+		return adding(read(j, 6), func(r *state.Registry) check {
+			v := state.AggregatingIn(r, "v", agg.Pair(sum, agg.Sum(check(rejectSevenths).must)))
+			return func(n int64) error {
+				added := v.Add(n)
+				both, _, err := v.Get()
+				got, want = both.First, want+n
+				return errors.Join(added, err)
+			}
+		})
+	})
+	if got != want {
+		t.Errorf("the sum is %d, want %d", got, want)
 	}
 }
