@@ -9,11 +9,13 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -21,9 +23,7 @@ import (
 )
 
 const (
-	// maxRatio bounds the cost of ten times the records. Linear growth gives 10, and quadratic growth 100.
-	maxRatio = 30
-	// A case fails only if it exceeds maxRatio in every try, because other processes disturb the caches.
+	// A case fails only if it exceeds its ratio in every try, because other processes disturb the caches.
 	tries = 3
 	// step is the event time between two records, and forever is longer than any input.
 	step    = 10 * time.Millisecond
@@ -31,7 +31,10 @@ const (
 )
 
 // event is record number I of N, in the order of event time. All records have the same key.
-type event struct{ I, N int64 }
+type event struct {
+	I, N    int64
+	Padding string
+}
 
 func (e event) key() string     { return "hot" }
 func (e event) number() int64   { return e.I }
@@ -76,9 +79,35 @@ func in(orders ...order) []order { return orders }
 
 var anyOrder = in(random, live, skewed, reversed)
 
-// growthCase is an operator whose output grows linearly with its input.
+// setup is a backend and the size of the smaller input.
+type setup struct {
+	// memory is that of the lsm backend in bytes, or 0 for the heap backend.
+	memory, n int64
+	// padding is added to each record, in bytes.
+	padding int
+	// maxRatio bounds the cost of ten times the records. Linear growth gives 10, and quadratic growth 100.
+	maxRatio float64
+}
+
+// On the lsm backend, the cost of an access rises in steps from the arena to the memtable and to files.
+// The setups keep both inputs on one step where that is possible.
+var (
+	onHeap = setup{n: 4000, maxRatio: 30}
+	// spilled is for collections. They spill at once, and stay in the memtable.
+	spilled = setup{memory: memory.NoBudget, n: 200, maxRatio: 30}
+	// cached is for timers and window rows, which do not spill. They exceed the memory.
+	cached = setup{memory: 1000, n: 2000, maxRatio: 30}
+	// mixed is for keys with both. The step to files multiplies their ratio by up to 4.5.
+	mixed = setup{memory: 1000, n: 2000, padding: 200, maxRatio: 100}
+	// heapOnly is for the order clocked, and for slow variants of other cases.
+	heapOnly setup
+)
+
+// growthCase is an operator whose output grows linearly with its input. It runs in all its orders on
+// the heap backend, and in the first order on the lsm backend.
 type growthCase struct {
 	name   string
+	lsm    setup
 	orders []order
 	build  pipeline
 }
@@ -90,30 +119,29 @@ func TestCostIsLinearInOneKey(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
 	for _, c := range slices.Concat(stateCases(), timerCases(), windowCases(), joinCases(), patternCases(), otherCases()) {
-		for _, o := range c.orders {
-			t.Run(fmt.Sprintf("%s/%s/heap", c.name, o), func(t *testing.T) {
-				if o == clocked {
-					expectLinear(t, 2000, func(n int64) time.Duration { return runClocked(t, c.build, n) })
-					return
-				}
-				expectLinear(t, 4000, func(n int64) time.Duration {
-					return runJob(t, embedded.Options{StateBackend: embedded.Heap}, c.build, o, n)
-				})
-			})
+		for i, o := range c.orders {
+			t.Run(fmt.Sprintf("%s/%s/heap", c.name, o), func(t *testing.T) { expectLinear(t, onHeap, c.build, o) })
+			if i == 0 && c.lsm != heapOnly {
+				t.Run(fmt.Sprintf("%s/%s/lsm", c.name, o), func(t *testing.T) { expectLinear(t, c.lsm, c.build, o) })
+			}
 		}
 	}
 }
 
-func expectLinear(t *testing.T, n int64, cost func(n int64) time.Duration) {
+func expectLinear(t *testing.T, s setup, build pipeline, o order) {
+	cost := func(n int64) time.Duration { return runJob(t, s, build, o, n) }
+	if o == clocked {
+		s.n, cost = s.n/2, func(n int64) time.Duration { return runClocked(t, build, n) }
+	}
 	for range tries {
 		runtime.GC()
-		small, large := cost(n), cost(10*n)
-		t.Logf("%d records take %v, and %d take %v: %.0f times as much", n, small, 10*n, large, float64(large)/float64(small))
-		if large <= maxRatio*small {
+		small, large := cost(s.n), cost(10*s.n)
+		ratio := float64(large) / float64(small)
+		if t.Logf("%d records take %v, and %d take %v: %.0f times as much", s.n, small, 10*s.n, large, ratio); ratio <= s.maxRatio {
 			return
 		}
 	}
-	t.Errorf("ten times the records cost more than %d times as much", maxRatio)
+	t.Errorf("ten times the records cost more than %v times as much", s.maxRatio)
 }
 
 func processorTime(t *testing.T) time.Duration {
@@ -125,14 +153,14 @@ func processorTime(t *testing.T) time.Duration {
 }
 
 // script returns n records in an order.
-func script(o order, n int64) []jobtest.Item[event] {
+func script(o order, n int64, padding string) []jobtest.Item[event] {
 	items := make([]jobtest.Item[event], 0, n+n/100+1)
 	if o == late {
 		items = append(items, jobtest.WM[event](event{I: n + 100}.millis()))
 	}
 	shuffled := rand.New(rand.NewPCG(1, 2)).Perm(int(n))
 	for i := range n {
-		e := event{int64(shuffled[i]), n}
+		e := event{int64(shuffled[i]), n, padding}
 		switch o {
 		case live:
 			e.I = i
@@ -141,8 +169,12 @@ func script(o order, n int64) []jobtest.Item[event] {
 		case reversed:
 			e.I = n - 1 - i
 		}
-		if items = append(items, jobtest.R(e, e.millis())); o == live && i%100 == 99 {
+		switch items = append(items, jobtest.R(e, e.millis())); {
+		case i%100 != 99 || o == late:
+		case o == live:
 			items = append(items, jobtest.WM[event](e.millis()))
+		default: // This watermark only ends the batch, so that both inputs have batches of one size.
+			items = append(items, jobtest.WM[event](i-forever.Milliseconds()))
 		}
 	}
 	return items
@@ -172,14 +204,17 @@ func (m *meter) stop() time.Duration {
 	return processorTime(m.t) - m.start
 }
 
-func runJob(t *testing.T, options embedded.Options, build pipeline, o order, n int64) time.Duration {
-	options.Parallelism, options.MaxParallelism, options.Logger = 1, 1, slog.New(slog.DiscardHandler)
+func runJob(t *testing.T, s setup, build pipeline, o order, n int64) time.Duration {
+	options := embedded.Options{Parallelism: 1, MaxParallelism: 1, StateBackend: embedded.Heap, Logger: slog.New(slog.DiscardHandler)}
+	if s.memory > 0 {
+		options.StateBackend, options.LSMMemory, options.LSMDir = embedded.LSM, s.memory, t.TempDir()
+	}
 	if options.RuntimeMode = stream.Streaming; o == batch {
 		options.RuntimeMode = stream.Batch
 	}
 	m := &meter{t: t}
 	jobtest.Run(t, options, func(j *stream.Job) {
-		stream.To(m.wrap(jobtest.Script(j, "in", script(o, n)...), build, n), "out", collect.New[int64]())
+		stream.To(m.wrap(jobtest.Script(j, "in", script(o, n, strings.Repeat("x", s.padding))...), build, n), "out", collect.New[int64]())
 	})
 	return m.stop()
 }
@@ -191,7 +226,7 @@ func runClocked(t *testing.T, build pipeline, n int64) time.Duration {
 		streamtest.Timestamps(event.time), streamtest.MaxParallelism(1))
 	defer h.Close()
 	for i := range n {
-		e := event{i, n}
+		e := event{I: i, N: n}
 		h.Push(e)
 		if h.AdvanceClock(step); i%100 == 99 {
 			h.Watermark(e.time())

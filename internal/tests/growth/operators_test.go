@@ -40,35 +40,35 @@ func windowCases() []growthCase {
 	kept, early := stream.AllowedLateness(forever), stream.Trigger(window.EarlyEventTime(step/2))
 	sketches := agg.Pair(agg.Distinct(event.number), agg.QuantileOf(0.5, event.number))
 	return []growthCase{
-		{"tumbling", in(random, skewed, reversed, batch), count(each)},
-		{"tumbling with lateness", in(live, late), count(each, kept)},
-		{"sliding", in(random, live), count(window.Sliding(30*step, step))},
-		{"cumulative", in(random, live), count(window.Cumulative(10*step, step), kept)},
-		{"days", in(random), count(window.Days(time.UTC))},
-		{"sessions", anyOrder, count(apart)},
-		{"sessions with lateness", in(live, late), count(apart, kept)},
-		{"merging sessions", in(random, skewed), count(merging)},
-		{"sessions by record", in(reversed), count(window.SessionBy(func(e event) time.Duration { return step / time.Duration(1+e.I%2) }))},
-		{"count windows", in(live), count(window.SlidingCount(10, 3))},
-		{"long count windows", in(live), func(in input) output {
+		{"tumbling", cached, in(random, skewed, reversed, batch), count(each)},
+		{"tumbling with lateness", cached, in(live, late), count(each, kept)},
+		{"sliding", cached, in(random, live), count(window.Sliding(30*step, step))},
+		{"cumulative", cached, in(random, live), count(window.Cumulative(10*step, step), kept)},
+		{"days", cached, in(random), count(window.Days(time.UTC))},
+		{"sessions", cached, anyOrder, count(apart)},
+		{"sessions with lateness", cached, in(live, late), count(apart, kept)},
+		{"merging sessions", cached, in(random, skewed), count(merging)},
+		{"sessions by record", cached, in(reversed), count(window.SessionBy(func(e event) time.Duration { return step / time.Duration(1+e.I%2) }))},
+		{"count windows", cached, in(live), count(window.SlidingCount(10, 3))},
+		{"long count windows", spilled, in(live), func(in input) output {
 			n := int(in.half / step)
 			return apply(window.SlidingCount(n, n/2+1))(in)
 		}},
-		{"processing time", in(clocked), count(window.Sliding(4*step, step, window.ProcessingTime()))},
-		{"sketches", in(random), aggregate(sketches, window.Tumbling(forever))},
-		{"sketches in many windows", in(reversed), aggregate(sketches, each)},
+		{"processing time", heapOnly, in(clocked), count(window.Sliding(4*step, step, window.ProcessingTime()))},
+		{"sketches", cached, in(random), aggregate(sketches, window.Tumbling(forever))},
+		{"sketches in many windows", cached, in(reversed), aggregate(sketches, each)},
 
-		{"early trigger", in(random, reversed), count(each, early)},
-		{"early trigger with lateness", in(live, late), count(each, early, kept)},
-		{"early trigger of sessions", in(live, random), count(apart, early, kept)},
-		{"count trigger of merging sessions", in(random), count(merging, stream.Trigger(window.CountTrigger(2)))},
-		{"trigger by the clock", in(clocked, batch), count(each, stream.Trigger(window.EarlyProcessingTime(20*step)), kept)},
-		{"global window", in(live), apply(window.Global(), stream.Trigger(window.Purging(window.CountTrigger(10))))},
+		{"early trigger", heapOnly, in(random, reversed), count(each, early)},
+		{"early trigger with lateness", mixed, in(live, late), count(each, early, kept)},
+		{"early trigger of sessions", heapOnly, in(live, random), count(apart, early, kept)},
+		{"count trigger of merging sessions", spilled, in(random), count(merging, stream.Trigger(window.CountTrigger(2)))},
+		{"trigger by the clock", heapOnly, in(clocked, batch), count(each, stream.Trigger(window.EarlyProcessingTime(20*step)), kept)},
+		{"global window", spilled, in(live), apply(window.Global(), stream.Trigger(window.Purging(window.CountTrigger(10))))},
 
-		{"apply to one window", in(live), apply(window.Tumbling(forever))},
-		{"apply to many windows", in(random, live), apply(window.Sliding(2*step, step), kept)},
-		{"apply to merging sessions", anyOrder, apply(merging)},
-		{"co-group", in(random), func(in input) output {
+		{"apply to one window", spilled, in(live), apply(window.Tumbling(forever))},
+		{"apply to many windows", heapOnly, in(random, live), apply(window.Sliding(2*step, step), kept)},
+		{"apply to merging sessions", spilled, anyOrder, apply(merging)},
+		{"co-group", mixed, in(random), func(in input) output {
 			return stream.CoGroup(in.connected(), "op", apart, func(_ string, _ window.Span, _, _ []event, emit func(int64)) error {
 				emit(1)
 				return nil
@@ -79,22 +79,22 @@ func windowCases() []growthCase {
 
 func joinCases() []growthCase {
 	return []growthCase{
-		{"window join", in(random), func(in input) output {
+		{"window join", spilled, in(random), func(in input) output {
 			return stream.WindowJoin(in.connected(), "op", window.Tumbling(2*step), one[event, event])
 		}},
-		{"interval join", anyOrder, func(in input) output {
+		{"interval join", spilled, anyOrder, func(in input) output {
 			return stream.IntervalJoin(in.connected(), "op", -step, step, one[event, event])
 		}},
-		{"outer interval join", anyOrder, func(in input) output {
+		{"outer interval join", spilled, anyOrder, func(in input) output {
 			return stream.FullIntervalJoin(in.connected(), "op", in.half-step, in.half+step, one[*event, *event])
 		}},
-		{"temporal join", anyOrder, func(in input) output {
+		{"temporal join", spilled, anyOrder, func(in input) output {
 			return stream.TemporalJoin(in.connected(), "op", in.half, one[event, event])
 		}},
-		{"latest join", in(skewed, live), func(in input) output {
+		{"latest join", spilled, in(skewed, live), func(in input) output {
 			return stream.LatestJoin(in.connected(), "op", forever, one[event, event])
 		}},
-		{"latest join without a value", in(live, clocked), func(in input) output {
+		{"latest join without a value", spilled, in(live, clocked), func(in input) output {
 			return stream.LeftLatestJoin(in.connected(), "op", forever, one[event, *event], stream.WaitForValue(in.half), stream.DeleteWhen(event.odd))
 		}},
 	}
@@ -108,28 +108,31 @@ func patternCases() []growthCase {
 	}
 	begin := pattern.Begin("a", event.even)
 	return []growthCase{
-		{"pattern of neighbors", anyOrder, match(begin.Next("b", event.odd))},
+		{"pattern of neighbors", heapOnly, anyOrder, match(begin.Next("b", event.odd))},
+		{"pattern with open starts", mixed, in(live, random), match(begin.FollowedBy("b", event.last))},
+		{"pattern of an absence", heapOnly, in(live), match(begin.NotFollowedBy("b", event.last))},
+		{"pattern with a loop", heapOnly, in(live), match(begin.AtLeast(3).FollowedBy("b", event.last).SkipPastLast())},
 	}
 }
 
 func otherCases() []growthCase {
 	call := func(_ context.Context, e event) (int64, error) { return e.I, nil }
 	return []growthCase{
-		{"dedupe", in(live, clocked), func(in input) output { return stream.Map(stream.Dedupe(in.keyed(), "op", step), event.number) }},
-		{"dedupe in event time", anyOrder, func(in input) output {
+		{"dedupe", spilled, in(live, clocked), func(in input) output { return stream.Map(stream.Dedupe(in.keyed(), "op", step), event.number) }},
+		{"dedupe in event time", spilled, anyOrder, func(in input) output {
 			return stream.Map(stream.Dedupe(in.keyed(), "op", step, stream.DedupeInEventTime(), stream.AllowedLateness(in.half)), event.number)
 		}},
-		{"reduce", in(live, batch), func(in input) output {
+		{"reduce", spilled, in(live, batch), func(in input) output {
 			return stream.Map(stream.Reduce(in.keyed(), "op", func(_, b event) event { return b }), event.number)
 		}},
-		{"running aggregate", in(live, batch), func(in input) output {
+		{"running aggregate", spilled, in(live, batch), func(in input) output {
 			return stream.RunningAggregate(in.keyed(), "op", agg.Count[event](), one[string, int64])
 		}},
-		{"running top", in(live, batch), func(in input) output {
+		{"running top", spilled, in(live, batch), func(in input) output {
 			return stream.RunningTop(in.keyed(), "op", 5, event.number, one[string, []event])
 		}},
-		{"async", in(live), func(in input) output { return stream.AsyncMap(in.events, "op", call) }},
-		{"keyed async", in(live), func(in input) output {
+		{"async", spilled, in(live), func(in input) output { return stream.AsyncMap(in.events, "op", call) }},
+		{"keyed async", spilled, in(live), func(in input) output {
 			return stream.KeyedAsyncMap(in.keyed(), "op", call, stream.AsyncLimit(int(in.half/step)))
 		}},
 	}

@@ -94,6 +94,10 @@ var stateUses = []struct {
 		}
 		return errors.Join(u.list.Add(text), u.list.AddAll(text, text))
 	}},
+	{"first element of a list", func(u *user, _ event) error {
+		first(u.list.All())
+		return errors.Join(u.list.Err(), u.list.Add(text))
+	}},
 	{"map lookups", func(u *user, e event) error {
 		m := &u.entries
 		return errors.Join(m.Put(e.I, text), errOfLookup(m.Get(e.I/2)), errOf(m.Contains(e.I/3)), m.PutAll(map[int64]string{-e.I: text}),
@@ -110,22 +114,47 @@ var stateUses = []struct {
 		}
 		return errors.Join(err, u.entries.Err(), u.entries.Clear())
 	}},
+	{"empty map", func(u *user, e event) error {
+		return errors.Join(u.entries.Put(e.I, text), errOf(u.entries.IsEmpty()))
+	}},
+	{"first entry of a map", func(u *user, e event) error {
+		switch e.I % 4 {
+		case 0:
+			firstKey(u.entries.All())
+		case 1:
+			firstKey(u.entries.From(e.I / 2))
+		case 2:
+			first(u.entries.Keys())
+		case 3:
+			first(u.entries.Values())
+		}
+		return errors.Join(u.entries.Err(), u.entries.Put(e.I, text))
+	}},
+	{"map as a queue", func(u *user, e event) error {
+		if e.I%3 == 2 {
+			return errors.Join(u.entries.Remove(first(u.entries.Keys())), u.entries.Err())
+		}
+		return u.entries.Put(e.I, text)
+	}},
 }
 
 func stateCases() (cases []growthCase) {
 	for _, c := range stateUses {
 		cases = append(cases,
-			growthCase{c.name, in(random, live), process(c.use)},
-			growthCase{c.name + " with a TTL", in(live), process(c.use, state.TTL(forever))},
-			growthCase{c.name + " with expiry", in(clocked), func(in input) output { return process(c.use, state.TTL(in.half))(in) }})
+			growthCase{c.name, spilled, in(random, live), process(c.use)},
+			growthCase{c.name + " with a TTL", spilled, in(live), process(c.use, state.TTL(forever))})
+		if c.name == "first element of a list" { // A read that finds an expired element compacts the whole list.
+			continue
+		}
+		cases = append(cases, growthCase{c.name + " with expiry", heapOnly, in(clocked), func(in input) output { return process(c.use, state.TTL(in.half))(in) }})
 	}
 	return append(cases,
 		// With a TTL, Len is documented as linear.
-		growthCase{"lengths", in(random), process(func(u *user, e event) error {
+		growthCase{"lengths", spilled, in(random), process(func(u *user, e event) error {
 			return errors.Join(u.list.Add(text), errOf(u.list.Len()), u.entries.Put(e.I, text), errOf(u.entries.Len()))
 		})},
-		growthCase{"operator state", in(live), func(in input) output { return stream.ProcessUnkeyed(in.events, "op", newOperatorUser) }},
-		growthCase{"broadcast state", in(live), func(in input) output {
+		growthCase{"operator state", spilled, in(live), func(in input) output { return stream.ProcessUnkeyed(in.events, "op", newOperatorUser) }},
+		growthCase{"broadcast state", spilled, in(live), func(in input) output {
 			return stream.KeyedBroadcastProcess(stream.Connect(in.keyed(), stream.Broadcast(in.events)), "op", newBroadcastUser)
 		}})
 }
@@ -133,16 +162,16 @@ func stateCases() (cases []growthCase) {
 func timerCases() []growthCase {
 	const distant = 1 << 50
 	return []growthCase{
-		{"timers", anyOrder, process(func(u *user, e event) error { return u.timers.Set(e.time()) })},
-		{"deleted timers", anyOrder, process(func(u *user, e event) error {
+		{"timers", cached, anyOrder, process(func(u *user, e event) error { return u.timers.Set(e.time()) })},
+		{"deleted timers", cached, anyOrder, process(func(u *user, e event) error {
 			return errors.Join(u.timers.SetMillis(distant+e.I), u.timers.DeleteMillis(distant+e.I/4*2))
 		})},
-		{"timers as a queue", in(live), process(func(u *user, e event) error { return u.timers.SetMillis(event{I: e.I + e.N/2}.millis()) })},
-		{"processing timers", in(random, batch), process(func(u *user, e event) error {
+		{"timers as a queue", cached, in(live), process(func(u *user, e event) error { return u.timers.SetMillis(event{I: e.I + e.N/2}.millis()) })},
+		{"processing timers", cached, in(random, batch), process(func(u *user, e event) error {
 			return errors.Join(u.wallTime.SetMillis(distant+e.I), u.wallTime.Delete(time.UnixMilli(distant+e.I/4*2)))
 		})},
-		{"sorting", in(skewed, random, late), process((*user).sort)},
-		{"sorting two inputs", in(random), func(in input) output { return stream.CoProcess(in.connected(), "op", newUser((*user).sort)) }},
+		{"sorting", spilled, in(skewed, random, late), process((*user).sort)},
+		{"sorting two inputs", spilled, in(random), func(in input) output { return stream.CoProcess(in.connected(), "op", newUser((*user).sort)) }},
 	}
 }
 
@@ -171,7 +200,7 @@ func (u *operatorUser) Process(c *stream.Ctx[stream.NoKey, int64], e event) erro
 	return u.raw.Add(writeText)
 }
 
-// broadcastUser has broadcast state that grows.
+// broadcastUser uses its broadcast state as a queue that grows.
 type broadcastUser struct {
 	rules state.Broadcast[int64, string]
 }
@@ -190,7 +219,7 @@ func (u *broadcastUser) ProcessBroadcast(_ ctx, e event) error {
 	case e.last():
 		return u.rules.Clear()
 	case e.I%3 == 2:
-		return u.rules.Remove((oldest + e.I) / 2)
+		return u.rules.Remove(oldest)
 	}
 	return u.rules.Put(e.I, text)
 }
