@@ -28,8 +28,10 @@ const (
 	// moves from the cached entries to the block cache.
 	filterShare = 4
 
-	minMemTable = 256 << 10
-	maxMemTable = 64 << 20
+	// Without a block cache, each read would load a filter and an index from every level.
+	minBlockCache = 4 << 20 / pebbleCost
+	minMemTable   = 256 << 10
+	maxMemTable   = 64 << 20
 	// openFiles bounds the files that are open for reading, over all tiers.
 	openFiles = 1024
 	// One snapshot is read at a time for each readerMemory bytes of the memory.
@@ -91,7 +93,8 @@ func Open(o Options) (*Disk, error) {
 		}
 	}
 	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
-	d.cache = pebble.NewCache((pebbles + more) / pebbleCost)
+	memTables := 2 * int64(o.Stores) * int64(d.memTable()) // Pebble takes them out of the cache.
+	d.cache = pebble.NewCache(max(pebbles/pebbleCost, memTables+minBlockCache) + more/pebbleCost)
 	release := d.cache.Reserve(int(more / pebbleCost))
 	d.growCache = sync.OnceFunc(func() {
 		d.budget.Reduce(more)

@@ -22,6 +22,7 @@ func TestFiltersAreUsedWhileCached(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		d.cache.Reserve(minBlockCache)
 		tier, err := d.Tier("op")
 		if err != nil {
 			t.Fatal(err)
