@@ -92,10 +92,12 @@ func (w *storedWindow[T]) all() ([]T, error) { return w.records.Get(w.i, w.j) }
 func (w *storedWindow[T]) len() int          { return w.records.Buffer.Count(w.i, w.j) }
 func (w *storedWindow[T]) close()            { w.records = nil }
 
-// each calls fn with each record until fn fails.
+// each calls fn with each record until fn or the task fails.
 func (w *storedWindow[T]) each(fn func(*T) error) (err error) {
 	w.records.Each(w.i, w.j, func(v *T) bool {
-		err = fn(v)
+		if err = fn(v); err == nil {
+			err = w.context.Aborted()
+		}
 		return err == nil
 	})
 	return err
