@@ -98,7 +98,7 @@ var (
 	// cached is for timers and window rows, which do not spill. They exceed the memory.
 	cached = setup{memory: 1000, n: 2000, maxRatio: 30}
 	// mixed is for keys with both. The step to files multiplies their ratio by up to 4.5.
-	mixed = setup{memory: 1000, n: 2000, padding: 200, maxRatio: 100}
+	mixed = setup{memory: 1000, n: 2000, padding: 200, maxRatio: 60}
 	// heapOnly is for the order clocked, and for slow variants of other cases.
 	heapOnly setup
 )

@@ -143,9 +143,6 @@ func stateCases() (cases []growthCase) {
 		cases = append(cases,
 			growthCase{c.name, spilled, in(random, live), process(c.use)},
 			growthCase{c.name + " with a TTL", spilled, in(live), process(c.use, state.TTL(forever))})
-		if c.name == "first element of a list" { // A read that finds an expired element compacts the whole list.
-			continue
-		}
 		cases = append(cases, growthCase{c.name + " with expiry", heapOnly, in(clocked), func(in input) output { return process(c.use, state.TTL(in.half))(in) }})
 	}
 	return append(cases,

@@ -130,7 +130,7 @@ func run(first, last int) string {
 }
 
 func TestBurstOfFailedLoginsDoesNotStopTheJob(t *testing.T) {
-	for backend, n := range map[stream.StateBackend]int{stream.Heap: 1000, stream.LSM: 25} {
+	for backend, n := range map[stream.StateBackend]int{stream.Heap: 1000, stream.LSM: 100} {
 		h := newHarness(t, guessed.Within(time.Duration(4*n)*time.Millisecond).SkipPastLast(), false, streamtest.Backend(backend))
 		h.push(1, strings.Repeat("a", 3*n))
 		h.PushAt(at(50), event{Key: 1, ID: 1}, event{Key: 1, ID: 2}, event{Key: 1, ID: 3}, event{Key: 1, ID: 4, Kind: 1})
