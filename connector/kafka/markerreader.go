@@ -114,9 +114,6 @@ func (r *markerReader) last(ctx context.Context, key string, from int64) (*kgo.R
 		if p.HighWatermark < r.end {
 			return nil, fmt.Errorf("its high watermark has gone back from %d to %d, as after a change of its leader", r.end, p.HighWatermark)
 		}
-		if len(p.RecordBatches) == 0 {
-			break // Compaction has removed all batches from here to the high watermark.
-		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 			Offset: from, IsolationLevel: kgo.ReadUncommitted(), KeepControlRecords: true, Topic: r.name, Partition: markerPartition,
 		}, p, kgo.DefaultDecompressor(), nil)
@@ -161,13 +158,17 @@ func (s *committedSearch) add(r *kgo.Record) {
 	}
 }
 
-// fetch reads the partition from an offset. A broker that throttles the client omits the partition
-// from its response, so the request is then repeated.
+// fetch reads the partition from an offset. It repeats the request if a busy or throttling broker
+// omits the partition or its records. Compaction keeps the last batch of a partition, so an empty
+// response below the high watermark never means that there are no more records.
 func (r *markerReader) fetch(ctx context.Context, from int64) (p *kmsg.FetchResponseTopicPartition, err error) {
 	var refusal error
 	err = r.config.await(ctx, "reading the Kafka marker topic", func(ctx context.Context) error {
 		req := (&sourceConfig{readUncommitted: true}).scanRequest(1)
 		req.Topics = append(req.Topics, scanTopic(r.split, from))
+		if from < r.end {
+			req.MinBytes, req.MaxWaitMillis = 1, 500
+		}
 		resp, err := req.RequestWith(ctx, r.admin.Broker(int(r.leader)))
 		if err != nil {
 			return err
@@ -180,8 +181,8 @@ func (r *markerReader) fetch(ctx context.Context, from int64) (p *kmsg.FetchResp
 		}
 		// The same leader would refuse again, so the caller must locate the partition from scratch.
 		p = &resp.Topics[0].Partitions[0]
-		if refusal = kerr.ErrorForCode(p.ErrorCode); refusal == nil && len(p.RecordBatches) == 0 && resp.ThrottleMillis > 0 {
-			return errors.New("the broker throttles the client")
+		if refusal = kerr.ErrorForCode(p.ErrorCode); refusal == nil && len(p.RecordBatches) == 0 && from < min(r.end, p.HighWatermark) {
+			return fmt.Errorf("the broker has returned no records at offset %d, below the high watermark %d; it may be overloaded or throttle the client", from, p.HighWatermark)
 		}
 		return nil
 	})

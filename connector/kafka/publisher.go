@@ -26,7 +26,11 @@ type publisher struct {
 // openPublisher checks the brokers and the marker topic.
 func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
 	p := &publisher{committer: committer, config: c}
-	if err := p.inSession(ctx, func(*publishSession) error { return nil }); err != nil {
+	err := p.inSession(ctx, func(s *publishSession) error {
+		s.markers.warnOfFewReplicas(ctx, committer.Logger(), c.topic)
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	return p, nil

@@ -5,12 +5,15 @@ package kafka
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -260,5 +263,63 @@ func TestMarkerTopicWithoutPermission(t *testing.T) {
 		err := j.publish(j.sink(), stored)
 		expect.Error(t, err, "marker topic "+j.markers, "allow Read, Write and DescribeConfigs")
 		wantFatal(t, err, true)
+	}
+}
+
+func TestEmptyFetchIsNotALostMarker(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+	end := j.fake.PartitionInfo(j.markers, markerPartition).HighWatermark
+	fault(j.fake, kmsg.Fetch, 2, func(req kmsg.Request) kmsg.Response {
+		resp := refuseFetch(&kerr.Error{})(req).(*kmsg.FetchResponse)
+		resp.Topics[0].Partitions[0].HighWatermark = end
+		return resp
+	})
+	j.wantMarker(j.publisher(j.sink()), 1_000_001)
+}
+
+func TestMarkerTopicWhereSegmentBytesIsFixed(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	j.fake.ControlKey(int16(kmsg.CreateTopics), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		j.fake.KeepControl()
+		for _, setting := range req.(*kmsg.CreateTopicsRequest).Topics[0].Configs {
+			if setting.Name == "segment.bytes" {
+				resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
+				resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: j.markers, ErrorCode: kerr.InvalidConfig.Code}}
+				return resp, nil, true
+			}
+		}
+		return nil, nil, false
+	})
+	j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+	j.wantPublished("a")
+}
+
+func TestMarkerTopicIsReplicatedLikeTheOutput(t *testing.T) {
+	parallel(t)
+	for _, c := range []struct{ byDefault, output, want int16 }{{1, 3, 3}, {3, 2, 3}, {1, 1, 1}} {
+		j := newLogJob(newCluster(t, kfake.NumBrokers(3)))
+		j.topic = "output"
+		for name, replicas := range map[string]int16{j.topic: c.output, "other": 3} {
+			_, err := j.adm.CreateTopic(t.Context(), 1, replicas, nil, name)
+			j.mustWrite(err)
+		}
+		j.fake.ControlKey(int16(kmsg.CreateTopics), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			if topic := &req.(*kmsg.CreateTopicsRequest).Topics[0]; topic.ReplicationFactor == -1 {
+				topic.ReplicationFactor = c.byDefault
+			}
+			return nil, nil, false
+		})
+		p := j.publisher(j.sink())
+		if got := j.fake.TopicInfo(j.markers).NumReplicas; got != int(c.want) {
+			t.Errorf("%+v: the marker topic has %d replicas", c, got)
+		}
+		var log strings.Builder
+		p.session.markers.warnOfFewReplicas(j.deadline(), slog.New(slog.NewTextHandler(&log, nil)), "other")
+		if strings.Contains(log.String(), "fewer replicas") != (c.want < 3) {
+			t.Errorf("%+v: beside a topic with three replicas, the log is %q", c, log.String())
+		}
 	}
 }

@@ -71,7 +71,7 @@ func (s *publishSession) connect() error {
 		return err
 	}
 	s.markers = markerTopic{s.config.markerTopic, &s.config.client, s.targets.admin}
-	return s.markers.ensure(s.ctx.Context())
+	return s.markers.ensure(s.ctx.Context(), s.config.topic)
 }
 
 // claim initializes the transactional id of a key with a new producer, and then reads the marker.
