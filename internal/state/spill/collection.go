@@ -84,9 +84,7 @@ func (c *collection) Add(p unsafe.Pointer, piece []byte) {
 		h.seq++
 		var r entry.Row
 		r, elements = c.cutRow(elements, h.seq)
-		if floor := s.floors[name{group, h.id}]; bytes.Compare(r.Position, floor) < 0 {
-			s.floors[name{group, h.id}] = append(floor[:0], r.Position...)
-		}
+		s.floors[name{group, h.id}].added(r.Position)
 		c.noteWrite(r)
 		s.put(group, h.id, r)
 	}
@@ -131,6 +129,7 @@ func (c *collection) Replace(p unsafe.Pointer, old entry.Row, piece []byte) {
 	before, _ := snapshot.OpenPiece(old.Piece)
 	after, _ := snapshot.OpenPiece(piece)
 	if c.noteWrite(old); after == 0 {
+		s.floors[name{s.groupOf(p), h.id}].removed(old.Position)
 		s.remove(s.groupOf(p), h.id, old)
 	} else {
 		s.put(s.groupOf(p), h.id, entry.Row{Position: old.Position, Seq: old.Seq, Piece: piece})

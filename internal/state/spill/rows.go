@@ -71,7 +71,7 @@ func (r *rows) readPage() bool {
 		return false
 	}
 	s := r.c.store
-	s.scan(s.groupOf(r.p), r.start.id, r.from, r.to, func(row entry.Row) bool {
+	s.scanFromFloor(s.groupOf(r.p), r.start.id, r.from, r.to, func(row entry.Row) bool {
 		if row.Seq > r.start.seq {
 			return true
 		}

@@ -60,27 +60,16 @@ type Store struct {
 	Heads       *entry.Field
 	collections []*collection
 	lastID      uint64
-	// floors holds, for some collections, a position before which there are no rows. A queue
-	// would otherwise scan all its tombstones to find its first row.
-	floors map[name][]byte
-	sweep  sweep
+	floors      map[name]*floor
+	sweep       sweep
 	// key, end and value are scratch buffers.
 	key, end, value []byte
 }
 
-// name identifies a collection. After a rescale, several key groups may have the same id.
-type name struct {
-	group int
-	id    uint64
-}
-
-// maxFloors bounds the size of Store.floors.
-const maxFloors = 1 << 12
-
 // New returns a store for the collections among fields, and sets their Spill. It returns nil if there is
 // no collection, or if no presence bit is left for the heads. The caller must set Options.
 func New(fields []*entry.Field) *Store {
-	s := &Store{floors: map[name][]byte{}}
+	s := &Store{floors: map[name]*floor{}}
 	for i, f := range fields {
 		if f.Collection != nil && len(fields) < entry.MaxFields {
 			c := &collection{store: s, field: f, state: f.State(), index: i, slot: len(s.collections)}
@@ -162,11 +151,6 @@ func (s *Store) wrote(err error) {
 
 // scan calls fn with a range of the rows of a collection until fn returns false. fn must not use the table.
 func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) bool) {
-	floor := s.floors[name{group, id}]
-	fromStart := string(from) <= string(floor)
-	if fromStart {
-		from = floor
-	}
 	if s.key, s.end = rowKey(s.key, group, id, from), rowKey(s.end, group, id, to); to == nil {
 		s.end = rowKey(s.end, group, id+1, nil)
 	} else if string(to) <= string(from) {
@@ -174,20 +158,7 @@ func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) b
 	}
 	s.Host.Check(s.Table.Scan(s.key, s.end, func(key, value []byte) bool {
 		r, err := parseRow(key, value)
-		if s.Host.Check(err); fromStart && id != ownersID {
-			if fromStart = false; len(s.floors) == maxFloors && floor == nil {
-				s.dropFloor()
-			}
-			s.floors[name{group, id}] = append(floor[:0], r.Position...)
-		}
+		s.Host.Check(err)
 		return fn(r)
 	}))
-}
-
-// dropFloor forgets the floor of an arbitrary collection.
-func (s *Store) dropFloor() {
-	for n := range s.floors {
-		delete(s.floors, n)
-		return
-	}
 }

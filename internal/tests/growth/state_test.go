@@ -103,6 +103,12 @@ var stateUses = []struct {
 		return errors.Join(m.Put(e.I, text), errOfLookup(m.Get(e.I/2)), errOf(m.Contains(e.I/3)), m.PutAll(map[int64]string{-e.I: text}),
 			m.Update(e.I/4, func(v *string, _ bool) error { *v = text; return nil }), m.Remove(-e.I/2))
 	}},
+	{"map as a priority queue", func(u *user, e event) error {
+		if err := u.entries.Put(e.I*7919%e.N, text); err != nil || e.I < 20 {
+			return err
+		}
+		return u.entries.Remove(firstKey(u.entries.All()))
+	}},
 	{"map scans", func(u *user, e event) (err error) {
 		if e.I%(e.N/2) != 0 {
 			return u.entries.Put(e.I, text)
