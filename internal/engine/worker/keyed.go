@@ -50,11 +50,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 
 // read passes the stored state of groups to a loader.
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
-	read := func() error { return fatalIfCorrupt(k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to)) }
-	if k.disk == nil {
-		return read()
-	}
-	return k.disk.Read(k.ctx, read)
+	return fatalIfCorrupt(k.disk.Stream(k.ctx, func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }))
 }
 
 // readKeyed passes the state of an operator in groups to a loader. It skips dropped states.

@@ -94,7 +94,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	up := s.files.uploads.Begin(b.ID, blobs, dir, share)
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
-		err = writeFile(ctx, up, up.Name(), groups, parts, rest)
+		err = s.worker.disk.Stream(ctx, func() error { return writeFile(ctx, up, up.Name(), groups, parts, rest) })
 	}
 	if err != nil {
 		s.abandon(b, up)

@@ -246,7 +246,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
 			continue
 		}
-		if len(data) > limit || field.Collection != nil && field.Exceeds(e, f.view, snapshot.LargeValue) {
+		if len(data) > limit || field.Collection != nil && field.Exceeds(e, f.view, min(snapshot.LargeValue, limit)) {
 			s.data = data
 			return f.largeSection(field, st, patched, since, w)
 		}
@@ -281,12 +281,12 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 // largeSection is section in bounded memory, at the cost of encoding each value twice.
 func (f *Frozen) largeSection(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) error {
 	s, words := f.scratch, int(f.core.size/8)
-	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes}
+	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, largeValue: snapshot.PieceBytes}
 	pass := func() (err error) {
 		for i := 0; i < len(s.entries) && err == nil; i += words {
 			switch e := unsafe.Pointer(&s.entries[i]); {
 			case !field.Has(e) || patched && field.CanPatch(e, f.view, since):
-			case field.Exceeds(e, f.view, snapshot.LargeValue):
+			case field.Exceeds(e, f.view, b.largeValue):
 				err = b.addPieces(f.core.encodedKey(e, f.view), f.piecesOf(field, e))
 			default:
 				var value []byte

@@ -24,6 +24,8 @@ type pieces func(emit func(piece []byte) error) error
 type sectionBuilder struct {
 	state           snapshot.State
 	keyBytes, limit int
+	// A collection above largeValue bytes is not buffered.
+	largeValue int
 
 	// data holds the entries that have not been measured and dropped, or written to out. count and size
 	// count the entries and the other bytes.
@@ -80,7 +82,7 @@ func (b *sectionBuilder) addPieces(key []byte, all pieces) error {
 	b.elements = b.elements[:0]
 	err := all(func(piece []byte) error {
 		count, elements := snapshot.OpenPiece(piece)
-		if m.count, m.size = m.count+count, m.size+len(elements); m.size <= snapshot.LargeValue {
+		if m.count, m.size = m.count+count, m.size+len(elements); m.size <= b.largeValue {
 			b.elements = append(b.elements, elements...)
 		}
 		return nil
@@ -88,7 +90,7 @@ func (b *sectionBuilder) addPieces(key []byte, all pieces) error {
 	switch {
 	case err != nil || m.count == 0:
 		return err
-	case m.size <= snapshot.LargeValue:
+	case m.size <= b.largeValue:
 		b.value = append(binary.AppendUvarint(b.value[:0], uint64(m.count)), b.elements...)
 		return b.add(key, b.value)
 	}

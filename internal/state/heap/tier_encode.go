@@ -132,7 +132,7 @@ func (r *RowReader) piecesOf(g int, h spill.StoredHead) pieces {
 func (r *RowReader) Write(g int, w GroupWriter) error {
 	sections := make([]sectionBuilder, len(r.layout))
 	for i, st := range r.layout {
-		sections[i] = sectionBuilder{state: st, keyBytes: r.keyBytes, limit: r.limit / len(sections)}
+		sections[i] = sectionBuilder{state: st, keyBytes: r.keyBytes, limit: r.limit / len(sections), largeValue: min(snapshot.LargeValue, r.limit)}
 	}
 	add := func(i int, key, value []byte, all pieces) error {
 		if all != nil {

@@ -150,7 +150,7 @@ func (c *core) evictAt(g int, pos uint32) {
 		c.detachTimers(g, p)
 	}
 	c.clearFields(p)
-	if c.remove(g, t, pos); c.cache.changeBytes >= commitBytes {
+	if c.remove(g, t, pos); c.cache.changeBytes >= c.commitBytes() {
 		c.commitEvictions()
 	}
 }

@@ -21,10 +21,8 @@ const (
 	// A row, a batch of entries and the buffer of writes may each take 1/bufferShare of the memory that is
 	// guaranteed to the store, within these bounds.
 	bufferShare = 8
-	minBuffer   = 1 << 20
+	minBuffer   = 256 << 10
 	maxBuffer   = 64 << 20
-	// commitBytes is the size at which writes are committed to the tier.
-	commitBytes = 256 << 10
 	// While the arena allocates as much as a buffer holds, about sizeChecks growing collections are measured.
 	sizeChecks = 8
 )
@@ -36,6 +34,9 @@ func (c *core) BufferBytes() int {
 	}
 	return int(min(max(c.cache.share.Guaranteed()/bufferShare, minBuffer), maxBuffer))
 }
+
+// commitBytes returns the size at which writes are committed to the tier. It is a small part of a memtable.
+func (c *core) commitBytes() int { return min(c.BufferBytes()/16, 256<<10) }
 
 // evictedLimit returns the size above which a collection spills when memory is short.
 func (c *core) evictedLimit(f *entry.Field, _ unsafe.Pointer) int {
@@ -141,7 +142,7 @@ func (c spillHost) Wrote() {
 	b := &c.cache
 	c.stopDeltas()
 	b.written = true
-	if n := b.spill.Table.Uncommitted(); n >= commitBytes && (n >= c.BufferBytes() || !b.lastFlush.inProgress()) {
+	if n := b.spill.Table.Uncommitted(); n >= c.commitBytes() && (n >= c.BufferBytes() || !b.lastFlush.inProgress()) {
 		c.commitSpills()
 	}
 }

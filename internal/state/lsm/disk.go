@@ -34,8 +34,11 @@ const (
 	maxMemTable   = 64 << 20
 	// openFiles bounds the files that are open for reading, over all tiers.
 	openFiles = 1024
-	// One snapshot is read at a time for each readerMemory bytes of the memory.
-	readerMemory = 64 << 20
+	// One stream runs at a time for each streamMemory bytes of the memory.
+	streamMemory = 64 << 20
+	// The buffers of a store do not shrink below a budget of storeMemory. The process has room for those of
+	// freeStores stores in any case.
+	storeMemory, freeStores = 8 << 20, 4
 )
 
 // Options configures a Disk. All fields except Incremental and FS are required.
@@ -66,8 +69,8 @@ type Disk struct {
 	budget *memory.Budget
 	// growCache applies filterShare at its first call.
 	growCache func()
-	// readers has an element for each snapshot that is being read.
-	readers chan struct{}
+	// streams has an element for each call of Stream in progress.
+	streams chan struct{}
 	next    atomic.Int64
 	open    sync.WaitGroup
 	// fetches counts the fetches in progress that use several readers.
@@ -79,7 +82,7 @@ type Disk struct {
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, readers: make(chan struct{}, max(o.Memory/readerMemory, 1))}
+	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
@@ -91,6 +94,10 @@ func Open(o Options) (*Disk, error) {
 		if err := d.claim(root.LockDir); err != nil {
 			return nil, rootError(err)
 		}
+	}
+	if want := int64(o.Stores-freeStores) * storeMemory; o.Memory != memory.NoBudget && o.Memory < want {
+		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the process may need more than twice that amount; raise it or lower the parallelism",
+			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
 	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
 	memTables := 2 * int64(o.Stores) * int64(d.memTable()) // Pebble takes them out of the cache.
@@ -182,16 +189,19 @@ func maybeAbandoned(e os.DirEntry) bool {
 // Dir returns the directory of this attempt.
 func (d *Disk) Dir() string { return d.dir }
 
-// Read calls read, which streams state from a snapshot. It first waits until the memory has room for the
-// buffers of another reader.
-func (d *Disk) Read(ctx context.Context, read func() error) error {
+// Stream calls fn, which reads or writes a snapshot. It first waits until the memory has room for the buffers
+// of another stream. d may be nil.
+func (d *Disk) Stream(ctx context.Context, fn func() error) error {
+	if d == nil {
+		return fn()
+	}
 	select {
-	case d.readers <- struct{}{}:
+	case d.streams <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	defer func() { <-d.readers }()
-	return read()
+	defer func() { <-d.streams }()
+	return fn()
 }
 
 // Share returns a new share of the memory budget, for one store.

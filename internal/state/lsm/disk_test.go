@@ -199,3 +199,23 @@ func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 		t.Errorf("memtables take %d bytes, want %d", got, given/pebbleShare/2)
 	}
 }
+
+func TestWarningsAboutTheBudget(t *testing.T) {
+	for budget, want := range map[int64]int{32 << 20: 1, 1 << 30: 0} {
+		var log strings.Builder
+		d, err := Open(Options{Dir: t.TempDir(), Memory: budget, Stores: 32, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		tier, err := d.Tier("op")
+		if err != nil {
+			t.Fatal(err)
+		}
+		large := make([]byte, 2<<20)
+		err = errors.Join(tier.Elements().Put([]byte("a"), large), tier.Elements().Put([]byte("b"), large))
+		tier.Close()
+		if err = errors.Join(err, d.Close()); err != nil || strings.Count(log.String(), "keyed subtasks") != want || strings.Count(log.String(), "a value exceeds") != want {
+			t.Errorf("budget %d: want each warning %d times; log %q, error %v", budget, want, log.String(), err)
+		}
+	}
+}

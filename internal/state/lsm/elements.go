@@ -97,7 +97,9 @@ func (e *elements) Last(from, to []byte) ([]byte, error) {
 	return e.cursor.Key(), nil
 }
 
-func (e *elements) Put(key, value []byte) error { return e.writer().Set(key, value, nil) }
+func (e *elements) Put(key, value []byte) error {
+	return writeBatch{e.tier, e.writer()}.Put(key, value)
+}
 
 func (e *elements) Delete(key []byte, size int) error {
 	return e.writer().DeleteSized(key, uint32(size), nil)

@@ -121,13 +121,13 @@ func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 	if err := t.flush(); err != nil {
 		return err
 	}
-	n := min(runtime.GOMAXPROCS(0), cap(t.disk.readers), groups.Len())
+	n := min(runtime.GOMAXPROCS(0), cap(t.disk.streams), groups.Len())
 	parts, errs := make([]bulkLoad, n), make([]error, n)
 	var wg sync.WaitGroup
 	for i := range parts {
 		parts[i].tier = t
 		part := keygroup.Range{First: groups.First + i*groups.Len()/n, Last: groups.First + (i+1)*groups.Len()/n - 1}
-		wg.Go(func() { errs[i] = t.disk.Read(ctx, func() error { return parts[i].copyFrom(ctx, part, s) }) })
+		wg.Go(func() { errs[i] = t.disk.Stream(ctx, func() error { return parts[i].copyFrom(ctx, part, s) }) })
 	}
 	wg.Wait()
 	all := bulkLoad{tier: t}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
@@ -37,6 +38,8 @@ type Tier struct {
 	filters filters
 	// read counts the bytes that the current fetch did not find in the block cache.
 	read atomic.Int64
+	// warned is true once checkSize has logged.
+	warned bool
 	// diskBound is true if the last fetch waited for the disk.
 	diskBound bool
 	readers   [readers]reader
@@ -105,9 +108,13 @@ type writeBatch struct {
 	b    *pebble.Batch
 }
 
-func (c writeBatch) Put(key, row []byte) error { return c.b.Set(key, row, nil) }
-func (c writeBatch) Delete(key []byte) error   { return c.b.Delete(key, nil) }
-func (c writeBatch) Abort()                    { c.b.Close() }
+func (c writeBatch) Put(key, row []byte) error {
+	c.tier.checkSize(row)
+	return c.b.Set(key, row, nil)
+}
+
+func (c writeBatch) Delete(key []byte) error { return c.b.Delete(key, nil) }
+func (c writeBatch) Abort()                  { c.b.Close() }
 
 func (c writeBatch) Commit() error {
 	if err := c.tier.awaitRoom(c.b.Len()); err != nil {
@@ -115,6 +122,16 @@ func (c writeBatch) Commit() error {
 	}
 	c.tier.dirty.Store(true)
 	return errors.Join(c.b.Commit(pebble.NoSync), c.b.Close())
+}
+
+// checkSize warns once about a row that threatens the memory budget, because Pebble holds many copies of it.
+func (t *Tier) checkSize(row []byte) {
+	const share, least = 100, 1 << 20
+	if o := &t.disk.o; int64(len(row)) > max(o.Memory/share, least) && !t.warned && o.Memory != memory.NoBudget {
+		t.warned = true
+		o.Logger.Warn("a value exceeds 1 % of state.backend.lsm.memory, so the process may need more than twice that amount; raise it, or divide the value into a list or a map",
+			"state", t.disk.fs.PathBase(t.dir), "bytes", len(row))
+	}
 }
 
 // maxMemTables is how many memtables may wait to be flushed.

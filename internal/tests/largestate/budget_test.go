@@ -162,3 +162,14 @@ func TestLargeKeyInMemoryIsStreamed(t *testing.T) {
 		}
 	}
 }
+
+// The subtasks do not all hold the buffers of a savepoint at once.
+func TestBudgetHoldsWithManySubtasks(t *testing.T) {
+	if !*allShapes {
+		t.Skip("this test needs -all")
+	}
+	l := life{Shape: "list", Keys: 500, Records: 600_000, Size: 1000, Backend: embedded.LSM, Budget: 256 * mib, Parallelism: 32, Dir: t.TempDir()}
+	for _, l.End = range []string{"savepoint", "query"} {
+		l.within(t, 2*l.Budget+128*mib)
+	}
+}
