@@ -227,7 +227,7 @@ func TestCorruptLocalFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := f.WriteAt([]byte{1}, 500); err != nil {
+		if _, err := f.WriteAt([]byte{1}, 50_000); err != nil { // The ingestion has cached the first block.
 			t.Fatal(err)
 		}
 		if err := f.Close(); err != nil {
