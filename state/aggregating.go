@@ -27,7 +27,7 @@ type aggregate[In, Acc, Out any] struct {
 	detach bool
 	// combines is true if a function of the user receives stored records.
 	combines bool
-	// acc is the accumulator being used, unless it is used in place.
+	// acc is the accumulator being used, or a copy of one that is used in place.
 	acc Acc
 	// before is a copy of a flat accumulator during Add.
 	before []byte
@@ -104,15 +104,43 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 		*acc = zero
 		c.agg.Init(acc)
 	}
-	c.base.written(p)
-	if held && c.combines && c.base.cur.Diverts {
-		return c.combine(acc, v)
+	if c.base.cur.Diverts {
+		return c.addOrUndo(p, acc, held, v)
 	}
+	c.base.written(p)
 	return c.agg.Add(acc, v)
 }
 
+// addOrUndo adds v to a pointer-free accumulator, and leaves the state unchanged if that fails.
+func (c *aggregate[In, Acc, Out]) addOrUndo(p unsafe.Pointer, acc *Acc, held bool, v In) error {
+	c.acc = *acc
+	failed := true
+	defer func() {
+		if failed {
+			*acc = c.acc
+		}
+		c.finishAdd(p, held, failed)
+	}()
+	err := c.combine(acc, held, v)
+	failed = err != nil
+	return err
+}
+
+// finishAdd marks the state as written. A failed Add neither creates the state nor renews its TTL.
+func (c *aggregate[In, Acc, Out]) finishAdd(p unsafe.Pointer, held, failed bool) {
+	switch {
+	case !failed:
+		c.base.written(p)
+	case !held:
+		c.base.clear(p, c.base.cur.Arena)
+	}
+}
+
 // combine adds v to an accumulator that may hold a bad record.
-func (c *aggregate[In, Acc, Out]) combine(acc *Acc, v In) (err error) {
+func (c *aggregate[In, Acc, Out]) combine(acc *Acc, held bool, v In) (err error) {
+	if !held || !c.combines {
+		return c.agg.Add(acc, v)
+	}
 	returned := false
 	defer reduction.CheckStored(&returned, func() { _ = c.agg.Merge(alias.Copy(acc), alias.Copy(acc)) })
 	err, returned = c.agg.Add(acc, v), true
@@ -136,18 +164,14 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 		}
 		t.close(a, *b)
 		*b = nil
-		c.base.written(p)
+		c.finishAdd(p, held, failed)
 	}()
 	if !c.base.cur.Diverts {
 		return c.agg.Add(&c.acc, v)
 	}
 	// A failed Add can leave bytes that are no accumulator.
 	c.before, failed = append(c.before[:0], *b...), true
-	if held && c.combines {
-		err = c.combine(&c.acc, v)
-	} else {
-		err = c.agg.Add(&c.acc, v)
-	}
+	err = c.combine(&c.acc, held, v)
 	failed = err != nil
 	return err
 }

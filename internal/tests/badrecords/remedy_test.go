@@ -196,3 +196,32 @@ func TestFailedAddLeavesAFlatAccumulatorIntact(t *testing.T) {
 		t.Errorf("the sum is %d, want %d", got, want)
 	}
 }
+
+func TestFailedAddChangesNoAggregatingState(t *testing.T) {
+	var counted, want int64
+	created := false
+	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
+		return adding(read(j, 6), func(r *state.Registry) check {
+			v := state.AggregatingIn(r, "v", agg.Pair(agg.Count[int64](), agg.Sum(check(rejectSevenths).must)))
+			return func(n int64) error {
+				added := v.Add(n)
+				both, _, err := v.Get()
+				counted, want = both.First, want+1
+				return errors.Join(added, err)
+			}
+		})
+	})
+	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
+		return adding(read(j, 6), func(r *state.Registry) check {
+			v := state.AggregatingIn(r, "v", agg.Sum(check(rejectSevenths).must))
+			return func(n int64) error {
+				_, held, err := v.Get()
+				created = created || held
+				return errors.Join(err, v.Add(n), v.Clear())
+			}
+		})
+	})
+	if counted != want || created {
+		t.Errorf("counted %d records, want %d; a failed first Add created the state: %t", counted, want, created)
+	}
+}
