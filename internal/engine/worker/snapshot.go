@@ -74,7 +74,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 		return ack, nil
 	}
 	if s.files.isAborted(b.ID) {
-		return ack, fmt.Errorf("snapshot %d is no longer in progress", b.ID)
+		return ack, abortedError(b.ID)
 	}
 	blobs, dir := b.Target.Blobs, b.Target.Dir
 	// The flush to the local disk cannot report its progress.
@@ -94,7 +94,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	up := s.files.uploads.Begin(b.ID, blobs, dir, share)
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
-		err = s.worker.disk.Stream(ctx, func() error { return writeFile(ctx, up, up.Name(), groups, parts, rest) })
+		err = s.stream(ctx, b.ID, func(ctx context.Context) error { return writeFile(ctx, up, up.Name(), groups, parts, rest) })
 	}
 	if err != nil {
 		s.abandon(b, up)
@@ -103,6 +103,17 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	up.Done()
 	ack.Files, ack.Bytes = up.Files(), up.Bytes()
 	return ack, nil
+}
+
+// stream calls write within the disk's limit of concurrent streams, if the worker has a disk. An
+// aborted snapshot gives up its turn, so that a stalled upload does not block later snapshots.
+func (s *Subtask) stream(ctx context.Context, id int64, write func(context.Context) error) error {
+	if s.worker.disk == nil {
+		return write(ctx)
+	}
+	return s.files.untilAborted(ctx, id, func(ctx context.Context) error {
+		return s.worker.disk.Stream(ctx, func() error { return write(ctx) })
+	})
 }
 
 // allowsOwnFiles reports whether parts may write files in their own format (see stage.StoringPart).

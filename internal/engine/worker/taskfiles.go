@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -16,6 +18,8 @@ type taskFiles struct {
 	mu sync.Mutex
 	// aborted are the IDs of the most recently aborted snapshots.
 	aborted []int64
+	// running holds the calls of untilAborted that are in progress, with their snapshot IDs.
+	running map[*context.CancelCauseFunc]int64
 }
 
 // abortedKept bounds taskFiles.aborted. Forgetting an ID costs only work: the files
@@ -30,6 +34,34 @@ func (f *taskFiles) abort(id int64) {
 		f.aborted = slices.Delete(f.aborted, 0, 1)
 	}
 	f.aborted = append(f.aborted, id)
+	for cancel, of := range f.running {
+		if of == id {
+			(*cancel)(abortedError(id))
+		}
+	}
+}
+
+func abortedError(id int64) error { return fmt.Errorf("snapshot %d is no longer in progress", id) }
+
+// untilAborted calls fn with a context that is canceled when the snapshot is aborted.
+func (f *taskFiles) untilAborted(ctx context.Context, id int64, fn func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	f.mu.Lock()
+	if f.running == nil {
+		f.running = map[*context.CancelCauseFunc]int64{}
+	}
+	f.running[&cancel] = id
+	f.mu.Unlock()
+	defer func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		delete(f.running, &cancel)
+	}()
+	if f.isAborted(id) {
+		return abortedError(id)
+	}
+	return fn(ctx)
 }
 
 // isAborted reports whether abort was called for a snapshot.
