@@ -1,7 +1,6 @@
 package lsm
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -56,7 +55,7 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 		}
 	}()
 	for i := first; i < len(keys); i++ {
-		if !it.SeekPrefixGE(keys[i]) || !bytes.Equal(it.Key(), keys[i]) {
+		if !it.SeekPrefixGE(keys[i]) {
 			if err := it.Error(); err != nil {
 				return err
 			}
@@ -157,7 +156,8 @@ func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) 
 	}
 	defer func() { err = cmp.Or(err, it.Close()) }()
 	for i, prefix := range prefixes {
-		for ok := it.SeekPrefixGE(prefix); ok; ok = it.Next() {
+		it.SetBounds(prefix, prefixEnd(prefix))
+		for ok := it.SeekGE(prefix); ok; ok = it.Next() {
 			row, err := it.ValueAndErr()
 			if err == nil {
 				err = found(i, it.Key(), row)

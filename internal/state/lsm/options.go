@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 )
 
 // formatVersion is the version of Pebble's files.
@@ -66,7 +67,7 @@ func (d *Disk) options(name, dir string, h *health) *pebble.Options {
 	o.TargetFileSizes[0] = 16 << 20
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].BlockSizeThreshold = 1 // A large row starts a block, so that reads of its neighbors skip it.
-	usePrefixes(o)
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	// Decompression would take 1 µs of the 6 µs of a read that misses the block cache.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	o.EnsureDefaults()
