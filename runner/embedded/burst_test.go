@@ -4,6 +4,7 @@ package embedded_test
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -108,7 +109,8 @@ func TestOutputOfOneCallPassesAShuffleInBoundedMemory(t *testing.T) {
 			go func() { _, err := job.TakeCheckpoint(t.Context()); checkpointed <- err }()
 			synctest.Wait()
 			close(resume)
-			if err := <-checkpointed; err != nil {
+			// The final checkpoint of the job may supersede this checkpoint.
+			if err := <-checkpointed; err != nil && !strings.Contains(err.Error(), "a later checkpoint was written first") {
 				t.Error(err)
 			}
 			if <-job.done; job.err != nil || received.Load() != burstRecords*copies {
