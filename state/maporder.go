@@ -107,7 +107,7 @@ func (t *table) orderRemove(s *slot, i int) {
 	}
 }
 
-// orderCursor is the progress of a walk that follows a keyOrder.
+// orderCursor is the progress of an iteration that follows a keyOrder.
 type orderCursor struct {
 	// of is nil for other walks.
 	of *keyOrder
@@ -120,7 +120,7 @@ type orderCursor struct {
 	added map[int]bool
 }
 
-// follow starts a walk along the order of its map. A non-nil from is the lowest key to visit.
+// follow starts an iteration along the order of its map. A non-nil from is the lowest key to visit.
 func (t *table) follow(w *walk, from []byte) {
 	o := t.orderOf(w.s)
 	o.used, w.cursor = o.changes, orderCursor{of: o, changes: o.changes, last: w.cursor.last, added: w.cursor.added}
@@ -141,7 +141,7 @@ func (t *table) hideFromWalks(s *slot, i int) {
 	}
 }
 
-// step returns the position of a walk's next entry, and false when there is none.
+// step returns the position of an iteration's next entry, and false when there is none.
 func (t *table) step(w *walk) (i int, ok bool) {
 	c := &w.cursor
 	if c.of == nil {

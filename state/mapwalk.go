@@ -132,7 +132,7 @@ func (w *walk) known() uint32 {
 	return most
 }
 
-// plan decides which entries a walk visits. A non-nil from is the lowest key to include.
+// plan decides which entries an iteration visits. A non-nil from is the lowest key to include.
 func (c *mapCell[K]) plan(w *walk, from []byte) {
 	t := &c.table
 	if t.orderOf(w.s) == nil {

@@ -26,7 +26,7 @@ func NewBudget(total int64, shares int) *Budget {
 	return b
 }
 
-// Reduce takes n bytes out of the common half for good.
+// Reduce permanently takes n bytes out of the common half.
 func (b *Budget) Reduce(n int64) { b.rest.Add(-n) }
 
 // Share is one part of a budget. One goroutine owns it.

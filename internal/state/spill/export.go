@@ -46,7 +46,7 @@ func (h StoredHead) Export(w *snapshot.PieceWriter, scan ScanFunc, group int, st
 	return err
 }
 
-// exporter copies elements. If labeled is true, it numbers the elements of each label anew.
+// exporter copies elements. If labeled is true, it renumbers the elements of each label.
 type exporter struct {
 	w       *snapshot.PieceWriter
 	state   *snapshot.State

@@ -163,7 +163,7 @@ func newHistory(r *state.Registry) *history {
 	return &history{state.MapIn[int64, string](r, "recent"), state.ListIn[string](r, "round")}
 }
 
-// add adds the number n. If the collections do not hold exactly the numbers before n, add fails the job for good.
+// add adds the number n. If the collections do not hold exactly the numbers before n, add fails the job permanently.
 func (h *history) add(n int64) error {
 	const kept = 6
 	text := func(n int64) string { return fmt.Sprintf("%1100d", n) }
