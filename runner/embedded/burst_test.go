@@ -4,7 +4,6 @@ package embedded_test
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -88,8 +88,10 @@ func TestOutputOfOneCallPassesAShuffleInBoundedMemory(t *testing.T) {
 				copies = int64(c.parallelism)
 			}
 			var sent, received atomic.Int64
-			resume := make(chan struct{})
+			resume, end := make(chan struct{}), jobtest.NewGate()
 			job := startVirtual(t, c.parallelism, func(j *stream.Job) {
+				// This source delays the final checkpoint, which would supersede that of the test.
+				stream.To(jobtest.Script(j, "open", jobtest.Hold[int](end)), "nothing", connector.Discard[int]())
 				out := stream.Map(burstOf(j, c.operator), func(v int64) int64 { sent.Add(copies); return v })
 				stream.To(stream.Map(shuffles[c.shuffle](out), func(v int64) int64 {
 					if received.Load() == 0 {
@@ -109,10 +111,10 @@ func TestOutputOfOneCallPassesAShuffleInBoundedMemory(t *testing.T) {
 			go func() { _, err := job.TakeCheckpoint(t.Context()); checkpointed <- err }()
 			synctest.Wait()
 			close(resume)
-			// The final checkpoint of the job may supersede this checkpoint.
-			if err := <-checkpointed; err != nil && !strings.Contains(err.Error(), "a later checkpoint was written first") {
+			if err := <-checkpointed; err != nil {
 				t.Error(err)
 			}
+			end.Open()
 			if <-job.done; job.err != nil || received.Load() != burstRecords*copies {
 				t.Errorf("%d of %d records arrived: %v", received.Load(), burstRecords*copies, job.err)
 			}

@@ -16,7 +16,7 @@ import (
 // each. A filter is not read again for every fetch.
 func TestFiltersAreUsedWhileCached(t *testing.T) {
 	const rows, fetches = 300_000, 1000
-	key := func(i int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(i)<<16) } // i is the hash.
+	key := func(i int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(i)) }
 	for memory, want := range map[int64][2]int{1 << 20: {1, fetches / 50}, 1 << 30: {fetches, fetches}} {
 		d, err := Open(Options{Dir: "state", FS: vfs.NewMem(), Memory: memory, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
 )
 
@@ -223,5 +224,27 @@ func TestFailedAddChangesNoAggregatingState(t *testing.T) {
 	})
 	if counted != want || created {
 		t.Errorf("counted %d records, want %d; a failed first Add created the state: %t", counted, want, created)
+	}
+}
+
+func TestFailedAddRenewsNoTTL(t *testing.T) {
+	var held bool
+	failures := stream.NewTag[stream.Failure[int64]]("failures")
+	h := streamtest.New(t, func(in numbers) numbers {
+		return stream.Process(oneKey(in), "op", func(r *state.Registry) function[int64] {
+			v := state.AggregatingIn(r, "v", agg.Sum(check(rejectSevenths).must), state.TTL(time.Minute))
+			return forward[int64](func(n int64) (err error) {
+				_, held, err = v.Get()
+				return errors.Join(err, v.Add(n))
+			})
+		}, stream.FailuresTo(failures))
+	})
+	failed := streamtest.Side(h, failures)
+	for _, n := range []int64{1, 3, 2} {
+		h.Push(n)
+		h.AdvanceClock(40 * time.Second)
+	}
+	if n := len(failed.Take()); n != 1 || held {
+		t.Errorf("%d records failed, want 1; the state has outlived its TTL: %t", n, held)
 	}
 }
