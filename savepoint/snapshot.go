@@ -53,6 +53,10 @@ func WithDecoder(formatID string, d codec.Decoder) Option {
 
 // Open opens a snapshot in the local file system. path names its directory or its _metadata file.
 // The error wraps ErrNotSnapshot if there is no snapshot at path.
+//
+// path may also be the directory of a job, or a checkpoint directory with one job. Open then chooses
+// the snapshot that a restart would restore, or the last snapshot of a finished job; see Snapshot.Path.
+// A running job deletes its old checkpoints, after which reading them fails.
 func Open(ctx context.Context, path string, opts ...Option) (*Snapshot, error) {
 	blobs, dir, err := locate(path)
 	if err != nil {
@@ -80,15 +84,25 @@ func locate(path string) (storage.Blobs, string, error) {
 
 // OpenIn is like Open for a snapshot in any storage. dir is relative to the storage.
 func OpenIn(ctx context.Context, blobs storage.Blobs, dir string, opts ...Option) (*Snapshot, error) {
-	m, err := snapshot.Load(ctx, blobs, dir)
+	s, err := load(ctx, blobs, dir)
+	if errors.Is(err, ErrNotSnapshot) && errors.Is(err, storage.ErrNotFound) {
+		s, err = openNewest(ctx, blobs, dir, err)
+	}
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{meta: m, blobs: blobs, dir: dir, decoders: map[string]codec.Decoder{}, files: map[string]*snapshot.FileReader{}}
 	for _, set := range opts {
 		set(s)
 	}
 	return s, nil
+}
+
+func load(ctx context.Context, blobs storage.Blobs, dir string) (*Snapshot, error) {
+	m, err := snapshot.Load(ctx, blobs, dir)
+	if err != nil {
+		return nil, err
+	}
+	return &Snapshot{meta: m, blobs: blobs, dir: dir, decoders: map[string]codec.Decoder{}, files: map[string]*snapshot.FileReader{}}, nil
 }
 
 // Path returns the location of the snapshot's directory.

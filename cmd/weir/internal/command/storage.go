@@ -62,9 +62,12 @@ func directoryOf(normalized string) string {
 	return strings.TrimSuffix(location.Join(normalized), "/"+snapshot.MetadataName)
 }
 
-// open opens the snapshot at a directory or URL.
+// open opens the snapshot at a directory or URL. Unlike savepoint.OpenIn, it refuses the directory of a job.
 func (p *Program) open(ctx context.Context, path string) (*savepoint.Snapshot, error) {
 	blobs, dir, err := coord.OpenPath(ctx, p.opener)(path)
+	if err == nil {
+		_, err = snapshot.Load(ctx, blobs, dir)
+	}
 	if err != nil {
 		return nil, err
 	}
