@@ -5,14 +5,16 @@ import (
 	"encoding/hex"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/savepoint"
 )
 
-// readAccumulator decodes an accumulator of agg.Fields, agg.Top or agg.TopFunc, as
-// docs/internals/format/aggregates.md describes it. It returns other values and invalid bytes unchanged.
+// readAccumulator decodes a sketch, or an accumulator of agg.Fields, agg.Pair, agg.Top or agg.TopFunc; see
+// docs/internals/format/aggregates.md. It returns other values and invalid bytes unchanged.
 func readAccumulator(kind string, v any) any {
 	src, flat := v.([]byte)
 	name, rest, _ := strings.Cut(kind, "(")
@@ -20,17 +22,71 @@ func readAccumulator(kind string, v any) any {
 	if !flat || !closed {
 		return v
 	}
+	var decoded any
+	var ok bool
 	switch name {
 	case "fields":
-		if r, ok := readFields(arguments, src); ok {
-			return r
-		}
+		decoded, ok = readFields(arguments, src)
 	case "ranking":
-		if r, ok := readRanking(strings.SplitN(arguments, ",", 3), src); ok {
-			return r
-		}
+		decoded, ok = readRanking(strings.SplitN(arguments, ",", 3), src)
+	case "pair":
+		decoded, ok = readPair(splitOutsideBrackets(arguments, ','), src)
+	case "quantile":
+		decoded, ok = readQuantiles(arguments, src)
+	case "distinct":
+		decoded, ok = readDistinct(arguments, src)
 	}
-	return v
+	if !ok {
+		return v
+	}
+	return decoded
+}
+
+// readQuantiles returns the usual quantiles of a sketch, which does not store those of the job.
+func readQuantiles(accuracy string, src []byte) (r codec.Record, ok bool) {
+	relative, err := strconv.ParseFloat(accuracy, 64)
+	a := agg.Quantiles([]float64{0, 0.5, 0.9, 0.99, 1}, func(v float64) float64 { return v }, agg.Accuracy(relative))
+	if err != nil || agg.Err(a) != nil {
+		return nil, false
+	}
+	values, ok := a.Result(&src)
+	for i, v := range values {
+		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 6, 64), 64) // Further digits are noise.
+		r = append(r, codec.Field{Name: []string{"min", "p50", "p90", "p99", "max"}[i], Value: v})
+	}
+	return r, ok
+}
+
+// readDistinct returns the estimate of a sketch that has 2^precision registers.
+func readDistinct(precision string, src []byte) (r codec.Record, ok bool) {
+	p, _ := strconv.ParseFloat(precision, 64)
+	a := agg.Distinct(func(v int) int { return v }, agg.Accuracy(max(1.05/math.Exp2(p/2), 0.001))) // The error is 1.04/√registers.
+	if agg.Err(a) != nil {
+		return nil, false
+	}
+	n, ok := a.Result(&src)
+	return codec.Record{{Name: "distinct", Value: n}}, ok
+}
+
+// readPair decodes the parts of a pair. A part of a fixed size, whose kind has no arguments, is
+// stored before a part that grows.
+func readPair(kinds []string, src []byte) (r codec.Record, ok bool) {
+	if len(kinds) != 2 || len(src) < 4 || uint64(binary.LittleEndian.Uint32(src)) > uint64(len(src)-4) {
+		return nil, false
+	}
+	size := 4 + binary.LittleEndian.Uint32(src)
+	parts := [][]byte{src[4:size], src[size:]}
+	if strings.Contains(kinds[0], "(") && !strings.Contains(kinds[1], "(") {
+		slices.Reverse(parts)
+	}
+	for i, name := range []string{"First", "Second"} {
+		value := readAccumulator(kinds[i], parts[i])
+		if kinds[i] == "count" || kinds[i] == "sum" {
+			value = decodeOrKeep(integer, parts[i])
+		}
+		r = append(r, codec.Field{Name: name, Value: hexIfBytes(value)})
+	}
+	return r, true
 }
 
 // readFields decodes the members, each of which is described as "NAME: KIND" or "NAME: KIND LAYOUT".

@@ -165,6 +165,9 @@ func newJSONLinesWriter(w io.Writer, columns []column) rowWriter { return &jsonL
 func (l *jsonLinesWriter) write(row []any) error {
 	r := make(codec.Record, len(row))
 	for i, v := range row {
+		if t, ok := v.(time.Time); ok {
+			v = t.Format(time.RFC3339Nano) // A time.Time after the year 9999 has no JSON form.
+		}
 		r[i] = codec.Field{Name: l.columns[i].name, Value: v}
 	}
 	return newJSONLines(l.w)(r)

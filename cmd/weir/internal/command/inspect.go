@@ -18,6 +18,7 @@ import (
 )
 
 const inspectUsage = `Usage: weir inspect PATH [flags]
+       weir inspect PATH --key KEY [--limit N] [flags]
        weir inspect PATH --state OPERATOR/STATE [--key KEY] [--limit N] [flags]
 
 Show the contents of a snapshot: its operators, their states with types, sizes and
@@ -35,9 +36,10 @@ map entry, timer or window slice. Entries are streamed in the order of key group
 and key hash. They are decoded with the types recorded in the snapshot, so the
 job's program is not needed.
 
---key selects one key. Write a string or a number as it is, and bytes in
-hexadecimal. Write a struct or array as JSON: either as a list of its parts in
-order, such as [1,"a"], or as this command prints it.
+--key selects one key, in all operators unless --state is given. Write a string
+or a number as it is, and bytes in hexadecimal. Write a struct or array as JSON:
+either as a list of its parts in order, such as [1,"a"], or as this command
+prints it.
 `
 
 // inspection holds the flags of the inspect command.
@@ -56,7 +58,7 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 	f.Func("key", "", func(text string) error { in.key, in.keyed = text, true; return nil })
 	f.describe("key", "KEY", "Show only the entries of this key. Only its key group is read.")
 	f.IntVar(&in.limit, "limit", 0, "")
-	f.describe("limit", "N", "Show only the first N entries. Default 0, which shows all.")
+	f.describe("limit", "N", "Show only the first N entries of each state. Default 0, which shows all.")
 	f.BoolVar(&in.raw, "raw", false, "")
 	f.describe("raw", "", "With --output csv, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe.")
 	operands, proceed, err := f.parse(p.Stdout, args)
@@ -65,8 +67,8 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 		return err
 	case len(operands) != 1:
 		return misuse("inspect needs one snapshot: weir inspect PATH")
-	case in.state == "" && (in.keyed || in.limit != 0):
-		return misuse("--key and --limit need --state OPERATOR/STATE")
+	case in.state == "" && !in.keyed && in.limit != 0:
+		return misuse("--limit needs --state OPERATOR/STATE or --key KEY")
 	case in.state == "" && (f.output == "csv" || f.output == "parquet"):
 		return misuse("--output %s needs --state OPERATOR/STATE", f.output)
 	case in.raw && f.output != "csv":
@@ -80,6 +82,9 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 	}
 	if in.state != "" {
 		return p.entries(ctx, s, in, f.output)
+	}
+	if in.keyed {
+		return p.inspectKey(ctx, s, in, f.output)
 	}
 	info, err := s.Info(ctx)
 	if err != nil {

@@ -145,7 +145,7 @@ func TestInspectEntries(t *testing.T) {
 	}
 	weir(t, "", "inspect", dir, "--state", "pages/none").want(t, exitFailed, "no state pages/none; its states are pages/count, pages/last, ")
 	weir(t, "", "inspect", dir, "--state", "pages/owned", "--key", "x").want(t, exitFailed, "is not keyed")
-	weir(t, "", "inspect", dir, "--key", "x").want(t, exitUsage, "--key and --limit need --state")
+	weir(t, "", "inspect", dir, "--limit", "1").want(t, exitUsage, "--limit needs --state")
 	weir(t, "", "inspect", dir, "--output", "csv").want(t, exitUsage, "needs --state")
 	weir(t, "", "inspect").want(t, exitUsage)
 	weir(t, "", "inspect", t.TempDir()).want(t, exitFailed, "not a snapshot")

@@ -92,3 +92,38 @@ func TestRankingInAWindowIsDecoded(t *testing.T) {
 		}
 	}
 }
+
+func TestSketchesAreShownAsEstimates(t *testing.T) {
+	self := func(v int) int { return v }
+	const quantiles = `{"min":0,"p50":5,"p90":9,"p99":9.9,"max":10}`
+	for want, a := range map[string]interface {
+		Add(*[]byte, int) error
+		Kind() string
+	}{
+		quantiles:         agg.QuantileOf(0.3, self, agg.Accuracy(0.02)),
+		`{"distinct":11}`: agg.Distinct(self),
+		`{"First":` + quantiles + `,"Second":11}`: agg.Pair(agg.QuantileOf(0.3, self), agg.Count[int]()),
+		`{"First":11,"Second":` + quantiles + `}`: agg.Pair(agg.Count[int](), agg.QuantileOf(0.3, self)),
+	} {
+		var acc []byte
+		for v := range 11 {
+			if err := a.Add(&acc, v); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := cell(readAccumulator(a.Kind(), acc)); got != want {
+			t.Errorf("%s: got %s, want %s", a.Kind(), got, want)
+		}
+	}
+}
+
+func TestInspectShowsAKeyInAllOperators(t *testing.T) {
+	windows := operatorSnapshots["windows"]
+	weir(t, "", "inspect", windows, "--key", "k").want(t, exitDone, "sessions/windows\n", "\ncount/latest\n", "\ntriggered/triggers\n", "00:00:00.005Z")
+	weir(t, "", "inspect", windows, "--key", "k", "--output", "json").want(t, exitDone, `{"state":"count/latest","key":"k","value":8}`)
+	r := weir(t, "", "inspect", windows, "--key", "other")
+	if r.want(t, exitDone, "No operator has state for the key other"); r.out != "" {
+		t.Errorf("an unknown key shows %s", r.out)
+	}
+	weir(t, "", "inspect", operatorSnapshots["joins"], "--key", "text").want(t, exitFailed, "Operator interval is not searched", "no operator has keys such as text")
+}
