@@ -18,13 +18,21 @@ import (
 // AllowedLateness keeps each event-time window for d after its end. A record that is late by
 // less than d makes its windows fire again immediately, with the updated result. The default is 0.
 //
-// A restore that raises d reopens the windows that had expired under the old value but have not
-// under the new one. A late record makes such a window fire with a result that can lack its earlier
-// records, because their state has been removed.
+// A restore may change d. The windows that had expired stay closed.
 //
 // Dedupe accepts the option too; see DedupeInEventTime.
 func AllowedLateness(d time.Duration) Option {
 	return option(func(s *settings) { s.lateness = d })
+}
+
+// KeepWindowsClosed makes a record late if its event-time windows had expired before a restore.
+//
+// By default, event time starts again if the job has a new source, or restarts after a drain or the
+// end of its input, so that old records can be backfilled. An expired window that gets such a record
+// fires again without its earlier records. The job then logs a warning, and counts the record in
+// recordsInReopenedWindows.
+func KeepWindowsClosed() Option {
+	return specificOption{name: "KeepWindowsClosed", owners: "event-time windows"}
 }
 
 // LateTo sends late records to a side output instead of dropping them; read it with SideOutput. It

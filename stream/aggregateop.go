@@ -27,6 +27,7 @@ type aggregateOp[K comparable, In, Acc, Mid, Out any] struct {
 	drops    windowDrops
 	windows  window.Assigner
 	lateness int64 // in milliseconds
+	expired  windowing.Expiry
 	panes    *pane.Store[Acc]
 	// detach is true if a result could point into the accumulator.
 	detach bool
@@ -57,7 +58,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	}
 	panes.Bind(&o.Cursor)
 	o.panes, o.windows, o.lateness = panes, o.spec.windows, o.spec.lateness.Milliseconds()
-	if c.Restore != nil {
+	if o.expired = windowing.NewExpiry(o.windows, o.lateness); c.Restore != nil {
+		o.expired.Expiry = c.Restore.Expiry
 		o.marks = &windowing.Marks{Timers: &o.Keyed, Cursor: &o.Cursor}
 	}
 	o.Main.CountInto(&c.Metrics.RecordsOut)
@@ -70,11 +72,19 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: states, OnTimer: o.onTimer, Windowed: true})
 }
 
+// Snapshot implements stage.Operator.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	part.Expiry = o.expired.Stored(o.Watermark)
+	return part, err
+}
+
 // ReceiveKeyed implements stage.KeyedReceiver.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
+	reportReopening(&o.Keyed, &o.expired, b.Keys, b.Times)
 	vals, inline := b.Vals, o.panes.Inline()
 	times := b.Times[:len(vals)]
 	o.onTime = window.Span{}
@@ -156,6 +166,9 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) locate(start int64) {
 		o.firstDue = first - 1
 	}
 	o.expiry = window.Span{End: end}.Expiry(o.lateness)
+	if end-1 <= o.expired.Closed {
+		o.expiry = math.MinInt64
+	}
 }
 
 // outside handles a record that is in no window. A record in the gap between two windows is counted
@@ -215,7 +228,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) refire(key K, ts int64) error {
 		if w.MaxTimestamp() > o.Watermark {
 			break
 		}
-		if w.Expiry(o.lateness) > o.Watermark {
+		if w.MaxTimestamp() > o.expired.ClosedAt(o.Watermark) {
 			if err := o.emitWindow(key, w); err != nil {
 				return err
 			}
@@ -266,6 +279,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(key K, _ entry.Domain, at in
 		}
 	}
 	o.panes.Expire(at)
+	o.expired.Fired(at)
 	if o.marks != nil && o.marks.Fired() {
 		return nil
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/windowing"
 	"github.com/weirstream/weir/window"
 )
 
@@ -38,6 +40,21 @@ func (d windowDrops) describeGap(key any, ts int64) {
 
 func (d windowDrops) describeLeftOut(key any, w window.Span) {
 	d.skipped.SetExample(fmt.Sprintf("key %v in window %v", key, w), "the aggregate leaves out values that are not numbers")
+}
+
+// reportReopening counts and logs the records of a batch that reopen expired windows.
+func reportReopening[K comparable](o *operator.Keyed[K], x *windowing.Expiry, keys []K, times []int64) {
+	first, n := x.Reopening(times, o.Watermark)
+	if n == 0 {
+		return
+	}
+	o.Context.Metrics.Counter("recordsInReopenedWindows").Add(int64(n))
+	report := health.DropsOf(o.Context.Context, health.Reopening)
+	if report.NeedsExample() {
+		report.SetExample(describeRecord(keys[first], times[first]), "the windows up to "+humanize.EventTime(x.Removed)+
+			" had closed before a restore, and a new source or a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late")
+	}
+	report.Add(int64(n))
 }
 
 // noTimestampRemedy ends the errors about a record without an event time.

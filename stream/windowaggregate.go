@@ -46,7 +46,7 @@ func (a *windowAggregate[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[
 	if !engine.HasShortcut() {
 		return a.in.ReceiveKeyed(b)
 	}
-	if err := o.begin(b.Keys, b.Hashes); err != nil {
+	if err := o.begin(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
 	vals := b.Vals

@@ -30,6 +30,16 @@ type windowModel struct {
 	wm       int64
 	slices   map[int64]map[int64]int64
 	late     int
+	// closed bounds the windows that had expired at the last restore, if it had a watermark.
+	closed *int64
+}
+
+// effectiveLateness is less than a raised lateness until the watermark has advanced by the difference.
+func (m *windowModel) effectiveLateness() int64 {
+	if m.closed == nil {
+		return m.lateness
+	}
+	return min(m.lateness, m.wm-*m.closed)
 }
 
 func (m *windowModel) of(key int64, w window.Span) (n int64) {
@@ -51,7 +61,7 @@ func (m *windowModel) record(key, ts int64) (out []string) {
 	if !ok {
 		return nil
 	}
-	if m.w.Late(ts, m.wm, m.lateness) {
+	if m.w.Late(ts, m.wm, m.effectiveLateness()) {
 		m.late++
 		return nil
 	}
@@ -60,7 +70,7 @@ func (m *windowModel) record(key, ts int64) (out []string) {
 	}
 	m.slices[key][start]++
 	for w := range m.w.Windows(ts) {
-		if w.MaxTimestamp() <= m.wm && w.Expiry(m.lateness) > m.wm {
+		if w.MaxTimestamp() <= m.wm && w.Expiry(m.effectiveLateness()) > m.wm {
 			out = append(out, result(key, w, m.of(key, w)))
 		}
 	}
@@ -196,7 +206,7 @@ func (r *windowRig[Acc]) snapshot() *stage.Restore {
 	parts := r.freeze()
 	all := r.encode(parts)
 	p := parts[0]
-	return &stage.Restore{States: p.Keyed.States(), KeyFormat: p.Keyed.KeyFormat(), Watermark: p.Watermark,
+	return &stage.Restore{States: p.Keyed.States(), KeyFormat: p.Keyed.KeyFormat(), Watermark: p.Watermark, Expiry: *p.Expiry,
 		Keyed: func(groups keygroup.Range, to snapshot.Loader) error {
 			for _, s := range all {
 				if groups.Contains(s.group) {
@@ -370,12 +380,10 @@ func runWindows[Acc any](t *testing.T, seed uint64, w window.Assigner, a agg.Agg
 			checkPending()
 			from := r.snapshot()
 			r.close()
-			// Within one run the allowed lateness only grows or only shrinks. State that is late
-			// under a shorter lateness is removed only when its timers fire, so a longer lateness
-			// would still see it until then.
-			if l := rng.Int64N(3) * rng.Int64N(12); l > m.lateness == (seed%2 == 0) {
-				m.lateness = l
+			if m.wm > math.MinInt64 {
+				m.closed = new(m.wm - m.effectiveLateness())
 			}
+			m.lateness = rng.Int64N(3) * rng.Int64N(12)
 			m.expire()
 			r.open(a, w, time.Duration(m.lateness)*time.Millisecond, 1+rng.IntN(3), from)
 		default:

@@ -89,6 +89,9 @@ func (o *windowOp[K]) SecondInput() any { return o.host.inputs[1] }
 func (o *windowOp[K]) Open(c *stage.Context) error {
 	h := o.host
 	h.engine.Bind(o, h.contents, &o.Watermark, c.Restore != nil)
+	if c.Restore != nil {
+		h.engine.Expiry.Expiry = c.Restore.Expiry
+	}
 	h.engine.Batch, h.unfired = c.Batch, health.DropsOf(c.Context, health.Skipped)
 	h.main.CountInto(&c.Metrics.RecordsOut)
 	for _, in := range h.inputs {
@@ -104,6 +107,7 @@ func (o *windowOp[K]) Open(c *stage.Context) error {
 func (o *windowOp[K]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
 	h := o.host
+	part.Expiry = h.engine.Expiry.Stored(o.Watermark)
 	if sent := h.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !h.finished && !h.spec.Windows.Spec().EventTime() {
 		part.Watermark = &sent
 	}
@@ -165,7 +169,8 @@ func (h *windowHost) describeUnfired(key any, w window.Span) {
 
 // begin starts a batch. The overdue timers of all its keys fire first, because even a record after
 // the watermark can touch a session that has ended, or reach a trigger.
-func (o *windowOp[K]) begin(keys []K, hashes []uint32) error {
+func (o *windowOp[K]) begin(keys []K, hashes []uint32, times []int64) error {
+	reportReopening(&o.Keyed, &o.host.engine.Expiry, keys, times)
 	o.host.readClock(o.Context)
 	return o.BeginBatch(keys, hashes, o.host.earliestTimes(len(keys)))
 }
@@ -260,7 +265,7 @@ func (in *windowInput[K, In]) Record() any { return in.record }
 // ReceiveKeyed implements stage.KeyedReceiver.
 func (in *windowInput[K, In]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	o := in.op
-	if err := o.begin(b.Keys, b.Hashes); err != nil {
+	if err := o.begin(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
 	for i := range b.Vals {

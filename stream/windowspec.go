@@ -61,6 +61,7 @@ func declareWindows(j *Job, id, kind string, inputs []graph.Edge, w window.Assig
 	}
 	spec := w.Spec()
 	if spec.EventTime() {
+		_, n.KeepsWindowsClosed = set.take("KeepWindowsClosed")
 		n.EventTime, n.Options["allowed lateness"] = graph.UsesEventTime, set.lateness.String()
 		n.Failures.CheckTime = func(_ int, millis int64) error { return withWindowTimeRemedy(w.Check(millis)) }
 	}

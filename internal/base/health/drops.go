@@ -18,6 +18,8 @@ const (
 	Late DropKind = "late"
 	// Skipped records were left out by a connector, as its options allow.
 	Skipped DropKind = "skipped"
+	// Reopening records are not dropped, but reach a window whose earlier records were.
+	Reopening DropKind = "reopening"
 )
 
 // The time between two warnings about one operator doubles from the minimum to
@@ -109,9 +111,12 @@ func (d *Drops) warn(force bool) {
 	d.interval = min(max(2*d.interval, minDropWarnInterval), maxDropWarnInterval)
 	d.mu.Unlock()
 
-	if d.kind == Late {
+	switch d.kind {
+	case Late:
 		d.monitor.log.Warn("late records were dropped", attrs...)
-	} else {
+	case Reopening:
+		d.monitor.log.Warn("records reopened closed windows, whose new results can lack the earlier records", attrs...)
+	case Skipped:
 		d.monitor.log.Warn("records were skipped", attrs...)
 	}
 }

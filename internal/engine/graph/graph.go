@@ -60,6 +60,8 @@ type Node struct {
 	// WatermarkDelay is subtracted from the watermarks that leave the node's stage, except the final one.
 	// It is in milliseconds. A node with a delay heads its stage, and its main output leaves the stage.
 	WatermarkDelay int64
+	// KeepsWindowsClosed is true if no restore lowers the watermark of the node's windows.
+	KeepsWindowsClosed bool
 	// AssignsTimestamps is true for a source whose watermark strategy has a timestamp function.
 	AssignsTimestamps bool
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.

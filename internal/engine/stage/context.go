@@ -120,6 +120,8 @@ type Restore struct {
 	Watermark *int64
 	// Interrupted is true if every subtask must resume an advance to Watermark.
 	Interrupted bool
+	// Expiry bounds the expired event-time windows of all old subtasks.
+	Expiry snapshot.Expiry
 	// Ended is true if the input had ended in all subtasks or, at an unchanged parallelism, in this
 	// subtask.
 	Ended bool

@@ -23,6 +23,8 @@ type Part struct {
 	Interrupted bool
 	// Ended is true if all input precedes the barrier and has been processed.
 	Ended bool
+	// Expiry is nil unless the operator has event-time windows.
+	Expiry *snapshot.Expiry
 	// Keyed is the keyed state, nil if the operator has none.
 	Keyed KeyedPart
 	// SplitFormat and CommittableFormat are the formats of Splits and Committables, or nil.

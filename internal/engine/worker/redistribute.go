@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -31,9 +32,10 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	if r.sourcesKnown && n.Asynchronous {
 		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
-	} else if r.sourcesKnown {
+	} else if r.sourcesKnown || n.KeepsWindowsClosed {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
+	r.restoreExpiry(n, op, out)
 	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.storedStateCount(n.ID) {
 		out.Chain = &op.Subtasks[subtask]
 	}
@@ -112,6 +114,30 @@ func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *i
 		return op.Subtasks[subtask].Watermark
 	}
 	return nil
+}
+
+// restoreExpiry sets out.Expiry to match out.Watermark. If removed windows must stay closed, it
+// raises the watermark past them, which a drain or an earlier restore may have reset.
+func (r *Restored) restoreExpiry(n *graph.Node, op *snapshot.Operator, out *stage.Restore) {
+	x, ended := snapshot.NoExpiry(), true
+	if out.Watermark != nil {
+		x.Closed = *out.Watermark
+	}
+	for _, s := range op.Subtasks {
+		ended = ended && s.Watermark == nil && (s.Ended || s.Interrupted)
+		if s.Expiry != nil {
+			x = snapshot.Expiry{Closed: min(x.Closed, s.Expiry.Closed), Removed: max(x.Removed, s.Expiry.Removed)}
+		} else if s.Watermark != nil { // The lateness is unknown, so any complete window may have expired.
+			x = snapshot.Expiry{Closed: math.MinInt64, Removed: max(x.Removed, *s.Watermark)}
+		}
+	}
+	// In at-least-once mode one subtask may have removed windows whose records another has yet to get.
+	if n.KeepsWindowsClosed && x.Removed > x.Closed && (ended || !r.atLeastOnce) {
+		if x.Closed = x.Removed; out.Watermark == nil || *out.Watermark < x.Closed {
+			out.Watermark = &x.Closed
+		}
+	}
+	out.Expiry = x
 }
 
 // heldWatermark returns the watermark of an asynchronous subtask, and whether the subtask must pass it

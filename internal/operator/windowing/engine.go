@@ -61,6 +61,8 @@ type strategy interface {
 // Engine runs the windows of one operator in one subtask. Its methods work on the current key.
 type Engine struct {
 	Table *Table
+	// Expiry is restored and stored by the operator.
+	Expiry Expiry
 	// Now is the wall clock, which never decreases. Sent is the highest watermark before the final one
 	// that the operator has passed on or restored. The operator keeps both current.
 	Now, Sent int64
@@ -95,6 +97,7 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{Table: t, Now: math.MinInt64, Sent: math.MinInt64, config: c, spec: c.Windows.Spec(), lateness: c.Lateness.Milliseconds()}
+	e.Expiry = NewExpiry(c.Windows, e.lateness)
 	t.field.Detail, t.field.Convert = c.detail(), e.conversion
 	if t.Flat() {
 		t.field.Format.Schema = c.Schema
@@ -193,6 +196,9 @@ func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 	if e.Table.len() == 0 {
 		return nil
 	}
+	if domain == entry.EventTime {
+		e.Expiry.Fired(at)
+	}
 	e.Table.head(e.Table.cur.P).open = false
 	for {
 		next, err := e.strategy.fire(domain, at)
@@ -281,6 +287,11 @@ func (e *Engine) completed(at int64) int64 {
 // window.NoTimer.
 func (e *Engine) expiry(end int64) int64 {
 	return min(e.due(end), window.NoTimer-1-e.lateness) + e.lateness
+}
+
+// closed reports whether a window with this end takes no more records.
+func (e *Engine) closed(end int64) bool {
+	return e.expiry(end) <= e.clock() || end-1 <= e.Expiry.Closed
 }
 
 // setOpen sets head.open if a row is the last one.

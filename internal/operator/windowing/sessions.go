@@ -19,7 +19,7 @@ func (s sessions) add(in Input, t, _, gap int64) (Outcome, error) {
 		return Added, err
 	}
 	row, after := s.touching(own)
-	if row == after && s.expiry(own.End) <= now {
+	if row == after && s.closed(own.End) {
 		return Late, nil
 	}
 	for i := row; marked && i < after; i++ {

@@ -50,13 +50,13 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 		}
 	}
 	now := s.clock()
-	if s.expiry(s.lastEnd) <= now {
+	if s.closed(s.lastEnd) {
 		return Late, nil
 	}
 	marked := s.marks != nil && !s.marks.Needless(s.due(s.firstEnd)) && s.mark(now)
 	row := s.Table.search(t)
 	if s.compacts && s.marks != nil && row < s.Table.len() {
-		s.narrow(row, now)
+		s.narrow(row)
 	}
 	if row == s.Table.len() || s.Table.span(row).Start > t {
 		s.insert(row, s.slice)
@@ -95,9 +95,9 @@ func (s *sliced) mark(now int64) bool {
 
 // narrow reduces a compacted row to its last slice if a restore has reopened a window of the current
 // slice that ends within the row. The row's records had expired for that window.
-func (s *sliced) narrow(row int, now int64) {
+func (s *sliced) narrow(row int) {
 	w := s.Table.span(row)
-	if last := w.End - s.windows.Slide(); w.Start < last && s.slice.End <= last && s.expiry(last) > now {
+	if last := w.End - s.windows.Slide(); w.Start < last && s.slice.End <= last && !s.closed(last) {
 		s.Table.setSpan(row, window.Span{Start: last, End: w.End})
 	}
 }
@@ -105,8 +105,7 @@ func (s *sliced) narrow(row int, now int64) {
 // refire emits the complete windows of the current slice that have not expired, and sets the timer
 // for the slice unless its key has marks.
 func (s *sliced) refire(now int64, marked bool) error {
-	expired := max(s.completed(now), math.MinInt64+s.lateness) - s.lateness
-	end, ok := s.endAfter(s.slice, expired)
+	end, ok := s.endAfter(s.slice, s.completed(s.Expiry.ClosedAt(now)))
 	for ; ok && s.due(end) <= now; end, ok = s.endAfter(s.slice, end) {
 		if err := s.emitEnding(end); err != nil {
 			return err

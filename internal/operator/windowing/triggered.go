@@ -66,7 +66,7 @@ func (g *triggered) add(in Input, t, ts, gap int64) (Outcome, error) {
 	}
 	outcome := InNoWindow
 	for w := range g.config.Windows.Windows(t) {
-		if outcome = Late; g.expiry(w.End) > g.clock() { // The last window expires last.
+		if outcome = Late; !g.closed(w.End) { // The last window expires last.
 			outcome = Added
 			if err := g.addToWindow(in, w, ts); err != nil {
 				return Added, err
@@ -90,7 +90,7 @@ func (g *triggered) addToWindow(in Input, w window.Span, ts int64) error {
 
 func (g *triggered) addToSession(in Input, own window.Span, ts int64) (Outcome, error) {
 	row, after := g.touching(own)
-	if row == after && g.expiry(own.End) <= g.clock() {
+	if row == after && g.closed(own.End) {
 		return Late, nil
 	}
 	merged := idleRow

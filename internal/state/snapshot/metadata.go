@@ -1,6 +1,10 @@
 package snapshot
 
-import "github.com/weirstream/weir/codec"
+import (
+	"math"
+
+	"github.com/weirstream/weir/codec"
+)
 
 // Kind distinguishes checkpoints, savepoints and final snapshots. The values are stored.
 type Kind string
@@ -130,7 +134,20 @@ type Subtask struct {
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Ended is true if the subtask's input had ended and was fully processed.
 	Ended bool `json:"ended,omitempty"`
+	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
+	Expiry *Expiry `json:"expiry,omitempty"`
 }
+
+// Expiry bounds the expired windows of a subtask. Each bound is the last millisecond of a window.
+type Expiry struct {
+	// Closed bounds the windows that take no more records. It is valid only with the watermark.
+	Closed int64 `json:"closed"`
+	// Removed bounds the windows whose records have been removed, in any run of the job.
+	Removed int64 `json:"removed"`
+}
+
+// NoExpiry returns the bounds that include no window.
+func NoExpiry() Expiry { return Expiry{math.MinInt64, math.MinInt64} }
 
 // Native is the keyed state of one subtask of an operator, stored as the backend's own files.
 type Native struct {

@@ -91,6 +91,8 @@ type loweredModel struct {
 	watermark, lateness int64
 	// expired is the highest last millisecond of a window that has ever expired.
 	expired int64
+	// closed is the same since the last new source.
+	closed int64
 	// results has the results of the current run.
 	results map[keyedSpan][]loweredResult
 }
@@ -112,7 +114,7 @@ type loweredResult struct {
 }
 
 func (m *loweredModel) add(k keyedSpan, id int64) {
-	if m.all[k] = append(m.all[k], id); k.End-1+m.lateness <= m.watermark {
+	if m.all[k] = append(m.all[k], id); k.End-1 <= m.closed {
 		return
 	}
 	if m.windows[k] == nil {
@@ -133,7 +135,8 @@ func (m *loweredModel) advance(wm int64) {
 			delete(m.windows, k)
 		}
 	}
-	m.expired = max(m.expired, m.watermark-m.lateness)
+	m.closed = max(m.closed, m.watermark-m.lateness)
+	m.expired = max(m.expired, m.closed)
 }
 
 func (m *loweredModel) compare(t *testing.T, out []string) {
@@ -225,7 +228,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 	const runs = 5
 	for run := range runs {
 		if run == 0 || r.IntN(3) > 0 {
-			source, items, at, m.watermark = fmt.Sprint("source", run), nil, max(40, at-r.Int64N(70)), none
+			source, items, at, m.watermark, m.closed = fmt.Sprint("source", run), nil, max(40, at-r.Int64N(70)), none, none
 		}
 		if run == 0 || r.IntN(3) == 0 {
 			m.lateness = []int64{0, r.Int64N(20), r.Int64N(200)}[r.IntN(3)] * unit
@@ -240,7 +243,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 				for _, span := range windowsOf(v, ts) {
 					m.add(keyedSpan{v.Key, span}, v.ID)
 				}
-			} else if ts+b-1+m.lateness > m.watermark {
+			} else if ts+b-1 > m.closed {
 				sessions.accepted = append(sessions.accepted, v.ID)
 			}
 			if wm := (at - r.Int64N(20)) * unit; r.IntN(4) == 0 && wm > m.watermark {

@@ -75,8 +75,7 @@ func TestGapAndLatenessMayChange(t *testing.T) {
 	})
 }
 
-// This is the example of docs/jobs/windows.md.
-func TestHigherLatenessReopensExpiredWindows(t *testing.T) {
+func TestHigherLatenessReopensNoExpiredWindow(t *testing.T) {
 	eachOperator(t, func(t *testing.T, op operator) {
 		w := window.Sliding(20*ms, 10*ms)
 		h := newRig(t, op, w)
@@ -85,9 +84,13 @@ func TestHigherLatenessReopensExpiredWindows(t *testing.T) {
 		h.watermark(20)
 		h.Expect("k[-10,10)[1]", "k[0,20)[1 2]")
 		h = h.successor(op, w, stream.AllowedLateness(60*ms))
+		h = h.successor(op, w, stream.AllowedLateness(60*ms))
 		h.push(3, 16)
+		h.push(4, 6)
+		h.watermark(40)
+		h.push(5, 17)
 		h.End()
-		h.Expect("k[0,20)[2 3]", "k[10,30)[2 3]")
+		h.Expect("k[10,30)[2 3]", "k[10,30)[2 3 5]")
 	})
 }
 
