@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,6 +33,47 @@ func (r *Record) Millis() int64 {
 	return r.Timestamp.UnixMilli()
 }
 
+// The headers in which Confluent's serializers can put the id of a schema.
+const (
+	keySchemaHeader   = "__key_schema_id"
+	valueSchemaHeader = "__value_schema_id"
+)
+
+// ValueWithSchemaID returns the value as the codecs of package registry decode it. If the record has
+// the header __value_schema_id and its value is not nil, the result is a copy of the value that
+// begins with the header's schema id. Otherwise the result is Value. Call it in a [Decoder];
+// [Source] and [WithUndecodable] read the header themselves.
+func (r *Record) ValueWithSchemaID() []byte {
+	return withSchemaID(new([]byte), r.Headers, valueSchemaHeader, r.Value)
+}
+
+// KeyWithSchemaID is like [Record.ValueWithSchemaID], for the key and the header __key_schema_id.
+func (r *Record) KeyWithSchemaID() []byte {
+	return withSchemaID(new([]byte), r.Headers, keySchemaHeader, r.Key)
+}
+
+// withSchemaID returns data, or joins the last header of a name and data in the buffer.
+func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name string, data []byte) []byte {
+	const numberSize, guidSize = 5, 17 // Each includes the magic byte.
+	for _, header := range slices.Backward(headers) {
+		h := Header(header)
+		if h.Key != name || len(h.Value) == 0 || data == nil {
+			continue
+		}
+		if len(h.Value) < numberSize || h.Value[0] != 0 && len(h.Value) < guidSize {
+			data = nil // The data must not complete a truncated id, which the codec has to refuse.
+		}
+		*buffer = append(append((*buffer)[:0], h.Value...), data...)
+		return *buffer
+	}
+	return data
+}
+
+// usesRegistry reports whether a codec has a format of package registry.
+func usesRegistry[T any](c codec.Codec[T]) bool {
+	return c != nil && slices.Contains([]string{"registry-avro", "registry-json", "registry-protobuf"}, c.Format().ID)
+}
+
 // Decoded is the result of decoding a record: a value, or the record and its error.
 type Decoded[T any] struct {
 	Value T
@@ -45,8 +87,13 @@ type Decoded[T any] struct {
 // elements with Err set. A process function can send them to a side output, with the same
 // exactly-once guarantee as other elements.
 func WithUndecodable[T any](values codec.Codec[T]) Decoder[Decoded[T]] {
+	readsHeader := usesRegistry(values)
 	return func(r *Record, emit func(Decoded[T], int64)) error {
-		v, err := values.Decode(r.Value)
+		value := r.Value
+		if readsHeader {
+			value = r.ValueWithSchemaID()
+		}
+		v, err := values.Decode(value)
 		if errors.Is(err, codec.ErrUnavailable) {
 			return err
 		}
@@ -109,14 +156,18 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
 	nilTombstones := tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
 	d := decoding[T]{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}
-	if v, ok := values.(codec.Viewer[T]); ok {
+	readsHeader := usesRegistry(values)
+	if v, ok := values.(codec.Viewer[T]); ok && !readsHeader {
 		values, d.copies = v.View(), false
 	}
 	if values != nil && values.Format().ID == codec.JSON[struct{}]().Format().ID {
 		d.sampler = new(jsonloss.Sampler)
 		d.sampler.Start(reflect.TypeFor[T](), func(message string) { health.Logger(counter.Context()).Warn(message) })
 	}
-	d.many, _ = values.(codec.BatchDecoder[T])
+	if !readsHeader {
+		d.many, _ = values.(codec.BatchDecoder[T])
+	}
+	var buffer []byte
 	d.one = func(r *kgo.Record, into *splitreader.Batch[T], end int64) error {
 		switch {
 		case r.Value != nil:
@@ -131,7 +182,11 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 		case tombstones == failTombstones:
 			return errTombstone
 		}
-		v, err := values.Decode(r.Value)
+		value := r.Value
+		if readsHeader {
+			value = withSchemaID(&buffer, r.Headers, valueSchemaHeader, value)
+		}
+		v, err := values.Decode(value)
 		if err != nil {
 			return err
 		}

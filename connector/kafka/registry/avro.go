@@ -21,29 +21,6 @@ import (
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
-// Option is an option of Avro, JSON and protoschema.New.
-type Option func(*config)
-
-type config struct {
-	subject string
-	schema  string
-	lookup  bool
-}
-
-// Subject sets the subject of the schema that values are written with, usually TOPIC-value. A codec
-// without a subject can only decode.
-func Subject(name string) Option { return func(c *config) { c.subject = name } }
-
-// Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
-// type needs a field for each field of the schema. codec.Timestamp and the epoch types of codec are
-// converted to the unit of a timestamp or date column; a value that is more precise than the column
-// is an error.
-func Schema(text string) Option { return func(c *config) { c.schema = text } }
-
-// LookUp makes the codec write only with a schema that the subject already has. By default, the
-// codec registers a schema that the subject lacks.
-func LookUp() Option { return func(c *config) { c.lookup = true } }
-
 // Avro returns a codec that encodes each value in Avro, preceded by the id of its schema in the
 // registry. Use it for Kafka records, not for state, which has its own codecs.
 //
@@ -55,7 +32,7 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 // matches, or if a value does not fit its field. Null is the zero value. A pointer to a struct
 // follows the rules of the struct. Each schema is fetched when its first record is read.
 //
-// Writing uses the schema of the option Schema, or else a schema inferred from T, in which
+// Writing uses the schema of Schema, UseLatest or UseID, or else a schema inferred from T, in which
 // time.Time has millisecond precision unless its tag is avro:",timestamp-micros". The schema is
 // registered when the first value is written. A type is refused if the inferred schema would lose a
 // field, as it does where a struct embeds time.Time. A field that is shadowed by a field of the
@@ -70,10 +47,10 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		return nil, errors.New("avro codec for a schema registry: the registry is nil; create it with registry.New")
 	}
 	c := &avroCodec[T]{registry: r}
-	for _, o := range opts {
-		o(&c.config)
-	}
 	var err error
+	if c.config, err = newConfig(opts); err != nil {
+		return nil, err
+	}
 	if c.writer, err = writerSchema[T](c.config); err != nil {
 		return nil, err
 	}
@@ -85,11 +62,12 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 			return nil, fmt.Errorf("writer schema for %s: %w", reflect.TypeFor[T](), err)
 		}
 	}
-	c.readers.Store(&map[uint32]reader{})
+	c.readers.Store(&map[schemaID]reader{})
 	return c, nil
 }
 
-// writerSchema returns the schema to write with. It may be nil if the codec only reads.
+// writerSchema returns the schema to write with. It may be nil if the codec only reads, or takes
+// the schema from the registry.
 func writerSchema[T any](c config) (*avro.Schema, error) {
 	t := reflect.TypeFor[T]()
 	if c.schema != "" {
@@ -99,7 +77,7 @@ func writerSchema[T any](c config) (*avro.Schema, error) {
 		}
 		return schema, nil
 	}
-	if c.subject == "" {
+	if c.subject == "" || c.selectsSchema() {
 		return nil, nil
 	}
 	if t.Kind() == reflect.Pointer {
@@ -156,12 +134,12 @@ type avroCodec[T any] struct {
 	registry *Registry
 	config   config
 	writer   *avro.Schema // the schema that is registered
-	encoder  *avro.Schema // writer, with the conversion of epoch times
+	encoder  *avro.Schema // the schema that is written, with the conversion of epoch times; set before prefix
 
 	prefix atomic.Pointer[[]byte] // the header of written records; nil until the schema has an id
 
 	mu      sync.Mutex // held to change the fields below, and to get the id
-	readers atomic.Pointer[map[uint32]reader]
+	readers atomic.Pointer[map[schemaID]reader]
 
 	warned sync.Map // the warnings that were logged
 }
@@ -175,23 +153,21 @@ type reader struct {
 // Format identifies the encoding. It has no schema, because the registry stores the schemas.
 func (c *avroCodec[T]) Format() codec.Format { return codec.Format{ID: "registry-avro", Version: 1} }
 
-// headerSize is the size of the magic byte and the id.
-const headerSize = 5
-
 func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{}, src) }
 
 func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
-	if len(src) < headerSize || src[0] != 0 {
-		return v, undecodable(0, fmt.Errorf("not in the schema registry wire format: the record begins with %x, not with 0 and a four-byte schema id", src[:min(len(src), headerSize)]))
+	id, size, err := parseSchemaID(src)
+	if err != nil {
+		return v, undecodable(0, err)
 	}
-	decoder, err := c.reader(by, binary.BigEndian.Uint32(src[1:]))
+	decoder, err := c.reader(by, id)
 	if err != nil {
 		if errors.Is(err, codec.ErrUnavailable) {
 			return v, err
 		}
 		return v, undecodable(1, err)
 	}
-	rest, _, err := decoder.Decode(src[headerSize:], &v)
+	rest, _, err := decoder.Decode(src[size:], &v)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes too many", len(rest))
 	}
@@ -207,7 +183,7 @@ func undecodable(offset int, err error) error {
 }
 
 // reader returns the decoder for records that were written with the schema of an id.
-func (c *avroCodec[T]) reader(by caller, id uint32) (*avroread.Decoder, error) {
+func (c *avroCodec[T]) reader(by caller, id schemaID) (*avroread.Decoder, error) {
 	if r, ok := (*c.readers.Load())[id]; ok {
 		return r.decoder, r.err
 	}
@@ -217,7 +193,7 @@ func (c *avroCodec[T]) reader(by caller, id uint32) (*avroread.Decoder, error) {
 	}
 	var r reader
 	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
-		r.err = fmt.Errorf("schema %d of the registry as %s: %w", id, reflect.TypeFor[T](), err)
+		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {
 		c.warn(by, id, r.decoder.Warnings)
 	}
@@ -230,7 +206,7 @@ func (c *avroCodec[T]) reader(by caller, id uint32) (*avroread.Decoder, error) {
 }
 
 // warn logs each warning once, however many schemas and subtasks give rise to it.
-func (c *avroCodec[T]) warn(by caller, id uint32, warnings []string) {
+func (c *avroCodec[T]) warn(by caller, id schemaID, warnings []string) {
 	for _, warning := range warnings {
 		if _, logged := c.warned.LoadOrStore(warning, true); !logged {
 			health.Logger(by.context()).Warn(warning, "schema", id)
@@ -257,7 +233,7 @@ func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 
 // register gets the id of the schema that is written.
 func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
-	if c.config.subject == "" {
+	if !c.config.writes() {
 		return nil, connector.Fatal(errors.New("encode avro: the codec has no subject; set it with registry.Subject"))
 	}
 	c.mu.Lock()
@@ -267,7 +243,11 @@ func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
 	}
 	var id int
 	err := c.registry.call(by, "getting a schema's id from the schema registry", func(ctx context.Context) (err error) {
-		id, err = c.registry.idOf(ctx, c.config, c.writer.String())
+		if c.config.selectsSchema() {
+			id, err = c.useSelected(ctx)
+		} else {
+			id, err = c.registry.idOf(ctx, c.config, c.writer.String())
+		}
 		return err
 	})
 	if err != nil {
@@ -276,6 +256,22 @@ func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
 	p := binary.BigEndian.AppendUint32([]byte{0}, uint32(id))
 	c.prefix.Store(&p)
 	return &p, nil
+}
+
+// useSelected sets the encoder to the schema of UseLatest or UseID, and returns the schema's id.
+func (c *avroCodec[T]) useSelected(ctx context.Context) (int, error) {
+	s, err := c.registry.selectedSchema(ctx, c.config, sr.TypeAvro)
+	if err != nil {
+		return 0, err
+	}
+	texts, err := c.registry.avroTexts(ctx, schemaID{number: uint32(s.ID)}, s.Schema, map[sr.SchemaReference]bool{})
+	if err != nil {
+		return 0, err
+	}
+	if c.encoder, err = avroread.WriterFor(reflect.TypeFor[T](), texts...); err != nil {
+		return 0, c.registry.cannotWrite(s.ID, err)
+	}
+	return s.ID, nil
 }
 
 // idOf registers a schema, or looks it up.

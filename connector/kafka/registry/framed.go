@@ -19,12 +19,12 @@ func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (c
 	if r == nil {
 		return nil, fmt.Errorf("%s codec for a schema registry: the registry is nil; create it with registry.New", encoding.Name)
 	}
-	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[uint32]unknownID{}}
-	for _, o := range opts {
-		o(&f.config)
+	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[schemaID]unknownID{}}
+	var err error
+	if f.config, err = newConfig(opts); err != nil {
+		return nil, err
 	}
-	if f.config.subject != "" || f.config.schema != "" {
-		var err error
+	if !f.config.selectsSchema() && (f.config.subject != "" || f.config.schema != "") {
 		if f.writer, err = encoding.Schema(f.config.schema); err != nil {
 			return nil, err
 		}
@@ -39,13 +39,13 @@ type framing[T any] struct {
 	encoding payload.Encoding[T]
 	writer   *payload.Schema
 
-	prefix   atomic.Pointer[[]byte] // nil before the writer's schema has an id
-	decoders sync.Map               // from id to payloadDecoder[T]
+	encoder  atomic.Pointer[payloadEncoder[T]] // nil before the writer's schema has an id
+	decoders sync.Map                          // from id to payloadDecoder[T]
 
 	// turn is a lock whose wait can be canceled. It guards unknown, and is held during requests so
 	// that each request is sent once.
 	turn    chan struct{}
-	unknown map[uint32]unknownID
+	unknown map[schemaID]unknownID
 }
 
 // lock acquires f.turn. Unless it returns an error, the caller must call unlock.
@@ -76,22 +76,21 @@ func (c framedCodec[T]) Format() codec.Format {
 
 func (c framedCodec[T]) Decode(src []byte) (T, error) {
 	var zero T
-	if len(src) < headerSize || src[0] != 0 {
-		return zero, &codec.DecodeError{Format: c.encoding.Name, Err: fmt.Errorf(
-			"not in the schema registry wire format: the record begins with %x, not with 0 and a four-byte schema id", src[:min(len(src), headerSize)])}
+	id, offset, err := parseSchemaID(src)
+	if err != nil {
+		return zero, &codec.DecodeError{Format: c.encoding.Name, Err: err}
 	}
-	decode, err := c.decoder(c.by, binary.BigEndian.Uint32(src[1:]))
+	decode, err := c.decoder(c.by, id)
 	if errors.Is(err, codec.ErrUnavailable) {
 		return zero, err
 	}
 	if err != nil {
 		return zero, &codec.DecodeError{Format: c.encoding.Name, Offset: 1, Err: err}
 	}
-	v, err := decode(src[headerSize:])
+	v, err := decode(src[offset:])
 	if err == nil {
 		return v, nil
 	}
-	offset := headerSize
 	if inner, ok := errors.AsType[*codec.DecodeError](err); ok {
 		offset, err = offset+inner.Offset, inner.Err
 	}
@@ -99,14 +98,14 @@ func (c framedCodec[T]) Decode(src []byte) (T, error) {
 }
 
 func (c framedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	if c.config.subject == "" {
+	if !c.config.writes() {
 		return dst, connector.Fatal(fmt.Errorf("encode %s: the codec has no subject; set it with registry.Subject", c.encoding.Name))
 	}
-	prefix, err := c.header(c.by)
+	e, err := c.loadEncoder(c.by)
 	if err != nil {
 		return dst, err
 	}
-	out, err := c.encoding.Append(append(dst, prefix...), v)
+	out, err := e.encode(binary.BigEndian.AppendUint32(append(dst, 0), uint32(e.id)), v)
 	if err != nil {
 		return dst, err
 	}

@@ -28,7 +28,7 @@ type unknownID struct {
 
 // decoder returns the decoder for a schema id. An error means that the record is undecodable,
 // unless it wraps codec.ErrUnavailable.
-func (f *framing[T]) decoder(by caller, id uint32) (func([]byte) (T, error), error) {
+func (f *framing[T]) decoder(by caller, id schemaID) (func([]byte) (T, error), error) {
 	cached, ok := f.decoders.Load(id)
 	if !ok {
 		if err := f.fetchDecoder(by, id); err != nil {
@@ -41,7 +41,7 @@ func (f *framing[T]) decoder(by caller, id uint32) (func([]byte) (T, error), err
 }
 
 // fetchDecoder adds the decoder of an id to f.decoders.
-func (f *framing[T]) fetchDecoder(by caller, id uint32) error {
+func (f *framing[T]) fetchDecoder(by caller, id schemaID) error {
 	if err := f.lock(by); err != nil {
 		return err
 	}
@@ -72,35 +72,37 @@ func (f *framing[T]) fetchDecoder(by caller, id uint32) error {
 	return err
 }
 
-func (f *framing[T]) requestDecoder(ctx context.Context, id uint32, warn func(string)) (d payloadDecoder[T], err error) {
-	r, what := f.registry, fmt.Sprintf("get schema %d", id)
-	s, err := r.client.SchemaByID(ctx, int(id))
+func (f *framing[T]) requestDecoder(ctx context.Context, id schemaID, warn func(string)) (d payloadDecoder[T], err error) {
+	r, what := f.registry, fmt.Sprintf("get schema %v", id)
+	s, err := r.schemaByID(ctx, id)
 	switch {
 	case err != nil:
 		return d, r.failed(what, err)
 	case s.Schema == "":
 		return d, r.refused(r.describeRequest(what), errors.New("the answer has no schema"), "check sr.URLs")
 	case s.Type != f.encoding.Type:
-		d.err = fmt.Errorf("schema %d of the registry is of type %v, not %v; read Avro with registry.Avro, JSON with registry.JSON and Protobuf with protoschema.New", id, s.Type, f.encoding.Type)
+		d.err = fmt.Errorf("schema %v of the registry is of type %v, not %v; read Avro with registry.Avro, JSON with registry.JSON and Protobuf with protoschema.New", id, s.Type, f.encoding.Type)
 		return d, nil
 	}
-	var imports []string
-	if f.encoding.NeedsImports {
-		if imports, err = r.importedSchemas(ctx, s); err != nil {
-			return d, err
-		}
+	imports, err := f.importedSchemas(ctx, s)
+	if err != nil {
+		return d, err
 	}
 	if d.decode, err = f.encoding.Decoder(s.Schema, imports, warn); errors.Is(err, payload.ErrSchema) {
 		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
 	} else if err != nil {
-		d.err = fmt.Errorf("schema %d of the registry: %w", id, err)
+		d.err = fmt.Errorf("schema %v of the registry: %w", id, err)
 	}
 	return d, nil
 }
 
 // importedSchemas returns the schemas that s refers to, directly or not, including
-// soft-deleted ones. Its errors wrap codec.ErrUnavailable.
-func (r *Registry) importedSchemas(ctx context.Context, s sr.Schema) ([]string, error) {
+// soft-deleted ones, if the encoding needs them. Its errors wrap codec.ErrUnavailable.
+func (f *framing[T]) importedSchemas(ctx context.Context, s sr.Schema) ([]string, error) {
+	if !f.encoding.NeedsImports {
+		return nil, nil
+	}
+	r := f.registry
 	var texts []string
 	seen := map[sr.SchemaReference]bool{}
 	for queue := slices.Clone(s.References); len(queue) > 0; queue = queue[1:] {

@@ -2,41 +2,125 @@ package registry
 
 import (
 	"context"
-	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
 )
 
-// header returns the magic byte and the id of the schema that is written.
-func (f *framing[T]) header(by caller) ([]byte, error) {
-	if p := f.prefix.Load(); p != nil {
-		return *p, nil
+// payloadEncoder encodes the payloads of the schema that is written.
+type payloadEncoder[T any] struct {
+	id     int
+	encode func(dst []byte, v T) ([]byte, error)
+}
+
+// loadEncoder returns the encoder. It sends requests only until it has succeeded once.
+func (f *framing[T]) loadEncoder(by caller) (*payloadEncoder[T], error) {
+	if e := f.encoder.Load(); e != nil {
+		return e, nil
 	}
 	if err := f.lock(by); err != nil {
 		return nil, err
 	}
 	defer f.unlock()
-	if p := f.prefix.Load(); p != nil {
-		return *p, nil
+	if e := f.encoder.Load(); e != nil {
+		return e, nil
 	}
-	var id int
+	var e payloadEncoder[T]
 	versions := map[string]int{} // Kept across tries.
-	err := f.registry.call(by, "getting a schema's id from the schema registry", func(ctx context.Context) error {
-		s, err := f.withReferences(ctx, f.writer, versions)
-		if err == nil {
-			id, err = f.schemaID(ctx, f.config.subject, s)
+	err := f.registry.call(by, "getting a schema's id from the schema registry", func(ctx context.Context) (err error) {
+		if f.config.selectsSchema() {
+			e, err = f.selectedEncoder(ctx)
+		} else {
+			e, err = f.ownEncoder(ctx, versions)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	p := binary.BigEndian.AppendUint32([]byte{0}, uint32(id))
-	f.prefix.Store(&p)
-	return p, nil
+	f.encoder.Store(&e)
+	return &e, nil
 }
+
+// selectedEncoder returns the encoder for the schema of UseLatest or UseID.
+func (f *framing[T]) selectedEncoder(ctx context.Context) (e payloadEncoder[T], err error) {
+	s, err := f.registry.selectedSchema(ctx, f.config, f.encoding.Type)
+	if err != nil {
+		return e, err
+	}
+	imports, err := f.importedSchemas(ctx, s.Schema)
+	if err != nil {
+		return e, err
+	}
+	encode, err := f.encoding.Encoder(s.Schema.Schema, imports)
+	if err != nil {
+		return e, f.registry.cannotWrite(s.ID, err)
+	}
+	return payloadEncoder[T]{s.ID, encode}, nil
+}
+
+// ownEncoder registers or looks up the codec's own schema.
+func (f *framing[T]) ownEncoder(ctx context.Context, versions map[string]int) (e payloadEncoder[T], err error) {
+	e.encode = f.encoding.Append
+	s, err := f.withReferences(ctx, f.writer, versions)
+	if err == nil {
+		e.id, err = f.schemaID(ctx, f.config.subject, s)
+		if f.config.lookup && isNotFound(err) && f.writer.Alternative != "" {
+			s.Schema = f.writer.Alternative
+			e.id, err = f.schemaID(ctx, f.config.subject, s)
+		}
+	}
+	if f.config.lookup && isNotFound(err) && f.encoding.ExactEncoder != nil {
+		return f.searchVersions(ctx, err)
+	}
+	return e, err
+}
+
+func isNotFound(err error) bool {
+	answer, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && answer.StatusCode == http.StatusNotFound
+}
+
+// searchVersions returns the encoder for the newest version of the subject that declares exactly
+// the codec's type. A registry compares texts, so it misses a schema with another spelling or with
+// imports under other subjects. notFound is the error of that look-up.
+func (f *framing[T]) searchVersions(ctx context.Context, notFound error) (e payloadEncoder[T], err error) {
+	r, subject := f.registry, f.config.subject
+	what := "search the versions of subject " + subject
+	versions, err := r.client.SubjectVersions(ctx, subject)
+	if err != nil {
+		return e, r.failedWithoutRecord(what, err, lookUpRemedy)
+	}
+	slices.Sort(versions)
+	for i, version := range slices.Backward(versions) {
+		s, err := r.client.SchemaByVersion(ctx, subject, version)
+		if err != nil {
+			return e, r.failedWithoutRecord(what, err, lookUpRemedy)
+		}
+		if s.Type != f.encoding.Type {
+			continue
+		}
+		imports, err := f.importedSchemas(ctx, s.Schema)
+		if err != nil {
+			return e, err
+		}
+		encode, err := f.encoding.ExactEncoder(s.Schema.Schema, imports)
+		if err == nil {
+			return payloadEncoder[T]{s.ID, encode}, nil
+		}
+		if i == len(versions)-1 {
+			notFound = r.refused(r.describeRequest(what), fmt.Errorf("no version matches; in version %d, %w", version, err), lookUpRemedy)
+		}
+	}
+	return e, notFound
+}
+
+const lookUpRemedy = "register the schema, or leave out registry.LookUp"
 
 // withReferences registers or looks up the imports of a schema, and returns the schema
 // with references to them. versions has the imports that are done.
@@ -89,7 +173,7 @@ func (f *framing[T]) lookUp(ctx context.Context, subject string, s sr.Schema) (s
 	case err == nil:
 		return found, nil
 	case f.config.lookup:
-		return found, f.registry.failedWithoutRecord(what, err, "register the schema, or leave out registry.LookUp")
+		return found, f.registry.failedWithoutRecord(what, err, lookUpRemedy)
 	}
 	// The schema has just been registered, and a replica may lag.
 	return found, unavailable{f.registry.failed(what, err)}

@@ -22,7 +22,7 @@ func known(t testing.TB, schemas ...string) *Registry {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.fetches[uint32(i)] = &fetch{done: done, schema: parsed}
+		r.fetches[schemaID{number: uint32(i)}] = &fetch{done: done, schema: parsed}
 	}
 	return r
 }
@@ -53,12 +53,16 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	r := known(f, shapeSchema, own.String())
+	r.fetches[schemaID{isGUID: true}] = r.fetches[schemaID{}]
+	f.Add(append([]byte{1}, make([]byte, 30)...))
 	read := newAvro[shape](f, r)
 	write := newAvro[shape](f, r, Subject("s")).(*avroCodec[shape])
 	write.prefix.Store(&[]byte{0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, src []byte) {
 		src = bytes.Clone(src)
-		if len(src) >= headerSize {
+		if len(src) >= guidHeaderSize && src[0] == 1 {
+			clear(src[1:guidHeaderSize])
+		} else if len(src) >= headerSize {
 			src[1], src[2], src[3], src[4] = 0, 0, 0, src[4]&1
 		}
 		v, err := read.Decode(src)

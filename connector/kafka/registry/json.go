@@ -20,7 +20,7 @@ import (
 // struct, or if a field would stay zero only because its name differs from a property in
 // underscores, hyphens or spaces. A record with an Avro or Protobuf schema is undecodable too.
 //
-// Writing needs Subject. It uses the schema of option Schema, or a draft-07 schema inferred from T,
+// Writing uses the schema of Schema, UseLatest or UseID, or else a draft-07 schema inferred from T,
 // in which a struct has no "required" list and has "additionalProperties": false, so that adding a
 // field is backward compatible. Failures of the registry are reported as by Avro.
 func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
@@ -39,6 +39,9 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 				return nil, fmt.Errorf("JSON Schema for %s: %w", t, err)
 			}
 			return &payload.Schema{Text: text}, nil
+		},
+		Encoder: func(schema string, _ []string) (func([]byte, T) ([]byte, error), error) {
+			return plain.Append, checkEach(schema, t, checkWrittenNames)
 		},
 		Decoder: func(writer string, _ []string, _ func(string)) (func([]byte) (T, error), error) {
 			return plain.Decode, checkProperties(writer, t)

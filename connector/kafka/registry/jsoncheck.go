@@ -26,7 +26,10 @@ type jsonTarget struct {
 
 // checkProperties returns an error if, at any depth, the properties of a schema are not
 // those of the struct that t has there.
-func checkProperties(schema string, t reflect.Type) error {
+func checkProperties(schema string, t reflect.Type) error { return checkEach(schema, t, checkNames) }
+
+// checkEach calls check with each part of a schema and the type that t has there.
+func checkEach(schema string, t reflect.Type, check func(jsonSchema, reflect.Type) error) error {
 	var root any
 	if err := json.Unmarshal([]byte(schema), &root); err != nil {
 		return fmt.Errorf("%w: %w", payload.ErrSchema, err)
@@ -52,7 +55,7 @@ func checkProperties(schema string, t reflect.Type) error {
 			queue = append(queue, jsonTarget{same, next.t, next.property})
 			continue
 		}
-		if err := checkNames(node, next.t); err != nil {
+		if err := check(node, next.t); err != nil {
 			if next.property != "" {
 				err = fmt.Errorf("in property %s: %w", printable.Excerpt(next.property), err)
 			}
@@ -126,6 +129,37 @@ func checkNames(node jsonSchema, t reflect.Type) error {
 		return nil
 	}
 	return columns.RequireAny(found, missing, unread, "json")
+}
+
+// checkWrittenNames returns an error if t is a struct that lacks a required property, or that has a
+// field which the schema forbids or spells differently.
+func checkWrittenNames(node jsonSchema, t reflect.Type) error {
+	if t.Kind() != reflect.Struct || hasJSONMarshaler(t) {
+		return nil
+	}
+	members := jsonfields.Of(t)
+	required, _ := node["required"].([]any)
+	for _, name := range required {
+		if !slices.ContainsFunc(members, func(m jsonfields.Member) bool { return name == m.Name }) {
+			return fmt.Errorf("%s has no field for the required property %s", t, printable.Excerpt(fmt.Sprint(name)))
+		}
+	}
+	listed, _ := node["properties"].(jsonSchema)
+	separators := strings.NewReplacer("_", "", "-", "", " ", "")
+	for _, m := range members {
+		if listed[m.Name] != nil {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(listed)) {
+			if strings.EqualFold(separators.Replace(name), separators.Replace(m.Name)) {
+				return fmt.Errorf("field %s of %s needs the tag json:%s", m.Field.Name, t, printable.Excerpt(name))
+			}
+		}
+		if allowed, ok := node["additionalProperties"].(bool); ok && !allowed && node["patternProperties"] == nil {
+			return fmt.Errorf("the schema allows no property for field %s of %s", m.Field.Name, t)
+		}
+	}
+	return nil
 }
 
 // equivalentSchema returns the schema that node only stands for, or nil: the target of a

@@ -3,6 +3,7 @@
 package registry
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
@@ -158,5 +160,12 @@ func TestRealReferences(t *testing.T) {
 	got, err := newAvro[home](t, r.client()).Decode(append(prefix(id), "\x02a"...))
 	if want := (home{town{"a"}}); err != nil || got != want {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+}
+
+func TestRealGUIDIsUndecodable(t *testing.T) {
+	_, err := newAvro[order](t, newReal(t).client()).Decode([]byte(guidPrefix))
+	if _, ok := errors.AsType[*codec.DecodeError](err); !ok {
+		t.Errorf("got %v", err)
 	}
 }

@@ -2,8 +2,9 @@
 // uses Confluent's wire format, which Karapace, Redpanda, Apicurio and others support too.
 //
 // A record begins with a zero byte and the four-byte id of its schema. The rest of the record is
-// encoded with that schema. Create a client with [New], and a codec with [Avro], [JSON] or
-// protoschema.New.
+// encoded with that schema. The codecs also read the byte 1 and a GUID in place of the id, and
+// kafka.Source takes either kind of id from the header __value_schema_id if a record has that header.
+// Create a client with [New], and a codec with [Avro], [JSON] or protoschema.New.
 package registry
 
 import (
@@ -43,7 +44,7 @@ type Registry struct {
 	now    func() time.Time
 
 	mu      sync.Mutex
-	fetches map[uint32]*fetch
+	fetches map[schemaID]*fetch
 }
 
 // New returns a client. It does not connect. The options set the address (sr.URLs, by default
@@ -60,7 +61,7 @@ func New(opts ...sr.ClientOpt) (*Registry, error) {
 			return nil, fmt.Errorf("schema registry: %q is not a valid URL: write it as in https://registry:8081, and give the login by sr.BasicAuth", redact.URL(u))
 		}
 	}
-	return &Registry{client: client, now: time.Now, fetches: map[uint32]*fetch{}}, nil
+	return &Registry{client: client, now: time.Now, fetches: map[schemaID]*fetch{}}, nil
 }
 
 // fetch is a request for a schema, either in progress or completed.
@@ -75,12 +76,12 @@ type fetch struct {
 
 // schema returns the Avro schema of an id. An error means that the record is undecodable, unless it
 // wraps codec.ErrUnavailable.
-func (r *Registry) schema(by caller, id uint32) (*avroread.Schema, error) {
+func (r *Registry) schema(by caller, id schemaID) (*avroread.Schema, error) {
 	r.mu.Lock()
 	f := r.fetches[id]
 	if f == nil || f.failed() && !r.now().Before(f.until) {
 		if len(r.fetches) >= maxUnknown {
-			maps.DeleteFunc(r.fetches, func(_ uint32, f *fetch) bool { return f.failed() })
+			maps.DeleteFunc(r.fetches, func(_ schemaID, f *fetch) bool { return f.failed() })
 		}
 		f = &fetch{done: make(chan struct{})}
 		r.fetches[id] = f
@@ -92,7 +93,7 @@ func (r *Registry) schema(by caller, id uint32) (*avroread.Schema, error) {
 	ctx := by.context()
 	select {
 	case <-ctx.Done():
-		return nil, r.failed(fmt.Sprintf("get schema %d", id), ctx.Err())
+		return nil, r.failed(fmt.Sprintf("get schema %v", id), ctx.Err())
 	case <-f.done:
 	}
 	if f.abandoned && ctx.Err() == nil {
@@ -111,7 +112,7 @@ func (f *fetch) failed() bool {
 	}
 }
 
-func (r *Registry) run(by caller, f *fetch, id uint32) {
+func (r *Registry) run(by caller, f *fetch, id schemaID) {
 	defer close(f.done)
 	f.err = errors.New("the schema was not fetched") // This error remains if the parser panics.
 	f.err = r.call(by, "fetching a schema from the schema registry", func(ctx context.Context) (err error) {
@@ -125,16 +126,16 @@ func (r *Registry) run(by caller, f *fetch, id uint32) {
 	}
 }
 
-func (r *Registry) get(ctx context.Context, id uint32) (*avroread.Schema, error) {
-	s, err := r.client.SchemaByID(ctx, int(id))
+func (r *Registry) get(ctx context.Context, id schemaID) (*avroread.Schema, error) {
+	s, err := r.schemaByID(ctx, id)
 	if err != nil {
-		if err = r.failed(fmt.Sprintf("get schema %d", id), err); !errors.Is(err, codec.ErrUnavailable) {
+		if err = r.failed(fmt.Sprintf("get schema %v", id), err); !errors.Is(err, codec.ErrUnavailable) {
 			err = fmt.Errorf("%w; is this the registry that the record was written with?", err)
 		}
 		return nil, err
 	}
 	if s.Type != sr.TypeAvro {
-		return nil, fmt.Errorf("schema %d of the registry: it is of type %v, not Avro; read the record with the codec for that type", id, s.Type)
+		return nil, fmt.Errorf("schema %v of the registry: it is of type %v, not Avro; read the record with the codec for that type", id, s.Type)
 	}
 	texts, err := r.avroTexts(ctx, id, s, map[sr.SchemaReference]bool{})
 	if err != nil {
@@ -142,14 +143,14 @@ func (r *Registry) get(ctx context.Context, id uint32) (*avroread.Schema, error)
 	}
 	parsed, err := avroread.Parse(texts...)
 	if err != nil {
-		return nil, r.refused(fmt.Sprintf("schema registry at %s: get schema %d", r.urls(), id), err, "check sr.URLs, and the schema in the registry")
+		return nil, r.refused(fmt.Sprintf("schema registry at %s: get schema %v", r.urls(), id), err, "check sr.URLs, and the schema in the registry")
 	}
 	return parsed, nil
 }
 
 // avroTexts returns the texts of the schemas that s refers to, and then its own. It also
 // finds versions that were soft-deleted, since topics still have their records.
-func (r *Registry) avroTexts(ctx context.Context, id uint32, s sr.Schema, seen map[sr.SchemaReference]bool) ([]string, error) {
+func (r *Registry) avroTexts(ctx context.Context, id schemaID, s sr.Schema, seen map[sr.SchemaReference]bool) ([]string, error) {
 	var texts []string
 	for _, ref := range s.References {
 		key := sr.SchemaReference{Subject: ref.Subject, Version: ref.Version}
@@ -161,7 +162,7 @@ func (r *Registry) avroTexts(ctx context.Context, id uint32, s sr.Schema, seen m
 		if err != nil {
 			err = r.failed(fmt.Sprintf("get version %d of %s, which has %s", ref.Version, ref.Subject, ref.Name), err)
 			if !errors.Is(err, codec.ErrUnavailable) {
-				err = r.refused(fmt.Sprintf("schema %d refers to a schema that is missing", id), err, "restore that version in the registry")
+				err = r.refused(fmt.Sprintf("schema %v refers to a schema that is missing", id), err, "restore that version in the registry")
 			}
 			return nil, err
 		}
@@ -181,6 +182,8 @@ func (r *Registry) failed(what string, err error) error {
 	err = redact.Error(err) // The client quotes the URL of the request.
 	answer, ok := errors.AsType[*sr.ResponseError](err)
 	switch {
+	case errors.Is(err, errNoGUIDs):
+		return fmt.Errorf("%s: %w", where, err)
 	case !ok:
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 			return r.refused(where, err, "pass the authority that signed the registry's certificate to sr.DialTLSConfig, and use a host name of that certificate in sr.URLs")

@@ -196,17 +196,17 @@ func TestUnknownID(t *testing.T) {
 
 // Unknown schema ids must not accumulate in memory.
 func TestUnknownIDsAreForgotten(t *testing.T) {
-	r := client(t, "http://127.0.0.1:1")
+	r := newServer(t).client()
 	done := make(chan struct{})
 	close(done)
 	for id := range uint32(maxUnknown) {
-		r.fetches[id] = &fetch{done: done, err: errors.New("unknown")}
+		r.fetches[schemaID{number: id}] = &fetch{done: done, err: errors.New("unknown")}
 	}
-	r.fetches[1].err = nil
-	if _, err := r.schema(caller{}, maxUnknown); err == nil {
+	r.fetches[schemaID{number: 1}].err = nil
+	if _, err := r.schema(caller{}, schemaID{number: maxUnknown}); err == nil {
 		t.Error("no error")
 	}
-	if r.fetches[1] == nil || len(r.fetches) != 2 {
+	if r.fetches[schemaID{number: 1}] == nil || len(r.fetches) != 2 {
 		t.Errorf("%d schemas are kept", len(r.fetches))
 	}
 }

@@ -17,6 +17,11 @@ func encodeIndexes(m protoreflect.MessageDescriptor) []byte {
 	for ok := true; ok; m, ok = m.Parent().(protoreflect.MessageDescriptor) {
 		path = append(path, int64(m.Index()))
 	}
+	return encodePath(path)
+}
+
+// encodePath encodes positions that are listed from the message outwards.
+func encodePath(path []int64) []byte {
 	if len(path) == 1 && path[0] == 0 {
 		return []byte{0}
 	}
@@ -77,6 +82,17 @@ func (m *message) child(index int64, countEntries bool) *message {
 		}
 		if countEntries || !inner.mapEntry {
 			index--
+		}
+	}
+	return nil
+}
+
+// pathTo returns the positions of a message within m, from that message outwards and with map
+// entries counted. It returns nil if m does not contain the message.
+func (m *message) pathTo(name string) []int64 {
+	for i, inner := range m.nested {
+		if path := inner.pathTo(name); path != nil || inner.name == name {
+			return append(path, int64(i))
 		}
 	}
 	return nil

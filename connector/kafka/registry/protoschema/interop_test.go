@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/registry"
 )
 
@@ -75,6 +76,8 @@ func TestInteropProtobuf(t *testing.T) {
 	confluent(t, "protobuf", url, map[string]any{"files": files, "records": records, "contents": contents}, &written)
 	for name := range samples {
 		wantRead(t, url, written[name], sample(t, name))
+		r := kafka.Record{Value: written[name+" value"], Headers: []kafka.Header{{Key: "__value_schema_id", Value: written[name+" header"]}}}
+		wantRead(t, url, r.ValueWithSchemaID(), sample(t, name))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/codec/protobuf"
@@ -32,21 +33,33 @@ import (
 // are counted and another if they are not. The fields in the record then decide, with one
 // warning in the job's log. If they fit both, only the former message can be read.
 //
-// Writing needs registry.Subject. The first value registers the file of the message
-// there, and each file that it imports under its path as the subject, except those in
+// By default, the first value that is written registers the file of the message under
+// registry.Subject, and each file that it imports under its path as the subject, except those in
 // google/protobuf, google/type and confluent, which registries have built in. With
-// registry.LookUp all of them must be registered already. registry.Schema is an error.
+// registry.LookUp, the subject must have the file, or a version in which the message and the
+// types that it contains have the same fields and enum values. With registry.UseLatest or
+// registry.UseID, the schema may have more of them. registry.Schema is an error.
 //
 // Failures of the registry are reported as by registry.Avro. The codec is a
 // codec.ContextBinder. New panics if example is a nil interface.
 func New[M proto.Message](r *registry.Registry, example M, opts ...registry.Option) (codec.Codec[M], error) {
 	plain, descriptor := protobuf.For(example), example.ProtoReflect().Descriptor()
-	indexes := encodeIndexes(descriptor)
+	appendAfter := func(indexes []byte) func([]byte, M) ([]byte, error) {
+		return func(dst []byte, v M) ([]byte, error) { return plain.Append(append(dst, indexes...), v) }
+	}
+	encoder := func(exact bool) func(string, []string) (func([]byte, M) ([]byte, error), error) {
+		return func(schema string, imports []string) (func([]byte, M) ([]byte, error), error) {
+			indexes, err := indexesIn(schema, imports, descriptor, exact)
+			return appendAfter(indexes), err
+		}
+	}
 	return registry.Framed(r, payload.Encoding[M]{
 		Name:         "protobuf",
 		Type:         sr.TypeProtobuf,
 		NeedsImports: true,
-		Append:       func(dst []byte, v M) ([]byte, error) { return plain.Append(append(dst, indexes...), v) },
+		Append:       appendAfter(encodeIndexes(descriptor)),
+		Encoder:      encoder(false),
+		ExactEncoder: encoder(true),
 		Schema: func(text string) (*payload.Schema, error) {
 			if text != "" {
 				return nil, errors.New("a Protobuf message has its own schema: leave out registry.Schema")
@@ -94,11 +107,15 @@ func schemaOf(file protoreflect.FileDescriptor, done map[string]*payload.Schema)
 	}
 	descriptor := protodesc.ToFileDescriptorProto(file)
 	descriptor.SourceCodeInfo = nil
-	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(descriptor)
+	text, err := encodeFile(descriptor)
 	if err != nil {
-		return nil, fmt.Errorf("encode the descriptor of %s: %w", file.Path(), err)
+		return nil, err
 	}
-	s := &payload.Schema{Name: file.Path(), Text: base64.StdEncoding.EncodeToString(b)}
+	s := &payload.Schema{Name: file.Path(), Text: text}
+	clearDefaultJSONNames(descriptor.GetMessageType())
+	if s.Alternative, err = encodeFile(descriptor); err != nil {
+		return nil, err
+	}
 	done[s.Name] = s
 	for i := range file.Imports().Len() {
 		if imported := file.Imports().Get(i); !isBuiltIn(imported.Path()) {
@@ -110,6 +127,33 @@ func schemaOf(file protoreflect.FileDescriptor, done map[string]*payload.Schema)
 		}
 	}
 	return s, nil
+}
+
+func encodeFile(file *descriptorpb.FileDescriptorProto) (string, error) {
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
+	if err != nil {
+		return "", fmt.Errorf("encode the descriptor of %s: %w", file.GetName(), err)
+	}
+	return base64.StdEncoding.EncodeToString(b), nil
+}
+
+// clearDefaultJSONNames removes the JSON names that the compiler has added. Confluent's registry
+// turns each of them into an option that the .proto text lacks.
+func clearDefaultJSONNames(messages []*descriptorpb.DescriptorProto) {
+	for _, m := range messages {
+		for _, f := range m.GetField() {
+			words := strings.Split(f.GetName(), "_")
+			for i, word := range words {
+				if i > 0 && word != "" {
+					words[i] = strings.ToUpper(word[:1]) + word[1:]
+				}
+			}
+			if f.GetJsonName() == strings.Join(words, "") {
+				f.JsonName = nil
+			}
+		}
+		clearDefaultJSONNames(m.GetNestedType())
+	}
 }
 
 // isBuiltIn reports whether Confluent's clients send no reference for an import.

@@ -120,12 +120,18 @@ func wantError(t *testing.T, err error, kind fault, text string) {
 	}
 }
 
-// checkRoundTrips writes and reads each message, and reads it under a schema in text.
+// checkRoundTrips writes and reads each message, also under a schema in text.
 func checkRoundTrips(t *testing.T, url, prefix string) {
 	textID := registerText(t, url, prefix+"text-")
 	for name, s := range samples {
 		want, subject := sample(t, name), registry.Subject(prefix+name)
 		wantRead(t, url, record(t, textID, s.indexes, want), want)
+		for _, option := range []registry.Option{registry.LookUp(), registry.UseLatest(), registry.UseID(textID)} {
+			b, err := newCodec(t, url, want, registry.Subject(prefix+"text-shop.proto"), option).Append(nil, want)
+			if err != nil || string(b) != string(record(t, textID, s.indexes, want)) {
+				t.Errorf("%s: wrote %x with the schema in text, which has id %d: %v", name, b, textID, err)
+			}
+		}
 		b, err := newCodec(t, url, want, subject).Append(nil, want)
 		if err != nil || !strings.HasPrefix(string(b[5:]), s.indexes) {
 			t.Fatalf("%s: wrote %x, %v", name, b, err)

@@ -26,6 +26,7 @@ type writerSchema struct {
 	// nil.
 	mismatch error
 	shape    protoshape.Shape
+	declared declarations
 
 	warn   func(string)
 	warned sync.Once
@@ -67,7 +68,7 @@ func (w *writerSchema) choose(counted, uncounted *message, content []byte) (*mes
 
 func parseWriter(text string, imports []string, reader protoreflect.MessageDescriptor) (*writerSchema, error) {
 	w := &writerSchema{reader: reader}
-	d := declarations{messages: map[string]*descriptorpb.DescriptorProto{}, enums: map[string]bool{}}
+	d := declarations{messages: map[string]*descriptorpb.DescriptorProto{}, enums: map[string]*descriptorpb.EnumDescriptorProto{}}
 	for _, text := range append(imports, text) { // The writer's own file is the last.
 		file, err := parseFile(text)
 		if err != nil {
@@ -75,7 +76,7 @@ func parseWriter(text string, imports []string, reader protoreflect.MessageDescr
 		}
 		w.root = d.add(file.GetPackage(), file.GetMessageType(), file.GetEnumType())
 	}
-	w.shape = d.shape(string(reader.FullName()))
+	w.declared, w.shape = d, d.shape(string(reader.FullName()))
 	w.mismatch = w.shape.ReadableAs(reader)
 	return w, nil
 }
@@ -101,14 +102,14 @@ func parseFile(text string) (*descriptorpb.FileDescriptorProto, error) {
 // declarations has the types of a schema and of its imports by full name.
 type declarations struct {
 	messages map[string]*descriptorpb.DescriptorProto
-	enums    map[string]bool
+	enums    map[string]*descriptorpb.EnumDescriptorProto
 }
 
 // add adds the types of a package or message, and returns the tree of its messages.
 func (d declarations) add(scope string, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) *message {
 	node := &message{name: scope}
 	for _, e := range enums {
-		d.enums[qualify(scope, e.GetName())] = true
+		d.enums[qualify(scope, e.GetName())] = e
 	}
 	for _, m := range messages {
 		name := qualify(scope, m.GetName())
@@ -162,7 +163,7 @@ func (d declarations) field(scope string, f *descriptorpb.FieldDescriptorProto) 
 		return field
 	}
 	name := d.resolve(scope, f.GetTypeName())
-	if d.enums[name] || f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_ENUM {
+	if d.enums[name] != nil || f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_ENUM {
 		field.Kind = protoreflect.EnumKind.String()
 		return field
 	}
@@ -180,7 +181,7 @@ func (d declarations) resolve(scope, name string) string {
 		return full
 	}
 	for s := protoreflect.FullName(scope); s != ""; s = s.Parent() {
-		if full := qualify(string(s), name); d.messages[full] != nil || d.enums[full] {
+		if full := qualify(string(s), name); d.messages[full] != nil || d.enums[full] != nil {
 			return full
 		}
 	}

@@ -22,11 +22,16 @@ type Encoding[T any] struct {
 	// It is called only for a codec that has a subject or a text.
 	Schema func(text string) (*Schema, error)
 	Append func(dst []byte, v T) ([]byte, error)
+	// Encoder returns the replacement of Append for a schema of the registry, or an error if
+	// that schema cannot hold the values of T.
+	Encoder func(schema string, imports []string) (func(dst []byte, v T) ([]byte, error), error)
+	// ExactEncoder is like Encoder, but the schema must declare exactly T. It may be nil.
+	ExactEncoder func(schema string, imports []string) (func(dst []byte, v T) ([]byte, error), error)
 	// Decoder returns the function that decodes what was written with a schema. That
 	// function may call warn, which writes to the log of the job.
 	Decoder func(writer string, imports []string, warn func(string)) (func(src []byte) (T, error), error)
-	// NeedsImports is true if Decoder must be given the schemas that the writer's schema
-	// refers to, directly or not.
+	// NeedsImports is true if Decoder and the encoders must be given the schemas that their
+	// schema refers to, directly or not.
 	NeedsImports bool
 }
 
@@ -36,4 +41,6 @@ type Schema struct {
 	Name    string
 	Text    string
 	Imports []*Schema
+	// Alternative is another spelling of Text for look-ups, or "".
+	Alternative string
 }

@@ -7,7 +7,7 @@ import base64
 import json
 import sys
 
-from confluent_kafka.schema_registry import SchemaRegistryClient, topic_subject_name_strategy
+from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_id_serializer, topic_subject_name_strategy
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
@@ -33,6 +33,12 @@ def protobuf(client, request):
         assert got == want, (name, got, want)
         record = ProtobufSerializer(cls, client, CONF)(want, topic("python-" + name))
         written[name] = base64.b64encode(record).decode()
+        # The fake registry returns a GUID only for a look-up, which a new client has not cached.
+        context = SerializationContext("python-" + name, MessageField.VALUE, {})
+        conf = {**CONF, "schema.id.serializer": header_schema_id_serializer, "auto.register.schemas": False}
+        record = ProtobufSerializer(cls, SchemaRegistryClient({"url": sys.argv[2]}), conf)(want, context)
+        written[name + " value"] = base64.b64encode(record).decode()
+        written[name + " header"] = base64.b64encode(context.headers["__value_schema_id"]).decode()
     return written
 
 

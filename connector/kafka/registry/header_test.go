@@ -1,0 +1,67 @@
+//go:build long
+
+package registry
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka"
+)
+
+func TestSchemaIDInAHeader(t *testing.T) {
+	for _, c := range []struct {
+		newCodec func(*Registry, ...Option) (codec.Codec[order], error)
+		schema   sr.Schema
+		payload  string
+	}{
+		{Avro[order], sr.Schema{Schema: orderSchema}, "\x02a\x0e"},
+		{JSON[order], sr.Schema{Schema: "{}", Type: sr.TypeJSON}, `{"ID":"a","Amount":7}`},
+	} {
+		b, s, want := newBroker(t), newServer(t), order{"a", 7}
+		s.SeedSchema("in-value", 1, 2, c.schema)
+		s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			return r.URL.Path == guidPath && json.NewEncoder(w).Encode(c.schema) == nil
+		})
+		values, err := c.newCodec(s.client())
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.put(append(prefix(2), c.payload...))
+		for id, wantErr := range map[string]string{string(prefix(2)): "", guidPrefix: "", "\x00\x00\x00\x00": "wire format", guidPrefix[:16]: "wire format"} {
+			header := kafka.Header{Key: "__value_schema_id", Value: []byte(id)}
+			if err := b.client.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte(c.payload), Headers: []kgo.RecordHeader{kgo.RecordHeader(header)}}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			var got kafka.Decoded[order]
+			err := kafka.WithUndecodable(values)(&kafka.Record{Value: []byte(c.payload), Headers: []kafka.Header{header}}, func(d kafka.Decoded[order], _ int64) { got = d })
+			if err != nil || !strings.Contains(got.Err, wantErr) || (got.Value == want) != (wantErr == "") {
+				t.Errorf("header %x: got %+v, %v", id, got, err)
+			}
+		}
+		run, err := connectortest.StartSource(kafka.Source("in", values, kafka.Brokers(b.servers...), kafka.Until(kafka.Latest()), kafka.SkipUndecodable()), 1, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := run.Run(limit(t)); err != nil || !slices.Equal(run.Values(), []order{want, want, want}) {
+			t.Errorf("got %v, %v", run.Values(), err)
+		}
+		run.Close()
+
+		tombstone := kafka.Record{Key: []byte(c.payload), Headers: []kafka.Header{{Key: "__key_schema_id", Value: []byte(guidPrefix)}, {Key: "__value_schema_id", Value: prefix(9)}}}
+		if got, err := values.Decode(tombstone.KeyWithSchemaID()); got != want || tombstone.ValueWithSchemaID() != nil {
+			t.Errorf("the tombstone has the key %v and the value %x: %v", got, tombstone.ValueWithSchemaID(), err)
+		}
+		if n := s.count("GET " + guidPath); n != 1 {
+			t.Errorf("the schema was fetched %d times", n)
+		}
+	}
+}

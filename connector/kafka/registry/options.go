@@ -1,0 +1,89 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// Option is an option of Avro, JSON and protoschema.New.
+type Option func(*config)
+
+type config struct {
+	subject string
+	schema  string
+	lookup  bool
+	latest  bool
+	id      *int
+}
+
+// Subject sets the subject of the schema that values are written with, usually TOPIC-value. A codec
+// with neither a subject nor [UseID] can only decode.
+func Subject(name string) Option { return func(c *config) { c.subject = name } }
+
+// Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
+// type needs a field for each field of the schema. codec.Timestamp and the epoch types of codec are
+// converted to the unit of a timestamp or date column; a value that is more precise than the column
+// is an error.
+func Schema(text string) Option { return func(c *config) { c.schema = text } }
+
+// LookUp makes the codec write only with a schema that the subject already has. By default, the
+// codec registers a schema that the subject lacks.
+func LookUp() Option { return func(c *config) { c.lookup = true } }
+
+// UseLatest makes the codec write with the latest version of its [Subject], and register nothing,
+// like use.latest.version in Confluent's serializers. The codec fetches the schema at its first
+// write and keeps it. That write fails with connector.ErrFatal if the schema is missing, cannot hold
+// a field of the type, or requires a field that the type lacks. An Avro schema requires all its
+// fields of a struct. The option cannot be combined with [Schema] or [UseID].
+func UseLatest() Option { return func(c *config) { c.latest = true } }
+
+// UseID is like [UseLatest], but selects the schema by its id, like use.schema.id in Confluent's
+// serializers. The id must not be negative. The codec ignores its subject.
+func UseID(id int) Option { return func(c *config) { c.id = &id } }
+
+func newConfig(opts []Option) (c config, err error) {
+	for _, o := range opts {
+		o(&c)
+	}
+	switch {
+	case c.latest && c.id != nil || c.selectsSchema() && c.schema != "":
+		err = errors.New("registry.Schema, registry.UseLatest and registry.UseID each set the schema to write with; pass only one of them")
+	case c.latest && c.subject == "":
+		err = errors.New("registry.UseLatest needs a subject; set it with registry.Subject")
+	case c.id != nil && (*c.id < 0 || *c.id > math.MaxInt32):
+		err = fmt.Errorf("invalid schema id %d: registry.UseID needs an id from 0 to %d", *c.id, math.MaxInt32)
+	}
+	return c, err
+}
+
+// selectsSchema reports whether the schema to write with comes from the registry.
+func (c *config) selectsSchema() bool { return c.latest || c.id != nil }
+
+func (c *config) writes() bool { return c.subject != "" || c.id != nil }
+
+// selectedSchema fetches the schema of UseLatest or UseID. Its errors wrap codec.ErrUnavailable.
+func (r *Registry) selectedSchema(ctx context.Context, c config, want sr.SchemaType) (s sr.SubjectSchema, err error) {
+	if c.latest {
+		if s, err = r.client.SchemaByVersion(ctx, c.subject, -1); err != nil {
+			return s, r.failedWithoutRecord("get the latest version of subject "+c.subject, err, "register a schema, or leave out registry.UseLatest")
+		}
+	} else {
+		s.ID = *c.id
+		if s.Schema, err = r.client.SchemaByID(ctx, s.ID); err != nil {
+			return s, r.failedWithoutRecord(fmt.Sprintf("get schema %d", s.ID), err, "check the id in registry.UseID")
+		}
+	}
+	if s.Type != want {
+		return s, r.cannotWrite(s.ID, fmt.Errorf("it is of type %v, not %v", s.Type, want))
+	}
+	return s, nil
+}
+
+// cannotWrite returns the fatal error for a selected schema that does not match the codec.
+func (r *Registry) cannotWrite(id int, cause error) error {
+	return r.refused(r.describeRequest(fmt.Sprintf("cannot write with schema %d", id)), cause, "change the type, or select another schema with registry.UseID")
+}
