@@ -189,6 +189,7 @@ func TestFencedCommitIsResolved(t *testing.T) {
 	for _, code := range []*kerr.Error{kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping} {
 		c := newCluster(t)
 		j := newJob(c)
+		j.scripted = true
 		j.start(1, nil)
 		j.write(1)
 		j.checkpoint()

@@ -1,12 +1,14 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
@@ -18,6 +20,8 @@ type coordinator struct {
 	ctx       connector.CommitterContext
 	config    *sinkConfig
 	txnClient *txnClient
+	// committed holds the transactions that the current call of confirmingCommitter.Commit has committed.
+	committed []Transaction
 }
 
 func newCoordinator(ctx connector.CommitterContext, c *sinkConfig) (*coordinator, error) {
@@ -30,10 +34,14 @@ func (c *coordinator) Commit(ctx context.Context, t Transaction) error {
 }
 
 func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error {
-	return c.txnClient.commit(ctx, t, func(age time.Duration, err error) {
+	err := c.txnClient.commit(ctx, t, func(age time.Duration, err error) {
 		c.ctx.Logger().Warn("a transaction is still waiting for its commit because the brokers do not confirm it; if its timeout expires, the brokers abort it and its data is lost",
 			"transaction", t.ID, "age", age, "kafka.TransactionTimeout", t.Timeout, "error", err)
 	})
+	if err == nil {
+		c.committed = append(c.committed, t)
+	}
+	return err
 }
 
 // Inspect implements twophase.Inspector.
@@ -110,4 +118,52 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 func (c *coordinator) Close() error {
 	c.txnClient.close()
 	return nil
+}
+
+// confirmingCommitter reports a commit only when it has reached all partitions. Until then,
+// checkpoints list the transaction and no writer reuses its id.
+type confirmingCommitter struct {
+	connector.Committer[twophase.Committable[Transaction]]
+	connector.Inspector[twophase.Committable[Transaction]]
+	coordinator *coordinator
+	hanging     hangingCheck
+}
+
+// givenCoordinator is a protocol for a committer whose coordinator exists already.
+type givenCoordinator struct {
+	protocol[[]byte]
+	coordinator *coordinator
+}
+
+func (g givenCoordinator) NewCoordinator(connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
+	return g.coordinator, nil
+}
+
+func newConfirmingCommitter(ctx connector.CommitterContext, config *sinkConfig) (connector.Committer[twophase.Committable[Transaction]], error) {
+	coord, err := newCoordinator(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	c, err := twophase.Sink(givenCoordinator{coordinator: coord}).NewCommitter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &confirmingCommitter{
+		Committer: c, Inspector: c.(connector.Inspector[twophase.Committable[Transaction]]),
+		coordinator: coord, hanging: hangingCheck{txnClient: coord.txnClient, log: ctx.Logger()},
+	}, nil
+}
+
+// Commit commits all transactions before it confirms any, so that none of them times out while a
+// partition has no leader.
+func (c *confirmingCommitter) Commit(ctx context.Context, committables []twophase.Committable[Transaction]) error {
+	txns := make([]Transaction, len(committables))
+	for i := range committables {
+		txns[i] = committables[i].Txn
+	}
+	written := c.hanging.partitions(ctx, txns...)
+	c.coordinator.committed = nil
+	failed := c.Committer.Commit(ctx, committables)
+	_, err := c.hanging.confirm(ctx, written, kgo.TryCommit, c.coordinator.committed...)
+	return cmp.Or(err, failed)
 }

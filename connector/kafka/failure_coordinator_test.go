@@ -85,6 +85,7 @@ func TestFailure26EveryCoordinatorResponse(t *testing.T) {
 		t.Run(a.name, func(t *testing.T) {
 			for version, want := range map[int16]error{endTxnV1: a.want4, endTxnV2: a.want5} {
 				j := newJob(newCluster(t))
+				j.scripted = true
 				j.start(1, nil)
 				j.write(1)
 				j.checkpoint()

@@ -286,6 +286,7 @@ func TestFailure47IDForgotten(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	j := newJob(c)
+	j.scripted = true
 	j.start(1, nil)
 	j.write(1)
 	s := j.checkpoint()

@@ -36,6 +36,9 @@ type job struct {
 	committer connector.Committer[committable]
 	counts    []int
 	pending   []committable // not known to be committed
+	// scripted omits the check for hanging transactions. A test sets it if it scripts the
+	// coordinator's answers, which the partitions would contradict.
+	scripted bool
 }
 
 // snapshot is what a checkpoint holds.
@@ -93,7 +96,11 @@ func (j *job) tryStart(parallelism int, from *snapshot) error {
 	j.sink = twophase.Sink(recording{protocol[string]{s}, j}, twophase.Pooled())
 	j.counts, j.pending = make([]int, parallelism), nil
 	var err error
-	if j.committer, err = j.sink.NewCommitter(j.context(0, 1)); err != nil {
+	newCommitter := s.NewCommitter
+	if j.scripted {
+		newCommitter = j.sink.NewCommitter
+	}
+	if j.committer, err = newCommitter(j.context(0, 1)); err != nil {
 		return err
 	}
 	if from != nil {

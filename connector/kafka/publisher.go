@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
@@ -21,11 +22,19 @@ type publisher struct {
 	// session is nil after an error, so that the next try reads the marker and the settings of the
 	// topics again.
 	session *publishSession
+	// hanging and topics outlive the sessions, which share them.
+	hanging hangingCheck
+	topics  kadm.TopicsSet
 }
 
 // openPublisher checks the brokers and the marker topic.
 func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
-	p := &publisher{committer: committer, config: c}
+	p := &publisher{committer: committer, config: c, hanging: hangingCheck{log: committer.Logger()}}
+	for _, topic := range []string{c.markerTopic, c.topic, c.deadLetterTopic} {
+		if topic != "" {
+			p.topics.Add(topic)
+		}
+	}
 	err := p.inSession(ctx, func(s *publishSession) error {
 		s.markers.warnOfFewReplicas(ctx, committer.Logger(), c.topic)
 		return nil
@@ -44,6 +53,8 @@ func (p *publisher) inSession(ctx context.Context, fn func(*publishSession) erro
 		if p.session, err = newPublishSession(ctx, p.committer, p.config); err != nil {
 			return err
 		}
+		p.hanging.txnClient = p.session.txnClient
+		p.session.hanging, p.session.topics = &p.hanging, p.topics
 	}
 	stop := context.AfterFunc(ctx, p.session.cancel)
 	if isNew {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -34,6 +35,10 @@ type publishSession struct {
 	// cancel interrupts the session permanently. It may be called from any goroutine.
 	cancel  context.CancelFunc
 	decoder logRecordDecoder
+	hanging *hangingCheck
+	// topics holds the topics that the sink names or has written to, without partitions. No
+	// transaction of the producer is hanging in them while it writes.
+	topics kadm.TopicsSet
 
 	// producer is nil, or has begun a transaction under the transactional id of key. As long as the
 	// brokers accept its identity, the stored marker is marker.
@@ -79,14 +84,34 @@ func (s *publishSession) connect() error {
 // transaction is committed or aborted.
 func (s *publishSession) claim(key writeahead.Key) (err error) {
 	s.closeProducer()
+	ctx, id := s.ctx.Context(), writeAheadID(s.config.prefix, key)
+	if err := s.hanging.confirmLastCommit(ctx, id, s.topics); err != nil {
+		return err
+	}
 	partitioner := kgo.RecordPartitioner(markerPartitioner{s.markers.name, s.targets.options.partitioner})
-	if s.producer, s.identity, err = s.beginNewProducer(writeAheadID(s.config.prefix, key), partitioner); err != nil {
+	if s.producer, s.identity, err = s.beginNewProducer(id, partitioner); err != nil {
 		return err
 	}
 	killpoint.Reach("kafkalog.fenced")
 	s.key = key
-	s.marker, err = s.markers.read(s.ctx.Context(), key)
+	// Records that are still open belong to an aborted transaction. The next commit would include them.
+	repaired, err := s.hanging.confirm(ctx, s.topics, kgo.TryAbort, Transaction{ID: id, ProducerID: s.identity.id, Epoch: s.identity.epoch})
+	if err != nil {
+		return err
+	}
+	if repaired {
+		return s.claim(key) // A new epoch fences delayed requests of the repair.
+	}
+	s.marker, err = s.markers.read(ctx, key)
 	return err
+}
+
+// transaction returns the current transaction, with all topics that it may have written to.
+func (s *publishSession) transaction() Transaction {
+	return Transaction{
+		ID: writeAheadID(s.config.prefix, s.key), ProducerID: s.identity.id, Epoch: s.identity.epoch,
+		EndTxn: s.targets.apis.endTxnVersion(), Topics: s.topics.Topics(),
+	}
 }
 
 // publish writes the records and the marker of a batch in one transaction.
@@ -95,7 +120,10 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 	if err == nil {
 		err = s.produceMarker(b.Marker)
 	}
+	txn := s.transaction()
+	var written kadm.TopicsSet
 	if err == nil {
+		written = s.hanging.partitions(s.ctx.Context(), txn)
 		killpoint.Reach("kafkalog.produced")
 		err = s.commit()
 	}
@@ -105,7 +133,12 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 		return err
 	}
 	s.marker, s.opened = b.Marker, time.Time{}
-	if !s.beginNext() {
+	repaired, err := s.hanging.confirm(s.ctx.Context(), written, kgo.TryCommit, txn)
+	if err != nil {
+		return err
+	}
+	// After a repair, a new epoch fences any other process that is making the same repair.
+	if repaired || !s.beginNext() {
 		s.closeProducer()
 	}
 	return nil
@@ -147,10 +180,33 @@ func (s *publishSession) produceChunk(c *chunk) error {
 	if err := s.checkChunk(c, nil); err != nil {
 		return err
 	}
+	for i := range c.records {
+		if topic := c.records[i].Topic; i == 0 || topic != c.records[i-1].Topic {
+			if err := s.addTopic(topic); err != nil {
+				return err
+			}
+		}
+	}
 	s.send(c)
 	if s.producer.client.BufferedProduceBytes() > maxPublishBuffer {
 		return s.explain(s.flush())
 	}
+	return nil
+}
+
+// addTopic checks a topic that only records name, and that claim therefore could not check.
+func (s *publishSession) addTopic(topic string) error {
+	if _, ok := s.topics[topic]; ok {
+		return nil
+	}
+	open, err := s.hanging.openTransactions(s.ctx.Context(), kadm.TopicsSet{topic: nil})
+	if err != nil {
+		return err
+	}
+	if txn := s.transaction(); len(open.of(txn)) > 0 {
+		return hangingError(txn, open.of(txn), errors.New("its outcome is unknown"))
+	}
+	s.topics.Add(topic)
 	return nil
 }
 
@@ -250,7 +306,7 @@ func (s *publishSession) addRemedy(err error) error {
 // ends, the transaction would block consumers until its timeout. The request names the producer's
 // epoch, so it cannot affect a transaction of another process.
 func (s *publishSession) abort() {
-	txn := Transaction{ID: writeAheadID(s.config.prefix, s.key), ProducerID: s.identity.id, Epoch: s.identity.epoch, EndTxn: s.targets.apis.endTxnVersion()}
+	txn := s.transaction()
 	s.closeProducer()
 	if s.opened.IsZero() {
 		return

@@ -221,7 +221,7 @@ func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.C
 	if s.config.delivery != connector.ExactlyOnce {
 		return nil, nil
 	}
-	return s.transactions().NewCommitter(ctx)
+	return newConfirmingCommitter(ctx, &s.config)
 }
 
 func (s *TopicSink[T]) transactions() connector.Sink[T, twophase.Committable[Transaction]] {

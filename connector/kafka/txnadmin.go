@@ -106,10 +106,8 @@ func newListed(d kadm.DescribedTransaction, version int16) ListedTransaction {
 	}
 	for _, topic := range d.Topics.Sorted() {
 		l.Topics = append(l.Topics, topic.Topic)
-		for _, p := range topic.Partitions {
-			l.Partitions = append(l.Partitions, fmt.Sprintf("%s[%d]", topic.Topic, p))
-		}
 	}
+	l.Partitions = partitionNames(d.Topics)
 	return l
 }
 

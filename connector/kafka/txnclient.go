@@ -66,6 +66,7 @@ func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, err
 		most := kversion.Stable()
 		most.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
 		most.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), version) // the same protocol in the same version
+		most.SetMaxKeyVersion(int16(kmsg.AddPartitionsToTxn), 3)    // Later versions are for brokers.
 		opened, err := e.config.openWith([]kgo.Opt{kgo.RetryTimeoutFn(libraryRetryTimeout)}, []kgo.Opt{kgo.MinVersions(least), kgo.MaxVersions(most)})
 		if err != nil {
 			return nil, err
@@ -76,9 +77,9 @@ func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, err
 }
 
 // libraryRetryTimeout is how long the client library repeats a request itself. It must not repeat
-// the requests of retryOnAllBrokers: a timeout during these repetitions hides the broker's error.
+// requests to several brokers: a timeout during these repetitions hides the broker's error.
 func libraryRetryTimeout(key int16) time.Duration {
-	if key == int16(kmsg.ListTransactions) || key == int16(kmsg.DescribeTransactions) {
+	if key == int16(kmsg.ListTransactions) || key == int16(kmsg.DescribeTransactions) || key == int16(kmsg.DescribeProducers) {
 		return time.Nanosecond // Zero would mean no limit.
 	}
 	return 30 * time.Second // The library's default.

@@ -148,11 +148,11 @@ func (j *logJob) wantPublished(want ...string) {
 }
 
 // eventually waits for a change that brokers apply asynchronously.
-func (j *logJob) eventually(done func() bool) {
-	j.Helper()
-	for ctx := j.deadline(); !done(); {
+func (c *cluster) eventually(done func() bool) {
+	c.Helper()
+	for ctx := c.deadline(); !done(); {
 		if !backoff.Sleep(ctx, minPause) {
-			j.Fatal("the brokers did not reach the expected state")
+			c.Fatal("the brokers did not reach the expected state")
 		}
 	}
 }

@@ -1,0 +1,269 @@
+//go:build long
+
+package kafka
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
+)
+
+// skipControlRecords makes a broker with the first protocol acknowledge the next commit and leave
+// the transaction open, so that the next use of its id decides its outcome. Its partitions have no
+// leader for two requests.
+func (c *cluster) skipControlRecords() {
+	var skipped *kmsg.EndTxnRequest
+	reused, leaderless := false, 2
+	c.fake.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.fake.KeepControl()
+		if end, ok := req.(*kmsg.EndTxnRequest); ok && !reused && end.Commit {
+			skipped = end
+			return req.ResponseKind(), nil, true
+		}
+		switch key := kmsg.Key(req.Key()); {
+		case skipped == nil || reused:
+		case key == kmsg.AddPartitionsToTxn || key == kmsg.InitProducerID:
+			reused = true
+		case key == kmsg.DescribeTransactions:
+			return describeTransactions("CompleteCommit", skipped.ProducerID, skipped.ProducerEpoch, 0)(req), nil, true
+		case key == kmsg.DescribeProducers && leaderless > 0:
+			leaderless--
+			return describeProducers(kerr.NotLeaderForPartition.Code)(req), nil, true
+		}
+		return nil, nil, false
+	})
+}
+
+// describeProducers answers DescribeProducers in the same way for each partition.
+func describeProducers(code int16, active ...kmsg.DescribeProducersResponseTopicPartitionActiveProducer) func(kmsg.Request) kmsg.Response {
+	return func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
+		for _, t := range req.(*kmsg.DescribeProducersRequest).Topics {
+			topic := kmsg.DescribeProducersResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.DescribeProducersResponseTopicPartition{Partition: p, ErrorCode: code, ActiveProducers: active})
+			}
+			resp.Topics = append(resp.Topics, topic)
+		}
+		return resp
+	}
+}
+
+// reportHanging makes the next DescribeProducers report an open transaction of a publisher.
+func (c *cluster) reportHanging(p *publisher) {
+	fault(c.fake, kmsg.DescribeProducers, 1, describeProducers(0, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{ProducerID: p.session.identity.id}))
+}
+
+func TestHangingCommitIsCompleted(t *testing.T) {
+	parallel(t)
+	t.Run("two-phase", func(t *testing.T) {
+		j := newJob(newV1(t))
+		j.start(1, nil)
+		j.write(1)
+		j.skipControlRecords()
+		j.full()
+		wantValues(t, j.committed(j.topic), "0:0")
+	})
+	t.Run("write-ahead", func(t *testing.T) {
+		j := newLogJob(newV1(t))
+		j.skipControlRecords()
+		j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+		wantValues(t, j.committed(j.topic), "a")
+	})
+	t.Run("write-ahead after a crash", func(t *testing.T) {
+		j := newLogJob(newV1(t))
+		j.mustWrite(j.publishWith(j.sink(), j.store(j.sink(), 1, "a"), j.pausedBeforeCommit(j.skipControlRecords)))
+		j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "b")))
+		j.wantPublished("a", "b")
+	})
+}
+
+func TestHangingCommitThatCannotBeCompletedIsFatal(t *testing.T) {
+	parallel(t)
+	j := newJob(newV1(t))
+	j.start(1, nil)
+	j.write(1)
+	s := j.checkpoint()
+	j.skipControlRecords()
+	fault(j.fake, kmsg.AddPartitionsToTxn, 1, func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
+		resp.Topics = []kmsg.AddPartitionsToTxnResponseTopic{{Topic: j.topic, Partitions: []kmsg.AddPartitionsToTxnResponseTopicPartition{{ErrorCode: kerr.ProducerFenced.Code}}}}
+		return resp
+	})
+	err := j.committer.Commit(j.deadline(), j.decode(s))
+	expect.Error(t, err, "was left open in "+j.topic+"[0]", "may be lost")
+	wantFatal(t, err, true)
+}
+
+func TestHangingCommitIsNotRepairedForever(t *testing.T) {
+	parallel(t)
+	j := newJob(newV1(t))
+	j.start(1, nil)
+	j.write(1)
+	j.checkpoint()
+	fault(j.fake, kmsg.EndTxn, -1, endTxn(&kerr.Error{}))
+	expect.Error(t, j.committer.Commit(j.deadline(), j.pending), "has failed 10 times")
+}
+
+func TestHangingAbortIsCompleted(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	p := j.publisher(j.sink())
+	j.wantMarker(p, 0)
+	j.reportHanging(p)
+	var aborted atomic.Bool
+	j.fake.ControlKey(int16(kmsg.EndTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		aborted.Store(!req.(*kmsg.EndTxnRequest).Commit)
+		return nil, nil, false
+	})
+	j.wantMarker(p, 0)
+	if end := j.fake.PartitionInfo(j.topic, 0).HighWatermark; end != 1 || !aborted.Load() {
+		t.Errorf("the partition has %d records, want one control record that aborts", end)
+	}
+}
+
+func TestHangingTransactionInATopicOfRecordsIsFatal(t *testing.T) {
+	parallel(t)
+	j := newLogJob(newCluster(t))
+	s := SinkFunc("", func(_ string, r *Record) error { r.Topic = j.topic; return nil }, j.options()...).WriteAhead("weir.test")
+	j.mustWrite(j.publishWith(s, j.store(s, 1, "a"), func(p *publisher, b *logBatch) error {
+		j.reportHanging(p)
+		err := p.Publish(j.deadline(), b)
+		expect.Error(t, err, "was left open in "+j.topic+"[0]", "its outcome is unknown")
+		wantFatal(t, err, true)
+		return nil
+	}))
+}
+
+func TestHangingCheckWarnsOnceIfItIsRefused(t *testing.T) {
+	parallel(t)
+	versions := kversion.V3_8_0()
+	versions.SetMaxKeyVersion(int16(kmsg.DescribeProducers), -1)
+	denying := newCluster(t)
+	fault(denying.fake, kmsg.DescribeProducers, -1, describeProducers(kerr.TopicAuthorizationFailed.Code))
+	for _, c := range []*cluster{denying, newCluster(t, kfake.MaxVersions(versions))} {
+		j := newLogJob(c)
+		stored := append(j.store(j.sink(), 1, "a"), j.store(j.sink(), 1, "b")...)
+		logging, log := loggingContext()
+		attempt := j.attempt()
+		attempt.Log = logging.Log
+		j.mustWrite(j.committer(j.sink(), attempt).Commit(j.deadline(), stored))
+		j.wantPublished("a", "b")
+		if strings.Count(log.String(), "cannot check that its commits") != 1 {
+			t.Errorf("want one warning, got %q", log)
+		}
+	}
+}
+
+// Transactions end while the only replica of their partition is down.
+func TestRealLeaderlessPartition(t *testing.T) {
+	dir := os.Getenv("WEIR_KAFKA_CLUSTER")
+	if dir == "" {
+		t.Skip("set WEIR_KAFKA_CLUSTER to the directory of three brokers of scripts/kafka/kafka.sh")
+	}
+	c := realCluster(t)
+	var whileDown []func()
+	var afterwards []func()
+
+	two := newJob(c)
+	two.topic = c.topicOnBroker3()
+	two.start(1, nil)
+	two.write(1)
+	snapshot := two.checkpoint()
+	committed := make(chan error, 1)
+	whileDown = append(whileDown, func() {
+		held := two.decode(snapshot)
+		go func() { committed <- two.committer.Commit(t.Context(), held) }()
+		c.awaitState(held[0].Txn.ID, "CompleteCommit")
+	})
+	afterwards = append(afterwards, func() {
+		c.mustWrite(<-committed)
+		wantValues(t, c.committed(two.topic), "0:0")
+		two.crash()
+		two.start(1, snapshot) // The repair has kept the outcome of the transaction.
+		two.write(1)
+		two.full()
+		two.wantExact([]int{2})
+	})
+
+	// Each publisher ends its transaction and then crashes.
+	for _, versions := range []*kversion.Versions{kversion.V3_7_0(), kversion.Stable()} {
+		for state, outcome := range map[string]kgo.TransactionEndTry{"CompleteCommit": kgo.TryCommit, "CompleteAbort": kgo.TryAbort} {
+			j := newLogJob(c)
+			j.topic = c.topicOnBroker3()
+			s := j.sink(Client(kgo.MaxVersions(versions)))
+			stored, p := j.store(s, 1, "a"), j.publisher(s)
+			ctx, crash := context.WithCancel(t.Context())
+			crashing := *s
+			crashing.log = logSinkOf(publishFunc{j.publisher(s), func(_ context.Context, b *logBatch) error {
+				j.wantMarker(p, 0)
+				j.mustWrite(errors.Join(p.session.produceRecords(b), p.session.produceMarker(b.Marker)))
+				crash()
+				return context.Canceled
+			}})
+			expect.Error(t, j.committer(&crashing, j.attempt()).Commit(ctx, stored), "canceled")
+			whileDown = append(whileDown, func() {
+				j.mustWrite(p.session.producer.client.EndTransaction(j.deadline(), outcome))
+				c.awaitState(p.session.transaction().ID, state)
+			})
+			afterwards = append(afterwards, func() {
+				t.Logf("in state %s, the transaction hangs: %v", state, c.blocked(j.topic))
+				j.mustWrite(j.publish(s, stored))
+				wantValues(t, c.committed(j.topic), "a")
+			})
+		}
+	}
+
+	run := func(command string, leader int32, steps []func()) {
+		if out, err := exec.CommandContext(t.Context(), "../../scripts/kafka/kafka.sh", command, dir, "3").CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		c.awaitLeader(two.topic, leader)
+		for _, step := range steps {
+			step()
+		}
+	}
+	run("kill", -1, whileDown)
+	run("restart", 3, afterwards)
+}
+
+func (c *cluster) topicOnBroker3() string {
+	c.Helper()
+	name, req := c.topic(1)+"-3", kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{3}}},
+	}}
+	_, err := req.RequestWith(c.deadline(), c.client)
+	c.mustWrite(err)
+	c.awaitLeader(name, 3)
+	return name
+}
+
+func (c *cluster) awaitLeader(topic string, leader int32) {
+	c.Helper()
+	c.eventually(func() bool {
+		listed, _ := c.adm.ListTopics(c.Context(), topic)
+		return listed[topic].Partitions[0].Leader == leader
+	})
+}
+
+func (c *cluster) awaitState(id, state string) {
+	c.Helper()
+	c.eventually(func() bool {
+		described, _ := c.adm.DescribeTransactions(c.Context(), id)
+		return described[id].State == state
+	})
+}
