@@ -33,6 +33,14 @@ func ReportSkipped(c Counter, n int64, record string, cause error) {
 	c.Count(SkippedCounter, n)
 }
 
+// ReportProgress reports that a call of Committer.Commit has finished a part of its work, such as one
+// of several files. A stop fails if nothing makes progress for its timeout, so a commit that can take
+// longer must call ReportProgress. Work that is repeated after a failure is not progress.
+//
+// ctx must derive from the context of Commit; otherwise the call does nothing. ReportProgress may be
+// called from any goroutine.
+func ReportProgress(ctx context.Context) { health.Progress(ctx) }
+
 // Retry makes a retry loop visible. When the operation has been failing for two
 // seconds, the job logs a warning with the address and the cause, repeats the
 // warning every 30 seconds, and lists the operation in its status and metrics.

@@ -35,6 +35,7 @@ func (c *committer[C]) Commit(ctx context.Context, committables []Committable[C]
 			}
 		}
 		killpoint.Reach("commit.sent")
+		connector.ReportProgress(ctx)
 	}
 	return errors.Join(failed...)
 }

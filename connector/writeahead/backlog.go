@@ -86,12 +86,17 @@ func (b *backlog) wait(ctx context.Context) error {
 		return b.pause(ctx)
 	}
 	for pause := backoff.New(minBacklogPoll, maxBacklogPoll); ; {
-		record, err := readPublished(ctx, b.blobs, b.record)
-		if err != nil {
-			return fmt.Errorf("wait until the write-ahead log is published: %w", err)
-		}
-		if b.published(record.Checkpoint); !b.full() {
-			return nil
+		for slot := range publishedSlots {
+			record, err := readPublished(ctx, b.blobs, slotName(b.record, slot))
+			if err != nil {
+				return fmt.Errorf("wait until the write-ahead log is published: %w", err)
+			}
+			if b.published(record.Checkpoint); !b.full() {
+				return nil
+			}
+			if record == (publishedRecord{}) {
+				break
+			}
 		}
 		if !pause.Wait(ctx) {
 			return context.Cause(ctx)

@@ -7,7 +7,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Batch is a part of the log that is published in one atomic step. Its records are read from the
@@ -83,38 +84,23 @@ func (r *batchReader) records() (n int64) {
 	return n
 }
 
-// scan reads each segment while fn handles the records of the segment before it.
+// readAheadBytes limits the segments that a scan holds, unless two segments are larger.
+const readAheadBytes = 8 << 20
+
+// scan reads the next segments while fn handles the records of a segment.
 func (r *batchReader) scan(ctx context.Context, fn func(record []byte, eventTime int64) error) error {
-	type result struct {
-		data []byte
-		err  error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan result)
-	go func() {
-		defer close(results)
-		for _, s := range r.segments {
-			data, err := s.read(ctx, r.blobs)
-			if results <- (result{data, err}); err != nil {
-				return
+	window := concurrent.Window[logSegment]{Items: storage.MaxRequests, Bytes: readAheadBytes, Size: func(s logSegment) int64 { return s.Size }}
+	err := concurrent.InOrder(ctx, window, r.segments,
+		func(ctx context.Context, s logSegment) ([]byte, error) { return s.read(ctx, r.blobs) },
+		func(_ logSegment, data []byte, err error) error {
+			if err != nil {
+				r.readErr = err
+				return err
 			}
-		}
-	}()
-	defer func() {
-		cancel()
-		for range results { // Wait for the goroutine, whose next read fails.
-		}
-	}()
-	for next := range results {
-		if next.err != nil {
-			r.readErr = next.err
-			return next.err
-		}
-		r.progress()
-		if err := scanSegment(next.data, fn); err != nil {
-			return err
-		}
-	}
-	r.complete = true
-	return nil
+			r.progress()
+			connector.ReportProgress(ctx)
+			return scanSegment(data, fn)
+		})
+	r.complete = r.complete || err == nil
+	return err
 }

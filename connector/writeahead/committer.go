@@ -6,8 +6,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
-	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // destination is a Publisher without its type parameter. open may be called repeatedly.
@@ -160,13 +161,9 @@ func (c *committer) nextBatch(cur *cursor, log *checkpointLog) *batchReader {
 }
 
 func (c *committer) deleteSegments(ctx context.Context, segments []logSegment) {
-	for _, s := range segments {
-		if err := c.blobs.Delete(ctx, s.name); err != nil {
-			if ctx.Err() == nil {
-				c.ctx.Logger().Warn("cannot delete published segments of the write-ahead log; the next attempt deletes them", "error", err)
-			}
-			return
-		}
+	err := concurrent.Each(ctx, storage.MaxRequests, segments, func(ctx context.Context, s logSegment) error { return c.blobs.Delete(ctx, s.name) })
+	if err != nil && ctx.Err() == nil {
+		c.ctx.Logger().Warn("cannot delete published segments of the write-ahead log; the next attempt deletes them", "error", err)
 	}
 }
 

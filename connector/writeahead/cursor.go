@@ -3,8 +3,11 @@ package writeahead
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // cursor is what a committer knows about one marker.
@@ -22,6 +25,8 @@ type cursor struct {
 	tried Marker
 	// checkpoint is the newest checkpoint that this attempt has published completely.
 	checkpoint int64
+	// written holds the time of the last write to each slot of the published record.
+	written [publishedSlots]time.Time
 }
 
 func (c *committer) cursor(lineage string) *cursor {
@@ -87,5 +92,11 @@ func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 
 // record stores the cursor in this attempt's published record.
 func (c *committer) record(ctx context.Context, cur *cursor) error {
-	return writePublished(ctx, c.blobs, publishedName(cur.key.Lineage, c.ctx.Attempt()), publishedRecord{Lineage: cur.key.Lineage, Marker: cur.marker, Checkpoint: cur.checkpoint})
+	slot := max(0, slices.IndexFunc(cur.written[:], func(at time.Time) bool { return time.Since(at) >= storage.RewritePause }))
+	name := slotName(publishedName(cur.key.Lineage, c.ctx.Attempt()), slot)
+	if err := writePublished(ctx, c.blobs, name, publishedRecord{Lineage: cur.key.Lineage, Marker: cur.marker, Checkpoint: cur.checkpoint}); err != nil {
+		return err
+	}
+	cur.written[slot] = time.Now()
+	return nil
 }

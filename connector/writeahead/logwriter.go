@@ -8,8 +8,9 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
-	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 const (
@@ -149,11 +150,11 @@ func (w *logWriter) close() {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx.Context()), cleanupTimeout)
 	defer cancel()
-	for _, s := range w.open.Segments {
-		if err := w.blobs.Delete(ctx, w.open.segmentName(s.Number)); err != nil {
-			w.ctx.Logger().Warn("cannot delete unused segments of the write-ahead log; the next attempt deletes them", "error", err)
-			break
-		}
+	err := concurrent.Each(ctx, storage.MaxRequests, w.open.Segments, func(ctx context.Context, s segment) error {
+		return w.blobs.Delete(ctx, w.open.segmentName(s.Number))
+	})
+	if err != nil {
+		w.ctx.Logger().Warn("cannot delete unused segments of the write-ahead log; the next attempt deletes them", "error", err)
 	}
 	w.uploads, w.open.Segments = nil, nil
 }

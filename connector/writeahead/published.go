@@ -8,7 +8,8 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 const publishedVersion = 1
@@ -29,6 +30,19 @@ type publishedRecord struct {
 // Each attempt has its own record, so a paused attempt cannot overwrite a newer marker.
 func publishedName(lineage string, attempt int64) string {
 	return publishedDir + attemptName(lineage, attempt)
+}
+
+// publishedSlots is the largest number of files over which an attempt spreads its record, so that it
+// writes no name twice within storage.RewritePause. A batch takes three consecutive requests, so only
+// a storage that is much faster than Google Cloud Storage needs all slots.
+const publishedSlots = 16
+
+// slotName returns the name of one file of a record. The slots in use begin at 0 and have no gaps.
+func slotName(record string, slot int) string {
+	if slot == 0 {
+		return record
+	}
+	return fmt.Sprintf("%s-%d", record, slot)
 }
 
 func decodePublished(data []byte) (r publishedRecord, err error) {
@@ -69,13 +83,24 @@ func writePublished(ctx context.Context, blobs storage.Blobs, name string, r pub
 
 // highestPublished returns the highest marker that any attempt has recorded, by lineage.
 func highestPublished(ctx context.Context, blobs storage.Blobs) (map[string]Marker, error) {
-	highest := map[string]Marker{}
+	var names []string
 	err := blobs.List(ctx, publishedDir, func(name string, _ int64) error {
-		r, err := readPublished(ctx, blobs, name)
-		if err == nil && r.Marker > highest[r.Lineage] {
-			highest[r.Lineage] = r.Marker
-		}
-		return err
+		names = append(names, name)
+		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	highest := map[string]Marker{}
+	err = concurrent.InOrder(ctx, concurrent.Window[string]{Items: storage.MaxRequests}, names,
+		func(ctx context.Context, name string) (publishedRecord, error) {
+			return readPublished(ctx, blobs, name)
+		},
+		func(_ string, r publishedRecord, err error) error {
+			if err == nil && r.Marker > highest[r.Lineage] {
+				highest[r.Lineage] = r.Marker
+			}
+			return err
+		})
 	return highest, err
 }

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Sweep implements connector.Committer. It deletes the segments and the published records of other
@@ -24,7 +26,7 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 	own := attemptName(c.ctx.Lineage(), c.ctx.Attempt())
 	var stale []string
 	err := c.blobs.List(ctx, "", func(name string, _ int64) error {
-		if strings.HasPrefix(name, logDir) && !strings.HasPrefix(name, logDir+own+"-") || strings.HasPrefix(name, publishedDir) && name != publishedDir+own {
+		if strings.HasPrefix(name, logDir) && !strings.HasPrefix(name, logDir+own+"-") || strings.HasPrefix(name, publishedDir) && !strings.HasPrefix(name+"-", publishedDir+own+"-") {
 			stale = append(stale, name)
 		}
 		return nil
@@ -38,14 +40,14 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 		return err
 	}
 	killpoint.Reach("sweep.reread")
-	for _, name := range stale {
+	return concurrent.Each(ctx, storage.MaxRequests, stale, func(ctx context.Context, name string) error {
 		killpoint.Reach("sweep.abort")
 		if err := c.blobs.Delete(ctx, name); err != nil {
 			return fmt.Errorf("delete what an earlier attempt left in the write-ahead log: %w", err)
 		}
 		killpoint.Reach("sweep.aborted")
-	}
-	return nil
+		return nil
+	})
 }
 
 // checkDestination checks the markers against the published records, which the sweep then deletes.

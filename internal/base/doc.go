@@ -2,7 +2,8 @@
 //
 //   - backoff: the waits of a retry or polling loop.
 //   - buildinfo: the version of Weir in the running program.
-//   - health: reports of retries and dropped records, with rate-limited warnings.
+//   - concurrent: a limited number of requests at once, with or without ordered results.
+//   - health: reports of progress, retries and dropped records, with rate-limited warnings.
 //   - humanize: numbers, sizes and times as text.
 //   - invariants: the build tag that switches on expensive checks.
 //   - jobcontext: the settings that a host passes to connectors in a context.

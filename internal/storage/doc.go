@@ -16,6 +16,9 @@
 // job. It passes its client's errors through [HideEOF], so that a
 // broken connection is not mistaken for a truncated blob.
 //
+// Requests that do not depend on each other run concurrently; see [Concurrency],
+// [DeleteAll] and [ReadChunks]. No name is written more often than [RewritePause] allows.
+//
 // The subpackages file and mem implement storages, and location opens a storage
 // by its directory or URL.
 //

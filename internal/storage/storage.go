@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"time"
 
 	"github.com/weirstream/weir/storage"
 )
@@ -39,6 +40,15 @@ type Permissions interface {
 	// SetWorldReadable sets whether other users get access too, as far as the umask
 	// allows. It must be called before the first write.
 	SetWorldReadable(bool)
+}
+
+// RewritePause is the time that must pass before a name is written again. Google Cloud Storage
+// rejects more frequent writes.
+const RewritePause = time.Second
+
+// RewriteLimiter is implemented by Blobs whose service may enforce RewritePause.
+type RewriteLimiter interface {
+	LimitsRewrites() bool
 }
 
 // Identity returns a string that distinguishes the storage from all others. It is stored in the
