@@ -8,6 +8,8 @@ import (
 	"path"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/base/backoff"
 )
 
 // probeCallers is how many calls of PutIfAbsent a probe sends at once.
@@ -16,14 +18,22 @@ const probeCallers = 8
 // Probe checks that a storage implements PutIfAbsent atomically. Some servers ignore the condition
 // of a write, or check it and write in two separate steps. Probe writes a blob below dir and
 // deletes it again. If the error wraps ErrFatal, the storage must not be used.
+//
+// A storage that limits rewrites would reject concurrent writes, so it gets two writes with a pause.
 func Probe(ctx context.Context, b Blobs, dir string) error {
 	name := path.Join(dir, "probe-"+rand.Text())
-	won, err := race(ctx, b, name)
+	callers, pause := probeCallers, time.Duration(0)
+	if l, ok := b.(RewriteLimiter); ok && l.LimitsRewrites() {
+		callers, pause = 1, RewritePause
+	}
+	won, err := race(ctx, b, name, callers)
 	switch {
 	case err != nil:
 		err = fmt.Errorf("a trial write to %s: %w", b, err)
 	case len(won) != 1:
-		err = notAtomic(b, fmt.Sprintf("of %d concurrent writes of one name \"only if absent\" %d were accepted", probeCallers, len(won)))
+		err = notAtomic(b, fmt.Sprintf("of %d concurrent writes of one name \"only if absent\" %d were accepted", callers, len(won)))
+	case pause > 0 && !backoff.Sleep(ctx, pause):
+		err = fmt.Errorf("a trial write to %s: %w", b, ctx.Err())
 	default:
 		err = probeAgain(ctx, b, name, won[0])
 	}
@@ -47,8 +57,8 @@ func cleanUp(ctx context.Context, b Blobs, name string, works bool) error {
 
 // race calls PutIfAbsent concurrently for one name and returns the indexes of the calls that
 // succeeded.
-func race(ctx context.Context, b Blobs, name string) (won []int, err error) {
-	errs := make([]error, probeCallers)
+func race(ctx context.Context, b Blobs, name string, callers int) (won []int, err error) {
+	errs := make([]error, callers)
 	var wg sync.WaitGroup
 	for i := range errs {
 		wg.Go(func() { errs[i] = b.PutIfAbsent(ctx, name, probeContent(i)) })

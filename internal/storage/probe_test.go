@@ -174,3 +174,11 @@ func wantEmpty(t *testing.T, b storage.Blobs) {
 		t.Fatal(err)
 	}
 }
+
+func TestProbeKeepsToAWriteLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if err := storage.Probe(t.Context(), &storagetest.WriteLimited{Blobs: mem.New()}, "job"); err != nil {
+			t.Error(err)
+		}
+	})
+}

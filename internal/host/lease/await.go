@@ -93,6 +93,9 @@ type standby struct {
 	reliable time.Time
 	// polled and inspected are the times of the last round and of the last inspection.
 	polled, inspected time.Time
+	// trials counts the deleted trial files. Each file has its own name, because a write and a
+	// deletion of one name in every round would exceed the limit of storage.RewritePause.
+	trials int64
 
 	// highest is the highest known term, or 0, and current is its record, which is zero if unreadable.
 	highest int64
@@ -196,13 +199,14 @@ func (s *standby) needsInspection(ctx context.Context) (bool, error) {
 // inspect tests that the storage accepts writes, and reads the ledger and the highest term. The
 // ledger comes first: a holder creates its term before its claim, so its claim never seems unleased.
 func (s *standby) inspect(ctx context.Context) error {
-	trial := trialFile + s.self.Process
+	trial := fmt.Sprintf("%s%s-%d", trialFile, s.self.Process, s.trials)
 	if err := s.put(ctx, s.highest, trial, s.self); err != nil {
 		return err
 	}
 	if err := s.blobs.Delete(ctx, s.name(s.highest, trial)); err != nil {
 		return err
 	}
+	s.trials++
 	if err := s.ledger.advance(ctx); err != nil {
 		return err
 	}

@@ -225,6 +225,17 @@ func TestStandbyTakesOverOnlyFromADeadHolder(t *testing.T) {
 	})
 }
 
+// While a renewal is late, a standby writes and deletes a trial file in every round.
+func TestNoNameIsChangedMoreThanOnceASecond(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.blobs = &storagetest.WriteLimited{Blobs: w.blobs}
+		a, b := w.pair()
+		a.kill()
+		w.pass(takeover + time.Millisecond)
+		b.want("holds")
+	})
+}
+
 func TestReleaseHandsOverAtOnce(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a, b := w.pair()

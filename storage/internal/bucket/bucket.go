@@ -80,6 +80,8 @@ type Config struct {
 	// Altered is the advice for a server that returns other bytes than were written.
 	// May be empty.
 	Altered string
+	// RewritesLimited is true if the service enforces storage.RewritePause.
+	RewritesLimited bool
 	// Directories is nil if the service never has directories.
 	Directories *Directories
 	// Closers are closed in order, after Bucket. The owner of the connections comes last.
@@ -111,6 +113,9 @@ func (b *Blobs) Place() string { return b.Config.Endpoint }
 
 // AlteredAdvice returns Config.Altered, for storage.Probe.
 func (b *Blobs) AlteredAdvice() string { return b.Altered }
+
+// LimitsRewrites implements storage.RewriteLimiter.
+func (b *Blobs) LimitsRewrites() bool { return b.RewritesLimited }
 
 // address names the server in warnings.
 func (b *Blobs) address() string { return cmp.Or(b.Config.Endpoint, b.Name) }
