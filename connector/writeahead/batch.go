@@ -98,7 +98,6 @@ func (r *batchReader) scan(ctx context.Context, fn func(record []byte, eventTime
 				return err
 			}
 			r.progress()
-			connector.ReportProgress(ctx)
 			return scanSegment(data, fn)
 		})
 	r.complete = r.complete || err == nil

@@ -118,7 +118,14 @@ func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpoin
 	if batch == nil {
 		return nil
 	}
-	batch.progress = progress
+	position := batch.marker - Marker(len(batch.segments))
+	batch.progress = func() {
+		progress()
+		if position = min(position+1, batch.marker); position > cur.read {
+			cur.read = position
+			connector.ReportProgress(ctx)
+		}
+	}
 	cur.tried, cur.current = max(cur.tried, batch.marker), false
 	killpoint.Reach("commit.send")
 	err := c.destination.publish(ctx, batch)

@@ -23,6 +23,8 @@ type cursor struct {
 	expected Marker
 	// tried is the highest marker that this attempt has passed to the publisher.
 	tried Marker
+	// read is the furthest position that the publisher has read. Reading a segment again is not progress.
+	read Marker
 	// checkpoint is the newest checkpoint that this attempt has published completely.
 	checkpoint int64
 	// written holds the time of the last write to each slot of the published record.

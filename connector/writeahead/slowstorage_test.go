@@ -1,9 +1,12 @@
 package writeahead
 
 import (
+	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
@@ -46,6 +49,19 @@ func TestNoNameIsWrittenTwiceInASecond(t *testing.T) {
 		j.check(j.start().sweep())
 		if left := j.stored(""); len(left) != 1 {
 			t.Errorf("the next attempt has left %v", left)
+		}
+	})
+}
+
+func TestEachSegmentIsProgressOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJob(t, SegmentBytes(twoRecords))
+		j.db.before = failing(4, errors.New("connection reset"))
+		a := j.start()
+		var steps atomic.Int64
+		j.check(a.committer.Commit(health.WithProgress(t.Context(), &steps), a.barrier(1, 2, 3, 4, 5)))
+		if steps.Load() != 3 {
+			t.Errorf("%d steps for 3 segments", steps.Load())
 		}
 	})
 }

@@ -30,7 +30,7 @@ type metrics struct {
 	jobRecords, pending, lag       *prometheus.Desc
 	interval, checkpointTime       *prometheus.Desc
 	memory, budget                 *prometheus.Desc
-	stateSize, busiest             *prometheus.Desc
+	stateSize, busiest, commitLag  *prometheus.Desc
 
 	mu                sync.Mutex
 	completed, failed int64
@@ -76,6 +76,7 @@ func newMetrics(j *Job) *metrics {
 		stateSize:      d("operator_state_bytes", "Stored size of an operator's state in the last completed checkpoint.", "operator"),
 		memory:         d("state_memory_bytes", "Memory that keyed state uses."),
 		budget:         d("state_budget_ratio", "Share of the memory budget that keyed state has used up. The job fails at 1."),
+		commitLag:      d("commit_lag_seconds", "Time since the oldest checkpoint completed whose output a sink has not committed, or 0.", "operator"),
 		busiest:        d("busiest_subtask_ratio", "Share of the last five seconds in which the busiest subtask of a stage was busy.", "stage"),
 
 		counters: map[[2]string]int64{},
@@ -143,7 +144,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.records, m.late, m.load, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
-		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget,
+		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag,
 	} {
 		ch <- d
 	}
@@ -160,6 +161,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	m.collectState(s, gauge)
 	m.collectReport(m.job.recorder.Report(), gauge)
+	for sink, lag := range m.job.observedState().CommitLags {
+		gauge(m.commitLag, lag.Seconds(), sink)
+	}
 	counter(m.jobRecords, float64(s.RecordsIn), "in")
 	counter(m.jobRecords, float64(s.RecordsOut), "out")
 	counter(m.restarts, float64(s.Restarts))

@@ -35,7 +35,7 @@ func (j *Job) observedState() observe.State {
 	s.RecordsLate, s.RecordsSkipped, s.Retries = j.health.Dropped(health.Late), j.health.Dropped(health.Skipped), j.health.Problems()
 	s.Late, s.Skipped = j.health.DroppedByOperator(health.Late), j.health.DroppedByOperator(health.Skipped)
 	if a != nil {
-		s.Memory = j.pool.Usage()
+		s.Memory, s.CommitLags = j.pool.Usage(), a.coordinator.CommitLags()
 		counts.add(a.counts())
 		w := a.wiring.Load()
 		s.Attempt, s.Metrics, s.Loads, s.Pending = a.number(), w.metrics, w.loads, a.coordinator.Status().Pending

@@ -95,3 +95,23 @@ func TestInOrderKeepsTheOrderAndTheByteLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(5)
+		canceled, cancel := context.WithTimeout(t.Context(), 1)
+		defer cancel()
+		if err := b.Do(t.Context(), 3, func() error { return b.Do(canceled, 3, nil) }); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a canceled wait returned %v", err)
+		}
+		for units, want := range map[int]time.Duration{1: 2, 2: 4, 9: 8} {
+			began := time.Now()
+			err := Each(t.Context(), 8, items, func(ctx context.Context, _ int) error {
+				return b.Do(ctx, units, func() error { <-time.After(1); return nil })
+			})
+			if got := time.Since(began); err != nil || got != want {
+				t.Errorf("%d units: %d rounds, want %d; error %v", units, got, want, err)
+			}
+		}
+	})
+}

@@ -22,6 +22,10 @@ const (
 	stableAfter      = time.Minute
 	// A snapshot is slow after slowSnapshot, or after three checkpoint intervals if that is longer.
 	slowSnapshot = 30 * time.Second
+	// The sentence of a healthy job states a commit lag from notableCommitLag on. The lag is a warning
+	// from slowCommit on, or from one checkpoint interval if that is longer.
+	notableCommitLag = 5 * time.Second
+	slowCommit       = 30 * time.Second
 	// Opening the operators is a warning after slowOpen.
 	slowOpen = time.Minute
 )
@@ -51,7 +55,7 @@ func (f *facts) diagnose() {
 	switch f.state.Phase {
 	case Running:
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.failingCheckpoints(), f.stalls(),
-			f.stateBudget(), f.failedRecords(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
+			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -136,6 +140,13 @@ func (f *facts) healthy() rest.Finding {
 		parts = append(parts, "no checkpoint yet")
 	default:
 		parts = append(parts, "checkpoints are off")
+	}
+	var lag time.Duration
+	for _, sink := range f.state.CommitLags {
+		lag = max(lag, sink)
+	}
+	if lag >= notableCommitLag {
+		parts = append(parts, "commits "+humanize.Age(lag.Milliseconds())+" behind")
 	}
 	return rest.Finding{Level: rest.LevelOK, Rule: "healthy", Summary: "Healthy: " + strings.Join(parts, ", ")}
 }

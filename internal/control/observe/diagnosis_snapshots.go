@@ -2,8 +2,10 @@ package observe
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -48,6 +50,19 @@ func (f *facts) slowSnapshots() []rest.Finding {
 		return []rest.Finding{x}
 	}
 	return nil
+}
+
+func (f *facts) slowCommits() (all []rest.Finding) {
+	for _, sink := range slices.Sorted(maps.Keys(f.state.CommitLags)) {
+		if lag := f.state.CommitLags[sink]; lag >= max(slowCommit, f.state.CheckpointInterval) {
+			all = append(all, rest.Finding{
+				Level: rest.LevelWarning, Rule: "commit-lag", Operator: sink,
+				Summary: fmt.Sprintf("Output is delayed: the commits of %s are %s behind", f.name(sink), humanize.Age(lag.Milliseconds())),
+				Advice:  "Records become visible when they are committed. Check the sink's destination, or raise the checkpoint interval to commit fewer files or transactions.",
+			})
+		}
+	}
+	return all
 }
 
 // isOverdue reports whether a snapshot should have completed since the given time.

@@ -159,3 +159,13 @@ func TestBoundedJobAtFullSpeedIsNoWarningAndHidesNone(t *testing.T) {
 	f.run(10, flatOut)
 	f.wantHealth("late-records", "Dropping records: 200 records/s arrive too late in `p99`")
 }
+
+func TestCommitLag(t *testing.T) {
+	f := newFixture(t)
+	f.job.CommitLags = map[string]time.Duration{"rows": 59 * time.Second}
+	f.run(6, steady)
+	f.wantHealth("healthy", "Healthy: 84,000 records/s, 2 s behind, no checkpoint yet, commits 59 s behind")
+	f.job.CommitLags["rows"] = time.Minute
+	f.run(1, steady)
+	f.wantHealth("commit-lag", "Output is delayed: the commits of `rows` are 1 min 0 s behind")
+}

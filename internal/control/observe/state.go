@@ -54,4 +54,6 @@ type State struct {
 	Stalls  []stall.Stall
 	// Pending are the snapshots in progress.
 	Pending []coord.Notice
+	// CommitLags is the result of coord.Coordinator.CommitLags.
+	CommitLags map[string]time.Duration
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -25,6 +27,8 @@ type Coordinator struct {
 	driver *driver
 	// failure is the result of Run. It may be read once done is closed.
 	failure error
+	// commitSteps counts the reports of progress from running commits.
+	commitSteps atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -34,6 +38,8 @@ type Coordinator struct {
 		acks    []Ack
 		status  Status
 		targets map[int64]target
+		// uncommitted holds sink.sent by sink.
+		uncommitted map[string]time.Time
 		// savepoints are the storages that savepoints are written to, by parent directory.
 		savepoints map[string]storage.Blobs
 	}
@@ -189,7 +195,9 @@ func (c *Coordinator) Target(id int64) (blobs storage.Blobs, dir string, ok bool
 func (c *Coordinator) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.status
+	status := c.mu.status
+	status.Stop.Steps += c.commitSteps.Load()
+	return status
 }
 
 func (c *Coordinator) post(f func(*driver)) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -24,6 +25,9 @@ type sink struct {
 	busy      bool
 	// done is the checkpoint up to which commits have returned.
 	done int64
+	// sent and queued are the times at which the oldest checkpoint of the running call and of the next
+	// call completed. Each is zero if there is no such call.
+	sent, queued time.Time
 }
 
 // commit commits the committables up to the completed checkpoint id. Each sink commits on its own
@@ -38,6 +42,9 @@ func (d *driver) commit(id int64) {
 	}
 	d.wanted = id
 	for op, s := range d.sinks {
+		if s.queued.IsZero() && s.done < id {
+			s.queued = time.Now()
+		}
 		d.commitNext(op, s)
 	}
 	d.post((*driver).committed)
@@ -49,11 +56,11 @@ func (d *driver) commitNext(op string, s *sink) {
 	}
 	id, data := d.wanted, d.pool.send(op, d.wanted)
 	if len(data) == 0 {
-		s.done = id
+		s.done, s.queued = id, time.Time{}
 		return
 	}
-	s.busy = true
-	ctx := d.ctx
+	s.busy, s.sent, s.queued = true, s.queued, time.Time{}
+	ctx := health.WithProgress(d.ctx, &d.commitSteps)
 	s.queue.do(func() {
 		killpoint.Reach("commit.begin")
 		err := s.committer.Commit(ctx, data)
@@ -63,7 +70,7 @@ func (d *driver) commitNext(op string, s *sink) {
 				d.step(CommitFailed{fmt.Errorf("commit sink %s up to checkpoint %d: %w", op, id, err)})
 				return
 			}
-			s.busy, s.done = false, id
+			s.busy, s.done, s.sent = false, id, time.Time{}
 			d.pool.confirm(op)
 			d.commitNext(op, s)
 			d.committed()
@@ -71,6 +78,21 @@ func (d *driver) commitNext(op string, s *sink) {
 			d.updateStatus()
 		})
 	})
+}
+
+// CommitLags returns, for each sink with a committer, how long its oldest uncommitted checkpoint has
+// been complete. The lag is 0 if the sink has committed all completed checkpoints.
+func (c *Coordinator) CommitLags() map[string]time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	lags := map[string]time.Duration{}
+	for op := range c.cfg.Committers {
+		lags[op] = 0
+		if since := c.mu.uncommitted[op]; !since.IsZero() {
+			lags[op] = time.Since(since)
+		}
+	}
+	return lags
 }
 
 // committed reports to the core the checkpoint up to which all sinks have committed.

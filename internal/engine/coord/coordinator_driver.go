@@ -74,6 +74,7 @@ func newDriver(c *Coordinator) *driver {
 	if d.shares == nil {
 		d.shares = newSharedRefs(c.cfg.Attempt.Number, 0)
 	}
+	c.mu.uncommitted = map[string]time.Time{}
 	d.records, d.deleter = d.newQueue(), d.newQueue()
 	for op, committer := range c.cfg.Committers {
 		d.sinks[op] = &sink{committer: committer, queue: d.newQueue()}
@@ -156,6 +157,9 @@ func (d *driver) updateStatus() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.status.InProgress, d.mu.status.Pending, d.mu.status.Stop = len(d.core.pending), pending, stop
+	for op, s := range d.sinks {
+		d.mu.uncommitted[op] = s.sent
+	}
 }
 
 func (d *driver) perform(action Action) {

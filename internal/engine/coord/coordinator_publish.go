@@ -142,11 +142,7 @@ func (d *driver) remove(b *barrier, names []string) {
 	ctx := d.ctx
 	d.deleter.do(func() {
 		killpoint.Reach("discard.begin")
-		for _, name := range names {
-			if err := d.deleteFile(ctx, storedFile{b.blobs, name}); err != nil {
-				d.cfg.Logger.Warn("cannot delete a file of a failed snapshot", "file", name, "error", err)
-			}
-		}
+		d.deleteUnneeded(ctx, filesIn(b.blobs, names))
 	})
 }
 
@@ -246,8 +242,5 @@ func deleteFiles(ctx context.Context, blobs storage.Blobs, dir string, own func(
 		}
 		return nil
 	})
-	for _, name := range names {
-		err = errors.Join(err, blobs.Delete(ctx, name))
-	}
-	return err
+	return errors.Join(err, storage.DeleteAll(ctx, blobs, names))
 }

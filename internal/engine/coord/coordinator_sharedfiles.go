@@ -20,12 +20,7 @@ func (d *driver) deleteShared(names []string) {
 // deleteSharedNow runs on the deleter's goroutine. Files that it fails to delete are left to the
 // next attempt's sweep.
 func (d *driver) deleteSharedNow(ctx context.Context, names []string) {
-	for _, name := range names {
-		killpoint.Reach("shared.delete")
-		if err := d.deleteFile(ctx, storedFile{d.cfg.Blobs, name}); err != nil {
-			d.cfg.Logger.Warn("cannot delete a shared file; the next attempt tries again", "file", name, "error", err)
-		}
-	}
+	d.deleteUnneeded(ctx, filesIn(d.cfg.Blobs, names))
 }
 
 // sweepShared deletes the shared files that crashed processes left: files that an attempt below
@@ -58,10 +53,9 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 			dirs = append(dirs, snapshot.CheckpointDir(d.cfg.Job, id))
 		}
 	}
-	for _, dir := range dirs {
-		m, err := snapshot.Load(ctx, d.cfg.Blobs, dir)
+	err := loadEach(ctx, d.cfg.Blobs, dirs, func(dir string, m *snapshot.Metadata, err error) error {
 		if missing(err) {
-			continue // deleted after the listing
+			return nil // deleted after the listing
 		}
 		if err != nil {
 			return fmt.Errorf("cannot determine which shared files a snapshot refers to: %w", err)
@@ -69,6 +63,10 @@ func (d *driver) sweepShared(ctx context.Context, l listing, before int64) error
 		for _, name := range m.SharedFiles(dir) {
 			delete(left, name)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	killpoint.Reach("shared.sweep")
 	if err := ledger.stillNewest(ctx, d.cfg.Attempt.Number); err != nil {

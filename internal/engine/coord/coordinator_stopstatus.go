@@ -17,7 +17,7 @@ type StopStatus struct {
 	// example "sink out to commit". It is empty if the job is not ending or has ended.
 	WaitsFor string
 	// Steps counts the acknowledgements, storage results and commits that the
-	// coordinator has received.
+	// coordinator has received, and the reports of progress from running commits.
 	Steps int64
 }
 

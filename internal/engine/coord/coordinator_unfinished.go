@@ -3,7 +3,11 @@ package coord
 import (
 	"context"
 	"fmt"
+	"path"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -11,6 +15,13 @@ import (
 type storedFile struct {
 	blobs storage.Blobs
 	name  string
+}
+
+func filesIn(blobs storage.Blobs, names []string) (files []storedFile) {
+	for _, name := range names {
+		files = append(files, storedFile{blobs, name})
+	}
+	return files
 }
 
 // interruptedBy is the error of a snapshot whose attempt ended with cause.
@@ -28,16 +39,27 @@ func (d *driver) abortUnfinished(cause error) {
 	}
 }
 
-// deleteFile deletes a file that no snapshot needs. If the attempt ends first, the
-// file is left to DiscardUnfinished. It runs on the deleter's goroutine.
-func (d *driver) deleteFile(ctx context.Context, f storedFile) error {
-	if ctx.Err() == nil {
-		if err := f.blobs.Delete(ctx, f.name); err == nil || ctx.Err() == nil {
-			return err
-		}
-	}
-	d.undeleted = append(d.undeleted, f)
-	return nil
+// deleteUnneeded deletes files that no snapshot needs, and logs each failure. If the
+// attempt ends first, the files are left to DiscardUnfinished. It runs on the deleter's goroutine.
+func (d *driver) deleteUnneeded(ctx context.Context, files []storedFile) {
+	_ = concurrent.InOrder(ctx, concurrent.Window[storedFile]{Items: storage.Concurrency(d.cfg.Blobs)}, files,
+		func(ctx context.Context, f storedFile) (interrupted bool, err error) {
+			if path.Dir(f.name) == snapshot.SharedDir(d.cfg.Job) {
+				killpoint.Reach("shared.delete")
+			}
+			if err = ctx.Err(); err == nil {
+				err = f.blobs.Delete(ctx, f.name)
+			}
+			return err != nil && ctx.Err() != nil, err
+		},
+		func(f storedFile, interrupted bool, err error) error {
+			if interrupted {
+				d.undeleted = append(d.undeleted, f)
+			} else if err != nil {
+				d.cfg.Logger.Warn("cannot delete a file that no snapshot needs", "file", f.name, "error", err)
+			}
+			return nil
+		})
 }
 
 // DiscardUnfinished deletes the files of the snapshots that the end of the attempt
@@ -48,13 +70,7 @@ func (c *Coordinator) DiscardUnfinished(ctx context.Context) {
 	d := c.driver
 	files := d.undeleted
 	d.ctx, d.undeleted = ctx, nil
-	d.deleter.do(func() {
-		for _, f := range files {
-			if err := d.deleteFile(ctx, f); err != nil {
-				d.cfg.Logger.Warn("cannot delete a file of a failed snapshot", "file", f.name, "error", err)
-			}
-		}
-	})
+	d.deleter.do(func() { d.deleteUnneeded(ctx, files) })
 	for a, ok := c.nextAck(); ok; a, ok = c.nextAck() {
 		d.ack(a)
 	}

@@ -127,7 +127,7 @@ func (p *proc) start() (err error) {
 		return err
 	}
 	// A fiber must not start goroutines.
-	s.ledger.tuning = ledgerTuning{summaryEvery: 1 << 20, readers: 1}
+	s.ledger.tuning = ledgerTuning{summaryEvery: 1 << 20}
 	if p.u.sc.summaries {
 		s.ledger.tuning.summaryEvery = 1
 	}

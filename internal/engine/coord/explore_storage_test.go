@@ -118,6 +118,9 @@ var (
 
 func (b blobsOf) String() string { return b.root }
 
+// MaxConcurrentRequests keeps all requests on the running fiber.
+func (blobsOf) MaxConcurrentRequests() int { return 1 }
+
 func (b blobsOf) path(name string) string { return b.root + "/" + name }
 
 // isLedger recognizes ledger records, which never change once written.

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -21,11 +22,9 @@ type ledgerTuning struct {
 	// summaryEvery is the number of records after the summary at which a start
 	// writes a new summary.
 	summaryEvery int
-	// readers is the number of records that are requested concurrently.
-	readers int
 }
 
-var defaultTuning = ledgerTuning{summaryEvery: 8, readers: 32}
+var defaultTuning = ledgerTuning{summaryEvery: 8}
 
 // window is how many records after a summary a start looks for. A start that writes
 // no summary finds fewer than summaryEvery, and its attempt adds at most four, so
@@ -152,37 +151,22 @@ func (l *ledger) addThroughLocked(ctx context.Context, last int, fetched map[int
 // fetch requests the records from first to last concurrently and returns those that
 // exist, by number.
 func (l *ledger) fetch(ctx context.Context, first, last int) (map[int][]byte, error) {
-	var (
-		mu      sync.Mutex
-		next    = first
-		fetched = map[int][]byte{}
-		failure error
-	)
-	take := func() (n int, ok bool) {
-		mu.Lock()
-		defer mu.Unlock()
-		n, next = next, next+1
-		return n, n <= last && failure == nil
+	var numbers []int
+	for n := first; n <= last; n++ {
+		numbers = append(numbers, n)
 	}
-	read := func() {
-		for n, ok := take(); ok; n, ok = take() {
-			data, found, err := l.get(ctx, n)
+	var mu sync.Mutex
+	fetched := map[int][]byte{}
+	err := concurrent.Each(ctx, storage.Concurrency(l.blobs), numbers, func(ctx context.Context, n int) error {
+		data, found, err := l.get(ctx, n)
+		if found {
 			mu.Lock()
-			if found {
-				fetched[n] = data
-			} else if failure == nil {
-				failure = err
-			}
-			mu.Unlock()
+			defer mu.Unlock()
+			fetched[n] = data
 		}
-	}
-	var readers sync.WaitGroup
-	for range min(l.tuning.readers-1, last-first) {
-		readers.Go(read)
-	}
-	read()
-	readers.Wait()
-	return fetched, failure
+		return err
+	})
+	return fetched, err
 }
 
 // writeSummary replaces the stored summary if enough records have followed it. The

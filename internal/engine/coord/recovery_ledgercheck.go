@@ -2,7 +2,6 @@ package coord
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -73,6 +72,7 @@ func (s *recovery) unknownTo(ctx context.Context, h *history) ([]found, error) {
 		return nil, err
 	}
 	var unknown []found
+	var toLoad []string
 	for _, id := range sortedKeys(dirs) {
 		if !has(dirs[id], snapshot.MetadataName) {
 			continue
@@ -82,13 +82,19 @@ func (s *recovery) unknownTo(ctx context.Context, h *history) ([]found, error) {
 			unknown = append(unknown, found{ref: Ref{ID: id, Path: dir}})
 			continue
 		}
-		m, err := snapshot.Load(ctx, s.Blobs, dir)
+		toLoad = append(toLoad, dir)
+	}
+	err = loadEach(ctx, s.Blobs, toLoad, func(dir string, m *snapshot.Metadata, err error) error {
 		switch {
 		case err == nil && h.lacksAttemptOf(m):
 			unknown = append(unknown, found{ref: refOf(m, dir), meta: m})
-		case err != nil && !corrupt(err) && !errors.Is(err, snapshot.ErrNewer):
-			return nil, err
+		case err != nil && !unreadable(err):
+			return err
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return unknown, nil
 }

@@ -70,15 +70,15 @@ func (s *recovery) countSharedRefs(ctx context.Context) *sharedRefs {
 		}
 		all.hold(f.ref.Path, f.meta.SharedFiles(f.ref.Path))
 	}
-	for _, dir := range s.listed.others {
-		m, err := snapshot.Load(ctx, s.Blobs, dir)
+	_ = loadEach(ctx, s.Blobs, s.listed.others, func(dir string, m *snapshot.Metadata, err error) error {
 		switch {
 		case err == nil:
 			all.hold(dir, m.SharedFiles(dir))
 		case !missing(err):
 			all.keepEarlier = true
 		}
-	}
+		return nil
+	})
 	if all.keepEarlier {
 		s.Logger.Warn("not all snapshots in the job's directory can be read: shared files of earlier attempts are kept", "job", s.Job)
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -83,6 +84,15 @@ func directories(ctx context.Context, blobs storage.Blobs, job string) (map[int6
 	return l.checkpoints, err
 }
 
+// loadEach loads the _metadata of several directories concurrently. It passes each result to use, in
+// order, and returns the first error of use.
+func loadEach(ctx context.Context, blobs storage.Blobs, dirs []string, use func(dir string, m *snapshot.Metadata, err error) error) error {
+	load := func(ctx context.Context, dir string) (*snapshot.Metadata, error) {
+		return snapshot.Load(ctx, blobs, dir)
+	}
+	return concurrent.InOrder(ctx, concurrent.Window[string]{Items: storage.Concurrency(blobs)}, dirs, load, use)
+}
+
 // checkpointID returns the id in the name of a checkpoint directory, or 0 if dir is not a
 // checkpoint directory.
 func checkpointID(dir string) int64 {
@@ -111,31 +121,15 @@ func (s *recovery) scan(ctx context.Context) error {
 	dirs := listed.checkpoints
 	s.dirs, s.listed = dirs, listed
 	v := &view{history: s.ledger.history(), exactlyOnce: s.ExactlyOnceSinks, opts: &s.StartOptions}
-	for _, id := range sortedKeys(dirs) {
-		files := dirs[id]
-		if !has(files, snapshot.MetadataName) {
-			continue // not a checkpoint
-		}
-		dir := snapshot.CheckpointDir(s.Job, id)
-		meta, err := snapshot.Load(ctx, s.Blobs, dir)
-		switch {
-		case missing(err):
-			continue // the previous attempt deleted it after the listing
-		case err != nil && !corrupt(err) && !errors.Is(err, snapshot.ErrNewer):
-			return err
-		}
-		f := found{ref: Ref{ID: id, Path: dir}, meta: meta, err: err}
-		if err == nil {
-			f.ref = refOf(meta, dir)
-		} else {
-			f.meta = nil
-		}
-		if has(files, snapshot.MarkerName) {
-			if f.committed, err = hasMarker(ctx, s.Blobs, dir, f.ref); err != nil {
-				return err
+	err = concurrent.InOrder(ctx, concurrent.Window[int64]{Items: storage.Concurrency(s.Blobs)}, sortedKeys(dirs), s.scanDirectory,
+		func(_ int64, f *found, err error) error {
+			if f != nil {
+				v.found = append(v.found, *f)
 			}
-		}
-		v.found = append(v.found, f)
+			return err
+		})
+	if err != nil {
+		return err
 	}
 	s.view = v
 	killpoint.Reach("start.listed")
@@ -143,6 +137,30 @@ func (s *recovery) scan(ctx context.Context) error {
 		return s.expandLedger(ctx)
 	}
 	return nil
+}
+
+// scanDirectory returns the checkpoint in a listed directory, or nil if the directory holds none.
+func (s *recovery) scanDirectory(ctx context.Context, id int64) (*found, error) {
+	files, dir := s.dirs[id], snapshot.CheckpointDir(s.Job, id)
+	if !has(files, snapshot.MetadataName) {
+		return nil, nil
+	}
+	meta, err := snapshot.Load(ctx, s.Blobs, dir)
+	f := &found{ref: Ref{ID: id, Path: dir}, meta: meta, err: err}
+	switch {
+	case err == nil:
+		f.ref = refOf(meta, dir)
+	case missing(err):
+		return nil, nil // the previous attempt deleted it after the listing
+	case !unreadable(err):
+		return nil, err
+	}
+	if has(files, snapshot.MarkerName) {
+		if f.committed, err = hasMarker(ctx, s.Blobs, dir, f.ref); err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
 }
 
 // expandLedger gives the view the records that the ledger's summary omits.

@@ -72,13 +72,8 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 		if err != nil {
 			return err
 		}
-		for _, g := range f.Groups() {
-			if !groups.Contains(g) {
-				continue
-			}
-			if err := f.Load(ctx, g, op, to); err != nil {
-				return err
-			}
+		if err := f.LoadRange(ctx, groups, op, to); err != nil {
+			return err
 		}
 	}
 	return nil

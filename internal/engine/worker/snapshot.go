@@ -150,7 +150,7 @@ func storeParts(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, part
 			})
 			if err != nil {
 				err = fmt.Errorf("operator %q: %w", p.Operator, err)
-				if up.StorageFailed() || ctx.Err() != nil || errors.Is(err, heap.ErrTier) {
+				if snapshot.StorageFailed(err) || ctx.Err() != nil || errors.Is(err, heap.ErrTier) {
 					return nil, err
 				}
 				return nil, encodeError{err}

@@ -198,6 +198,7 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 // coordinate runs the subtasks, the enumerators and the coordinator until the job ends or the attempt fails.
 func (m *masterAttempt) coordinate() error {
 	c := m.master.Coordinator()
+	m.metrics.coordinator.Store(c)
 	m.broadcast(command{Run: true})
 	m.master.StartEnumerators(m.spawn)
 	m.running.Go(func() { m.shared.run(m.ctx) })

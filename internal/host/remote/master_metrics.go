@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/coord"
@@ -20,6 +21,8 @@ type masterMetrics struct {
 	central map[string]*stage.Metrics
 	// subtasks mirrors the progress of the subtasks, by operator. The map does not change.
 	subtasks map[string][]*stage.Metrics
+	// coordinator is nil until the attempt has recovered.
+	coordinator atomic.Pointer[coord.Coordinator]
 
 	mu                sync.Mutex
 	stalls            *stall.Detector
@@ -72,6 +75,11 @@ func (m *masterMetrics) collect() []byte {
 	var g gauges
 	for id, central := range m.central {
 		g.addCustom(id, central)
+	}
+	if c := m.coordinator.Load(); c != nil {
+		for sink, lag := range c.CommitLags() {
+			g.add(sink, "commit_lag_ms", lag.Milliseconds())
+		}
 	}
 	g.add("job", "event_time_stalls", int64(len(m.stalls.Check(m.graph, m.subtasks, time.Now()))))
 	g.add("job", "snapshots_completed", m.completed)

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // storedFiles maps the tier's immutable files to their names in checkpoint storage. Concurrent
@@ -71,6 +74,19 @@ func (f *Frozen) IsInMemory() bool { return f.flush == nil }
 // HasFiles reports whether StoreNative can store the snapshot as the tier's files.
 func (f *Frozen) HasFiles() bool { return f.flush != nil && f.core.cache.alwaysFlush }
 
+// uploadMiB limits the total size of the files that StoreNative uploads at once, because the client of an
+// object storage holds them in memory. A larger file is uploaded alone.
+const uploadMiB = 16
+
+// mebibytes returns the size of a local file, rounded up, or 1 if the size is unknown.
+func mebibytes(path string) int {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 1
+	}
+	return int(info.Size()>>20) + 1
+}
+
 // StoreNative stores the snapshot as the tier's files, through up. It reuses files that earlier
 // checkpoints uploaded. HasFiles must be true, and FlushDirty(false) must not have been called.
 func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapshot.Native, error) {
@@ -84,12 +100,21 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 	stored := &f.core.cache.stored
 	n := &snapshot.Native{Format: files.Format(), States: f.core.states}
 	list := files.List()
-	for _, file := range list {
-		name, err := f.storeFile(ctx, up, file)
-		if err != nil {
-			return nil, fmt.Errorf("snapshot of operator %q: %w", f.core.operator, err)
-		}
-		n.Files = append(n.Files, snapshot.NativeFile{Local: file.Name, File: name})
+	budget := concurrent.NewBudget(uploadMiB)
+	err := concurrent.InOrder(ctx, concurrent.Window[TierFile]{Items: storage.MaxRequests}, list,
+		func(ctx context.Context, file TierFile) (name string, err error) {
+			err = budget.Do(ctx, mebibytes(files.Path(file.Name)), func() (err error) {
+				name, err = f.storeFile(ctx, up, file)
+				return err
+			})
+			return name, err
+		},
+		func(file TierFile, name string, err error) error {
+			n.Files = append(n.Files, snapshot.NativeFile{Local: file.Name, File: name})
+			return err
+		})
+	if err != nil {
+		return nil, fmt.Errorf("snapshot of operator %q: %w", f.core.operator, err)
 	}
 	stored.keep(list)
 	return n, nil

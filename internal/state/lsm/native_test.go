@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -189,7 +190,8 @@ func TestTablesAreStoredAsLinks(t *testing.T) {
 			t.Fatal(err)
 		}
 		tables := 0
-		for i, stored := range up.Files() {
+		for _, stored := range up.Files() {
+			i := slices.IndexFunc(n.Files, func(f snapshot.NativeFile) bool { return f.File == stored.Name })
 			at := filepath.Join("job/chk-1", stored.Name)
 			if err := snapshot.VerifyFile(t.Context(), blobs, at, stored, func(int64) {}); err != nil {
 				t.Errorf("%s: %v", name, err)

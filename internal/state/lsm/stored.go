@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -113,15 +115,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // read copies a file to w in chunks and verifies its checksum.
 func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
 	var sum uint32
-	for off := int64(0); off < f.Size; off += readChunk {
-		b, err := s.Blobs.GetRange(ctx, s.name(f), off, min(readChunk, f.Size-off))
-		if err != nil {
-			return s.wrap(f, err)
-		}
+	var writeErr error
+	err := storage.ReadChunks(ctx, s.Blobs, s.name(f), f.Size, readChunk, func(b []byte) error {
 		sum = crc32.Update(sum, castagnoli, b)
-		if _, err := w.Write(b); err != nil {
-			return err
-		}
+		_, writeErr = w.Write(b)
+		return writeErr
+	})
+	if err != nil {
+		return cmp.Or(writeErr, s.wrap(f, err))
 	}
 	if sum != f.CRC {
 		return s.wrap(f, fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", snapshot.ErrChecksum, sum, f.CRC))
@@ -134,15 +135,20 @@ type linker interface {
 	Link(ctx context.Context, name, path string) error
 }
 
+// copyChunks is the number of chunks that copyTo reads at once.
+const copyChunks = 8
+
 // copyTo puts all files of the database into a local directory.
 func (s *Stored) copyTo(ctx context.Context, fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	for i := range s.Files {
-		if err := s.copyFile(ctx, fs, dir, &s.Files[i]); err != nil {
-			return err
-		}
+	chunks := concurrent.NewBudget(copyChunks)
+	err := concurrent.Each(ctx, copyChunks, s.Files, func(ctx context.Context, f StoredFile) error {
+		return chunks.Do(ctx, int(min(f.Size/readChunk+1, storage.ChunksAhead)), func() error { return s.copyFile(ctx, fs, dir, &f) })
+	})
+	if err != nil {
+		return err
 	}
 	return s.makeMarkers(fs, dir)
 }

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -30,40 +31,50 @@ const readAhead = 32 << 20
 // caller will read; they are prefetched from the deltas.
 func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range) (*Chain, error) {
 	c := &Chain{}
-	left := int64(readAhead)
-	for i, want := range files {
-		f, err := OpenFile(ctx, blobs, path.Join(dir, want.Name), want)
-		if err != nil {
-			return nil, err
-		}
-		if i > 0 && !f.isDelta {
-			return nil, f.wrap(malformed("expected a delta, but the file holds full state"))
-		}
-		if i > 0 {
-			if err := f.prefetch(ctx, groups, &left); err != nil {
-				return nil, f.wrap(err)
+	left, ahead := int64(readAhead), map[*FileReader]byteRange{}
+	err := concurrent.InOrder(ctx, concurrent.Window[File]{Items: storage.Concurrency(blobs)}, files,
+		func(ctx context.Context, want File) (*FileReader, error) {
+			return OpenFile(ctx, blobs, path.Join(dir, want.Name), want)
+		},
+		func(_ File, f *FileReader, err error) error {
+			if c.files = append(c.files, f); err != nil || len(c.files) == 1 {
+				return err
 			}
+			if !f.isDelta {
+				return f.wrap(malformed("expected a delta, but the file holds full state"))
+			}
+			if r := f.rangeOf(groups); r.end > r.off && r.end-r.off <= left {
+				ahead[f], left = r, left-(r.end-r.off)
+			}
+			return nil
+		})
+	if err != nil {
+		return nil, err
+	}
+	err = concurrent.Each(ctx, storage.Concurrency(blobs), c.files, func(ctx context.Context, f *FileReader) (err error) {
+		if r, ok := ahead[f]; ok {
+			if f.ahead, err = f.read(ctx, r.off, r.end-r.off); err != nil {
+				return f.wrap(err)
+			}
+			f.aheadAt = r.off
 		}
-		c.files = append(c.files, f)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return c, nil
 }
 
-// prefetch reads the payloads of groups in one request if they need at most *left bytes, and
-// subtracts their size from *left.
-func (f *FileReader) prefetch(ctx context.Context, groups keygroup.Range, left *int64) (err error) {
-	from, to := f.want.Size, int64(0)
+// rangeOf returns the byte range that covers the payloads of groups. Without any, it ends before it begins.
+func (f *FileReader) rangeOf(groups keygroup.Range) byteRange {
+	r := byteRange{off: f.want.Size}
 	for _, g := range f.groups {
 		if groups.Contains(g.group) {
-			from, to = min(from, g.offset), max(to, g.offset+g.length)
+			r.off, r.end = min(r.off, g.offset), max(r.end, g.offset+g.length)
 		}
 	}
-	if n := to - from; n > 0 && n <= *left {
-		*left -= n
-		f.ahead, err = f.read(ctx, from, n)
-		f.aheadAt = from
-	}
-	return err
+	return r
 }
 
 // Groups returns the key groups in the files, ascending.

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"reflect"
@@ -156,7 +157,7 @@ func FuzzDecodeMetadata(f *testing.F) {
 		if first, err := EncodeMetadata(got); err != nil || !bytes.Equal(first, again) {
 			t.Fatalf("%v: %s then %s", err, again, first)
 		}
-		_ = m.moveIn(func(o Outside) ([]byte, error) { return nil, io.ErrUnexpectedEOF })
+		_ = m.moveIn(t.Context(), 1, func(context.Context, Outside) ([]byte, error) { return nil, io.ErrUnexpectedEOF })
 	})
 }
 

@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Loader receives the keyed state of an operator. A small key group arrives as sections. A large one
@@ -32,6 +36,41 @@ func (op *Operator) StateNamed(name string) *State {
 		return &op.States[i]
 	}
 	return nil
+}
+
+// LoadRange calls Load for each of the chain's key groups in groups. It reads the next key groups
+// meanwhile, as far as they fit into a second buffer of the loader's size.
+func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operator, to Loader) error {
+	wanted := slices.DeleteFunc(c.Groups(), func(g int) bool { return !groups.Contains(g) })
+	if len(wanted) == 0 {
+		return nil
+	}
+	budget := int64(to.BufferBytes())
+	size := func(g int) (n int64) {
+		for _, f := range c.files {
+			for _, r := range f.Scan(ctx, g, op.ID).ranges {
+				n += r.end - r.off
+			}
+		}
+		return n
+	}
+	prefetch := func(ctx context.Context, g int) (_ *Chain, err error) {
+		held, room := &Chain{slices.Clone(c.files)}, budget/2
+		if size(g) > room {
+			return c, nil
+		}
+		for i := 0; i < len(c.files) && err == nil; i++ {
+			held.files[i], err = c.files[i].holding(ctx, g, op.ID, &room)
+		}
+		return held, err
+	}
+	window := concurrent.Window[int]{Items: storage.Concurrency(c.files[0].blobs), Bytes: budget, Size: size}
+	return concurrent.InOrder(ctx, window, wanted, prefetch, func(g int, held *Chain, err error) error {
+		if err != nil {
+			return err
+		}
+		return held.Load(ctx, g, op, to)
+	})
 }
 
 // Load passes the merged state of an operator in key group g to a loader. It skips the states that op does

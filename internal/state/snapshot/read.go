@@ -49,10 +49,15 @@ func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
 		return f.ahead[at : at+n : at+n], nil
 	}
 	b, err := f.blobs.GetRange(ctx, f.name, off, n)
+	return b, markTruncated(err)
+}
+
+// markTruncated adds ErrTruncated to the error of a read past the end.
+func markTruncated(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, fmt.Errorf("%w: %w", ErrTruncated, err)
+		return fmt.Errorf("%w: %w", ErrTruncated, err)
 	}
-	return b, err
+	return err
 }
 
 func (f *FileReader) open(ctx context.Context) error {
@@ -180,20 +185,21 @@ func (f *FileReader) Verify(ctx context.Context) error {
 	return VerifyFile(ctx, f.blobs, f.name, f.want, func(int64) {})
 }
 
+// verifyChunk is the size of a read of VerifyFile.
+const verifyChunk = 2 << 20
+
 // VerifyFile is like FileReader.Verify, but accepts a file of any format. It calls read with the
 // number of bytes of each read, to report progress.
 func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File, read func(n int64)) error {
 	f := &FileReader{blobs: blobs, name: name, want: want}
 	size, crc := f.want.Size, uint32(0)
-	for off := int64(0); off < size; {
-		n := min(size-off, 4<<20)
-		b, err := f.read(ctx, off, n)
-		if err != nil {
-			return f.wrap(err)
-		}
+	err := storage.ReadChunks(ctx, blobs, name, size, verifyChunk, func(b []byte) error {
 		crc = crc32.Update(crc, castagnoli, b)
-		off += n
-		read(n)
+		read(int64(len(b)))
+		return nil
+	})
+	if err != nil {
+		return f.wrap(markTruncated(err))
 	}
 	if crc != f.want.CRC {
 		return f.wrap(fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", ErrChecksum, crc, f.want.CRC))

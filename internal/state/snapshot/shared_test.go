@@ -188,7 +188,7 @@ func TestUploadChecksumsAndAbandon(t *testing.T) {
 	broken := errors.New("broken")
 	_, err = up.Put(t.Context(), func(io.Writer) error { return broken })
 	expect.ErrorIs(t, err, broken)
-	if up.StorageFailed() {
+	if StorageFailed(err) {
 		t.Error("the error is reported as a storage failure")
 	}
 	check(t, up.Abandon(t.Context()))

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -115,7 +116,7 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	if err != nil {
 		return nil, err
 	}
-	return m, m.moveIn(func(o Outside) ([]byte, error) {
+	return m, m.moveIn(ctx, storage.Concurrency(blobs), func(ctx context.Context, o Outside) ([]byte, error) {
 		b, err := blobs.GetRange(ctx, path.Join(dir, o.File), o.Offset, o.Size)
 		switch {
 		case errors.Is(err, io.ErrUnexpectedEOF):
@@ -129,21 +130,26 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	})
 }
 
-// Verify reads every data file of a snapshot, a few MiB at a time, and returns the joined errors of
+// Verify reads every data file of a snapshot, at most 32 MiB at a time, and returns the joined errors of
 // all corrupt or unreadable files. m is the result of Load.
 func Verify(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) error {
 	var errs []error
 	native := m.nativeFiles()
-	for _, file := range m.Files {
-		name := path.Join(Dir(dir), file.Name)
-		// Verify the checksum first, because a corrupt file can claim any footer size.
-		f := &FileReader{blobs: blobs, name: name, want: file}
-		err := f.Verify(ctx)
-		if err == nil && !native[file.Name] {
-			_, err = OpenFile(ctx, blobs, name, file)
-		}
-		errs = append(errs, err)
-	}
+	const perFile = storage.ChunksAhead * verifyChunk
+	window := concurrent.Window[File]{Items: storage.Concurrency(blobs), Bytes: 4 * perFile, Size: func(f File) int64 { return min(f.Size, perFile) }}
+	_ = concurrent.InOrder(ctx, window, m.Files,
+		func(ctx context.Context, file File) (*FileReader, error) {
+			// Verify the checksum first, because a corrupt file can claim any footer size.
+			f := &FileReader{blobs: blobs, name: path.Join(Dir(dir), file.Name), want: file}
+			if err := f.Verify(ctx); err != nil || native[file.Name] {
+				return nil, err
+			}
+			return OpenFile(ctx, blobs, f.name, file)
+		},
+		func(_ File, _ *FileReader, err error) error {
+			errs = append(errs, err)
+			return nil
+		})
 	return errors.Join(errs...)
 }
 
@@ -171,27 +177,27 @@ func moveOut(m *Metadata) (*Metadata, []byte) {
 	return out, blob
 }
 
-// moveIn reverses moveOut.
-func (m *Metadata) moveIn(read func(Outside) ([]byte, error)) error {
+// moveIn reverses moveOut, with at most limit reads at once.
+func (m *Metadata) moveIn(ctx context.Context, limit int, read func(context.Context, Outside) ([]byte, error)) error {
 	if len(m.Outside) == 0 {
 		return nil
 	}
 	fields := map[string]*[]byte{}
 	m.byteFields(func(field string, b *[]byte) { fields[field] = b })
 	var errs []error
-	for _, o := range m.Outside {
-		b, ok := fields[o.Field]
-		if !ok || storage.CheckName(o.File) != nil || path.Base(o.File) != o.File {
-			errs = append(errs, malformed("invalid entry in outside: field %q in file %q", o.Field, o.File))
-			continue
-		}
-		content, err := read(o)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		*b = content
-	}
+	_ = concurrent.InOrder(ctx, concurrent.Window[Outside]{Items: limit}, m.Outside,
+		func(ctx context.Context, o Outside) ([]byte, error) {
+			if fields[o.Field] == nil || storage.CheckName(o.File) != nil || path.Base(o.File) != o.File {
+				return nil, malformed("invalid entry in outside: field %q in file %q", o.Field, o.File)
+			}
+			return read(ctx, o)
+		},
+		func(o Outside, content []byte, err error) error {
+			if errs = append(errs, err); err == nil {
+				*fields[o.Field] = content
+			}
+			return nil
+		})
 	m.Outside = nil
 	return errors.Join(errs...)
 }

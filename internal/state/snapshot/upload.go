@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -117,7 +118,7 @@ func (u *Uploads) next() int64 {
 }
 
 // Upload is one subtask's part of one snapshot: the files that it writes and the existing files
-// that it refers to. It is not safe for concurrent use.
+// that it refers to. Only the methods that add files may run concurrently.
 type Upload struct {
 	all    *Uploads
 	id     int64
@@ -126,12 +127,13 @@ type Upload struct {
 	share  bool
 	usable map[string]File
 
+	// mu guards files, written and bytes while files are being added.
+	mu      sync.Mutex
 	files   []File
 	written []string
 	bytes   int64
-	// failed is true if a write failed because of the storage. cannotAdopt is true once Adopt has
-	// failed, so that it is not tried again.
-	failed, cannotAdopt bool
+	// cannotAdopt is true once Adopt has failed, so that it is not tried again.
+	cannotAdopt atomic.Bool
 }
 
 // Name returns the name of the subtask's data file. In a savepoint the name includes the lineage,
@@ -161,7 +163,7 @@ func (u *Upload) Usable(name string) (File, bool) {
 }
 
 // Refer adds an existing file to the snapshot. f must come from Usable.
-func (u *Upload) Refer(f File) { u.files = append(u.files, f) }
+func (u *Upload) Refer(f File) { u.add(f, 0) }
 
 // Put writes a file under a generated name and adds it to the snapshot. The file is stored in
 // SharedDir if the upload shares files.
@@ -178,7 +180,7 @@ func (u *Upload) PutExclusive(ctx context.Context, write func(io.Writer) error) 
 func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
 	at := path.Join(u.dir, name)
 	out := &summingWriter{}
-	u.written = append(u.written, at) // the file may exist even if Put fails
+	u.willWrite(at)
 	var failed error
 	err := u.blobs.Put(ctx, at, func(w io.Writer) error {
 		*out = summingWriter{w: w}
@@ -186,11 +188,13 @@ func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) e
 		return failed
 	})
 	if err != nil {
-		u.failed = failed == nil || out.err != nil
+		if failed == nil || out.err != nil {
+			err = storageError{err}
+		}
 		return File{}, fmt.Errorf("%s: %w", at, err)
 	}
 	f := File{Name: name, Size: out.size, CRC: out.sum}
-	u.add(f)
+	u.add(f, f.Size)
 	return f, nil
 }
 
@@ -205,12 +209,12 @@ type adopter interface {
 // file to compute its size and checksum; otherwise it takes them from f.
 func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, error) {
 	blobs, ok := u.blobs.(adopter)
-	if !ok || u.cannotAdopt {
+	if !ok || u.cannotAdopt.Load() {
 		return File{}, false, nil
 	}
 	f.Name = u.newName(u.share)
 	at := path.Join(u.dir, f.Name)
-	u.written = append(u.written, at)
+	u.willWrite(at)
 	err := blobs.Adopt(ctx, at, local)
 	if errors.Is(err, storage.ErrUnsynced) {
 		return File{}, false, err
@@ -219,17 +223,26 @@ func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, e
 		f.Size, f.CRC, err = sumFile(local)
 	}
 	if err != nil {
-		u.cannotAdopt = true
+		u.cannotAdopt.Store(true)
 		_ = u.blobs.Delete(ctx, at) // the sweep removes any leftover
 		return File{}, false, nil   //nolint:nilerr // The caller falls back to Put, which reports any lasting failure.
 	}
-	u.add(f)
+	u.add(f, f.Size)
 	return f, true, nil
 }
 
-func (u *Upload) add(f File) {
+// willWrite notes a file for Abandon. The file may exist even if its write fails.
+func (u *Upload) willWrite(name string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.written = append(u.written, name)
+}
+
+func (u *Upload) add(f File, written int64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	u.files = append(u.files, f)
-	u.bytes += f.Size
+	u.bytes += written
 }
 
 func sumFile(path string) (size int64, sum uint32, err error) {
@@ -261,15 +274,20 @@ func (s *summingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Files returns all files that the snapshot refers to, both new and existing.
+// Files returns all files that the snapshot refers to, both new and existing, in no fixed order.
 func (u *Upload) Files() []File { return u.files }
 
 // Bytes returns the total size of the files that this upload wrote or adopted.
 func (u *Upload) Bytes() int64 { return u.bytes }
 
-// StorageFailed reports whether the last error of Put came from the storage rather than from the
+// storageError marks an error of Put that came from the storage.
+type storageError struct{ error }
+
+func (e storageError) Unwrap() error { return e.error }
+
+// StorageFailed reports whether an error of Upload.Put came from the storage rather than from the
 // write callback.
-func (u *Upload) StorageFailed() bool { return u.failed }
+func StorageFailed(err error) bool { return errors.As(err, new(storageError)) }
 
 // Done records that all files are written. Once the checkpoint completes, later checkpoints may
 // refer to its files.
@@ -287,9 +305,5 @@ func (u *Upload) Done() {
 // Abandon deletes the files that this upload wrote. Call it only if the upload will never be
 // acknowledged to the coordinator.
 func (u *Upload) Abandon(ctx context.Context) error {
-	var errs []error
-	for _, name := range u.written {
-		errs = append(errs, u.blobs.Delete(ctx, name))
-	}
-	return errors.Join(errs...)
+	return storage.DeleteAll(ctx, u.blobs, u.written)
 }

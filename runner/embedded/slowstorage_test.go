@@ -1,0 +1,106 @@
+//go:build long
+
+package embedded_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+)
+
+// The rounds of requests must not grow with the key groups, the files or the retained checkpoints.
+func TestCheckpointsRestoresAndCleanupOverlapTheirRequests(t *testing.T) {
+	t.Parallel()
+	const checkpoints, keys = 12, 2000
+	for name, o := range map[string]embedded.Options{
+		"key groups": {Parallelism: 1, StateBackend: embedded.Heap},
+		"subtasks":   {Parallelism: 24, StateBackend: embedded.Heap},
+		"retained":   {Parallelism: 1, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Retained: checkpoints}},
+		"deltas":     {Parallelism: 1, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Incremental: true}},
+		"tables":     {Parallelism: 1, StateBackend: embedded.LSM, LSMDir: t.TempDir()},
+	} {
+		inVirtualTime(t, name, func(t *testing.T) {
+			var items []jobtest.Item[string]
+			for i := range keys {
+				items = append(items, records(fmt.Sprint("key-", i))...)
+			}
+			gates := make([]*jobtest.Gate, checkpoints)
+			for i := range gates {
+				gates[i] = jobtest.NewGate()
+				items = script(items, records("a"), hold(gates[i]))
+			}
+			resumed, out := jobtest.NewGate(), collect.NewExactlyOnce[string]()
+			build := countJob(out, script(items, records("a"), hold(resumed)))
+			o.Storage = storagetest.Distant(mem.New())
+			r := launch(t, checkpoint.Memory, o, build)
+			for i, gate := range gates {
+				if i > 0 {
+					gates[i-1].Open()
+				}
+				r.reach(gate)
+				storagetest.WithinRounds(t, "a checkpoint", 5, func() error { r.checkpoint(); return nil })
+			}
+			r.job.Suspend()
+			storagetest.WithinRounds(t, "the stop with its cleanup", 14, r.result)
+
+			gates[checkpoints-1].Open()
+			storagetest.WithinRounds(t, "the restore with a checkpoint", 41, func() error {
+				r = launch(t, checkpoint.Memory, o, build)
+				r.reach(resumed)
+				r.checkpoint()
+				return nil
+			})
+			resumed.Open()
+			r.end()
+			if got := out.Values(); len(got) != keys+checkpoints+1 || got[len(got)-1] != fmt.Sprint("a=", checkpoints+1) {
+				t.Errorf("%d results, the last being %s", len(got), got[len(got)-1])
+			}
+		})
+	}
+}
+
+func TestSlowCommitsShowTheirLagAndKeepAStopAlive(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		first, second, registry := jobtest.NewGate(), jobtest.NewGate(), prometheus.NewRegistry()
+		sink := hookedSink{collect.NewExactlyOnce[string](), func(ctx context.Context, method string) {
+			for i := 0; method == "Commit" && i < 20; i++ {
+				elapse(time.Second)
+				connector.ReportProgress(ctx)
+			}
+		}}
+		r := launch(t, checkpoint.Memory, embedded.Options{StopTimeout: 5 * time.Second, Registerer: registry}, func(j *stream.Job) {
+			stream.To(jobtest.Script(j, "in", script(records("a"), hold(first), records("b"), hold(second))...), "out", sink)
+		})
+		wantLag := func(seconds float64) {
+			t.Helper()
+			wantSeries(t, gatherJob(t, registry), map[string]float64{"weir_commit_lag_seconds/out": seconds})
+		}
+		r.reach(first)
+		wantLag(0)
+		r.checkpoint()
+		elapse(3 * time.Second)
+		wantLag(3)
+		first.Open()
+		r.reach(second)
+		r.checkpoint()
+		elapse(19 * time.Second)
+		wantLag(19) // The second checkpoint has waited 17 s for the first commit.
+		r.job.Suspend()
+		r.end()
+		want(t, "output", sink.Values(), "a", "b")
+	})
+}
