@@ -1,7 +1,6 @@
 package filesink
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,18 +10,13 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/retry"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )
 
 const (
-	// pieceBytes is the size from which buffered data is uploaded as a piece.
-	pieceBytes = 8 << 20
-	// While all files of a store buffer more than uploadBudget, pieces of minPieceBytes are uploaded.
-	uploadBudget  = 32 << 20
-	minPieceBytes = 256 << 10
-
 	minRetryPause = 20 * time.Millisecond
 	maxRetryPause = 5 * time.Second
 )
@@ -30,16 +24,17 @@ const (
 // blobStore is a directory of a storage whose blobs are immutable. The staged data of a file is a
 // directory of pieces, each of which is named after the offset of its end.
 type blobStore struct {
-	to     Destination
-	opener *location.Opener
-	// buffered is the number of bytes that all files hold in memory.
-	buffered int64
+	to      Destination
+	opener  *location.Opener
+	buffers buffers
+	// copying enforces copyBudget in MiB, and requests enforces pieceRequests.
+	copying, requests *concurrent.Budget
 }
 
 func newBlobStore(to Destination) *blobStore {
 	opener := location.NewOpener(to.scheme)
 	opener.WorldReadable = true // Like local output, files in HDFS follow the umask.
-	return &blobStore{to: to, opener: opener}
+	return &blobStore{to: to, opener: opener, copying: concurrent.NewBudget(copyBudget >> 20), requests: concurrent.NewBudget(pieceRequests)}
 }
 
 func (s *blobStore) String() string { return s.to.name }
@@ -56,6 +51,8 @@ func (s *blobStore) retry(ctx context.Context, try func(storage.Dated) error) er
 			}
 		}
 		switch {
+		case err == nil:
+			connector.ReportProgress(ctx)
 		case errors.Is(err, errMissing):
 			return true, err
 		case errors.Is(err, storage.ErrFatal), errors.Is(err, blobs.ErrName), errors.Is(err, connector.ErrFatal):
@@ -79,75 +76,6 @@ func (s *blobStore) open(ctx context.Context) (storage.Dated, error) {
 
 func (s *blobStore) create(ctx context.Context, f *fileState) (stagedData, error) {
 	return &blobData{ctx: ctx, store: s, dir: f.stagedName(dataSuffix)}, nil
-}
-
-func pieceName(dir string, end int64) string {
-	return fmt.Sprintf("%s/_%020d%s", dir, end, pieceSuffix)
-}
-
-// pieces returns the names of the pieces that hold the first f.Length bytes, or errMissing.
-func pieces(ctx context.Context, b storage.Blobs, f *fileState) (names []string, _ error) {
-	dir := f.stagedName(dataSuffix)
-	var end int64
-	err := b.List(ctx, dir, func(name string, size int64) error {
-		if end < f.Length && name == pieceName(dir, end+size) {
-			names, end = append(names, name), end+size
-		}
-		return nil
-	})
-	if err == nil && end != f.Length {
-		return nil, errMissing
-	}
-	return names, err
-}
-
-func (s *blobStore) checkStaged(ctx context.Context, f *fileState, quick bool) error {
-	if quick {
-		_, err := s.size(ctx, pieceName(f.stagedName(dataSuffix), f.Length))
-		return err
-	}
-	return s.retry(ctx, func(b storage.Dated) error {
-		_, err := pieces(ctx, b, f)
-		return err
-	})
-}
-
-func (s *blobStore) place(ctx context.Context, f *fileState) (size int64, err error) {
-	err = s.retry(ctx, func(b storage.Dated) (err error) {
-		if size, _, err = b.Stat(ctx, f.finalName()); !errors.Is(err, storage.ErrNotFound) {
-			return err
-		}
-		names, err := pieces(ctx, b, f)
-		if err != nil {
-			return err
-		}
-		size = f.Length
-		return b.Put(ctx, f.finalName(), func(w io.Writer) error {
-			for _, name := range names {
-				piece, err := b.Get(ctx, name)
-				if errors.Is(err, storage.ErrNotFound) {
-					return errMissing
-				}
-				if err != nil {
-					return err
-				}
-				if _, err := w.Write(piece); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	})
-	return size, err
-}
-
-func (s *blobStore) removeStaged(ctx context.Context, f *fileState) error {
-	dir := f.stagedName(dataSuffix)
-	names, err := s.list(ctx, dir)
-	for i := 0; i < len(names) && err == nil; i++ {
-		err = s.remove(ctx, dir+"/"+names[i])
-	}
-	return err
 }
 
 func (s *blobStore) size(ctx context.Context, name string) (size int64, err error) {
@@ -195,48 +123,7 @@ func (s *blobStore) list(ctx context.Context, dir string) (names []string, err e
 }
 
 func (s *blobStore) remove(ctx context.Context, name string) error {
-	return s.retry(ctx, func(b storage.Dated) error { return b.Delete(ctx, name) })
-}
-
-// blobData buffers the bytes of a file and uploads them as pieces.
-type blobData struct {
-	ctx   context.Context
-	store *blobStore
-	dir   string
-	// chunks holds the buffered bytes, which follow the uploaded bytes.
-	chunks             [][]byte
-	uploaded, buffered int64
-}
-
-func (d *blobData) Write(p []byte) (int, error) {
-	for n := 0; n < len(p); {
-		chunk := p[n:min(len(p), n+int(pieceBytes-d.buffered))]
-		d.chunks = append(d.chunks, bytes.Clone(chunk))
-		d.buffered += int64(len(chunk))
-		d.store.buffered += int64(len(chunk))
-		if d.buffered >= pieceBytes || d.buffered >= minPieceBytes && d.store.buffered > uploadBudget {
-			if err := d.sync(); err != nil {
-				return n, err
-			}
-		}
-		n += len(chunk)
-	}
-	return len(p), nil
-}
-
-func (d *blobData) sync() error {
-	if d.buffered == 0 {
-		return nil
-	}
-	if err := d.store.putChunks(d.ctx, pieceName(d.dir, d.uploaded+d.buffered), d.chunks); err != nil {
-		return err
-	}
-	d.uploaded += d.buffered
-	return d.close()
-}
-
-func (d *blobData) close() error {
-	d.store.buffered -= d.buffered
-	d.chunks, d.buffered = nil, 0
-	return nil
+	return s.retry(ctx, func(b storage.Dated) error {
+		return s.requests.Do(ctx, 1, func() error { return b.Delete(ctx, name) })
+	})
 }

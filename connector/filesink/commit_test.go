@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -25,12 +26,15 @@ func openLines(o output) *Sink[string] { return New(o.to, Lines(), RollAge(time.
 // returns an error, that operation and all later operations fail.
 type interruptedStore struct {
 	store
+	mu        sync.Mutex
 	stepsLeft int
 	interrupt func() error
 	err       error
 }
 
 func (s *interruptedStore) step() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.stepsLeft--; s.stepsLeft == -1 {
 		s.err = s.interrupt()
 	}
@@ -46,9 +50,9 @@ func (s *interruptedStore) checkStaged(ctx context.Context, f *fileState, quick 
 	return s.store.checkStaged(ctx, f, quick)
 }
 
-func (s *interruptedStore) place(ctx context.Context, f *fileState) (int64, error) {
+func (s *interruptedStore) place(ctx context.Context, f *fileState) (int64, []string, error) {
 	if err := s.step(); err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	return s.store.place(ctx, f)
 }
@@ -74,11 +78,11 @@ func (s *interruptedStore) remove(ctx context.Context, name string) error {
 	return s.store.remove(ctx, name)
 }
 
-func (s *interruptedStore) removeStaged(ctx context.Context, f *fileState) error {
+func (s *interruptedStore) removeStaged(ctx context.Context, f *fileState, pieces []string) error {
 	if err := s.step(); err != nil {
 		return err
 	}
-	return s.store.removeStaged(ctx, f)
+	return s.store.removeStaged(ctx, f, pieces)
 }
 
 func interruptAt(c *committer, step int, interrupt func() error) *interruptedStore {

@@ -1,6 +1,7 @@
 package filesink
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -11,10 +12,15 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // formatVersion is the version of committables, length records and lineage notes.
 const formatVersion = 1
+
+// verbatimVersion is the version of a file whose final name is stored without the escapes that its
+// storage would add. A file keeps its version, so that every process publishes it under one name.
+const verbatimVersion = 2
 
 // Committable describes a staged file at a barrier.
 type Committable struct{ file fileState }
@@ -72,8 +78,8 @@ func parseFileState(data []byte) (f fileState, err error) {
 	if err := json.Unmarshal(data, &f); err != nil {
 		return f, err
 	}
-	if f.Version != formatVersion {
-		return f, fmt.Errorf("it has version %d, and this version of Weir reads only version %d", f.Version, formatVersion)
+	if f.Version != formatVersion && f.Version != verbatimVersion {
+		return f, fmt.Errorf("it has version %d, and this version of Weir reads only versions %d and %d", f.Version, formatVersion, verbatimVersion)
 	}
 	if _, ok := attemptOf(f.ID); !ok || !validExtension(f.Extension) {
 		return f, errors.New("the id or the extension is invalid")
@@ -132,6 +138,14 @@ func attemptOf(id string) (int64, bool) {
 }
 
 func (f *fileState) finalName() string { return path.Join(f.Folder, "part-"+f.ID+f.Extension) }
+
+// finalContext returns the context for a request that names the final file.
+func (f *fileState) finalContext(ctx context.Context) context.Context {
+	if f.Version == verbatimVersion {
+		return storage.WithVerbatimNames(ctx)
+	}
+	return ctx
+}
 
 // stagedName returns the name of one of the file's entries in the staging directory.
 func (f *fileState) stagedName(suffix string) string {

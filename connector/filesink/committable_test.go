@@ -22,9 +22,28 @@ func TestVersion1IsRestored(t *testing.T) {
 	}
 }
 
+func TestVersion2IsRestored(t *testing.T) {
+	out := blobOutput(t)
+	restored := must(committableCodec{}.Decode(must(os.ReadFile("testdata/v2/committable.json"))))
+	out.put(pieceName(restored.file.stagedName(dataSuffix), 2), "a\n")
+	start(t, openLines(out), 2).recover([]Committable{restored})
+	out.wantFinal("a\n")
+}
+
+func TestOnlyFilesWithEscapedNamesNeedVersion2(t *testing.T) {
+	for c, want := range map[[2]string]int{
+		{"s3://b", "a%20b"}: 1, {"hdfs://b", "a%20b"}: 2, {"hdfs://b", "a#:b"}: 1, {"azblob://b", "a#b"}: 2, {"azblob://b/%25", ""}: 2, {"azblob://b", "a b"}: 1,
+	} {
+		sink := New(Remote(&renamedScheme{}, c[0]), Lines()).WithFolder(func(string) string { return c[1] })
+		if got := start(t, sink, 1).barrier("a")[0].file.Version; got != want {
+			t.Errorf("%q: version %d, want %d", c, got, want)
+		}
+	}
+}
+
 func TestLaterVersionIsRefused(t *testing.T) {
-	_, err := committableCodec{}.Decode([]byte(`{"version":2}`))
-	expect.Error(t, err, "version 2")
+	_, err := committableCodec{}.Decode([]byte(`{"version":3}`))
+	expect.Error(t, err, "version 3")
 	_, err = parseLineageNote([]byte(`{"version":2}`))
 	expect.Error(t, err, "version 2")
 }

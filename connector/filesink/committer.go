@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
@@ -25,6 +27,8 @@ type committer struct {
 	recovered bool
 	// endCleanup is nil until a removal of stale uploads has begun.
 	endCleanup func()
+	// mu guards inherited and the calls of ctx.Count while several files are being committed.
+	mu sync.Mutex
 }
 
 func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committer[Committable], error) {
@@ -40,7 +44,7 @@ func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committe
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
-	return c.forEach(committables, func(in store, f *fileState) error {
+	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {
 		killpoint.Reach("commit.send")
 		commit := c.commitClosed
 		if f.Open {
@@ -49,6 +53,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 		err := commit(ctx, in, f)
 		if err == nil {
 			killpoint.Reach("commit.sent")
+			connector.ReportProgress(ctx)
 		}
 		return err
 	})
@@ -56,32 +61,50 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 
 // Inspect implements connector.Inspector.
 func (c *committer) Inspect(ctx context.Context, committables []Committable) error {
-	return c.forEach(committables, func(in store, f *fileState) error {
+	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {
 		_, err := inspect(ctx, in, f)
 		return err
 	})
 }
 
-// forEach calls fn for each committable. It continues after errors that are the final outcome of
-// one committable.
-func (c *committer) forEach(committables []Committable, fn func(store, *fileState) error) error {
-	var failed []error
-	for i := range committables {
-		f, in := &committables[i].file, c.store
-		if f.DeadLetters {
-			if in = c.deadLetterStore; in == nil {
-				return connector.Fatal(fmt.Errorf("the snapshot holds the %s, but the sink has no destination for dead letters; "+
-					"run the job once more with its previous filesink.DeadLetters option", committables[i]))
-			}
+// forEach calls fn for each committable: in order for one file, and concurrently for different
+// files. It continues after errors that are the final outcome of one committable.
+func (c *committer) forEach(ctx context.Context, committables []Committable, fn func(context.Context, store, *fileState) error) error {
+	var ids []string
+	byID := map[string][]int{}
+	for i, committable := range committables {
+		f := committable.file
+		if f.DeadLetters && c.deadLetterStore == nil {
+			return connector.Fatal(fmt.Errorf("the snapshot holds the %s, but the sink has no destination for dead letters; "+
+				"run the job once more with its previous filesink.DeadLetters option", committable))
 		}
-		if err := fn(in, f); err != nil {
-			failed = append(failed, &connector.CommitError{Index: i, Err: err})
-			if !isFinalOutcome(err) {
-				break
-			}
+		if byID[f.ID] == nil {
+			ids = append(ids, f.ID)
 		}
+		byID[f.ID] = append(byID[f.ID], i)
 	}
-	return errors.Join(failed...)
+	outcomes := make([]error, len(committables))
+	err := concurrent.Each(ctx, concurrentFiles, ids, func(ctx context.Context, id string) error {
+		for _, i := range byID[id] {
+			f, in := &committables[i].file, c.store
+			if f.DeadLetters {
+				in = c.deadLetterStore
+			}
+			if err := fn(ctx, in, f); isFinalOutcome(err) {
+				outcomes[i] = &connector.CommitError{Index: i, Err: err}
+			} else if err != nil {
+				return &connector.CommitError{Index: i, Err: err}
+			}
+		}
+		return nil
+	})
+	return errors.Join(append(outcomes, err)...)
+}
+
+func (c *committer) count(counter string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ctx.Count(counter, 1)
 }
 
 func isFinalOutcome(err error) bool {
@@ -89,7 +112,8 @@ func isFinalOutcome(err error) bool {
 }
 
 func (c *committer) commitClosed(ctx context.Context, in store, f *fileState) error {
-	if err := c.publish(ctx, in, f); err != nil {
+	pieces, err := c.publish(ctx, in, f)
+	if err != nil {
 		return err
 	}
 	if f.Previous > 0 {
@@ -97,7 +121,7 @@ func (c *committer) commitClosed(ctx context.Context, in store, f *fileState) er
 			return err
 		}
 	}
-	return in.removeStaged(ctx, f)
+	return in.removeStaged(ctx, f, pieces)
 }
 
 func (c *committer) commitOpen(ctx context.Context, in store, f *fileState) error {
@@ -106,7 +130,9 @@ func (c *committer) commitOpen(ctx context.Context, in store, f *fileState) erro
 			return err
 		}
 		if f.Lineage != c.ctx.Lineage() {
+			c.mu.Lock()
 			c.inherited[f.Lineage] = max(c.inherited[f.Lineage], attempt)
+			c.mu.Unlock()
 		}
 	}
 	record, err := json.Marshal(f)
@@ -131,26 +157,26 @@ func (c *committer) commitOpen(ctx context.Context, in store, f *fileState) erro
 	return in.remove(ctx, f.lengthName(f.Previous))
 }
 
-// publish makes the committed bytes of a file visible under its final name.
-func (c *committer) publish(ctx context.Context, in store, f *fileState) error {
-	size, err := in.place(ctx, f)
+// publish makes the committed bytes of a file visible under its final name. pieces is as in store.place.
+func (c *committer) publish(ctx context.Context, in store, f *fileState) (pieces []string, _ error) {
+	size, pieces, err := in.place(ctx, f)
 	if isAbsent(err) {
-		return checkFinal(ctx, in, f, err) // Another process may have published the file meanwhile.
+		return nil, checkFinal(ctx, in, f, err) // Another process may have published the file meanwhile.
+	}
+	if err == nil {
+		err = checkSize(in, f, size)
 	}
 	if err != nil {
-		return err
-	}
-	if err := checkSize(in, f, size); err != nil {
-		return err
+		return nil, err
 	}
 	killpoint.Reach("filesink.placed")
-	c.ctx.Count("filesCommitted", 1)
-	return nil
+	c.count("filesCommitted")
+	return pieces, nil
 }
 
 // inspect returns the error that a commit would return, and reports whether the final file exists.
 func inspect(ctx context.Context, in store, f *fileState) (placed bool, err error) {
-	size, err := in.size(ctx, f.finalName())
+	size, err := in.size(f.finalContext(ctx), f.finalName())
 	if err == nil {
 		return true, checkSize(in, f, size)
 	}
@@ -168,7 +194,7 @@ func isAbsent(err error) bool { return errors.Is(err, errMissing) || errors.Is(e
 
 // checkFinal decides the outcome for a file whose staged data is absent.
 func checkFinal(ctx context.Context, in store, f *fileState, absent error) error {
-	size, err := in.size(ctx, f.finalName())
+	size, err := in.size(f.finalContext(ctx), f.finalName())
 	switch {
 	case err == nil:
 		return checkSize(in, f, size)

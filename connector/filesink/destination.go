@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/redact"
+	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )
@@ -83,21 +84,27 @@ var (
 	errTruncated = errors.New("truncated")
 )
 
+// concurrentFiles is the number of files that a writer syncs, or a committer commits, at once.
+const concurrentFiles = blobs.MaxRequests
+
 // store holds the operations that differ between a file system and a blob storage. Names are
-// slash-separated and relative to the destination. A store is used by one goroutine.
+// slash-separated and relative to the destination. Calls for different files may run concurrently,
+// except for create and stagedData.Write.
 type store interface {
 	fmt.Stringer
 	io.Closer
-	// create begins the staged data of a file. ctx also applies to the methods of the result.
+	// create begins the staged data of a file. ctx also applies to Write.
 	create(ctx context.Context, f *fileState) (stagedData, error)
 	// checkStaged returns errMissing or errTruncated unless f.Length bytes are staged. If quick is
 	// true, it may check only the end of the data.
 	checkStaged(ctx context.Context, f *fileState, quick bool) error
 	// place makes the first f.Length staged bytes durable under the final name, unless that name
-	// exists. It returns the size of the final file, or an error like checkStaged.
-	place(ctx context.Context, f *fileState) (size int64, err error)
-	// removeStaged deletes the staged data of a file.
-	removeStaged(ctx context.Context, f *fileState) error
+	// exists. It returns the size of the final file, or an error like checkStaged. pieces holds the
+	// names of all pieces of those bytes, or is nil.
+	place(ctx context.Context, f *fileState) (size int64, pieces []string, err error)
+	// removeStaged deletes the staged data of a file. The pieces that place has returned for a closed
+	// file save a listing, and may be nil.
+	removeStaged(ctx context.Context, f *fileState, pieces []string) error
 
 	// size returns the size of a file, or errMissing.
 	size(ctx context.Context, name string) (int64, error)
@@ -115,7 +122,7 @@ type store interface {
 type stagedData interface {
 	io.Writer
 	// sync makes all written bytes durable.
-	sync() error
+	sync(ctx context.Context) error
 	// close releases the resources. It neither syncs nor deletes the data.
 	close() error
 }

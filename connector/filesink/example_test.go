@@ -28,7 +28,7 @@ func ExampleNew() {
 	err = runner.Run(context.Background(), "example", func(job *stream.Job) {
 		job.Checkpoints(checkpoint.Options{Interval: time.Second, Dir: filepath.Join(dir, "checkpoints")})
 		sink := filesink.New(filesink.Local(filepath.Join(dir, "out")), filesink.JSONLines[Visit]()).
-			WithFolder(func(v Visit) string { return "user=" + v.User })
+			WithFolder(func(v Visit) string { return filesink.HiveFolder("user", v.User) })
 		stream.To(stream.FromSlice(job, "visits", []Visit{{"ann", 3}, {"bob", 1}}), "files", sink)
 	}, runner.WithParallelism(1))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
@@ -31,6 +32,8 @@ type fileSet struct {
 	files       []*openFile
 	byFolder    map[string]*openFile
 	deadLetters *openFile
+	// ended holds the files that are complete, but not yet durable.
+	ended []*openFile
 	// closed holds the files that were closed since the last PreCommit.
 	closed []Committable
 	// uses counts the calls of use. It is the clock for finding the least recently used file.
@@ -72,6 +75,10 @@ func (s *fileSet) openRecordFile(folder string) (*openFile, error) {
 	if err != nil {
 		return nil, err
 	}
+	if hasEmptyPartition(folder) && !s.config.warnedFolder.Swap(true) {
+		s.ctx.Logger().Warn("Spark cannot read the destination, because a folder has an empty column or value; build the folder with filesink.HiveFolder",
+			"folder", folder, "destination", s.config.to.name)
+	}
 	s.uses++
 	s.byFolder[folder], f.lastUsed = f, s.uses
 	return f, nil
@@ -95,6 +102,9 @@ func (s *fileSet) closeLeastRecentlyUsed() error {
 
 func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, error) {
 	state.Version, state.Lineage, state.Operator = formatVersion, s.ctx.Lineage(), s.ctx.Operator()
+	if !state.DeadLetters && s.config.to.escapes(state.Folder) {
+		state.Version = verbatimVersion
+	}
 	state.ID = fileID(s.ctx.Attempt(), s.ctx.Subtask(), s.opened, s.token)
 	s.opened++
 	compressor, err := how.newCompressor()
@@ -118,11 +128,20 @@ func (s *fileSet) rollBySize(f *openFile) error {
 	return s.closeFile(f)
 }
 
-// closeFile ends a file, so that the next checkpoint commits it. A file that has received only bad
-// records is deleted.
+// closeFile ends a file between two barriers. A local file releases its descriptor at once, and
+// remote files wait until several can be uploaded together.
 func (s *fileSet) closeFile(f *openFile) error {
+	if err := s.end(f); err != nil || s.config.to.scheme != nil && len(s.ended) < concurrentFiles {
+		return err
+	}
+	return s.sync(nil)
+}
+
+// end completes a file, so that the next checkpoint commits it. A file that has received only bad
+// records is deleted.
+func (s *fileSet) end(f *openFile) error {
 	if f.records > 0 {
-		if err := f.sync(f.encoder.Close); err != nil {
+		if err := f.seal(f.encoder.Close); err != nil {
 			return err
 		}
 	}
@@ -132,14 +151,26 @@ func (s *fileSet) closeFile(f *openFile) error {
 	} else {
 		delete(s.byFolder, f.state.Folder)
 	}
-	if err := f.data.close(); err != nil {
+	if f.records == 0 {
+		return errors.Join(f.data.close(), f.store.removeStaged(s.ctx.Context(), &f.state, nil))
+	}
+	f.encoder, f.compressor = nil, nil // Their buffers are large.
+	s.ended = append(s.ended, f)
+	return nil
+}
+
+// sync makes the ended files and the given sealed files durable, and closes the ended files.
+func (s *fileSet) sync(sealed []*openFile) error {
+	err := concurrent.Each(s.ctx.Context(), concurrentFiles, slices.Concat(s.ended, sealed), func(ctx context.Context, f *openFile) error { return f.sync(ctx) })
+	if err != nil {
 		return err
 	}
-	if f.records == 0 {
-		return f.store.removeStaged(s.ctx.Context(), &f.state)
+	for _, f := range s.ended {
+		err = errors.Join(err, f.data.close())
+		s.closed = append(s.closed, Committable{f.state})
 	}
-	s.closed = append(s.closed, Committable{f.state})
-	return nil
+	s.ended = nil
+	return err
 }
 
 // limitMemory flushes the fullest encoders until all encoders are within their budget.
@@ -171,20 +202,23 @@ func (s *fileSet) Flush(context.Context) error { return s.flush(s.config.rollAge
 
 // flush closes the files that have reached an age, and syncs the other files.
 func (s *fileSet) flush(age time.Duration) error {
-	if len(s.files) == 0 {
+	if len(s.files)+len(s.ended) == 0 {
 		return nil
 	}
 	killpoint.Reach("precommit.flush")
 	for _, f := range slices.Clone(s.files) {
 		var err error
 		if f == s.deadLetters || f.records == 0 || time.Since(f.opened) >= age {
-			err = s.closeFile(f)
+			err = s.end(f)
 		} else {
-			err = f.sync(f.encoder.Flush)
+			err = f.seal(f.encoder.Flush)
 		}
 		if err != nil {
 			return err
 		}
+	}
+	if err := s.sync(s.files); err != nil {
+		return err
 	}
 	killpoint.Reach("precommit.flushed")
 	return nil
@@ -193,6 +227,9 @@ func (s *fileSet) flush(age time.Duration) error {
 // PreCommit implements connector.Writer. An open file that has not grown needs no committable,
 // because its previous committable records the same length.
 func (s *fileSet) PreCommit(int64) ([]Committable, error) {
+	if err := s.sync(nil); err != nil {
+		return nil, err
+	}
 	committables := s.closed
 	s.closed = nil
 	for _, f := range s.files {
@@ -218,24 +255,23 @@ func (s *fileSet) Close() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx.Context()), discardTimeout)
 	defer cancel()
 	var errs []error
-	for _, f := range s.files {
+	for _, f := range slices.Concat(s.ended, s.files) {
 		errs = append(errs, f.data.close())
 		s.closed = append(s.closed, Committable{f.state})
 	}
-	for _, c := range s.closed {
-		if c.file.Previous > 0 {
-			continue
+	err := concurrent.Each(ctx, concurrentFiles, s.closed, func(ctx context.Context, c Committable) error {
+		switch {
+		case c.file.Previous > 0:
+			return nil
+		case c.file.DeadLetters:
+			return s.deadLetterStore.removeStaged(ctx, &c.file, nil)
 		}
-		in := s.store
-		if c.file.DeadLetters {
-			in = s.deadLetterStore
-		}
-		if err := in.removeStaged(ctx, &c.file); err != nil {
-			s.ctx.Logger().Warn("cannot delete uncommitted files; the next attempt deletes them", "error", err)
-			break
-		}
+		return s.store.removeStaged(ctx, &c.file, nil)
+	})
+	if err != nil {
+		s.ctx.Logger().Warn("cannot delete uncommitted files; the next attempt deletes them", "error", err)
 	}
-	s.files, s.closed = nil, nil
+	s.files, s.ended, s.closed = nil, nil, nil
 	if s.deadLetterStore != nil {
 		errs = append(errs, s.deadLetterStore.Close())
 	}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	maxKeyBytes = 1024
 	// maxAzureElements is the limit of an account with a hierarchical namespace.
 	maxAzureElements = 61
-	// escapeGrowth is the growth of a key for each character that the client writes like "__0x25__".
+	// escapeGrowth is the growth of a key for each character that the client writes like "__0x2f__".
 	escapeGrowth = 7
 )
 
@@ -34,6 +35,19 @@ func (d Destination) checkFinalName(folder, extension string) error {
 	return nil
 }
 
+// escapes reports whether the storage would store a folder under another name, unless it is asked
+// for verbatim names.
+func (d Destination) escapes(folder string) bool {
+	switch u, err := url.Parse(d.url); {
+	case err != nil:
+		return false
+	case u.Scheme == "azblob":
+		return strings.ContainsAny(u.Path+folder, storage.AzureEscaped)
+	default:
+		return u.Scheme == "hdfs" && strings.Contains(folder, "%")
+	}
+}
+
 func (d Destination) nameProblem(name string) string {
 	if d.scheme == nil {
 		return localNameProblem(d.name, name)
@@ -44,23 +58,17 @@ func (d Destination) nameProblem(name string) string {
 	}
 	if u.Scheme == "hdfs" {
 		for element := range strings.SplitSeq(name, "/") {
-			if len(element)+2*(strings.Count(element, ":")+strings.Count(element, "%")) > maxElementBytes {
-				return fmt.Sprintf("an element is longer than %d bytes, with 3 bytes for each \":\" and \"%%\"; shorten it", maxElementBytes)
+			if len(element)+2*strings.Count(element, ":") > maxElementBytes {
+				return fmt.Sprintf("an element is longer than %d bytes, with 3 bytes for each \":\"; shorten it", maxElementBytes)
 			}
 		}
 		return ""
 	}
 	key := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/"+name, "/")
-	escaped := strings.Count(key, "../")
-	if u.Scheme == "azblob" {
-		if strings.Count(key, "/") >= maxAzureElements {
-			return fmt.Sprintf("their names would have more than %d elements; use fewer levels of folders", maxAzureElements)
-		}
-		for _, c := range []string{`"`, "#", "%", "?"} {
-			escaped += strings.Count(key, c)
-		}
+	if u.Scheme == "azblob" && strings.Count(key, "/") >= maxAzureElements {
+		return fmt.Sprintf("their names would have more than %d elements; use fewer levels of folders", maxAzureElements)
 	}
-	if len(key)+escaped*escapeGrowth > maxKeyBytes {
+	if len(key)+strings.Count(key, "../")*escapeGrowth > maxKeyBytes {
 		return fmt.Sprintf("their keys would be longer than %d bytes; shorten the folder or the destination", maxKeyBytes)
 	}
 	return ""

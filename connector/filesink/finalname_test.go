@@ -16,7 +16,7 @@ func TestFolderThatTheDestinationRefusesIsABadRecord(t *testing.T) {
 	refused := map[string]Destination{
 		long:                           remote("s3://bucket/" + long),
 		strings.Repeat(":", 90):        remote("hdfs://node/out"),
-		strings.Repeat("%", 130):       remote("azblob://bucket"),
+		long + "%":                     remote("azblob://bucket/" + long),
 		strings.Repeat("a/", 70) + "a": remote("azblob://bucket"),
 	}
 	if runtime.GOOS == "linux" {

@@ -37,7 +37,7 @@ func folderProblem(folder string) string {
 	case len(folder) > maxFolderBytes:
 		return fmt.Sprintf("is longer than %d bytes; shorten it", maxFolderBytes)
 	case !utf8.ValidString(folder) || strings.ContainsFunc(folder, func(r rune) bool { return r == '\\' || unicode.IsControl(r) }):
-		return "contains a backslash, a control character or invalid UTF-8; escape it, for example with url.PathEscape"
+		return "contains a backslash, a control character or invalid UTF-8; escape it, for example with filesink.HiveFolder"
 	}
 	for element := range strings.SplitSeq(folder, "/") {
 		switch {

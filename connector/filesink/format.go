@@ -7,6 +7,9 @@ import (
 )
 
 // Format describes the encoding of files. Its methods must be safe for concurrent use.
+//
+// A format may also have the method Warning() string. A result that is not empty says which readers
+// cannot open the files and why, and the sink logs it once.
 type Format[T any] interface {
 	// Extension returns the end of the file names: a dot followed by letters, digits and dots, such
 	// as ".csv".

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -44,5 +45,35 @@ func TestJobRestartsWithOpenFiles(t *testing.T) {
 			t.Errorf("got %d records in %s", len(got), strings.Join(out.names(false), ", "))
 		}
 		out.wantNothingStaged()
+	})
+}
+
+func TestJobKeepsUpWithManyFoldersOnASlowStorage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out, _ := distantOutput(t)
+		visible := func() (lines int64) {
+			for _, content := range out.files(false) {
+				lines += int64(strings.Count(content, "\n"))
+			}
+			return lines
+		}
+		names := countries(41)
+		options := embedded.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Interval: 10 * time.Second, Dir: checkpoint.Memory}}
+		job := jobtest.Job(t, options, func(job *stream.Job) {
+			lines := datagen.Source(-1, func(i int64) string { return names[i%41] }, datagen.Rate(100))
+			stream.To(stream.From(job, "lines", lines), "files", byCountry(out))
+		})
+		done := make(chan error)
+		go func() { done <- job.Run(t.Context()) }()
+		<-time.After(time.Minute)
+		written := job.Status().RecordsOut
+		<-time.After(12 * time.Second)
+		if got := visible(); written < 5000 || got < written {
+			t.Errorf("%d of the first %d records are visible after the next checkpoint", got, written)
+		}
+		job.Suspend()
+		if err := <-done; err != nil || visible() != job.Status().RecordsOut {
+			t.Errorf("%d of %d records are visible after the stop: %v", visible(), job.Status().RecordsOut, err)
+		}
 	})
 }

@@ -65,7 +65,7 @@ func (s *localStore) checkStaged(ctx context.Context, f *fileState, _ bool) erro
 	return err
 }
 
-func (s *localStore) place(ctx context.Context, f *fileState) (int64, error) {
+func (s *localStore) place(ctx context.Context, f *fileState) (int64, []string, error) {
 	final := s.path(f.finalName())
 	size, err := s.size(ctx, f.finalName())
 	if errors.Is(err, errMissing) {
@@ -74,10 +74,10 @@ func (s *localStore) place(ctx context.Context, f *fileState) (int64, error) {
 		}
 	}
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	// An existing name needs the sync too, because its creator may have crashed before the sync.
-	return size, s.explain(s.syncToRoot(filepath.Dir(final)))
+	return size, nil, s.explain(s.syncToRoot(filepath.Dir(final)))
 }
 
 func (s *localStore) placeNew(ctx context.Context, f *fileState, final string) error {
@@ -137,7 +137,7 @@ func (s *localStore) linkNew(from, to string) error {
 	return os.Rename(from, to)
 }
 
-func (s *localStore) removeStaged(ctx context.Context, f *fileState) error {
+func (s *localStore) removeStaged(ctx context.Context, f *fileState, _ []string) error {
 	return s.remove(ctx, f.stagedName(dataSuffix))
 }
 
@@ -252,7 +252,7 @@ func (d *localData) Write(p []byte) (int, error) {
 	return n, d.store.explain(err)
 }
 
-func (d *localData) sync() error {
+func (d *localData) sync(context.Context) error {
 	err := d.file.Sync()
 	if err == nil && !d.linked {
 		err = syncDir(filepath.Dir(d.file.Name()))

@@ -1,6 +1,7 @@
 package filesink
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -108,21 +109,24 @@ func (f *openFile) drain(flushOrClose func() error) error {
 	return nil
 }
 
-// sync drains the encoder and makes the staged data a complete, durable file.
-func (f *openFile) sync(flushOrClose func() error) error {
+// seal drains the encoder and makes the staged data a complete file.
+func (f *openFile) seal(flushOrClose func() error) error {
 	if err := f.drain(flushOrClose); err != nil {
 		return err
 	}
 	if f.inFrame {
 		f.inFrame = false
-		if err := f.compressor.Close(); err != nil {
-			return err
-		}
+		return f.compressor.Close()
 	}
+	return nil
+}
+
+// sync makes a sealed file durable.
+func (f *openFile) sync(ctx context.Context) error {
 	if f.data.count == f.state.Length {
 		return nil
 	}
-	if err := f.data.sync(); err != nil {
+	if err := f.data.sync(ctx); err != nil {
 		return err
 	}
 	f.state.Length = f.data.count

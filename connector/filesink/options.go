@@ -27,11 +27,14 @@ type config struct {
 	adopted []string
 	// lastCleanup is the time of the last search for stale uploads. All attempts share it.
 	lastCleanup *atomic.Pointer[time.Time]
-	err         error
+	// warnedFolder and warnedFormat are true once a writer has warned of output that is not portable.
+	warnedFolder, warnedFormat *atomic.Bool
+	err                        error
 }
 
 func newConfig(to Destination, opts []Option) config {
 	c := config{to: to, rollSize: 128 << 20, maxOpenFiles: 64, lastCleanup: new(atomic.Pointer[time.Time])}
+	c.warnedFolder, c.warnedFormat = new(atomic.Bool), new(atomic.Bool)
 	for _, opt := range opts {
 		opt(&c)
 	}

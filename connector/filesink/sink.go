@@ -54,7 +54,8 @@ func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 
 // WithFolder returns a copy of the sink that writes each record to the folder that the function
 // returns, such as "country=de" or "eu/de". The empty string is the destination itself. With
-// [FolderByTime], the folder of the event time is below this folder.
+// [FolderByTime], the folder of the event time is below this folder. [HiveFolder] builds a folder
+// from any value.
 //
 // A record is a bad record if its folder is not a relative, slash-separated path of valid UTF-8,
 // contains a backslash or a control character, or has an element that is empty or begins with "."
@@ -85,6 +86,9 @@ func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Comm
 	files, err := newFileSet(ctx, &s.config)
 	if err != nil {
 		return nil, err
+	}
+	if f, ok := s.format.(interface{ Warning() string }); ok && ctx.Subtask() == 0 && f.Warning() != "" && !s.warnedFormat.Swap(true) {
+		ctx.Logger().Warn("some readers cannot open the sink's files", "reason", f.Warning())
 	}
 	return &writer[T]{fileSet: files, sink: s, folders: folderNamer{layout: s.layout, unit: s.layoutUnit}}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
@@ -57,18 +58,8 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 		return err
 	}
 	c.startCleanup(ctx)
-	var failed []error
-	for _, l := range leftovers {
-		killpoint.Reach("sweep.abort")
-		if err := c.resolve(ctx, l); err != nil {
-			if failed = append(failed, err); !errors.Is(err, connector.ErrFatal) {
-				break
-			}
-		}
-		killpoint.Reach("sweep.aborted")
-	}
-	if len(failed) > 0 || c.recovered {
-		return errors.Join(failed...)
+	if err := c.resolveAll(ctx, leftovers); err != nil || c.recovered {
+		return err
 	}
 	if err := c.replaceNotes(ctx, notes); err != nil {
 		return err
@@ -150,6 +141,29 @@ func groupByFile(template leftover, dir string, names []string, lastAttempt int6
 	return files
 }
 
+// resolveAll resolves the leftovers, and continues after fatal errors, which concern one file.
+func (c *committer) resolveAll(ctx context.Context, leftovers []*leftover) error {
+	window := concurrent.Window[*leftover]{Items: concurrentFiles}
+	if c.config.to.scheme == nil {
+		window.Items = 1 // The disk may have space for only one copy.
+	}
+	var fatal []error
+	err := concurrent.InOrder(ctx, window, leftovers,
+		func(ctx context.Context, l *leftover) (struct{}, error) {
+			killpoint.Reach("sweep.abort")
+			err := c.resolve(ctx, l)
+			killpoint.Reach("sweep.aborted")
+			return struct{}{}, err
+		},
+		func(_ *leftover, _ struct{}, err error) error {
+			if errors.Is(err, connector.ErrFatal) {
+				fatal, err = append(fatal, err), nil
+			}
+			return err
+		})
+	return errors.Join(append(fatal, err)...)
+}
+
 // resolve publishes the committed part of a file, and then deletes the file's staged entries. The
 // highest length record is deleted after the lower records and before the data, so that a sweep
 // that follows a crash finds either the same length or no length.
@@ -165,13 +179,16 @@ func (c *committer) resolve(ctx context.Context, l *leftover) error {
 	if l.keep {
 		return nil
 	}
-	for _, name := range slices.Concat(l.lengths, l.others) {
+	for _, name := range l.lengths {
 		if err := l.store.remove(ctx, name); err != nil {
 			return err
 		}
 	}
+	if err := concurrent.Each(ctx, pieceRequests, l.others, l.store.remove); err != nil {
+		return err
+	}
 	if len(l.lengths) == 0 {
-		c.ctx.Count("filesDiscarded", 1)
+		c.count("filesDiscarded")
 	}
 	return nil
 }
@@ -191,7 +208,7 @@ func (c *committer) finish(ctx context.Context, in store, record string) (found 
 		err = errors.New("its content does not match its name")
 	}
 	if err == nil {
-		if err = c.publish(ctx, in, &f); err == nil {
+		if _, err = c.publish(ctx, in, &f); err == nil {
 			c.ctx.Logger().Info("finished a file that an earlier attempt left open", "file", in.String()+"/"+f.finalName(), "bytes", f.Length)
 			return true, nil
 		}

@@ -133,7 +133,7 @@ func TestUploadsBoundMemory(t *testing.T) {
 	const files = 10
 	for i := range 50 {
 		check(t, a.tryWrite(fmt.Sprint(i%files)+strings.Repeat("x", 1<<20)))
-		if buffered := a.writer.store.(*blobStore).buffered; buffered > uploadBudget+files*minPieceBytes {
+		if buffered := a.writer.store.(*blobStore).buffers.total; buffered > uploadBudget+files*minPieceBytes {
 			t.Fatalf("%d bytes are buffered", buffered)
 		}
 	}

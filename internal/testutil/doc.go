@@ -3,6 +3,7 @@
 //   - backendtest: the acceptance suite of state backends.
 //   - ceptest: random patterns.
 //   - expect: assertions on errors.
+//   - foldertest: the folders of the file sink on a storage that escapes names.
 //   - golden: checked-in snapshots.
 //   - jobtest: whole jobs in tests.
 //   - prototest: Protobuf messages without generated code.

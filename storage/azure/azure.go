@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,8 +64,8 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: accountEndpoint(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
-		Directories: directories,
-		Reach:       "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
+		Directories: directories, Escaped: blobs.AzureEscaped,
+		Reach: "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
 	}), nil
 }
 
@@ -121,6 +122,7 @@ func (s scheme) client(account *azureblob.ServiceURLOptions, name string, conns 
 	for _, set := range s.options {
 		set(o)
 	}
+	o.PerCallPolicies = append(slices.Clip(o.PerCallPolicies), verbatimNames{})
 	if o.Transport != nil {
 		o.Transport = blobs.WatchedHTTP(o.Transport.Do)
 	}

@@ -13,8 +13,10 @@ import (
 	"gocloud.dev/blob/azureblob"
 
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/foldertest"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
+	"github.com/weirstream/weir/storage/internal/bucket"
 	"github.com/weirstream/weir/storage/internal/idleconn"
 )
 
@@ -204,4 +206,20 @@ func TestConnectionStringOfAnotherAccount(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRealFolderNames(t *testing.T) {
+	where := newEmulator(t).container(t)
+	foldertest.Run(t, Storage(), where, `city=New%20York "#1"`, "city=New__0x25__20York __0x22____0x23__1__0x22__", func() (names []string) {
+		var client *container.Client
+		open(t, where).(*bucket.Blobs).Bucket.As(&client)
+		page, err := client.NewListBlobsFlatPager(nil).NextPage(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, item := range page.Segment.BlobItems {
+			names = append(names, *item.Name)
+		}
+		return names
+	})
 }

@@ -3,6 +3,7 @@ package azure
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -78,6 +79,9 @@ func (l *lake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Query().Get("comp") == "list":
 		l.list(w, r.URL.Query())
+	case r.Method == http.MethodPut:
+		l.isDir[name] = false
+		w.WriteHeader(http.StatusCreated)
 	case !exists:
 		refuse(http.StatusNotFound, "BlobNotFound")
 	case r.Method == http.MethodDelete && len(l.names(name+"/")) > 0:
@@ -185,4 +189,23 @@ func TestFlatAccountIsAskedForDirectoriesOnce(t *testing.T) {
 
 func TestRetriesAreReported(t *testing.T) {
 	storagetest.ReportsRetries(t, func(server string) storage.Blobs { return openLocal(t, server) })
+}
+
+func TestEscapedAndVerbatimNames(t *testing.T) {
+	l, b := newLake(t)
+	empty := func(io.Writer) error { return nil }
+	if err := errors.Join(b.Put(t.Context(), "a%20?/1", empty), b.Put(storage.WithVerbatimNames(t.Context()), "a%20?/2", empty)); err != nil {
+		t.Fatal(err)
+	}
+	l.expect(t, "weir/a%20?/2", "weir/a__0x25__20__0x3f__/1")
+	var names []string
+	err := b.List(t.Context(), "a%20?", func(name string, _ int64) error {
+		names = append(names, name)
+		_, get := b.Get(t.Context(), name)
+		_, _, stat := b.Stat(t.Context(), name)
+		return errors.Join(get, stat)
+	})
+	if err != nil || !slices.Equal(names, []string{"a%20?/1", "a%20?/2"}) {
+		t.Errorf("listed %q, error %v", names, err)
+	}
 }

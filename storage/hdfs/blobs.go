@@ -141,10 +141,27 @@ func (b *blobs) open(ctx context.Context, name string) (c *hdfs.Client, file str
 	if err != nil {
 		return nil, "", b.failed("reach", name, err)
 	}
+	if storage.VerbatimNames(ctx) {
+		return c, b.verbatimPath(name), nil
+	}
 	return c, b.path(name), nil
 }
 
 func (b *blobs) path(name string) string { return path.Join(b.root, escaper.Replace(name)) }
+
+// verbatimPath is like path, but keeps percent signs.
+func (b *blobs) verbatimPath(name string) string {
+	return path.Join(b.root, strings.ReplaceAll(name, ":", "%3A"))
+}
+
+// nameOf returns a name under which find finds a file. stored is the file's path below the root.
+func (b *blobs) nameOf(stored string) string {
+	name := unescaper.Replace(stored)
+	if file := path.Join(b.root, stored); b.path(name) == file || b.verbatimPath(name) == file {
+		return name
+	}
+	return stored
+}
 
 // failed wraps err with the operation, the path and any advice. It is the only function that maps
 // client errors to ErrNotFound and ErrFatal.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"errors"
+
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -116,6 +117,15 @@ func TestIdentityNamesTheDefaultCluster(t *testing.T) {
 		}
 		if got := storage.Identity(b); got != want {
 			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestListedNamesLeadToTheirFiles(t *testing.T) {
+	b := &blobs{root: "/weir"}
+	for stored, want := range map[string]string{"New%2520York": "New%20York", "New%20York": "New%20York", "a%20b%3Ac": "a%20b:c", "5%20%25": "5%20%25"} {
+		if got := b.nameOf(stored); got != want {
+			t.Errorf("%s is listed as %s, want %s", stored, got, want)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (b *blobs) find(c *hdfs.Client, name string) string {
 	own := b.path(name)
 	if strings.Contains(name, "%") {
 		if _, err := c.Stat(own); notFound(err) {
-			return path.Join(b.root, strings.ReplaceAll(name, ":", "%3A"))
+			return b.verbatimPath(name)
 		}
 	}
 	return own
@@ -149,21 +149,26 @@ func (b *blobs) list(ctx context.Context, prefix, skip string, fn func(name stri
 		return b.failed("list", dir, err)
 	}
 	var found []entry
-	err = walkExcept(ctx, c, b.find(c, dir), skip, func(e entry) { found = append(found, e) })
-	if err != nil {
-		return b.failed("list", dir, err)
+	dirs := []string{b.find(c, dir)}
+	if unescaper.Replace(dir) == dir { // Otherwise the verbatim path is the escaped path of another name.
+		dirs = append(dirs, b.verbatimPath(dir))
+	}
+	for _, stored := range slices.Compact(dirs) {
+		if err := walkExcept(ctx, c, stored, skip, func(e entry) { found = append(found, e) }); err != nil {
+			return b.failed("list", dir, err)
+		}
 	}
 	watch.Stop() // Time spent in fn is not a stall of the storage.
 	var blobs []entry
 	for _, e := range found {
 		name := strings.TrimPrefix(strings.TrimPrefix(e.path, b.root), "/")
-		e.path = unescaper.Replace(strings.TrimSuffix(name, "/"+contentName))
+		e.path = b.nameOf(strings.TrimSuffix(name, "/"+contentName))
 		if storage.CheckName(e.path) == nil && e.path != dir {
 			blobs = append(blobs, e)
 		}
 	}
-	slices.SortFunc(blobs, func(x, y entry) int { return strings.Compare(x.path, y.path) })
-	for _, e := range blobs {
+	slices.SortStableFunc(blobs, func(x, y entry) int { return strings.Compare(x.path, y.path) })
+	for _, e := range slices.CompactFunc(blobs, func(x, y entry) bool { return x.path == y.path }) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/colinmarc/hdfs/v2"
 
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/foldertest"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
@@ -180,4 +181,19 @@ func TestRealPermissions(t *testing.T) {
 			t.Errorf("world-readable %t: modes %s, want %s", worldReadable, got, want)
 		}
 	}
+}
+
+func TestRealFolderNames(t *testing.T) {
+	where := newReal(t).below()
+	foldertest.Run(t, Storage(), where, "city=New%20York", "city=New%2520York", func() (names []string) {
+		b := open(t, where)
+		c, err := b.connect(t.Context())
+		if err == nil {
+			err = walk(t.Context(), c, b.root, func(e entry) { names = append(names, e.path) })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return names
+	})
 }

@@ -80,6 +80,8 @@ type Config struct {
 	// Altered is the advice for a server that returns other bytes than were written.
 	// May be empty.
 	Altered string
+	// Escaped holds the characters that the client escapes, unless the context asks for verbatim names.
+	Escaped string
 	// RewritesLimited is true if the service enforces storage.RewritePause.
 	RewritesLimited bool
 	// Directories is nil if the service never has directories.
@@ -136,9 +138,17 @@ func (b *Blobs) kindOf(err error) Kind {
 	return kind
 }
 
+// hasVerbatimForm reports whether a key may also be stored without the client's escapes.
+func (b *Blobs) hasVerbatimForm(ctx context.Context, key string) bool {
+	return strings.ContainsAny(key, b.Escaped) && !storage.VerbatimNames(ctx)
+}
+
 // attributes returns the attributes of a blob.
 func (b *Blobs) attributes(ctx context.Context, key string) (*blob.Attributes, error) {
 	a, err := b.Bucket.Attributes(ctx, key)
+	if err != nil && b.hasVerbatimForm(ctx, key) && b.kindOf(err) == NotFound {
+		return b.attributes(storage.WithVerbatimNames(ctx), key)
+	}
 	if err == nil && b.Directories != nil && b.Directories.Described(a) {
 		return nil, errDirectory
 	}
@@ -221,28 +231,6 @@ func (b *Blobs) Put(ctx context.Context, name string, write func(io.Writer) erro
 	return nil
 }
 
-func (b *Blobs) put(ctx context.Context, key string, write func(io.Writer) error, o *blob.WriterOptions) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	o.ContentType, o.DisableContentTypeDetection = contentType, true
-	w, err := b.Bucket.NewWriter(ctx, key, o)
-	if err != nil {
-		return err
-	}
-	if err = write(w); err == nil {
-		err = ctx.Err()
-	}
-	if err != nil {
-		cancel()      // After this, Close aborts the upload.
-		_ = w.Close() // The error only reports the cancellation.
-		return err
-	}
-	if err = w.Close(); err == nil {
-		b.worked.Store(true)
-	}
-	return err
-}
-
 // PutIfAbsent implements storage.Blobs. A client retries a request whose response was lost, and
 // then finds its own blob. A random nonce in the blob's metadata identifies that case.
 func (b *Blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error {
@@ -311,6 +299,9 @@ func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
 func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		r, err := b.Bucket.NewRangeReader(ctx, key, off, n, nil)
+		if err != nil && b.hasVerbatimForm(ctx, key) && b.kindOf(err) == NotFound {
+			return b.read(storage.WithVerbatimNames(ctx), key, off, n)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -451,8 +442,15 @@ func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
 		}
 		all = append(all, entry{name, o.Size, toSecond(o.ModTime), b.Directories != nil && b.Directories.Listed(o)})
 	}
-	slices.SortFunc(all, func(x, y entry) int { return strings.Compare(x.name, y.name) })
-	return all, nil
+	if b.hasVerbatimForm(ctx, options.Prefix) {
+		verbatim, err := b.entries(storage.WithVerbatimNames(ctx), dir)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, verbatim...)
+	}
+	slices.SortStableFunc(all, func(x, y entry) int { return strings.Compare(x.name, y.name) })
+	return slices.CompactFunc(all, func(x, y entry) bool { return x.name == y.name }), nil
 }
 
 // Delete implements storage.Blobs.

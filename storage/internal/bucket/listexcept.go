@@ -8,6 +8,7 @@ import (
 
 	"gocloud.dev/blob"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -44,6 +45,7 @@ func (b *Blobs) ListExcept(ctx context.Context, dir, skip string, fn func(name s
 // with a slash.
 func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry, error) {
 	var all []entry
+	var subdirectories []string
 	// Some servers repeat a subdirectory on the next page of the listing.
 	seen := map[string]bool{skipped: true, dir: true}
 	options := &blob.ListOptions{Prefix: b.below(dir), Delimiter: "/"}
@@ -54,7 +56,7 @@ func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry
 	for {
 		o, err := it.Next(ctx)
 		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
-			return all, nil
+			break
 		}
 		if err != nil {
 			return nil, err
@@ -63,14 +65,16 @@ func (b *Blobs) entriesExcept(ctx context.Context, dir, skipped string) ([]entry
 		switch {
 		case seen[name]:
 		case o.IsDir:
-			below, err := b.entries(ctx, name)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, below...)
+			subdirectories = append(subdirectories, name)
 		case storage.CheckName(name) == nil:
 			all = append(all, entry{name: name, size: o.Size, directory: b.Directories != nil && b.Directories.Listed(o)})
 		}
 		seen[name] = true
 	}
+	err := concurrent.InOrder(ctx, concurrent.Window[string]{Items: storage.MaxRequests}, subdirectories, b.entries,
+		func(_ string, below []entry, err error) error {
+			all = append(all, below...)
+			return err
+		})
+	return all, err
 }

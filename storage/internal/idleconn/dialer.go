@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Dialer creates HTTP connections as Dial does, and tracks them, so that Close can close the
@@ -23,6 +25,8 @@ type Dialer struct {
 func (d *Dialer) Configure(t *http.Transport) {
 	t.DialContext = d.DialContext
 	t.ResponseHeaderTimeout = Timeout
+	// A smaller pool would make most concurrent requests open a new connection.
+	t.MaxIdleConnsPerHost = max(t.MaxIdleConnsPerHost, 3*storage.MaxRequests)
 	// HTTP/2 requests share a connection. Without pings, new requests would keep extending the
 	// deadline of a dead connection.
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: Timeout / 2, PingTimeout: Timeout / 2}
