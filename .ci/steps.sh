@@ -235,6 +235,12 @@ step_interop() {
   grep -e '^--- PASS' "$work/interop.log" || fail "no test compared Weir with another library"
 }
 
+step_spark() {
+  need python3 python3-venv java default-jdk-headless
+  scripts/python.sh --spark install
+  real_tests ./connector/file/parquet ^TestRealSpark "WEIR_PYTHON=$PWD/scripts/python.sh"
+}
+
 step_flink() {
   local address
   prepare_flink

@@ -65,6 +65,8 @@ func isBytes(t reflect.Type) bool {
 func newConverter(n *node, t reflect.Type, tag tag) (converter, error) {
 	verbatim := t.Kind() == reflect.String || t.Kind() == reflect.Slice && isBytes(t)
 	switch {
+	case n.kind == kindString && isUUID(t, tag) && !reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		return parseUUID, nil
 	case n.kind == kindNull:
 		return func(reflect.Value, []byte) error { return nil }, nil
 	case !verbatim && (n.kind == kindJSON || n.isText() && tag.has("json")):

@@ -30,7 +30,7 @@ func Example() {
 	out := filepath.Join(dir, "out")
 	err = runner.Run(context.Background(), "write", func(job *stream.Job) {
 		job.Checkpoints(checkpoint.Options{Interval: time.Second, Dir: filepath.Join(dir, "checkpoints")})
-		sink := filesink.New(filesink.Local(out), parquet.SinkFormat[Visit](parquet.Zstd))
+		sink := filesink.New(filesink.Local(out), parquet.PortableSinkFormat[Visit](parquet.Zstd))
 		stream.To(stream.FromSlice(job, "visits", []Visit{{"ann", 3}}), "files", sink)
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"strings"
 
 	pq "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
@@ -35,13 +36,18 @@ const (
 // A record is a bad record if it contains a string that is not valid UTF-8, a time that the column's
 // unit cannot represent, or a decimal with too many digits. T may be a pointer to a struct; a nil
 // record is a bad record.
-func SinkFormat[T any](how Compression) filesink.Format[T] {
+//
+// Spark cannot read a UUID or a time in nanoseconds, which is the unit of a time without a tag. The
+// sink warns of such columns, and [PortableSinkFormat] avoids them.
+func SinkFormat[T any](how Compression) filesink.Format[T] { return newSinkFormat[T](how, false) }
+
+func newSinkFormat[T any](how Compression, portable bool) filesink.Format[T] {
 	f := sinkFormat[T]{}
 	if f.codec, f.err = how.codec(); f.err == nil {
-		f.check, f.err = rowCheckOf(reflect.TypeFor[T]())
+		f.check, f.err = rowCheckOf(reflect.TypeFor[T](), portable)
 	}
 	if f.err == nil {
-		f.conversion = conversionOf(reflect.TypeFor[T](), tag{})
+		f.conversion = conversionOf(reflect.TypeFor[T](), tag{}, portable)
 	}
 	return f
 }
@@ -62,6 +68,16 @@ type sinkFormat[T any] struct {
 
 func (sinkFormat[T]) Extension() string { return ".parquet" }
 func (sinkFormat[T]) Appendable() bool  { return false }
+
+// Warning is the optional method of filesink.Format.
+func (f sinkFormat[T]) Warning() string {
+	if e, _ := f.NewEncoder(io.Discard); e != nil {
+		if columns := unportableColumns(e.(*encoder[T]).rows.Schema(), ""); len(columns) > 0 {
+			return "Spark refuses the Parquet columns " + strings.Join(columns, ", ") + "; write them with parquet.PortableSinkFormat, to a new directory"
+		}
+	}
+	return ""
+}
 
 func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error) {
 	if f.err != nil {
@@ -109,6 +125,7 @@ func (e *encoder[T]) convertWith(c conversion, w io.Writer, options []pq.WriterO
 
 type encoder[T any] struct {
 	rows interface {
+		Schema() *pq.Schema
 		Size() int64
 		Flush() error
 		Close() error

@@ -166,7 +166,7 @@ func TestSinkFormatRefusesTagsThatWouldChangeOrBreakFiles(t *testing.T) {
 		{"", `json:"-"`, "excluded from JSON"},
 	} {
 		row := reflect.StructOf([]reflect.StructField{{Name: "V", Type: reflect.TypeOf(c.of), Tag: reflect.StructTag(c.tag)}})
-		if _, err := rowCheckOf(row); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := rowCheckOf(row, false); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got the error %v, want %q", row, err, c.want)
 		}
 	}

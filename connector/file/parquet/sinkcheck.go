@@ -22,9 +22,9 @@ type valueCheck func(reflect.Value) error
 
 // rowCheckOf returns the check of a record type, or an error if the library would write the type
 // wrongly.
-func rowCheckOf(t reflect.Type) (valueCheck, error) {
+func rowCheckOf(t reflect.Type, portable bool) (valueCheck, error) {
 	if t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
-		check, err := writtenField{}.structCheck(t.Elem())
+		check, err := writtenField{portable: portable}.structCheck(t.Elem())
 		return func(v reflect.Value) error {
 			if v.IsNil() {
 				return errors.New("it is a nil pointer; filter such records")
@@ -38,7 +38,7 @@ func rowCheckOf(t reflect.Type) (valueCheck, error) {
 	if t.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("the records of a Parquet sink must be structs, but the record type is %s", t)
 	}
-	return writtenField{}.structCheck(t)
+	return writtenField{portable: portable}.structCheck(t)
 }
 
 // writtenField describes the position of a value in the record type.
@@ -48,6 +48,8 @@ type writtenField struct {
 	outer []reflect.Type
 	// nullable is true below a pointer or a slice.
 	nullable bool
+	// portable is true for PortableSinkFormat.
+	portable bool
 }
 
 func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
@@ -66,7 +68,7 @@ func (w writtenField) structCheck(t reflect.Type) (valueCheck, error) {
 			return nil, fmt.Errorf("field %s.%s would be a second Parquet column %q; give it another name with a parquet tag", t, f.Name, name)
 		}
 		names[name] = true
-		check, err := writtenField{tag{f.Options, f.Tag}, append(slices.Clip(w.outer), t), w.nullable}.fieldCheck(f.Type)
+		check, err := writtenField{tag{f.Options, f.Tag}, append(slices.Clip(w.outer), t), w.nullable, w.portable}.fieldCheck(f.Type)
 		if err != nil {
 			return nil, fmt.Errorf("field %s.%s: %w", t, f.Name, err)
 		}
@@ -168,6 +170,9 @@ func (w writtenField) checkOptions(t reflect.Type) error {
 			return fmt.Errorf("the Parquet sink does not support the tag %s; remove it", key)
 		}
 	}
+	if unit, _ := w.tag.unit("timestamp", 0); w.portable && unit == time.Nanosecond {
+		return errors.New("the tag option timestamp(nanosecond) is not portable, because Spark refuses it; use timestamp(microsecond), or parquet.SinkFormat")
+	}
 	elem := t
 	if t.Kind() == reflect.Pointer {
 		elem = t.Elem()
@@ -267,7 +272,7 @@ func (w writtenField) timeCheck() (valueCheck, error) {
 	}
 	// All coarser units can represent the range of microseconds.
 	first, last := time.UnixMicro(math.MinInt64), time.UnixMicro(math.MaxInt64)
-	if unit <= time.Nanosecond {
+	if unit <= time.Nanosecond && !w.portable {
 		first, last = time.Unix(0, math.MinInt64), time.Unix(0, math.MaxInt64)
 	}
 	zeroIsNull := w.tag.has("optional") && !w.nullable

@@ -21,9 +21,11 @@ type conversion struct {
 
 // conversionOf returns the conversion of a type that rowCheckOf accepts. Its target is t if the
 // library writes t correctly.
-func conversionOf(t reflect.Type, tag tag) conversion {
+func conversionOf(t reflect.Type, tag tag, portable bool) conversion {
 	unit, _ := tag.unit("timestamp", time.Millisecond) // The library refuses an invalid unit.
 	switch own := unixtime.Unit(t); {
+	case portable && isUUID(t, tag):
+		return uuidAsText(tag.has("optional"))
 	case t == timestampType:
 		return conversion{timeType, func(dst, src reflect.Value) error { dst.Set(src.Field(0)); return nil }}
 	case own != 0 && unit != 0 && own != unit:
@@ -33,13 +35,13 @@ func conversionOf(t reflect.Type, tag tag) conversion {
 			return err
 		}}
 	case t.Kind() == reflect.Struct && t != timeType:
-		return structConversion(t)
+		return structConversion(t, portable)
 	case t.Kind() == reflect.Pointer:
-		if elem := conversionOf(t.Elem(), tag); elem.to != t.Elem() {
+		if elem := conversionOf(t.Elem(), tag.without("optional"), portable); elem.to != t.Elem() {
 			return conversion{reflect.PointerTo(elem.to), elem.applyToPointer}
 		}
 	case t.Kind() == reflect.Slice:
-		if elem := conversionOf(t.Elem(), tag); elem.to != t.Elem() {
+		if elem := conversionOf(t.Elem(), tag.without("optional"), portable); elem.to != t.Elem() {
 			return conversion{reflect.SliceOf(elem.to), elem.applyToSlice}
 		}
 	}
@@ -71,17 +73,24 @@ func (c conversion) applyToSlice(dst, src reflect.Value) error {
 	return nil
 }
 
-func structConversion(t reflect.Type) conversion {
+func structConversion(t reflect.Type, portable bool) conversion {
 	members, _ := writtenFields(t) // rowCheckOf has reported the error.
 	fields, conversions, needed := make([]reflect.StructField, len(members)), make([]conversion, len(members)), false
 	for i, m := range members {
-		c := conversionOf(m.Type, tag{m.Options, m.Tag})
-		text := columnName(m)
-		if m.Options != "" || text == "-" {
-			text += "," + m.Options
+		c := conversionOf(m.Type, tag{m.Options, m.Tag}, portable)
+		options, element := m.Options, ""
+		if portable {
+			options, element = portableOptions(c.to, tag{options: options})
 		}
-		fields[i] = reflect.StructField{Name: fmt.Sprint("Column", i), Type: c.to, Tag: reflect.StructTag(fmt.Sprintf("parquet:%q", text))}
-		conversions[i], needed = c, needed || m.Anonymous || c.to != m.Type
+		text := columnName(m)
+		if options != "" || text == "-" {
+			text += "," + options
+		}
+		if text = fmt.Sprintf("parquet:%q", text); element != "" {
+			text += fmt.Sprintf(" parquet-element:%q", ","+element)
+		}
+		fields[i] = reflect.StructField{Name: fmt.Sprint("Column", i), Type: c.to, Tag: reflect.StructTag(text)}
+		conversions[i], needed = c, needed || m.Anonymous || c.to != m.Type || options != m.Options || element != ""
 	}
 	if !needed {
 		return unchanged(t)

@@ -3,6 +3,7 @@ package parquet
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,6 +30,12 @@ func (t tag) lookup(name string) (argument string, ok bool) {
 func (t tag) has(name string) bool {
 	_, ok := t.lookup(name)
 	return ok
+}
+
+// without returns the tag without an option that takes no arguments.
+func (t tag) without(name string) tag {
+	t.options = strings.Join(slices.DeleteFunc(strings.Split(t.options, ","), func(option string) bool { return option == name }), ",")
+	return t
 }
 
 // of returns the options under another key of the struct tag.
