@@ -38,6 +38,6 @@ type Aggregator[In, Acc, Out any] interface {
 	Result(acc *Acc) (out Out, ok bool)
 	// Kind identifies the aggregator and its parameters, for example "sum" or "quantile(0.01)".
 	// Snapshots store it, and a restore rejects the accumulators of a different kind unless a
-	// migration converts them.
+	// migration converts them, or the aggregator is of this package and documents the change.
 	Kind() string
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -16,29 +18,45 @@ import (
 
 // uncheckedNote returns the warning for values that a snapshot holds without a schema. Such values
 // are always converted, so that the schema of the next snapshot is true of each value.
-func uncheckedNote(t reflect.Type) []string {
-	return []string{fmt.Sprintf("%sthe snapshot has no schema for %v, so the type cannot be checked; "+
-		"if its fields have changed, the values are wrong: restore with the old type first, and change it after the next snapshot", entry.Warning, t)}
+func uncheckedNote(t reflect.Type) []change.Note {
+	return []change.Note{change.Warning.Notef("the snapshot has no schema for %v, so the type cannot be checked; "+
+		"if its fields have changed, the values are wrong: restore with the old type first, and change it after the next snapshot", t)}
 }
 
 // recordConversion appends a stored record in the current format. revised is the record's mark.
 type recordConversion func(dst, src []byte, revised bool) ([]byte, error)
 
-// from returns the conversion of records in the stored format, or nil if they need no conversion.
-func (r recordCodec[T]) from(stored codec.Format) (convert recordConversion, notes []string, err error) {
-	if stored == r.Format() {
-		return nil, nil, nil
+// recordSchema describes records of type t.
+func recordSchema(f codec.Format, t reflect.Type) accschema.Schema {
+	return accschema.Schema{Records: f, Members: schema.JSONMembers(f.ID, t)}
+}
+
+// resolveRecords returns the codec that reads the stored records.
+func resolveRecords[T any](c codec.Codec[T], stored accschema.Schema) (codec.Codec[T], []change.Note, error) {
+	old, err := codec.Resolve(c, stored.Records)
+	return old, schema.AppendJSONNotes(change.NotesOf(old), stored.Records.ID, c.Format().ID, stored.Members, reflect.TypeFor[T]()), err
+}
+
+// from returns the conversion of the stored records, or nil if they need no conversion. id names their
+// codec in the stored Kind.
+func (r recordCodec[T]) from(stored accschema.Schema, id string) (convert recordConversion, notes []change.Note, err error) {
+	if stored.Records == (codec.Format{}) && id != r.id() {
+		if stored.Records, err = formatInKind(id); err != nil {
+			return nil, nil, err
+		}
 	}
 	decode, notes := r.decode, uncheckedNote(reflect.TypeFor[T]())
-	if stored != (codec.Format{}) {
-		old, err := codec.Resolve(r.Codec, stored)
-		if err != nil {
+	if stored.Records != (codec.Format{}) {
+		var old codec.Codec[T]
+		if old, notes, err = resolveRecords(r.Codec, stored); err != nil {
 			return nil, nil, fmt.Errorf("its records: %w; give the aggregator a codec from codec.Migrate, or restore with the old type", err)
 		}
+		if stored.Records == r.Format() {
+			return nil, notes, nil
+		}
 		decode = func(src []byte, _ bool) (T, error) { return old.Decode(bytes.Clone(src)) }
-		notes = []string{"the codec of its records converts them from " + stored.Describe()}
-		if _, ok := r.Codec.(codec.Resolver[T]); !ok {
-			notes = fieldNotes(stored, r.Format(), reflect.TypeFor[T]())
+		if _, ok := r.Codec.(codec.Resolver[T]); ok {
+			notes = append(notes, change.Info.Notef("the codec of its records converts them from %s", stored.Records.Describe()))
 		}
 	}
 	return func(dst, src []byte, revised bool) ([]byte, error) {
@@ -50,26 +68,14 @@ func (r recordCodec[T]) from(stored codec.Format) (convert recordConversion, not
 	}, notes, nil
 }
 
-// fieldNotes names the fields of t that are dropped or new, as far as the schemas show them.
-func fieldNotes(stored, wanted codec.Format, t reflect.Type) []string {
-	from, errFrom := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size)
-	to, errTo := schema.Parse(wanted.ID, wanted.Version, wanted.Schema, wanted.Size)
-	if errFrom == nil && errTo == nil {
-		if conv, err := schema.Convert(from, to.Annotate(t), nil); err == nil {
-			return conv.Notes
-		}
-	}
-	return nil
-}
-
 func (r encoded[T]) AccumulatorSchema() accschema.Schema {
-	return accschema.Schema{Records: r.codec.Format()}
+	return recordSchema(r.codec.Format(), reflect.TypeFor[T]())
 }
 
 func (r encoded[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
-	convert, notes, err := r.codec.from(stored.Records)
+	convert, notes, err := r.codec.from(stored, strings.TrimSuffix(strings.TrimPrefix(stored.Kind, "reduce("), ")"))
 	if convert == nil {
-		return entry.Conversion{}, err
+		return entry.Conversion{Notes: notes}, err
 	}
 	return entry.Conversion{Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
 		return convert(append(dst, r.tag()), src[1:], src[0] == revisedValue)
@@ -77,17 +83,24 @@ func (r encoded[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversio
 }
 
 func (t *topN[T]) AccumulatorSchema() accschema.Schema {
-	return accschema.Schema{Records: t.codec.Format()}
+	return recordSchema(t.codec.Format(), reflect.TypeFor[T]())
 }
 
 func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
-	convert, notes, err := t.codec.from(stored.Records)
-	if convert == nil {
+	n, id, err := rankingArguments(stored.Kind)
+	if err != nil {
 		return entry.Conversion{}, err
+	}
+	convert, notes, err := t.codec.from(stored, id)
+	if notes = append(notes, change.RankingLength(n, t.n)...); err != nil || convert == nil && n <= t.n {
+		return entry.Conversion{Notes: notes}, err
 	}
 	return entry.Conversion{Notes: notes, Append: func(dst, src []byte) (_ []byte, err error) {
 		if !validTop(src) {
 			return dst, errTop
+		}
+		if src = t.trim(src); convert == nil {
+			return append(dst, src...), nil
 		}
 		dst = append(dst, src[:topHeader]...)
 		for src = src[topHeader:]; len(src) > 0; src = src[entrySize(src, 0):] {
@@ -103,14 +116,68 @@ func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion,
 
 func (r *ranking[T]) AccumulatorSchema() (s accschema.Schema) {
 	if r.err == nil {
-		s.Records = r.codec.Format()
+		s = recordSchema(r.codec.Format(), reflect.TypeFor[T]())
 	}
 	return s
 }
 
-// ConvertAccumulator has nothing to convert, because the Kind has a checksum of the records' schema.
-func (*ranking[T]) ConvertAccumulator(accschema.Schema) (entry.Conversion, error) {
-	return entry.Conversion{}, nil
+// ConvertAccumulator keeps the stored scores. The Kind has a checksum of the records' schema, so it shows
+// whether their fields have changed even if the snapshot has no schema.
+func (r *ranking[T]) ConvertAccumulator(stored accschema.Schema) (conv entry.Conversion, err error) {
+	n, args, err := rankingArguments(stored.Kind)
+	if err != nil {
+		return conv, err
+	}
+	_, own, _ := rankingArguments(r.kind)
+	switch score, records, _ := strings.Cut(args, ","); {
+	case args == own:
+		stored.Records = r.codec.Format()
+	case !strings.HasPrefix(own, score+","):
+		return conv, fmt.Errorf("the type of the score cannot change from %s; %s", score, change.Rebuild)
+	case stored.Records == (codec.Format{}):
+		if stored.Records, err = formatInKind(records); err != nil {
+			return conv, err
+		}
+	}
+	old, notes, err := resolveRecords(r.codec, stored)
+	if err != nil {
+		return conv, fmt.Errorf("its records: %w; %s", err, change.Rebuild)
+	}
+	if conv.Notes = append(notes, change.RankingLength(n, r.n)...); args != own || n > r.n {
+		conv.Append = func(dst, src []byte) ([]byte, error) {
+			list, err := r.reinsert(src, old)
+			return append(dst, list...), err
+		}
+	}
+	return conv, nil
+}
+
+// reinsert builds a new list of the stored records, because their fields determine the order of ties.
+func (r *ranking[T]) reinsert(stored rankList, old codec.Codec[T]) (rankList, error) {
+	entries, err := stored.entries()
+	if err != nil {
+		return nil, err
+	}
+	list := make(rankList, rankHeader)
+	list.skip(stored.skipped())
+	f := r.frame()
+	defer f.release()
+	for _, e := range entries {
+		if f.candidate, err = old.Decode(e.record); err != nil {
+			return nil, err
+		}
+		if f.buf, err = r.codec.Append(f.buf[:0], f.candidate); err != nil {
+			return nil, err
+		}
+		at, ok, err := list.position(r.n, e.score, f)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			list = list.insert(r.n, at, e.score, f.buf)
+		}
+	}
+	return list, nil
 }
 
 func (a *fieldsAggregator[In, R]) AccumulatorSchema() accschema.Schema {
@@ -130,5 +197,9 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) AccumulatorSchema() accschema.Schema 
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
-	return p.nested().conversion(stored, convertPair)
+	return p.nested().pairConversion(stored, p.Kind(), false)
+}
+
+func (p *swapped[In, AccB, OutB, AccA, OutA]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
+	return p.nested().pairConversion(stored, p.Kind(), true)
 }

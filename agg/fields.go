@@ -71,8 +71,9 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 // assigned twice is an error. The number of skipped values is the sum over the aggregates. If
 // one aggregate returns an error for a record, others may already have added that record.
 //
-// The order of the arguments may change across a restore. A restore refuses a field that is added,
-// removed or renamed, or that has another aggregator.
+// A restore matches the aggregates by the names of their fields. A new aggregate starts empty, and a
+// removed one is dropped, both with a warning. Give a renamed field the tag avro:"New,alias=Old". A
+// field that has another aggregator is refused.
 func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	a := &fieldsAggregator[In, R]{}
 	parts := make([]*fieldPart, len(fields))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -38,18 +39,33 @@ func (n nested) schema() accschema.Schema {
 	return s
 }
 
-const nestedRemedy = "restore with the old declaration, or give the operator another id to start it without state"
+// empty returns the encoding of an empty accumulator.
+func (n nested) empty() []byte {
+	acc := reflect.New(n.acc).UnsafePointer()
+	if n.init(acc); n.layout == nil {
+		return *(*[]byte)(acc)
+	}
+	return n.layout.Append(nil, acc)
+}
 
-var errParts = errors.New("the stored accumulator has other parts; " + nestedRemedy)
+func (n nested) otherAggregator(stored string) error {
+	return fmt.Errorf("an accumulator of %s cannot be restored into a different aggregator, %s; %s", stored, n.aggregator.Kind(), change.Rebuild)
+}
+
+var errParts = errors.New("the stored accumulator has other parts; " + change.Rebuild)
 
 // from returns the conversion from a stored accumulator.
 func (n nested) from(stored accschema.Schema) (entry.Conversion, error) {
 	own := n.schema()
 	switch {
-	case stored.Name != own.Name || stored.Kind != own.Kind || (stored.Layout == "") != (own.Layout == ""):
-		return entry.Conversion{}, errParts
+	case (stored.Layout == "") != (own.Layout == ""), n.layout != nil && stored.Kind != own.Kind:
+		return entry.Conversion{}, n.otherAggregator(stored.Kind)
 	case n.layout == nil:
-		return accschema.Convert(n.aggregator, stored)
+		conv, err := accschema.Convert(n.aggregator, stored)
+		if errors.Is(err, accschema.ErrOtherAggregator) {
+			err = n.otherAggregator(stored.Kind)
+		}
+		return conv, err
 	case stored.Layout == own.Layout:
 		return entry.Conversion{}, nil
 	}
@@ -58,26 +74,21 @@ func (n nested) from(stored accschema.Schema) (entry.Conversion, error) {
 	if err := errors.Join(errFrom, errTo); err != nil {
 		return entry.Conversion{}, err
 	}
-	fresh := reflect.New(n.acc).UnsafePointer()
-	n.init(fresh)
-	conv, err := schema.Convert(from, to.Annotate(n.acc), n.layout.Append(nil, fresh))
+	conv, err := schema.Convert(from, to.Annotate(n.acc), n.empty())
 	if err != nil {
-		return entry.Conversion{}, fmt.Errorf("the accumulator of %s: %w; %s", own.Kind, err, nestedRemedy)
+		return entry.Conversion{}, fmt.Errorf("the accumulator of %s: %w; %s", own.Kind, err, change.Rebuild)
 	}
 	return entry.Conversion{Notes: conv.Notes, Append: conv.Append}, nil
 }
 
-// withoutSchema is from for a snapshot that has no schema.
-func (n nested) withoutSchema() (entry.Conversion, error) {
-	switch {
-	case n.layout == nil:
-		return accschema.Convert(n.aggregator, accschema.Schema{})
-	case n.name != "": // The Kind of Fields includes the layout.
-		return entry.Conversion{}, nil
+// withoutSchema is from for a part of a pair of which the snapshot has only the Kind.
+func (n nested) withoutSchema(kind string) (entry.Conversion, error) {
+	if n.layout == nil || kind != n.aggregator.Kind() {
+		return n.from(accschema.Schema{Kind: kind})
 	}
 	return entry.Conversion{Notes: uncheckedNote(n.acc), Append: func(dst, src []byte) ([]byte, error) {
 		if len(src) != n.layout.Size() {
-			return dst, fmt.Errorf("a stored accumulator has %d bytes, but %v has %d; %s", len(src), n.acc, n.layout.Size(), nestedRemedy)
+			return dst, fmt.Errorf("a stored accumulator has %d bytes, but %v has %d; %s", len(src), n.acc, n.layout.Size(), change.Rebuild)
 		}
 		return append(dst, src...), nil
 	}}, nil
@@ -93,33 +104,30 @@ func (l nestedList) schema() (s accschema.Schema) {
 	return s
 }
 
-// conversion returns the conversion of the whole accumulator. whole splits a stored accumulator and
-// applies the conversions of the parts, all of which have an Append.
-func (l nestedList) conversion(stored accschema.Schema, whole func(dst, src []byte, parts []entry.Conversion) ([]byte, error)) (conv entry.Conversion, err error) {
-	if stored.Parts != nil && len(stored.Parts) != len(l) {
+// pairConversion returns the conversion to the pair with a Kind. reversed is true if that Kind names
+// the parts in the opposite of their stored order.
+func (l nestedList) pairConversion(stored accschema.Schema, kind string, reversed bool) (conv entry.Conversion, err error) {
+	kinds := kindArguments(stored.Kind)
+	if stored.Kind == kind || stored.Parts != nil {
+		kinds = []string{l[0].aggregator.Kind(), l[1].aggregator.Kind()}
+	} else if reversed {
+		slices.Reverse(kinds)
+	}
+	if len(kinds) != len(l) || stored.Parts != nil && len(stored.Parts) != len(l) {
 		return conv, errParts
 	}
 	parts := make([]entry.Conversion, len(l))
 	for i, n := range l {
 		if stored.Parts == nil {
-			parts[i], err = n.withoutSchema()
+			parts[i], err = n.withoutSchema(kinds[i])
 		} else {
 			parts[i], err = n.from(stored.Parts[i])
 		}
-		prefix := ""
-		if n.name != "" {
-			prefix = "aggregate " + n.name + ": "
-		}
 		if err != nil {
-			return entry.Conversion{}, fmt.Errorf("%s%w", prefix, err)
+			return entry.Conversion{}, err
 		}
-		for _, note := range parts[i].Notes {
-			conv.Notes = append(conv.Notes, prefix+note)
-		}
-		if parts[i].Same() {
-			parts[i].Append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
-		} else {
-			conv.Append = func(dst, src []byte) ([]byte, error) { return whole(dst, src, parts) }
+		if conv.Notes = append(conv.Notes, parts[i].Notes...); !parts[i].Same() {
+			conv.Append = func(dst, src []byte) ([]byte, error) { return convertPair(dst, src, parts) }
 		}
 	}
 	conv.Notes = slices.Compact(conv.Notes)
@@ -131,38 +139,18 @@ func convertPair(dst, src []byte, parts []entry.Conversion) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	if first, err = parts[0].Append(nil, first); err != nil {
+	if first, err = converted(parts[0], first); err != nil {
 		return dst, err
 	}
+	second, err = converted(parts[1], second)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(first)))
-	return parts[1].Append(append(dst, first...), second)
+	return append(append(dst, first...), second...), err
 }
 
-func (s *fieldSet) nested() (l nestedList) {
-	for _, m := range s.members {
-		l = append(l, nested{m.name, m.aggregator, m.acc, m.layout, m.init})
+// converted returns a stored part in the current format.
+func converted(conv entry.Conversion, part []byte) ([]byte, error) {
+	if conv.Same() {
+		return part, nil
 	}
-	return l
-}
-
-// conversion converts the flat members. The other members have the layouts that the Kind names.
-func (s *fieldSet) conversion(stored accschema.Schema) (entry.Conversion, error) {
-	return s.nested().conversion(stored, func(dst, src []byte, parts []entry.Conversion) ([]byte, error) {
-		f := s.frame()
-		defer s.release(f)
-		err := s.open(src, f.accs)
-		if err != nil {
-			return dst, err
-		}
-		for i, m := range s.members {
-			if m.layout != nil {
-				continue
-			}
-			b := (*[]byte)(f.accs[i])
-			if *b, err = parts[i].Append(nil, *b); err != nil {
-				return dst, fmt.Errorf("field %s: %w", m.name, err)
-			}
-		}
-		return append(dst, s.rebuild(nil, f.accs, 0, 0)...), nil
-	})
+	return conv.Append(nil, part)
 }

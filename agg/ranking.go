@@ -21,8 +21,9 @@ import (
 // the result does not depend on the order of arrival. That comparison ignores maps; among records
 // that it cannot distinguish, the earlier record comes first.
 //
-// The records are stored with codec.For; for another codec use TopN. A restore refuses another n,
-// another type of score, and a record type whose fields have changed.
+// The records are stored with codec.For; for another codec use TopN. A restore accepts another n,
+// converts the records of an older T as codec.Resolve describes, and keeps their scores. It refuses
+// another type of score.
 func Top[T any, S cmp.Ordered](n int, score func(T) S) Aggregator[T, []byte, []T] {
 	kind := reflect.TypeFor[S]().Kind()
 	r := newRanking[T](n, scoreName(kind), score == nil)

@@ -14,7 +14,7 @@ import (
 // order of score; among equal scores the earlier record comes first. Records whose score is NaN are
 // skipped and counted. There is no result if no other record was added. If c cannot decode a kept
 // record, Result panics, which fails the task. A restore converts the records of an older T as
-// codec.Resolve describes, and keeps their scores.
+// codec.Resolve describes, and keeps their scores. It accepts another n.
 //
 // Prefer [Top], whose result does not depend on the order of arrival, unless you need your own codec.
 func TopN[T any](n int, score func(T) float64, c codec.Codec[T]) Aggregator[T, []byte, []T] {

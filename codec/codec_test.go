@@ -441,7 +441,7 @@ func TestResolveRefuses(t *testing.T) {
 	stored := old.Format()
 	stored.Schema = strings.Replace(stored.Schema, `"v1"`, `"changed"`, 1)
 	_, errType := Resolve(now, stored)
-	_, errID := Resolve(JSON[changed](), now.Format())
+	_, errID := Resolve(JSON[changed](), stored)
 	_, errVersion := Resolve(now, Format{ID: "avro", Version: 2, Schema: stored.Schema})
 	_, errSchema := Resolve(now, Format{ID: "avro", Version: 1, Schema: "{"})
 	_, errScalar := Resolve(Int32(), Int64().Format())

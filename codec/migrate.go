@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -119,5 +120,5 @@ func (m migrating[Old, New]) convertingFrom(old Codec[Old]) Codec[New] {
 			return v, fmt.Errorf("migrate a %T to a %T: %w", was, v, err)
 		}
 		return v, nil
-	}}
+	}, append(change.NotesOf(old), change.Migrated.Notef("it is migrated from %v", reflect.TypeFor[Old]()))}
 }

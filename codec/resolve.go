@@ -3,7 +3,9 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -28,6 +30,8 @@ type Resolver[T any] interface {
 //   - A value may become a pointer to that value.
 //   - string and []byte are interchangeable.
 //   - Values that were stored as JSON are read as JSON.
+//   - A JSON codec reads values that were stored as Avro. The tag json:"old" then gives the old name
+//     of a field. Decode fails for a value of which JSON would lose a part.
 //   - The codec of For reads values that Lossy has written, with the lost fields zero.
 //
 // The error wraps ErrIncompatible, and names both formats and the fields that differ.
@@ -44,10 +48,13 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 		if err != nil {
 			return nil, err
 		}
-		return withDecoder[T]{c, old.Decode}, nil
+		return withDecoder[T]{c, old.Decode, change.NotesOf(old)}, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
-		return withDecoder[T]{c, JSON[T]().Decode}, nil
+		return withDecoder[T]{c, JSON[T]().Decode, nil}, nil
+	}
+	if wanted.ID == "json" && wanted.Version == 1 && hasFields(stored) {
+		return resolveToJSON(c, stored)
 	}
 	from, to, err := parseSchemas(stored, wanted, reflect.TypeFor[T]())
 	if err != nil {
@@ -69,7 +76,7 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 			return v, &DecodeError{Format: stored.ID, Offset: len(src), Err: err}
 		}
 		return c.Decode(b)
-	}}, nil
+	}, conv.Notes}, nil
 }
 
 // parseSchemas parses the schemas of a stored format and of the wanted format of t.
@@ -87,7 +94,11 @@ func parseSchemas(stored, wanted Format, t reflect.Type) (from, to *schema.Schem
 type withDecoder[T any] struct {
 	Codec[T]
 	decode func(src []byte) (T, error)
+	notes  []change.Note
 }
+
+// ConversionNotes is for change.NotesOf.
+func (r withDecoder[T]) ConversionNotes() []change.Note { return slices.Clip(r.notes) }
 
 func (r withDecoder[T]) Decode(src []byte) (T, error) { return r.decode(src) }
 

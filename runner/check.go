@@ -3,10 +3,13 @@ package runner
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -39,9 +42,14 @@ func (p *program) checkRestore(inv *invocation) int {
 		return exitFailed
 	case len(c.Refusals) > 0:
 		return exitFailed
+	case inv.strict && slices.ContainsFunc(c.Notes, isWarning):
+		p.report("the strict check failed", errors.New("the restore would drop state or may misread it; follow the warnings, or accept them by checking without --strict"))
+		return exitFailed
 	}
 	return exitDone
 }
+
+func isWarning(note string) bool { return strings.HasPrefix(note, change.WarningLabel) }
 
 func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
 	does := "can restore"
@@ -53,7 +61,10 @@ func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
 		fmt.Fprintf(w, "  refused: %s\n", strings.ReplaceAll(r, "\n", "\n    "))
 	}
 	for _, n := range c.Notes {
-		fmt.Fprintf(w, "  note: %s\n", n)
+		if !isWarning(n) && !strings.HasPrefix(n, change.IncompleteLabel) {
+			n = "note: " + n
+		}
+		fmt.Fprintf(w, "  %s\n", n)
 	}
 }
 

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,5 +77,19 @@ func TestCheckFindsRestoreRefusals(t *testing.T) {
 	h := newHarness(buildPipe, nil)
 	if code := h.run([]string{"check"}); code != exitUsage || !strings.Contains(h.err.String(), "check needs a snapshot") {
 		t.Errorf("no path: %d %s", code, h.err.String())
+	}
+}
+
+func TestCheckLeavesStrictToAJobThatDefinesIt(t *testing.T) {
+	var own bool
+	inv, err := newInvocation("check", []func(*flag.FlagSet){func(f *flag.FlagSet) { f.BoolVar(&own, "strict", false, "") }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := inv.flags.Parse([]string{"--strict"}); err != nil || !own || inv.strict {
+		t.Errorf("the job's flag is %v and the built-in flag is %v: %v", own, inv.strict, err)
+	}
+	if err := inv.flags.Parse([]string{"--strict-restore"}); err != nil || !inv.strict {
+		t.Errorf("--strict-restore has no effect: %v", err)
 	}
 }

@@ -26,6 +26,7 @@ type invocation struct {
 	acceptLoss    int64
 	output        string
 	quiet         bool
+	strict        bool
 
 	// operand is the URL of flink submit or the FILE of flink jar.
 	operand string
@@ -105,6 +106,12 @@ func (inv *invocation) flagSpecs() []flagSpec {
 		return append(rows, flagSpec{"output", "", "FORMAT", "Output format: text, json or mermaid. Default text.", text(&inv.output)})
 	}
 	if inv.command == "check" {
+		if inv.own.Lookup("strict") == nil {
+			rows = append(rows, flagSpec{"strict", "", "", "Also exit with code 1 if the restore would drop state or may misread it.", boolean(&inv.strict)})
+		}
+		if inv.own.Lookup("strict-restore") == nil {
+			rows = append(rows, flagSpec{"strict-restore", "", "", "The same as --strict, for a job that has its own flag of that name.", boolean(&inv.strict)})
+		}
 		return append(rows, flagSpec{"output", "", "FORMAT", "Output format: text or json. Default text.", text(&inv.output)})
 	}
 	if inv.shipsJob() {

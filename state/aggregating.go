@@ -74,10 +74,13 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 func (c *singleCell) describeContents(a accschema.Aggregator) {
 	c.f.Format.Schema = accschema.Text(a)
 	c.f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
-		if stored.Detail != c.f.Detail || stored.Format.ID != c.f.Format.ID {
+		if stored.Format.ID != c.f.Format.ID {
 			return c.convert(stored)
 		}
-		conv, err := accschema.ConvertText(a, stored.Format.Schema)
+		conv, err := accschema.MigrateOrConvert(a, stored.Detail, stored.Format.Schema, func() (entry.Conversion, error) {
+			m, err := c.values.accumulator(stored.Format, false, c.migrations)
+			return entry.Conversion{Append: m.append, Notes: m.notes}, err
+		})
 		return conversion{append: conv.Append, notes: conv.Notes}.field(stored.TTL, conv.Append), err
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"reflect"
 
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -252,12 +254,14 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 	return [][]byte{all}, nil
 }
 
-func (m *broadcastMap[K, V]) check(stored snapshot.ListState) error {
-	if _, err := m.keys.from(stored.Key); err != nil {
-		return err
+func (m *broadcastMap[K, V]) valueType() reflect.Type { return m.values.place.typ }
+
+func (m *broadcastMap[K, V]) check(key, value codec.Format) ([]change.Note, error) {
+	if _, err := m.keys.from(key); err != nil {
+		return nil, err
 	}
-	_, err := m.values.from(stored.Format, m.migrations)
-	return err
+	conv, err := m.values.from(value, m.migrations)
+	return conv.notes, err
 }
 
 func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {

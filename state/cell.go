@@ -113,7 +113,7 @@ type singleCell struct {
 // adopt completes the field for a representation.
 func (c *singleCell) adopt(place placement, values converter) {
 	c.place, c.values = place, values
-	c.f.Format = c.place.format
+	c.f.Format, c.f.Type = c.place.format, c.place.typ
 	if c.ttl.on() {
 		c.at = timeSize
 		c.f.Expire, c.f.Prune = c.expire, c.ttl.pruneValue

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -32,18 +33,13 @@ func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (not
 	for _, s := range stored {
 		if d, ok := declared[s.Name]; ok {
 			if c, err := d.conversion(s); err == nil {
-				notes = append(notes, notesOf(operator, s.Name, c.Notes)...)
+				for _, n := range c.Notes {
+					notes = append(notes, fmt.Sprintf("operator %q: state %q: %s", operator, s.Name, n.Text))
+				}
 			}
 		}
 	}
 	return notes
-}
-
-func notesOf(operator, state string, notes []string) (full []string) {
-	for _, n := range notes {
-		full = append(full, fmt.Sprintf("operator %q: state %q: %s", operator, state, n))
-	}
-	return full
 }
 
 // declaration is a declared keyed state. field is nil for states without a value format: raw state,
@@ -87,7 +83,7 @@ func checkStates(operator string, declared map[string]declaration, other func(na
 			errs = append(errs, undeclaredError(operator, s.Name, describe(s)))
 			continue
 		}
-		errs = append(errs, changedError(operator, s.Name, describe(s), form, cause))
+		errs = append(errs, changedError(operator, s.Name, describe(s), form, want.field, cause))
 	}
 	return errors.Join(errs...)
 }
@@ -98,17 +94,28 @@ func undeclaredError(operator, name, stored string) error {
 }
 
 // changedError returns the error, with a remedy, for a state whose declaration is incompatible with
-// the snapshot.
-func changedError(operator, name, stored, declared string, cause error) error {
+// the snapshot. f is the declaration, or nil.
+func changedError(operator, name, stored, declared string, f *entry.Field, cause error) error {
 	if _, ok := errors.AsType[entry.Refusal](cause); ok {
 		return fmt.Errorf("operator %q: %w: state %q is stored as %s and declared as %s: %w", operator, ErrIncompatible, name, stored, declared, cause)
 	}
-	what := "convert it with state.Migrate, declare the new type as a second state under another name, or restore with the old declaration"
-	if errors.Is(cause, entry.ErrKind) || errors.Is(cause, errMapKey) {
-		what = "declare the new type as a second state under another name, or restore with the old declaration"
-	}
 	return fmt.Errorf("operator %q: %w: state %q is stored as %s and declared as %s: %w; %s",
-		operator, ErrIncompatible, name, stored, declared, cause, what)
+		operator, ErrIncompatible, name, stored, declared, cause, remedy(f, cause))
+}
+
+// remedy names only the means that the operator of the state offers.
+func remedy(f *entry.Field, cause error) string {
+	const second = "declare the new type as a second state under another name, or restore with the old declaration"
+	builtIn, migratable := f != nil && f.Migration != "", !errors.Is(cause, entry.ErrKind) && !errors.Is(cause, errMapKey)
+	switch {
+	case builtIn && migratable:
+		return "convert it with " + f.Migration + ", " + change.Rebuild
+	case builtIn:
+		return change.Rebuild
+	case migratable:
+		return "convert it with state.Migrate, " + second
+	}
+	return second
 }
 
 func isTimers(kind string) bool { return kind == eventTimers || kind == processingTimers }

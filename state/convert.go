@@ -9,7 +9,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/oldcodec"
@@ -22,7 +24,7 @@ type conversion struct {
 	size int
 	// append is nil if the bytes are the same.
 	append func(dst, src []byte) ([]byte, error)
-	notes  []string
+	notes  []change.Note
 }
 
 // converter is the part of a representation that converts stored values.
@@ -68,15 +70,15 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 		if err != nil {
 			return conversion{}, err
 		}
-		return f.through(sizeOf(stored, f.place.format), c.Decode), nil
+		return f.readWith(c, stored), nil
 	}
 	if oldcodec.For(f.codec, stored) != nil {
 		old, err := codec.Resolve(f.codec, stored)
 		if err != nil {
 			return conversion{}, err
 		}
-		c := f.through(sizeOf(stored, f.place.format), old.Decode)
-		c.notes = []string{lossyNote}
+		c := f.readWith(old, stored)
+		c.notes = append(c.notes, change.Note{Text: lossyNote})
 		return c, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 {
@@ -86,8 +88,15 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 	if err != nil {
 		return conversion{}, err
 	}
+	if from.Known() && f.place.format.ID == "json" {
+		old, err := codec.Resolve(f.codec, stored)
+		if err != nil {
+			return conversion{}, f.withJSONReason(err)
+		}
+		return f.readWith(old, stored), nil
+	}
 	if !from.Known() || !to.Known() {
-		return conversion{}, f.noConversion()
+		return conversion{}, f.withJSONReason(errNoConversion)
 	}
 	conv, err := schema.Convert(from, to.Annotate(reflect.TypeFor[T]()), f.freshBytes())
 	if err != nil {
@@ -100,16 +109,23 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 	return c, nil
 }
 
+// readWith converts with a codec that reads the stored format.
+func (f *representation[T]) readWith(old codec.Codec[T], stored codec.Format) conversion {
+	c := f.through(sizeOf(stored, f.place.format), old.Decode)
+	c.notes = change.NotesOf(old)
+	return c
+}
+
 const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
 
 var errNoConversion = errors.New("no conversion rule applies to these formats")
 
-// noConversion returns errNoConversion. If T is stored as JSON, it adds the reason.
-func (f *representation[T]) noConversion() error {
+// withJSONReason returns cause. If T is stored as JSON, it adds the reason.
+func (f *representation[T]) withJSONReason(cause error) error {
 	if _, err := codec.Avro[T](); err != nil && f.place.format.ID == "json" {
-		return fmt.Errorf("%w (%w)", errNoConversion, err)
+		return fmt.Errorf("%w (%w)", cause, err)
 	}
-	return errNoConversion
+	return cause
 }
 
 // isFormat reports whether the stored format equals the wanted format. A stored size of 0 matches
@@ -213,10 +229,10 @@ func (f *representation[T]) accumulator(stored codec.Format, same bool, chain mi
 		own := differences(stored, f.place.format, f.codec)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
-			return conversion{}, fmt.Errorf("%w without a migration: %w", errOtherAggregator, err)
+			return conversion{}, fmt.Errorf("%w without a migration: %w", accschema.ErrOtherAggregator, err)
 		}
 		if nearest < len(own) {
-			return conversion{}, errOtherAggregator
+			return conversion{}, accschema.ErrOtherAggregator
 		}
 	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsEmpty) {
 		return conversion{}, errAmbiguousMigrations
@@ -251,8 +267,6 @@ func CheckMigrations[T any](opts ...Option) error {
 	}
 	return o.migrations.check(reflect.TypeFor[T]())
 }
-
-var errOtherAggregator = errors.New("an accumulator cannot be restored into a different aggregator")
 
 // field builds the conversion of a whole field from c. If timed is true, the time of last access is
 // copied and each receives the bytes after it.

@@ -26,7 +26,7 @@ func EncodedMapIn[T any](r *Registry, f *entry.Field, opts ...Option) entry.Valu
 
 // adoptEncodedMap completes the field for a representation.
 func adoptEncodedMap(f *entry.Field, place placement, values converter, chain migrations) {
-	f.Format = place.format
+	f.Format, f.Type = place.format, place.typ
 	f.Format.Size, f.ItemSize = 0, place.format.Size
 	f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
 		if !entry.SameFormat(stored.Key, f.Key) {

@@ -335,7 +335,7 @@ func TestNotes(t *testing.T) {
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
 	equals(t, "notes", Notes("op", now.Fields(), old.keyedStates()), []string{
-		`operator "op": state "s": field NUMBER is new; if it was Number, add that alias to its tag: ` + "`avro:\"NUMBER,alias=Number\"`",
-		`operator "op": state "s": field Number is dropped`,
+		`operator "op": state "s": field NUMBER is new`,
+		`operator "op": state "s": field Number is dropped; if it was renamed, give the new field the tag ` + "`avro:\"NUMBER,alias=Number\"`",
 	})
 }

@@ -54,7 +54,7 @@ func (c *listCell) adopt(place placement, values converter) {
 		c.f.Prune = c.ttl.pruneElements(c.place.format.Size)
 	}
 	c.plain = !c.raw || c.place.layout.Plain() && c.head+c.place.layout.Size() == c.stride
-	c.f.Format = c.place.format
+	c.f.Format, c.f.Type = c.place.format, c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
 	c.f.Collection = &entry.Collection{

@@ -223,7 +223,7 @@ func (c *mapCell[K]) initKey(o options) error {
 func (c *mapCell[K]) adopt(place placement, values converter) {
 	c.place, c.values = place, values
 	c.layOut()
-	c.f.Format, c.f.Key = c.place.format, c.key.format
+	c.f.Format, c.f.Key, c.f.Type = c.place.format, c.key.format, c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Load, c.f.Clear = c.load, c.clear
 	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.table}

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -202,7 +203,7 @@ func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
 		}
 		return conversion{size: m.size}, nil
 	}
-	return conversion{size: lossy.Format().Size, notes: []string{"keys: " + lossyNote}, append: func(dst, src []byte) ([]byte, error) {
+	return conversion{size: lossy.Format().Size, notes: []change.Note{{Text: "keys: " + lossyNote}}, append: func(dst, src []byte) ([]byte, error) {
 		k, err := lossy.Decode(src)
 		if err != nil {
 			return dst, fmt.Errorf("decode a map key: %w", err)

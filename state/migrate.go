@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/oldcodec"
 )
@@ -253,6 +254,6 @@ func (f *representation[T]) migrated(stored codec.Format, m migrator, chain migr
 		return is, nil
 	})
 	old, _ := m.types()
-	c.notes = append(slices.Clip(before.notes), fmt.Sprintf("it is migrated from %v", old))
+	c.notes = append(slices.Clip(before.notes), change.Migrated.Notef("it is migrated from %v", old))
 	return c, nil
 }

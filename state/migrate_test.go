@@ -216,7 +216,7 @@ func TestMigrateBetweenTypesWithTheSameFormat(t *testing.T) {
 
 func TestRefusalExplainsWhyATypeIsJSON(t *testing.T) {
 	type counted struct {
-		Name   string
+		Name   bool
 		Counts map[int]int
 	}
 	s, _ := newStore(t, 1, declareEvery[price](false, nil))

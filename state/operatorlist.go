@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -98,9 +100,11 @@ func (l *operatorList[T]) encode() ([][]byte, error) {
 	return items, nil
 }
 
-func (l *operatorList[T]) check(stored snapshot.ListState) error {
-	_, err := l.repr.from(stored.Format, l.migrations)
-	return err
+func (l *operatorList[T]) valueType() reflect.Type { return l.repr.place.typ }
+
+func (l *operatorList[T]) check(_, value codec.Format) ([]change.Note, error) {
+	conv, err := l.repr.from(value, l.migrations)
+	return conv.notes, err
 }
 
 func (l *operatorList[T]) decode(stored snapshot.ListState) error {

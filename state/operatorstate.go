@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -19,8 +20,11 @@ type operatorState interface {
 	encode() ([][]byte, error)
 	// decode replaces the content; there are no items if nothing is stored.
 	decode(stored snapshot.ListState) error
-	// check returns an error if a stored state of the same kind cannot be decoded.
-	check(stored snapshot.ListState) error
+	// check returns the effects of restoring a state of the same kind with these formats, or an error
+	// if the state cannot be decoded.
+	check(key, value codec.Format) ([]change.Note, error)
+	// valueType returns the type of the values, or nil for raw state.
+	valueType() reflect.Type
 }
 
 // declareOperatorState adds a state of a subtask.
@@ -29,6 +33,13 @@ func (r *Registry) declareOperatorState(name string, s operatorState, err error)
 		r.fail(name, err)
 	} else if r.claimName(name) {
 		r.lists = append(r.lists, s)
+		entry.AddList(&r.listFields, &entry.Field{
+			Name: name, Format: s.describe().Format, Type: s.valueType(),
+			Convert: func(stored snapshot.State) (entry.Conversion, error) {
+				notes, err := s.check(stored.Key, stored.Format)
+				return entry.Conversion{Notes: notes}, err
+			},
+		})
 	}
 }
 
@@ -116,20 +127,22 @@ func (r *Registry) CheckLists(stored []snapshot.ListState) error {
 		want, ok := r.declaredAs(s.Name)
 		if !ok {
 			errs = append(errs, undeclaredError(r.operator, s.Name, describeList(s)))
-		} else if err := r.checkList(s); err != nil {
-			errs = append(errs, changedError(r.operator, s.Name, describeList(s), want, err))
+		} else if f, err := r.checkList(s); err != nil {
+			errs = append(errs, changedError(r.operator, s.Name, describeList(s), want, f, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (r *Registry) checkList(stored snapshot.ListState) error {
-	for _, l := range r.lists {
+// checkList checks one operator state, and returns its declaration if the kind is unchanged.
+func (r *Registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
+	for i, l := range r.lists {
 		if d := l.describe(); d.Name == stored.Name && d.Kind == stored.Kind {
-			return l.check(stored)
+			_, err := l.check(stored.Key, stored.Format)
+			return entry.ListsOf(r)[i], err
 		}
 	}
-	return entry.ErrKind
+	return nil, entry.ErrKind
 }
 
 // Declares reports whether name is a declared state or a declared kind of timers.

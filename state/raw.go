@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -86,7 +88,8 @@ func (s *rawParts) describe() snapshot.ListState {
 
 func (s *rawParts) encode() ([][]byte, error) { return slices.Clone(s.parts), nil }
 
-func (*rawParts) check(snapshot.ListState) error { return nil }
+func (*rawParts) check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
+func (*rawParts) valueType() reflect.Type                        { return nil }
 
 func (s *rawParts) decode(stored snapshot.ListState) error {
 	items := stored.Items

@@ -26,6 +26,7 @@ var (
 // A job calls no method of a Registry. A test can check a constructor's declarations with
 // NewRegistry and Err.
 type Registry struct {
+	listFields
 	operator string
 	// declared is the registry of the constructor's first run. It is nil in that registry itself.
 	declared *Registry
@@ -43,6 +44,9 @@ type Registry struct {
 	broadcast, writable bool
 	errs                []error
 }
+
+// listFields describes the operator states to the engine. The alias keeps the embedded field unexported.
+type listFields = entry.Lists
 
 // NewRegistry returns a registry that only records the declarations of an operator, so that they
 // can be checked without running a job. Handles of keyed state that are declared in it return

@@ -127,12 +127,15 @@ type aggregateSpec[K comparable, In, Acc, Mid, Out any] struct {
 }
 
 // convert returns the conversion of stored accumulators; see pane.Config.
-func (s *aggregateSpec[K, In, Acc, Mid, Out]) convert(stored codec.Format, same bool) (int, entry.Conversion, error) {
-	if same && stored.ID == "bytes" && reflect.TypeFor[Acc]() == reflect.TypeFor[[]byte]() {
-		conv, err := accschema.ConvertText(s.agg, stored.Schema)
+func (s *aggregateSpec[K, In, Acc, Mid, Out]) convert(stored codec.Format, kind string) (int, entry.Conversion, error) {
+	if stored.ID == "bytes" && reflect.TypeFor[Acc]() == reflect.TypeFor[[]byte]() {
+		conv, err := accschema.MigrateOrConvert(s.agg, kind, stored.Schema, func() (entry.Conversion, error) {
+			_, conv, err := state.Accumulator(stored, false, s.agg.Init, s.migrations...)
+			return conv, err
+		})
 		return 0, conv, err
 	}
-	return state.Accumulator(stored, same, s.agg.Init, s.migrations...)
+	return state.Accumulator(stored, kind == s.agg.Kind(), s.agg.Init, s.migrations...)
 }
 
 // newPanes returns the store of window slices, and the states of an operator that uses it.

@@ -209,6 +209,7 @@ func (s *asyncSpec) complete(j *Job, n *graph.Node, newOperator func(operator.Si
 		j.failf(n.Site, "%w; AsyncMap stores its input in snapshots, with the codec of stream.RecordCodec if that is given", err)
 	}
 	f := operator.NewUnkeyedFactory(operator.RegistryStates(s.registry), newOperator)
+	f.SetEvolution(operator.Evolution{Migration: migrateRecords, Complete: "results are complete for the records that arrive after the restore"})
 	n.Body = f
 	if s.failures.newSide != nil {
 		if err := f.DeclareSide(s.failures.name, s.failures.newSide); err != nil {

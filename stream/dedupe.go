@@ -1,9 +1,11 @@
 package stream
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +39,7 @@ func Dedupe[K comparable, T any](s Keyed[K, T], id string, ttl time.Duration, op
 	})
 	f.AcceptSide = spec.acceptSide
 	set.declareLate(j, f, reflect.TypeFor[T]())
+	f.SetEvolution(spec.evolution())
 	n.Body = f
 	return from[T](j, j.add(n))
 }
@@ -49,7 +52,7 @@ const dedupeEventTimeOption = "DedupeInEventTime"
 //
 // A record at or before the watermark is late, because its original may have been forgotten. It is
 // dropped and counted, or sent to the side output of LateTo. A record without an event time fails
-// the job. The time to live cannot change across a restore.
+// the job. If a restore changes the time to live, the new value applies to the remembered records.
 //
 // With AllowedLateness(d), Dedupe remembers each key for d longer, and a record is late only if it is
 // at least d behind the watermark. Before windows, pass their size plus their own allowed lateness, so
@@ -125,7 +128,7 @@ func (s dedupeSpec) newFilter(r *state.Registry) *dedupeFilter {
 		return d
 	}
 	d.passed, d.timers = state.MapIn[int64, int64](r, "passed"), state.EventTimers(r)
-	pinParameter(r.Fields()[0], "ttl "+s.ttl.String(), "the time to live of Dedupe in event time")
+	r.Fields()[0].SetDetail("ttl "+s.ttl.String(), s.changedFrom)
 	return d
 }
 
@@ -146,13 +149,36 @@ func (d *dedupeFilter) firstAt(ts int64) (bool, error) {
 			return false, err
 		}
 	}
-	if err := d.passed.Put(own, ts); err != nil {
-		return false, err
+	return true, d.remember(ts)
+}
+
+// remember stores the time of a record that was passed on.
+func (d *dedupeFilter) remember(ts int64) error {
+	if err := d.passed.Put(d.interval(ts), ts); err != nil {
+		return err
 	}
 	if ts > math.MaxInt64-d.ttl {
-		return true, d.timers.SetMillis(math.MaxInt64)
+		return d.timers.SetMillis(math.MaxInt64)
 	}
-	return true, d.timers.SetMillis(ts + d.ttl - 1)
+	return d.timers.SetMillis(ts + d.ttl - 1)
+}
+
+// reindex stores the times of a key without timers under a new time to live. Of the times in one
+// interval it keeps the latest.
+func (d *dedupeFilter) reindex(watermark int64) error {
+	times := slices.Sorted(d.passed.Values())
+	if err := errors.Join(d.passed.Err(), d.passed.Clear()); err != nil {
+		return err
+	}
+	for i, ts := range times {
+		if joinShift(ts, d.ttl-1) <= watermark || i+1 < len(times) && d.interval(times[i+1]) == d.interval(ts) {
+			continue
+		}
+		if err := d.remember(ts); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // forget removes the time whose timer fires.
@@ -198,7 +224,16 @@ func (o *dedupeOp[K, T]) Open(c *stage.Context) error {
 	}
 	// A record after the watermark need not wait for overdue timers: it is too far from the times
 	// that they remove.
-	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: o.spec.eventTime})
+	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: o.spec.eventTime})
+	if _, changed := o.ChangedDetail("passed"); err != nil || !changed {
+		return err
+	}
+	return o.EachKey(func(K) error { // The time to live has changed.
+		for at, ok := o.NextTimer(entry.EventTime); ok; at, ok = o.NextTimer(entry.EventTime) {
+			o.Cursor.Timers.Delete(entry.EventTime, at)
+		}
+		return o.filter.reindex(o.Watermark)
+	})
 }
 
 // Announce implements stage.Interruptible.

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -18,8 +19,8 @@ import (
 //
 // The bounds are whole milliseconds and may be negative. The operator calls join as soon as both
 // records have arrived, and emits the result with the later of their two event times. The id
-// identifies the buffered records in snapshots. A restore with other bounds or another kind of
-// interval join is refused.
+// identifies the buffered records in snapshots. A restore accepts other bounds, which apply to the
+// records that arrive after it, and refuses another kind of interval join.
 //
 // A record whose time is before the watermark is late: it is dropped and counted. A record without
 // an event time fails the job. A record of the first stream is kept until the watermark reaches its
@@ -113,6 +114,7 @@ func addIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed
 		return op
 	})
 	spec.lateTags = set.declareLateInputs(j, f, a, b)
+	f.SetEvolution(spec.evolution())
 	n.Body = f
 	return from[Out](j, j.add(n))
 }
@@ -161,9 +163,13 @@ func (s *intervalSpec) interval() string {
 
 // state describes the buffered records of an input.
 func (s *intervalSpec) state(input int) timeline.Config {
-	c := timeline.Config{
-		Name: joinInputNames[input], Detail: fmt.Sprintf("(%s interval join %s)", s.name, s.interval()),
-		Changed: "the kind and the bounds of an interval join cannot change; use another operator id or start with --fresh",
+	c := timeline.Config{Name: joinInputNames[input], Detail: fmt.Sprintf("(%s interval join %s)", s.name, s.interval())}
+	c.Changed = func(detail string) ([]change.Note, error) {
+		notes, err := s.changedFrom(detail)
+		if input > 0 { // One note describes both inputs.
+			notes = nil
+		}
+		return notes, err
 	}
 	if s.outer[input] {
 		c.Note, c.NoteName = timeline.Flag, "Matched"

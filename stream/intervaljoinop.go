@@ -87,7 +87,25 @@ func (o *intervalJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 		o.sides[i] = o.spec.side(i, line, newJoinLate(c, i, o.Sides[o.spec.lateTags[i]], o.Key))
 	}
 	o.Main.CountInto(&c.Metrics.RecordsOut)
-	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
+	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
+	if _, changed := o.ChangedDetail(joinInputNames[0]); err != nil || !changed {
+		return err
+	}
+	return o.EachKey(o.reschedule)
+}
+
+// reschedule moves the timer of a restored key forward if the new bounds make its records expire sooner.
+func (o *intervalJoinOp[K, A, B, Out]) reschedule(K) error {
+	for i := range o.sides {
+		switch s, first := &o.sides[i], o.sides[i].line.First(); {
+		case first == nil:
+		case o.spec.keepFirstTime: // The result must precede the delayed watermark, even if that does not advance here.
+			o.schedule(entry.EventTime, joinShift(first.Time, s.keep))
+		default:
+			o.scheduleExpiry(s, first.Time)
+		}
+	}
+	return nil
 }
 
 // addFirst stores the record and joins it with its partners. The user's function may change and keep

@@ -91,6 +91,7 @@ func addLatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K
 		return op
 	})
 	f.AcceptSide = refuseLatestSide
+	f.SetEvolution(operator.Evolution{Migration: migrateRecords})
 	n.Body = f
 	return from[Out](j, j.add(n))
 }

@@ -109,7 +109,7 @@ func (o *latestJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 	// Windowed restores the watermark, as the windows downstream do.
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
 	o.results, o.end.counted = newLatestResults(c, o.Watermark), c.Restore == nil
-	if err != nil || c.Restore == nil || !o.waiting.Line.ChangedSince(c.Restore.States) {
+	if _, changed := o.ChangedDetail("waiting"); err != nil || !changed {
 		return err
 	}
 	return o.EachKey(func(K) error { // The wait has changed.

@@ -28,8 +28,8 @@ import (
 // captured; see RecordCodec and MigrateRecords. Without Pattern.Within, a partial match can stay in
 // state indefinitely. See also TimedOutTo, ShedTo and MaxPartialMatches.
 //
-// A restore is refused if the pattern has changed in anything but its conditions. Changed conditions
-// apply to the records that have not been matched yet.
+// A restore is refused if the pattern has changed in anything but its conditions and Within. Changed
+// conditions apply to the records that have not been matched yet, and Within to the stored partial matches.
 func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern[T],
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
 	j, n := s.stream.job, &graph.Node{
@@ -138,6 +138,7 @@ func (s *matchSpec) finish(j *Job, set *settings, f *operator.Factory, records, 
 	if err := s.registry.Err(); err != nil {
 		j.failf(n.Site, "%w", err)
 	}
+	f.SetEvolution(s.evolution())
 	n.Body, f.AcceptSide = f, s.acceptSide
 	set.declareLate(j, f, records)
 	s.timeouts.declare(j, n, f, "TimedOutTo", matches)

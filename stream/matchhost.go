@@ -27,7 +27,7 @@ type matchHost[T any] struct {
 }
 
 func (h *matchHost[T]) declare(r *state.Registry, cursor *entry.Cursor, spec *matchSpec) {
-	h.matchState.declare(r, spec.pattern)
+	h.matchState.declare(r, spec)
 	h.waiting = timeline.Declare[T](r, cursor, timeline.Config{Name: "waiting records"}, spec.records...)
 	h.captured = state.MapIn[cep.RecordID, T](r, "captured records", spec.records...)
 	h.declareLarge(r)

@@ -66,7 +66,28 @@ func (o *matchOp[K, T, Out]) Open(c *stage.Context) error {
 	o.matcher = cep.NewMatcher(o.spec.program, o, o.timedOut != nil)
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
 	o.sent = o.Watermark
-	return err
+	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
+		return err
+	}
+	return o.EachKey(func(K) error { // Within has changed. A deadline that has passed must not give a late result.
+		o.load(&o.matcher.Progress)
+		if at, ok := o.matcher.Deadline(); ok {
+			o.schedule(max(at, joinShift(max(o.Watermark, o.matchedUntil()), 1)))
+		}
+		return o.err
+	})
+}
+
+// schedule moves the current key's timer to at, unless the timer is earlier.
+func (o *matchOp[K, T, Out]) schedule(at int64) {
+	next, set := o.NextTimer(entry.EventTime)
+	if set && next <= at {
+		return
+	}
+	if set {
+		o.Cursor.Timers.Delete(entry.EventTime, next)
+	}
+	o.SetTimer(entry.EventTime, at)
 }
 
 // ReceiveKeyed implements stage.KeyedReceiver.
@@ -87,12 +108,7 @@ func (o *matchOp[K, T, Out]) ReceiveKeyed(b *stage.KeyedRows[K, T]) error {
 		if o.check(o.waiting.Add(at, 0, &b.Vals[i])); o.err != nil {
 			return o.FailKey(o.err)
 		}
-		if next, set := o.NextTimer(entry.EventTime); !set || at < next {
-			if set {
-				o.Cursor.Timers.Delete(entry.EventTime, next)
-			}
-			o.SetTimer(entry.EventTime, at)
-		}
+		o.schedule(at)
 	}
 	o.EndBatch()
 	return o.Main.Err()

@@ -5,8 +5,6 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/operator/cep"
-	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -33,14 +31,12 @@ type matchState struct {
 	err error
 }
 
-func (s *matchState) declare(r *state.Registry, pattern string) {
-	s.partials = state.ListIn[cep.Partial](r, "partial matches")
-	// Partial matches refer to steps by position, so they are valid only for the same pattern.
+const partialMatchesState = "partial matches"
+
+func (s *matchState) declare(r *state.Registry, spec *matchSpec) {
+	s.partials = state.ListIn[cep.Partial](r, partialMatchesState)
 	fields := r.Fields()
-	f := fields[len(fields)-1]
-	f.Detail, f.Convert = pattern, func(snapshot.State) (entry.Conversion, error) {
-		return entry.Conversion{}, errPatternChanged
-	}
+	fields[len(fields)-1].SetDetail(spec.pattern, spec.changedFrom)
 	s.held = state.ListIn[cep.Held](r, "held matches")
 	s.captures = state.MapIn[cep.CaptureID, cep.Capture](r, "captures")
 	s.uses = state.MapIn[cep.RecordID, int32](r, "record uses")
@@ -56,9 +52,6 @@ func (s *matchState) declareLarge(r *state.Registry) {
 	s.passes = state.ValueIn[int32](r, "passes")
 	s.runs = state.MapIn[cep.RunID, cep.RunEntry](r, "runs")
 }
-
-const errPatternChanged = entry.Refusal("the pattern has changed; restore with the old pattern, " +
-	"or give the operator a new id and drop its old state with --allow-non-restored-state")
 
 var errMatchState = errors.New("the state of the pattern is corrupt: an entry that another entry refers to is missing")
 

@@ -66,6 +66,11 @@ func addRunning[K comparable, In, Out any](j *Job, set *settings, newFold func(*
 	f := operator.NewKeyedFactory(operator.RegistryStates(declared), func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &runningOp[K, In, Out]{Outputs: operator.NewOutputs[Out](sides), newFold: newFold, env: runningEnv{ttl: ttl}}
 	})
+	e := operator.Evolution{Migration: migrateRecords}
+	if _, aggregates := set.Options["aggregate"]; aggregates {
+		e.Migration = migrateAccumulator
+	}
+	f.SetEvolution(e)
 	f.AcceptSide = runningRefuseSide
 	set.Body = f
 	return from[Out](j, j.add(set.Node))

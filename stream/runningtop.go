@@ -23,7 +23,7 @@ import (
 //
 // T is any type that state.ListIn can store; see RecordCodec and MigrateRecords. The state is n
 // records per key, and grows with the number of keys unless you pass TimeToLive. n must be at least
-// 1, and a restore refuses another n. Use another id if the meaning of the score changes.
+// 1, and may change at a restore. Use another id if the meaning of the score changes.
 func RunningTop[K comparable, T any, S cmp.Ordered, Out any](s Keyed[K, T], id string, n int, score func(T) S,
 	emit func(key K, top []T) Out, opts ...Option) Stream[Out] {
 	spec := runningTopSpec[K, T, Out]{n: n, emit: emit}
@@ -66,7 +66,7 @@ func (spec runningTopSpec[K, T, Out]) addTo(s Keyed[K, T], id string, opts []Opt
 	spec.ties = tiebreak.Of(reflect.TypeFor[T]())
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, T, Out] {
 		list := state.ListIn[T](e.registry, "ranking", slices.Concat(stored, e.ttl)...)
-		pinParameter(e.registry.Fields()[0], fmt.Sprint("top ", spec.n), "the length of a ranking")
+		storeRankingLength(e.registry.Fields()[0], spec.n)
 		return &runningTopFold[K, T, Out]{spec: spec, list: list, skipped: &e.skipped}
 	})
 }
@@ -88,10 +88,11 @@ func checkRunningTop(j *Job, set *settings, n int, ordered, emits bool) {
 type runningTopFold[K comparable, T, Out any] struct {
 	spec runningTopSpec[K, T, Out]
 	// list holds the ranking with the lowest rank first, so that a record that does not enter the
-	// ranking is compared with one stored record.
+	// ranking is compared with one stored record. After a restore has lowered n, the list can begin
+	// with surplus records until it next changes.
 	list    state.List[T]
 	skipped *int64
-	// lowest is the first element of list. It is a field so that it is not allocated for each record.
+	// lowest is the last record of the ranking. It is a field so that it is not allocated for each record.
 	lowest T
 	// ranking is the list after the last add that changed it.
 	ranking []T
@@ -113,7 +114,7 @@ func (r *runningTopFold[K, T, Out]) Add(v *T) (bool, error) {
 	if enters, err := r.enters(v); !enters || err != nil {
 		return false, err
 	}
-	ranking, err := r.list.Get()
+	ranking, err := r.stored()
 	if err != nil {
 		return false, err
 	}
@@ -129,13 +130,22 @@ func (r *runningTopFold[K, T, Out]) Add(v *T) (bool, error) {
 	return true, r.list.Update(ranking)
 }
 
+// stored returns the list without surplus records.
+func (r *runningTopFold[K, T, Out]) stored() ([]T, error) {
+	list, err := r.list.Get()
+	return list[max(len(list)-r.spec.n, 0):], err
+}
+
 // enters reports whether the ranking has room for v, or v outranks its last record.
 func (r *runningTopFold[K, T, Out]) enters(v *T) (bool, error) {
-	if n, err := r.list.Len(); n < r.spec.n || err != nil {
+	n, err := r.list.Len()
+	if n < r.spec.n || err != nil {
 		return true, err
 	}
 	for r.lowest = range r.list.All() {
-		break
+		if n--; n < r.spec.n {
+			break
+		}
 	}
 	if err := r.list.Err(); err != nil {
 		return false, err
@@ -146,7 +156,7 @@ func (r *runningTopFold[K, T, Out]) enters(v *T) (bool, error) {
 func (r *runningTopFold[K, T, Out]) Result(key K, out *Out, added bool) (ok bool, err error) {
 	top := r.ranking
 	if r.ranking = nil; !added {
-		if top, err = r.list.Get(); err != nil || len(top) == 0 {
+		if top, err = r.stored(); err != nil || len(top) == 0 {
 			return false, err
 		}
 	}

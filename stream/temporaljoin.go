@@ -73,6 +73,7 @@ func addTemporalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed
 		return op
 	})
 	spec.lateTags = set.declareLateInputs(j, f, a, b)
+	f.SetEvolution(spec.evolution())
 	n.Body = f
 	return from[Out](j, j.add(n))
 }
@@ -91,6 +92,6 @@ func newTemporalSpec(j *Job, set *settings, left bool, retention time.Duration, 
 
 func declareTemporalStates[A, B any](s *temporalSpec, r *state.Registry, cur *entry.Cursor) (*timeline.Records[A], *timeline.Records[B]) {
 	state.EventTimers(r)
-	versions := timeline.Config{Name: "versions", Detail: fmt.Sprintf("(retention %v)", s.retention), Note: timeline.Flag, NoteName: "Deleted"}
+	versions := timeline.Config{Name: "versions", Detail: fmt.Sprintf("(retention %v)", s.retention), Changed: s.changedFrom, Note: timeline.Flag, NoteName: "Deleted"}
 	return timeline.Declare[A](r, cur, timeline.Config{Name: "records"}, s.records[0]...), timeline.Declare[B](r, cur, versions, s.records[1]...)
 }

@@ -91,7 +91,7 @@ func (o *temporalJoinOp[K, A, B, Out]) Open(c *stage.Context) error {
 	o.unmatched = c.Metrics.Counter(lookupUnmatched)
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(r), OnTimer: o.onTimer, Windowed: true})
-	if err != nil || c.Restore == nil || !o.versions.Line.ChangedSince(c.Restore.States) {
+	if _, changed := o.ChangedDetail("versions"); err != nil || !changed {
 		return err
 	}
 	return o.EachKey(func(K) error { // The retention has changed.

@@ -99,7 +99,11 @@ func (o *windowOp[K]) Open(c *stage.Context) error {
 	}
 	err := o.OpenKeyed(c, operator.KeyedConfig[K]{States: h.states, OnTimer: o.onTimer, Windowed: true})
 	h.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
-	return err
+	if stored, changed := o.ChangedDetail(h.engine.Field().Name); err != nil || !changed || !h.engine.NeedsReplan(stored) {
+		return err
+	}
+	h.readClock(c)
+	return o.EachKey(func(K) error { return h.engine.Replan() })
 }
 
 // Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
@@ -172,6 +176,7 @@ func (h *windowHost) describeUnfired(key any, w window.Span) {
 func (o *windowOp[K]) begin(keys []K, hashes []uint32, times []int64) error {
 	reportReopening(&o.Keyed, &o.host.engine.Expiry, keys, times)
 	o.host.readClock(o.Context)
+	o.Observe(times)
 	return o.BeginBatch(keys, hashes, o.host.earliestTimes(len(keys)))
 }
 

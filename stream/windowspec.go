@@ -155,6 +155,9 @@ func (s *windowSpec) add(f *operator.Factory, records ...reflect.Type) *graph.No
 	if s.valid && s.lateTags != [2]string{} && !s.Windows.Spec().EventTime() {
 		s.check(fmt.Errorf("a side output for late records needs event-time windows; no record is late for %v", s.Windows))
 	}
+	if s.valid {
+		f.SetEvolution(s.evolution())
+	}
 	s.set.Body = f
 	return s.job.add(s.set.Node)
 }

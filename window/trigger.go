@@ -20,7 +20,8 @@ type Trigger interface {
 	// earlier of their timers in each time domain. OnRecord follows, for the record that joins them.
 	Merge(earlier, later TriggerState) TriggerState
 	// Kind identifies the trigger and the meaning of its state, for example "count(100)". Snapshots
-	// store it, and a restore refuses another Kind.
+	// store it, and a restore refuses another Kind. Only the interval or the count of a trigger of this
+	// package may change.
 	Kind() string
 }
 

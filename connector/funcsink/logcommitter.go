@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/change"
 )
 
 // publishedCounter is the name under which write-ahead sinks count their published records.
@@ -21,7 +22,7 @@ type attemptError struct{ error }
 func (e attemptError) Unwrap() error { return e.error }
 
 // publish calls the function with each batch in a part of the log.
-func (s *WriteAheadSink[T]) publish(ctx context.Context, counters counter, part *writeahead.Batch[[]byte]) error {
+func (s *WriteAheadSink[T]) publish(ctx context.Context, committer connector.CommitterContext, part *writeahead.Batch[[]byte]) error {
 	const remedy = "run the previous version of the job until it has published the log, and suspend it"
 	var decoder codec.Codec[T]
 	format, err := recordFormat(part.Format)
@@ -31,6 +32,7 @@ func (s *WriteAheadSink[T]) publish(ctx context.Context, counters counter, part 
 	if err != nil {
 		return connector.Fatal(fmt.Errorf("the sink's codec cannot read the records in the write-ahead log: %w; %s", err, remedy))
 	}
+	change.LogWarnings(committer.Logger(), decoder)
 	var b batch[T]
 	decode := func(data []byte, eventTime int64) error {
 		record, err := decoder.Decode(data)
@@ -48,11 +50,11 @@ func (s *WriteAheadSink[T]) publish(ctx context.Context, counters counter, part 
 		if b.key, err = scanEntry(entry, decode); err != nil {
 			return err
 		}
-		written, err := s.function.send(ctx, counters, &b)
+		written, err := s.function.send(ctx, committer, &b)
 		if err != nil {
 			return attemptError{err}
 		}
-		counters.Count(publishedCounter, int64(written))
+		committer.Count(publishedCounter, int64(written))
 		return nil
 	})
 }

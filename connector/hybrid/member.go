@@ -151,6 +151,8 @@ func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (memberEnume
 		if state.Schema+state.SplitSchema == "" && avroSchema(s.EnumeratorCodec().Format())+avroSchema(s.SplitCodec().Format()) != "" {
 			ctx.Logger().Warn("the snapshot has no schema for the splits and the enumerator of a chained source, so their types cannot be checked; change them only after the next snapshot")
 		}
+		warnOfLoss(ctx.Logger(), s.EnumeratorCodec(), state.Schema)
+		warnOfLoss(ctx.Logger(), s.SplitCodec(), state.SplitSchema)
 		v, err := decodeStored(s.EnumeratorCodec(), state.Schema, state.Data)
 		if err != nil {
 			return nil, err

@@ -1,10 +1,13 @@
 package hybrid
 
 import (
+	"cmp"
 	"fmt"
+	"log/slog"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/change"
 )
 
 // Split is a split of one of the sources.
@@ -138,4 +141,12 @@ func decodeStored[V any](c codec.Codec[V], schema string, data []byte) (v V, err
 		}
 	}
 	return c.Decode(data)
+}
+
+// warnOfLoss logs the fields that decodeStored drops from the values of a schema.
+func warnOfLoss[V any](log *slog.Logger, c codec.Codec[V], schema string) {
+	stored := c.Format()
+	stored.Schema = cmp.Or(schema, stored.Schema)
+	old, _ := codec.Resolve(c, stored) // decodeStored reports the error.
+	change.LogWarnings(log, old)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/change"
 )
 
 // Publisher writes to the destination. The sink calls its methods on one goroutine. They must
@@ -143,6 +144,9 @@ func (d *typedDestination[T]) marker(ctx context.Context, key Key) (Marker, erro
 }
 
 func (d *typedDestination[T]) publish(ctx context.Context, r *batchReader) error {
+	if old, err := codec.Resolve(d.sink.records, r.format); err == nil { // Batch.Records reports an error.
+		change.LogWarnings(d.ctx.Logger(), old)
+	}
 	return d.publisher.Publish(ctx, &Batch[T]{
 		Key: r.key, Previous: r.previous, Marker: r.marker, Len: r.records(), Format: r.format,
 		reader: r, codec: d.sink.records,

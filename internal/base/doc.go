@@ -2,6 +2,7 @@
 //
 //   - backoff: the waits of a retry or polling loop.
 //   - buildinfo: the version of Weir in the running program.
+//   - change: notes on what a change of a job does to its restored state.
 //   - concurrent: a limited number of requests at once, with or without ordered results.
 //   - health: reports of progress, retries and dropped records, with rate-limited warnings.
 //   - humanize: numbers, sizes and times as text.

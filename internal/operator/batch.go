@@ -39,8 +39,8 @@ type batch[K comparable] struct {
 // keys. From here until EndBatch, a panic is attributed to the current key.
 func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	k.CountIn(len(keys))
-	if k.eventTimers && k.guard != nil {
-		k.guard.observe(times)
+	if latest := k.Observe(times); k.eventTimers && k.guard != nil {
+		k.guard.latest = max(k.guard.latest, latest)
 	}
 	b, overdue := &k.batch, k.due.overdue()
 	b.keys, b.hashes = keys, hashes

@@ -14,7 +14,8 @@
 //
 // A keyed operator embeds Keyed and Outputs, and supplies three things:
 //
-//  1. Its States. NewKeyedFactory takes them and implements the restore checks.
+//  1. Its States. NewKeyedFactory takes them and implements the restore checks. A built-in
+//     operator also calls Factory.SetEvolution, and stores its parameters with entry.Field.SetDetail.
 //  2. A timer callback, which the operator's Open passes to Keyed.OpenKeyed.
 //  3. A record loop for each input: BeginBatch, then Tick and Seek for each record, then
 //     EndBatch. The loop belongs to the operator so that the compiler can inline it.

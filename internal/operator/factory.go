@@ -21,6 +21,8 @@ type Factory struct {
 	sides       Sides
 	checkStates func(op *snapshot.Operator) error
 	newOperator func(Sides) stage.Operator
+	// evolution is nil for a function of the user.
+	evolution *Evolution
 }
 
 // A host treats stored state as unclaimed if the factory lacks one of these interfaces.
@@ -99,11 +101,6 @@ func (f *Factory) checkLists(op *snapshot.Operator) error {
 		}
 	}
 	return nil
-}
-
-// RestoreNotes implements stage.RestoreNoter.
-func (f *Factory) RestoreNotes(op *snapshot.Operator) []string {
-	return state.Notes(op.ID, f.states.fields, op.States)
 }
 
 // DeclaresState implements stage.StateDeclarer.

@@ -58,6 +58,8 @@ type Keyed[K comparable] struct {
 	due         dueWatermarks
 	// guard is nil for a windowed operator.
 	guard *timerGuard
+	// maxEventTime is the highest event time of the records of this attempt.
+	maxEventTime int64
 	// broken is the failure that has interrupted a change of the store, or nil.
 	broken error
 }
@@ -67,7 +69,7 @@ func (k *Keyed[K]) keyed() *Keyed[K] { return k }
 // Open sets k.Context and the initial watermark. An operator overrides it, and calls
 // OpenKeyed once its states are bound.
 func (k *Keyed[K]) Open(c *stage.Context) error {
-	k.Watermark = math.MinInt64
+	k.Watermark, k.maxEventTime = math.MinInt64, math.MinInt64
 	return k.Base.Open(c)
 }
 
@@ -176,7 +178,7 @@ func (k *Keyed[K]) Snapshot(*stage.Barrier) (stage.Part, error) {
 	if r := k.config.States.registry; r != nil {
 		raw = r.FreezeRaw()
 	}
-	part := stage.Part{Keyed: newKeyedPart(k.store, raw)}
+	part := stage.Part{Keyed: newKeyedPart(k.store, raw), MaxEventTime: k.storedMaxEventTime()}
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -69,8 +70,8 @@ func checkKeyed[K comparable](s States, operator string, key *codec.Format, stor
 		key = &codec.Format{}
 	}
 	if !keygroup.CompatibleKeys(*key, want) {
-		return fmt.Errorf("operator %q: %w: it is stored with keys of type %s, but the job has keys of type %s: a key type cannot change; use another operator id or start with --fresh",
-			operator, state.ErrIncompatible, key.Describe(), want.Describe())
+		return fmt.Errorf("operator %q: %w: it is stored with keys of type %s, but the job has keys of type %s: a key type cannot change; %s",
+			operator, state.ErrIncompatible, key.Describe(), want.Describe(), change.Rebuild)
 	}
 	return s.check(operator, stored)
 }

@@ -35,15 +35,6 @@ type timerGuard struct {
 	allowed int64
 }
 
-// observe notes the event times of records.
-func (g *timerGuard) observe(times []int64) {
-	latest := g.latest
-	for _, t := range times {
-		latest = max(latest, t)
-	}
-	g.latest = latest
-}
-
 // begin installs the guard for firing the timers of a domain up to a time.
 func (g *timerGuard) begin(cur *entry.Cursor, domain entry.Domain, to int64) {
 	g.Timers, cur.Timers = cur.Timers, g

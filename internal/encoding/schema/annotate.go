@@ -2,6 +2,7 @@ package schema
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -9,14 +10,14 @@ import (
 // promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
 // modifies s and returns it.
 func (s *Schema) Annotate(t reflect.Type) *Schema {
-	a := &annotator{avro: s.avro, seen: map[*Node]bool{}}
+	a := &annotator{avro: s.avro, json: s.json, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
 	return s
 }
 
 type annotator struct {
-	avro bool
-	seen map[*Node]bool
+	avro, json bool
+	seen       map[*Node]bool
 }
 
 var widths = map[reflect.Kind]Kind{
@@ -76,12 +77,32 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 		if other != "" && other != stored {
 			field.aliases = append(field.aliases, other)
 		}
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); a.json && name != "" {
+			field.aliases = append(field.aliases, name)
+		}
 		if !a.avro {
 			field.aliases, field.preset = append(field.aliases, tag.aliases...), tag.preset
 		}
 		field.outer, field.embedded = outer, f.Anonymous || tag.inline
+		field.embeddedPointer = a.json && f.Anonymous && field.Type.Kind == Optional && !embedsCycle(f.Type, nil)
 		a.node(field.Type, f.Type)
 	}
+}
+
+// embedsCycle reports whether the embedded structs of t lead to a struct that embeds itself.
+func embedsCycle(t reflect.Type, outer []reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for f := range t.Fields() {
+		if slices.Contains(outer, t) || (f.Anonymous || parseTag(f.Tag.Get("avro")).inline) && embedsCycle(f.Type, append(outer, t)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (n *Node) field(name string) *Field {
@@ -106,6 +127,32 @@ type tag struct {
 func FieldTag(text string) (name string, aliases []string, preset *string) {
 	t := parseTag(text)
 	return t.name, t.aliases, t.preset
+}
+
+// IsAlias reports whether the avro tags in t give the field at path the former path stored. path
+// must exist in t, and has the syntax of "Prices[1].Max".
+func IsAlias(t reflect.Type, path, stored string) bool {
+	steps, storedSteps := strings.Split(path, "."), strings.Split(stored, ".")
+	if len(steps) != len(storedSteps) {
+		return false
+	}
+	for i, step := range steps {
+		name, index, _ := strings.Cut(step, "[")
+		storedName, storedIndex, _ := strings.Cut(storedSteps[i], "[")
+		var aliases []string
+		if name != "" {
+			f, _ := t.FieldByName(name)
+			aliases = parseTag(f.Tag.Get("avro")).aliases
+			t = f.Type
+		}
+		if index != storedIndex || name != storedName && !slices.Contains(aliases, storedName) {
+			return false
+		}
+		for t.Kind() == reflect.Array {
+			t = t.Elem()
+		}
+	}
+	return true
 }
 
 func parseTag(text string) (t tag) {

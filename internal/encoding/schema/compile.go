@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/base/change"
 )
 
 // Conversion converts values from a stored schema to a wanted schema. It is safe for concurrent
@@ -13,7 +15,7 @@ type Conversion struct {
 	// Same is true if both schemas encode values identically, so no conversion is needed.
 	Same bool
 	// Notes are human-readable messages about the fields that are dropped or new.
-	Notes      []string
+	Notes      []change.Note
 	difference Difference
 	step       step
 	padded     bool // stored values have size zero and are written as one byte
@@ -69,7 +71,7 @@ func (m *Mismatch) Error() string {
 // stored; nil means zero. The error is a *Mismatch.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
-	c := &compiler{from: stored.avro, to: wanted.avro, records: map[pair]*compiled{}}
+	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, records: map[pair]*compiled{}}
 	conv := &Conversion{}
 	conv.step = c.value(w, r, "", fresh)
 	if len(c.mismatch) > 0 {
@@ -96,9 +98,10 @@ type compiled struct{ step step }
 
 type compiler struct {
 	from, to bool // true if the stored or the wanted encoding is Avro
+	json     bool // see Schema.json
 	records  map[pair]*compiled
 	mismatch []string
-	notes    []string
+	notes    []change.Note
 	Difference
 }
 
@@ -220,22 +223,26 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	}
 	sources, dropped := match(w, r)
 	if len(dropped) == len(w.Fields) && len(w.Fields) > 0 && len(r.Fields) > 0 {
-		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field that matches a stored field (%s): add the stored name as an alias, as in `avro:\"%s,alias=%s\"`",
-			describePath(path), strings.Join(dropped, ", "), r.Fields[0].Name, dropped[0]))
+		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field that matches a stored field (%s): add the stored name as an alias, as in `%s`",
+			describePath(path), strings.Join(dropped, ", "), c.renameTag(dropped[0], []string{r.Fields[0].Name})))
 		return nil
 	}
 	fields := make([]step, len(r.Fields))
+	var added []string
 	for i := range r.Fields {
+		if !sources[i].known() {
+			added = append(added, r.Fields[i].Name)
+		}
 		var part []byte
 		if fresh != nil {
 			n := fixedSize(r.Fields[i].Type)
 			part, fresh = fresh[:n:n], fresh[n:]
 		}
-		fields[i] = c.field(w, &r.Fields[i], sources[i], dropped, path, part)
+		fields[i] = c.field(w, &r.Fields[i], sources[i], path, part)
 	}
 	for _, d := range dropped {
 		c.dropped, c.changed = append(c.dropped, join(path, d)), append(c.changed, join(path, d))
-		c.notes = append(c.notes, fmt.Sprintf("field %s is dropped", join(path, d)))
+		c.notes = append(c.notes, droppedNote(join(path, d), c.renameTag(d, added)))
 	}
 	if slices.ContainsFunc(fields, func(s step) bool { return s == nil }) {
 		return nil
@@ -252,13 +259,17 @@ func join(path, field string) string {
 }
 
 // field returns the step that produces one wanted field from the bytes of its source.
-func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path string, fresh []byte) step {
+func (c *compiler) field(w *Node, f *Field, from source, path string, fresh []byte) step {
 	at := join(path, f.Name)
 	switch {
 	case from.whole:
 		notes, before := c.notes, c.Difference
 		step := c.value(w, f.Type, path, fresh)
-		c.notes, c.Difference = notes, before // the other fields are not dropped
+		// The stored fields outside the embedded struct are not dropped.
+		inner := slices.DeleteFunc(c.notes[len(notes):], func(n change.Note) bool {
+			return slices.ContainsFunc(w.Fields, func(f Field) bool { return strings.HasPrefix(n.Text, droppedText(join(path, f.Name))) })
+		})
+		c.notes, c.Difference = append(notes, inner...), before
 		return step
 	case from.known():
 		n, was := w, ""
@@ -275,11 +286,7 @@ func (c *compiler) field(w *Node, f *Field, from source, dropped []string, path 
 		c.mismatch = append(c.mismatch, fmt.Sprintf("field %s: invalid default: %v", at, err))
 		return nil
 	}
-	note := "field " + at + " is new"
-	if d := likelyOldName(f.Name, dropped); d != "" {
-		note += fmt.Sprintf("; if it was %s, add that alias to its tag: `avro:\"%s,alias=%s\"`", d, f.Name, d)
-	}
-	c.notes, c.changed, c.adds = append(c.notes, note), append(c.changed, at), true
+	c.notes, c.changed, c.adds = append(c.notes, change.NewField.Notef("field %s is new", at)), append(c.changed, at), true
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }
 }
 

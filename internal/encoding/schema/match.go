@@ -1,6 +1,10 @@
 package schema
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/change"
+)
 
 // source locates a wanted field in the stored record. path is a sequence of field indexes. If whole
 // is true, the field is an embedded struct that is built from the stored record itself. The zero
@@ -51,8 +55,8 @@ func match(stored, wanted *Node) (sources []source, dropped []string) {
 
 // nested finds a field that is inside an embedded struct in only one of the two schemas.
 func nested(stored *Node, f *Field, taken []bool) source {
-	if f.embedded && f.Type.Kind == Record {
-		inner, _ := match(stored, f.Type)
+	if t := f.embeddedRecord(); t != nil {
+		inner, _ := match(stored, t)
 		found := false
 		for _, s := range inner {
 			if len(s.path) > 0 {
@@ -75,6 +79,18 @@ func nested(stored *Node, f *Field, taken []bool) source {
 	return source{path: path}
 }
 
+// embeddedRecord returns the record of an embedded struct, or nil for any other field.
+func (f *Field) embeddedRecord() *Node {
+	t := f.Type
+	if f.embeddedPointer {
+		t = t.Elem
+	}
+	if !f.embedded || t.Kind != Record {
+		return nil
+	}
+	return t
+}
+
 func (n *Node) indexOf(name string) int {
 	if n.Kind == Record {
 		for i := range n.Fields {
@@ -86,13 +102,27 @@ func (n *Node) indexOf(name string) int {
 	return -1
 }
 
-// likelyOldName returns the dropped field whose name differs from name only in case, or "". It is
-// probably the same field, which has since been exported.
-func likelyOldName(name string, dropped []string) string {
-	for _, d := range dropped {
-		if strings.EqualFold(d, name) {
-			return d
+func droppedText(path string) string { return "field " + path + " is dropped" }
+
+func droppedNote(path, tag string) change.Note {
+	return change.Warning.Notef("%s; if it was renamed, give the new field the tag `%s`", droppedText(path), tag)
+}
+
+func (c *compiler) renameTag(dropped string, added []string) string {
+	if c.json {
+		return jsonTag(dropped)
+	}
+	return AliasTag(dropped, added)
+}
+
+// AliasTag returns the tag that keeps the values of a dropped field in a renamed field. The tag names
+// the only added field, or the added field whose name differs only in case.
+func AliasTag(dropped string, added []string) string {
+	name := "NewName"
+	for _, a := range added {
+		if len(added) == 1 || strings.EqualFold(a, dropped) {
+			name = a
 		}
 	}
-	return ""
+	return `avro:"` + name + ",alias=" + dropped + `"`
 }

@@ -214,5 +214,9 @@ func (s *Schema) Size() int {
 	return max(fixedSize(s.Root), 1)
 }
 
+// NestedSize returns the size in bytes of a value of package fixed inside another value. Unlike Size, it
+// is 0 for an empty struct.
+func (s *Schema) NestedSize() int { return fixedSize(s.Root) }
+
 // Known reports whether the structure of the schema is known, that is, its root is not Opaque.
 func (s *Schema) Known() bool { return s.Root.Kind != Opaque }

@@ -72,6 +72,8 @@ type Field struct {
 	outer []string
 	// embedded is true if the field's own fields may be stored directly in the enclosing record.
 	embedded bool
+	// embeddedPointer extends embedded to a pointer. It is false if the search for fields would not end.
+	embeddedPointer bool
 	// preset is the field's default as text, used if the field is not stored. nil means zero.
 	preset *string
 }
@@ -80,6 +82,8 @@ type Field struct {
 type Schema struct {
 	Root *Node
 	avro bool
+	// json is true after AnnotateJSON.
+	json bool
 }
 
 var kindNames = map[Kind]string{

@@ -2,6 +2,7 @@ package schema_test
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -98,7 +99,7 @@ func TestConvertAcrossEncodings(t *testing.T) {
 			t.Errorf("avro %v: %x, want %x", avro, got, w)
 		}
 		for _, word := range []string{"field P.C is new", "field Seen is dropped", "field More is new"} {
-			if !strings.Contains(strings.Join(conv.Notes, "\n"), word) {
+			if !strings.Contains(fmt.Sprint(conv.Notes), word) {
 				t.Errorf("avro %v: notes %q lack %q", avro, conv.Notes, word)
 			}
 		}

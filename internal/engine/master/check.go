@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -17,7 +18,7 @@ import (
 type Findings struct {
 	// Refusals are all reasons for which recovery would refuse the snapshot.
 	Refusals []string
-	// Notes are effects of the restore that the user may not expect.
+	// Notes are effects of the restore that the user may not expect, as change.Note.String prints them.
 	Notes []string
 }
 
@@ -57,10 +58,12 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 		return nil
 	}
 	for _, d := range r.Dropped() {
-		c.Notes = append(c.Notes, d+" is dropped because --allow-non-restored-state is set")
+		c.Notes = append(c.Notes, change.WarningLabel+d+" is dropped because --allow-non-restored-state is set")
 	}
 	c.refuse(checkOperators(r, g))
-	c.Notes = append(c.Notes, conversionNotes(r, g)...)
+	for _, n := range restoreNotes(r, g, m) {
+		c.Notes = append(c.Notes, n.String())
+	}
 	plan, err := o.stages(g)
 	if err != nil {
 		return err
@@ -101,8 +104,8 @@ func (c *Findings) noteDifferences(g *graph.Graph, m *snapshot.Metadata) {
 		case stored[n.ID]:
 		case n.Role == graph.Source:
 			c.Notes = append(c.Notes, fmt.Sprintf("source %q is not in the snapshot: it reads from its start", n.ID))
-		case n.Stateful:
-			c.Notes = append(c.Notes, fmt.Sprintf("operator %q is not in the snapshot: its state begins empty", n.ID))
+		case n.Stateful && !missesRecords(n, m): // restoreNotes describes the other operators.
+			c.Notes = append(c.Notes, fmt.Sprintf(newOperatorNote, n.ID))
 		}
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
+	"slices"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
-	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -49,12 +49,15 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	if dropped := r.Dropped(); len(dropped) > 0 {
 		log.Warn("dropping state that the job does not declare, because --allow-non-restored-state is set", "snapshot", from.ID, "dropped", dropped)
 	}
-	for _, note := range conversionNotes(r, g) {
-		if strings.Contains(note, entry.Warning) {
-			log.Warn("restored state may be wrong", "snapshot", from.ID, "note", note)
-			continue
+	for _, note := range restoreNotes(r, g, from) {
+		switch note.Kind {
+		case change.Warning:
+			log.Warn(change.WarningMessage, "snapshot", from.ID, "note", note.Text)
+		case change.Incomplete:
+			log.Warn("results are incomplete after a change of the job", "snapshot", from.ID, "note", note.Text)
+		default:
+			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
-		log.Info("state is converted", "snapshot", from.ID, "note", note)
 	}
 	return plan, r, nil
 }
@@ -70,14 +73,37 @@ func checkOperators(r *worker.Restored, g *graph.Graph) error {
 	return errors.Join(errs...)
 }
 
-// conversionNotes returns human-readable descriptions of how stored state is converted.
-func conversionNotes(r *worker.Restored, g *graph.Graph) (notes []string) {
+// restoreNotes describes how stored state is converted, and which results are incomplete.
+func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (notes []change.Note) {
 	for _, n := range g.Nodes {
-		if c, ok := n.Body.(stage.RestoreNoter); ok && r.Operator(n.ID) != nil {
+		c, ok := n.Body.(stage.RestoreNoter)
+		switch {
+		case !ok:
+		case r.Operator(n.ID) != nil:
 			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)
+		case missesRecords(n, m):
+			notes = append(notes, change.Incomplete.Notef(newOperatorNote+"; %s", n.ID, c.Completeness(progress(m))))
 		}
 	}
 	return notes
+}
+
+const newOperatorNote = "operator %q is not in the snapshot: its state begins empty"
+
+// missesRecords reports whether a new keyed operator reads a source that resumes from the snapshot.
+func missesRecords(n *graph.Node, m *snapshot.Metadata) bool {
+	return n.Keyed && n.Stateful && slices.ContainsFunc(n.Sources(), func(source *graph.Node) bool {
+		return slices.ContainsFunc(m.Operators, func(op snapshot.Operator) bool { return op.ID == source.ID })
+	})
+}
+
+// progress estimates the event time of a new operator from the event times of the stored operators.
+func progress(m *snapshot.Metadata) (estimates []snapshot.Subtask) {
+	for _, op := range m.Operators {
+		latest, _ := snapshot.MaxEventTime(op.Subtasks)
+		estimates = append(estimates, snapshot.Subtask{Watermark: &latest})
+	}
+	return estimates
 }
 
 // adoptMaxParallelism gives each stage the number of key groups with which its state was written.

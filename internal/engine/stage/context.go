@@ -118,6 +118,8 @@ type Restore struct {
 	// Watermark is the minimum over the old subtasks, nil if none was stored. An Asynchronous
 	// operator gets its own if its input is distributed as before.
 	Watermark *int64
+	// MaxEventTime is the maximum over the old subtasks, nil if it is unknown.
+	MaxEventTime *int64
 	// Interrupted is true if every subtask must resume an advance to Watermark.
 	Interrupted bool
 	// Expiry bounds the expired event-time windows of all old subtasks.

@@ -17,6 +17,8 @@ type Part struct {
 	// Committables are those that a sink has prepared at this barrier.
 	Committables [][]byte
 	Watermark    *int64
+	// MaxEventTime is as in snapshot.Subtask.
+	MaxEventTime *int64
 	// Interrupted is true if timers up to Watermark have yet to fire. Without a Watermark it marks a
 	// subtask that must not limit the watermark of a restore: it has reached the final watermark but
 	// has not ended, or it is an idle Asynchronous operator.

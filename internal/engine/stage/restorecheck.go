@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -19,7 +20,11 @@ type RestoreChecker interface {
 // RestoreNoter is a Factory that describes how stored state would be converted, provided that
 // CheckRestore accepts it.
 type RestoreNoter interface {
-	RestoreNotes(op *snapshot.Operator) []string
+	RestoreNotes(op *snapshot.Operator) []change.Note
+	// Completeness states which results do not depend on the records that these subtasks have received.
+	Completeness(stored []snapshot.Subtask) string
+	// JSONMembers returns snapshot.Operator.JSONMembers, for the notes of a later restore.
+	JSONMembers() map[string][]string
 }
 
 // StateDeclarer is a Factory that reports by name which keyed states, timers and operator states

@@ -20,6 +20,9 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if !reassignsSplits(n) {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}
+	if latest, exact := snapshot.MaxEventTime(op.Subtasks); exact {
+		out.MaxEventTime = &latest
+	}
 	if op.KeyFormat != nil {
 		out.KeyFormat = *op.KeyFormat
 	}

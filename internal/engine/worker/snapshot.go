@@ -203,11 +203,15 @@ func keyedGroups(parts []stage.Part) (keygroup.Range, bool) {
 
 // operator converts a part to its entry in the snapshot's metadata.
 func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snapshot.Operator {
-	kind := s.stage.Nodes[slices.IndexFunc(s.stage.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })].Kind
+	node := s.stage.Nodes[slices.IndexFunc(s.stage.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })]
 	op := snapshot.Operator{
-		ID: p.Operator, Kind: kind, Parallelism: s.stage.Parallelism,
+		ID: p.Operator, Kind: node.Kind, Parallelism: s.stage.Parallelism,
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry}},
+	}
+	op.Subtasks[0].MaxEventTime = p.MaxEventTime
+	if f, ok := node.Body.(stage.RestoreNoter); ok {
+		op.JSONMembers = f.JSONMembers()
 	}
 	if p.Keyed != nil {
 		k := p.Keyed.KeyFormat()

@@ -2,6 +2,7 @@ package cep
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -30,4 +31,16 @@ func (b Builder) String() string {
 	add(b.skip == SkipToNext || b.skip == SkipPastLast, "%v()", b.skip)
 	add(b.skip == SkipToFirst || b.skip == SkipToLast, "%v(%q)", b.skip, b.skipTo)
 	return strings.Join(calls, ".")
+}
+
+// withinCall matches the call of Within at the end of a description, and not in the name of a step.
+var withinCall = regexp.MustCompile(`\.Within\(([^)"]+)\)(\.Skip\w+\((?:"(?:[^"\\]|\\.)*")?\))?$`)
+
+// CutWithin splits a result of Builder.String into the time limit and all other calls.
+func CutWithin(description string) (rest, limit string) {
+	m := withinCall.FindStringSubmatch(description)
+	if m == nil {
+		return description, "no limit"
+	}
+	return strings.TrimSuffix(description, m[0]) + m[2], m[1]
 }

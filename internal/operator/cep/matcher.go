@@ -119,6 +119,8 @@ func (m *Matcher) Expire(now int64) {
 		p := &m.Partials[i]
 		after := &m.program.after[p.Step]
 		complete := p.Waiting&endBit != 0 && after.endsByTimeout && (!p.Adjacent || after.notNext == 0)
+		// A capture can be beyond the deadline if a restore has shortened the time limit.
+		complete = complete && (p.Last.Time < m.deadline(p.First) || p.Last.Time == math.MaxInt64)
 		if m.timeouts && (!complete || p.Waiting != endBit) {
 			m.host.TimedOut(m.chain(p.Last))
 		}

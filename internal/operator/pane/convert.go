@@ -2,15 +2,15 @@ package pane
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-var errWindows = errors.New("the windows of an operator cannot change")
+const errWindows entry.Refusal = "the windows of an operator cannot change; " + change.Rebuild
 
 // conversion implements entry.Field.Convert.
 func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error) {
@@ -21,7 +21,7 @@ func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error)
 	if !ok {
 		return entry.Conversion{}, errWindows
 	}
-	size, conv, err := s.convert(entry.SliceFormat(stored.Format.Schema), kind == s.kind)
+	size, conv, err := s.convert(entry.SliceFormat(stored.Format.Schema), kind)
 	if err != nil || conv.Same() {
 		return conv, err
 	}

@@ -29,8 +29,8 @@ func TestConvertSlices(t *testing.T) {
 	var asSame bool
 	c := logConfig // the conversion doubles the bytes of the sum
 	c.Kind = "sum"
-	c.Convert = func(stored codec.Format, same bool) (int, entry.Conversion, error) {
-		asked, asSame = stored, same
+	c.Convert = func(stored codec.Format, kind string) (int, entry.Conversion, error) {
+		asked, asSame = stored, kind == c.Kind
 		return 8, entry.Conversion{Append: func(dst, src []byte) ([]byte, error) { return append(append(dst, src...), src...), nil }}, nil
 	}
 	k := newKey(t, c, w, 0)
@@ -64,7 +64,7 @@ func TestConvertSlices(t *testing.T) {
 func TestConvertRefuses(t *testing.T) {
 	st, _ := storedSums(t, window.Tumbling(10*time.Millisecond))
 	c := sumConfig
-	c.Convert = func(codec.Format, bool) (int, entry.Conversion, error) {
+	c.Convert = func(codec.Format, string) (int, entry.Conversion, error) {
 		t.Error("asked for a conversion")
 		return 0, entry.Conversion{}, nil
 	}

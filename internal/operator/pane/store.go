@@ -38,9 +38,9 @@ type Config[Acc any] struct {
 	// Schema describes the contents of a []byte accumulator; see package accschema.
 	Schema string
 	// Convert returns the conversion from stored accumulators of another format to Acc, and the
-	// size of a stored accumulator, or 0 if it varies. same is true if an aggregator of the same
-	// Kind stored them. Convert is nil if Acc has only one format.
-	Convert func(stored codec.Format, same bool) (size int, conv entry.Conversion, err error)
+	// size of a stored accumulator, or 0 if it varies. kind is the Kind of the aggregator that
+	// stored them. Convert is nil if Acc has only one format.
+	Convert func(stored codec.Format, kind string) (size int, conv entry.Conversion, err error)
 }
 
 // Store holds the windows of one operator in one subtask. Its methods work on the entry of the
@@ -53,8 +53,7 @@ type Store[Acc any] struct {
 	lateness int64
 	init     func(*Acc)
 	merge    func(acc, other *Acc) error
-	convert  func(stored codec.Format, same bool) (int, entry.Conversion, error)
-	kind     string
+	convert  func(stored codec.Format, kind string) (int, entry.Conversion, error)
 	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
 	flat   bool
 	layout *fixed.Layout
@@ -89,7 +88,7 @@ type bytesRef struct {
 // New returns a store, which is usable once its field is planned and Bind has been called. It fails
 // if the windows or the lateness are invalid, or if Acc is neither pointer-free nor []byte.
 func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
-	s := &Store[Acc]{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert, kind: c.Kind}
+	s := &Store[Acc]{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert}
 	if err := errors.Join(c.Windows.Err(), checkLateness(c.Lateness)); err != nil {
 		return nil, err
 	}

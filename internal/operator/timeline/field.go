@@ -28,10 +28,10 @@ const (
 // Config describes a timeline. All of it but Changed is stored in snapshots.
 type Config struct {
 	Name string
-	// Detail describes the parameters of the operator. If Changed is not empty, a snapshot with
-	// another Detail is refused with Changed as the cause and the remedy.
+	// Detail describes the parameters of the operator. Changed, if it is not nil, checks a snapshot
+	// with another Detail.
 	Detail  string
-	Changed entry.Refusal
+	Changed entry.DetailRule
 	// Note is the kind of the notes, and NoteName is their field in the keys of the stored map.
 	Note     NoteKind
 	NoteName string
@@ -54,36 +54,12 @@ func (c Config) keyFormat() codec.Format {
 func newTimeline(cur *entry.Cursor, c Config) *Timeline {
 	l := &Timeline{cur: cur, note: c.Note}
 	l.field = &entry.Field{
-		Name: c.Name, Detail: c.Detail, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
+		Name: c.Name, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
 		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span,
 		Collection: &entry.Collection{Shape: entry.Timeline, Write: l.write, Extend: l.extend, Bytes: l.bytes},
 		Touch:      func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
 	}
 	return l
-}
-
-// checkDetail makes the field refuse a stored state with another Detail, unless changed is empty.
-func (l *Timeline) checkDetail(changed entry.Refusal) {
-	convert := l.field.Convert
-	if changed == "" || convert == nil {
-		return
-	}
-	l.field.Convert = func(stored snapshot.State) (entry.Conversion, error) {
-		if stored.Detail != l.field.Detail {
-			return entry.Conversion{}, changed
-		}
-		return convert(stored)
-	}
-}
-
-// ChangedSince reports whether stored holds this timeline with another Detail.
-func (l *Timeline) ChangedSince(stored []snapshot.State) bool {
-	for _, s := range stored {
-		if s.Name == l.field.Name {
-			return s.Detail != l.field.Detail
-		}
-	}
-	return false
 }
 
 func (l *Timeline) clear(p unsafe.Pointer, a *memory.Arena) {

@@ -38,7 +38,7 @@ func (at location) cacheSlot() uint32 {
 func Declare[T any](r *state.Registry, cur *entry.Cursor, c Config, opts ...state.Option) *Records[T] {
 	l, t := newTimeline(cur, c), reflect.TypeFor[T]()
 	values := state.EncodedMapIn[T](r, l.field, opts...)
-	l.checkDetail(c.Changed)
+	l.field.SetDetail(c.Detail, c.Changed)
 	immutable := alias.Immutable(t)
 	return &Records[T]{Line: l, Immutable: immutable, values: values, shares: immutable && t.Size() <= maxCached}
 }

@@ -4,13 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
 
@@ -27,8 +25,8 @@ type Config struct {
 	// Schema describes the contents of a []byte accumulator; see package accschema.
 	Schema string
 	// Convert returns the conversion from stored accumulators of another format, and their size, or
-	// 0 if it varies. same is true if their Kind is the same. It is nil if there is only one format.
-	Convert func(stored codec.Format, same bool) (size int, conv entry.Conversion, err error)
+	// 0 if it varies. kind is their stored Kind. Convert is nil if there is only one format.
+	Convert func(stored codec.Format, kind string) (size int, conv entry.Conversion, err error)
 	// Incremental is true if merged rows are cheaper to emit than their parts.
 	Incremental bool
 }
@@ -71,14 +69,7 @@ func (c *Config) Check() error {
 
 // FiresEarlyInEventTime reports whether the trigger is window.EarlyEventTime, which needs watermarks
 // with windows of any kind.
-func (c *Config) FiresEarlyInEventTime() bool {
-	if c.Trigger == nil {
-		return false
-	}
-	kind := c.Trigger.Kind() // It ends with the interval in parentheses.
-	interval, err := time.ParseDuration(strings.TrimRight(kind[strings.LastIndex(kind, "(")+1:], ")"))
-	return err == nil && isTrigger(c.Trigger, window.EarlyEventTime(interval))
-}
+func (c *Config) FiresEarlyInEventTime() bool { return c.hasIntervalTrigger(window.EarlyEventTime) }
 
 // isTrigger reports whether t is the built-in trigger known, within any number of window.Purging. The
 // Kind alone does not tell, because a trigger inherits it from one that it embeds.
@@ -106,47 +97,4 @@ func (c *Config) triggerDetail() string {
 		return ""
 	}
 	return triggerPrefix + c.Trigger.Kind()
-}
-
-const errChanged entry.Refusal = "the windows and the trigger of an operator cannot change, except for the gap of sessions; " +
-	"restore with the old declaration, or give the operator another id"
-
-// conversion implements entry.Field.Convert.
-func (e *Engine) conversion(stored snapshot.State) (entry.Conversion, error) {
-	kind, ok := e.config.storedKind(stored.Detail)
-	if !ok || !entry.SameFormat(stored.Key, e.Table.field.Key) {
-		return entry.Conversion{}, errChanged
-	}
-	same := kind == e.config.Kind
-	if same && entry.SameFormat(stored.Format, e.Table.field.Format) {
-		return entry.Conversion{}, nil
-	}
-	if e.config.Convert == nil {
-		return entry.Conversion{}, errors.New("the windows hold the contents of another kind of operator")
-	}
-	size, conv, err := e.config.Convert(stored.Format, same)
-	if err != nil {
-		return entry.Conversion{}, err
-	}
-	return e.Table.converting(size, conv), nil
-}
-
-// storedKind returns the kind of the contents in a stored detail. ok is false if the stored windows
-// or their trigger are incompatible.
-func (c *Config) storedKind(detail string) (kind string, ok bool) {
-	rest, ok := strings.CutSuffix(detail, c.triggerDetail())
-	if !ok {
-		return "", false
-	}
-	spec := c.Windows.Spec()
-	if spec.Kind != windowkind.Session {
-		return strings.CutSuffix(rest, windowsPrefix+c.Windows.String())
-	}
-	// A session stores its own end, so the gap may change.
-	at := strings.LastIndex(rest, windowsPrefix+"session(")
-	if at < 0 {
-		return "", false
-	}
-	afterGap := func(text string) string { return text[max(strings.IndexAny(text, ",)"), 0):] }
-	return rest[:at], afterGap(rest[at:]) == afterGap(c.Windows.String())
 }

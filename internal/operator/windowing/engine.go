@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -130,8 +131,8 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 // checkCalendar refuses a stored day or month that the rules of the time zone no longer yield.
 func (e *Engine) checkCalendar(w window.Span) error {
 	if now, _ := e.config.Windows.Slice(w.Start); now != w {
-		return fmt.Errorf("the stored window %v is %v in %v: the time zone has changed; restore with the former time zone or use another operator id",
-			w, now, e.config.Windows)
+		return fmt.Errorf("the stored window %v is %v in %v: the time zone has changed; %s",
+			w, now, e.config.Windows, change.Rebuild)
 	}
 	return nil
 }

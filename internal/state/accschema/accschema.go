@@ -4,10 +4,13 @@ package accschema
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -26,6 +29,8 @@ type Schema struct {
 	Layout string `json:"layout,omitempty"`
 	// Records is the format of the records that the accumulator holds.
 	Records codec.Format `json:"records,omitzero"`
+	// Members describes records that are stored as JSON; see schema.JSONMembers.
+	Members []string `json:"members,omitzero"`
 	// Parts are the nested accumulators, in stored order.
 	Parts []Schema `json:"parts,omitempty"`
 	// Wraps describes the aggregators inside a user's aggregator of another Kind.
@@ -36,9 +41,9 @@ type Schema struct {
 type Describer interface {
 	// AccumulatorSchema returns a schema with Records, Parts or Wraps.
 	AccumulatorSchema() Schema
-	// ConvertAccumulator returns the conversion of the accumulators that an aggregator of the same
-	// Kind has stored. stored has neither Records nor Parts if the snapshot has no schema. The
-	// conversion is not called for an empty accumulator.
+	// ConvertAccumulator returns the conversion of the accumulators that an aggregator has stored
+	// whose Kind differs at most in its arguments. stored has only a Kind if the snapshot has no
+	// schema. The conversion is not called for an empty accumulator.
 	ConvertAccumulator(stored Schema) (entry.Conversion, error)
 }
 
@@ -96,8 +101,8 @@ func (o opaque) AccumulatorSchema() Schema { return Schema{Wraps: o} }
 
 func (o opaque) ConvertAccumulator(stored Schema) (conv entry.Conversion, _ error) {
 	if !reflect.DeepEqual(stored.Wraps, []Schema(o)) {
-		conv.Notes = []string{entry.Warning + "the aggregator has its own Kind and wraps an aggregator whose schema has changed or is not in the snapshot, " +
-			"so the type cannot be checked; if its fields have changed, the values are wrong: restore with the old type"}
+		conv.Notes = []change.Note{change.Warning.Notef("the aggregator has its own Kind and wraps an aggregator whose schema has changed or is not in the snapshot, " +
+			"so the type cannot be checked; if its fields have changed, the values are wrong: restore with the old type")}
 	}
 	return conv, nil
 }
@@ -122,10 +127,16 @@ func Text(a Aggregator) string {
 	return string(text)
 }
 
-// Convert returns the conversion of the []byte accumulators that an aggregator with the Kind of a
-// has stored.
+// ErrOtherAggregator reports that no rule converts the accumulators of the stored Kind.
+var ErrOtherAggregator = errors.New("an accumulator cannot be restored into a different aggregator")
+
+// Convert returns the conversion of stored []byte accumulators to those of a.
 func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
 	d := find(a, 0)
+	name, _, _ := strings.Cut(a.Kind(), "(")
+	if _, wraps := d.(opaque); stored.Kind != a.Kind() && (d == nil || wraps || stored.Wraps != nil || !strings.HasPrefix(stored.Kind, name+"(")) {
+		return entry.Conversion{}, ErrOtherAggregator
+	}
 	if d == nil {
 		return entry.Conversion{}, nil
 	}
@@ -141,8 +152,9 @@ func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
 	}}, nil
 }
 
-// ConvertText is Convert for a stored result of Text. Its errors are of type entry.Refusal.
-func ConvertText(a Aggregator, text string) (entry.Conversion, error) {
+// ConvertText is Convert for a stored Kind and a stored result of Text. Its error is ErrOtherAggregator or
+// an entry.Refusal.
+func ConvertText(a Aggregator, kind, text string) (entry.Conversion, error) {
 	var stored Schema
 	if text != "" {
 		err := json.Unmarshal([]byte(text), &stored)
@@ -153,9 +165,21 @@ func ConvertText(a Aggregator, text string) (entry.Conversion, error) {
 			return entry.Conversion{}, entry.Refusal(fmt.Sprintf("the schema of the accumulator is corrupt: %v; restore another snapshot", err))
 		}
 	}
+	stored.Kind = kind
 	conv, err := Convert(a, stored)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrOtherAggregator) {
 		return conv, entry.Refusal(err.Error())
 	}
-	return conv, nil
+	return conv, err
+}
+
+// MigrateOrConvert is ConvertText, except that migrate takes precedence if the Kind has changed. migrate
+// returns the conversion by the user's migrations, or ErrOtherAggregator if none applies.
+func MigrateOrConvert(a Aggregator, kind, text string, migrate func() (entry.Conversion, error)) (entry.Conversion, error) {
+	if kind != a.Kind() {
+		if conv, err := migrate(); !errors.Is(err, ErrOtherAggregator) {
+			return conv, err
+		}
+	}
+	return ConvertText(a, kind, text)
 }

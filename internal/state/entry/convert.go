@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -14,12 +15,9 @@ type Conversion struct {
 	// Append appends the conversion of src, which is exactly one stored value. It is nil if no
 	// conversion is needed. It is not safe for concurrent use.
 	Append func(dst, src []byte) ([]byte, error)
-	// Notes are human-readable descriptions of what happens to struct fields.
-	Notes []string
+	// Notes describe the effects of the conversion.
+	Notes []change.Note
 }
-
-// Warning marks a note about values that may be wrong after the restore.
-const Warning = "warning: "
 
 // Same reports whether the stored values already have the current format.
 func (c Conversion) Same() bool { return c.Append == nil }
@@ -43,6 +41,30 @@ func (f *Field) Conversion(stored snapshot.State) (Conversion, error) {
 		return Conversion{}, fmt.Errorf("a state of kind %s cannot change its format", f.Kind)
 	}
 	return f.Convert(stored)
+}
+
+// DetailRule returns the effects of restoring a state that was stored with another Detail, or a Refusal.
+type DetailRule func(stored string) ([]change.Note, error)
+
+// SetDetail stores the parameters of an operator with a list or a map that is already declared. A nil
+// rule accepts all stored parameters.
+func (f *Field) SetDetail(detail string, rule DetailRule) {
+	convert := f.Convert
+	if f.Detail = detail; rule == nil || convert == nil {
+		return
+	}
+	f.Convert = func(stored snapshot.State) (Conversion, error) {
+		if stored.Detail == detail {
+			return convert(stored)
+		}
+		notes, err := rule(stored.Detail)
+		if err != nil {
+			return Conversion{}, err
+		}
+		conv, err := convert(stored)
+		conv.Notes = append(notes, conv.Notes...)
+		return conv, err
+	}
 }
 
 // SameFormat reports whether two formats are equal. It ignores the size, which follows from the

@@ -2,6 +2,7 @@ package entry
 
 import (
 	"fmt"
+	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -48,7 +49,7 @@ type Field struct {
 	// Format is the format of the value. Key is the format of a map's keys, and zero for other
 	// kinds.
 	Format, Key codec.Format
-	// Detail is anything else that must be equal at restore, for example
+	// Detail is anything else that a restore must compare, for example
 	// agg.Aggregator.Kind.
 	Detail string
 	// ItemSize is the number of encoded bytes of each element of a list or
@@ -101,6 +102,12 @@ type Field struct {
 	// Span, if not nil, returns what Touch prefetches, without reading the arena. The backend may
 	// then call TouchSpans for many entries. frozen is true if p belongs to a snapshot.
 	Span func(p unsafe.Pointer, frozen bool) memory.Span
+
+	// Type is the Go type of the values, or nil if the user does not choose it.
+	Type reflect.Type
+	// Migration names the option that converts the values of a built-in operator. It is empty for the
+	// states of a user's function.
+	Migration string
 }
 
 // Cursor points at the current entry. The backend sets P before each call of user code, and the

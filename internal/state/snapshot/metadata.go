@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/weirstream/weir/codec"
@@ -86,6 +87,8 @@ type Operator struct {
 	KeyFormat *codec.Format `json:"key_format,omitempty"`
 	// States lists the keyed states with their formats.
 	States []State `json:"states,omitempty"`
+	// JSONMembers describes the values of each state that is stored as JSON; see schema.JSONMembers.
+	JSONMembers map[string][]string `json:"json_members,omitempty"`
 	// Subtasks are in order of their index.
 	Subtasks []Subtask `json:"subtasks"`
 	// SplitFormat, EnumeratorFormat and CommittableFormat are the encodings of Subtask.Splits,
@@ -130,6 +133,9 @@ type Subtask struct {
 	// Watermark is the event time of the subtask, or nil if the operator tracks none. After a
 	// restore it decides which records are late and which timers are due.
 	Watermark *int64 `json:"watermark,omitempty"`
+	// MaxEventTime is the highest event time that a keyed subtask has received or restored. It is
+	// math.MinInt64 if there is none, and nil if it is unknown.
+	MaxEventTime *int64 `json:"max_event_time,omitempty"`
 	// Interrupted is true if timers up to Watermark had yet to fire.
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Ended is true if the subtask's input had ended and was fully processed.
@@ -148,6 +154,19 @@ type Expiry struct {
 
 // NoExpiry returns the bounds that include no window.
 func NoExpiry() Expiry { return Expiry{math.MinInt64, math.MinInt64} }
+
+// MaxEventTime returns the highest event time of the subtasks, or math.MinInt64. exact is false if the
+// watermark had to stand in for the time of a subtask.
+func MaxEventTime(subtasks []Subtask) (millis int64, exact bool) {
+	millis, exact = math.MinInt64, len(subtasks) > 0
+	for _, s := range subtasks {
+		if t := cmp.Or(s.MaxEventTime, s.Watermark); t != nil {
+			millis = max(millis, *t)
+		}
+		exact = exact && s.MaxEventTime != nil
+	}
+	return millis, exact
+}
 
 // Native is the keyed state of one subtask of an operator, stored as the backend's own files.
 type Native struct {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -20,10 +21,14 @@ var (
 	b1         = bid{"b", 1, "x", 200}
 )
 
+func goldenInput(j *stream.Job, gate *jobtest.Gate) bids {
+	return jobtest.Script(j, "in", jobtest.R(a5, a5.At), jobtest.R(a7, a7.At), jobtest.R(b1, b1.At), jobtest.Hold[bid](gate), jobtest.R(a6, a6.At))
+}
+
 // goldenJob has every state of the operators. Only a6 follows the gate.
 func goldenJob(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
 	return func(j *stream.Job) {
-		in := jobtest.Script(j, "in", jobtest.R(a5, a5.At), jobtest.R(a7, a7.At), jobtest.R(b1, b1.At), jobtest.Hold[bid](gate), jobtest.R(a6, a6.At))
+		in := goldenInput(j, gate)
 		const centuries = 200 * 365 * 24 * time.Hour
 		stream.To(stream.Union(highest(in), summary(in), top(in, 2), inEventTime(in, time.Second), stream.Dedupe(byKey(in), "on-wall-clock", centuries)), "out", out)
 	}
@@ -87,4 +92,26 @@ func wantEntries(t *testing.T, path string) {
 			t.Errorf("%s/%s holds %s, want %s", c.operator, c.state, got, c.want)
 		}
 	}
+}
+
+// The checked-in snapshot has no schemas, so the restore must read the parts of Fields from its Kind.
+func TestGoldenSnapshotInAChangedJob(t *testing.T) {
+	type changed struct {
+		Best       []bid
+		Count, Sum int64
+	}
+	fields := agg.Fields(
+		agg.Into(func(c *changed) *[]bid { return &c.Best }, agg.Top(2, bid.amount)),
+		agg.Into(func(c *changed) *int64 { return &c.Count }, agg.Count[bid]()),
+		agg.Into(func(c *changed) *int64 { return &c.Sum }, agg.Sum(bid.amount)),
+	)
+	note := func(key string, c changed) bid { return bid{Key: key, Note: fmt.Sprint(c)} }
+	out, gate := collect.New[bid](), jobtest.NewGate()
+	gate.Open()
+	o := embedded.Options{RuntimeMode: stream.Batch, RestorePath: golden.Copy(t, "testdata/golden/batch1", nil), AllowNonRestoredState: true}
+	jobtest.Run(t, o, func(j *stream.Job) {
+		in := goldenInput(j, gate)
+		stream.To(stream.Union(stream.RunningAggregate(byKey(in), "summary", fields, note), top(in, 1), inEventTime(in, 150*time.Millisecond)), "out", out)
+	})
+	wantSame(t, out.Values(), note("a", changed{[]bid{a7, a6}, 3, 6}), note("b", changed{[]bid{b1}, 1, 0}), topNote("a", []bid{a7}), topNote("b", []bid{b1}))
 }

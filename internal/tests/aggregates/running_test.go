@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
@@ -44,18 +43,6 @@ func TestRecordCodecMayReplaceTheDefault(t *testing.T) {
 	h = streamtest.New(t, func(in bids) bids { return stream.Union(highest(in), top(in, 1)) }, streamtest.From(h.Snapshot()))
 	h.Push(one)
 	h.Expect(two)
-}
-
-func TestRestoreRefusesChangedParameters(t *testing.T) {
-	for want, pipeline := range map[string]func(in bids, n int) bids{
-		"the length of a ranking cannot change": func(in bids, n int) bids { return top(in, n) },
-		"in event time cannot change":           func(in bids, n int) bids { return inEventTime(in, time.Duration(n)*time.Second) },
-	} {
-		h := streamtest.New(t, func(in bids) bids { return pipeline(in, 1) }, streamtest.Timestamps(bid.time))
-		h.Push(bid{Key: "a"})
-		h = streamtest.New(t, func(in bids) bids { return pipeline(in, 2) }, streamtest.From(h.Snapshot()))
-		expect.Error(t, h.Try(h.End), want, "another id")
-	}
 }
 
 func TestBatchModeEmitsFinalResults(t *testing.T) {

@@ -5,12 +5,15 @@ package evolution
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
 )
 
 const unchecked = "the type cannot be checked"
@@ -87,4 +90,25 @@ func TestGoldenWrapperWithItsOwnKind(t *testing.T) {
 	path := golden.Copy(t, "testdata/golden/wrapper-schema1", take)
 	requireWarnings(t, path, ownKind[original](), 3, 0)
 	requireWarnings(t, path, ownKind[reordered](), 0, 3)
+}
+
+// asJSON stores records as JSON in a window.
+func asJSON[T comparable](r *run) {
+	discard(stream.Apply(keyed[T](r), "op", window.Tumbling(time.Hour), func(_ int, _ window.Span, all []T, emit func(int)) error {
+		emit(see(r, all...))
+		return nil
+	}, stream.RecordCodec(codec.JSON[T]())))
+}
+
+func TestGoldenMembersAndEventTime(t *testing.T) {
+	path := golden.Copy(t, "testdata/golden/json-members", func() string { return stop(t, "", asJSON[original]) })
+	for want, declare := range map[string]func(*run){
+		"field Tax is dropped": asJSON[removed],
+		`field Tip is new; results are complete from the event time 1970-01-01T01:00:00Z"`: asJSON[added],
+	} {
+		r := &run{t: t, restored: true}
+		if err := r.finish(embedded.Options{RestorePath: path}, declare); err != nil || r.seen != 1 || !strings.Contains(r.log.String(), want) {
+			t.Errorf("the job showed the record %d times, want 1 and %q; error: %v\n%s", r.seen, want, err, &r.log)
+		}
+	}
 }

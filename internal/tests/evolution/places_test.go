@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,6 +51,8 @@ func places[T record]() map[string]place {
 	return all
 }
 
+var droppedTax = regexp.MustCompile(`level=WARN .*Tax is dropped`)
+
 func TestChangedFields(t *testing.T) {
 	changes := map[string]map[string]place{"reordered": places[reordered](), "added": places[added](), "removed": places[removed]()}
 	for name, old := range places[original]() {
@@ -60,6 +63,9 @@ func TestChangedFields(t *testing.T) {
 				err := r.finish(old.store(t), changed[name].declare)
 				if (err == nil) != (old.refusal == "") || err != nil && !strings.Contains(err.Error(), old.refusal) {
 					t.Fatalf("got the error %v, want %q", err, old.refusal)
+				}
+				if warns := droppedTax.Match(r.log.Bytes()); err == nil && warns != (change == "removed") {
+					t.Errorf("want a warning only about a removed field:\n%s", &r.log)
 				}
 				if r.seen != old.seen {
 					t.Errorf("the job showed the stored record %d times, want %d", r.seen, old.seen)
@@ -84,7 +90,6 @@ func (p place) store(t *testing.T) embedded.Options {
 type wrapper[T any] struct{ agg.Aggregator[T, []byte, T] }
 
 func aggregatePlaces[T record]() map[string]place {
-	const other = "different aggregator"
 	one, all := func(v T) []T { return []T{v} }, slices.Clone[[]T]
 	encoded := agg.ReduceEncoded(first[T], codecOf[T]())
 	return map[string]place{
@@ -93,9 +98,9 @@ func aggregatePlaces[T record]() map[string]place {
 		"wrapped aggregator":      converts(3, aggregates[T, []byte](wrapper[T]{encoded}, one)),
 		"agg.TopN":                converts(3, aggregates(agg.TopN(2, score[T], codecOf[T]()), all)),
 		"agg.Pair and agg.Fields": converts(9, nested[T]()),
-		"agg.Top":                 refuses(other, aggregates(agg.Top(2, score[T]), all)),
-		"agg.TopFunc":             refuses(other, aggregates(agg.TopFunc(2, func(_, _ T) int { return 0 }), all)),
-		"agg.Reduce in agg.Fields": refuses(other, aggregates(
+		"agg.Top":                 converts(3, aggregates(agg.Top(2, score[T]), all)),
+		"agg.TopFunc":             converts(3, aggregates(agg.TopFunc(2, func(_, _ T) int { return 0 }), all)),
+		"agg.Reduce in agg.Fields": converts(3, aggregates(
 			agg.Fields(agg.Into(func(r *[1]T) *T { return &r[0] }, agg.Reduce(first[T]))), func(r [1]T) []T { return r[:] })),
 	}
 }

@@ -197,12 +197,12 @@ func TestJoinFunctionMayKeepAndChangeItsPointer(t *testing.T) {
 	}
 }
 
-func TestIntervalJoinRefusesOtherParameters(t *testing.T) {
+func TestIntervalJoinRefusesAnotherKind(t *testing.T) {
 	h := start(t, interval("inner", 0, 5*ms))
 	h.Push(r("a", 1))
-	for _, other := range []joiner{interval("inner", 0, 6*ms), interval("inner", 0, 5*ms, stream.ExclusiveLower()), interval("right", 0, 5*ms)} {
+	for _, other := range []joiner{interval("left", 0, 6*ms), interval("right", 0, 5*ms)} {
 		err := restoreError(t, h, other)
-		expectError(t, err, "inner interval join [0s, 5ms]", "the kind and the bounds of an interval join cannot change; use another operator id")
+		expectError(t, err, "inner interval join [0s, 5ms]", "the kind of an interval join cannot change")
 		if !errors.Is(err, state.ErrIncompatible) {
 			t.Errorf("%v is not ErrIncompatible", err)
 		}

@@ -107,10 +107,10 @@ func TestRestoreWithAChangedPattern(t *testing.T) {
 	h.push(1, "a")
 	h.Watermark(at(1))
 	snapshot := h.Snapshot()
-	for _, p := range []pattern.Pattern[event]{aThenB.Within(time.Minute), aThenB.Times(2).Within(time.Second)} {
+	for _, p := range []pattern.Pattern[event]{aThenB.Within(time.Minute).SkipPastLast(), aThenB.Times(2).Within(time.Second)} {
 		changed := newHarness(t, p, false, streamtest.From(snapshot))
 		err := changed.Try(changed.End)
-		if expect.Error(t, err, "the pattern has changed", "a new id", p.String(), "Within(1s)"); !errors.Is(err, state.ErrIncompatible) {
+		if expect.Error(t, err, "the pattern has changed", "rebuild the state", p.String(), "Within(1s)"); !errors.Is(err, state.ErrIncompatible) {
 			t.Errorf("%v does not wrap ErrIncompatible", err)
 		}
 	}

@@ -37,7 +37,7 @@ func TestIncompatibleChangesAreRefused(t *testing.T) {
 	}
 	declarations := []declaration{
 		{aggregateFixed, session, nil}, {aggregateFlat, session, nil}, {apply, session, nil}, {coGroup, session, nil},
-		{aggregateFixed, session, count}, {aggregateFixed, session, []stream.Option{stream.Trigger(window.CountTrigger(6))}},
+		{aggregateFixed, session, count}, {aggregateFixed, session, []stream.Option{stream.Trigger(window.Purging(window.CountTrigger(5)))}},
 		{aggregateFixed, window.Session(5*ms, window.ProcessingTime()), nil},
 		{aggregateFixed, window.Tumbling(5 * ms), nil}, {aggregateFixed, window.Tumbling(5 * ms), count},
 		{aggregateFixed, window.Count(3), nil}, {aggregateFixed, window.Count(4), nil},

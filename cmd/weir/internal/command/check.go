@@ -17,7 +17,8 @@ const checkUsage = `Usage: weir check PROGRAM -s PATH [flags] [-- ARGUMENTS]
 
 Check whether a job's program can restore a snapshot, before you stop the running
 job. If it cannot, list every reason with the operator, the state, and the stored
-and expected formats.
+and expected formats. Also list the state that the restore drops, and the results
+that will be incomplete.
 
 PROGRAM is a binary that uses runner.Main, or the directory of a Go package to
 build. weir runs the program's own check command, which builds the job graph but
@@ -25,7 +26,8 @@ opens no connector, claims nothing and writes nothing. PATH may be a URL of any
 storage that the program includes. ARGUMENTS are the job's flags, as for run: its
 own flags, -p, -n and -D.
 
-Exit codes: 0 the snapshot can be restored, 1 it cannot, 2 usage error.
+Exit codes: 0 the snapshot can be restored, 1 it cannot or --strict found a
+warning, 2 usage error.
 `
 
 func (p *Program) check(ctx context.Context, args []string) error {
@@ -38,6 +40,8 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	f.StringVar(&path, "s", "", "")
 	f.long = map[string]string{"s": "restore"}
 	f.text(&path, "restore", "PATH", "The snapshot to check: the directory of a savepoint or checkpoint, or its _metadata file. Short form: -s.")
+	var strict bool
+	f.boolean(&strict, "strict", "Also exit with code 1 if the restore would drop state or may misread it.")
 	operands, proceed, err := f.parse(p.Stdout, own)
 	switch {
 	case err != nil || !proceed:
@@ -59,6 +63,9 @@ func (p *Program) check(ctx context.Context, args []string) error {
 		return err
 	}
 	defer remove()
+	if strict { // The job may have its own flag --strict.
+		jobArgs = append([]string{"--strict-restore"}, jobArgs...)
+	}
 	call := append([]string{"check", "--restore", path, "--output", f.output}, jobArgs...)
 	cmd := exec.CommandContext(ctx, program, call...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = nil, p.rawStdout, p.rawStderr

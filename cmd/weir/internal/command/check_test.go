@@ -94,6 +94,9 @@ func TestCheck(t *testing.T) {
 	check("changed", more).want(t, exitFailed, `state "best" is stored as value of int64 and declared as value of string`)
 	check("renamed", dir).want(t, exitFailed, `holds state of operator "pages"`, `operator "site" is not in the snapshot`)
 	check("renamed", dir, "--", "-n").want(t, exitDone, "is dropped because --allow-non-restored-state is set")
+	check("same", dir, "--strict").want(t, exitDone, "can restore")
+	check("same", more, "--strict", "--", "-n").want(t, exitFailed, `  warning: state "best"`, "the strict check failed")
+	check("same", more, "--", "-n", "--strict").want(t, exitFailed, `  warning: state "best"`, "the strict check failed")
 	check("same", dir, "--", "-p", "8").want(t, exitFailed, "parallelism 8 is above the max parallelism 4")
 	r = check("same", more, "--output", "json")
 	var doc struct {

@@ -1,0 +1,141 @@
+package agg
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+func (s *fieldSet) nested() (l nestedList) {
+	for _, m := range s.members {
+		l = append(l, nested{m.name, m.aggregator, m.acc, m.layout, m.init})
+	}
+	return l
+}
+
+// fieldConversion converts the stored accumulators of a Fields.
+type fieldConversion struct {
+	members nestedList
+	// sizes holds the size of each stored part, or flatPart.
+	sizes []int
+	// Each member has the index of its stored part, or -1 if it is new, and the conversion of that part.
+	sources     []int
+	conversions []entry.Conversion
+}
+
+const flatPart = -1
+
+// conversion matches the members with the stored parts. A new member starts empty.
+func (s *fieldSet) conversion(stored accschema.Schema) (conv entry.Conversion, err error) {
+	parts := stored.Parts
+	if parts == nil {
+		parts = s.partsInKind(stored.Kind)
+	}
+	c := &fieldConversion{members: s.nested(), sources: s.match(parts), conversions: make([]entry.Conversion, len(s.members))}
+	if c.sizes, err = partSizes(parts); err != nil {
+		return conv, err
+	}
+	same, added := len(parts) == len(s.members), []string(nil)
+	for i, m := range c.members {
+		if c.sources[i] < 0 {
+			conv.Notes, added = append(conv.Notes, change.Incomplete.Notef("aggregate %s is new and starts empty", m.name)), append(added, lastName(m.name))
+		} else if c.conversions[i], err = m.from(parts[c.sources[i]]); err != nil {
+			return entry.Conversion{}, fmt.Errorf("aggregate %s: %w; under another field name, the aggregate would start empty", m.name, err)
+		}
+		conv.Notes = append(conv.Notes, change.Prefixed("aggregate "+m.name+": ", c.conversions[i].Notes)...)
+		same = same && c.sources[i] == i && c.conversions[i].Same()
+	}
+	for i, p := range parts {
+		if !slices.Contains(c.sources, i) {
+			conv.Notes = append(conv.Notes, change.Warning.Notef("aggregate %s is dropped; if it was renamed, give the new field the tag `%s`",
+				p.Name, schema.AliasTag(lastName(p.Name), added)))
+		}
+	}
+	if !same {
+		conv.Append = c.append
+	}
+	return conv, nil
+}
+
+func lastName(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }
+
+// match returns the index of each member's stored part, or -1. A name takes precedence over an alias.
+func (s *fieldSet) match(parts []accschema.Schema) (sources []int) {
+	for _, m := range s.members {
+		sources = append(sources, slices.IndexFunc(parts, func(p accschema.Schema) bool { return p.Name == m.name }))
+	}
+	for i, m := range s.members {
+		for at, p := range parts {
+			if sources[i] < 0 && !slices.Contains(sources, at) && schema.IsAlias(s.result, m.name, p.Name) {
+				sources[i] = at
+			}
+		}
+	}
+	return sources
+}
+
+func partSizes(parts []accschema.Schema) (sizes []int, _ error) {
+	if len(parts) == 0 {
+		return nil, errParts
+	}
+	for _, p := range parts {
+		size := flatPart
+		if p.Layout != "" {
+			layout, err := schema.ParseFixed(p.Layout)
+			if err != nil {
+				return nil, err
+			}
+			size = layout.NestedSize()
+		}
+		sizes = append(sizes, size)
+	}
+	return sizes, nil
+}
+
+// split returns the parts of a stored accumulator.
+func (c *fieldConversion) split(src []byte) ([][]byte, error) {
+	parts := make([][]byte, len(c.sizes))
+	for i, size := range c.sizes {
+		length, capacity := uint64(size), uint64(size)
+		if size == flatPart {
+			if len(src) < flatHeader {
+				return nil, errFields
+			}
+			length, capacity, src = uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:])), src[flatHeader:]
+		}
+		if length > capacity || capacity > uint64(len(src)) {
+			return nil, errFields
+		}
+		parts[i], src = src[:length], src[capacity:]
+	}
+	if len(src) > 0 {
+		return nil, errFields
+	}
+	return parts, nil
+}
+
+func (c *fieldConversion) append(dst, src []byte) ([]byte, error) {
+	parts, err := c.split(src)
+	if err != nil {
+		return dst, err
+	}
+	for i, m := range c.members {
+		var part []byte
+		if c.sources[i] < 0 {
+			part = m.empty()
+		} else if part, err = converted(c.conversions[i], parts[c.sources[i]]); err != nil {
+			return dst, fmt.Errorf("field %s: %w", m.name, err)
+		}
+		if m.layout == nil { // The capacity equals the length.
+			dst = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(dst, uint32(len(part))), uint32(len(part)))
+		}
+		dst = append(dst, part...)
+	}
+	return dst, nil
+}

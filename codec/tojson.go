@@ -1,0 +1,61 @@
+package codec
+
+import (
+	"errors"
+	"reflect"
+
+	"github.com/weirstream/weir/internal/encoding/schema"
+)
+
+// hasFields reports whether the schema of a format describes the fields or elements of its values.
+func hasFields(f Format) bool { return f.ID == "avro" || f.ID == "struct" || f.ID == "array" }
+
+// resolveToJSON is Resolve for a JSON codec and a stored format that has fields. The values pass
+// through the fieldwise encoding, which has a schema even for the types that For stores as JSON.
+func resolveToJSON[T any](c Codec[T], stored Format) (Codec[T], error) {
+	exact, conv, err := fieldwiseConversion(stored, reflect.TypeFor[T]())
+	if err != nil {
+		return nil, incompatible(stored, c.Format(), err)
+	}
+	return withDecoder[T]{c, func(src []byte) (v T, err error) {
+		b, err := conv.Append(nil, src)
+		if err == nil {
+			err = exact.decode(b, &v)
+		}
+		if err == nil {
+			b, err = c.Append(nil, v)
+		}
+		if err != nil {
+			return v, err
+		}
+		again, err := c.Decode(b)
+		if err == nil && !exact.decodesTo(&again, &v) {
+			err = errLostInJSON
+		}
+		return v, err
+	}, conv.Notes}, nil
+}
+
+var errLostInJSON = errors.New(`the type is now stored as JSON, which would lose a part of a stored value, such as a string that is not UTF-8 ` +
+	`or a field with the tag json:"-"; change that field, or keep a type that Avro can store`)
+
+func fieldwiseConversion(stored Format, t reflect.Type) (fieldwise, *schema.Conversion, error) {
+	root, format, err := planFieldwise(t)
+	if err != nil {
+		return fieldwise{}, nil, err
+	}
+	from, to, err := parseSchemas(stored, format, t)
+	if err != nil {
+		return fieldwise{}, nil, err
+	}
+	conv, err := schema.Convert(from, to.AnnotateJSON(t), nil)
+	return fieldwise{root: root}, conv, err
+}
+
+// decodesTo reports whether *v equals *want after encoding and decoding, which makes a nil slice or
+// map equal to an empty one.
+func (f fieldwise) decodesTo(v, want any) bool {
+	b, err := f.append(nil, v)
+	got := reflect.New(reflect.TypeOf(v).Elem()).Interface()
+	return err == nil && f.decode(b, got) == nil && reflect.DeepEqual(got, want)
+}

@@ -1,0 +1,93 @@
+// Package change describes what a change of a job does to the state that the job restores.
+package change
+
+import (
+	"fmt"
+	"log/slog"
+)
+
+// Rebuild is the remedy for a change that the stored state cannot serve.
+const Rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --start-at TIME --publish-from TIME"
+
+// Kind classifies a Note.
+type Kind uint8
+
+const (
+	// Info is an effect without a cost.
+	Info Kind = iota
+	// Migrated reports that a function of the user converts the values.
+	Migrated
+	// NewField reports a field that the stored values lack. It makes the results of a built-in
+	// operator incomplete, whereas a function of the user can handle the missing value.
+	NewField
+	// Incomplete reports that the state lacks something that the new job would have stored.
+	Incomplete
+	// Warning reports that stored values are dropped or may be misread.
+	Warning
+)
+
+// The labels with which Note.String begins the notes that have a cost.
+const (
+	IncompleteLabel = "incomplete: "
+	WarningLabel    = "warning: "
+)
+
+// Note is a human-readable description of one effect of a restore.
+type Note struct {
+	Kind Kind
+	Text string
+}
+
+// Notef returns a note of the kind k.
+func (k Kind) Notef(format string, args ...any) Note { return Note{k, fmt.Sprintf(format, args...)} }
+
+// String returns the text after the label of the kind, if the kind has a label.
+func (n Note) String() string {
+	switch n.Kind {
+	case Incomplete:
+		return IncompleteLabel + n.Text
+	case Warning:
+		return WarningLabel + n.Text
+	}
+	return n.Text
+}
+
+// Prefixed returns copies of the notes whose texts begin with prefix.
+func Prefixed(prefix string, notes []Note) (out []Note) {
+	for _, n := range notes {
+		out = append(out, Note{n.Kind, prefix + n.Text})
+	}
+	return out
+}
+
+// NotesOf returns the notes of a codec that codec.Resolve has returned.
+func NotesOf(resolved any) []Note {
+	if c, ok := resolved.(interface{ ConversionNotes() []Note }); ok {
+		return c.ConversionNotes()
+	}
+	return nil
+}
+
+// WarningMessage is the log message of a Warning.
+const WarningMessage = "restored state is dropped or may be wrong"
+
+// LogWarnings logs the warnings among NotesOf(resolved). It is for the state of connectors, whose
+// formats are not in the metadata of a snapshot.
+func LogWarnings(log *slog.Logger, resolved any) {
+	for _, n := range NotesOf(resolved) {
+		if n.Kind == Warning {
+			log.Warn(WarningMessage, "note", n.Text)
+		}
+	}
+}
+
+// RankingLength returns the notes for a ranking whose length was stored and is now wanted.
+func RankingLength(stored, wanted int) []Note {
+	switch {
+	case wanted > stored:
+		return []Note{Incomplete.Notef("the ranking grows from %d to %d records", stored, wanted)}
+	case wanted < stored:
+		return []Note{Warning.Notef("the ranking shrinks from %d to %d records, and the lower ranks are dropped", stored, wanted)}
+	}
+	return nil
+}

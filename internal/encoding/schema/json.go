@@ -1,0 +1,60 @@
+package schema
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
+)
+
+// JSONMembers returns the description that a snapshot stores of the values of t in the format with
+// this id. JSON has no schema, so the description is the paths of its members. It is nil for other formats.
+func JSONMembers(id string, t reflect.Type) []string {
+	if id != "json" || t == nil {
+		return nil
+	}
+	return jsonfields.Paths(t)
+}
+
+// AppendJSONNotes completes the notes of a conversion between the formats with the ids from and to. If
+// stored JSON is decoded as a t, it adds the members that are dropped or new. stored is the result of
+// JSONMembers for the old type, or nil if the snapshot lacks it.
+func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t reflect.Type) []change.Note {
+	migrated := slices.ContainsFunc(notes, func(n change.Note) bool { return n.Kind == change.Migrated })
+	if from != "json" || t == nil || migrated || stored == nil && to == from {
+		return notes
+	}
+	if stored == nil {
+		return append(notes, change.Warning.Notef("the snapshot does not list the members of the stored JSON; any member that %v lacks is dropped", t))
+	}
+	wanted := jsonfields.Paths(t)
+	for _, path := range missingMembers(wanted, stored) {
+		notes = append(notes, change.NewField.Notef("field %s is new", path))
+	}
+	for _, path := range missingMembers(stored, wanted) {
+		notes = append(notes, droppedNote(path, jsonTag(path[strings.LastIndexByte(path, '.')+1:])))
+	}
+	return notes
+}
+
+// missingMembers returns the paths that others lacks, without their parts. JSON ignores the case of names.
+func missingMembers(paths, others []string) (missing []string) {
+	for _, p := range paths {
+		inside := func(outer string) bool { return strings.HasPrefix(p, outer+".") || strings.HasPrefix(p, outer+"[") }
+		if !slices.ContainsFunc(missing, inside) && !slices.ContainsFunc(others, func(o string) bool { return strings.EqualFold(o, p) }) {
+			missing = append(missing, p)
+		}
+	}
+	return missing
+}
+
+func jsonTag(name string) string { return `json:"` + name + `"` }
+
+// AnnotateJSON is Annotate for a type whose values go on to be stored as JSON. Such a type cannot have
+// aliases, so the name in a json tag serves as the alias.
+func (s *Schema) AnnotateJSON(t reflect.Type) *Schema {
+	s.json = true
+	return s.Annotate(t)
+}

@@ -1,0 +1,148 @@
+package operator
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Evolution describes how a built-in operator handles a change of the job.
+type Evolution struct {
+	// Migration names the option that converts the stored types, such as "stream.MigrateRecords".
+	Migration string
+	// CompleteFrom returns the event time from which results do not depend on the records up to the
+	// event time latest. It is nil if there is no such time.
+	CompleteFrom func(latest int64) int64
+	// Complete replaces the default sentence that states which results are complete. With
+	// CompleteFrom, it has a %s for the time.
+	Complete string
+}
+
+// SetEvolution declares the operator as built-in, while the job is built.
+func (f *Factory) SetEvolution(e Evolution) {
+	f.evolution = &e
+	for _, field := range f.states.all() {
+		field.Migration = e.Migration
+	}
+}
+
+// all returns the keyed states and the operator states.
+func (s States) all() []*entry.Field {
+	if s.registry == nil {
+		return s.fields
+	}
+	return slices.Concat(s.fields, entry.ListsOf(s.registry))
+}
+
+// JSONMembers implements stage.RestoreNoter.
+func (f *Factory) JSONMembers() map[string][]string {
+	members := map[string][]string{}
+	for _, field := range f.states.all() {
+		if paths := schema.JSONMembers(field.Format.ID, field.Type); paths != nil {
+			members[field.Name] = paths
+		}
+	}
+	return members
+}
+
+// RestoreNotes implements stage.RestoreNoter.
+func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
+	for _, field := range f.states.all() {
+		stored, ok := storedState(op, field.Name)
+		if !ok {
+			continue
+		}
+		conv, err := field.Conversion(stored)
+		if err != nil {
+			continue // CheckRestore reports the error.
+		}
+		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, op.JSONMembers[field.Name], field.Type) {
+			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
+				n = change.Incomplete.Notef("%s; %s", n.Text, f.Completeness(op.Subtasks))
+			}
+			all = append(all, n.Kind.Notef("operator %q: state %q: %s", op.ID, field.Name, n.Text))
+		}
+	}
+	return all
+}
+
+// storedState returns a keyed state, or the formats of an operator state.
+func storedState(op *snapshot.Operator, name string) (snapshot.State, bool) {
+	if i := slices.IndexFunc(op.States, func(s snapshot.State) bool { return s.Name == name }); i >= 0 {
+		return op.States[i], true
+	}
+	for _, sub := range op.Subtasks {
+		for _, l := range sub.Lists {
+			if l.Name == name {
+				return snapshot.State{Name: name, Format: l.Format, Key: l.Key}, true
+			}
+		}
+	}
+	return snapshot.State{}, false
+}
+
+// Completeness implements stage.RestoreNoter.
+func (f *Factory) Completeness(stored []snapshot.Subtask) string {
+	e := cmp.Or(f.evolution, &Evolution{})
+	if e.CompleteFrom == nil {
+		return cmp.Or(e.Complete, "there is no event time from which all results are complete, because the state of a key has no end in event time")
+	}
+	latest, exact := snapshot.MaxEventTime(stored)
+	switch {
+	case latest == math.MinInt64 && exact:
+		return "all results are complete, because the operator has not received a record yet"
+	case latest == math.MinInt64:
+		return "the event time from which results are complete is unknown, because the snapshot holds no event time"
+	}
+	text := fmt.Sprintf(cmp.Or(e.Complete, "results are complete from the event time %s"), humanize.EventTime(e.CompleteFrom(latest)))
+	if !exact {
+		text += " (or later, if records were ahead of the watermark: the snapshot lacks the highest event time of this operator)"
+	}
+	return text
+}
+
+// Observe notes the event times of a batch. Only an operator that passes other times to BeginBatch
+// must call it.
+func (k *Keyed[K]) Observe(times []int64) (latest int64) {
+	latest = math.MinInt64
+	for ; len(times) >= 4; times = times[4:] { // The inner comparisons do not wait for each other.
+		latest = max(latest, max(max(times[0], times[1]), max(times[2], times[3])))
+	}
+	for _, t := range times {
+		latest = max(latest, t)
+	}
+	k.maxEventTime = max(k.maxEventTime, latest)
+	return latest
+}
+
+// storedMaxEventTime returns the value of snapshot.Subtask.MaxEventTime.
+func (k *Keyed[K]) storedMaxEventTime() *int64 {
+	switch r := k.Context.Restore; {
+	case r != nil && r.MaxEventTime != nil:
+		return new(max(*r.MaxEventTime, k.maxEventTime))
+	case r != nil && k.maxEventTime == math.MinInt64:
+		return nil
+	}
+	return new(k.maxEventTime)
+}
+
+// ChangedDetail returns the Detail with which a state was restored, and whether the job declares
+// another Detail. An operator whose timers depend on the Detail must then set them again.
+func (k *Keyed[K]) ChangedDetail(state string) (stored string, changed bool) {
+	if k.Context.Restore == nil {
+		return "", false
+	}
+	for _, s := range k.Context.Restore.States {
+		if s.Name == state {
+			return s.Detail, slices.ContainsFunc(k.config.States.fields, func(f *entry.Field) bool { return f.Name == state && f.Detail != s.Detail })
+		}
+	}
+	return "", false
+}

@@ -1,0 +1,236 @@
+//go:build long
+
+package changes
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+const (
+	rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --start-at TIME --publish-from TIME"
+	never   = "there is no event time from which all results are complete"
+)
+
+func from(millis int64) string {
+	return "the event time " + time.UnixMilli(millis).UTC().Format(time.RFC3339Nano)
+}
+
+func refused(old, changed job, message string) change {
+	return change{old, changed, "a1 |", "", message}
+}
+
+func jobChanges() map[string][]change {
+	twoStates := process(func(r *state.Registry) function {
+		state.ValueIn[sale](r, "other")
+		return previous[sale](r)
+	})
+	byText := func(in events) results {
+		return stream.Map(stream.Dedupe(stream.KeyBy(in, event.String), "op", time.Hour), show)
+	}
+	return map[string][]change{
+		"Parallelism, backend, or the code of a function": {
+			{running(agg.Sum(event.value)), running(agg.Sum(func(e event) int64 { return -e.At })), "a5 | a2", "3@2", ""},
+		},
+		"A keyed operator is added":      {{runningTop(1), then(runningTop(1)), "a5 | a7 w9", "1@7", from(6) + " (or later"}},
+		"A state is added to a function": {{value[sale](), twoStates, "a1 | a2", "{a 1}@2", ""}},
+		"An operator or a state is removed or renamed": {
+			refused(twoStates, value[sale](), "--allow-non-restored-state"),
+			refused(then(runningTop(1)), runningTop(1), "--allow-non-restored-state"),
+		},
+		"The kind of a state, such as value to list": {refused(value[sale](), unionList[sale](), "a second state")},
+		"The type of a key":                          {refused(dedupe(time.Hour), byText, rebuild)},
+		"The time to live of a state, or of an operator on the wall clock": {
+			{dedupe(10 * ms), dedupe(50 * ms), "a1 | c20 a2 c40 a3", "a3@3", ""},
+			{value[sale](), value[sale](state.TTL(10 * ms)), "a1 | a2 c20 a3", "{ 0}@3 {a 1}@2", ""},
+		},
+	}
+}
+
+func typeChanges() map[string][]change {
+	type (
+		aliased struct {
+			Shop  string
+			Total int32 `avro:"Total,alias=Sum"`
+		}
+		renamedJSON struct {
+			Shop   string
+			Total  int32
+			ByHour map[int]int64
+		}
+		taggedJSON struct {
+			Shop   string
+			Total  int32 `json:"Sum"`
+			ByHour map[int]int64
+		}
+		reordered struct {
+			Sum  int32
+			Shop string
+		}
+		wider struct {
+			Shop []byte
+			Sum  int64
+		}
+		onlySum struct{ Sum int32 }
+	)
+	const two, alias, jsonTag = "a1 | a2", `avro:\"Total,alias=Sum\"`, `json:\"Sum\"`
+	return map[string][]change{
+		"A field is added to the state of a function": {{value[sale](), value[withTip](), two, "{a 1 0}@2", ""}},
+		"A field is added to stored records or an accumulator": {
+			{ranked[sale], ranked[withTip], two + " w99", "[{a 1 0} {a 2 2}]@99", from(100)},
+			{ranked[sale], ranked[withHours], two + " w99", "[{a 1 map[]} {a 2 map[]}]@99", from(100)},
+			{reduced[sale], reduced[withHours], two, "{a 1 map[]}@2", never},
+		},
+		"A field is removed, or renamed without a tag": {
+			{value[sale](), value[renamed](), two, "{a 0}@2", alias},
+			{unionList[sale](), unionList[renamed](), two, "{a 0}@2", alias},
+			{value[sale](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
+			{value[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
+			{unionList[withHours](), unionList[sale](), two, "{a 1}@2", "field ByHour is dropped"},
+			{ranked[withTip], ranked[sale], "a1 | w99", "[{a 1}]@99", "field Tip is dropped"},
+			{ranked[withHours], ranked[sale], "a1 | w99", "[{a 1}]@99", "field ByHour is dropped"},
+		},
+		"A field is renamed with a tag": {
+			{value[sale](), value[aliased](), two, "{a 1}@2", ""},
+			{value[sale](), value[taggedJSON](), two, "{a 1 map[]}@2", ""},
+			{value[withHours](), value[taggedJSON](), two, "{a 1 map[]}@2", ""},
+		},
+		"Fields are reordered, or a type is renamed": {{ranked[sale], ranked[reordered], "a3 b1 | a2 w99", "[{1 b} {2 a}]@99", ""}},
+		"A field gets a wider type":                  {{value[sale](), value[wider](), two, "{[97] 1}@2", ""}},
+		"A field gets any other type, or no field remains": {
+			refused(value[wider](), value[sale](), "state.Migrate"),
+			refused(value[onlySum](), value[renamed](), "alias=Sum"),
+			refused(reduced[wider], reduced[sale], "stream.MigrateRecords"),
+		},
+		"The codec changes from Avro to JSON": {
+			{value[sale](), value[withHours](), two, "{a 1 map[]}@2", ""},
+			{value[onlySum](), value[withHours](), two, "{ 1 map[]}@2", ""},
+			{unionList[sale](), unionList[withHours](), two, "{a 1 map[]}@2", ""},
+		},
+		"The codec changes from JSON to Avro": {{value[sale](state.Codec(codec.JSON[sale]())), value[sale](), two, "{a 1}@2", ""}},
+	}
+}
+
+func aggregateChanges() map[string][]change {
+	type totals struct {
+		Total int64 `avro:"Total,alias=Sum"`
+	}
+	total := agg.Fields(agg.Into(func(t *totals) *int64 { return &t.Total }, agg.Sum(event.value)))
+	maximum := agg.Fields(agg.Into(func(s *stats) *int64 { return &s.Sum }, agg.Max(event.value)))
+	one, all, ttl := agg.Fields(count), agg.Fields(count, sum, best(1)), stream.TimeToLive(time.Hour)
+	score := func(e event) float64 { return float64(e.At) }
+	top := func(n int) job { return windows(tumbling, agg.Top(n, event.value)) }
+	topN := func(n int) job { return windows(tumbling, agg.TopN(n, score, codec.JSON[event]())) }
+	distinct := func(accuracy float64) job { return running(agg.Distinct(event.value, agg.Accuracy(accuracy))) }
+	session, days := window.Session(10*ms), window.Days(time.UTC)
+	return map[string][]change{
+		"An aggregate is added to `agg.Fields`": {
+			{windows(tumbling, one), windows(tumbling, all), "a5 a150 | a2 w199", "{1 0 []}@199 {2 2 [a2]}@99", from(200)},
+			{windows(days, one), windows(days, all), "a5 | a2 w86400000", "{2 2 [a2]}@86399999", from(86400000)},
+			{windows(session, one), windows(session, all), "a5 | a2 w99", "{2 2 [a2]}@14", "sessions that begin at or after " + from(16)},
+			{windows(window.Count(2), one), windows(window.Count(2), all), "a5 | a2", "{2 2 [a2]}@2", "windows that begin after the restore"},
+			{running(one, ttl), running(all, ttl), "a5 | a2", "{2 2 [a2]}@2", never},
+		},
+		"An aggregate is removed from `agg.Fields`":     {{running(all), running(agg.Fields(sum)), "a5 | a2", "{0 7 []}@2", "aggregate Best is dropped"}},
+		"A field of `agg.Fields` is renamed with a tag": {{running(agg.Fields(sum)), running(total), "a5 | a2", "{7}@2", ""}},
+		"The aggregator, its accuracy, or the type of its score": {
+			refused(counts(tumbling), windows(tumbling, agg.Sum(event.value)), "stream.MigrateAccumulator, "+rebuild),
+			refused(distinct(0.1), distinct(0.01), "stream.MigrateAccumulator, "+rebuild),
+			refused(running(all), running(maximum), "under another field name"),
+			refused(top(1), windows(tumbling, agg.Top(1, score)), "score cannot change from int; "+rebuild),
+			refused(top(1), topN(1), "different aggregator"),
+		},
+		"A ranking gets a higher `n`": {
+			{top(1), top(2), "a5 a4 | a2 w99", "[a5 a2]@99", from(100)},
+			{topN(1), topN(2), "a5 a4 | a2 w99", "[a5 a2]@99", from(100)},
+			{runningTop(1), runningTop(2), "a5 a4 | a2", "[a5 a2]@2", never},
+		},
+		"A ranking gets a lower `n`": {
+			{top(3), top(2), "a5 a4 a1 | a2 w99", "[a5 a4]@99", "from 3 to 2"},
+			{topN(3), topN(2), "a5 a4 a1 | a2 w99", "[a5 a4]@99", "from 3 to 2"},
+			{runningTop(3), runningTop(2), "a5 a3 a1 | a2 a4", "[a5 a4]@4", "from 3 to 2"},
+		},
+	}
+}
+
+func windowChanges() map[string][]change {
+	early, wall := triggered(window.EarlyEventTime(50*ms)), triggered(window.EarlyProcessingTime(time.Hour))
+	purging := func(n int) job { return triggered(window.Purging(window.CountTrigger(n))) }
+	return map[string][]change{
+		"The kind, size, offset or time zone of windows": {
+			refused(counts(tumbling), counts(window.Tumbling(time.Hour)), "cannot change; "+rebuild),
+			refused(counts(tumbling), counts(window.Session(time.Hour)), "cannot change; "+rebuild),
+			refused(counts(window.Days(time.UTC)), counts(window.Days(time.FixedZone("east", 3600))), "trigger; "+rebuild),
+		},
+		"The gap of sessions":  {{counts(window.Session(10 * ms)), counts(window.Session(20 * ms)), "a1 | a15 w99", "1@10 1@34", from(22)}},
+		"The allowed lateness": {{counts(tumbling), counts(tumbling, stream.AllowedLateness(time.Hour)), "a1 | w99 a2", "1@99 2@99", ""}},
+		"The interval or the count of a built-in trigger": {
+			{wall, triggered(window.EarlyProcessingTime(10 * ms)), "a1 | c10 a2 w99", "1@99 2@99", ""},
+			{early, triggered(window.EarlyEventTime(10 * ms)), "a1 w5 | w10 a11 w20", "1@99 2@99", ""},
+			{triggered(window.EarlyEventTime(10 * ms)), early, "a1 w5 | w10 a11 w20 a21 w50", "1@99 3@99", ""},
+			{purging(5), purging(2), "a1 a2 a3 | a4 a5 a6", "2@99 4@99", ""},
+		},
+		"A trigger is added, removed or replaced": {
+			refused(counts(tumbling), early, rebuild),
+			refused(early, counts(tumbling), rebuild),
+			refused(early, wall, rebuild),
+			refused(purging(2), triggered(window.CountTrigger(2)), rebuild),
+		},
+	}
+}
+
+func joinChanges() map[string][]change {
+	first := stream.KeepFirstTime()
+	innerTemporal := func(in events) results { return stream.TemporalJoin(sides(in), "op", 10*ms, both[event, event]) }
+	latest := func(in events) results { return stream.LatestJoin(sides(in), "op", time.Hour, both[event, event]) }
+	leftLatest := func(in events) results {
+		return stream.LeftLatestJoin(sides(in), "op", time.Hour, both[event, *event], stream.WaitForValue(10*ms))
+	}
+	return map[string][]change{
+		"An interval join gets wider bounds": {
+			{inner(0, 15*ms), inner(0, 30*ms), "a1 | w19 b20", "a1-b20@20", from(33)},
+			{full(0, 15*ms), full(0, 30*ms), "a1 | w19 w40", "a1-<nil>@32", from(33)},
+		},
+		"An inner interval join gets narrower bounds": {{inner(0, 30*ms), inner(0, 15*ms), "a1 | b16 b17", "a1-b16@16", ""}},
+		"An outer interval join gets narrower bounds": {
+			{full(0, 90*ms), full(0, 10*ms), "a1 a25 w30 | w40", "a1-<nil>@31 a25-<nil>@36", from(37)},
+			{then(full(0, 90*ms, first)), then(full(0, 10*ms, first)), "a1 a15 a25 w30 | w20 w28 w40", "1@1 1@15 1@25", from(37)},
+		},
+		"The kind of an interval join":             {refused(inner(0, ms), full(0, ms), rebuild)},
+		"`KeepFirstTime`":                          {{inner(0, 9*ms), inner(0, 9*ms, first), "a1 | b5", "a1-b5@1", ""}},
+		"A temporal join gets a longer retention":  {{temporal(10 * ms), temporal(30 * ms), "b1 | w15 a20 w20", "a20-b1@20", from(32)}},
+		"A temporal join gets a shorter retention": {{temporal(stream.KeepForever), temporal(10 * ms), "b1 | a5 a20 w20", "a20-<nil>@20 a5-b1@5", ""}},
+		"A temporal or latest join changes between inner and left, or its wait": {
+			{innerTemporal, temporal(10 * ms), "a1 | w5", "a1-<nil>@1", ""},
+			{latest, leftLatest, "a1 | c20", "a1-<nil>@1", ""},
+		},
+	}
+}
+
+func sequenceChanges() map[string][]change {
+	within := func(d time.Duration) job { return match(aThenB.Within(d).SkipToLast("b")) }
+	quiet := func(d time.Duration) job { return match(aThenB.NotFollowedBy("c", isB).Within(d)) }
+	inEventTime := func(ttl time.Duration) job { return dedupe(ttl, stream.DedupeInEventTime()) }
+	return map[string][]change{
+		"`Within`": {
+			{within(10 * ms), within(30 * ms), "a1 w5 | w15 b20 w20", "a1-b20@20", from(32)},
+			{match(aThenB), match(aThenB.Within(10 * ms)), "a1 a15 w15 | b20 w20", "a15-b20@20", from(26)},
+			{match(aThenB.Within(10 * ms)), match(aThenB), "a1 w5 | b90 w90", "a1-b90@90", "matches that begin at or after " + from(2)},
+			{quiet(90 * ms), quiet(10 * ms), "a1 a15 a19 b20 w26 | w30", "a15-b20@27 a19-b20@29", from(31)},
+		},
+		"The conditions of a pattern": {{match(aThenB), match(pattern.Begin("a", isB).FollowedBy("b", isA)), "a1 w1 | a2 w2", "a1-a2@2", ""}},
+		"The steps or the skip strategy of a pattern": {
+			refused(match(aThenB), match(aThenB.Times(2)), rebuild),
+			refused(within(ms), match(aThenB.Within(ms)), rebuild),
+		},
+		"`Dedupe` in event time gets a longer time to live":  {{inEventTime(10 * ms), inEventTime(50 * ms), "a51 a65 | w105 a114 a115", "a115@115", from(116)}},
+		"`Dedupe` in event time gets a shorter time to live": {{inEventTime(50 * ms), inEventTime(10 * ms), "a65 w66 | a74 a75 a106 w114 a115", "a106@106 a75@75", ""}},
+		"The clock of `Dedupe`":                              {refused(dedupe(ms), inEventTime(ms), "--allow-non-restored-state")},
+	}
+}
