@@ -97,9 +97,12 @@ func (p *program) supervise(x *execution, r *reporter) int {
 				fmt.Fprintf(p.stderr, "%s: %v: exiting immediately; a restart resumes from the last checkpoint\n", p.name, s)
 				return exitInterrupted
 			}
-			if x.tracker.state() == standingBy {
+			switch {
+			case x.dryRunDir != "":
+				r.note(fmt.Sprintf("%v: ending the dry run", s))
+			case x.tracker.state() == standingBy:
 				r.note(fmt.Sprintf("%v: stopping the standby", s))
-			} else {
+			default:
 				r.note(fmt.Sprintf("%v: stopping with a final snapshot; a second signal exits immediately", s))
 			}
 			asked = time.Now()

@@ -61,6 +61,8 @@ type execution struct {
 	log      *slog.Logger
 	kafka    *jobcontext.Kafka
 	postgres jobcontext.Postgres
+	// dryRunDir is empty unless the job is a dry run.
+	dryRunDir string
 	// canceled is done once a client cancels the job over HTTP.
 	canceled context.Context
 	cancel   context.CancelFunc
@@ -77,7 +79,12 @@ func (j *job) start(s startOptions) (*execution, error) {
 	o.Standby, o.AcceptLoss, o.Schemes = s.standby, s.acceptLoss, s.schemes
 	o.Logger, o.Registerer, o.OnEvent = s.logger, registerer, x.tracker.event
 	var err error
-	if x.engine, err = s.newEngine(j.graph, o); err != nil {
+	if x.dryRunDir = string(j.dryRunDir); j.isDryRun() {
+		x.engine, err = j.newDryRun(o, s.newEngine)
+	} else {
+		x.engine, err = s.newEngine(j.graph, o)
+	}
+	if err != nil {
 		return nil, err
 	}
 	j.logOptions(s.logger)

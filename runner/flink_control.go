@@ -104,6 +104,9 @@ func (p *program) controlOnFlink(command string, args []string) int {
 	default:
 		_, err = fmt.Fprintln(p.stdout, result.Path)
 		fmt.Fprintf(p.stderr, "%s: Flink's savepoint, which points to this one, is %s\n", p.name, result.FlinkPath)
+		if command == "stop" && !r.drain {
+			fmt.Fprintf(p.stderr, "%s: the line \"the job has stopped\" in the JobManager's log has the event time up to which results were published\n", p.name)
+		}
 	}
 	if err != nil {
 		p.report("writing the result", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/coord"
@@ -140,6 +141,23 @@ func (h *Handle) Stop(ctx context.Context) error {
 		return fmt.Errorf("the job stopped without a final snapshot, because it had failed; the next start resumes from the last checkpoint: %w", failure)
 	}
 	return nil
+}
+
+// PublishedUntil returns the event time that separates the published results from the others, once
+// [Handle.Stop] or [Handle.StopWithSavepoint] has succeeded. A job that replaces this job with empty
+// state passes the time, in the format time.RFC3339Nano, as the option execution.publish-from.
+//
+// It returns an error with the reason if the job has not stopped with a snapshot, has published
+// nothing, or has no such time, for example because an open window has published an early result.
+func (h *Handle) PublishedUntil() (time.Time, error) {
+	switch handover := h.x.recorder.Handover(); {
+	case handover == nil:
+		return time.Time{}, errors.New("the published event time is unknown, because the job has not been stopped with a snapshot")
+	case !handover.Exact:
+		return time.Time{}, errors.New(handover.Message)
+	default:
+		return time.UnixMilli(handover.Until).UTC(), nil
+	}
 }
 
 // Cancel ends the job without a final snapshot, as the end of the context of [Start] does. It does

@@ -48,8 +48,11 @@ type jobAPI struct {
 	withdraw func() error
 }
 
-// serves reports whether the option with this key holds an address to listen at.
-func (j *job) serves(key string) bool { return j.text(key) != "" && j.text(key) != config.HTTPOff }
+// serves reports whether the option with this key holds an address to listen at. A dry run leaves
+// the addresses to the production job.
+func (j *job) serves(key string) bool {
+	return j.text(key) != "" && j.text(key) != config.HTTPOff && !j.isDryRun()
+}
 
 // serveAPI starts the job's HTTP servers and registers the job for discovery. It returns nil if
 // there is no server. Otherwise the caller must close the result.

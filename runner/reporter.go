@@ -218,7 +218,7 @@ func (r *reporter) end(finishedBefore bool, err error) {
 	switch {
 	case r.json != nil:
 		l := r.line("end", now, in, out)
-		l.FinishedBefore = finishedBefore
+		l.FinishedBefore, l.Published = finishedBefore, r.x.recorder.Published()
 		if err != nil {
 			l.Error = err.Error()
 		}
@@ -235,8 +235,13 @@ func (r *reporter) end(finishedBefore bool, err error) {
 			text += ", " + dropped
 		}
 		text += fmt.Sprintf(", %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), humanize.Count(c.Restarts, "restart"))
-		if c.State == suspended {
+		if r.x.dryRunDir != "" {
+			text += "; this was a dry run into " + r.x.dryRunDir
+		} else if c.State == suspended {
 			text += "; a restart resumes from here"
+		}
+		if p := r.x.recorder.Published(); p != nil {
+			r.note(p.Message)
 		}
 		r.note(text)
 	}
@@ -278,6 +283,8 @@ type progressLine struct {
 	WatermarkLagMS *int64 `json:"watermark_lag_ms,omitempty"`
 	// Health is present only if it is a warning or an error.
 	Health *rest.Finding `json:"health,omitempty"`
+	// Published is set in the end event of a job that has stopped with a snapshot, except on Flink.
+	Published *rest.Published `json:"published,omitempty"`
 	// FinishedBefore is true if an earlier run had already finished the job.
 	FinishedBefore bool   `json:"finished_before,omitempty"`
 	Error          string `json:"error,omitempty"`

@@ -34,6 +34,9 @@ func TestRule17SourceThatCannotRewind(t *testing.T) {
 		stream.To(stream.Union(elsewhere, lost), "nowhere", connector.Discard[int]())
 	}
 	maker, _ := fake(finish)
+	if h := newHarness(build, maker); h.run([]string{"run", "--dry-run", t.TempDir()}) != exitUsage || strings.Count(h.err.String(), "a dry run would take records") != 3 {
+		t.Errorf("a dry run must refuse three sources: %s", &h.err)
+	}
 	for _, command := range []string{"run", "graph"} {
 		h := newHarness(build, maker)
 		if code := h.run(strings.Fields(command + " --checkpoint-interval 1s --checkpoint-dir memory:")); code != exitDone {

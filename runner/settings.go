@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/dryrun"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -48,6 +49,8 @@ type job struct {
 	configErr error
 	// batch is true if the job runs in batch mode.
 	batch bool
+	// dryRunDir is empty unless the job is a dry run.
+	dryRunDir dryrun.Dir
 }
 
 // usageError is an invalid command line or configuration.
@@ -121,6 +124,10 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := j.configureBadRecords(s.schemes); err != nil {
 		return nil, usageError{err}
 	}
+	if err := j.configureDryRun(s.onFlink); err != nil {
+		return nil, usageError{err}
+	}
+	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {
 		return nil, usageError{err}
@@ -134,7 +141,7 @@ func (j *job) check() error {
 	errs := []error{c.Validate(), j.restarts().Validate()}
 	for _, n := range j.graph.Nodes {
 		body, sink := n.Body.(stage.SinkFactory)
-		if !sink || body.Delivery() != connector.ExactlyOnce {
+		if !sink || body.Delivery() != connector.ExactlyOnce || j.isDryRun() {
 			continue
 		}
 		switch {
@@ -190,6 +197,9 @@ func (j *job) checkpoints() checkpoint.Options {
 		c.Retention = checkpoint.DeleteOnCancel
 	case config.DeleteAlways:
 		c.Retention = checkpoint.DeleteAtEnd
+	}
+	if j.isDryRun() {
+		c.Interval, c.MinPause, c.Dir, c.SavepointDir = 0, 0, "", ""
 	}
 	if j.batch {
 		embedded.Chunk(&c)

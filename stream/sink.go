@@ -121,6 +121,7 @@ type sinkOp[T, C any] struct {
 	codec  codec.Codec[C]
 	cost   stage.CallCost
 	host   connectorContext
+	times  sinkTimes
 
 	// flushDelay is the delay of a connector.TimedFlusher in milliseconds, or 0. If flushDue is
 	// true, the writer holds records and is flushed at the processing time flushAt.
@@ -135,7 +136,7 @@ func (o *sinkOp[T, C]) Open(c *stage.Context) error {
 		return err
 	}
 	o.EnterUserCode()
-	o.host = newConnectorContext(c)
+	o.host, o.times = newConnectorContext(c), newSinkTimes(c)
 	w, err := o.sink.NewWriter(sinkContext{o.host})
 	if err != nil {
 		return o.Fail(err)
@@ -155,19 +156,28 @@ func (o *sinkOp[T, C]) Open(c *stage.Context) error {
 
 func (o *sinkOp[T, C]) Receive(b *stage.Rows[T]) error {
 	o.CountIn(len(b.Vals))
+	vals, times := admit(&o.times, b)
+	if len(vals) == 0 {
+		return nil
+	}
 	o.EnterUserCode()
 	begin := time.Now()
 	o.host.bad.Begin()
-	if err := o.host.bad.End(o.writer.Write(b.Vals, b.Times)); err != nil {
+	if err := o.host.bad.End(o.writer.Write(vals, times)); err != nil {
 		return o.Fail(err)
 	}
-	o.cost.Observe(o.Context.Pacer, len(b.Vals), time.Since(begin))
+	o.cost.Observe(o.Context.Pacer, len(vals), time.Since(begin))
 	o.LeaveUserCode()
-	o.Context.Metrics.RecordsOut.Add(int64(len(b.Vals)))
+	o.Context.Metrics.RecordsOut.Add(int64(len(vals)))
 	if o.flushDelay > 0 && !o.flushDue {
 		o.flushAt, o.flushDue = o.Context.Now()+o.flushDelay, true
 	}
 	return nil
+}
+
+func (o *sinkOp[T, C]) Advance(wm int64, _ int) (bool, error) {
+	o.times.Watermark = max(o.times.Watermark, wm)
+	return false, nil
 }
 
 func (o *sinkOp[T, C]) NextProcessingTime() (int64, bool) { return o.flushAt, o.flushDue }
@@ -215,11 +225,12 @@ func (o *sinkOp[T, C]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, o.Fail(err)
 	}
 	o.LeaveUserCode()
+	p := stage.Part{Published: new(o.times.Published)}
 	if len(cs) == 0 && o.sink.Delivery() != connector.ExactlyOnce {
-		return stage.Part{}, nil
+		return p, nil
 	}
 	f := o.codec.Format()
-	p := stage.Part{CommittableFormat: &f} // Even without committables, the format identifies an exactly-once sink.
+	p.CommittableFormat = &f // Even without committables, the format identifies an exactly-once sink.
 	for _, c := range cs {
 		d, err := o.codec.Append(nil, c)
 		if err != nil {

@@ -36,7 +36,7 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 			j.failf(n.Site, "source %q: %w", id, err)
 		}
 	}
-	n.Body, n.AssignsTimestamps = b, b.strategy.AssignsTimestamps()
+	n.Body, n.AssignsTimestamps, n.OutOfOrderness = b, b.strategy.AssignsTimestamps(), b.strategy.OutOfOrderness()
 	n.Options = map[string]string{"bounded": fmt.Sprint(src.Bounded()), "watermarks": b.strategy.String()}
 	switch {
 	case !b.strategy.HasEventTime():

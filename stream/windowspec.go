@@ -59,6 +59,7 @@ func declareWindows(j *Job, id, kind string, inputs []graph.Edge, w window.Assig
 	if s.Trigger != nil {
 		n.Options["trigger"] = s.Trigger.Kind()
 	}
+	n.Windows = &graph.Windows{Assigner: w, Lateness: set.lateness, Triggered: s.Trigger != nil}
 	spec := w.Spec()
 	if spec.EventTime() {
 		_, n.KeepsWindowsClosed = set.take("KeepWindowsClosed")

@@ -14,6 +14,7 @@ type Strategy[T any] struct {
 	assign   func(T) time.Time
 	assignAt func(v T, source int64) int64
 	generate func() Generator[T]
+	bound    time.Duration
 	idle     int64
 	maxAhead int64
 	limited  bool
@@ -47,6 +48,7 @@ func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 	return Strategy[T]{
 		assign:   assign,
 		generate: func() Generator[T] { return &bounded[T]{highest: None, bound: bound} },
+		bound:    d,
 		name:     fmt.Sprintf("bounded(%v)", d),
 		err:      err,
 	}
@@ -190,6 +192,9 @@ func (s Strategy[T]) HasEventTime() bool { return !s.excluded }
 
 // AssignsTimestamps reports whether the strategy has a timestamp function.
 func (s Strategy[T]) AssignsTimestamps() bool { return s.assign != nil || s.assignAt != nil }
+
+// OutOfOrderness returns the argument d of Bounded, and 0 for all other strategies.
+func (s Strategy[T]) OutOfOrderness() time.Duration { return s.bound }
 
 // AwaitsDiscovery reports whether AwaitDiscovery was called.
 //

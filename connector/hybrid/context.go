@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // innerContext is the enumerator context of one member, without the typed Assign method. It is
@@ -41,7 +42,9 @@ func (c *innerContext) end(now bool) error {
 	return release()
 }
 
-func (c *innerContext) Context() context.Context   { return c.ctx }
+// Context hides --start-at, because each member must begin where the previous member has ended.
+func (c *innerContext) Context() context.Context { return jobcontext.WithStartTime(c.ctx, nil) }
+
 func (c *innerContext) Logger() *slog.Logger       { return c.outer.Logger() }
 func (c *innerContext) Parallelism() int           { return c.outer.Parallelism() }
 func (c *innerContext) Config() connector.Config   { return c.outer.Config() }

@@ -29,6 +29,8 @@ type discovery struct {
 	topics map[string]kadm.TopicDetail
 	// found holds the splits of the new partitions, with resolved offsets.
 	found []Split
+	// truncated names the partitions that may have lost records after the start time.
+	truncated []string
 	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
 	done func()
 }
@@ -81,6 +83,9 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 		return int(a.number) - int(b.number)
 	})
 	found.found, err = d.splits(ctx, topics, parts, started)
+	if err == nil && !started && d.config.start.kind == timestamp {
+		found.truncated, err = resolver{adm: d.adm}.truncated(ctx, found.found)
+	}
 	return found, err
 }
 

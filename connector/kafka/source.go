@@ -116,7 +116,7 @@ func Pattern(expr string) SourceOption {
 
 // StartAt sets where the source begins to read when the job first starts. The default is Earliest.
 // A restored source resumes from its snapshot instead. Partitions that are discovered after the
-// first start are read from their earliest record.
+// first start are read from their earliest record. The job's option --start-at replaces the position.
 func StartAt(p Position) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.start = p })
 }
@@ -208,6 +208,7 @@ func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], r
 		return nil, s.config.err
 	}
 	s = s.withJobConfig(ctx.Context())
+	s.config.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)
 	cl, err := s.config.client.open()
 	if err != nil {
 		return nil, err

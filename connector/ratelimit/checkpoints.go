@@ -2,6 +2,7 @@ package ratelimit
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -13,7 +14,7 @@ type Checkpoints struct{ records int }
 
 // PerCheckpoint returns a limiter that allows n records across all readers, and n more after each
 // completed checkpoint. The readers get equal shares. The source fails if n is less than its
-// parallelism or if checkpoints are disabled.
+// parallelism or if checkpoints are disabled. A dry run, which takes no checkpoints, has no limit.
 func PerCheckpoint(n int) *Checkpoints { return &Checkpoints{n} }
 
 // Join implements Limiter.
@@ -21,6 +22,9 @@ func (c *Checkpoints) Join(ctx connector.ReaderContext) (Share, error) {
 	p := ctx.Parallelism()
 	if c.records < p {
 		return nil, fmt.Errorf("rate limit of %d records per checkpoint is too low for %d readers; allow at least %d, or lower the parallelism of the source", c.records, p, p)
+	}
+	if connector.IsDryRun(ctx.Context()) {
+		return &quota{wake: ctx.Wake, left: math.MaxInt}, nil
 	}
 	if ctx.Config().CheckpointInterval <= 0 {
 		return nil, fmt.Errorf("rate limit of %d records per checkpoint requires checkpoints; set execution.checkpointing.interval", c.records)

@@ -3,6 +3,7 @@
 //   - coord: the checkpoint coordinator, the ledger and the choice of the snapshot to restore.
 //   - graph: the operators and edges of a job, and their division into stages.
 //   - master: recovery, enumerators and committers.
+//   - reprocess: the event times at which one job replaces another.
 //   - stage: the loop of a subtask, with batches, watermarks, barriers and back-pressure.
 //   - stall: the detection of event time that does not advance.
 //   - worker: the construction, restore and snapshots of a subtask.

@@ -17,9 +17,14 @@ func newFailure(class string, err error) *rest.Failure {
 // forClient returns st in a form that the sender of r accepts. Flink's client rejects an operation
 // that has both a failure and a result, and then reports a parse error instead of the failure. It
 // therefore gets only the failure, whose message names the savepoint if that is complete.
+// That client also gets no members that Flink does not have.
 func forClient(r *http.Request, st rest.TriggerStatus) rest.TriggerStatus {
-	if st.Operation != nil && st.Operation.FailureCause != nil && fromFlinkClient(r) {
-		st.Operation = &rest.Operation{FailureCause: st.Operation.FailureCause}
+	switch op := st.Operation; {
+	case op == nil || !fromFlinkClient(r):
+	case op.FailureCause != nil:
+		st.Operation = &rest.Operation{FailureCause: op.FailureCause}
+	default:
+		st.Operation = &rest.Operation{Location: op.Location, CheckpointID: op.CheckpointID}
 	}
 	return st
 }

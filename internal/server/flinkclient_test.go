@@ -28,6 +28,7 @@ func TestOnlyFlinkClientGetsFailureWithoutResult(t *testing.T) {
 	}{
 		{"", both, rest.Operation{FailureCause: both.FailureCause}},
 		{"", success, success},
+		{"", rest.Operation{Location: "/sp/3", Published: &rest.Published{}}, success},
 		{"curl", both, both},
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)

@@ -80,7 +80,11 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 	}
 	return s.begin(r, trigger, kind, admit, func(ctx context.Context) rest.Operation {
 		path, err := s.take(ctx, o)
-		return rest.Operation{Location: path, FailureCause: failure(err)}
+		result := rest.Operation{Location: path, FailureCause: failure(err)}
+		if o.Stop && err == nil {
+			result.Published = s.Recorder.Published()
+		}
+		return result
 	})
 }
 

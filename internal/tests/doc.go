@@ -12,6 +12,7 @@
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
 //   - patterns: pattern matching.
+//   - replace: the handover to a rebuilt job, and dry runs.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - windows: windows.
 package tests

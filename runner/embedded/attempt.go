@@ -162,7 +162,7 @@ func (a *attempt) workerConfig() worker.Config {
 		Job: a.job.graph.Job, Lineage: recorded.Lineage, Attempt: recorded.Number, Plan: a.master.Plan(),
 		Checkpoint: o.Checkpoint, BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval,
 		Batch: a.job.batch, Now: a.now, Pool: a.job.pool, Logger: a.job.log, OperatorLogger: o.Logger,
-		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID,
+		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID, PublishFrom: recorded.Reprocess.PublishFrom,
 		OnFlush: func() func() { return a.progress.assume(o.Checkpoint.Timeout) },
 	}
 	if recorded.Share {
@@ -248,6 +248,10 @@ func (a *attempt) reportOutcome(o coord.Outcome) error {
 	case coord.Stopped:
 		kind = Suspended
 		a.job.markStopped()
+		if h := a.master.Handover(); h != nil {
+			a.job.recorder.Stopped(h)
+			a.job.log.Info("the job has stopped", "published", h.Message)
+		}
 	}
 	a.job.event(Event{Kind: kind, Attempt: a.number()})
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -109,5 +110,13 @@ func (j *Job) take(ctx context.Context, r coord.Request) (coord.Result, error) {
 	if a == nil {
 		return coord.Result{}, ErrNotRunning
 	}
-	return a.coordinator.Trigger(ctx, r)
+	result, err := a.coordinator.Trigger(ctx, r)
+	if err == nil && r.Stop { // The caller may ask for the report before the attempt has ended.
+		h := a.master.Handover()
+		if h == nil || r.Drain {
+			h = new(reprocess.Inexact("the input has ended or was drained, which fires incomplete windows; only a stop without --drain has such a time"))
+		}
+		j.recorder.Stopped(h)
+	}
+	return result, err
 }

@@ -378,7 +378,7 @@ func FuzzParseDuration(f *testing.F) {
 }
 
 func FuzzParseFile(f *testing.F) {
-	for _, s := range []string{"", "a: 1", "execution:\n  checkpointing:\n    interval: 10 s\n", "a: [1, {b: c}]", "? x\n: y", "a: |\n  text\n", "a: &x 1\nb: *x", "<<: {a: 1}", "---\n...\n---\na: !!str 1"} {
+	for _, s := range []string{"", "a: 1", "execution.start-at: 2026-03-01T10:00:00.5+01:00", "execution:\n  checkpointing:\n    interval: 10 s\n", "a: [1, {b: c}]", "? x\n: y", "a: |\n  text\n", "a: &x 1\nb: *x", "<<: {a: 1}", "---\n...\n---\na: !!str 1"} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

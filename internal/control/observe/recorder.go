@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
@@ -37,6 +38,8 @@ type Recorder struct {
 	// lastCheckpoint and stateBytes remain when their snapshots have left the list.
 	lastCheckpoint *rest.LastCheckpoint
 	stateBytes     map[string]int64
+	// handover is nil until the job has stopped with a snapshot.
+	handover *reprocess.Handover
 }
 
 // NewRecorder returns a recorder that reads the wall clock from now.
@@ -152,4 +155,26 @@ func (r *Recorder) Taps(id string) (taps []*stage.Tap, known bool) {
 		}
 	}
 	return nil, false
+}
+
+// Stopped records the report of a stop whose output is committed.
+func (r *Recorder) Stopped(h *reprocess.Handover) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.handover = h
+}
+
+// Handover returns the argument of Stopped, or nil.
+func (r *Recorder) Handover() *reprocess.Handover {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.handover
+}
+
+// Published returns the document of Handover, or nil.
+func (r *Recorder) Published() *rest.Published {
+	if h := r.Handover(); h != nil {
+		return &rest.Published{Until: h.Time(), Message: h.Message}
+	}
+	return nil
 }

@@ -850,6 +850,14 @@ components:
         location: {type: string, description: The path of a complete savepoint.}
         checkpointId: {type: integer, format: int64, description: The id of a completed checkpoint.}
         failure-cause: {$ref: "#/components/schemas/Failure"}
+        published: {$ref: "#/components/schemas/Published"}
+    Published:
+      description: The event time up to which a stopped job has published its results. Flink's client does not get it.
+      type: object
+      required: [message]
+      properties:
+        until: {type: string, description: The value for `--publish-from` in RFC 3339 format. Absent if there is no exact time.}
+        message: {type: string, description: A sentence with that time or with the reason why there is none.}
     Failure:
       type: object
       required: [class, stack-trace, serialized-throwable]

@@ -69,6 +69,16 @@ type Operation struct {
 	Location     string   `json:"location,omitempty"`
 	CheckpointID int64    `json:"checkpointId,omitempty"`
 	FailureCause *Failure `json:"failure-cause,omitempty"`
+	// Published is nil unless the operation is a successful stop.
+	Published *Published `json:"published,omitempty"`
+}
+
+// Published reports the event time up to which a stopped job has published its results.
+type Published struct {
+	// Until is the value for --publish-from in RFC 3339 format, or "" if there is no exact time.
+	Until string `json:"until,omitempty"`
+	// Message is a sentence with Until, or with the reason why it is empty.
+	Message string `json:"message"`
 }
 
 // Failure describes why an operation failed.

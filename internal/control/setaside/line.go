@@ -43,10 +43,7 @@ func encodeLine(job string, r stage.BadRecord) (string, error) {
 	l := line{
 		Version: 1, Job: job, Operator: r.Operator,
 		Error: validText(redact.Text(fmt.Sprint(r.Err))), // Sprint recovers a panic of the Error method.
-		Key:   validText(r.Key), Split: validText(r.Split), Position: validText(r.Position),
-	}
-	if r.EventTime != connector.NoTimestamp {
-		l.EventTime = time.UnixMilli(r.EventTime).UTC().Format("2006-01-02T15:04:05.000Z")
+		Key:   validText(r.Key), Split: validText(r.Split), Position: validText(r.Position), EventTime: encodeTime(r.EventTime),
 	}
 	l.Record, l.RecordDump, l.RecordProtobuf = encodeValue(r.Value)
 	l.Partner, l.PartnerDump, l.PartnerProtobuf = encodeValue(r.Partner)
@@ -56,6 +53,28 @@ func encodeLine(job string, r stage.BadRecord) (string, error) {
 		l.Data = new(string(r.Data))
 	}
 	return marshal(l)
+}
+
+// EncodeRecord returns the line, without its line end, that a dry run writes for the record to which
+// pointer points. A stage.BadRecord has its usual line, and any other record a subset of its members.
+func EncodeRecord(job string, pointer any, eventTime int64) (string, error) {
+	if bad, ok := pointer.(*stage.BadRecord); ok {
+		return encodeLine(job, *bad)
+	}
+	data, text, binary := encodeValue(pointer)
+	return marshal(struct {
+		EventTime      string          `json:"event_time,omitempty"`
+		Record         json.RawMessage `json:"record,omitempty"`
+		RecordDump     string          `json:"record_dump,omitempty"`
+		RecordProtobuf []byte          `json:"record_protobuf,omitzero"`
+	}{encodeTime(eventTime), data, text, binary})
+}
+
+func encodeTime(millis int64) string {
+	if millis == connector.NoTimestamp {
+		return ""
+	}
+	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
 func marshal(v any) (string, error) {

@@ -59,6 +59,9 @@ type Config struct {
 	// OnEvent is called for every snapshot that completes or fails. It runs on the coordinator's
 	// goroutine and must not block.
 	OnEvent func(Notice)
+	// Annotate adds to the metadata of each snapshot before it is stored. stops is true if the barrier
+	// has stopped the sources. It runs on the coordinator's goroutine, and may be nil.
+	Annotate func(m *snapshot.Metadata, stops bool)
 	// Version is the version of Weir, and KeyHash is the name of the key hash. Both are written to
 	// _metadata.
 	Version, KeyHash string

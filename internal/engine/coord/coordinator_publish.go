@@ -24,6 +24,9 @@ func (d *driver) publish(a Publish) {
 		m.Home = d.cfg.Blobs.String()
 	}
 	m.Completed = d.cfg.Now()
+	if d.cfg.Annotate != nil {
+		d.cfg.Annotate(m, b.Stop)
+	}
 	for _, id := range a.Deletes {
 		t := d.stored(id)
 		if t.external {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"strings"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // RecordVersion is the version of the records that this package writes.
@@ -65,6 +67,8 @@ type Record struct {
 
 	// Request holds the restore flags, in a claim and in the restored record that applies them.
 	Request *RestoreRequest `json:"request,omitempty"`
+	// Reprocess holds the requested times in a claim, and the effective times in a restored record.
+	Reprocess snapshot.Reprocess `json:"reprocess,omitzero"`
 	// AcceptLoss is the snapshot id of --accept-loss in a claim, or 0.
 	AcceptLoss int64 `json:"accept_loss,omitempty"`
 	// Explicit is true in a restored record if Request, not the ledger, chose the snapshot.

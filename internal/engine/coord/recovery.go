@@ -44,6 +44,8 @@ type StartOptions struct {
 	// their outcome is unknown, or 0. It applies to no other snapshot, so a supervisor that repeats
 	// the flag accepts no new loss.
 	AcceptLoss int64
+	// Reprocess holds the times that the configuration sets.
+	Reprocess snapshot.Reprocess
 	// Prepare is called after the snapshot is chosen and loaded, and before the choice is recorded
 	// in the ledger. It checks that the job is compatible with a.Restored and returns the
 	// committers by operator id. It must change nothing that outlives the process. It may be nil.
@@ -131,6 +133,9 @@ type Attempt struct {
 	Share bool
 	// NextID is the id of the attempt's first checkpoint.
 	NextID int64
+	// Reprocess holds the times of the run that the attempt continues. StartOptions.Prepare may replace
+	// them, and the ledger records the result.
+	Reprocess snapshot.Reprocess
 
 	ledger *ledger
 	// ledgerID is history.id. It never changes and is cached here, so that reading it does not wait
@@ -271,7 +276,7 @@ func (s *recovery) end(ctx context.Context) (*Attempt, error) {
 		return nil, err
 	}
 	restored := Record{
-		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit,
+		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit, Reprocess: a.Reprocess,
 	}
 	if s.req != (RestoreRequest{}) {
 		restored.Request = s.req.stored()
@@ -317,6 +322,10 @@ func (s *recovery) newClaim(h *history) (Record, error) {
 	r := Record{
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),
 		Lineage: h.lineage(), Host: s.Host, PID: s.PID, Process: s.Process, Storage: storage.Identity(s.Blobs), Job: s.Job, AcceptLoss: s.AcceptLoss,
+	}
+	if r.Reprocess = s.Reprocess; h.running == 0 && !s.req.Fresh {
+		// The first start may have been killed before its restored record.
+		r.Reprocess = r.Reprocess.Or(h.claims[h.claimed].Reprocess)
 	}
 	h.without = s.without
 	_, moved := h.moved(r.Storage)
@@ -466,7 +475,7 @@ func (s *recovery) nextID() int64 {
 func (s *recovery) attempt(from origin) *Attempt {
 	a := &Attempt{
 		Lineage: s.claim.Lineage, Number: s.claim.Attempt, FormerLineages: s.view.formerLineages(s.claim), ledger: s.ledger, ledgerID: s.view.id(), now: s.Now, log: s.Logger,
-		NextID: s.nextID(), recovery: s, from: from,
+		NextID: s.nextID(), Reprocess: s.storedTimes(from), recovery: s, from: from,
 	}
 	a.previous, a.changedBy = s.previousRestorePoint(from)
 	if from.found != nil {

@@ -120,3 +120,17 @@ func (s *recovery) warnAlreadyApplied(attempt int64, names *Ref) {
 	s.Logger.Warn("ignoring the restore flags and resuming normally: an earlier attempt already applied them, and they apply only once because a supervisor repeats them on every restart",
 		"flags", s.req.String(), "attempt", attempt, "to do it once more", s.view.unapplied(s.req, names).String())
 }
+
+// storedTimes returns the times of --start-at and --publish-from of the run that from continues.
+func (s *recovery) storedTimes(from origin) (times snapshot.Reprocess) {
+	switch {
+	case from.found != nil:
+		times = from.meta.Reprocess
+	case s.view.running == 0:
+		times = s.claim.Reprocess
+	}
+	if from.explicit {
+		return times
+	}
+	return s.view.restored[s.view.running].Reprocess.Or(times)
+}

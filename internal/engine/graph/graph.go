@@ -2,8 +2,10 @@ package graph
 
 import (
 	"reflect"
+	"time"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/window"
 )
 
 // Partition selects how records are distributed over the subtasks of the
@@ -64,6 +66,10 @@ type Node struct {
 	KeepsWindowsClosed bool
 	// AssignsTimestamps is true for a source whose watermark strategy has a timestamp function.
 	AssignsTimestamps bool
+	// OutOfOrderness is the bound of a source's watermark strategy, or 0.
+	OutOfOrderness time.Duration
+	// Windows is nil unless the node is a window operator.
+	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.
@@ -76,6 +82,14 @@ type Node struct {
 	Failures Failures
 	// Body is the operator factory, a stage.Factory.
 	Body any
+}
+
+// Windows describes the windows of an operator.
+type Windows struct {
+	Assigner window.Assigner
+	Lateness time.Duration
+	// Triggered is true if the windows may fire before their end.
+	Triggered bool
 }
 
 // Calls is what a restore needs to distribute the stored records of an asynchronous operator.
@@ -113,6 +127,8 @@ type Graph struct {
 	// RemovedSetAside is nil, or the stage.SinkFactory that commits for each stored operator of
 	// SetAsideKind that is not in Nodes.
 	RemovedSetAside any
+	// Reprocess holds the times that the configuration sets. An attempt may also have stored times.
+	Reprocess snapshot.Reprocess
 }
 
 // Label returns the node's name, or its id if it has no name.

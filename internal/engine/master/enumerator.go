@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -30,6 +31,9 @@ type enumerator struct {
 	// back holds the restored splits that the enumerator must reassign, indexed by the subtask that
 	// had them.
 	back [][][]byte
+	// startTime is nil unless --start-at applies to the source.
+	startTime     *jobcontext.StartTime
+	startPosition jobcontext.StartPosition
 
 	// running is true while run executes. awaited counts the calls for which a
 	// barrier is waiting.
@@ -62,6 +66,7 @@ func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []L
 	}
 	if stored != nil {
 		e.restored = stored.Enumerator
+		e.startPosition.Set(stored.StartPosition)
 		if factory.ReassignSplits() {
 			for _, sub := range stored.Subtasks {
 				e.back = append(e.back, sub.Splits)
@@ -92,7 +97,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	e.running.Store(true)
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
-	e.ctx = ctx
+	e.ctx = jobcontext.WithStartPosition(jobcontext.WithStartTime(ctx, e.startTime), &e.startPosition)
 	defer func() {
 		cancel()
 		e.calls.Wait()
@@ -104,6 +109,9 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	}()
 	if err := worker.Guard(e.start); err != nil {
 		return e.wrap(err)
+	}
+	if e.restored == nil && e.startTime != nil && e.startTime.Ignored() {
+		e.log.Warn("--start-at applies only to Kafka sources outside a hybrid source; this source begins at its own start position")
 	}
 	for {
 		for _, f := range e.take() {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/base/buildinfo"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -24,7 +25,7 @@ type Config struct {
 	Plan       PlanOptions
 	Checkpoint checkpoint.Options
 	// Start holds the checkpoint storage, the user's restore request and the identity of
-	// the process. The master sets Job, ExactlyOnceSinks, Prepare and Describer.
+	// the process. The master sets Job, ExactlyOnceSinks, Reprocess, Prepare and Describer.
 	Start coord.StartOptions
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
@@ -61,6 +62,8 @@ type Master struct {
 	// links is replaced as a whole, inside the gate, when a region restarts.
 	links atomic.Pointer[Links]
 	gate  gate
+	// handover is set by the snapshot of a stop.
+	handover atomic.Pointer[reprocess.Handover]
 }
 
 // New returns the master of an attempt. It opens nothing.
@@ -103,13 +106,14 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		n := s.Head()
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
+			m.enumerators[n.ID].startTime = m.startTime(n)
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{
 		Attempt: m.attempt, Options: m.cfg.Checkpoint, Job: m.cfg.Graph.Job, Blobs: m.cfg.Observe(m.cfg.Start.Blobs),
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
-		Seed: rand.Uint64(), ExactSavepointPaths: m.cfg.ExactSavepointPaths,
+		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths,
 	})
 	return err
 }

@@ -2,11 +2,13 @@ package master
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 )
@@ -19,6 +21,7 @@ import (
 func (m *Master) Recover(ctx context.Context) error {
 	o := m.cfg.Start
 	o.Job, o.ExactlyOnceSinks, o.Describer = m.cfg.Graph.Job, hasExactlyOnceSink(m.cfg.Graph), newDescriber(m.cfg.Graph)
+	o.Reprocess = m.cfg.Graph.Reprocess
 	loaded := false
 	o.Prepare = func(_ context.Context, chosen *coord.Attempt) (map[string]stage.Committer, error) {
 		loaded = true
@@ -48,6 +51,9 @@ func (m *Master) prepare(ctx context.Context, chosen *coord.Attempt) error {
 	})
 	if err != nil {
 		return err
+	}
+	if chosen.Reprocess, err = reprocess.Resolve(m.cfg.Graph, chosen.Reprocess, chosen.Restored != nil, m.cfg.Logger); err != nil {
+		return fmt.Errorf("%w: %w", coord.ErrRefused, err)
 	}
 	return m.openCommitters(ctx, chosen)
 }

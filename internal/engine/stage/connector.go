@@ -100,3 +100,16 @@ type Committer interface {
 	Sweep(ctx context.Context, stillNewest func() error) error
 	Close() error
 }
+
+// Redirector is the factory of a sink whose records can go elsewhere.
+type Redirector interface {
+	// Redirect returns a factory that never uses the sink. Each subtask calls open once.
+	Redirect(open func() (RecordWriter, error)) SinkFactory
+}
+
+// RecordWriter receives the records of one subtask of a redirected sink.
+type RecordWriter interface {
+	// WriteRecords writes one record for each event time. pointer returns the address of a record.
+	WriteRecords(pointer func(i int) any, times []int64) error
+	Close() error
+}

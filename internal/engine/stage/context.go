@@ -70,6 +70,8 @@ type Context struct {
 	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.
 	SinkStorage     storage.Blobs
 	FirstCheckpoint int64
+	// PublishFrom is the event time before which a sink holds back results, or nil.
+	PublishFrom *int64
 	// Fail reports an error of a goroutine that the operator owns; callable
 	// from any goroutine.
 	Fail func(error)
@@ -127,6 +129,8 @@ type Restore struct {
 	// Ended is true if the input had ended in all subtasks or, at an unchanged parallelism, in this
 	// subtask.
 	Ended bool
+	// Published is nil unless the operator is a sink.
+	Published *snapshot.Published
 	// States are the stored keyed states, and KeyFormat is the format of their keys.
 	States    []snapshot.State
 	KeyFormat codec.Format

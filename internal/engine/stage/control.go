@@ -51,6 +51,9 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 		if i == 0 && t.async != nil && t.idle {
 			p.Watermark, p.Interrupted = nil, true
 		}
+		if p.Published != nil {
+			p.Published.Idle = t.idle
+		}
 		parts = append(parts, p)
 		if err := cmp.Or(err, t.aborted); err != nil {
 			return nil, err

@@ -27,6 +27,8 @@ type Part struct {
 	Ended bool
 	// Expiry is nil unless the operator has event-time windows.
 	Expiry *snapshot.Expiry
+	// Published is nil unless the operator is a sink.
+	Published *snapshot.Published
 	// Keyed is the keyed state, nil if the operator has none.
 	Keyed KeyedPart
 	// SplitFormat and CommittableFormat are the formats of Splits and Committables, or nil.

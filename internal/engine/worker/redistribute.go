@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -22,6 +23,9 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	if latest, exact := snapshot.MaxEventTime(op.Subtasks); exact {
 		out.MaxEventTime = &latest
+	}
+	if n.Role == graph.Sink {
+		out.Published = reprocess.Restore(n, r.meta, r.sourcesKnown)
 	}
 	if op.KeyFormat != nil {
 		out.KeyFormat = *op.KeyFormat

@@ -207,7 +207,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	op := snapshot.Operator{
 		ID: p.Operator, Kind: node.Kind, Parallelism: s.stage.Parallelism,
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
-		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry}},
+		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
 	op.Subtasks[0].MaxEventTime = p.MaxEventTime
 	if f, ok := node.Body.(stage.RestoreNoter); ok {

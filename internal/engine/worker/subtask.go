@@ -150,6 +150,9 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	if n.Role == graph.Sink {
 		c.SinkStorage, c.FirstCheckpoint = storage.Sub(cfg.Blobs, snapshot.SinkDir(cfg.Job, n.ID)), cfg.FirstCheckpoint
 	}
+	if n.WritesResults() {
+		c.PublishFrom = cfg.PublishFrom
+	}
 	if n.Role == graph.Source {
 		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval
 		c.ToEnumerator = func(m stage.ReaderMessage) {

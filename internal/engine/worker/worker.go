@@ -30,6 +30,8 @@ type Config struct {
 	Blobs storage.Blobs
 	// FirstCheckpoint is the id of the attempt's first checkpoint.
 	FirstCheckpoint int64
+	// PublishFrom is as in stage.Context.
+	PublishFrom *int64
 	// BufferTimeout, WatermarkInterval, Batch and Now are as in stage.TaskConfig.
 	BufferTimeout, WatermarkInterval time.Duration
 	Batch                            bool

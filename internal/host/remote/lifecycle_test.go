@@ -3,7 +3,11 @@
 package remote_test
 
 import (
+	"bytes"
+	"log/slog"
+	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -52,6 +56,27 @@ func TestSavepointStopAndResume(t *testing.T) {
 	in.release(in.end)
 	e.finish()
 	f.wantCountsAndSums(in.end)
+}
+
+func TestPublishFromSurvivesAStop(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(250)
+	f.countAndSum(in)
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	f.must(err)
+	defer log.Close()
+	f.job.Logger, f.job.Graph.Reprocess.PublishFrom = slog.New(slog.NewTextHandler(log, nil)), new(int64(500))
+	e := f.start()
+	e.checkpoint()
+	f.must(e.Request(frame.Stop, savepointURL))
+	e.finish()
+	if text, _ := os.ReadFile(log.Name()); !bytes.Contains(text, []byte("published up to 1970-01-01T00:00:00.5Z")) {
+		t.Errorf("the log lacks the report of the stop:\n%s", text)
+	}
+
+	f.countAndSum(in.release(in.end))
+	f.host.JobID = "second"
+	f.start().finish()
+	f.wantRows(sums, slices.DeleteFunc(sumsOf(in.end), func(r record) bool { return r.Index < 500 }))
 }
 
 func TestDrainFiresAllWindows(t *testing.T) {

@@ -177,7 +177,7 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 // startSubtasks connects the master and waits until every subtask is built.
 func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	a := m.master.Attempt()
-	s := &start{Lineage: a.Lineage, Attempt: a.Number, NextID: a.NextID, Parallelism: m.begin.parallelism, Record: witness{Name: a.NewestRecord()}}
+	s := &start{Lineage: a.Lineage, Attempt: a.Number, NextID: a.NextID, PublishFrom: a.Reprocess.PublishFrom, Parallelism: m.begin.parallelism, Record: witness{Name: a.NewestRecord()}}
 	var err error
 	if s.Record.Content, err = blobs.Get(m.ctx, s.Record.Name); err != nil {
 		return fmt.Errorf("read ledger record %s in %s: %w", s.Record.Name, blobs, err)
@@ -205,6 +205,9 @@ func (m *masterAttempt) coordinate() error {
 	m.carriers.start()
 	err := c.Run(m.ctx)
 	if err == nil {
+		if h := m.master.Handover(); h != nil && c.Status().Outcome == coord.Stopped {
+			m.log.Info("the job has stopped", "published", h.Message)
+		}
 		m.closeSubtasks()
 		return nil
 	}

@@ -61,6 +61,7 @@ type start struct {
 	Lineage         string
 	Attempt, NextID int64
 	Parallelism     map[string]int
+	PublishFrom     *int64
 	// Record is a ledger record of the attempt.
 	Record witness
 	// From is nil for a start from scratch.

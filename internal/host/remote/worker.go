@@ -138,7 +138,7 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 	c := worker.Config{
 		Job: j.Graph.Job, Lineage: s.Lineage, Attempt: s.Attempt, Plan: a.plan, Checkpoint: j.Checkpoint, Blobs: a.blobs,
 		FirstCheckpoint: s.NextID, BufferTimeout: j.BufferTimeout, WatermarkInterval: j.WatermarkInterval, Now: wallMillis,
-		Slot: true, Logger: w.log, OperatorLogger: j.Logger,
+		PublishFrom: s.PublishFrom, Slot: true, Logger: w.log, OperatorLogger: j.Logger,
 	}
 	if r := a.restored; r != nil {
 		r.Blobs, r.Dir, r.ShareFiles = blobs, dir, s.From.Share

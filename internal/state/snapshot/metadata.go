@@ -46,6 +46,8 @@ type Metadata struct {
 	Triggered int64  `json:"triggered"`
 	Completed int64  `json:"completed"`
 	KeyHash   string `json:"key_hash"`
+	// Reprocess holds the times of the attempt.
+	Reprocess Reprocess `json:"reprocess,omitzero"`
 	// Deletes lists the snapshots that are deleted when this snapshot completes.
 	Deletes   []string   `json:"deletes,omitempty"`
 	Operators []Operator `json:"operators"`
@@ -97,6 +99,8 @@ type Operator struct {
 	EnumeratorFormat  *codec.Format `json:"enumerator_format,omitempty"`
 	CommittableFormat *codec.Format `json:"committable_format,omitempty"`
 	Enumerator        []byte        `json:"enumerator,omitempty"`
+	// StartPosition describes where the code of a source told it to begin, or is empty.
+	StartPosition string `json:"start_position,omitempty"`
 	// Committables lists the committables that are not known to be committed, including those of
 	// earlier checkpoints, in checkpoint order.
 	Committables []Committable `json:"committables,omitempty"`
@@ -142,6 +146,8 @@ type Subtask struct {
 	Ended bool `json:"ended,omitempty"`
 	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
 	Expiry *Expiry `json:"expiry,omitempty"`
+	// Published is nil unless the operator is a sink.
+	Published *Published `json:"published,omitempty"`
 }
 
 // Expiry bounds the expired windows of a subtask. Each bound is the last millisecond of a window.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
 )
@@ -35,7 +36,8 @@ stop, the savepoint is taken, its sink output is committed, and the process exit
 If the savepoint fails, the job restarts from its last checkpoint.
 
 To resume from the savepoint, run the job's command again. To start the job
-elsewhere, pass -s PATH.
+elsewhere, pass -s PATH. Standard error shows the event time up to which results
+were published, which is the --publish-from of a job that replaces this job.
 JOB is a job name, id or id prefix, as shown by weir list.
 `
 
@@ -155,6 +157,8 @@ type outcome struct {
 	Error        string `json:"error,omitempty"`
 	// Class is the kind of error, such as uncommitted, ending or timeout.
 	Class string `json:"class,omitempty"`
+	// Published is set after a stop, except on Flink.
+	Published *rest.Published `json:"published,omitempty"`
 }
 
 // runOperation starts an operation unless --trigger names an existing one, waits for it unless
@@ -178,7 +182,7 @@ func (p *Program) runOperation(ctx context.Context, r *request, what string, kin
 	case err != nil:
 		return fmt.Errorf("%s of job %s: the result is unknown (weir checkpoints DIR lists the job's snapshots): %w", what, r.job.Name, r.job.explain(err))
 	}
-	o.Status, o.Path, o.CheckpointID = rest.TriggerCompleted, op.Location, op.CheckpointID
+	o.Status, o.Path, o.CheckpointID, o.Published = rest.TriggerCompleted, op.Location, op.CheckpointID, op.Published
 	if r.job.onFlink && op.Location != "" {
 		o.Path, o.FlinkPath = flink.WeirSavepoint(op.Location), op.Location
 	}
@@ -216,6 +220,9 @@ func (p *Program) printOutcome(r *request, o outcome, result string) error {
 		return p.writeJSON(o)
 	}
 	fmt.Fprintln(p.Stdout, result)
+	if o.Published != nil {
+		fmt.Fprintf(p.Stderr, "Job %s: %s\n", o.Job, printable.Text(o.Published.Message))
+	}
 	return nil
 }
 

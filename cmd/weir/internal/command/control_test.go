@@ -181,7 +181,7 @@ func TestStop(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
 	r := m.weir("stop", "test", "--savepoint", filepath.Join(m.dir, "saved"))
-	r.want(t, exitDone)
+	r.want(t, exitDone, "Job test: no single event time", `sink "out" has published a result at`)
 	l.wantEnd(nil)
 	wantDir(t, strings.TrimSpace(r.out))
 	if s := l.job.Status().State; s != "suspended" || !slices.Equal(m.out.Values(), []string{"a1"}) {
@@ -203,7 +203,7 @@ func TestStopWithDrain(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	r := m.weir("stop", "test", "--drain")
-	r.want(t, exitDone)
+	r.want(t, exitDone, "only a stop without --drain")
 	l.wantEnd(nil)
 	wantDir(t, strings.TrimSpace(r.out))
 	if s := l.job.Status().State; s != "finished" {

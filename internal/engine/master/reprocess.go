@@ -1,0 +1,37 @@
+package master
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/reprocess"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// startTime returns the time at which a source without stored positions begins, or nil.
+func (m *Master) startTime(source *graph.Node) *jobcontext.StartTime {
+	r := m.attempt.Reprocess
+	if r.StartAt == nil || !slices.Contains(r.Sources, source.ID) {
+		return nil
+	}
+	return &jobcontext.StartTime{At: time.UnixMilli(*r.StartAt).Add(-source.OutOfOrderness)}
+}
+
+// annotate is the coordinator's Config.Annotate.
+func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
+	meta.Reprocess = m.attempt.Reprocess
+	for i, op := range meta.Operators {
+		if e := m.enumerators[op.ID]; e != nil {
+			meta.Operators[i].StartPosition = e.startPosition.Get()
+		}
+	}
+	if stops {
+		m.handover.Store(new(reprocess.Measure(m.cfg.Graph, meta)))
+	}
+}
+
+// Handover returns the report of a stop, or nil if no barrier has stopped the sources. The report is
+// valid only once a stop without a drain has succeeded.
+func (m *Master) Handover() *reprocess.Handover { return m.handover.Load() }

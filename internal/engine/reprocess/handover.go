@@ -1,0 +1,229 @@
+package reprocess
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/window"
+)
+
+// none is the event time before the first watermark or result.
+const none = math.MinInt64
+
+// Handover is what a stop reports about the published results.
+type Handover struct {
+	// Exact is true if all results before Until were published, and no others. Until is in
+	// milliseconds since the epoch.
+	Exact bool
+	Until int64
+	// Message is a sentence with Until, or with the reason why there is no such time.
+	Message string
+}
+
+// Time returns Until as the flags accept it, or "" if the handover is not exact.
+func (h Handover) Time() string {
+	if !h.Exact {
+		return ""
+	}
+	return Format(h.Until)
+}
+
+// Inexact returns a handover without a time.
+func Inexact(reasonFormat string, args ...any) Handover {
+	return Handover{Message: "no single event time separates the published results from the others: " + fmt.Sprintf(reasonFormat, args...)}
+}
+
+// Measure returns the handover of a job that stops with the snapshot m.
+//
+// Every time after the newest published result and up to the oldest result that can still follow
+// is exact. Measure chooses the first, which is the end of a window if the results are windows.
+func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
+	heldBefore := int64(none)
+	if from := m.Reprocess.PublishFrom; from != nil {
+		heldBefore = *from
+	}
+	// No sink has published a result at or after until, and no result before pending can follow.
+	until, pending := heldBefore, int64(math.MaxInt64)
+	var ahead, behind string
+	upstreams := map[*graph.Node]upstream{}
+	for _, n := range g.Nodes {
+		op := operatorIn(m, n.ID)
+		up := upstreamOf(n, op, upstreams)
+		if upstreams[n] = up; !n.WritesResults() {
+			continue
+		}
+		p, _ := op.Published()
+		switch {
+		case up.wallClock != "":
+			return Inexact("operator %q has processing-time windows", up.wallClock)
+		case p.Untimed:
+			return Inexact("sink %q has published results without event time", n.ID)
+		case p.Newest != none && p.Watermark == math.MaxInt64 && up.usesEventTime:
+			return Inexact("the input of sink %q has ended, which fires incomplete windows", n.ID)
+		case p.Newest != none && p.Newest >= until:
+			until, ahead = min(p.Newest, math.MaxInt64-1)+1, n.ID
+		}
+		if from, cause := pendingFrom(op, p, up); max(from, heldBefore) < pending {
+			pending, behind = max(from, heldBefore), fmt.Sprintf("sink %q %s", n.ID, cause)
+		}
+	}
+	switch {
+	case until == none:
+		return Handover{Message: "the job has published no result, so a job that replaces it needs no --publish-from"}
+	case until <= pending:
+		return Handover{true, until, fmt.Sprintf("results are published up to %[1]s; a job that replaces this job continues with --publish-from %[1]s", Format(until))}
+	}
+	h := Inexact("sink %q has published a result at %s, but %s. --publish-from %s repeats no result", ahead, Format(until-1), behind, Format(until))
+	if pending != none {
+		h.Message += fmt.Sprintf(", and --publish-from %s misses none", Format(pending))
+	}
+	return h
+}
+
+// pendingFrom returns the lowest event time of a result that a sink can still receive, and a
+// predicate that gives the cause.
+func pendingFrom(sink *snapshot.Operator, p snapshot.Published, up upstream) (from int64, cause string) {
+	watermark := min(p.Watermark, up.watermark)
+	if !up.usesEventTime {
+		watermark = activeWatermark(sink)
+	}
+	lag := max(p.Lag, up.lateness)
+	switch {
+	case watermark == math.MaxInt64:
+		return watermark, ""
+	case watermark <= none+lag:
+		return none, "has no watermark"
+	case p.Lag > up.lateness:
+		cause = fmt.Sprintf("receives results up to %s behind its watermark", time.Duration(lag)*time.Millisecond)
+	case lag > 0:
+		cause = fmt.Sprintf("can still receive updates within the allowed lateness of %s", time.Duration(lag)*time.Millisecond)
+	default:
+		cause = fmt.Sprintf("is only at the watermark %s, as happens with early triggers, results outside windows, or subtasks at different watermarks", Format(watermark))
+	}
+	return watermark - lag + 1, cause
+}
+
+// activeWatermark returns the watermark of a sink for which no operator holds results. Idle
+// subtasks count only if all are idle.
+func activeWatermark(sink *snapshot.Operator) int64 {
+	lowest, highestIdle, anyIdle := int64(math.MaxInt64), int64(none), false
+	for _, s := range sink.Subtasks {
+		if p := s.Published; p != nil && p.Idle {
+			highestIdle, anyIdle = max(highestIdle, p.Watermark), true
+		} else if p != nil {
+			lowest = min(lowest, p.Watermark)
+		}
+	}
+	if lowest == math.MaxInt64 && anyIdle {
+		return highestIdle
+	}
+	return lowest
+}
+
+// upstream holds what a sink cannot measure about the operators before it.
+type upstream struct {
+	usesEventTime bool
+	// watermark is the lowest watermark of the subtasks with windows or event timers. The watermark of
+	// a sink can pass such a subtask while the subtask is idle.
+	watermark int64
+	// lateness is the largest sum of allowed lateness on a path, in milliseconds.
+	lateness int64
+	// wallClock is the id of an operator with processing-time windows, or "".
+	wallClock string
+}
+
+// upstreamOf combines n with its inputs, which must be in known.
+func upstreamOf(n *graph.Node, op *snapshot.Operator, known map[*graph.Node]upstream) upstream {
+	up := upstream{watermark: math.MaxInt64}
+	for _, e := range n.Inputs {
+		in := known[e.From]
+		up = upstream{up.usesEventTime || in.usesEventTime, min(up.watermark, in.watermark), max(up.lateness, in.lateness), max(up.wallClock, in.wallClock)}
+	}
+	if followsWallClock(n) {
+		up.wallClock = n.ID
+	}
+	if n.Windows != nil {
+		up.lateness += n.Windows.Lateness.Milliseconds()
+	}
+	if n.EventTime != graph.UsesEventTime {
+		return up
+	}
+	up.usesEventTime = true
+	if !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return s.Watermark != nil }) {
+		return up // No watermark has passed the operator since the restore.
+	}
+	for _, s := range op.Subtasks {
+		switch {
+		case s.Ended:
+		case s.Watermark != nil:
+			up.watermark = min(up.watermark, *s.Watermark)
+		case !s.Interrupted:
+			up.watermark = none
+		}
+	}
+	return up
+}
+
+func operatorIn(m *snapshot.Metadata, id string) *snapshot.Operator {
+	if i := slices.IndexFunc(m.Operators, func(op snapshot.Operator) bool { return op.ID == id }); i >= 0 {
+		return &m.Operators[i]
+	}
+	return &snapshot.Operator{}
+}
+
+// Restore returns the measurements with which each subtask of a sink resumes from the snapshot m.
+// keepWatermark is false if the job may now read records that are older than the stored watermarks.
+func Restore(sink *graph.Node, m *snapshot.Metadata, keepWatermark bool) *snapshot.Published {
+	op := operatorIn(m, sink.ID)
+	p, measured := op.Published()
+	if !measured && op.Kind == sink.Kind {
+		p.Newest = newestBound(sink, m, map[*graph.Node]bool{})
+	}
+	if !keepWatermark || p.Watermark == math.MaxInt64 {
+		p.Watermark = none
+	}
+	return &p
+}
+
+// newestBound returns an upper bound of the event times that n had emitted, for a snapshot of an
+// earlier release. A source is assumed to emit no time in the future. The bound leaves out the
+// nodes in seen.
+func newestBound(n *graph.Node, m *snapshot.Metadata, seen map[*graph.Node]bool) int64 {
+	bound := int64(none)
+	if seen[n] {
+		return bound
+	}
+	seen[n] = true
+	switch w := n.Windows; {
+	case n.Role == graph.Source:
+		return m.Triggered
+	case w != nil && w.Triggered: // An early result has the time of its window's end.
+		bound = m.Triggered + w.Assigner.Spec().Gap
+		for span := range w.Assigner.Windows(m.Triggered) {
+			bound = span.End - 1
+		}
+	case w != nil && w.Assigner.Spec().EventTime():
+		for _, s := range operatorIn(m, n.ID).Subtasks {
+			if s.Watermark != nil {
+				bound = max(bound, lastFired(w.Assigner, *s.Watermark))
+			}
+		}
+	default:
+		for _, e := range n.Inputs {
+			bound = max(bound, newestBound(e.From, m, seen))
+		}
+	}
+	return bound
+}
+
+// lastFired returns an upper bound of the event times of the windows that a watermark has fired.
+func lastFired(windows window.Assigner, watermark int64) int64 {
+	if slice, ok := windows.Slice(watermark + 1); ok {
+		return slice.Start - 1
+	}
+	return watermark
+}

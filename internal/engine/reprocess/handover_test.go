@@ -1,0 +1,69 @@
+package reprocess
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/window"
+)
+
+// chain returns a source, an operator with the given windows or none, and a sink.
+func chain(w *graph.Windows) *graph.Graph {
+	in := &graph.Node{ID: "in", Role: graph.Source}
+	op := &graph.Node{ID: "op", Role: graph.Operator, Windows: w, Inputs: []graph.Edge{{From: in}}}
+	if w != nil {
+		op.EventTime = graph.UsesEventTime
+	}
+	return &graph.Graph{Nodes: []*graph.Node{in, op, {ID: "out", Kind: "sink", Role: graph.Sink, Inputs: []graph.Edge{{From: op}}}}}
+}
+
+// stored returns the metadata of a chain from the JSON of its subtasks.
+func stored(t *testing.T, op, sink string) (m *snapshot.Metadata) {
+	const format = `{"triggered": 7500, "operators": [{"id": "op", "subtasks": [%s]}, {"id": "out", "kind": "sink", "subtasks": [%s]}]}`
+	if err := json.Unmarshal(fmt.Appendf(nil, format, op, sink), &m); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestMeasure(t *testing.T) {
+	const (
+		ahead = `{"published": {"newest": 1999, "watermark": 2500}}`
+		idle  = `{"published": {"newest": 999, "watermark": 1500, "idle": true}}`
+		exact = "published up to 1970-01-01T00:00:02Z"
+	)
+	seconds := &graph.Windows{Assigner: window.Tumbling(time.Second)}
+	for name, tc := range map[string]struct {
+		windows        *graph.Windows
+		op, sink, want string
+	}{
+		"watermarks in one window":     {seconds, `{"watermark": 2500}, {"watermark": 1999}`, ahead, exact},
+		"sink ahead of idle windows":   {seconds, `{"watermark": 2500}, {"watermark": 1998}`, ahead, "only at the watermark 1970-01-01T00:00:01.998Z"},
+		"windows without a watermark":  {seconds, `{"watermark": 2500}, {}`, ahead, "has no watermark"},
+		"barrier between timers":       {seconds, `{"watermark": 2500, "interrupted": true}`, `{"published": {"newest": 1999, "watermark": 1500}}`, "only at the watermark"},
+		"idle subtask after windows":   {seconds, ``, ahead + "," + idle, "only at the watermark"},
+		"idle subtask without windows": {nil, ``, ahead + "," + idle, exact},
+		"all subtasks idle":            {nil, ``, `{"published": {"newest": 1999, "watermark": 1500, "idle": true}}`, "only at the watermark"},
+		"late results":                 {nil, ``, `{"published": {"newest": 1999, "watermark": 2500, "lag": 600}}`, "up to 600ms behind"},
+		"ended input":                  {seconds, ``, `{"published": {"newest": 1999, "watermark": 9223372036854775807}}`, "has ended"},
+		"no timestamps":                {nil, ``, `{"published": {"untimed": true}}`, "without event time"},
+	} {
+		if h := Measure(chain(tc.windows), stored(t, tc.op, tc.sink)); h.Exact != (tc.want == exact) || !strings.Contains(h.Message, tc.want) {
+			t.Errorf("%s: got %+v, want %q", name, h, tc.want)
+		}
+	}
+}
+
+func TestRestoreBoundsTheResultsOfEarlierReleases(t *testing.T) {
+	seconds := window.Tumbling(time.Second)
+	for want, w := range map[int64]*graph.Windows{1999: {Assigner: seconds}, 7500: nil, 7999: {Assigner: seconds, Triggered: true}} {
+		if p := Restore(chain(w).Nodes[2], stored(t, `{"watermark": 1500}, {"watermark": 2500}`, `{}`), true); p.Newest != want || p.Watermark != none {
+			t.Errorf("got %+v, want the newest result at %d and no watermark", p, want)
+		}
+	}
+}

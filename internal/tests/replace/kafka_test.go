@@ -1,0 +1,289 @@
+//go:build long
+
+package replace
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// TestMain makes the test binary the program of a kafkaJob if its first argument is run.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "run" {
+		var j kafkaJob
+		runner.Main("job", j.build, runner.Flags(func(f *flag.FlagSet) {
+			f.Func("job", "", func(text string) error { return json.Unmarshal([]byte(text), &j) })
+		}))
+	}
+	m.Run()
+}
+
+// kafkaJob aggregates the hours of the topic In, exactly once.
+type kafkaJob struct {
+	Broker, In, Out string
+	// Sum replaces the count with a sum.
+	Sum bool
+	// A record before Oldest fails the job. The record KillAt kills the process, unless it is 0.
+	Oldest, KillAt int
+	// PerCheckpoint limits the records between two checkpoints.
+	PerCheckpoint int
+	start         kafka.Position
+}
+
+func (k *kafkaJob) source(opts ...kafka.SourceOption) *kafka.TopicSource[int] {
+	return kafka.Source(k.In, codec.JSON[int](), append(opts, kafka.Brokers(k.Broker), kafka.StartAt(k.start))...)
+}
+
+func (k *kafkaJob) build(j *stream.Job) {
+	source := ratelimit.Limit(k.source(kafka.Group(k.In)), ratelimit.PerCheckpoint(k.PerCheckpoint))
+	in := stream.TryMap(stream.From(j, "in", source, watermark.Bounded(disorder, at)), func(minute int) (int, error) {
+		switch {
+		case minute < k.Oldest:
+			return 0, fmt.Errorf("minute %d is before the start", minute)
+		case minute == k.KillAt && minute != 0:
+			self, _ := os.FindProcess(os.Getpid())
+			return 0, self.Kill()
+		}
+		return minute, nil
+	})
+	l := hourly()
+	if k.Sum {
+		l = aggregate(window.Tumbling(time.Hour), agg.Sum(func(minute int) int { return minute % 60 }))
+	}
+	stream.To(l(in), "out", kafka.Sink(k.Out, codec.String(), kafka.Brokers(k.Broker), kafka.ExactlyOnce(k.Out)))
+}
+
+type cluster struct {
+	kafkaJob
+	t      *testing.T
+	dir    string
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+func onBrokers(t *testing.T, test func(*testing.T, *cluster)) {
+	t.Parallel()
+	t.Run("in-process", func(t *testing.T) { test(t, newCluster(t, kafkatest.Start(t).Addr())) })
+	t.Run("real", func(t *testing.T) {
+		if os.Getenv("WEIR_KAFKA") == "" {
+			t.Skip("set WEIR_KAFKA=host:port to run on a real broker")
+		}
+		test(t, newCluster(t, os.Getenv("WEIR_KAFKA")))
+	})
+}
+
+func newCluster(t *testing.T, broker string) *cluster {
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(50*time.Millisecond))
+	must(t, err)
+	t.Cleanup(client.Close)
+	c := &cluster{kafkaJob{Broker: broker, In: rand.Text(), Out: rand.Text(), PerCheckpoint: 1000}, t, t.TempDir(), client, kadm.NewClient(client)}
+	created, err := c.admin.CreateTopics(t.Context(), 2, 1, map[string]*string{"retention.ms": new("-1")}, c.In, c.Out)
+	must(t, err)
+	must(t, created.Error())
+	return c
+}
+
+// produce writes every tenth minute of [from, to). The Kafka timestamps are behind the event times,
+// within the disorder.
+func (c *cluster) produce(from, to int) {
+	for minute := from; minute < to; minute += 10 {
+		r := &kgo.Record{Topic: c.In, Partition: int32(minute / 10 % 2), Value: fmt.Append(nil, minute), Timestamp: at(minute - 3)}
+		must(c.t, c.client.ProduceSync(c.t.Context(), r).FirstErr())
+	}
+}
+
+// published returns the committed output, once it has at least n records.
+func (c *cluster) published(n int) (values []string) {
+	c.t.Helper()
+	await(c.t, "the output", func() bool {
+		out := collect.New[string]()
+		must(c.t, runner.Run(c.t.Context(), "read", func(j *stream.Job) {
+			stream.To(stream.From(j, "in", kafka.Source(c.Out, codec.String(), kafka.Brokers(c.Broker), kafka.Until(kafka.Latest()))), "out", out)
+		}, runner.WithParallelism(1)))
+		values = out.Values()
+		return len(values) >= n
+	})
+	return values
+}
+
+// groupOffset returns the sum of the offsets that the job's consumer group has committed.
+func (c *cluster) groupOffset() (sum int64) {
+	offsets, _ := c.admin.FetchOffsets(c.t.Context(), c.In) // A group that does not exist has no offsets.
+	offsets.Each(func(o kadm.OffsetResponse) { sum += o.At })
+	return sum
+}
+
+type process struct {
+	*exec.Cmd
+	stdout, stderr output
+}
+
+// launch runs the job in a child process. The process would register for discovery in c.dir.
+func (c *cluster) launch(args ...string) *process {
+	job, err := json.Marshal(c.kafkaJob)
+	must(c.t, err)
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	p := &process{Cmd: exec.CommandContext(ctx, os.Args[0], append([]string{
+		"run", "--job", string(job), "-p", "2", "--http", "off", "--output", "json",
+		"--checkpoint-dir", c.dir, "--checkpoint-interval", "100ms", "-Drestart-strategy.type=none",
+	}, args...)...)}
+	p.Env, p.Stdout, p.Stderr = []string{"XDG_RUNTIME_DIR=" + c.dir}, &p.stdout, &p.stderr
+	c.t.Cleanup(func() {
+		cancel()
+		_ = p.Wait() // The test has checked the exit status.
+		c.t.Logf("run %s:\n%s", args, &p.stderr)
+	})
+	must(c.t, p.Start())
+	return p
+}
+
+// stop sends SIGTERM, and returns the time that the stop reports.
+func (p *process) stop(t *testing.T) string {
+	t.Helper()
+	must(t, p.Process.Signal(syscall.SIGTERM))
+	must(t, p.Wait())
+	events := strings.Split(strings.TrimSpace(p.stdout.String()), "\n")
+	var end struct{ Published rest.Published }
+	must(t, json.Unmarshal([]byte(events[len(events)-1]), &end))
+	return end.Published.Until
+}
+
+func (p *process) awaitKill(t *testing.T, afterCheckpoint bool) {
+	t.Helper()
+	if err := p.Wait(); p.ProcessState.Exited() || strings.Contains(p.stderr.String(), "snapshot completed") != afterCheckpoint {
+		t.Fatalf("want a kill with afterCheckpoint = %t, got %v", afterCheckpoint, err)
+	}
+}
+
+func TestRebuiltJobTakesOver(t *testing.T) {
+	onBrokers(t, func(t *testing.T, c *cluster) {
+		c.produce(0, 210)
+		old := c.launch()
+		c.published(3)
+		until := old.stop(t)
+		if until != text(180) {
+			t.Fatalf("the stop reports %q", until)
+		}
+
+		c.produce(210, 330)
+		c.Sum, c.Oldest, c.KillAt = true, 60, 70
+		c.launch("--fresh", "--start-at", text(60), "--publish-from", until, "-Dexecution.checkpointing.min-pause=5min").awaitKill(t, false)
+		c.KillAt, c.PerCheckpoint = 170, 2
+		c.launch().awaitKill(t, true)
+		c.KillAt, c.PerCheckpoint = 0, 1000
+		rebuilt := c.launch()
+		c.published(5)
+		if until := rebuilt.stop(t); until != text(300) {
+			t.Errorf("the second stop reports %q", until)
+		}
+		wantResults(t, c.published(5), "00:00=6", "01:00=6", "02:00=6", "03:00=150", "04:00=150")
+	})
+}
+
+func TestDryRunBesideTheRunningJob(t *testing.T) {
+	onBrokers(t, func(t *testing.T, c *cluster) {
+		c.produce(0, 90)
+		production := start(t, c.build, c.dir, new(output))
+		await(t, "the first hour", func() bool { s := production.Status(); return s.RecordsIn == 9 && s.RecordsOut == 1 })
+		_, err := production.Checkpoint(t.Context()) // Its transaction has no commit marker.
+		must(t, err)
+		await(t, "the offsets of the checkpoint", func() bool { return c.groupOffset() == 9 })
+		c.published(1)
+		c.produce(90, 150)
+		await(t, "an open transaction", func() bool { return production.Status().RecordsOut == 2 })
+
+		// The dry run would fail if it listened at the production job's address.
+		taken, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		defer taken.Close()
+		before, dir := tree(t, c.dir), t.TempDir()
+		rehearsal := c.launch("--dry-run", dir, "--http", taken.Addr().String(), "--metrics", taken.Addr().String())
+		c.produce(150, 210)
+		await(t, "the results of the dry run", func() bool { return len(lines(dir, "out.jsonl")) >= 2 })
+		rehearsal.stop(t)
+		wantResults(t, lines(dir, "out.jsonl"),
+			`{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=6"}`, `{"event_time":"2026-03-01T02:59:59.999Z","record":"02:00=6"}`)
+		if after := tree(t, c.dir); !slices.Equal(after, before) || c.groupOffset() != 9 {
+			t.Errorf("group offset %d; before:\n%s\nafter:\n%s", c.groupOffset(), before, after)
+		}
+		wantResults(t, c.published(1), "00:00=6")
+
+		await(t, "the third hour", func() bool { return production.Status().RecordsOut == 3 })
+		must(t, production.Stop(t.Context()))
+		wantResults(t, c.published(3), "00:00=6", "01:00=6", "02:00=6")
+	})
+}
+
+func TestWhichSourcesStartAtTheTime(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, kafkatest.Start(t).Addr())
+	c.produce(0, 120)
+	source, timed := c.source(kafka.Until(kafka.Latest())), watermark.Bounded(disorder, at)
+	read := func(want int64, from func(*stream.Job) stream.Stream[int]) *output {
+		t.Helper()
+		log := new(output)
+		h := start(t, func(j *stream.Job) { stream.To(passOn(from(j)), "out", collect.New[string]()) }, t.TempDir(), log, startAt(60))
+		must(t, h.Wait())
+		if got := h.Status().RecordsIn; got != want {
+			t.Errorf("the source has read %d records, want %d", got, want)
+		}
+		return log
+	}
+	plain := func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", source, timed) }
+	if log := read(6, plain); strings.Contains(log.String(), "WARN") {
+		t.Errorf("unexpected warning:\n%s", log)
+	}
+	read(12, func(j *stream.Job) stream.Stream[int] {
+		return stream.From(j, "in", source, watermark.NoEventTime[int]())
+	})
+	read(12, func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", hybrid.New(source), timed) }).want(t, "begins at its own start position")
+
+	_, err := c.admin.DeleteRecords(t.Context(), kadm.Offsets{c.In: {0: {At: 4}}})
+	must(t, err)
+	read(5, plain).want(t, "within the topic's retention", c.In+"[0]")
+}
+
+func TestIgnoredStartPositionIsLogged(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, kafkatest.Start(t).Addr())
+	for i, position := range []kafka.Position{kafka.Earliest(), kafka.Earliest(), kafka.Latest(), kafka.Latest()} {
+		c.start = position
+		c.produce(10*i, 10*i+10)
+		log := new(output)
+		h := start(t, c.build, c.dir, log)
+		await(t, "a record", func() bool { return h.Status().RecordsIn == 1 })
+		must(t, h.Stop(t.Context()))
+		if i >= 2 {
+			log.want(t, "the start position has changed", "position=latest first_position=earliest")
+		} else if strings.Contains(log.String(), "kafka.StartAt") {
+			t.Errorf("run %d:\n%s", i, log)
+		}
+	}
+}
