@@ -16,7 +16,7 @@ const (
 	copyBytes  = 2 * pieceBytes
 	copyBudget = 2 * copyBytes
 	// pieceRequests limits the reads and deletions of pieces that all files of a store have in flight.
-	pieceRequests = 2 * concurrentFiles
+	pieceRequests = concurrentFiles
 )
 
 // piece is a part of the staged data of a file.
@@ -98,7 +98,7 @@ func (s *blobStore) place(ctx context.Context, f *fileState) (size int64, pieces
 			return err
 		}
 		size = f.Length
-		return s.copying.Do(ctx, int(min(size>>20+1, copyBytes>>20)), func() (err error) {
+		return s.copying.Do(ctx, int(min(size/minPieceBytes+1, copyBytes/minPieceBytes)), func() (err error) {
 			pieces, err = s.copyPieces(ctx, b, f, progress)
 			return err
 		})

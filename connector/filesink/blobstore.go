@@ -27,14 +27,14 @@ type blobStore struct {
 	to      Destination
 	opener  *location.Opener
 	buffers buffers
-	// copying enforces copyBudget in MiB, and requests enforces pieceRequests.
+	// copying enforces copyBudget in units of minPieceBytes, and requests enforces pieceRequests.
 	copying, requests *concurrent.Budget
 }
 
 func newBlobStore(to Destination) *blobStore {
 	opener := location.NewOpener(to.scheme)
 	opener.WorldReadable = true // Like local output, files in HDFS follow the umask.
-	return &blobStore{to: to, opener: opener, copying: concurrent.NewBudget(copyBudget >> 20), requests: concurrent.NewBudget(pieceRequests)}
+	return &blobStore{to: to, opener: opener, copying: concurrent.NewBudget(copyBudget / minPieceBytes), requests: concurrent.NewBudget(pieceRequests)}
 }
 
 func (s *blobStore) String() string { return s.to.name }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/redact"
-	blobs "github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )
@@ -85,7 +84,7 @@ var (
 )
 
 // concurrentFiles is the number of files that a writer syncs, or a committer commits, at once.
-const concurrentFiles = blobs.MaxRequests
+const concurrentFiles = 64
 
 // store holds the operations that differ between a file system and a blob storage. Names are
 // slash-separated and relative to the destination. Calls for different files may run concurrently,

@@ -42,15 +42,15 @@ func TestManyFilesTakeFewRounds(t *testing.T) {
 		out, faulty := distantOutput(t)
 		a := start(t, byCountry(out), 1)
 		var held []Committable
-		storagetest.WithinRounds(t, "the upload", 4, func() error { held = a.barrier(countries(files)...); return nil })
-		storagetest.WithinRounds(t, "the commit", 16, func() error { return a.committer.Commit(t.Context(), held) })
+		storagetest.WithinRounds(t, "the upload", 2, func() error { held = a.barrier(countries(files)...); return nil })
+		storagetest.WithinRounds(t, "the commit", 8, func() error { return a.committer.Commit(t.Context(), held) })
 		for op, each := range map[storagetest.Op]int{storagetest.Put: 2, storagetest.Stat: 1, storagetest.Get: 1, storagetest.Delete: 1, storagetest.List: 0} {
 			if got := faulty.Calls(op); got != each*files {
 				t.Errorf("%d calls of %s, want %d for each file", got, op, each)
 			}
 		}
 		a.barrier(countries(files)...)
-		storagetest.WithinRounds(t, "the recovery", 14, func() error { start(t, byCountry(out), 2).recover(held); return nil })
+		storagetest.WithinRounds(t, "the recovery", 8, func() error { start(t, byCountry(out), 2).recover(held); return nil })
 		if out.wantNothingStaged(); len(out.names(false)) != files {
 			t.Errorf("%d final files", len(out.names(false)))
 		}
