@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // metrics is the Prometheus collector of a job. It reads the running attempt at scrape time, so
@@ -161,9 +162,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	m.collectState(s, gauge)
 	m.collectReport(m.job.recorder.Report(), gauge)
-	for sink, lag := range m.job.observedState().CommitLags {
-		gauge(m.commitLag, lag.Seconds(), sink)
-	}
+	m.collectCommitLags(gauge)
 	counter(m.jobRecords, float64(s.RecordsIn), "in")
 	counter(m.jobRecords, float64(s.RecordsOut), "out")
 	counter(m.restarts, float64(s.Restarts))
@@ -231,6 +230,16 @@ func (m *metrics) collectState(s Status, gauge gaugeFunc) {
 		gauge(m.state, current, string(phase))
 	}
 	gauge(m.changed, seconds(s.Changed.UnixMilli()))
+}
+
+// collectCommitLags exports a series for every sink while an attempt runs.
+func (m *metrics) collectCommitLags(gauge gaugeFunc) {
+	lags := m.job.observedState().CommitLags
+	for _, n := range m.job.graph.Nodes {
+		if lags != nil && n.Role == graph.Sink {
+			gauge(m.commitLag, lags[n.ID].Seconds(), n.ID)
+		}
+	}
 }
 
 // collectReport exports the figures of the diagnosis. An unknown figure has no series, because an
