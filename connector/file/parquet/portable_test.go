@@ -79,6 +79,30 @@ func TestPortableFormatRoundTrip(t *testing.T) {
 	expect.Error(t, err, "Kind")
 }
 
+func TestPortableTimesNeedNoCopy(t *testing.T) {
+	type visit struct {
+		Hidden   int       `parquet:"-"`
+		At       time.Time `parquet:"at"`
+		Left     *time.Time
+		Optional time.Time  `parquet:",optional"`
+		Items    []sinkItem `parquet:"items,list"`
+	}
+	at := sinkRows()[0].At
+	want := []visit{{0, at, &at, at, []sinkItem{{"x", &at}}}, {Items: []sinkItem{}}}
+	format := PortableSinkFormat[*visit](Snappy).(sinkFormat[*visit])
+	if _, ok := tagsInsteadOf(format.conversion, reflect.TypeFor[*visit]()); !ok || format.Warning() != "" {
+		t.Errorf("without a copy: %t; warning %q", ok, format.Warning())
+	}
+	var content bytes.Buffer
+	e, err := format.NewEncoder(&content)
+	mustSucceed(t, err)
+	_, err = e.Encode([]*visit{&want[0], &want[1]})
+	mustSucceed(t, errors.Join(err, e.Close()))
+	if got, err := rowsOf[visit](content.Bytes()); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 func TestPortableFormatRefusesNanoseconds(t *testing.T) {
 	_, err := PortableSinkFormat[struct {
 		At int64 `parquet:",timestamp(nanosecond)"`

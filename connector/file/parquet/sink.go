@@ -91,7 +91,9 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 	}()
 	e := &encoder[T]{check: f.check}
 	options := []pq.WriterOption{pq.Compression(f.codec), pq.WriteBufferSize(0)}
-	if f.conversion.to != reflect.TypeFor[T]() {
+	if tags, ok := tagsInsteadOf(f.conversion, reflect.TypeFor[T]()); ok {
+		options = append(options, tags...)
+	} else {
 		e.convertWith(f.conversion, w, options)
 		return e, nil
 	}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"time"
 
+	pq "github.com/parquet-go/parquet-go"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/unixtime"
 )
@@ -46,6 +48,32 @@ func conversionOf(t reflect.Type, tag tag, portable bool) conversion {
 		}
 	}
 	return unchanged(t)
+}
+
+// tagsInsteadOf reports whether the library writes the record type t like its conversion if it is
+// given other tags for t's own fields, and returns these tags. That is much faster than a copy.
+func tagsInsteadOf(c conversion, t reflect.Type) (tags []pq.WriterOption, ok bool) {
+	if c.to == t {
+		return nil, true
+	}
+	to := c.to
+	if t.Kind() == reflect.Pointer {
+		t, to = t.Elem(), to.Elem()
+	}
+	members, _ := writtenFields(t) // rowCheckOf has reported the error.
+	for f := range t.Fields() {
+		if f.Anonymous { // The library finds a field by its name, which an embedded struct can repeat.
+			return nil, false
+		}
+	}
+	for i, m := range members {
+		field := to.Field(i)
+		if field.Type != m.Type || field.Tag.Get("parquet-element") != "" {
+			return nil, false
+		}
+		tags = append(tags, &pq.StructTagOption{StructTag: field.Tag, ColumnPath: []string{m.Name}})
+	}
+	return tags, true
 }
 
 func unchanged(t reflect.Type) conversion {
