@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -91,10 +92,6 @@ func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	cl, err := e.client(ctx, endTxnV2)
-	if err != nil {
-		return false
-	}
 	// Do not require stable offsets: the next transaction of the id may be open.
 	req := kmsg.NewPtrOffsetFetchRequest()
 	topic := kmsg.NewOffsetFetchRequestGroupTopic()
@@ -103,13 +100,15 @@ func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
 	group.Group, group.Topics = t.ID, append(group.Topics, topic)
 	req.Groups = append(req.Groups, group)
 	found := noIdentity
-	err = e.retryRequest(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {
-		resp, err := req.RequestWith(ctx, cl)
-		if err != nil {
+	err := e.retryRequest(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {
+		return e.query(ctx, func(cl *kgo.Client) error {
+			resp, err := req.RequestWith(ctx, cl)
+			if err != nil {
+				return err
+			}
+			found, err = parseCommitProof(resp)
 			return err
-		}
-		found, err = parseCommitProof(resp)
-		return err
+		})
 	})
 	return err == nil && found.proves(t)
 }

@@ -241,11 +241,14 @@ func (o openPartitions) add(resp *kmsg.DescribeProducersResponse) error {
 // request, it disables the check for all topics: a repair of the marker topic alone would hide a
 // loss in the output.
 func (h *hangingCheck) request(ctx context.Context, send func(context.Context, *kgo.Client) error) error {
-	cl, err := h.txnClient.client(ctx, endTxnV2)
+	_, err := h.txnClient.client(ctx, endTxnV2)
 	if err != nil || h.disabled {
 		return err
 	}
-	switch err = h.txnClient.retryRequest(ctx, checkingPartitions, func(ctx context.Context) error { return send(ctx, cl) }); {
+	err = h.txnClient.retryRequest(ctx, checkingPartitions, func(ctx context.Context) error {
+		return h.txnClient.query(ctx, func(cl *kgo.Client) error { return send(ctx, cl) })
+	})
+	switch {
 	case err == nil:
 	case ctx.Err() != nil || handshakeRemedy(err) != "":
 		return fmt.Errorf("kafka sink: %s: %w", checkingPartitions, markFatal(err))

@@ -231,15 +231,13 @@ func (e *txnClient) retryOnAllBrokers(ctx context.Context, what string, ask func
 // describeAll returns the state of several transactional ids. The entry of an id that the brokers
 // have forgotten has the error kerr.TransactionalIDNotFound.
 func (e *txnClient) describeAll(ctx context.Context, ids []string) (kadm.DescribedTransactions, error) {
-	cl, err := e.client(ctx, endTxnV2)
-	if err != nil {
+	if _, err := e.client(ctx, endTxnV2); err != nil {
 		return nil, err
 	}
-	adm := kadm.NewClient(cl)
 	slices.Sort(ids)
 	var described kadm.DescribedTransactions
-	err = e.retryOnAllBrokers(ctx, "described their transactions", func() (err error) {
-		described, err = adm.DescribeTransactions(ctx, ids...)
+	err := e.retryOnAllBrokers(ctx, "described their transactions", func() (err error) {
+		described, err = e.describeOnce(ctx, ids...)
 		for _, d := range described {
 			if d.Err != nil && !errors.Is(d.Err, kerr.TransactionalIDNotFound) {
 				err = errors.Join(err, d.Err)

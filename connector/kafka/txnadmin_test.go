@@ -7,17 +7,20 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func (c *cluster) transactions(opts ...ClientOption) *Transactions {
@@ -299,4 +302,30 @@ func newTxnClientOf(c *cluster, t *testing.T) *txnClient {
 	e := c.transactions().txnClient
 	t.Cleanup(e.close)
 	return e
+}
+
+func TestQueriesFollowACoordinatorThatGoesDown(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, kfake.NumBrokers(3))
+	single, all, check := newTxnClientOf(c, t), newTxnClientOf(c, t), hangingCheck{txnClient: newTxnClientOf(c, t)}
+	query := func() {
+		_, err := single.describe(c.deadline(), "id")
+		expect.ErrorIs(t, err, kerr.TransactionalIDNotFound)
+		if _, err := all.describeAll(c.deadline(), []string{"id"}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := check.awaitCoordinators(c.deadline(), "id"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	query()
+	down := c.fake.CoordinatorFor("id")
+	c.fake.ControlKey(int16(kmsg.DescribeTransactions), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.fake.KeepControl()
+		return nil, net.ErrClosed, c.fake.CurrentNode() == down
+	})
+	for c.fake.CoordinatorFor("id") == down {
+		c.fake.RehashCoordinators()
+	}
+	query()
 }

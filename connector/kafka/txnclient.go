@@ -76,6 +76,30 @@ func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, err
 	return *cl, nil
 }
 
+// query sends a request that the client library divides among coordinators. For such a request, the
+// library keeps using a coordinator that has gone down. query therefore closes the client unless a
+// broker has answered, so that the next try looks the coordinators up again.
+func (e *txnClient) query(ctx context.Context, send func(*kgo.Client) error) error {
+	cl, err := e.client(ctx, endTxnV2)
+	if err != nil {
+		return err
+	}
+	if err = send(cl); err != nil && !errors.As(err, new(*kerr.Error)) {
+		cl.Close()
+		e.v2 = nil
+	}
+	return err
+}
+
+// describeOnce sends one DescribeTransactions request.
+func (e *txnClient) describeOnce(ctx context.Context, ids ...string) (described kadm.DescribedTransactions, err error) {
+	err = e.query(ctx, func(cl *kgo.Client) (err error) {
+		described, err = kadm.NewClient(cl).DescribeTransactions(ctx, ids...)
+		return err
+	})
+	return described, err
+}
+
 // libraryRetryTimeout is how long the client library repeats a request itself. It must not repeat
 // requests to several brokers: a timeout during these repetitions hides the broker's error.
 func libraryRetryTimeout(key int16) time.Duration {
@@ -357,16 +381,14 @@ func outcome(t Transaction, d kadm.DescribedTransaction) txnOutcome {
 
 // describe returns the state of a transactional id.
 func (e *txnClient) describe(ctx context.Context, id string) (d kadm.DescribedTransaction, err error) {
-	cl, err := e.client(ctx, endTxnV2)
-	if err != nil {
+	if _, err := e.client(ctx, endTxnV2); err != nil { // An invalid configuration is not retried.
 		return d, err
 	}
-	adm := kadm.NewClient(cl)
 	err = e.retryRequest(ctx, "describing a Kafka transaction", func(ctx context.Context) error {
 		if err := e.check(ctx, endTxnV1); err != nil {
 			return err
 		}
-		described, err := adm.DescribeTransactions(ctx, id)
+		described, err := e.describeOnce(ctx, id)
 		if err == nil {
 			d, err = described.On(id, nil)
 		}
