@@ -10,6 +10,7 @@
 //   - released: the lists of released names.
 //   - script: data-driven tests.
 //   - storagetest: the acceptance suite of storages, and a storage that fails on demand.
+//   - tcpproxy: connections that lag or go silent.
 //   - testhost: a cluster host without Java.
 //   - testjob: the job of the browser tests.
 //   - testparallel: more parallel tests in packages whose tests mostly wait.

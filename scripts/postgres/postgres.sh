@@ -6,7 +6,12 @@
 #   postgres.sh stop DIR            stops it and keeps the data
 #   postgres.sh crash DIR           stops it without a checkpoint; the next start recovers
 #   postgres.sh restart DIR         stops it if it runs, and starts it on the same port
-#   postgres.sh remove DIR          stops it and deletes the data
+#   postgres.sh remove DIR          stops it and its pooler, and deletes the data
+#   postgres.sh pool DIR PORT       installs and starts PgBouncer in transaction mode in front of
+#                                   the server, and prints its URL, which is also in DIR/pool-url
+#   postgres.sh replica DIR PORT PRIMARY_PORT
+#                                   starts an asynchronous replica of a server and prints its URL
+#   postgres.sh promote DIR         makes a replica a primary server
 #
 # The URL is also in DIR/url. Its role is the superuser weir with the password
 # weir-secret, and every role needs a password. Settings in DIR/data/postgresql.conf
@@ -33,15 +38,22 @@ install() {
   [ -z "${POSTGRES_BIN:-}" ] || fail "POSTGRES_BIN is $POSTGRES_BIN, which has no initdb"
   command -v apt-get > /dev/null ||
     fail "no PostgreSQL server was found: install version 13 or later, and put initdb on PATH or set POSTGRES_BIN"
+  install_package postgresql
+  find_server || fail "the package postgresql has no initdb in /usr/lib/postgresql: set POSTGRES_BIN"
+}
+
+install_package() { # PACKAGE
+  command -v apt-get > /dev/null || fail "$1 was not found: install it and put it on PATH"
   local as_root=(env DEBIAN_FRONTEND=noninteractive)
   if [ "$(id -u)" != 0 ]; then
-    sudo -n true 2> /dev/null || fail "no PostgreSQL server was found: run apt-get install postgresql as root"
+    sudo -n true 2> /dev/null || fail "$1 was not found: run apt-get install $1 as root"
     as_root=(sudo -n "${as_root[@]}")
   fi
   "${as_root[@]}" apt-get update -qq >&2
-  "${as_root[@]}" apt-get install -qq -y --no-install-recommends postgresql >&2
-  find_server || fail "the package postgresql has no initdb in /usr/lib/postgresql: set POSTGRES_BIN"
+  "${as_root[@]}" apt-get install -qq -y --no-install-recommends "$1" >&2
 }
+
+url() { echo "postgres://weir:weir-secret@127.0.0.1:$1/postgres?sslmode=disable"; } # PORT
 
 server_user() { if id postgres > /dev/null 2>&1; then echo postgres; else echo nobody; fi; }
 
@@ -53,7 +65,7 @@ as_server() { # COMMAND...
   fi
 }
 
-start() { # DIR [PORT]
+start() { # DIR [PORT [PRIMARY_PORT]]
   local port=${2:-$default_port}
   check_port "$port"
   install
@@ -68,17 +80,24 @@ start() { # DIR [PORT]
     ln -s "$(mktemp -d /tmp/weir-postgres.XXXXXX)" "$dir/data"
     echo "the user $(server_user) cannot reach $dir, so the data is in $(full "$dir/data")" >&2
   fi
-  create_cluster "$dir" "$port"
+  create_cluster "$dir" "$port" "${3:-}"
   echo "$port" > "$dir/port"
-  echo "postgres://weir:weir-secret@127.0.0.1:$port/postgres?sslmode=disable" > "$dir/url"
+  url "$port" > "$dir/url"
   launch "$dir"
   trap - EXIT
 }
 
-create_cluster() { # DIR PORT
+create_cluster() { # DIR PORT PRIMARY_PORT
   local data
   data=$(full "$1/data")
   [ "$(id -u)" != 0 ] || chown "$(server_user)" "$data"
+  if [ -n "$3" ]; then
+    chmod 700 "$data"
+    as_server "$bin/pg_basebackup" -D "$data" -d "$(url "$3")" --write-recovery-conf --checkpoint=fast --no-sync >> "$1/log" 2>&1 ||
+      fail "pg_basebackup failed; see $1/log"
+    echo "port = $2" >> "$data/postgresql.conf"
+    return
+  fi
   # The server's user makes the pipe for the password, because it cannot open a pipe of root.
   # shellcheck disable=SC2016 # expanded by the inner shell
   as_server sh -c 'echo weir-secret | "$0" "$@"' "$bin/initdb" -D "$data" -U weir -A scram-sha-256 --pwfile=/dev/stdin \
@@ -108,10 +127,43 @@ stop() { # DIR MODE
   as_server "$bin/pg_ctl" -D "$data" -w -t 120 -m "$2" stop >> "$1/log" 2>&1 || fail "the server did not stop; see $1/log"
 }
 
+pool() { # DIR PORT
+  local data PATH=$PATH:/usr/sbin
+  command -v pgbouncer > /dev/null || install_package pgbouncer
+  check_free "$2"
+  data=$(full "$1/data")
+  echo '"weir" "weir-secret"' | as_server tee "$data/pgbouncer.users" > /dev/null
+  as_server tee "$data/pgbouncer.ini" > /dev/null << END
+[databases]
+* = host=127.0.0.1 port=$(cat "$1/port")
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = $2
+unix_socket_dir =
+auth_type = scram-sha-256
+auth_file = $data/pgbouncer.users
+pool_mode = transaction
+max_client_conn = 400
+default_pool_size = 30
+server_idle_timeout = 10
+server_login_retry = 1
+pidfile = $data/pgbouncer.pid
+logfile = $data/pgbouncer.log
+END
+  as_server pgbouncer -d "$data/pgbouncer.ini" < /dev/null >> "$1/log" 2>&1 || fail "PgBouncer did not start; see $1/log"
+  for _ in $(seq 1200); do
+    (check_free "$2") 2> /dev/null || { url "$2" | tee "$1/pool-url"; return; }
+    sleep 0.05
+  done
+  fail "PgBouncer did not start within 60 s; see $data/pgbouncer.log"
+}
+
 remove() { # DIR
+  local pid
+  ! pid=$(running "$1/data/pgbouncer.pid" '*pgbouncer.ini*') || kill -9 "$pid"
   stop "$1" immediate
   [ ! -d "$1/data" ] || rm -rf "$(full "$1/data")"
-  rm -f "$1/data" "$1/pid" "$1/port" "$1/url"
+  rm -f "$1/data" "$1/pid" "$1/port" "$1/url" "$1/pool-url"
 }
 
 command=${1:-}
@@ -127,6 +179,19 @@ case $command in
       crash) stop "$(full "$1")" immediate ;;
       remove) remove "$(full "$1")" ;;
     esac
+    ;;
+  pool)
+    [ $# -eq 2 ] || usage "pool: $# arguments"
+    check_port "$2"
+    [ -f "$1/port" ] || fail "$1 has no server"
+    pool "$(full "$1")" "$2"
+    ;;
+  replica) [ $# -eq 3 ] || usage "replica: $# arguments"; check_port "$3"; start "$@" ;;
+  promote)
+    [ $# -eq 1 ] || usage "promote: $# arguments"
+    [ -f "$1/port" ] || fail "$1 has no server"
+    install
+    as_server "$bin/pg_ctl" -D "$(full "$1/data")" -w -t 120 promote >> "$1/log" 2>&1 || fail "the replica was not promoted; see $1/log"
     ;;
   restart)
     [ $# -eq 1 ] || usage "restart: $# arguments"
