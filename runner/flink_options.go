@@ -52,7 +52,7 @@ func (s *shippedJob) entries(layer config.Layer) []config.Entry {
 // pathKeys are the options whose values are local paths, or may be.
 var pathKeys = []string{
 	config.CheckpointDir, config.SavepointDir, config.RestorePath, config.LSMDir, config.BadRecordsDir,
-	config.KafkaCA, config.KafkaCertificate, config.KafkaKey, config.KafkaPasswordFile, config.KafkaTokenFile,
+	config.KafkaCA, config.KafkaCertificate, config.KafkaKey, config.KafkaPasswordFile, config.KafkaTokenFile, config.PostgresURLFile,
 }
 
 // clusterPath makes a local path absolute, because the cluster has another working directory. It

@@ -35,3 +35,19 @@ func TestPostgresURLReachesTheJobButNoOutput(t *testing.T) {
 		}
 	}
 }
+
+func TestPostgresURLFile(t *testing.T) {
+	var got jobcontext.Postgres
+	maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
+		got = jobcontext.PostgresFrom(ctx)
+		return nil
+	})
+	if code := newHarness(buildPipe, maker).run([]string{"run", "-Dpostgres.url-file=url"}); code != exitDone || got.URLFile != "url" || !got.OverridesCode {
+		t.Errorf("exit code %d, settings %+v", code, got)
+	}
+	h := newHarness(buildPipe, maker)
+	code := h.run([]string{"run", "-Dpostgres.url-file=url", "-Dpostgres.url=hunter2"})
+	if output := h.err.String(); code == exitDone || !strings.Contains(output, "remove one of them") || strings.Contains(output, "hunter2") {
+		t.Errorf("with both keys: exit code %d:\n%s", code, output)
+	}
+}

@@ -111,6 +111,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		errs = append(errs, values.SetDefault(config.HTTPAddress, s.http))
 	}
 	kafka, err := values.Kafka()
+	err = errors.Join(err, values.CheckPostgres())
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, usageError{err}
 	}

@@ -39,3 +39,10 @@ func TestRealAcceptanceWriteAhead(t *testing.T) {
 func TestRealAcceptanceUpsert(t *testing.T) { testAcceptance(t, itemsTable, UpsertSink[item]) }
 
 func TestRealAcceptanceTwoPhase(t *testing.T) { testAcceptance(t, tableWithoutKey, TwoPhaseSink[item]) }
+
+func TestRealAcceptanceMulti(t *testing.T) {
+	testAcceptance(t, "CREATE TABLE parents (id int PRIMARY KEY, name text); CREATE TABLE items (id int REFERENCES parents, name text)",
+		func(table string, opts ...Option) connector.Sink[item, writeahead.Committable] {
+			return MultiSink([]Target[item]{UpsertInto("parents", itself[item]), InsertInto(table, itself[item])}, opts...)
+		})
+}

@@ -74,7 +74,7 @@ func TestRealDeadLetterInDatabaseThatIsNotUTF8(t *testing.T) {
 	t.Cleanup(func() { db.exec("DROP DATABASE " + db.schema + " WITH (FORCE)") })
 	latin := &testDB{t: t, url: db.url + "&client_encoding=UTF8&dbname=" + db.schema}
 	latin.conn = latin.connect()
-	defer closeConn(&latin.conn)
+	defer closeConn(latin.conn)
 	latin.exec("CREATE SCHEMA " + db.schema + "; " + itemsTable)
 	must(t, mustStart(newJob(t), Sink[item]("items", URL(latin.url), DeadLetterTable("dead"))).write(item{1, "é"}, item{2, "€"}))
 	latin.expect(itemIDs, "1")
@@ -118,4 +118,35 @@ func TestRealPolicyViolationIsABadRow(t *testing.T) {
 	must(t, a.write(items(1, 2, 3)...))
 	db.expect(itemIDs, "1", "3")
 	db.expect("SELECT key FROM dead", "2")
+}
+
+func TestRealExhaustedSequenceMakesNoDeadLetters(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		for _, typ := range []string{"integer", "bigint"} {
+			db := newDB(t, itemsTable+"; ALTER TABLE items ADD n serial; ALTER SEQUENCE items_n_seq AS "+typ+" RESTART 2147483646")
+			t.Run(typ, func(t *testing.T) {
+				wantFatal(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(items(1, 2, 3)...), sequenceRemedy)
+			})
+			db.expect("SELECT key FROM dead")
+		}
+	})
+}
+
+func TestRealWidenedColumnMakesNoDeadLetters(t *testing.T) {
+	type row struct {
+		ID   uint64
+		Rate float64
+		List []int
+	}
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, list smallint[])")
+		a := mustStartIn[row](m, newJob(t), "t", URL(db.url), DeadLetterTable("dead"))
+		must(t, a.write(row{ID: 1}, row{ID: 1 << 32}))
+		db.exec("ALTER TABLE t ALTER id TYPE bigint, ALTER rate TYPE float8, ALTER list TYPE int[]")
+		must(t, a.write(row{ID: 2}, row{1 << 33, 0.1, []int{70000}}))
+		db.exec("ALTER TABLE t ALTER id TYPE numeric")
+		must(t, a.write(row{ID: 1 << 63}))
+		db.expect("SELECT concat_ws(' ', id, rate, list) FROM t ORDER BY id", "1 0", "2 0", "8589934592 0.1 {70000}", "9223372036854775808 0")
+		db.expect("SELECT key FROM dead", "4294967296")
+	})
 }

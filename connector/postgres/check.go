@@ -11,9 +11,11 @@ import (
 
 const minServerVersion = 130000
 
-// destination holds the tables of a sink, with their schemas.
+// destination holds a table that a sink writes to and the sink's own tables, with their schemas.
 type destination struct {
-	table *table
+	// config is the configuration of the table.
+	config *config
+	table  *table
 	// key holds the columns that identify a record. It may be empty.
 	key     []string
 	markers tableName
@@ -23,10 +25,10 @@ type destination struct {
 	maxPrepared int
 }
 
-// checkDestination checks the server and the sink's table, and creates the sink's other tables. It
+// checkDestinations checks the server and the sink's tables, and creates the sink's own tables. It
 // logs warnings only if warn is true, so that a sink does not log them once per subtask.
-func (c *config) checkDestination(ctx context.Context, s *session, warn bool) (*destination, error) {
-	d := &destination{key: c.key}
+func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (all []*destination, _ error) {
+	var d destination
 	var version int
 	var readOnly, fsync bool
 	err := s.conn.QueryRow(ctx, `SELECT current_setting('server_version_num')::int, current_setting('transaction_read_only')::bool,
@@ -43,23 +45,32 @@ func (c *config) checkDestination(ctx context.Context, s *session, warn bool) (*
 		return nil, fatalf("max_prepared_transactions is 0 on the server %s, so PREPARE TRANSACTION is disabled; "+
 			"set it to at least twice the sink's parallelism and restart the server, or use postgres.Sink, which needs no setting", s.address)
 	}
-	if d.table, err = describeTable(ctx, s.conn, c.table); err != nil {
-		return nil, err
-	}
-	if err := c.checkTable(ctx, s, d.table); err != nil {
-		return nil, err
-	}
-	if d.key == nil {
-		d.key = d.table.primaryKey
-	}
 	if warn && !fsync {
 		s.owner.Logger().Warn("fsync is off on the PostgreSQL server, so a crash of its machine can lose committed rows", "server", s.address)
 	}
-	if warn && d.table.unlogged {
-		s.owner.Logger().Warn("the table is unlogged, so a crash of the PostgreSQL server empties it; use ALTER TABLE … SET LOGGED", "table", d.table.name.String())
+	for _, target := range c.tables() {
+		t, err := describeTable(ctx, s.conn, target.table)
+		if err == nil {
+			err = target.checkTable(ctx, s, t)
+		}
+		if err == nil {
+			err = checkOrder(all, t)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if warn && t.unlogged {
+			s.owner.Logger().Warn("the table is unlogged, so a crash of the PostgreSQL server empties it; use ALTER TABLE … SET LOGGED", "table", t.name.String())
+		}
+		key := target.key
+		if key == nil {
+			key = t.primaryKey
+		}
+		all = append(all, &destination{config: target, table: t, key: key})
 	}
+	schema := all[0].table.name.schema
 	if c.mode != upsertMode {
-		d.markers = c.markerTable.orSchema(d.table.name.schema)
+		d.markers = c.markerTable.orSchema(schema)
 		if err := markerTable(c.mode).ensure(ctx, s, d.markers); err != nil {
 			return nil, err
 		}
@@ -73,12 +84,15 @@ func (c *config) checkDestination(ctx context.Context, s *session, warn bool) (*
 		deadLetters = &name
 	}
 	if deadLetters != nil {
-		d.deadLetters = new(deadLetters.orSchema(d.table.name.schema))
+		d.deadLetters = new(deadLetters.orSchema(schema))
 		if err := deadLetterTable().ensure(ctx, s, *d.deadLetters); err != nil {
 			return nil, err
 		}
 	}
-	return d, nil
+	for _, t := range all {
+		t.markers, t.deadLetters, t.maxPrepared = d.markers, d.deadLetters, d.maxPrepared
+	}
+	return all, nil
 }
 
 func (c *config) checkTable(ctx context.Context, s *session, t *table) error {
@@ -87,14 +101,32 @@ func (c *config) checkTable(ctx context.Context, s *session, t *table) error {
 		return fatalf("%s is not a table; write to an ordinary or a partitioned table", t.name)
 	case len(t.insertRules) > 0:
 		return t.refuseRules(t.insertRules)
-	case c.mode == upsertMode && len(t.updateRules) > 0:
+	case !c.copies() && len(t.updateRules) > 0:
 		return t.refuseRules(t.updateRules)
-	case c.mode == upsertMode:
+	case c.ignoreConflicts && t.deferrable:
+		return fatalf("table %s has a deferrable unique or exclusion constraint, with which the server cannot ignore conflicts; make it NOT DEFERRABLE, or remove postgres.IgnoreConflicts", t.name)
+	case c.deletes != nil:
+		return checkPrivileges(ctx, s, t.name, "SELECT", "INSERT", "UPDATE", "DELETE")
+	case c.upserts():
 		return checkPrivileges(ctx, s, t.name, "SELECT", "INSERT", "UPDATE")
-	case t.rowSecurity:
+	case t.rowSecurity && c.copies():
 		return fatalf("table %s has row-level security, with which the server refuses COPY; use a role with BYPASSRLS, or postgres.UpsertSink", t.name)
 	}
 	return checkPrivileges(ctx, s, t.name, "INSERT")
+}
+
+// checkOrder checks that t can be written after the earlier tables. Two tables that refer to each other
+// may have either order.
+func checkOrder(earlier []*destination, t *table) error {
+	for _, d := range earlier {
+		switch {
+		case d.table.oid == t.oid:
+			return fatalf("postgres.MultiSink has two targets for table %s; emit all its rows from one target", t.name)
+		case d.table.refersTo(t) && !t.refersTo(d.table):
+			return fatalf("table %s has a foreign key to table %s, which postgres.MultiSink would write later; list %[2]s first", d.table.name, t.name)
+		}
+	}
+	return nil
 }
 
 func checkPrivileges(ctx context.Context, s *session, name tableName, privileges ...string) error {
@@ -144,14 +176,38 @@ func (o ownTable) ensure(ctx context.Context, s *session, name tableName) error 
 	return checkPrivileges(ctx, s, name, o.privileges...)
 }
 
-// open connects and checks the destination. It waits for a server that is unreachable.
-func (c *config) open(ctx context.Context, o owner, warn bool) (s *session, d *destination, err error) {
+// open connects and checks the tables. It waits for a server that is unreachable.
+func (c *config) open(ctx context.Context, o owner, warn bool) (s *session, d []*destination, err error) {
 	if s, err = c.newSession(ctx, o); err != nil {
 		return nil, nil, err
 	}
 	err = s.retry(ctx, "connecting to PostgreSQL", func() (err error) {
-		d, err = c.checkDestination(ctx, s, warn)
+		d, err = c.checkDestinations(ctx, s, warn)
 		return err
 	})
 	return s, d, err
+}
+
+// checkIndex checks that ON CONFLICT can use the key.
+func (d *destination) checkIndex(ctx context.Context, s *session) error {
+	var usable bool
+	err := s.conn.QueryRow(ctx, `SELECT coalesce(bool_and(indimmediate), false) FROM pg_index i,
+		LATERAL (SELECT array(SELECT a.attname::text FROM unnest(i.indkey[0:i.indnkeyatts-1]) k
+			LEFT JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k) AS names) c
+		WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indpred IS NULL AND names @> $2::text[] AND names <@ $2::text[]`,
+		d.table.name.String(), d.key).Scan(&usable)
+	if err == nil && !usable {
+		return fatalf("an upsert needs a unique index on exactly the columns (%[2]s) that is neither partial nor deferrable; "+
+			"run CREATE UNIQUE INDEX ON %[1]s (%[2]s) and drop a deferrable constraint on them, or name other columns with postgres.Key", d.table.name, quoteAll(d.key))
+	}
+	return err
+}
+
+// checkRecords checks that the records can be written to the table. The committer does not call it,
+// because the rows in the log may have other columns.
+func (d *destination) checkRecords(ctx context.Context, s *session) error {
+	if _, err := d.config.newRowEncoder(d); err != nil || !d.config.upserts() {
+		return err
+	}
+	return s.retry(ctx, "connecting to PostgreSQL", func() error { return d.checkIndex(ctx, s) })
 }

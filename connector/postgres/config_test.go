@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"crypto/tls"
 	"fmt"
 	"reflect"
 	"strings"
@@ -25,7 +26,7 @@ func TestPrecedenceOfConnectionStrings(t *testing.T) {
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
 	} {
-		got, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(jobcontext.WithPostgres(t.Context(), c.settings))
+		got, _, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(jobcontext.WithPostgres(t.Context(), c.settings))
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("got %q and %v, want %q", got, err, c.want)
 		}
@@ -61,14 +62,18 @@ func TestInvalidSinks(t *testing.T) {
 		Name string
 	}
 	for want, c := range map[string]*config{
-		"not a struct":            newConfig(upsertMode, reflect.TypeFor[string](), "t", nil),
-		"no exported field":       newConfig(upsertMode, reflect.TypeFor[struct{ id int }](), "t", nil),
-		"several fields named ID": newConfig(upsertMode, reflect.TypeFor[both](), "t", nil),
-		`"a.b.c" is invalid`:      newConfig(upsertMode, reflect.TypeFor[item](), "a.b.c", nil),
-		"too long":                newConfig(upsertMode, reflect.TypeFor[item](), strings.Repeat("t", 64), nil),
-		"at least 1":              newConfig(upsertMode, reflect.TypeFor[item](), "t", []Option{BatchSize(0)}),
-		"does not apply":          newConfig(writeAheadMode, reflect.TypeFor[item](), "t", []Option{BatchSize(1)}),
-		"WEIR_POSTGRES_URL":       newConfig(upsertMode, reflect.TypeFor[item](), "t", nil),
+		"not a struct":                newConfig(upsertMode, reflect.TypeFor[string](), "t", nil),
+		"no exported field":           newConfig(upsertMode, reflect.TypeFor[struct{ id int }](), "t", nil),
+		"several fields named ID":     newConfig(upsertMode, reflect.TypeFor[both](), "t", nil),
+		`"a.b.c" is invalid`:          newConfig(upsertMode, reflect.TypeFor[item](), "a.b.c", nil),
+		"too long":                    newConfig(upsertMode, reflect.TypeFor[item](), strings.Repeat("t", 64), nil),
+		"takes int":                   newConfig(upsertMode, reflect.TypeFor[item](), "t", []Option{DeleteWhen(func(int) bool { return true })}),
+		"no target":                   MultiSink[item](nil).(multiSink[item]).config,
+		"zero value":                  MultiSink(make([]Target[item], 1)).(multiSink[item]).config,
+		"postgres.URL does not apply": MultiSink([]Target[item]{InsertInto("t", itself[item], URL("x"))}).(multiSink[item]).config,
+		"at least 1":                  newConfig(upsertMode, reflect.TypeFor[item](), "t", []Option{BatchSize(0)}),
+		"does not apply":              newConfig(writeAheadMode, reflect.TypeFor[item](), "t", []Option{BatchSize(1)}),
+		"WEIR_POSTGRES_URL":           newConfig(upsertMode, reflect.TypeFor[item](), "t", nil),
 	} {
 		_, err := c.newSession(t.Context(), &connectortest.Context{})
 		wantFatal(t, err, want)
@@ -83,9 +88,28 @@ func TestCompareAttempt(t *testing.T) {
 		attempt int64
 		want    int
 	}{{long, 9, -1}, {long, 10, 0}, {long, 1 << 62, 1}, {long + "y", 1, 0}, {"former", 3, -1}, {"former", 4, 0}, {"", 1, 0}} {
-		name := applicationName(c.lineage, c.attempt, "12345678")
+		name := applicationName(c.lineage, c.attempt, pooledPrefix+"12345678")
 		if got := compareAttempt(name, o); got != c.want || len(name) > maxIdentifierBytes {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestParametersOfLibpq(t *testing.T) {
+	c, err := parseConnectionString("host=a,b hostaddr=127.0.0.1,127.0.0.2 sslmode=verify-full ssl_min_protocol_version=TLSv1.3 keepalives=0")
+	must(t, err)
+	tryFirst(c, joinAddress("127.0.0.2", c.Port))
+	if c.Host != "127.0.0.2" || c.TLSConfig.ServerName != "b" || c.TLSConfig.MinVersion != tls.VersionTLS13 || c.Fallbacks[0].Host != "127.0.0.1" {
+		t.Errorf("got the host %s with %+v", c.Host, c.TLSConfig)
+	}
+	for _, dsn := range []string{"host=/run hostaddr=127.0.0.1 sslmode=require", "postgres:///app?host=/run&hostaddr=127.0.0.1&sslmode=require"} {
+		if c, err := parseConnectionString(dsn); err != nil || c.Host != "127.0.0.1" || c.TLSConfig == nil {
+			t.Errorf("%s does not use TLS: %v", dsn, err)
+		}
+	}
+	for _, parameter := range []string{"gssencmode=require", "sslcrl=file", "keepalives_idle=x", "hostaddr=name", "hostaddr=::1,::1", "ssl_max_protocol_version=3"} {
+		name, _, _ := strings.Cut(parameter, "=")
+		_, err := parseConnectionString("host=db " + parameter)
+		wantFatal(t, err, name)
 	}
 }

@@ -62,6 +62,10 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 func (c *coordinator) commit(ctx context.Context, t Transaction) (outcome, err error) {
 	_, err = c.session.exec(ctx, "COMMIT PREPARED "+t.id.literal())
+	if err == nil && c.session.conn.asynchronous {
+		// The statement cannot run in a transaction, so it has not waited for the standbys.
+		return nil, awaitStandbys(ctx, c.session, t.markers)
+	}
 	if sqlState(err) != undefinedObject {
 		return nil, explainEnd(t, err)
 	}
@@ -84,9 +88,9 @@ func explainEnd(t Transaction, err error) error {
 }
 
 // checkLast detects after a reconnect that the server has lost commits. A server that has the last
-// commit has all earlier commits.
+// commit has all earlier commits. A pooler can change the server without a reconnect.
 func (c *coordinator) checkLast(ctx context.Context) error {
-	if c.lastConnection == 0 || c.lastConnection == c.session.connects {
+	if c.lastConnection == 0 || c.lastConnection == c.session.connects && !c.session.conn.pooled {
 		return nil
 	}
 	prepared, outcome, err := c.inspect(ctx, c.last)

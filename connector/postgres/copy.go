@@ -24,7 +24,7 @@ var errCopyEnded = errors.New("the server has ended the COPY")
 // format of their columns. Otherwise it converts them to text, which also suits a column whose type
 // has changed since the rows were encoded.
 func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int64, err error) {
-	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table, quoteAll(t.layout.names))
+	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table.name, quoteAll(t.layout.names))
 	header, trailer, appendRow := "", "", t.textAppender()
 	if t.isBinary() {
 		sql, header, trailer = sql+" (FORMAT binary)", binaryCopyHeader, binaryCopyTrailer
@@ -40,6 +40,7 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int
 		result <- err
 	}()
 	piece := []byte(header)
+	t.session.conn.socket.streaming.Store(true)
 	sourceErr := rows(func(row []byte) (err error) {
 		sent++
 		if piece, err = appendRow(piece, row); err == nil && len(piece) >= sendBytes {
@@ -51,6 +52,7 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int
 	if sourceErr == nil {
 		_, sourceErr = writer.Write(append(piece, trailer...))
 	}
+	t.session.conn.socket.streaming.Store(false)
 	writer.CloseWithError(sourceErr)
 	if err := <-result; err != nil && (sourceErr == nil || errors.Is(sourceErr, errCopyEnded)) {
 		return 0, err

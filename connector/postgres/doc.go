@@ -1,9 +1,10 @@
-// Package postgres writes records to a table of PostgreSQL 13 or later.
+// Package postgres writes records to tables of PostgreSQL 13 or later.
 //
-// There are three sinks:
+// There are four sinks:
 //
 //   - [Sink] inserts each record exactly once. It needs no server setting.
-//   - [UpsertSink] inserts or updates by key, at least once, without waiting for a checkpoint.
+//   - [MultiSink] inserts, updates and deletes rows of several tables in one transaction, exactly once.
+//   - [UpsertSink] inserts, updates or deletes by key, at least once, without waiting for a checkpoint.
 //   - [TwoPhaseSink] inserts each record exactly once with PREPARE TRANSACTION.
 //
 // # Columns

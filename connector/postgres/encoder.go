@@ -28,13 +28,22 @@ type rowEncoder struct {
 	// key holds the positions of the key's columns. It is empty if the records do not contain a key.
 	key            []int
 	hasDeadLetters bool
+	deletes        func(record unsafe.Pointer) bool
+	// prefix precedes each row and each dead letter.
+	prefix []byte
+	// describe returns the current description of the table. described is true if it was called after the
+	// current batch of records had arrived.
+	describe  func(context.Context, tableName) (*table, error)
+	described bool
 }
 
 type columnEncoder struct {
 	field
 	value valueEncoder
-	// refusesNull is true for the key of an upsert. A unique index does not match NULL with NULL.
-	refusesNull bool
+	// base is the type for which value encodes.
+	base string
+	// isKey is true for the key of an upsert, which refuses NULL: a unique index does not match NULLs.
+	isKey bool
 }
 
 // newRowEncoder matches the fields with the columns. Its errors are fatal.
@@ -46,7 +55,7 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 	if err != nil {
 		return invalid(err)
 	}
-	e := &rowEncoder{layout: layout{names: names}, table: d.table.name, record: c.fields.typ, hasDeadLetters: d.deadLetters != nil}
+	e := &rowEncoder{layout: layout{names: names}, table: d.table.name, record: c.fields.typ, hasDeadLetters: d.deadLetters != nil, deletes: c.deletes}
 	e.key = e.layout.positions(d.key)
 	targets, err := d.table.targets(names)
 	errs := []error{err}
@@ -56,12 +65,12 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 			errs = append(errs, fmt.Errorf("field %s has the type %v, which does not fit column %q of type %s; %w", f.goName, f.typ, names[i], targets[i].declared, err))
 		}
 		e.layout.types = append(e.layout.types, value.wire)
-		e.columns = append(e.columns, columnEncoder{f, value, c.mode == upsertMode && slices.Contains(e.key, i)})
+		e.columns = append(e.columns, columnEncoder{f, value, targets[i].base, c.upserts() && slices.Contains(e.key, i)})
 	}
 	switch {
-	case e.key == nil && len(d.key) > 0 && (c.key != nil || c.mode == upsertMode):
+	case e.key == nil && len(d.key) > 0 && (c.key != nil || c.upserts()):
 		errs = append(errs, fmt.Errorf("the key is (%s), but the fields fill only the columns (%s); add a field, or name other columns with postgres.Key", quoteAll(d.key), quoteAll(names)))
-	case e.key == nil && c.mode == upsertMode:
+	case e.key == nil && c.upserts():
 		errs = append(errs, errors.New("the table has no primary key; add one, or name the columns of a unique index with postgres.Key"))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -73,7 +82,14 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 // add encodes the record at p and adds it to rows. It adds a record that cannot be encoded as a dead
 // letter, sets it aside, or returns its error.
 func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer, eventTime int64) error {
-	data, err := e.appendRow(rows.data, p)
+	start := append(rows.data, e.prefix...)
+	data, err := e.appendRow(start, p)
+	if err != nil && !e.described && dependsOnColumn(err) {
+		if err := e.followTable(ctx); err != nil {
+			return err
+		}
+		data, err = e.appendRow(start, p)
+	}
 	if err != nil {
 		bad := e.layout.badRow(e.texts(p), e.key, err)
 		failure := &connector.RecordError{Key: bad.key, EventTime: eventTime, Record: reflect.NewAt(e.record, p).Elem().Interface(), Err: err}
@@ -83,7 +99,7 @@ func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer,
 		if !e.hasDeadLetters {
 			return withRecordRemedy(ctx, failure)
 		}
-		data = bad.appendTo(rows.data)
+		data = bad.appendTo(start)
 	}
 	rows.extend(data, eventTime)
 	return nil
@@ -95,16 +111,20 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 		return nil, errors.New("the record is a nil pointer")
 	}
 	rowStart := len(dst)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(e.columns)))
+	header, deletes := uint16(len(e.columns)), e.deletes != nil && e.deletes(record)
+	if deletes {
+		header |= deletionFlag
+	}
+	dst = binary.BigEndian.AppendUint16(dst, header)
 	for i := range e.columns {
 		c := &e.columns[i]
 		dst = binary.BigEndian.AppendUint32(dst, nullLength)
 		start, null := len(dst), true
 		var err error
-		if p := c.in(record); p != nil {
+		if p := c.in(record); p != nil && (!deletes || c.isKey) {
 			dst, null, err = c.value.append(dst, p)
 		}
-		if err == nil && null && c.refusesNull {
+		if err == nil && null && c.isKey {
 			err = errors.New("the key of an upsert must not be NULL")
 		}
 		if err != nil {

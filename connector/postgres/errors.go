@@ -17,7 +17,10 @@ import (
 const (
 	featureNotSupported   = "0A000"
 	cardinalityViolation  = "21000"
+	numericOutOfRange     = "22003"
+	sequenceExhausted     = "2200H"
 	invalidParameterValue = "22023"
+	foreignKeyViolation   = "23503"
 	uniqueViolation       = "23505"
 	insufficientPrivilege = "42501"
 	undefinedObject       = "42704"
@@ -52,7 +55,7 @@ func isRowError(err error) bool {
 		return true
 	}
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok || hasClass(err, "08", "25", "40", "53", "55", "57", "58", "XX") {
+	if !ok || e.Code == sequenceExhausted || hasClass(err, "08", "25", "40", "53", "55", "57", "58", "XX") {
 		return false
 	}
 	if e.Code == insufficientPrivilege && e.Routine == "ExecWithCheckOptions" {
@@ -71,6 +74,8 @@ func markFatal(err error) error {
 		return fatalf("%w; correct the user, the password or the database in the connection string, or the server's pg_hba.conf", err)
 	case sqlState(err) == insufficientPrivilege:
 		return fatalf("%w; grant the privilege to the sink's role", err)
+	case sqlState(err) == sequenceExhausted:
+		return fatalf("%w; %s", err, sequenceRemedy)
 	case hasClass(err, "0A", "22", "23", "3F", "42", "54", "P0"):
 		return fatalf("%w; correct the table or its triggers, and start the job again", err)
 	}

@@ -17,7 +17,10 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
-var errFenced = errors.New("the connection to PostgreSQL has ended, and a newer attempt of the job is connected")
+var errFenced = errors.New("a newer attempt of the job has connected to PostgreSQL")
+
+// pooledPrefix begins the token in the name of a transaction that runs through a pooler.
+const pooledPrefix = "tx-"
 
 var plainID = regexp.MustCompile(`^[0-9A-Za-z_-]{0,24}$`)
 
@@ -30,7 +33,7 @@ func shortID(id string) string {
 	return "#" + hex.EncodeToString(sum[:])[:23]
 }
 
-// applicationName stays below the server's limit of 63 bytes if token has 8 bytes.
+// applicationName stays below the server's limit of 63 bytes if token has at most 13 bytes.
 func applicationName(lineage string, attempt int64, token string) string {
 	return fmt.Sprintf("weir:%s:%d:%s", shortID(lineage), attempt, token)
 }
@@ -59,54 +62,75 @@ func compareAttempt(name string, o owner) int {
 	return 0
 }
 
-// backend is a server process.
+// backend is a server process that works for a sink.
 type backend struct {
 	PID  int32
 	Name string
+	// Shared is true if the process may belong to the sink only during the transaction that has begun at
+	// Began.
+	Shared bool
+	Began  string
 }
 
 // otherBackends lists the other server processes of Weir's sinks in the database.
-func otherBackends(ctx context.Context, conn *pgx.Conn) ([]backend, error) {
-	rows, _ := conn.Query(ctx, `SELECT pid, application_name FROM pg_stat_activity
-		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name LIKE 'weir:%'`)
+//
+// A name with pooledPrefix lasts only as long as its transaction. Any other name is that of a direct
+// connection, or release 62153cb has left it in a pool, where other clients inherit it. Behind a pooler,
+// such a process therefore counts only while it writes to a table of this sink with the sink's role.
+func (s *session) otherBackends(ctx context.Context, conn *connection) ([]backend, error) {
+	rows, _ := conn.Query(ctx, `SELECT pid, application_name, scoped OR $1::bool, CASE WHEN scoped OR $1 THEN `+transactionStart+` ELSE '' END
+		FROM pg_stat_activity a, starts_with(split_part(application_name, ':', 4), '`+pooledPrefix+`') scoped
+		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name LIKE 'weir:%'
+		AND (scoped OR NOT $1 OR usename = session_user AND EXISTS (SELECT FROM pg_locks l, unnest($2::text[]) t
+			WHERE l.pid = a.pid AND l.mode = 'RowExclusiveLock' AND l.relation = to_regclass(t)))`, conn.pooled, s.config.tableNames())
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[backend])
 }
 
-// terminate signals the backends and returns how many of them it has signaled. It skips those that
-// the role may not end; a wait for their locks is reported like any other wait.
-func terminate(ctx context.Context, conn *pgx.Conn, backends []backend) (signaled int, err error) {
+const transactionStart = `coalesce(extract(epoch FROM xact_start)::text, '')`
+
+// isStale reports whether b belongs to an earlier attempt.
+func (s *session) isStale(b backend) bool { return compareAttempt(b.Name, s.owner) < 0 }
+
+// terminate signals the backends and returns those that may still run. It skips those that the role may
+// not end; a wait for their locks is reported like any other wait.
+//
+// The transaction of a shared process gets two seconds to end by itself. If a transaction ended between
+// the check and the signal, the signal would reach the next client of the pool.
+func terminate(ctx context.Context, conn *connection, backends []backend) (left []backend, _ error) {
 	for _, b := range backends {
 		// The name is checked again, because the process id may have been reused.
-		tag, err := conn.Exec(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = $1 AND application_name = $2`, b.PID, b.Name)
+		tag, err := conn.Exec(ctx, `SELECT CASE WHEN $3::bool AND xact_start > now() - interval '2 s' THEN false ELSE pg_terminate_backend(pid) END
+			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, b.Shared, b.Began)
 		if err != nil && sqlState(err) != insufficientPrivilege {
-			return 0, err
+			return nil, err
 		}
-		signaled += int(tag.RowsAffected())
+		if tag.RowsAffected() > 0 {
+			left = append(left, b)
+		}
 	}
-	return signaled, nil
+	return left, nil
 }
 
 // fence ends the connections of earlier attempts, and the lost connections of this session, and
 // waits until they are gone. A paused process would otherwise hold its locks forever.
 func (s *session) fence(ctx context.Context) error {
+	backends, err := s.otherBackends(ctx, s.conn)
+	if err != nil {
+		return err
+	}
+	if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(backends, func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }) {
+		return errFenced
+	}
+	stale := slices.DeleteFunc(backends, func(b backend) bool { return b.Name != s.name() && !s.isStale(b) })
 	report := connector.NewRetry(ctx, "ending the PostgreSQL sessions of earlier attempts")
 	defer report.Succeeded()
-	pause := backoff.New(minRetryPause/4, maxRetryPause)
+	pause := backoff.New(minRetryPause/4, probeInterval/4)
 	for first := true; ; first = false {
-		backends, err := otherBackends(ctx, s.conn)
-		if err != nil {
-			return err
-		}
-		if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(backends, func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }) {
-			return errFenced
-		}
-		stale := slices.DeleteFunc(backends, func(b backend) bool { return b.Name != s.name && compareAttempt(b.Name, s.owner) >= 0 })
-		signaled, err := terminate(ctx, s.conn, stale)
-		if err != nil || signaled == 0 {
+		if stale, err = terminate(ctx, s.conn, stale); err != nil || len(stale) == 0 {
 			return err
 		}
 		if first {
-			s.owner.Logger().Info("ending PostgreSQL sessions that earlier attempts or lost connections have left", "sessions", signaled)
+			s.owner.Logger().Info("ending PostgreSQL sessions that earlier attempts or lost connections have left", "sessions", len(stale))
 		} else {
 			report.Failed(s.address, fmt.Errorf("server process %d has not ended yet", stale[0].PID))
 		}

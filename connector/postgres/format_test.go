@@ -44,6 +44,36 @@ func TestStoredRows(t *testing.T) {
 	}
 }
 
+// The stored record deletes a key from the second table, whose column was widened.
+func TestStoredTables(t *testing.T) {
+	format := codec.Format{ID: "weir.postgres.tables", Version: 1, Schema: string(stored(t, "tables-format-v1.json"))}
+	tables, err := parseTables(format, []string{`"s"."b"`, `"new"`, `"a"`})
+	must(t, err)
+	row, ok := bytes.CutPrefix(stored(t, "tables-deletion-v1.bin"), tables[0].prefix)
+	texts, err := tables[0].layout.texts(row)
+	must(t, err)
+	if !ok || !isDeletion(row) || *texts[0] != "5000000000" || texts[1] != nil || tables[1].layout != nil {
+		t.Errorf("got %q in %v", row, tables)
+	}
+	if _, err := parseTables(format, []string{`"a"`}); err == nil {
+		t.Error("the rows of a removed target are dropped")
+	}
+}
+
+func FuzzTables(f *testing.F) {
+	f.Add(string(stored(f, "tables-format-v1.json")), stored(f, "tables-deletion-v1.bin"))
+	f.Fuzz(func(t *testing.T, schema string, record []byte) {
+		tables, _ := parseTables(codec.Format{ID: multiFormatID, Version: multiFormatVersion, Schema: schema}, []string{`"a"`, `"s"."b"`})
+		for _, table := range tables {
+			if row, ok := bytes.CutPrefix(record, table.prefix); ok && table.layout != nil {
+				if texts, err := table.layout.texts(row); err == nil && len(texts) != len(table.layout.names) {
+					t.Errorf("%d values for the columns %q", len(texts), table.layout.names)
+				}
+			}
+		}
+	})
+}
+
 func TestStoredTransaction(t *testing.T) {
 	got, err := transactionCodec{}.Decode(stored(t, "transaction-v1.json"))
 	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", tableName{"public", "weir_markers"}}

@@ -3,6 +3,7 @@
 package postgres
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/connector/writeahead"
@@ -11,7 +12,11 @@ import (
 func TestRealGoldenTables(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db, j := newDB(t, string(stored(t, "tables-v1.sql"))), newJob(t)
-		s, markers, operator := &session{conn: db.conn}, tableName{db.schema, "weir_markers"}, j.context(0, 1).OperatorID
+		s, err := newConfig(m, reflect.TypeFor[item](), "items", []Option{URL(db.url)}).newSession(t.Context(), j.context(0, 1))
+		must(t, err)
+		must(t, s.connect(t.Context()))
+		defer s.close()
+		markers, operator := tableName{db.schema, "weir_markers"}, j.context(0, 1).OperatorID
 		marker, err := readMarker(t.Context(), s, markers, writeahead.Key{Lineage: "logged", Operator: operator})
 		must(t, err)
 		proof, err := newestProof(t.Context(), s, markers, transactionID{lineage: "prepared", operator: shortID(operator), attempt: 1})

@@ -43,3 +43,5 @@ func wantFatal(t *testing.T, err error, parts ...string) {
 		}
 	}
 }
+
+func itself[T any](record T, emit func(T)) { emit(record) }

@@ -14,6 +14,11 @@ import (
 const (
 	rowFormatID      = "weir.postgres.row"
 	rowFormatVersion = 1
+	// multiFormatID is the format of MultiSink, in which each row follows the index of its table.
+	multiFormatID      = "weir.postgres.tables"
+	multiFormatVersion = 1
+	// deletionFlag is set in the number of values of a row that deletes its key.
+	deletionFlag = 0x8000
 	// nullLength is the length of a NULL value.
 	nullLength = 0xFFFFFFFF
 )
@@ -66,6 +71,63 @@ func parseLayout(f codec.Format) (*layout, error) {
 	return l, nil
 }
 
+// storedTable is an element of the schema of the format of MultiSink.
+type storedTable struct {
+	Table string `json:"table"`
+	// Columns is the schema of a row format.
+	Columns json.RawMessage `json:"columns"`
+}
+
+func multiFormat(tables []string, encoders []*rowEncoder) codec.Format {
+	stored := make([]storedTable, len(tables))
+	for i, e := range encoders {
+		stored[i] = storedTable{tables[i], json.RawMessage(e.layout.format().Schema)}
+	}
+	schema, _ := json.Marshal(stored) // Strings and valid JSON cannot fail.
+	return codec.Format{ID: multiFormatID, Version: multiFormatVersion, Schema: string(schema)}
+}
+
+func tablePrefix(index int) []byte { return binary.BigEndian.AppendUint16(nil, uint16(index)) }
+
+// loggedTable describes the rows of one table in the log, which begin with prefix.
+type loggedTable struct {
+	layout *layout
+	prefix []byte
+}
+
+// parseTables returns an element for each of the sink's tables. Its layout is nil if the format lacks
+// the table.
+func parseTables(f codec.Format, tables []string) ([]loggedTable, error) {
+	if f.ID != multiFormatID || f.Version != multiFormatVersion {
+		l, err := parseLayout(f)
+		if err == nil && len(tables) != 1 {
+			err = errors.New("the rows do not name their table, and the sink has several tables")
+		}
+		return []loggedTable{{layout: l}}, err
+	}
+	var stored []storedTable
+	if err := json.Unmarshal([]byte(f.Schema), &stored); err != nil {
+		return nil, fmt.Errorf("the list of tables is corrupt: %w", err)
+	}
+	logged := make([]loggedTable, len(tables))
+	for i, t := range stored {
+		at := slices.Index(tables, t.Table)
+		if at < 0 || logged[at].layout != nil {
+			return nil, fmt.Errorf("the sink has no target for the rows of table %s", t.Table)
+		}
+		l, err := parseLayout(codec.Format{ID: rowFormatID, Version: rowFormatVersion, Schema: string(t.Columns)})
+		if err != nil {
+			return nil, err
+		}
+		logged[at] = loggedTable{l, tablePrefix(i)}
+	}
+	return logged, nil
+}
+
+func isDeletion(row []byte) bool {
+	return len(row) >= 2 && binary.BigEndian.Uint16(row)&deletionFlag != 0 && !isDeadLetter(row)
+}
+
 // splitValues appends the values of a tuple without its count to dst. NULL is nil.
 func splitValues(dst [][]byte, data []byte) ([][]byte, error) {
 	for len(data) > 0 {
@@ -87,7 +149,7 @@ func splitValues(dst [][]byte, data []byte) ([][]byte, error) {
 
 // values returns the values of a row in the memory of buffer. NULL is nil.
 func (l *layout) values(buffer [][]byte, row []byte) ([][]byte, error) {
-	if len(row) < 2 || int(binary.BigEndian.Uint16(row)) != len(l.types) {
+	if len(row) < 2 || int(binary.BigEndian.Uint16(row)&^deletionFlag) != len(l.types) {
 		return nil, errCorruptRow
 	}
 	values, err := splitValues(buffer[:0], row[2:])

@@ -71,7 +71,10 @@ func (t *transaction) cast(ctx context.Context, column int, texts []string) erro
 	if _, err := t.session.exec(ctx, "ROLLBACK TO weir"); err != nil {
 		return err
 	}
-	_, err := t.session.conn.Exec(ctx, fmt.Sprintf("SELECT count(v::%s) FROM unnest($1::text[]) v", t.targets[column].base), texts)
+	err := t.session.watch(ctx, func() error {
+		_, err := t.session.conn.Exec(ctx, fmt.Sprintf("SELECT count(v::%s) FROM unnest($1::text[]) v", t.targets[column].base), texts)
+		return err
+	})
 	if isRowError(err) || mayBeInputError(err) {
 		return errMalformed
 	}

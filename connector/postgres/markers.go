@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -27,8 +25,10 @@ func markerTable(m mode) ownTable {
 // row, which waits for all earlier commits.
 func readMarker(ctx context.Context, s *session, markers tableName, key writeahead.Key) (writeahead.Marker, error) {
 	var marker int64
-	err := s.conn.QueryRow(ctx, fmt.Sprintf(`WITH touched AS (UPDATE %s SET updated_at = now() WHERE key = $1 RETURNING marker)
+	err := s.transact(ctx, func() error {
+		return s.conn.QueryRow(ctx, fmt.Sprintf(`WITH touched AS (UPDATE %s SET updated_at = now() WHERE key = $1 RETURNING marker)
 		SELECT coalesce(max(marker), 0) FROM touched`, markers), key.String()).Scan(&marker)
+	})
 	return writeahead.Marker(marker), err
 }
 
@@ -36,10 +36,10 @@ func readMarker(ctx context.Context, s *session, markers tableName, key writeahe
 // only for a transaction that has written, so awaitStandbys inserts and deletes a row of its own. A
 // prepared transaction may have locked any existing row.
 func awaitStandbys(ctx context.Context, s *session, markers tableName) error {
-	return pgx.BeginFunc(ctx, s.conn, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, fmt.Sprintf(`INSERT INTO %s (key, marker, job, updated_at) VALUES ($1, 0, $2, now())`, markers), s.name, s.owner.Job())
+	return s.transact(ctx, func() error {
+		_, err := s.conn.Exec(ctx, fmt.Sprintf(`INSERT INTO %s (key, marker, job, updated_at) VALUES ($1, 0, $2, now())`, markers), s.name(), s.owner.Job())
 		if err == nil {
-			_, err = tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE key = $1`, markers), s.name)
+			_, err = s.conn.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE key = $1`, markers), s.name())
 		}
 		return err
 	})

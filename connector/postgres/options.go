@@ -1,11 +1,13 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
@@ -17,28 +19,34 @@ const (
 	defaultBatchDelay  = time.Second
 )
 
-// mode is the name of a sink's constructor.
+// mode is the name of the constructor of a sink or a target.
 type mode string
 
 const (
-	writeAheadMode mode = "postgres.Sink"
-	upsertMode     mode = "postgres.UpsertSink"
-	twoPhaseMode   mode = "postgres.TwoPhaseSink"
+	writeAheadMode   mode = "postgres.Sink"
+	upsertMode       mode = "postgres.UpsertSink"
+	twoPhaseMode     mode = "postgres.TwoPhaseSink"
+	multiMode        mode = "postgres.MultiSink"
+	insertTargetMode mode = "postgres.InsertInto"
+	upsertTargetMode mode = "postgres.UpsertInto"
 )
 
-// Option is an option of [Sink], [UpsertSink] and [TwoPhaseSink]. An invalid option, or an option
-// that does not apply to the sink, ends the job at its start.
+// Option is an option of a sink or a [Target]. An invalid option, or an option that does not apply,
+// ends the job at its start.
 type Option func(*config)
 
 type config struct {
-	mode   mode
-	table  tableName
-	fields *recordType
-	// url is a function so that printing a sink does not show the password.
-	url             func() string
-	ignoreJobConfig bool
+	dialer
+	mode            mode
+	table           tableName
+	fields          *recordType
 	key             []string
-	markerTable     tableName
+	ignoreConflicts bool
+	// deletes reports whether the record at a pointer is a deletion. It may be nil.
+	deletes func(record unsafe.Pointer) bool
+	// targets holds the tables of a MultiSink, which has no table and no fields itself.
+	targets     []*config
+	markerTable tableName
 	// deadLetterTable is nil if a bad record ends the job.
 	deadLetterTable *tableName
 	batchSize       int
@@ -60,6 +68,26 @@ func newConfig(m mode, record reflect.Type, table string, opts []Option) *config
 	return c
 }
 
+// tables returns the configuration of each table, in the order of writing.
+func (c *config) tables() []*config {
+	if c.mode == multiMode {
+		return c.targets
+	}
+	return []*config{c}
+}
+
+func (c *config) tableNames() (names []string) {
+	for _, t := range c.tables() {
+		names = append(names, t.table.String())
+	}
+	return names
+}
+
+func (c *config) upserts() bool { return c.mode == upsertMode || c.mode == upsertTargetMode }
+
+// copies reports whether the table is written with COPY.
+func (c *config) copies() bool { return !c.upserts() && !c.ignoreConflicts }
+
 func (c *config) invalid(format string, args ...any) {
 	c.err = errors.Join(c.err, connector.Fatal(fmt.Errorf("%s: %w", c.mode, fmt.Errorf(format, args...))))
 }
@@ -75,7 +103,15 @@ func (c *config) parseTable(text string) tableName {
 // only records an error unless the sink has one of the modes.
 func (c *config) only(option string, modes ...mode) {
 	if !slices.Contains(modes, c.mode) {
-		c.invalid("the option postgres.%s does not apply to this sink; remove it", option)
+		c.invalid("the option postgres.%s does not apply here, only to %v; move or remove it", option, modes)
+	}
+}
+
+// sinkOption returns an option that applies to every sink, but not to a target.
+func sinkOption(name string, apply Option) Option {
+	return func(c *config) {
+		c.only(name, writeAheadMode, upsertMode, twoPhaseMode, multiMode)
+		apply(c)
 	}
 }
 
@@ -83,30 +119,73 @@ func (c *config) only(option string, modes ...mode) {
 // and values (host=db user=me). As in libpq, the PG* environment variables and the password file
 // supply what the string omits.
 //
-// Without this option, or if dsn is empty, the sink uses the key postgres.url of the job's
-// configuration. If both are set, the option overrides the configuration file and the environment,
-// and the command line overrides the option.
+// Without this option, or if dsn is empty, the sink uses the key postgres.url or postgres.url-file of
+// the job's configuration. If both are set, the option overrides the configuration file and the
+// environment, and the command line overrides the option.
 func URL(dsn string) Option {
-	return func(c *config) {
+	return sinkOption("URL", func(c *config) {
 		if dsn != "" {
 			c.url = func() string { return dsn }
 		}
-	}
+	})
 }
 
-// IgnoreJobConfig makes a sink ignore the key postgres.url, even on the command line. Use it with
-// [URL] for a second database.
-func IgnoreJobConfig() Option { return func(c *config) { c.ignoreJobConfig = true } }
+// Password makes a sink call fn for the password of each new connection, for short-lived tokens such
+// as those of IAM authentication. The result replaces the password of the connection string. Subtasks
+// call fn concurrently, and ctx ends after the connect_timeout (10 seconds by default). The sink reports
+// an error of fn and tries again, unless the error wraps [connector.ErrFatal].
+func Password(fn func(ctx context.Context) (string, error)) Option {
+	return sinkOption("Password", func(c *config) {
+		if c.password = fn; fn == nil {
+			c.invalid("the function of postgres.Password is nil")
+		}
+	})
+}
 
-// Key names the columns that identify a record in errors and dead letters. For [UpsertSink], they
-// also select the row to update, and must have a unique index. The default is the primary key.
+// IgnoreJobConfig makes a sink ignore the keys postgres.url and postgres.url-file, even on the command
+// line. Use it with [URL] for a second database.
+func IgnoreJobConfig() Option {
+	return sinkOption("IgnoreJobConfig", func(c *config) { c.ignoreJobConfig = true })
+}
+
+// Key names the columns that identify a record in errors and dead letters. For [UpsertSink] and
+// [UpsertInto], they also select the row to update or delete, and must have a unique index.
+// The default is the primary key.
 func Key(columns ...string) Option {
 	columns = slices.Clone(columns)
 	return func(c *config) {
+		c.only("Key", writeAheadMode, upsertMode, twoPhaseMode, insertTargetMode, upsertTargetMode)
 		c.key = columns
 		if len(columns) == 0 {
 			c.invalid("postgres.Key needs at least one column")
 		}
+	}
+}
+
+// DeleteWhen makes [UpsertSink] or [UpsertInto] delete the row with a record's [Key] if fn returns true
+// for the record. Only the fields of the key are then read, and a key without a row is no error. T must
+// be the type of the table's records. The sink's role needs the privilege DELETE.
+func DeleteWhen[T any](fn func(record T) bool) Option {
+	return func(c *config) {
+		c.only("DeleteWhen", upsertMode, upsertTargetMode)
+		switch t := reflect.TypeFor[T](); {
+		case fn == nil:
+			c.invalid("the function of postgres.DeleteWhen is nil")
+		case c.fields != nil && c.fields.typ != t:
+			c.invalid("the function of postgres.DeleteWhen takes %v, but the records have the type %v", t, c.fields.typ)
+		}
+		c.deletes = func(record unsafe.Pointer) bool { return fn(*(*T)(record)) }
+	}
+}
+
+// IgnoreConflicts makes [Sink], [TwoPhaseSink] or [InsertInto] omit a row that conflicts with another row
+// in a unique index or an exclusion constraint, as ON CONFLICT DO NOTHING does. Use it to write rows again
+// after --rewind. It also applies to rows that are already in the write-ahead log. The job counts the
+// omitted rows in conflictsIgnored. The sink uses INSERT instead of COPY, which is slower.
+func IgnoreConflicts() Option {
+	return func(c *config) {
+		c.only("IgnoreConflicts", writeAheadMode, twoPhaseMode, insertTargetMode)
+		c.ignoreConflicts = true
 	}
 }
 
@@ -116,17 +195,17 @@ func Key(columns ...string) Option {
 // without a schema is in the schema of the sink's table. The key bad-records.ID.table sets or overrides
 // this option.
 func DeadLetterTable(name string) Option {
-	return func(c *config) { c.deadLetterTable = new(c.parseTable(name)) }
+	return sinkOption("DeadLetterTable", func(c *config) { c.deadLetterTable = new(c.parseTable(name)) })
 }
 
 // MarkerTable names the table in which [Sink] and [TwoPhaseSink] record what they have committed.
+// Behind a connection pooler, [UpsertSink] records the newest attempt of the job there.
 // The default is weir_markers. The sink creates the table if it does not exist, and any number of
 // jobs can share it. A name without a schema is in the schema of the sink's table.
 func MarkerTable(name string) Option {
-	return func(c *config) {
-		c.only("MarkerTable", writeAheadMode, twoPhaseMode)
+	return sinkOption("MarkerTable", func(c *config) {
 		c.markerTable = c.parseTable(name)
-	}
+	})
 }
 
 // BatchSize sets the number of records at which a subtask of [UpsertSink] writes its batch. The
@@ -153,11 +232,11 @@ func BatchDelay(d time.Duration) Option {
 	}
 }
 
-// LogOptions configures the write-ahead log of [Sink], for example with [writeahead.MaxBacklog].
-// [writeahead.DeadLetter] has no effect; use [DeadLetterTable].
+// LogOptions configures the write-ahead log of [Sink] and [MultiSink], for example with
+// [writeahead.MaxBacklog]. [writeahead.DeadLetter] has no effect; use [DeadLetterTable].
 func LogOptions(opts ...writeahead.Option) Option {
 	return func(c *config) {
-		c.only("LogOptions", writeAheadMode)
+		c.only("LogOptions", writeAheadMode, multiMode)
 		c.logOptions = append(c.logOptions, opts...)
 	}
 }

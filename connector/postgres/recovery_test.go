@@ -72,7 +72,7 @@ func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 		db, j := newDB(t, itemsTable), newJob(t)
 		hold := func(lineage string, attempt int64, id int) (alive func() bool) {
 			conn := db.connect()
-			t.Cleanup(func() { closeConn(&conn) })
+			t.Cleanup(func() { closeConn(conn) })
 			_, err := conn.Exec(t.Context(), fmt.Sprintf("SET application_name = '%s'; BEGIN; INSERT INTO items VALUES (%d)", applicationName(lineage, attempt, "token"), id))
 			must(t, err)
 			return func() bool { return conn.Ping(t.Context()) == nil }

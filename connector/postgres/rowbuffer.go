@@ -16,6 +16,15 @@ func (b *rowBuffer) extend(data []byte, eventTime int64) {
 	b.data, b.ends, b.times = data, append(b.ends, len(data)), append(b.times, eventTime)
 }
 
+// truncate keeps the first n rows.
+func (b *rowBuffer) truncate(n int) {
+	size := 0
+	if n > 0 {
+		size = b.ends[n-1]
+	}
+	b.data, b.ends, b.times = b.data[:size], b.ends[:n], b.times[:n]
+}
+
 func (b *rowBuffer) len() int { return len(b.ends) }
 
 func (b *rowBuffer) full() bool { return len(b.data) >= chunkBytes }
@@ -31,7 +40,7 @@ func (b *rowBuffer) reset() {
 	if cap(b.data) > 4*chunkBytes {
 		b.data = nil // Do not keep the memory of one huge row.
 	}
-	b.data, b.ends, b.times = b.data[:0], b.ends[:0], b.times[:0]
+	b.truncate(0)
 }
 
 // rowSource calls fn with each of a sequence of encoded rows, and returns the first error.

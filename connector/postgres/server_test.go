@@ -56,7 +56,7 @@ func newDBOn(t *testing.T, dir, setup string) *testDB {
 		for _, gid := range db.prepared() {
 			db.exec("ROLLBACK PREPARED '" + gid + "'")
 		}
-		defer closeConn(&db.conn)
+		defer closeConn(db.conn)
 		db.exec("DROP SCHEMA " + db.schema + " CASCADE")
 	})
 	return db
@@ -69,6 +69,8 @@ func (db *testDB) connect() *pgx.Conn {
 	must(db.t, err)
 	return conn
 }
+
+func closeConn(conn *pgx.Conn) { (&connection{Conn: conn}).close() }
 
 func (db *testDB) exec(sql string) {
 	db.t.Helper()
@@ -125,7 +127,7 @@ func (s *privateServer) run(command string, args ...string) {
 // restart restarts the server and reconnects db.
 func (s *privateServer) restart(db *testDB) {
 	s.run("restart")
-	closeConn(&db.conn)
+	closeConn(db.conn)
 	db.conn = db.connect()
 }
 

@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"strconv"
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
@@ -21,7 +18,6 @@ import (
 const (
 	minRetryPause = 20 * time.Millisecond
 	maxRetryPause = 5 * time.Second
-	closeTimeout  = 2 * time.Second
 )
 
 // owner is the part that a SinkContext and a CommitterContext have in common.
@@ -36,18 +32,24 @@ type owner interface {
 
 // session is the connection of one writer or committer. It connects at its first use and after each
 // error. Its methods must not run concurrently.
+//
+// A session leaves no setting and no lock in a server process that it shares with other clients.
 type session struct {
 	owner   owner
-	config  *pgx.ConnConfig
+	config  *config
 	address string
-	// name is the application_name of the session's connections.
-	name string
-	conn *pgx.Conn
+	// token identifies the session in its name.
+	token string
+	conn  *connection
+	// attempts is the table in which the current connection has recorded the attempt, or nil.
+	attempts *tableName
 	// connects counts the connections so far.
 	connects int
 	// stopsIfFenced is true if the session must not reconnect while a newer attempt is connected.
 	stopsIfFenced bool
-	watcher       lockWatcher
+	watcher       watcher
+	// arrays is the memory for the parameters of a statement that writes rows.
+	arrays [][]byte
 	// unreplicated is set when the server stops waiting for a standby. It still reports the commit.
 	unreplicated atomic.Bool
 }
@@ -56,54 +58,71 @@ func (c *config) newSession(ctx context.Context, o owner) (*session, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	dsn, err := c.connectionString(ctx)
+	settings, _, err := c.settings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	config, err := parseConnectionString(dsn)
-	if err != nil {
-		return nil, err
+	return &session{owner: o, config: c, address: joinAddress(settings.Host, settings.Port), token: rand.Text()[:8]}, nil
+}
+
+// name returns the application_name of the session's transactions, and of a direct connection.
+func (s *session) name() string {
+	token := s.token
+	if s.conn.pooled {
+		token = pooledPrefix + token
 	}
-	s := &session{
-		owner: o, config: config, address: net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))),
-		name: applicationName(o.Lineage(), o.Attempt(), rand.Text()[:8]),
-	}
-	config.RuntimeParams["application_name"] = s.name
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+	return applicationName(s.owner.Lineage(), s.owner.Attempt(), token)
+}
+
+func (s *session) connect(ctx context.Context) (err error) {
+	s.conn, err = s.config.dial(ctx, func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Routine == "SyncRepWaitForLSN" && n.SeverityUnlocalized == "WARNING" {
 			s.unreplicated.Store(true)
 		}
-	}
-	return s, nil
-}
-
-func (s *session) dial(ctx context.Context) (*pgx.Conn, error) {
-	conn, err := pgx.ConnectConfig(ctx, s.config)
-	if code := sqlState(err); code == undefinedObject || code == invalidParameterValue {
-		// The server quotes the setting, which may be the end of an unquoted password.
-		return nil, errInvalidURL
-	}
-	return conn, err
-}
-
-// sessionSettings turns off the timeouts that would fail each try of a large transaction. It makes
-// commits durable, because the sinks delete their own copy of the rows after a commit.
-const sessionSettings = `SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
-	SELECT set_config('transaction_timeout', '0', false) WHERE current_setting('transaction_timeout', true) IS NOT NULL;
-	SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`
-
-func (s *session) connect(ctx context.Context) (err error) {
-	if s.conn, err = s.dial(ctx); err != nil {
+	})
+	if err != nil {
 		return err
 	}
-	_, err = s.exec(ctx, sessionSettings)
-	if err == nil {
-		err = s.fence(ctx)
-	}
-	if err == nil {
-		s.connects++
-	}
+	s.address, s.attempts = s.conn.address, nil
+	return s.watch(ctx, func() (err error) {
+		if !s.conn.pooled {
+			_, err = s.exec(ctx, "SET application_name = '"+s.name()+"'")
+		} else if (s.config.mode == upsertMode || s.config.mode == twoPhaseMode) && s.owner.Lineage() != "" {
+			// A lost connection of this session may have locked the row of the attempt.
+			if err = s.fence(ctx); err == nil {
+				err = s.recordAttempt(ctx)
+			}
+		}
+		if err == nil {
+			err = s.fence(ctx)
+		}
+		if err == nil {
+			s.connects++
+		}
+		return err
+	})
+}
+
+// begin begins a transaction. It turns off the timeouts that would fail each try of a large transaction.
+// It makes the commit durable, because the sinks delete their own copy of the rows after a commit.
+// Deferred constraints become immediate, so that their errors belong to a statement whose rows are known.
+func (s *session) begin(ctx context.Context) error {
+	_, err := s.exec(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL application_name = '`+s.name()+`';
+		SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0; SET CONSTRAINTS ALL IMMEDIATE;
+		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) IS NOT NULL;
+		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`)
 	return err
+}
+
+// transact runs fn in a transaction. After an error, the caller must close the session.
+func (s *session) transact(ctx context.Context, fn func() error) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if err := fn(); err != nil {
+		return err
+	}
+	return s.end(ctx, "COMMIT", "COMMIT")
 }
 
 // try connects if necessary and calls fn. After an error it disconnects, which rolls back an open
@@ -133,11 +152,15 @@ func (s *session) retry(ctx context.Context, operation string, fn func() error) 
 
 // exec runs statements that have no parameters, and returns the tag of the last statement.
 func (s *session) exec(ctx context.Context, sql string) (tag pgconn.CommandTag, err error) {
-	results, err := s.conn.PgConn().Exec(ctx, sql).ReadAll()
-	if err != nil {
-		return tag, err
-	}
-	return results[len(results)-1].CommandTag, nil
+	err = s.watch(ctx, func() error {
+		// The comment lets the watcher find a statement that runs outside a transaction.
+		results, err := s.conn.PgConn().Exec(ctx, "/* "+s.name()+" */ "+sql).ReadAll()
+		if err == nil {
+			tag = results[len(results)-1].CommandTag
+		}
+		return err
+	})
+	return tag, err
 }
 
 // end ends the transaction with a statement whose command tag must be want. The server answers such
@@ -151,21 +174,7 @@ func (s *session) end(ctx context.Context, sql, want string) error {
 }
 
 func (s *session) close() {
-	closeConn(&s.conn)
-	closeConn(&s.watcher.conn)
-}
-
-// closeConn closes *conn, if it is not nil, and sets it to nil.
-func closeConn(conn **pgx.Conn) {
-	if *conn == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	_ = (*conn).Close(ctx) // The socket is closed even after an error.
-	select {
-	case <-(*conn).PgConn().CleanupDone():
-	case <-ctx.Done():
-	}
-	*conn = nil
+	s.conn.close()
+	s.conn = nil
+	s.watcher.disconnect()
 }

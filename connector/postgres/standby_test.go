@@ -44,7 +44,7 @@ func testAbsentStandby[C any](t *testing.T, db *testDB, sink connector.Sink[item
 	setStandby("absent")
 	// The setting takes effect asynchronously. A commit that waits proves that it is in effect.
 	probe := db.connect()
-	defer closeConn(&probe)
+	defer closeConn(probe)
 	probing, stop := context.WithCancel(t.Context())
 	probed := inBackground(func() (err error) {
 		for err == nil {

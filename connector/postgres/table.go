@@ -14,6 +14,7 @@ import (
 // table describes a table as the server's catalog does.
 type table struct {
 	name tableName
+	oid  uint32
 	// kind is pg_class.relkind.
 	kind                  string
 	unlogged, rowSecurity bool
@@ -21,6 +22,10 @@ type table struct {
 	primaryKey            []string
 	// insertRules and updateRules hold the names of the enabled rules.
 	insertRules, updateRules []string
+	// references holds the tables to which the table has foreign keys.
+	references []uint32
+	// deferrable is true if the table has a deferrable unique or exclusion constraint.
+	deferrable bool
 }
 
 type column struct {
@@ -47,7 +52,9 @@ const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::t
 	array(SELECT a.attname::text FROM pg_constraint k, unnest(k.conkey) WITH ORDINALITY u(attnum, position), pg_attribute a
 		WHERE k.conrelid = c.oid AND k.contype = 'p' AND a.attrelid = c.oid AND a.attnum = u.attnum ORDER BY u.position),
 	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '3' AND ev_enabled IN ('O', 'A')),
-	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '2' AND ev_enabled IN ('O', 'A'))
+	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '2' AND ev_enabled IN ('O', 'A')),
+	array(SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f'),
+	EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate)
 	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1)`
 
 // columnsQuery follows each column's type through domains, and then through the domains of an
@@ -68,10 +75,10 @@ const columnsQuery = `WITH RECURSIVE chain(attnum, depth, typid, not_null, has_d
 var errNoTable = errors.New("does not exist")
 
 // describeTable returns a fatal error that wraps errNoTable if the table does not exist.
-func describeTable(ctx context.Context, conn *pgx.Conn, name tableName) (*table, error) {
+func describeTable(ctx context.Context, conn *connection, name tableName) (*table, error) {
 	var t table
-	var oid uint32
-	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&oid, &t.name.schema, &t.name.name, &t.kind, &t.unlogged, &t.rowSecurity, &t.primaryKey, &t.insertRules, &t.updateRules)
+	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&t.oid, &t.name.schema, &t.name.name, &t.kind, &t.unlogged, &t.rowSecurity, &t.primaryKey,
+		&t.insertRules, &t.updateRules, &t.references, &t.deferrable)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, fatalf("table %s %w in database %q; create the table or correct its name, which is case-sensitive and may begin with a schema",
 			name, errNoTable, conn.Config().Database)
@@ -80,7 +87,7 @@ func describeTable(ctx context.Context, conn *pgx.Conn, name tableName) (*table,
 		return nil, fmt.Errorf("look up table %s: %w", name, err)
 	}
 	var c column
-	rows, _ := conn.Query(ctx, columnsQuery, oid)
+	rows, _ := conn.Query(ctx, columnsQuery, t.oid)
 	_, err = pgx.ForEachRow(rows, []any{&c.name, &c.declared, &c.base, &c.typ.oid, &c.typ.textual, &c.required, &c.generated}, func() error {
 		if n := len(t.columns); n == 0 || t.columns[n-1].name != c.name {
 			t.columns = append(t.columns, c)
@@ -102,6 +109,8 @@ func (t *table) refuseRules(rules []string) error {
 	}
 	return fatalf("table %s has rules that the sink cannot apply (%s); replace them with triggers, or write to another table", t.name, quoteAll(rules))
 }
+
+func (t *table) refersTo(other *table) bool { return slices.Contains(t.references, other.oid) }
 
 func (t *table) columnNames() []string {
 	names := make([]string, len(t.columns))

@@ -12,17 +12,22 @@ type tableWriter struct {
 }
 
 func (c *config) openTableWriter(ctx connector.SinkContext) (*tableWriter, error) {
-	s, d, err := c.open(ctx.Context(), ctx, ctx.Subtask() == 0)
+	s, all, err := c.open(ctx.Context(), ctx, ctx.Subtask() == 0)
 	if err != nil {
 		return nil, err
 	}
 	// A fenced writer would overwrite newer rows, or prepare transactions that block the new attempt.
 	s.stopsIfFenced = true
+	d := all[0]
 	encoder, err := c.newRowEncoder(d)
+	if err == nil {
+		err = d.checkRecords(ctx.Context(), s)
+	}
 	if err != nil {
 		s.close()
 		return nil, err
 	}
+	encoder.describe = s.describe
 	return &tableWriter{ctx: ctx, session: s, destination: d, encoder: encoder}, nil
 }
 

@@ -12,45 +12,73 @@ import (
 var errOmitted = errors.New("a BEFORE trigger has returned NULL, so the table has not stored the row; " +
 	"this is harmless if the trigger writes the row elsewhere or drops it on purpose")
 
-// transaction is an open transaction that writes rows of one layout.
+// transaction is an open transaction. It writes to one table at a time, with rows of one layout.
 type transaction struct {
 	session *session
-	table   tableName
-	layout  *layout
+	// config is the configuration of the table.
+	config *config
+	table  *table
+	layout *layout
 	// targets holds the column of each value, and key the positions of the key's columns.
 	targets []column
 	key     []int
-	// send writes rows with one statement. It returns the number of rows that the server has accepted
-	// but not stored in the table, and the field omitted is the sum of those numbers.
-	send        func(ctx context.Context, rows rowSource) (omitted int64, err error)
-	omitted     int64
-	deadLetters deadLetters
+	// ignored counts the rows that IgnoreConflicts has omitted. omitted counts the other rows that the server
+	// has accepted but not stored, and omittedFrom is the table of the last of those.
+	ignored, omitted int64
+	omittedFrom      tableName
+	deadLetters      deadLetters
 }
 
-// begin begins a transaction that inserts rows.
-//
-// It locks the table against changes and then describes it again, because the server would misread
-// binary values after a change of a column's type. Deferred constraints become immediate, so that
-// their errors belong to a statement whose rows are known.
+// begin begins a transaction that writes to the table of d.
 func begin(ctx context.Context, s *session, d *destination, l *layout) (*transaction, error) {
-	name := d.table.name
-	_, err := s.exec(ctx, fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE; LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE", name))
-	if err != nil {
-		return nil, fmt.Errorf("begin a transaction on table %s: %w", name, err)
+	if err := s.begin(ctx); err != nil {
+		return nil, fmt.Errorf("begin a transaction on table %s: %w", d.table.name, err)
 	}
-	current, err := describeTable(ctx, s.conn, name)
-	if err == nil {
-		err = current.refuseRules(current.insertRules)
-	}
-	if err != nil {
+	if err := s.checkAttempt(ctx); err != nil {
 		return nil, err
 	}
-	t := &transaction{session: s, table: name, layout: l, key: l.positions(d.key), deadLetters: deadLetters{session: s, destination: d}}
-	if t.targets, err = current.targets(l.names); err != nil {
-		return nil, fatalf("the table has changed since the rows were encoded with the columns (%s), and must accept those rows until they are written: %w", quoteAll(l.names), err)
+	t := &transaction{session: s, deadLetters: deadLetters{session: s}}
+	if err := t.use(ctx, d, l); err != nil {
+		return nil, err
 	}
-	t.send = t.copyRows
 	return t, nil
+}
+
+// use directs the following rows to the table of d. It locks the table against changes and then describes
+// it again, because the server would misread binary values after a change of a column's type.
+func (t *transaction) use(ctx context.Context, d *destination, l *layout) (err error) {
+	if t.layout == l {
+		return nil
+	}
+	name := d.table.name
+	if _, err := t.session.exec(ctx, fmt.Sprintf("LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE", name)); err != nil {
+		return fmt.Errorf("lock table %s: %w", name, err)
+	}
+	if t.table, err = describeTable(ctx, t.session.conn, name); err != nil {
+		return err
+	}
+	if err := t.table.refuseRules(t.table.insertRules); err != nil {
+		return err
+	}
+	t.config, t.layout, t.key, t.deadLetters.destination = d.config, l, l.positions(d.key), d
+	if t.targets, err = t.table.targets(l.names); err == nil && t.key == nil && t.config.upserts() {
+		err = fmt.Errorf("the rows lack the key (%s)", quoteAll(d.key))
+	}
+	if err != nil {
+		return fatalf("the table has changed since the rows were encoded with the columns (%s), and must accept those rows until they are written: %w", quoteAll(l.names), err)
+	}
+	return nil
+}
+
+// send writes rows. It returns the number of rows that the server has accepted but not stored.
+func (t *transaction) send(ctx context.Context, rows rowSource) (omitted int64, err error) {
+	switch {
+	case t.config.upserts():
+		return t.changeRows(ctx, rows)
+	case t.config.ignoreConflicts:
+		return t.insertNewRows(ctx, rows)
+	}
+	return t.copyRows(ctx, rows)
 }
 
 // write writes the rows of a buffer, and passes the bad rows to the dead letters.
@@ -94,11 +122,28 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 		}
 		return t.writeRange(ctx, rows, middle, to)
 	}
+	if t.config.ignoreConflicts && errors.Is(rejection, errSameCheckpoint) {
+		t.ignored++
+		return nil
+	}
+	if sqlState(rejection) == numericOutOfRange {
+		if err := t.checkSequences(ctx); err != nil {
+			return err
+		}
+	}
 	texts, err := t.layout.texts(rows.row(from))
 	if err != nil {
 		return connector.Fatal(err)
 	}
-	cause := fmt.Errorf("table %s rejects the row: %w", t.table, withDetail(rejection))
+	cause := fmt.Errorf("table %s rejects the row: %w", t.table.name, withDetail(rejection))
+	switch code := sqlState(rejection); {
+	case isDeletion(rows.row(from)):
+		cause = fmt.Errorf("table %s rejects the deletion: %w", t.table.name, withDetail(rejection))
+	case code == uniqueViolation && t.config.copies():
+		cause = fmt.Errorf("%w (postgres.IgnoreConflicts omits such rows, for example after --rewind)", cause)
+	case code == foreignKeyViolation && t.session.config.mode != multiMode:
+		cause = fmt.Errorf("%w (if the job writes both tables, use one postgres.MultiSink)", cause)
+	}
 	return t.deadLetters.add(ctx, t.layout.badRow(texts, t.key, cause), rows.times[from])
 }
 
@@ -122,14 +167,18 @@ func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, e
 	}
 	switch {
 	case err == nil:
-		t.omitted += omitted
+		if t.config.ignoreConflicts {
+			t.ignored += omitted
+		} else if omitted > 0 {
+			t.omitted, t.omittedFrom = t.omitted+omitted, t.table.name
+		}
 		_, err = s.exec(ctx, "RELEASE weir")
 	case rejected:
 		rejection = err
 		_, err = s.exec(ctx, "ROLLBACK TO weir; RELEASE weir")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write to table %s: %w", t.table, withDetail(err))
+		return nil, fmt.Errorf("write to table %s: %w", t.table.name, withDetail(err))
 	}
 	return rejection, nil
 }
@@ -142,12 +191,15 @@ func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
 	if err := t.deadLetters.flush(ctx); err != nil {
 		return err
 	}
-	if err := t.session.watch(ctx, func() error { return t.session.end(ctx, sql, wantTag) }); err != nil {
-		return fmt.Errorf("end the transaction on table %s: %w", t.table, err)
+	if err := t.session.end(ctx, sql, wantTag); err != nil {
+		return fmt.Errorf("end the transaction on table %s: %w", t.table.name, err)
 	}
 	t.deadLetters.report(ctx)
+	if t.ignored > 0 {
+		t.session.owner.Count("conflictsIgnored", t.ignored)
+	}
 	if t.omitted > 0 {
-		connector.ReportSkipped(counter{t.session.owner, ctx}, t.omitted, "a row for table "+t.table.String(), errOmitted)
+		connector.ReportSkipped(counter{t.session.owner, ctx}, t.omitted, "a row for table "+t.omittedFrom.String(), errOmitted)
 	}
 	return nil
 }

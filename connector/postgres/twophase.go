@@ -78,6 +78,7 @@ func (p protocol[T]) NewCoordinator(ctx connector.CommitterContext) (twophase.Co
 type typedParticipant[T any] struct{ *participant }
 
 func (p typedParticipant[T]) Write(_ Transaction, vals []T, times []int64) error {
+	p.encoder.described = false
 	for i := range vals {
 		if err := p.add(unsafe.Pointer(&vals[i]), times[i]); err != nil {
 			return err
@@ -107,6 +108,12 @@ func (c *config) openParticipant(ctx connector.SinkContext) (*participant, error
 			"set it to at least %d and restart the server, lower the parallelism, or use postgres.Sink", have, w.session.address, ctx.Parallelism(), need)
 	}
 	p := &participant{tableWriter: w}
+	w.encoder.describe = func(ctx context.Context, name tableName) (*table, error) {
+		if p.open != nil {
+			return p.open.table, nil // The transaction has locked the table.
+		}
+		return w.session.describe(ctx, name)
+	}
 	// A transaction of a checkpoint whose barrier this subtask has not reached waits for this subtask.
 	w.session.watcher.waitsForCaller = func(gid string) bool {
 		id, ok := parseTransactionID(gid)

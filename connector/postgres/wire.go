@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"math"
@@ -70,13 +71,23 @@ func (w wireType) isBinaryOf(t sqlType) bool {
 // valid reports whether appendText accepts the value.
 func (w wireType) valid(value []byte) bool {
 	if size := wireTypes[w].size; size > 0 {
-		return len(value) == size
+		return len(value) == size || w.isWidened(value)
 	}
 	return w != wireJSONB || len(value) > 0
 }
 
+// isWidened reports whether a value of an encoding with a fixed size consists of that many zero bytes and
+// a text. Such a value was encoded after its column had got another type.
+func (w wireType) isWidened(value []byte) bool {
+	size := wireTypes[w].size
+	return size > 0 && len(value) > size && len(bytes.TrimLeft(value, "\x00")) == len(value)-size
+}
+
 // appendText appends the text format of a valid value.
 func (w wireType) appendText(dst, value []byte) []byte {
+	if w.isWidened(value) {
+		return append(dst, value[wireTypes[w].size:]...)
+	}
 	switch w {
 	case wireBool:
 		return strconv.AppendBool(dst, value[0] != 0)

@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// Behind a pooler, a new attempt cannot end the idle connection of a paused writer. It records its
+// number in the marker table instead, and then ends the open transactions of earlier attempts. A writer
+// names each transaction before it reads that number, so the transaction either is ended or stops.
+
+func attemptKey(lineage string) string { return "weir:attempt:" + shortID(lineage) }
+
+// recordAttempt records the owner's attempt in the marker table, unless a newer attempt is recorded.
+func (s *session) recordAttempt(ctx context.Context) error {
+	c, o := s.config, s.owner
+	t, err := describeTable(ctx, s.conn, c.table)
+	if err != nil {
+		return err
+	}
+	markers := c.markerTable.orSchema(t.name.schema)
+	err = markerTable(c.mode).ensure(ctx, s, markers)
+	if c.mode == upsertMode && errors.Is(markFatal(err), connector.ErrFatal) {
+		o.Logger().Warn("the sink connects through a pooler and cannot use its marker table, so a paused process of an earlier attempt could overwrite newer rows", "error", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	keys, attempts := []string{attemptKey(o.Lineage())}, []int64{o.Attempt()}
+	if committer, ok := o.(connector.CommitterContext); ok {
+		for _, f := range committer.FormerLineages() {
+			keys, attempts = append(keys, attemptKey(f.Lineage)), append(attempts, f.LastAttempt+1)
+		}
+	}
+	s.attempts = &markers
+	return s.transact(ctx, func() error {
+		_, err := s.conn.Exec(ctx, fmt.Sprintf(`INSERT INTO %s AS m (key, marker, job, updated_at) SELECT *, $3::text, now() FROM unnest($1::text[], $2::bigint[])
+			ON CONFLICT (key) DO UPDATE SET marker = EXCLUDED.marker, updated_at = now() WHERE m.marker < EXCLUDED.marker`, markers), keys, attempts, o.Job())
+		return err
+	})
+}
+
+// checkAttempt returns errFenced if a newer attempt is recorded.
+func (s *session) checkAttempt(ctx context.Context) error {
+	if s.attempts == nil {
+		return nil
+	}
+	var newest int64
+	key := attemptKey(s.owner.Lineage())
+	switch err := s.conn.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(max(marker), -1) FROM %s WHERE key = $1`, s.attempts), key).Scan(&newest); {
+	case err != nil:
+		return fmt.Errorf("read the newest attempt from table %s: %w", s.attempts, err)
+	case newest > s.owner.Attempt():
+		return fmt.Errorf("%w: attempt %d; if the checkpoint directory comes from a backup, delete the row %q from table %s", errFenced, newest, key, s.attempts)
+	case newest < s.owner.Attempt():
+		return fmt.Errorf("table %s has lost the row %q, which the next connection writes again", s.attempts, key)
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+//go:build long
+
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// newPooledDB creates a database with the table items, and with a pool of its own in PgBouncer. The url of
+// the result leads to the pool, and its connection directly to the server.
+func newPooledDB(t *testing.T) *testDB {
+	admin := newDB(t, "")
+	url, err := os.ReadFile(filepath.Join(serverDir(t), "pool-url"))
+	if err != nil {
+		t.Skip("the server has no pooler: run postgres.sh pool")
+	}
+	admin.exec("CREATE DATABASE " + admin.schema + " TEMPLATE template0")
+	admin.exec(fmt.Sprintf("ALTER DATABASE %[1]s SET statement_timeout = '1h'; ALTER DATABASE %[1]s SET synchronous_commit = off", admin.schema))
+	t.Cleanup(func() { admin.exec("DROP DATABASE " + admin.schema + " WITH (FORCE)") })
+	db := &testDB{t: t, url: admin.url + "&search_path=public&dbname=" + admin.schema, schema: "public"}
+	db.conn = db.connect()
+	t.Cleanup(func() { closeConn(db.conn) })
+	db.exec(itemsTable)
+	db.url = strings.TrimSpace(string(url)) + "&default_query_exec_mode=exec&dbname=" + admin.schema
+	return db
+}
+
+// client runs statements on a new connection, which stays open.
+func (db *testDB) client(sql string) *pgx.Conn {
+	conn := db.connect()
+	db.t.Cleanup(func() { closeConn(conn) })
+	_, err := conn.Exec(db.context(), sql)
+	must(db.t, err)
+	return conn
+}
+
+func TestRealPooler(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db, j := newPooledDB(t), newJob(t)
+		paused := mustStartIn[item](m, j, "items", URL(db.url))
+		must(t, paused.write(items(1)...))
+
+		// The pool hands out the process that was used last.
+		neighbor := db.client("BEGIN; INSERT INTO items VALUES (-1)")
+		var settings string
+		must(t, neighbor.QueryRow(t.Context(), `SELECT concat_ws('|', current_setting('application_name'), current_setting('statement_timeout'),
+			current_setting('synchronous_commit'))`).Scan(&settings))
+		if settings != "|1h|off" {
+			t.Errorf("another client has the settings %s", settings)
+		}
+		// Release 62153cb leaves its name in the pool.
+		named := "SET application_name = '" + applicationName(j.base.LineageID, 1, "released") + "'; BEGIN; "
+		inheritor, released := db.client(named+"TABLE items"), db.client(named+"INSERT INTO items VALUES (2)")
+		s, _, err := newConfig(m, reflect.TypeFor[item](), "items", []Option{URL(db.url)}).open(t.Context(), j.context(0, 1), false)
+		must(t, err)
+		defer s.close()
+		must(t, s.begin(t.Context()))
+		_, err = s.exec(t.Context(), "INSERT INTO items VALUES (3)")
+		must(t, err)
+
+		a := mustStartIn[item](m, j, "items", URL(db.url))
+		if released.Ping(t.Context()) == nil || s.conn.Ping(t.Context()) == nil {
+			t.Error("a transaction of the earlier attempt has survived")
+		}
+		must(t, a.write(items(2, 3)...))
+		// The engine publishes nothing for a fenced write-ahead sink.
+		if m != writeAheadMode {
+			if err := paused.write(item{2, "old"}); !errors.Is(err, errFenced) {
+				t.Errorf("the earlier attempt gets %v", err)
+			}
+		}
+		for _, other := range []*pgx.Conn{neighbor, inheritor} {
+			_, err := other.Exec(t.Context(), "ROLLBACK")
+			must(t, err)
+		}
+
+		db.exec("SET application_name = 'migration'; BEGIN; LOCK items")
+		wait := inBackground(func() error { return a.write(items(4)...) })
+		j.awaitProblem("application 'migration'")
+		db.exec("COMMIT")
+		must(t, wait())
+		db.expect("SELECT name FROM items ORDER BY id", "item 1", "item 2", "item 3", "item 4")
+	})
+}
+
+func TestRealPoolerKeepsPreparedTransactions(t *testing.T) {
+	t.Parallel()
+	db, j := newPooledDB(t), newJob(t)
+	direct := mustStart(j, TwoPhaseSink[item]("items", URL(db.conn.Config().ConnString())))
+	restored := direct.mustPrepare(items(1)...)
+	direct.mustPrepare(items(2)...)
+	sink := TwoPhaseSink[item]("items", URL(db.url), DeadLetterTable("dead"))
+	a := mustStart(j, sink, restored...)
+
+	other, err := sink.NewWriter(j.context(1, 2))
+	must(t, err)
+	defer other.Close()
+	pending := a.mustPrepare(items(3)...)
+	must(t, other.Write(items(3, 4), make([]int64, 2)))
+	more, err := other.PreCommit(j.checkpoint)
+	must(t, err)
+	must(t, a.commit(append(pending, more...)))
+	db.expect(itemIDs, "1", "3", "4")
+	db.expect("SELECT key FROM dead", "3")
+	db.expect("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()")
+}

@@ -1,0 +1,205 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+// publisher implements writeahead.Publisher. The kit repeats its calls after an error.
+type publisher struct {
+	session      *session
+	markers      tableName
+	destinations []*destination
+}
+
+func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext) (writeahead.Publisher[[]byte], error) {
+	s, all, err := c.open(ctx, o, true)
+	if err != nil {
+		return nil, err
+	}
+	return &publisher{s, all[0].markers, all}, nil
+}
+
+func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahead.Marker, err error) {
+	err = p.session.try(ctx, func() (err error) {
+		m, err = readMarker(ctx, p.session, p.markers, key)
+		return err
+	})
+	return m, err
+}
+
+func unreadableLog(cause error) error {
+	return fatalf("cannot read the write-ahead log: %w; run the previous version of the job until it has published the log, and suspend it", cause)
+}
+
+func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[[]byte]) error {
+	tables, err := parseTables(b.Format, p.session.config.tableNames())
+	if err != nil {
+		return unreadableLog(err)
+	}
+	first := slices.IndexFunc(tables, func(l loggedTable) bool { return l.layout != nil })
+	if first < 0 {
+		return unreadableLog(errors.New("the list of tables is empty"))
+	}
+	return p.session.try(ctx, func() error {
+		t, err := begin(ctx, p.session, p.destinations[first], tables[first].layout)
+		if err != nil {
+			return err
+		}
+		// The marker comes first, so that a second publisher of the batch stops before it sends rows.
+		if err := advanceMarker(ctx, p.session, p.markers, b.Key, b.Previous, b.Marker); err != nil {
+			return err
+		}
+		if err := writeTables(ctx, t, b, p.destinations, tables); err != nil {
+			return err
+		}
+		return t.commit(ctx)
+	})
+}
+
+// loggedRows calls fn with each row and each dead letter of one table, and returns the first error.
+type loggedRows func(fn func(row []byte, eventTime int64) error) error
+
+func (l loggedTable) rows(ctx context.Context, b *writeahead.Batch[[]byte], d *destination) loggedRows {
+	return func(fn func([]byte, int64) error) error {
+		return b.Encoded(ctx, func(record []byte, eventTime int64) error {
+			row, ok := bytes.CutPrefix(record, l.prefix)
+			switch {
+			case !ok:
+				return nil
+			case isDeletion(row) && !d.config.upserts():
+				return unreadableLog(fmt.Errorf("it has deletions for table %s, into which the sink only inserts", d.table.name))
+			}
+			return fn(row, eventTime)
+		})
+	}
+}
+
+// writeTables writes the first of the tables and then the others. If one of the others refers to the
+// first, the deletions from the first come last. It reads the batch once for each table.
+func writeTables(ctx context.Context, t *transaction, b *writeahead.Batch[[]byte], all []*destination, tables []loggedTable) error {
+	if len(all) == 0 {
+		return nil
+	}
+	d, l := all[0], tables[0].layout
+	var deletions postponedDeletions
+	if l != nil {
+		if err := t.use(ctx, d, l); err != nil {
+			return err
+		}
+		rows := tables[0].rows(ctx, b, d)
+		if d.config.upserts() && slices.ContainsFunc(all[1:], func(later *destination) bool { return later.table.refersTo(d.table) }) {
+			rows = deletions.takeFrom(rows, t.keyAppender())
+		}
+		if err := writeRows(ctx, t, rows); err != nil {
+			return err
+		}
+	}
+	if err := writeTables(ctx, t, b, all[1:], tables[1:]); err != nil || deletions.rows.len() == 0 {
+		return err
+	}
+	if err := t.use(ctx, d, l); err != nil {
+		return err
+	}
+	return writeChunks(ctx, t, deletions.each)
+}
+
+// postponedDeletions holds the deletions of one table in memory.
+type postponedDeletions struct {
+	rows rowBuffer
+	// superseded is true for a deletion that is not the last change of its key.
+	superseded []bool
+}
+
+// takeFrom returns rows without the deletions, which it keeps. The result may be read only once.
+func (p *postponedDeletions) takeFrom(rows loggedRows, appendKey func(dst, row []byte) ([]byte, error)) loggedRows {
+	var key []byte
+	last := map[string]int{}
+	return func(fn func([]byte, int64) error) error {
+		return rows(func(row []byte, eventTime int64) (err error) {
+			if isDeadLetter(row) {
+				return fn(row, eventTime)
+			}
+			if key, err = appendKey(key[:0], row); err != nil {
+				return err
+			}
+			if earlier, ok := last[string(key)]; ok {
+				p.superseded[earlier] = true
+			}
+			if !isDeletion(row) {
+				return fn(row, eventTime)
+			}
+			last[string(key)], p.superseded = p.rows.len(), append(p.superseded, false)
+			p.rows.extend(append(p.rows.data, row...), eventTime)
+			return nil
+		})
+	}
+}
+
+func (p *postponedDeletions) each(fn func([]byte, int64) error) error {
+	for i, superseded := range p.superseded {
+		if !superseded {
+			if err := fn(p.rows.row(i), p.rows.times[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeRows streams the rows into one COPY, if the table is written with COPY. Only if the server rejects
+// a row does it read them again, in chunks that are small enough to search for the bad rows.
+func writeRows(ctx context.Context, t *transaction, rows loggedRows) error {
+	if !t.config.copies() {
+		return writeChunks(ctx, t, rows)
+	}
+	hasDeadLetters := false
+	rejection, err := t.trySend(ctx, func(fn func(row []byte) error) error {
+		return rows(func(row []byte, _ int64) error {
+			if isDeadLetter(row) {
+				hasDeadLetters = true
+				return nil
+			}
+			return fn(row)
+		})
+	})
+	switch {
+	case err != nil:
+		return err
+	case rejection != nil:
+		return writeChunks(ctx, t, rows)
+	case hasDeadLetters:
+		return rows(func(row []byte, eventTime int64) error { return t.addIfDeadLetter(ctx, row, eventTime) })
+	}
+	return nil
+}
+
+// searchRows limits the chunks of a batch. Each failed statement leaves its rows in the table as dead
+// tuples.
+const searchRows = 4096
+
+func writeChunks(ctx context.Context, t *transaction, rows loggedRows) error {
+	var chunk rowBuffer
+	err := rows(func(row []byte, eventTime int64) error {
+		if chunk.extend(append(chunk.data, row...), eventTime); chunk.len() < searchRows && !chunk.full() {
+			return nil
+		}
+		defer chunk.reset()
+		return t.write(ctx, &chunk)
+	})
+	if err != nil {
+		return err
+	}
+	return t.write(ctx, &chunk)
+}
+
+func (p *publisher) Close() error {
+	p.session.close()
+	return nil
+}

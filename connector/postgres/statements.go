@@ -1,0 +1,163 @@
+package postgres
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/connector"
+)
+
+// insertNewRows inserts the rows that conflict with no other row, and returns the number of the others.
+// The rows must stay valid until it returns.
+func (t *transaction) insertNewRows(ctx context.Context, source rowSource) (ignored int64, _ error) {
+	var rows [][]byte
+	if err := source(func(row []byte) error { rows = append(rows, row); return nil }); err != nil {
+		return 0, err
+	}
+	return t.insertRows(ctx, rows, "DO NOTHING")
+}
+
+// changeRows applies deletions and upserts. The rows must stay valid until it returns.
+func (t *transaction) changeRows(ctx context.Context, source rowSource) (omitted int64, _ error) {
+	deletions, upserts, err := t.netChanges(source)
+	if err == nil {
+		err = t.deleteRows(ctx, deletions)
+	}
+	if err != nil {
+		return 0, err
+	}
+	var key, updates []string
+	for i, c := range t.targets {
+		if slices.Contains(t.key, i) {
+			key = append(key, c.name)
+		} else {
+			updates = append(updates, fmt.Sprintf("%[1]s = EXCLUDED.%[1]s", quote(c.name)))
+		}
+	}
+	if len(updates) == 0 {
+		_, err := t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO NOTHING", quoteAll(key)))
+		return 0, err // DO NOTHING does not count the rows that exist.
+	}
+	return t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO UPDATE SET %s", quoteAll(key), strings.Join(updates, ", ")))
+}
+
+// netChanges returns all deletions, and the last row of each key unless that row is a deletion, because
+// one statement cannot change a row twice. Keys that are equal only for the server, such as 1.0 and 1.00,
+// fail the upsert, and the search for the bad row then writes them one after the other.
+func (t *transaction) netChanges(source rowSource) (deletions, upserts [][]byte, err error) {
+	var keys []byte
+	appendKey, last := t.keyAppender(), map[string]int{}
+	err = source(func(row []byte) (err error) {
+		start := len(keys)
+		if keys, err = appendKey(keys, row); err != nil {
+			return err
+		}
+		key := unsafe.String(&keys[start], len(keys)-start) // These bytes never change.
+		if earlier, ok := last[key]; ok {
+			upserts[earlier] = nil
+		}
+		if isDeletion(row) {
+			deletions = append(deletions, row)
+		} else {
+			last[key], upserts = len(upserts), append(upserts, row)
+		}
+		return nil
+	})
+	return deletions, slices.DeleteFunc(upserts, func(row []byte) bool { return row == nil }), err
+}
+
+// keyAppender returns a function that appends bytes that identify the key of a row.
+func (t *transaction) keyAppender() func(dst, row []byte) ([]byte, error) {
+	var values [][]byte
+	return func(dst, row []byte) (_ []byte, err error) {
+		if values, err = t.layout.values(values, row); err != nil {
+			return nil, connector.Fatal(err)
+		}
+		for _, at := range t.key {
+			if values[at] == nil {
+				return nil, fatalf("a row for table %s has no value for the key column %q; keep the previous key until the write-ahead log is published", t.table.name, t.layout.names[at])
+			}
+			dst = append(binary.AppendUvarint(dst, uint64(len(values[at]))), values[at]...)
+		}
+		return dst, nil
+	}
+}
+
+// insertRows returns the number of rows that it has not stored. It casts to types without modifiers,
+// because a cast to varchar(n) would truncate a value that the assignment rejects.
+func (t *transaction) insertRows(ctx context.Context, rows [][]byte, onConflict string) (omitted int64, _ error) {
+	var all []int
+	var casts []string
+	for i, c := range t.targets {
+		all, casts = append(all, i), append(casts, fmt.Sprintf("u.%s::%s", quote(c.name), c.base))
+	}
+	stored, err := t.execWithRows(ctx, fmt.Sprintf("INSERT INTO %s AS target (%s) SELECT %s FROM %s ON CONFLICT %s",
+		t.table.name, quoteAll(t.layout.names), strings.Join(casts, ", "), t.unnest(all), onConflict), rows, all)
+	return int64(len(rows)) - stored, err
+}
+
+func (t *transaction) deleteRows(ctx context.Context, rows [][]byte) error {
+	var conditions []string
+	for _, at := range t.key {
+		c := t.targets[at]
+		typ := c.base
+		switch c.typ.oid {
+		case pgtype.NumericOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID, pgtype.IntervalOID:
+			typ = c.declared // The insert has rounded the key to the column's precision.
+		}
+		conditions = append(conditions, fmt.Sprintf("target.%[1]s::%[2]s = u.%[1]s::%[3]s", quote(c.name), c.base, typ))
+	}
+	_, err := t.execWithRows(ctx, fmt.Sprintf("DELETE FROM %s AS target USING %s WHERE %s", t.table.name, t.unnest(t.key), strings.Join(conditions, " AND ")), rows, t.key)
+	return err
+}
+
+// unnest returns the SQL for the table u, which consists of the parameters of execWithRows.
+func (t *transaction) unnest(columns []int) string {
+	var parameters, names []string
+	for i, at := range columns {
+		parameters, names = append(parameters, fmt.Sprintf("$%d::text[]", i+1)), append(names, t.layout.names[at])
+	}
+	return fmt.Sprintf("unnest(%s) AS u(%s)", strings.Join(parameters, ", "), quoteAll(names))
+}
+
+// execWithRows runs a statement with one array of texts for each of the columns, unless there are no rows.
+func (t *transaction) execWithRows(ctx context.Context, sql string, rows [][]byte, columns []int) (affected int64, err error) {
+	if len(rows) == 0 {
+		return 0, nil
+	}
+	s := t.session
+	for len(s.arrays) < len(columns) {
+		s.arrays = append(s.arrays, nil)
+	}
+	arrays := s.arrays[:len(columns)]
+	for i, array := range arrays {
+		array = array[:0]
+		// The header has the dimensions, a flag for NULL, the element type, the length and the lower bound.
+		for _, n := range [...]uint32{1, 1, pgtype.TextOID, uint32(len(rows)), 1} {
+			array = binary.BigEndian.AppendUint32(array, n)
+		}
+		arrays[i] = array
+	}
+	var values [][]byte
+	for _, row := range rows {
+		if values, err = t.layout.values(values, row); err != nil {
+			return 0, connector.Fatal(err)
+		}
+		for i, at := range columns {
+			array := binary.BigEndian.AppendUint32(arrays[i], nullLength)
+			if start := len(array); values[at] != nil {
+				array = t.layout.types[at].appendText(array, values[at])
+				binary.BigEndian.PutUint32(array[start-4:], uint32(len(array)-start))
+			}
+			arrays[i] = array
+		}
+	}
+	tag, err := s.conn.PgConn().ExecParams(ctx, sql, arrays, nil, []int16{pgtype.BinaryFormatCode}, nil).Close()
+	return tag.RowsAffected(), err
+}

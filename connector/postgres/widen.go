@@ -1,0 +1,91 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/connector/internal/badrecord"
+)
+
+// describe describes a table outside a transaction. It waits for a server that is unreachable.
+func (s *session) describe(ctx context.Context, name tableName) (t *table, err error) {
+	err = s.retry(ctx, "looking up a table in PostgreSQL", func() (err error) {
+		t, err = describeTable(ctx, s.conn, name)
+		return err
+	})
+	return t, err
+}
+
+// dependsOnColumn reports whether a wider column might accept a value that could not be encoded.
+func dependsOnColumn(err error) bool {
+	return !badrecord.IsPanic(err) && !errors.Is(err, errNUL) && !errors.Is(err, errInvalidUTF8)
+}
+
+// followTable adapts the encoder to the columns whose types have changed. The layout stays the same,
+// because rows in the buffer and in the log have it.
+func (e *rowEncoder) followTable(ctx context.Context) error {
+	t, err := e.describe(ctx, e.table)
+	if err != nil {
+		return err
+	}
+	e.described = true
+	for _, current := range t.columns {
+		i := slices.Index(e.layout.names, current.name)
+		if i < 0 || e.columns[i].base == current.base {
+			continue
+		}
+		c, w := &e.columns[i], e.layout.types[i]
+		value, err := newValueEncoder(c.typ, current.typ)
+		if err != nil {
+			return fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.name, t.name, current.declared, c.goName, c.typ, err)
+		}
+		if w == wireText || wireTypes[w].size > 0 {
+			c.value, c.base = widened(c.value, value), current.base
+		}
+	}
+	return nil
+}
+
+// widened returns an encoder that uses wide for the values that narrow rejects; see wireType.isWidened.
+// Equal values keep equal encodings.
+func widened(narrow, wide valueEncoder) valueEncoder {
+	var buffer []byte
+	return valueEncoder{narrow.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := narrow.append(dst, p)
+		if err == nil {
+			return out, null, nil
+		}
+		if buffer, null, err = wide.append(buffer[:0], p); err != nil || null {
+			return dst, null, err
+		}
+		return wide.wire.appendText(append(dst, make([]byte, wireTypes[narrow.wire].size)...), buffer), false, nil
+	}}
+}
+
+const sequenceRemedy = "change the column and its sequence to bigint, or raise the sequence's limit, and start the job again"
+
+// checkSequences fails if a sequence has passed the range of the column that it fills. The server
+// reports that with the same error as a value of a row that is out of range.
+func (t *transaction) checkSequences(ctx context.Context) error {
+	var name string
+	err := t.session.watch(ctx, func() error {
+		return t.session.conn.QueryRow(ctx, `SELECT a.attname::text FROM pg_attrdef f
+			JOIN pg_attribute a ON a.attrelid = f.adrelid AND a.attnum = f.adnum
+			JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass
+			JOIN pg_class c ON c.oid = d.refobjid JOIN pg_namespace n ON n.oid = c.relnamespace
+			WHERE f.adrelid = $1::oid AND a.attname <> ALL ($2::text[]) AND a.attlen IN (2, 4)
+			AND (SELECT abs(last_value) FROM pg_sequences WHERE schemaname = n.nspname AND sequencename = c.relname) >= 2 ^ (8 * a.attlen - 1)`,
+			t.table.oid, t.layout.names).Scan(&name)
+	})
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return fatalf("the sequence of column %q of table %s has passed the column's range; %s", name, t.table.name, sequenceRemedy)
+}
