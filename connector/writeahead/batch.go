@@ -77,6 +77,12 @@ type batchReader struct {
 	readErr error
 }
 
+// incomplete returns the error for a publisher that has succeeded without a complete scan.
+func (r *batchReader) incomplete() error {
+	return connector.Fatal(fmt.Errorf("the publisher has reported success for marker %d without reading all %d records of the batch, so records may be missing in the destination; "+
+		"Publish must fail if Batch.Records fails", r.marker, r.records()))
+}
+
 func (r *batchReader) records() (n int64) {
 	for _, s := range r.segments {
 		n += s.Records

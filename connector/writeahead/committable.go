@@ -75,6 +75,7 @@ func (c *storedCommittable) validate() error {
 const (
 	logDir       = "log/"
 	publishedDir = "published/"
+	retainedDir  = "retained/"
 )
 
 // attemptName is the part of blob names that identifies an attempt. The engine's lineages consist

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
@@ -32,7 +33,8 @@ type committer struct {
 	// lineage only if the job's directory was moved or copied.
 	cursors map[string]*cursor
 	// checked is true once a sweep has checked the marker.
-	checked bool
+	checked   bool
+	retention retention
 }
 
 func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c *config, d destination) *committer {
@@ -47,8 +49,9 @@ func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c 
 // same order in every attempt.
 type checkpointLog struct {
 	// first is the first committable. The others agree with it in checkpoint and lineage.
-	first    storedCommittable
-	segments []logSegment
+	first        storedCommittable
+	committables []storedCommittable
+	segments     []logSegment
 }
 
 func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
@@ -57,6 +60,7 @@ func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
 			logs = append(logs, checkpointLog{first: c.stored})
 		}
 		log := &logs[len(logs)-1]
+		log.committables = append(log.committables, c.stored)
 		for _, s := range c.stored.Segments {
 			log.segments = append(log.segments, logSegment{s, c.stored.segmentName(s.Number), c.stored.Format, i})
 		}
@@ -77,6 +81,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 	for _, log := range groupByCheckpoint(committables) {
 		cur := c.cursor(log.first.Lineage)
 		cur.expected = max(cur.expected, markerAt(log.first.Checkpoint, len(log.segments)))
+		cur.mixedFormats = cur.mixedFormats || slices.ContainsFunc(log.segments, func(s logSegment) bool { return s.format != log.first.Format })
 		err := c.publishCheckpoint(ctx, cur, &log)
 		if errors.Is(err, errSegmentLost) {
 			return c.lostFrom(&log, cur.marker, len(committables), err)
@@ -84,6 +89,8 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 		if err != nil {
 			return fmt.Errorf("publish checkpoint %d: %w", log.first.Checkpoint, err)
 		}
+		c.retention.published(&log)
+		c.expire(ctx)
 	}
 	return nil
 }
@@ -103,7 +110,9 @@ func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *che
 			return err
 		}
 		killpoint.Reach("writeahead.recorded")
-		c.deleteSegments(ctx, log.segments[deleted:published])
+		if !c.config.retains() {
+			c.deletePublished(ctx, namesOf(log.segments[deleted:published]))
+		}
 		deleted = published
 	}
 	return nil
@@ -111,12 +120,15 @@ func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *che
 
 // publishNext makes one try to publish the next batch of a checkpoint, if there is one.
 func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpointLog, progress func()) error {
-	if err := c.refresh(ctx, cur); err != nil {
+	if err := c.refresh(ctx, cur, progress); err != nil {
 		return err
 	}
-	batch := c.nextBatch(cur, log)
+	batch := c.nextBatch(cur.key, cur.marker, log)
 	if batch == nil {
 		return nil
+	}
+	if err := c.retain(ctx, log, cur.marker); err != nil {
+		return err
 	}
 	position := batch.marker - Marker(len(batch.segments))
 	batch.progress = func() {
@@ -132,15 +144,14 @@ func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpoin
 	switch {
 	case errors.Is(batch.readErr, errSegmentLost) && (err != nil || !batch.complete):
 		// Another attempt may have published the batch and deleted its segments.
-		if err := c.refresh(ctx, cur); err != nil || cur.marker > batch.previous {
+		if err := c.refresh(ctx, cur, progress); err != nil || cur.marker > batch.previous {
 			return err
 		}
 		return batch.readErr
 	case err != nil:
 		return err
 	case !batch.complete:
-		return connector.Fatal(fmt.Errorf("the publisher has reported success for marker %d without reading all %d records of the batch, so records may be missing in the destination; "+
-			"Publish must fail if Batch.Records fails", batch.marker, batch.records()))
+		return batch.incomplete()
 	}
 	cur.marker, cur.current = batch.marker, true
 	c.ctx.Count("recordsPublished", batch.records())
@@ -148,8 +159,8 @@ func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpoin
 }
 
 // nextBatch returns the batch that follows the marker, or nil if the checkpoint is published.
-func (c *committer) nextBatch(cur *cursor, log *checkpointLog) *batchReader {
-	from := log.published(cur.marker)
+func (c *committer) nextBatch(key Key, marker Marker, log *checkpointLog) *batchReader {
+	from := log.published(marker)
 	if from == len(log.segments) {
 		return nil
 	}
@@ -162,13 +173,20 @@ func (c *committer) nextBatch(cur *cursor, log *checkpointLog) *batchReader {
 		}
 	}
 	return &batchReader{
-		blobs: c.blobs, key: cur.key, previous: cur.marker, marker: markerAt(log.first.Checkpoint, to),
+		blobs: c.blobs, key: key, previous: marker, marker: markerAt(log.first.Checkpoint, to),
 		format: log.segments[from].format, segments: log.segments[from:to],
 	}
 }
 
-func (c *committer) deleteSegments(ctx context.Context, segments []logSegment) {
-	err := concurrent.Each(ctx, storage.MaxRequests, segments, func(ctx context.Context, s logSegment) error { return c.blobs.Delete(ctx, s.name) })
+func namesOf(segments []logSegment) (names []string) {
+	for _, s := range segments {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+func (c *committer) deletePublished(ctx context.Context, names []string) {
+	err := concurrent.Each(ctx, storage.MaxRequests, names, c.blobs.Delete)
 	if err != nil && ctx.Err() == nil {
 		c.ctx.Logger().Warn("cannot delete published segments of the write-ahead log; the next attempt deletes them", "error", err)
 	}

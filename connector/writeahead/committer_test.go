@@ -79,8 +79,12 @@ func TestMarkerThatHasGoneBackwards(t *testing.T) {
 	t.Run("while the job runs", func(t *testing.T) {
 		j := newJob(t)
 		a := failOver(j)
-		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover", "again with --fresh")
+		wantFatal(t, a.commit(a.barrier(3)), "gone backwards from 2000001 to 1000001", "failover", "whose id is at most 1 ", "num-retained", "writeahead.Retain")
 		j.wantRows(1)
+	})
+	t.Run("inside a checkpoint", func(t *testing.T) {
+		a := failOver(newJob(t, MaxBatchBytes(1)))
+		wantFatal(t, a.commit(a.barrier(3)), "again with --fresh")
 	})
 	t.Run("while the job is down", func(t *testing.T) {
 		j := newJob(t)

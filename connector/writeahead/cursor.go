@@ -27,6 +27,8 @@ type cursor struct {
 	read Marker
 	// checkpoint is the newest checkpoint that this attempt has published completely.
 	checkpoint int64
+	// mixedFormats is true if the formats of the subtasks have divided a checkpoint into batches.
+	mixedFormats bool
 	// written holds the time of the last write to each slot of the published record.
 	written [publishedSlots]time.Time
 }
@@ -40,8 +42,9 @@ func (c *committer) cursor(lineage string) *cursor {
 	return cur
 }
 
-// refresh reads the marker unless it is current, and checks that the job can continue from it.
-func (c *committer) refresh(ctx context.Context, cur *cursor) error {
+// refresh reads the marker unless it is current, and checks that the job can continue from it. It
+// publishes again what the destination has lost, if that is retained.
+func (c *committer) refresh(ctx context.Context, cur *cursor, progress func()) error {
 	if cur.current {
 		return nil
 	}
@@ -54,11 +57,17 @@ func (c *committer) refresh(ctx context.Context, cur *cursor) error {
 		recorded := records[cur.key.Lineage]
 		cur.marker, cur.expected, cur.loaded = max(cur.marker, recorded), max(cur.expected, recorded), true
 	}
+	if err := c.loadRetained(ctx); err != nil {
+		return err
+	}
 	stored := cur.marker
 	if !c.config.markerless {
 		var err error
 		if stored, err = c.destination.marker(ctx, cur.key); err != nil {
 			return fmt.Errorf("read the marker %s: %w", cur.key, err)
+		}
+		if stored, err = c.republish(ctx, cur, stored, progress); err != nil {
+			return err
 		}
 	}
 	if err := c.checkMarker(cur, stored); err != nil {
@@ -71,15 +80,24 @@ func (c *committer) refresh(ctx context.Context, cur *cursor) error {
 // checkMarker returns an error if continuing from the stored marker would leave a gap in the output.
 func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 	if stored < cur.marker {
-		again := fmt.Sprintf("with -s and --rewind from a snapshot whose id is below %d", stored.Checkpoint())
-		if stored.Checkpoint() <= 1 {
-			again = "with --fresh" // No snapshot precedes the first checkpoint.
+		complete := stored.Checkpoint()
+		if c.config.maxBatchBytes > 0 || cur.mixedFormats {
+			complete-- // The destination may hold only a part of the marker's checkpoint.
+		}
+		again := "with --fresh"
+		if complete > 0 {
+			again = fmt.Sprintf("with -s and --rewind from the newest snapshot whose id is at most %d "+
+				"(a savepoint, if execution.checkpointing.num-retained has not kept such a checkpoint; with --fresh if there is none)", complete)
+		}
+		prevention := "With writeahead.Retain, the sink of a database repairs such a loss by itself"
+		if c.config.retains() {
+			prevention = "writeahead.Retain has not kept all lost records; check its limits"
 		}
 		return fmt.Errorf("the marker %s has gone backwards from %d to %d: the destination has lost published records up to checkpoint %d, "+
 			"as after an asynchronous failover or a restore from a backup, or it is another destination. Recover the destination to its newest state. "+
 			"If that is impossible, delete the directory %s. Then publish the records again %s, "+
-			"or start as usual to continue without them, which may need --accept-loss",
-			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), again)
+			"or start as usual to continue without them, which may need --accept-loss. %s",
+			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), again, prevention)
 	}
 	// Earlier attempts publish only checkpoints below firstCheckpoint. If a newer attempt has moved
 	// the marker, the engine reports this error as fencing.

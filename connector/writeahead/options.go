@@ -3,6 +3,7 @@ package writeahead
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -21,6 +22,8 @@ type config struct {
 	maxBatchBytes int64
 	maxBacklog    int
 	deadLetter    func(context.Context, *connector.RecordError) error
+	retainTime    time.Duration
+	retainBytes   int64
 	// markerless is true if the destination stores no marker.
 	markerless bool
 	err        error
@@ -75,6 +78,25 @@ func SegmentBytes(n int) Option {
 		}
 	}
 }
+
+// Retain keeps the published records in the checkpoint storage for the duration d, but at most maxBytes
+// of them. By default, they are deleted at once. If the marker goes backwards and all later records are
+// retained, the sink logs a warning and publishes them again instead of ending the job. A failover to a
+// replica that lags by less than d then loses no record. Nothing expires while the destination or the job
+// is down.
+//
+// The destination must lose a marker and its records together, as a database does. Otherwise, as in Kafka,
+// records can be published twice. Both limits must be positive, and [Idempotent] refuses the option.
+func Retain(d time.Duration, maxBytes int64) Option {
+	return func(c *config) {
+		c.retainTime, c.retainBytes = d, maxBytes
+		if d <= 0 || maxBytes <= 0 {
+			c.invalid("the limits of writeahead.Retain are %v and %d bytes, and both must be positive", d, maxBytes)
+		}
+	}
+}
+
+func (c *config) retains() bool { return c.retainTime > 0 }
 
 // DeadLetter passes each record that the codec cannot encode to fn, instead of ending the job. All
 // subtasks call fn concurrently, and a restart may pass a record again. An error from fn fails the

@@ -83,11 +83,7 @@ func writePublished(ctx context.Context, blobs storage.Blobs, name string, r pub
 
 // highestPublished returns the highest marker that any attempt has recorded, by lineage.
 func highestPublished(ctx context.Context, blobs storage.Blobs) (map[string]Marker, error) {
-	var names []string
-	err := blobs.List(ctx, publishedDir, func(name string, _ int64) error {
-		names = append(names, name)
-		return nil
-	})
+	names, err := listNames(ctx, blobs, publishedDir)
 	if err != nil {
 		return nil, err
 	}

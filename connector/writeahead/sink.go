@@ -68,6 +68,9 @@ func Idempotent[T any](records codec.Codec[T], publish func(ctx context.Context,
 	}
 	s := New(records, open, opts...)
 	s.markerless = true
+	if s.retains() {
+		s.invalid("writeahead.Retain needs a destination that stores a marker; remove the option")
+	}
 	return s
 }
 

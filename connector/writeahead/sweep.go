@@ -13,20 +13,35 @@ import (
 )
 
 // Sweep implements connector.Committer. It deletes the segments and the published records of other
-// attempts. The first sweep also opens the publisher and checks the marker, so that a job with an
-// unusable destination fails before it reads any input.
+// attempts, unless they are retained. The first sweep also opens the publisher and checks the marker,
+// so that a job with an unusable destination fails before it reads any input.
 func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 	if !c.checked {
 		if err := c.checkDestination(ctx); err != nil {
 			return err
 		}
-		c.checked = true
+		// An earlier attempt may have published a restored checkpoint after the retained records were read.
+		c.checked, c.retention.loaded = true, false
 	}
+	if c.config.retains() {
+		// A sink without new records would not notice a loss.
+		cur := c.cursor(c.ctx.Lineage())
+		cur.current = false
+		if err := c.readMarker(ctx, cur); err != nil {
+			return err
+		}
+		c.expire(ctx)
+	}
+	retained := c.retention.files(c.ctx.Lineage())
 	killpoint.Reach("sweep.list")
 	own := attemptName(c.ctx.Lineage(), c.ctx.Attempt())
 	var stale []string
 	err := c.blobs.List(ctx, "", func(name string, _ int64) error {
-		if strings.HasPrefix(name, logDir) && !strings.HasPrefix(name, logDir+own+"-") || strings.HasPrefix(name, publishedDir) && !strings.HasPrefix(name+"-", publishedDir+own+"-") {
+		if retained[name] {
+			return nil
+		}
+		if strings.HasPrefix(name, retainedDir) || strings.HasPrefix(name, logDir) && !strings.HasPrefix(name, logDir+own+"-") ||
+			strings.HasPrefix(name, publishedDir) && !strings.HasPrefix(name+"-", publishedDir+own+"-") {
 			stale = append(stale, name)
 		}
 		return nil
@@ -68,7 +83,7 @@ func (c *committer) checkDestination(ctx context.Context) error {
 	recorded[c.ctx.Lineage()] = 0
 	for _, lineage := range slices.Sorted(maps.Keys(recorded)) {
 		cur := c.cursor(lineage)
-		if err := retryWatched(ctx, "reading the marker of the write-ahead log", func(func()) error { return c.refresh(ctx, cur) }); err != nil {
+		if err := c.readMarker(ctx, cur); err != nil {
 			return err
 		}
 		if cur.marker > cur.expected {
@@ -80,4 +95,8 @@ func (c *committer) checkDestination(ctx context.Context) error {
 		return c.record(ctx, own)
 	}
 	return nil
+}
+
+func (c *committer) readMarker(ctx context.Context, cur *cursor) error {
+	return retryWatched(ctx, "reading the marker of the write-ahead log", func(progress func()) error { return c.refresh(ctx, cur, progress) })
 }
