@@ -132,7 +132,7 @@ step_large_state() {
 
 step_sinks() {
   prepare_sinks
-  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres"
+  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
@@ -144,7 +144,7 @@ step_sinks_all() {
   local mode
   prepare_sinks
   prepare_kafka
-  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race"
+  real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race -skip=^TestRealSlow"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,two-phase,upsert}
   for mode in write-ahead two-phase upsert; do
@@ -153,6 +153,14 @@ step_sinks_all() {
   concurrently 'sink_matrix Random|EveryPoint|Stops|Paused files'{,-s3}
   sink_matrix StandbyOnS3 files-s3
   concurrently 'with_broker v2 19192 write_ahead_kafka_suite' 'with_broker v1 19292 write_ahead_kafka_suite'
+  stop_servers
+}
+
+step_postgres_services() {
+  prepare_sinks
+  real_tests ./connector/postgres ^TestRealSlow "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=8"
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,multi,two-phase,upsert}' -pooled'
+  concurrently 'sink_matrix ReplicaIsPromoted postgres-'{write-ahead,multi}
   stop_servers
 }
 
@@ -304,10 +312,11 @@ prepare_sinks() {
   concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install' build_kill_matrix
   rm -rf "$work/s3" # Another step may have left its data.
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  scripts/postgres/postgres.sh pool "$work/postgres" 19851 > /dev/null
   scripts/s3/s3.sh start "$work/s3" 19550
 }
 
-sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3"; } # TESTS SINK
+sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3" "${@:3}"; } # TESTS SINK [FLAG...]
 
 write_ahead_kafka_suite() {
   kill_matrix 'Random|EveryPoint|Stops|Paused|Outages' -sink kafka-write-ahead -servers "$WEIR_KAFKA"

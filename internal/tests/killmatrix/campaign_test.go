@@ -205,7 +205,7 @@ func (c *campaign) faults() []fault {
 	c.Helper()
 	numbers, totals := c.output.read()
 	faults := append(checkNumbered(c.readings, numbers), checkTotals(c.readings, totals)...)
-	if c.shared && *sinkName == postgresUpsert {
+	if c.shared && *sinkName == postgresUpsert && !*pooled {
 		// The numbers depend on the order in which a process reads the partitions, and a paused
 		// process can overwrite a row with its own number.
 		faults = slices.DeleteFunc(faults, func(f fault) bool { return strings.HasPrefix(f.kind, "number ") })

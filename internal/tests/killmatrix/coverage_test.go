@@ -12,7 +12,7 @@ import (
 
 // account records what the tests of one run have covered.
 type account struct {
-	kills, halts, zombies, leaders, serverCrashes, records atomic.Int64
+	kills, halts, zombies, leaders, serverCrashes, neighborStatements, records atomic.Int64
 
 	mu     sync.Mutex
 	points map[string]int
@@ -63,6 +63,9 @@ func (a *account) String() string {
 	}
 	if n := a.serverCrashes.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d crashes of PostgreSQL", n))
+	}
+	if n := a.neighborStatements.Load(); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d undisturbed statements of other clients of PgBouncer", n))
 	}
 	return strings.Join(append(parts, fmt.Sprintf("%d records exact", a.records.Load())), "; ")
 }

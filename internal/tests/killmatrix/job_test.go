@@ -90,6 +90,8 @@ type job struct {
 	sink, target string
 	// transactionTimeout is that of the Kafka sinks, or 0 for their default.
 	transactionTimeout time.Duration
+	// retain is how long the PostgreSQL sinks keep their published log.
+	retain time.Duration
 	// records is the length of the input, or 0 for an unbounded input.
 	records int64
 	// atLeastOnce makes the sinks at-least-once instead of exactly-once.
@@ -117,6 +119,7 @@ func (j *job) define(f *flag.FlagSet) {
 	f.StringVar(&j.sink, "sink", kafkaTwoPhase, "kind of the sinks")
 	f.StringVar(&j.target, "target", "", "database or directory to write to")
 	f.DurationVar(&j.transactionTimeout, "transaction-timeout", 0, "timeout of Kafka's transactions")
+	f.DurationVar(&j.retain, "retain", 0, "")
 	f.Int64Var(&j.records, "records", 0, "length of the input")
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
 	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")

@@ -3,6 +3,7 @@
 package killmatrix
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -30,9 +31,14 @@ func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
 			filesink.RollAge(350*time.Millisecond), filesink.RollSize(8<<10)))
 		stream.To(ts, "totals", filesink.New(j.directory("totals"), filesink.JSONLines[total](), filesink.FolderByTime("15-04")))
 	default:
-		toTable(j, stream.Map(ns, func(n numbered) numberedRow {
+		rows := stream.Map(ns, func(n numbered) numberedRow {
 			return numberedRow{n.Reading.Index, n.Reading.Key, n.Reading.Value, n.Reading.At, n.Number}
-		}), "numbered")
+		})
+		if j.sink == postgresMulti {
+			stream.To(rows, "numbered", postgres.MultiSink(numberedTargets(), postgres.URL(j.target), j.logOptions()))
+		} else {
+			toTable(j, rows, "numbered")
+		}
 		toTable(j, stream.Map(ts, func(t total) totalRow { return totalRow(t) }), "totals")
 	}
 }
@@ -55,10 +61,34 @@ func toTopic[T any](j *job, s stream.Stream[T], id, topic string) {
 	}
 }
 
+// numberedTargets writes each row after its key. The table latest holds only the last number of each key.
+func numberedTargets() []postgres.Target[numberedRow] {
+	type key struct{ Key int64 }
+	type latest struct {
+		Key, Number int64
+		replaced    bool
+	}
+	return []postgres.Target[numberedRow]{
+		postgres.InsertInto("keys", func(r numberedRow, emit func(key)) { emit(key{r.Key}) }, postgres.IgnoreConflicts()),
+		postgres.InsertInto("numbered", func(r numberedRow, emit func(numberedRow)) { emit(r) }),
+		postgres.UpsertInto("latest", func(r numberedRow, emit func(latest)) {
+			emit(latest{r.Key, r.Number - 1, true})
+			emit(latest{r.Key, r.Number, false})
+		}, postgres.DeleteWhen(func(l latest) bool { return l.replaced })),
+	}
+}
+
+func (j *job) logOptions() postgres.Option {
+	if j.retain == 0 {
+		return postgres.LogOptions(smallSegments...)
+	}
+	return postgres.LogOptions(append(slices.Clone(smallSegments), writeahead.Retain(j.retain, 1<<30))...)
+}
+
 func toTable[T any](j *job, s stream.Stream[T], table string) {
 	switch url := postgres.URL(j.target); j.sink {
-	case postgresWriteAhead:
-		stream.To(s, table, postgres.Sink[T](table, url, postgres.LogOptions(smallSegments...)))
+	case postgresWriteAhead, postgresMulti:
+		stream.To(s, table, postgres.Sink[T](table, url, j.logOptions()))
 	case postgresTwoPhase:
 		stream.To(s, table, postgres.TwoPhaseSink[T](table, url))
 	case postgresUpsert:

@@ -26,28 +26,36 @@ type (
 // tableOutput is a PostgreSQL database with two tables.
 type tableOutput struct {
 	*campaign
-	url string
+	// url leads directly to the server. jobURL may lead through a pooler or a proxy.
+	url, jobURL string
 }
 
 func newTableOutput(c *campaign) output {
 	c.Helper()
-	text, err := os.ReadFile(filepath.Join(*postgresDir, "url"))
-	if err != nil {
-		c.Fatalf("-sink %s needs -postgres DIR: %v", *sinkName, err)
+	urlOf := func(file, database string) string {
+		text, err := os.ReadFile(filepath.Join(*postgresDir, file))
+		if err != nil {
+			c.Fatalf("-sink %s needs -postgres DIR, and -pooled needs postgres.sh pool: %v", *sinkName, err)
+		}
+		return strings.Replace(strings.TrimSpace(string(text)), "/postgres?", "/"+url.PathEscape(database)+"?", 1)
 	}
-	o := tableOutput{c, strings.TrimSpace(string(text))}
+	o := tableOutput{campaign: c, url: urlOf("url", "postgres")}
 	o.exec("CREATE DATABASE " + pgx.Identifier{c.names.numbered}.Sanitize())
-	address, err := url.Parse(o.url)
-	if err != nil {
-		c.Fatal(err)
+	o.url = urlOf("url", c.names.numbered)
+	if o.jobURL = o.url; *pooled {
+		o.jobURL = urlOf("pool-url", c.names.numbered)
+		o.runNeighbors()
 	}
-	address.Path = c.names.numbered
-	o.url = address.String()
 	o.exec(`CREATE TABLE numbered (index bigint, key bigint, value bigint, at bigint, number bigint);
 		CREATE TABLE totals (key bigint, start bigint, sum bigint)`)
 	// The other modes get no keys, so that a duplicate reaches the checker.
 	if *sinkName == postgresUpsert {
 		o.exec("ALTER TABLE numbered ADD PRIMARY KEY (index); ALTER TABLE totals ADD PRIMARY KEY (key, start)")
+	}
+	if *sinkName == postgresMulti {
+		c.flags = append(c.flags, "-retain", "2s") // Segments expire between the kills.
+		o.exec(`CREATE TABLE keys (key bigint PRIMARY KEY); ALTER TABLE numbered ADD FOREIGN KEY (key) REFERENCES keys;
+			CREATE TABLE latest (key bigint REFERENCES keys, number bigint, PRIMARY KEY (key, number))`)
 	}
 	return o
 }
@@ -85,7 +93,7 @@ func query[T any](o tableOutput, sql string, scan pgx.RowToFunc[T]) (all []T) {
 	return all
 }
 
-func (o tableOutput) target() string { return o.url }
+func (o tableOutput) target() string { return o.jobURL }
 func (tableOutput) observe()         {}
 
 func (o tableOutput) read() (ns []numbered, ts []total) {
@@ -93,23 +101,30 @@ func (o tableOutput) read() (ns []numbered, ts []total) {
 	if left := query(o, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()", pgx.RowTo[string]); len(left) > 0 {
 		o.Errorf("prepared transactions are left: %v", left)
 	}
+	if *sinkName == postgresMulti {
+		const differences = `SELECT key FROM latest l FULL JOIN (SELECT key, max(number) AS number FROM numbered GROUP BY key) n USING (key, number)
+			WHERE l.key IS NULL OR n.key IS NULL`
+		if keys := query(o, differences, pgx.RowTo[int64]); len(keys) > 0 {
+			o.Errorf("the table latest is wrong for the keys %v", keys)
+		}
+	}
 	for _, r := range query(o, "SELECT * FROM numbered", pgx.RowToStructByPos[numberedRow]) {
 		ns = append(ns, numbered{reading{r.Index, r.Key, r.Value, r.At}, r.Number})
 	}
 	return ns, query(o, "SELECT * FROM totals", pgx.RowToStructByPos[total])
 }
 
+func postgresScript(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(filepath.Join("..", "..", "..", "scripts", "postgres", "postgres.sh"), args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", args[0], err, out)
+	}
+}
+
 // The server stops without a checkpoint while the job runs. In half of the outages, the job is
 // killed and restarted, too.
 func TestServerCrashes(t *testing.T) {
-	needSink(t, postgresWriteAhead, postgresTwoPhase, postgresUpsert)
-	server := func(t *testing.T, command string) {
-		t.Helper()
-		script := filepath.Join("..", "..", "..", "scripts", "postgres", "postgres.sh")
-		if out, err := exec.Command(script, command, *postgresDir).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
-	}
+	needSink(t, postgresWriteAhead, postgresMulti, postgresTwoPhase, postgresUpsert)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 30_000)
 		p := c.start("")
@@ -118,14 +133,14 @@ func TestServerCrashes(t *testing.T) {
 			if !p.awaitCompleted(t, 5+c.random.IntN(5)) {
 				t.Fatalf("the job has ended\n%s", p.tail())
 			}
-			server(t, "crash")
+			postgresScript(t, "crash", *postgresDir)
 			all.serverCrashes.Add(1)
 			if i%2 == 1 {
 				c.want(p, p.kill(t), -1)
 				all.kills.Add(1)
 				p = c.start("")
 			}
-			server(t, "restart")
+			postgresScript(t, "restart", *postgresDir)
 		}
 		c.want(p, p.kill(t), -1)
 		c.conclude()

@@ -17,6 +17,7 @@ const (
 	kafkaWriteAhead    = "kafka-write-ahead"
 	postgresWriteAhead = "postgres-write-ahead"
 	postgresTwoPhase   = "postgres-two-phase"
+	postgresMulti      = "postgres-multi"
 	postgresUpsert     = "postgres-upsert"
 	localFiles         = "files"
 	s3Files            = "files-s3"
@@ -43,6 +44,7 @@ var sinkKinds = map[string]sinkKind{
 	kafkaWriteAhead:    {newTopicOutput, append([]string{"kafkalog."}, writeAheadPoints...)},
 	postgresWriteAhead: {newTableOutput, writeAheadPoints},
 	postgresTwoPhase:   {newTableOutput, twoPhasePoints},
+	postgresMulti:      {newTableOutput, writeAheadPoints},
 	postgresUpsert:     {newTableOutput, nil},
 	localFiles:         {newLocalFileOutput, append([]string{"filesink."}, twoPhasePoints...)},
 	s3Files:            {newS3FileOutput, append([]string{"filesink."}, twoPhasePoints...)},
