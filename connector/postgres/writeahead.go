@@ -17,7 +17,8 @@ import (
 // The rows wait in a write-ahead log in the job's checkpoint storage. When a checkpoint is complete,
 // one transaction copies its rows into the table and advances a marker in the [MarkerTable]. No
 // transaction stays open across a checkpoint, and the sink waits for a server that is down. A marker
-// that has gone backwards ends the job. Package writeahead describes the guarantees.
+// that has gone backwards ends the job, unless [writeahead.Retain] has kept the lost rows.
+// Package writeahead describes the guarantees.
 func Sink[T any](table string, opts ...Option) connector.Sink[T, writeahead.Committable] {
 	return writeAheadSink[T]{&rowLog{config: newConfig(writeAheadMode, reflect.TypeFor[T](), table, opts)}}
 }
