@@ -159,7 +159,7 @@ step_sinks_all() {
 step_postgres_services() {
   prepare_sinks
   real_tests ./connector/postgres ^TestRealSlow "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=8"
-  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,multi,two-phase,upsert}' -pooled'
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Pause postgres-'{write-ahead,multi,two-phase,upsert}' -pooled'
   concurrently 'sink_matrix ReplicaIsPromoted postgres-'{write-ahead,multi}
   stop_servers
 }

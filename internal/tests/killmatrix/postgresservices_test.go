@@ -133,3 +133,20 @@ func TestReplicaIsPromoted(t *testing.T) {
 		c.conclude()
 	})
 }
+
+// No kill point is inside a statement, where a paused process holds a connection of the pool and its locks.
+func TestPausesInThePool(t *testing.T) {
+	if !*pooled {
+		t.Skip("needs -pooled")
+	}
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		c := newCampaign(t, seed, 60_000)
+		c.shared = true
+		for range *kills {
+			if !c.pauseAndReplace(killCase{}) {
+				t.Fatal("the process has ended before its pause")
+			}
+		}
+		c.conclude()
+	})
+}

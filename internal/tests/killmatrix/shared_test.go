@@ -3,10 +3,14 @@
 package killmatrix
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -54,10 +58,37 @@ func (c *campaign) wantNothingLeft() {
 			c.Errorf("no checkpoint refers to %s", name)
 		}
 	}
-	if segments, _ := fs.Glob(root, "*/sinks/*/log/[^.]*"); len(segments) > 0 { // The storage removes temporary files by their age.
+	segments, _ := fs.Glob(root, "*/sinks/*/log/[^.]*") // The storage removes temporary files by their age.
+	retained := c.retainedSegments(root)
+	if segments = slices.DeleteFunc(segments, func(name string) bool { return retained[name] }); len(segments) > 0 {
 		c.Errorf("the write-ahead logs still hold %v", segments)
 	}
 	if c.onDisk && len(referred) == 0 {
 		c.Error("the state is on disk, but the last checkpoint has no shared file")
 	}
+}
+
+// retainedSegments returns the segments that the records of writeahead.Retain list.
+func (c *campaign) retainedSegments(root fs.FS) map[string]bool {
+	segments := map[string]bool{}
+	names, _ := fs.Glob(root, "*/sinks/*/retained/[^.]*")
+	for _, name := range names {
+		var record struct {
+			Committables []struct {
+				Lineage          string
+				Attempt, Subtask int
+				Segments         []struct{ Number int }
+			}
+		}
+		data, err := fs.ReadFile(root, name)
+		if err = errors.Join(err, json.Unmarshal(data, &record)); err != nil {
+			c.Fatal(err)
+		}
+		for _, w := range record.Committables {
+			for _, s := range w.Segments {
+				segments[path.Join(name, "../../log", fmt.Sprintf("%s-a%d-%d-%d", w.Lineage, w.Attempt, w.Subtask, s.Number))] = true
+			}
+		}
+	}
+	return segments
 }
