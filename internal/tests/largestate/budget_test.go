@@ -110,6 +110,11 @@ func (l life) within(t *testing.T, limit int64) {
 	check(t, err)
 	cmd, began := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^TestBudgetHolds$", "-life", string(text)), time.Now()
 	cmd.Env = append(os.Environ(), "GOGC=", "GOMAXPROCS=2")
+	if l.Backend == embedded.Heap {
+		// Without a budget, the test looks only for copies. Garbage would add up to 80 MiB, depending on
+		// whether the job runs long enough to get a memory.Ballast.
+		cmd.Env = append(cmd.Env, "GOGC=25")
+	}
 	if out, err := cmd.CombinedOutput(); err != nil && (l.End == "query" || err.Error() != "signal: killed") {
 		t.Fatalf("%s: %v\n%s", text, err, out)
 	}
