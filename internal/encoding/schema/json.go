@@ -10,7 +10,7 @@ import (
 )
 
 // JSONMembers returns the description that a snapshot stores of the values of t in the format with
-// this id. JSON has no schema, so the description is the paths of its members. It is nil for other formats.
+// this id. JSON has no schema, so the description is jsonfields.Paths. It is nil for other formats.
 func JSONMembers(id string, t reflect.Type) []string {
 	if id != "json" || t == nil {
 		return nil
@@ -19,8 +19,8 @@ func JSONMembers(id string, t reflect.Type) []string {
 }
 
 // AppendJSONNotes completes the notes of a conversion between the formats with the ids from and to. If
-// stored JSON is decoded as a t, it adds the members that are dropped or new. stored is the result of
-// JSONMembers for the old type, or nil if the snapshot lacks it.
+// stored JSON is decoded as a t, it adds the members that are dropped, new or narrower. stored is the
+// result of JSONMembers for the old type, or nil if the snapshot lacks it.
 func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t reflect.Type) []change.Note {
 	migrated := slices.ContainsFunc(notes, func(n change.Note) bool { return n.Kind == change.Migrated })
 	if from != "json" || t == nil || migrated || stored == nil && to == from {
@@ -36,14 +36,32 @@ func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t re
 	for _, path := range missingMembers(stored, wanted) {
 		notes = append(notes, droppedNote(path, jsonTag(path[strings.LastIndexByte(path, '.')+1:])))
 	}
+	for _, member := range stored {
+		path, was, _ := strings.Cut(member, ",")
+		if now, ok := shapeAt(wanted, path); ok && was != "" && !jsonfields.Holds(now, was) {
+			notes = append(notes, change.Warning.Notef("%s changes from %s to %s, so the stored JSON may be misread or fail to decode; "+
+				"keep the old type, and add a field of the new type", describePath(path), was, now))
+		}
+	}
 	return notes
 }
 
-// missingMembers returns the paths that others lacks, without their parts. JSON ignores the case of names.
-func missingMembers(paths, others []string) (missing []string) {
-	for _, p := range paths {
+// shapeAt finds a path in a result of JSONMembers. JSON prefers the exact name, but ignores its case.
+func shapeAt(members []string, path string) (shape string, found bool) {
+	for _, member := range members {
+		if p, s, _ := strings.Cut(member, ","); p == path || !found && strings.EqualFold(p, path) {
+			shape, found = s, true
+		}
+	}
+	return shape, found
+}
+
+// missingMembers returns the paths that others lacks, without their parts.
+func missingMembers(members, others []string) (missing []string) {
+	for _, member := range members {
+		p, _, _ := strings.Cut(member, ",")
 		inside := func(outer string) bool { return strings.HasPrefix(p, outer+".") || strings.HasPrefix(p, outer+"[") }
-		if !slices.ContainsFunc(missing, inside) && !slices.ContainsFunc(others, func(o string) bool { return strings.EqualFold(o, p) }) {
+		if _, found := shapeAt(others, p); !found && p != "" && !slices.ContainsFunc(missing, inside) {
 			missing = append(missing, p)
 		}
 	}

@@ -25,6 +25,7 @@ type Checker struct {
 
 type field struct {
 	name, goName string
+	typ          reflect.Type
 	value        *Checker
 }
 
@@ -49,7 +50,8 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 		for _, m := range members {
 			if _, ok := c.exact[m.Name]; !ok {
 				c.exact[m.Name], c.folded[string(appendFolded(nil, []byte(m.Name)))] = len(c.fields), len(c.fields)
-				c.fields = append(c.fields, field{m.Name, m.Field.Name, compile(TypeOf(members, m.Name), seen)})
+				typ := TypeOf(members, m.Name)
+				c.fields = append(c.fields, field{m.Name, m.Field.Name, typ, compile(typ, seen)})
 			}
 		}
 	default:

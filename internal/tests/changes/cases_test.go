@@ -77,6 +77,16 @@ func typeChanges() map[string][]change {
 			Shop []byte
 			Sum  int64
 		}
+		pointerJSON struct {
+			Shop   string
+			Sum    int64
+			ByHour *map[int64]int64
+		}
+		narrowJSON struct {
+			Shop   string
+			Sum    int32
+			ByHour map[int]float32
+		}
 		onlySum struct{ Sum int32 }
 	)
 	const two, alias, jsonTag = "a1 | a2", `avro:\"Total,alias=Sum\"`, `json:\"Sum\"`
@@ -102,7 +112,15 @@ func typeChanges() map[string][]change {
 			{value[withHours](), value[taggedJSON](), two, "{a 1 map[]}@2", ""},
 		},
 		"Fields are reordered, or a type is renamed": {{ranked[sale], ranked[reordered], "a3 b1 | a2 w99", "[{1 b} {2 a}]@99", ""}},
-		"A field gets a wider type":                  {{value[sale](), value[wider](), two, "{[97] 1}@2", ""}},
+		"A field gets a wider type": {
+			{value[sale](), value[wider](), two, "{[97] 1}@2", ""},
+			{value[withHours](), value[pointerJSON](), two, "{a 1 <nil>}@2", ""},
+		},
+		"A field that is stored as JSON gets another type": {
+			{value[sale](state.Codec(codec.JSON[sale]())), value[wider](), "w1 |", "", "Shop changes from string to bytes"},
+			{ranked[withHours], ranked[narrowJSON], "a1 | w99", "[{a 1 map[]}]@99", "from map int int64 to map int float32"},
+			{value[map[int]int](), value[map[int]string](), "w1 |", "", "from map int int to map int string"},
+		},
 		"A field gets any other type, or no field remains": {
 			refused(value[wider](), value[sale](), "state.Migrate"),
 			refused(value[onlySum](), value[renamed](), "alias=Sum"),
