@@ -2,9 +2,12 @@ package stream
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -18,6 +21,9 @@ type sinkTimes struct {
 	from          int64
 	held          *atomic.Int64
 	warnedUntimed bool
+	// backfills is true if a restore has reset event time after the warm-up.
+	backfills bool
+	skipped   *health.Drops
 }
 
 func newSinkTimes(c *stage.Context) sinkTimes {
@@ -27,6 +33,7 @@ func newSinkTimes(c *stage.Context) sinkTimes {
 	}
 	if c.PublishFrom != nil {
 		s.from, s.held = *c.PublishFrom, c.Metrics.Counter("recordsHeldBack")
+		s.backfills, s.skipped = s.Newest >= s.from && s.Watermark == math.MinInt64, health.DropsOf(c.Context, health.Skipped)
 	}
 	return s
 }
@@ -45,7 +52,7 @@ func (s *sinkTimes) measure(times []int64) (held int) {
 		oldest, newest = min(oldest, at), max(newest, at)
 	}
 	if s.Newest = newest; held > 0 {
-		s.held.Add(int64(held))
+		s.countHeld(times, int64(held))
 	}
 	switch {
 	case held == len(times):
@@ -59,6 +66,20 @@ func (s *sinkTimes) measure(times []int64) (held int) {
 		s.c.Logger.Warn("--publish-from cannot hold back results without a timestamp, so the sink publishes them; give the source a watermark strategy with a timestamp function")
 	}
 	return held
+}
+
+// countHeld counts the n results of a batch that are held back. After the warm-up it also warns,
+// because the replaced job may never have seen their records.
+func (s *sinkTimes) countHeld(times []int64, n int64) {
+	s.held.Add(n)
+	if s.Watermark < s.from && !s.backfills {
+		return
+	}
+	if s.skipped.NeedsExample() {
+		s.skipped.SetExample("a result at "+humanize.EventTime(times[slices.IndexFunc(times, s.holds)]),
+			"--publish-from "+humanize.EventTime(s.from)+" also holds back late and backfilled results after the warm-up; to publish such results, restart with an earlier --publish-from")
+	}
+	s.skipped.Add(n)
 }
 
 // admit returns the results of a batch that the sink writes. It does not change the batch, which

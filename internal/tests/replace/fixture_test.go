@@ -132,8 +132,12 @@ func newFixture(t *testing.T, l logic, minutes ...int) *fixture {
 	return f
 }
 
-func (f *fixture) build(j *stream.Job) {
-	stream.To(f.logic(f.in.Stream(j, "in", watermark.Bounded(disorder, at))), "out", f.out)
+func (f *fixture) build(j *stream.Job) { f.withIDs("in", "out")(j) }
+
+func (f *fixture) withIDs(source, sink string) func(*stream.Job) {
+	return func(j *stream.Job) {
+		stream.To(f.logic(f.in.Stream(j, source, watermark.Bounded(disorder, at))), sink, f.out)
+	}
 }
 
 const disorder = 5 * time.Minute

@@ -181,3 +181,27 @@ func TestGoldenTimes(t *testing.T) {
 		wantResults(t, f.out.Values())
 	})
 }
+
+func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
+	const warning = "holds back late and backfilled results"
+	for _, backfill := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, hourly(stream.AllowedLateness(2*time.Hour)), 10, 70, 130)
+			must(t, f.start(publishFrom(60)).Stop(t.Context()))
+			if strings.Contains(f.log.String(), warning) {
+				t.Errorf("the warm-up warns:\n%s", &f.log)
+			}
+			source := "in"
+			if backfill {
+				source = "new"
+			}
+			h := start(t, f.withIDs(source, "out"), f.dir, &f.log, runner.WithOption("execution.savepoint.ignore-unclaimed-state", "true"))
+			f.push(140)
+			if !backfill {
+				f.push(20)
+			}
+			must(t, h.Stop(t.Context()))
+			f.log.want(t, warning, "a result at 2026-03-01T00:59:59.999Z")
+		})
+	}
+}
