@@ -3,6 +3,7 @@ package reprocess
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -65,5 +66,13 @@ func TestRestoreBoundsTheResultsOfEarlierReleases(t *testing.T) {
 		if p := Restore(chain(w).Nodes[2], stored(t, `{"watermark": 1500}, {"watermark": 2500}`, `{}`), true); p.Newest != want || p.Watermark != none {
 			t.Errorf("got %+v, want the newest result at %d and no watermark", p, want)
 		}
+	}
+}
+
+func TestStartAtWarnsAboutStateWithoutKeys(t *testing.T) {
+	g, log := chain(nil), new(strings.Builder)
+	g.Nodes[1].Stateful, g.Reprocess.StartAt = true, new(int64(1000))
+	if _, err := Resolve(g, snapshot.Reprocess{}, false, slog.New(slog.NewTextHandler(log, nil))); err != nil || !strings.Contains(log.String(), "operators=[op]") {
+		t.Errorf("got %v and the log %s", err, log)
 	}
 }

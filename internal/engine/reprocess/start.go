@@ -59,7 +59,7 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			for w := range n.Windows.Assigner.Windows(from - 1) {
 				from = w.End
 			}
-		case n.Role == graph.Operator && n.Keyed:
+		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous:
 			unbounded = append(unbounded, n.ID)
 		}
 		if complete[n] = from; from > latest {
@@ -74,7 +74,7 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			Format(*r.StartAt), Format(latest), limiting, Format(*r.PublishFrom))
 	}
 	if len(unbounded) > 0 {
-		log.Warn("the results of these operators are incomplete where they depend on records before --start-at, as running totals and long sessions do",
+		log.Warn("the results of these operators are incomplete where they depend on records before --start-at, as running totals, broadcast rules and long sessions do",
 			"operators", unbounded, "start_at", Format(*r.StartAt))
 	}
 	return nil
