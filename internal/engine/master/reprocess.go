@@ -27,6 +27,7 @@ func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
 			meta.Operators[i].StartPosition = e.startPosition.Get()
 		}
 	}
+	reprocess.Inherit(meta, m.attempt.Restored)
 	if stops {
 		m.handover.Store(new(reprocess.Measure(m.cfg.Graph, meta)))
 	}

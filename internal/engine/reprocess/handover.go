@@ -189,6 +189,28 @@ func Restore(sink *graph.Node, m *snapshot.Metadata, keepWatermark bool) *snapsh
 	return &p
 }
 
+// Inherit credits the new sinks in m with the newest result of the sinks that only the restored snapshot
+// has, because a sink with another id may write to the same destination. restored may be nil.
+func Inherit(m, restored *snapshot.Metadata) {
+	if restored == nil {
+		return
+	}
+	newest := int64(none)
+	for _, op := range restored.Operators {
+		if p, ok := op.Published(); ok && op.Kind != graph.SetAsideKind && operatorIn(m, op.ID).ID == "" {
+			newest = max(newest, p.Newest)
+		}
+	}
+	for _, op := range m.Operators {
+		for i, s := range op.Subtasks {
+			if s.Published != nil && s.Published.Newest < newest && operatorIn(restored, op.ID).ID == "" {
+				p := *s.Published
+				p.Newest, op.Subtasks[i].Published = newest, &p
+			}
+		}
+	}
+}
+
 // newestBound returns an upper bound of the event times that n had emitted, for a snapshot of an
 // earlier release. A source is assumed to emit no time in the future. The bound leaves out the
 // nodes in seen.

@@ -205,3 +205,19 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestRenamedSinkKeepsItsHandover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, hourly(), 10, 70)
+		f.out = collect.New[string]()
+		f.wantHandover(60)
+		for i := range 2 {
+			h := start(t, f.withIDs("in", "renamed"), f.dir, &f.log)
+			f.push(80 + i)
+			must(t, h.Stop(t.Context()))
+			if until, err := h.PublishedUntil(); err != nil || !until.Equal(at(60)) {
+				t.Errorf("stop %d reports %v, %v; want %v", i, until, err, at(60))
+			}
+		}
+	})
+}
