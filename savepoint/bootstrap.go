@@ -120,7 +120,8 @@ func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Regist
 // Edit changes the keyed state of an operator. It calls fn for each stored key, with the handles
 // set to that key. If keys are given, it calls fn only for those keys, whether or not they have
 // state. Clearing a state deletes the entry. States that newS does not declare are copied
-// unchanged.
+// unchanged. If a declared type lacks a stored field, Write drops the field in all keys, and logs a
+// warning to slog.Default.
 //
 // fn runs during Write, with one key group in memory at a time. TTL access times are set to the
 // time of the snapshot. An operator can be edited only once.
@@ -156,6 +157,7 @@ func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Regi
 	}
 	e := &editor[K, S]{w: w, d: d, fn: fn, only: byGroup}
 	p.write = e.write
+	p.noteConversions(d.reg)
 	return nil
 }
 
@@ -174,6 +176,7 @@ func EditUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S
 		return err
 	}
 	p.unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) { return d.unkeyed(sub, fn) }
+	p.noteConversions(d.reg)
 	return nil
 }
 

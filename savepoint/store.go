@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -274,4 +275,9 @@ func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]sn
 	}
 	lists, err := reg.SnapshotLists()
 	return append(others, lists...), err
+}
+
+// noteConversions records the effects of reading the stored states with the declarations of an edit.
+func (p *plannedOperator) noteConversions(r *state.Registry) {
+	p.notes = append(p.notes, operator.NewUnkeyedFactory(operator.RegistryStates(r), nil).RestoreNotes(&p.op)...)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -52,6 +54,8 @@ type plannedOperator struct {
 	// state is copied unchanged.
 	write   keyedWriter
 	unkeyed func(snapshot.Subtask) ([]snapshot.ListState, error)
+	// notes describe how the edits convert the stored values.
+	notes []change.Note
 }
 
 // keyedWriter writes the keyed state of a subtask. It may update the operator's metadata in p.
@@ -276,6 +280,11 @@ func deletePartial(ctx context.Context, blobs storage.Blobs, dir string, m *snap
 
 // operator writes the state of an operator, one subtask at a time.
 func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, p *plannedOperator, m *snapshot.Metadata) error {
+	for _, n := range p.notes {
+		if n.Kind == change.Warning {
+			slog.WarnContext(ctx, change.WarningMessage, "note", n.Text)
+		}
+	}
 	write := p.write
 	if write == nil {
 		write = w.copy
