@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -148,5 +149,23 @@ func TestRealWidenedColumnMakesNoDeadLetters(t *testing.T) {
 		must(t, a.write(row{ID: 1 << 63}))
 		db.expect("SELECT concat_ws(' ', id, rate, list) FROM t ORDER BY id", "1 0", "2 0", "8589934592 0.1 {70000}", "9223372036854775808 0")
 		db.expect("SELECT key FROM dead", "4294967296")
+	})
+}
+
+func TestRealWidenedColumnKeepsValuesThatFitTheOldType(t *testing.T) {
+	type row struct {
+		ID    int
+		Rate  float64
+		Rates []float64
+		At    time.Time
+	}
+	midnight := time.Date(2026, 1, 2, 0, 0, 0, 0, time.FixedZone("", -3600))
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, rates real[], at date)")
+		a := mustStartIn[row](m, newJob(t), "t", URL(db.url))
+		db.exec("ALTER TABLE t ALTER rate TYPE float8, ALTER rates TYPE float8[], ALTER at TYPE timestamptz")
+		must(t, a.write(row{1, 1234567.125, nil, midnight.Add(time.Hour)}, row{2, 1 << 30, []float64{1 << 30}, midnight}))
+		db.expect("SELECT concat_ws(' ', rate, rates, at AT TIME ZONE 'UTC') FROM t ORDER BY id",
+			"1234567.125 2026-01-02 02:00:00", "1073741824 {1073741824} 2026-01-02 01:00:00")
 	})
 }

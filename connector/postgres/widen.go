@@ -43,7 +43,10 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 		if err != nil {
 			return fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.name, t.name, current.declared, c.goName, c.typ, err)
 		}
-		if w == wireText || wireTypes[w].size > 0 {
+		switch {
+		case w == wireDate && value.wire == wireDate:
+			c.value, c.base = value, current.base
+		case w == wireText || wireTypes[w].size > 0:
 			c.value, c.base = widened(c.value, value), current.base
 		}
 	}
@@ -51,12 +54,13 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 }
 
 // widened returns an encoder that uses wide for the values that narrow rejects; see wireType.isWidened.
-// Equal values keep equal encodings.
+// Equal values other than dates keep equal encodings.
 func widened(narrow, wide valueEncoder) valueEncoder {
 	var buffer []byte
 	return valueEncoder{narrow.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 		out, null, err := narrow.append(dst, p)
-		if err == nil {
+		// A date has no time zone, so it cannot stand for a timestamp at midnight.
+		if err == nil && narrow.wire != wireDate {
 			return out, null, nil
 		}
 		if buffer, null, err = wide.append(buffer[:0], p); err != nil || null {

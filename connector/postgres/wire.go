@@ -98,7 +98,8 @@ func (w wireType) appendText(dst, value []byte) []byte {
 	case wireInt8:
 		return strconv.AppendInt(dst, int64(binary.BigEndian.Uint64(value)), 10)
 	case wireFloat4:
-		return appendFloat(dst, float64(math.Float32frombits(binary.BigEndian.Uint32(value))), 32)
+		// The shortest text for 32 bits would be another number in a column that was widened.
+		return appendFloat(dst, float64(math.Float32frombits(binary.BigEndian.Uint32(value))), 64)
 	case wireFloat8:
 		return appendFloat(dst, math.Float64frombits(binary.BigEndian.Uint64(value)), 64)
 	case wireBytea:
