@@ -15,6 +15,9 @@ import (
 // timestamp is not included, because the log stores it as the event time of the entry.
 type logRecordCodec struct{}
 
+// SeparateMarker makes the sink refuse writeahead.Retain: each partition loses records independently.
+func (logRecordCodec) SeparateMarker() {}
+
 func (logRecordCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.record", Version: 1} }
 
 func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {

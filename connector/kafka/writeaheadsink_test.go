@@ -92,6 +92,7 @@ func TestWriteAheadRejectsContradictoryOptions(t *testing.T) {
 		"also receives":      j.sink(MarkerTopic(j.topic)),
 		"needs a prefix":     Sink(j.topic, text{}, j.brokers()).WriteAhead(""),
 		"MaxBacklog":         Sink(j.topic, text{}, j.brokers()).WriteAhead("p", writeahead.MaxBacklog(0)),
+		"writeahead.Retain":  Sink(j.topic, text{}, j.brokers()).WriteAhead("p", writeahead.Retain(time.Minute, 1)),
 	} {
 		_, writer := s.NewWriter(j.attempt())
 		_, committer := s.NewCommitter(j.attempt())

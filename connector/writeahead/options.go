@@ -85,8 +85,8 @@ func SegmentBytes(n int) Option {
 // replica that lags by less than d then loses no record. Nothing expires while the destination or the job
 // is down.
 //
-// The destination must lose a marker and its records together, as a database does. Otherwise, as in Kafka,
-// records can be published twice. Both limits must be positive, and [Idempotent] refuses the option.
+// The destination must lose a marker and its records together, as a database does. The Kafka sink and
+// [Idempotent] therefore refuse the option. Both limits must be positive.
 func Retain(d time.Duration, maxBytes int64) Option {
 	return func(c *config) {
 		c.retainTime, c.retainBytes = d, maxBytes

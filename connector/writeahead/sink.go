@@ -43,6 +43,9 @@ type Sink[T any] struct {
 	key     func(T) string
 }
 
+// separateMarker marks the codec of a destination that replicates its marker apart from the records.
+type separateMarker interface{ SeparateMarker() }
+
 // New returns a sink that stores records in the log with a codec and publishes them with the
 // publisher that open creates. Records that are still in the log when the job is upgraded are read
 // as [codec.Resolve] describes.
@@ -50,6 +53,9 @@ func New[T any](records codec.Codec[T], open OpenFunc[T], opts ...Option) *Sink[
 	s := &Sink[T]{config: newConfig(opts), records: records, open: open}
 	if records == nil || open == nil {
 		s.invalid("the codec or the function that publishes is nil")
+	}
+	if _, ok := records.(separateMarker); ok && s.retains() {
+		s.invalid("writeahead.Retain could publish records twice, because this destination can lose a marker without its records; remove the option")
 	}
 	return s
 }
