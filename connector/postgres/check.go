@@ -23,6 +23,8 @@ type destination struct {
 	deadLetters *tableName
 	// maxPrepared is the server's max_prepared_transactions.
 	maxPrepared int
+	// warnedOfCascade is true once the publisher has reported an omitted deletion.
+	warnedOfCascade bool
 }
 
 // checkDestinations checks the server and the sink's tables, and creates the sink's own tables. It

@@ -100,6 +100,11 @@ func writeTables(ctx context.Context, t *transaction, b *writeahead.Batch[[]byte
 		if err := writeRows(ctx, t, rows); err != nil {
 			return err
 		}
+		if deletions.rewritten && t.table.cascades && !d.warnedOfCascade {
+			d.warnedOfCascade = true
+			t.session.owner.Logger().Warn("a key was deleted and written again in one checkpoint, so its row is only updated and ON DELETE does not change the rows that refer to it; "+
+				"delete those rows with postgres.DeleteWhen", "table", t.table.name.String())
+		}
 	}
 	if err := writeTables(ctx, t, b, all[1:], tables[1:]); err != nil || deletions.rows.len() == 0 {
 		return err
@@ -115,6 +120,8 @@ type postponedDeletions struct {
 	rows rowBuffer
 	// superseded is true for a deletion that is not the last change of its key.
 	superseded []bool
+	// rewritten is true if an upsert has superseded a deletion.
+	rewritten bool
 }
 
 // takeFrom returns rows without the deletions, which it keeps. The result may be read only once.
@@ -130,7 +137,7 @@ func (p *postponedDeletions) takeFrom(rows loggedRows, appendKey func(dst, row [
 				return err
 			}
 			if earlier, ok := last[string(key)]; ok {
-				p.superseded[earlier] = true
+				p.superseded[earlier], p.rewritten = true, p.rewritten || !isDeletion(row)
 			}
 			if !isDeletion(row) {
 				return fn(row, eventTime)

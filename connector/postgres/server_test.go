@@ -151,6 +151,20 @@ type job struct {
 	checkpoint int64
 }
 
+// recordWarnings returns a function that checks that a later attempt has logged a warning with each part.
+func (j *job) recordWarnings() (want func(parts ...string)) {
+	var log strings.Builder
+	j.base.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return func(parts ...string) {
+		j.t.Helper()
+		for _, part := range parts {
+			if !strings.Contains(log.String(), part) {
+				j.t.Errorf("the warnings lack %q: %s", part, &log)
+			}
+		}
+	}
+}
+
 func newJob(t *testing.T) *job {
 	monitor := health.NewMonitor(slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithTimeout(health.NewContext(t.Context(), monitor), 2*time.Minute)
@@ -160,7 +174,7 @@ func newJob(t *testing.T) *job {
 
 func (j *job) context(subtask, parallelism int) *connectortest.Context {
 	return &connectortest.Context{
-		Ctx: j.base.Ctx, JobName: "job", LineageID: j.base.LineageID, AttemptNumber: j.base.AttemptNumber, Storage: j.base.Storage,
+		Ctx: j.base.Ctx, Log: j.base.Log, JobName: "job", LineageID: j.base.LineageID, AttemptNumber: j.base.AttemptNumber, Storage: j.base.Storage,
 		OperatorID: strings.Repeat("a long id'", 30), SubtaskIndex: subtask, SubtaskCount: parallelism, FirstCheckpointID: j.checkpoint + 1,
 	}
 }

@@ -26,6 +26,8 @@ type table struct {
 	references []uint32
 	// deferrable is true if the table has a deferrable unique or exclusion constraint.
 	deferrable bool
+	// cascades is true if a foreign key changes other rows when a row of the table is deleted.
+	cascades bool
 }
 
 type column struct {
@@ -54,7 +56,8 @@ const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::t
 	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '3' AND ev_enabled IN ('O', 'A')),
 	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '2' AND ev_enabled IN ('O', 'A')),
 	array(SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f'),
-	EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate)
+	EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate),
+	EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid AND confdeltype IN ('c', 'n', 'd'))
 	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1)`
 
 // columnsQuery follows each column's type through domains, and then through the domains of an
@@ -78,7 +81,7 @@ var errNoTable = errors.New("does not exist")
 func describeTable(ctx context.Context, conn *connection, name tableName) (*table, error) {
 	var t table
 	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&t.oid, &t.name.schema, &t.name.name, &t.kind, &t.unlogged, &t.rowSecurity, &t.primaryKey,
-		&t.insertRules, &t.updateRules, &t.references, &t.deferrable)
+		&t.insertRules, &t.updateRules, &t.references, &t.deferrable, &t.cascades)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, fatalf("table %s %w in database %q; create the table or correct its name, which is case-sensitive and may begin with a schema",
 			name, errNoTable, conn.Config().Database)
