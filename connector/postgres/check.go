@@ -50,6 +50,11 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 	if warn && !fsync {
 		s.owner.Logger().Warn("fsync is off on the PostgreSQL server, so a crash of its machine can lose committed rows", "server", s.address)
 	}
+	if warn {
+		if err := s.warnOfUnproven(ctx); err != nil {
+			return nil, err
+		}
+	}
 	for _, target := range c.tables() {
 		t, err := describeTable(ctx, s.conn, target.table)
 		if err == nil {

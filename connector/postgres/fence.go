@@ -19,8 +19,14 @@ import (
 
 var errFenced = errors.New("a newer attempt of the job has connected to PostgreSQL")
 
-// pooledPrefix begins the token in the name of a transaction that runs through a pooler.
-const pooledPrefix = "tx-"
+// The prefix of the token in a name proves that the server process works for the sink. Release 62153cb
+// has no prefix, and leaves its names in a pool, where other clients inherit them.
+const (
+	// directPrefix marks a connection without a pooler.
+	directPrefix = "db-"
+	// pooledPrefix marks a transaction that runs through a pooler. The name ends with the transaction.
+	pooledPrefix = "tx-"
+)
 
 var plainID = regexp.MustCompile(`^[0-9A-Za-z_-]{0,24}$`)
 
@@ -62,28 +68,49 @@ func compareAttempt(name string, o owner) int {
 	return 0
 }
 
-// backend is a server process that works for a sink.
+// backend is a server process that has the name of a sink.
 type backend struct {
 	PID  int32
 	Name string
-	// Shared is true if the process may belong to the sink only during the transaction that has begun at
-	// Began.
-	Shared bool
-	Began  string
+	// Began identifies the current transaction.
+	Began string
 }
 
-// otherBackends lists the other server processes of Weir's sinks in the database.
-//
-// A name with pooledPrefix lasts only as long as its transaction. Any other name is that of a direct
-// connection, or release 62153cb has left it in a pool, where other clients inherit it. Behind a pooler,
-// such a process therefore counts only while it writes to a table of this sink with the sink's role.
-func (s *session) otherBackends(ctx context.Context, conn *connection) ([]backend, error) {
-	rows, _ := conn.Query(ctx, `SELECT pid, application_name, scoped OR $1::bool, CASE WHEN scoped OR $1 THEN `+transactionStart+` ELSE '' END
-		FROM pg_stat_activity a, starts_with(split_part(application_name, ':', 4), '`+pooledPrefix+`') scoped
-		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name LIKE 'weir:%'
-		AND (scoped OR NOT $1 OR usename = session_user AND EXISTS (SELECT FROM pg_locks l, unnest($2::text[]) t
-			WHERE l.pid = a.pid AND l.mode = 'RowExclusiveLock' AND l.relation = to_regclass(t)))`, conn.pooled, s.config.tableNames())
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[backend])
+func (b backend) hasPrefix(prefix string) bool {
+	return strings.HasPrefix(b.Name[strings.LastIndexByte(b.Name, ':')+1:], prefix)
+}
+
+// otherBackends lists the other server processes in the database that have the names of Weir's sinks.
+// The unproven processes may belong to other clients.
+func otherBackends(ctx context.Context, conn *connection) (proven, unproven []backend, _ error) {
+	var b backend
+	rows, _ := conn.Query(ctx, `SELECT pid, application_name, `+transactionStart+` FROM pg_stat_activity
+		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name LIKE 'weir:%'`)
+	_, err := pgx.ForEachRow(rows, []any{&b.PID, &b.Name, &b.Began}, func() error {
+		if b.hasPrefix(directPrefix) || b.hasPrefix(pooledPrefix) {
+			proven = append(proven, b)
+		} else {
+			unproven = append(unproven, b)
+		}
+		return nil
+	})
+	return proven, unproven, err
+}
+
+// warnOfUnproven reports the processes that have the name of an earlier attempt and that fence leaves.
+func (s *session) warnOfUnproven(ctx context.Context) error {
+	_, unproven, err := otherBackends(ctx, s.conn)
+	var pids []int32
+	for _, b := range unproven {
+		if s.isStale(b) {
+			pids = append(pids, b.PID)
+		}
+	}
+	if len(pids) > 0 {
+		s.owner.Logger().Warn("PostgreSQL sessions have the name that release 62153cb gave to this job, and the sink leaves them because a pooler may have passed them to other clients; "+
+			"end the job's old process, which could block or overwrite rows, and renew the connections of a pool", "server_processes", pids)
+	}
+	return err
 }
 
 const transactionStart = `coalesce(extract(epoch FROM xact_start)::text, '')`
@@ -100,7 +127,7 @@ func terminate(ctx context.Context, conn *connection, backends []backend) (left 
 	for _, b := range backends {
 		// The name is checked again, because the process id may have been reused.
 		tag, err := conn.Exec(ctx, `SELECT CASE WHEN $3::bool AND xact_start > now() - interval '2 s' THEN false ELSE pg_terminate_backend(pid) END
-			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, b.Shared, b.Began)
+			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, b.hasPrefix(pooledPrefix), b.Began)
 		if err != nil && sqlState(err) != insufficientPrivilege {
 			return nil, err
 		}
@@ -114,11 +141,11 @@ func terminate(ctx context.Context, conn *connection, backends []backend) (left 
 // fence ends the connections of earlier attempts, and the lost connections of this session, and
 // waits until they are gone. A paused process would otherwise hold its locks forever.
 func (s *session) fence(ctx context.Context) error {
-	backends, err := s.otherBackends(ctx, s.conn)
+	backends, unproven, err := otherBackends(ctx, s.conn)
 	if err != nil {
 		return err
 	}
-	if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(backends, func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }) {
+	if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(slices.Concat(backends, unproven), func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }) {
 		return errFenced
 	}
 	stale := slices.DeleteFunc(backends, func(b backend) bool { return b.Name != s.name() && !s.isStale(b) })

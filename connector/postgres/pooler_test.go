@@ -56,9 +56,6 @@ func TestRealPooler(t *testing.T) {
 		if settings != "|1h|off" {
 			t.Errorf("another client has the settings %s", settings)
 		}
-		// Release 62153cb leaves its name in the pool.
-		named := "SET application_name = '" + applicationName(j.base.LineageID, 1, "released") + "'; BEGIN; "
-		inheritor, released := db.client(named+"TABLE items"), db.client(named+"INSERT INTO items VALUES (2)")
 		s, _, err := newConfig(m, reflect.TypeFor[item](), "items", []Option{URL(db.url)}).open(t.Context(), j.context(0, 1), false)
 		must(t, err)
 		defer s.close()
@@ -67,7 +64,7 @@ func TestRealPooler(t *testing.T) {
 		must(t, err)
 
 		a := mustStartIn[item](m, j, "items", URL(db.url))
-		if released.Ping(t.Context()) == nil || s.conn.Ping(t.Context()) == nil {
+		if s.conn.Ping(t.Context()) == nil {
 			t.Error("a transaction of the earlier attempt has survived")
 		}
 		must(t, a.write(items(2, 3)...))
@@ -77,10 +74,8 @@ func TestRealPooler(t *testing.T) {
 				t.Errorf("the earlier attempt gets %v", err)
 			}
 		}
-		for _, other := range []*pgx.Conn{neighbor, inheritor} {
-			_, err := other.Exec(t.Context(), "ROLLBACK")
-			must(t, err)
-		}
+		_, err = neighbor.Exec(t.Context(), "ROLLBACK")
+		must(t, err)
 
 		db.exec("SET application_name = 'migration'; BEGIN; LOCK items")
 		wait := inBackground(func() error { return a.write(items(4)...) })
@@ -88,6 +83,21 @@ func TestRealPooler(t *testing.T) {
 		db.exec("COMMIT")
 		must(t, wait())
 		db.expect("SELECT name FROM items ORDER BY id", "item 1", "item 2", "item 3", "item 4")
+	})
+}
+
+// Release 62153cb leaves its name in the pool, where any client may inherit it.
+func TestRealClientWithAnInheritedNameSurvives(t *testing.T) {
+	eachMode(t, func(t *testing.T, m mode) {
+		db, j := newPooledDB(t), newJob(t)
+		for _, url := range []string{db.url, db.conn.Config().ConnString()} {
+			wantWarnings := j.recordWarnings()
+			client := db.client("SET application_name = '" + applicationName(j.base.LineageID, 0, "RELEASED") + "'; BEGIN; INSERT INTO items VALUES (1)")
+			mustStartIn[item](m, j, "items", URL(url))
+			_, err := client.Exec(t.Context(), "ROLLBACK")
+			must(t, err)
+			wantWarnings("62153cb")
+		}
 	})
 }
 

@@ -73,7 +73,7 @@ func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 		hold := func(lineage string, attempt int64, id int) (alive func() bool) {
 			conn := db.connect()
 			t.Cleanup(func() { closeConn(conn) })
-			_, err := conn.Exec(t.Context(), fmt.Sprintf("SET application_name = '%s'; BEGIN; INSERT INTO items VALUES (%d)", applicationName(lineage, attempt, "token"), id))
+			_, err := conn.Exec(t.Context(), fmt.Sprintf("SET application_name = '%s'; BEGIN; INSERT INTO items VALUES (%d)", applicationName(lineage, attempt, directPrefix+"token"), id))
 			must(t, err)
 			return func() bool { return conn.Ping(t.Context()) == nil }
 		}

@@ -67,11 +67,11 @@ func (c *config) newSession(ctx context.Context, o owner) (*session, error) {
 
 // name returns the application_name of the session's transactions, and of a direct connection.
 func (s *session) name() string {
-	token := s.token
+	prefix := directPrefix
 	if s.conn.pooled {
-		token = pooledPrefix + token
+		prefix = pooledPrefix
 	}
-	return applicationName(s.owner.Lineage(), s.owner.Attempt(), token)
+	return applicationName(s.owner.Lineage(), s.owner.Attempt(), prefix+s.token)
 }
 
 func (s *session) connect(ctx context.Context) (err error) {

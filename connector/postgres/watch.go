@@ -199,7 +199,7 @@ func (s *session) probe(ctx context.Context) (_ finding, cause error) {
 		return backendBusy, nil
 	}
 	// A process of an earlier attempt may have connected after this session did.
-	backends, err := s.otherBackends(ctx, w.conn)
+	backends, _, err := otherBackends(ctx, w.conn)
 	if err == nil {
 		_, err = terminate(ctx, w.conn, slices.DeleteFunc(backends, func(b backend) bool { return !s.isStale(b) }))
 	}
