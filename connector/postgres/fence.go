@@ -121,19 +121,24 @@ func (s *session) isStale(b backend) bool { return compareAttempt(b.Name, s.owne
 // terminate signals the backends and returns those that may still run. It skips those that the role may
 // not end; a wait for their locks is reported like any other wait.
 //
-// The transaction of a shared process gets two seconds to end by itself. If a transaction ended between
-// the check and the signal, the signal would reach the next client of the pool.
-func terminate(ctx context.Context, conn *connection, backends []backend) (left []backend, _ error) {
+// A transaction in a pool gets two seconds to end by itself, because the server cannot check and signal
+// atomically. If the transaction ended between the two, the signal would reach the pool's next client.
+func (s *session) terminate(ctx context.Context, conn *connection, backends []backend) (left []backend, _ error) {
 	for _, b := range backends {
+		pooled, signaled := b.hasPrefix(pooledPrefix), false
 		// The name is checked again, because the process id may have been reused.
-		tag, err := conn.Exec(ctx, `SELECT CASE WHEN $3::bool AND xact_start > now() - interval '2 s' THEN false ELSE pg_terminate_backend(pid) END
-			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, b.hasPrefix(pooledPrefix), b.Began)
-		if err != nil && sqlState(err) != insufficientPrivilege {
+		err := conn.QueryRow(ctx, `SELECT CASE WHEN $3::bool AND xact_start > now() - interval '2 s' THEN false ELSE pg_terminate_backend(pid) END
+			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, pooled, b.Began).Scan(&signaled)
+		switch {
+		case errors.Is(err, pgx.ErrNoRows) || sqlState(err) == insufficientPrivilege:
+			continue
+		case err != nil:
 			return nil, err
+		case pooled && signaled:
+			s.owner.Logger().Warn("ended a server process of the pool in which the job had left a transaction open; "+
+				"if that transaction ended at the same instant, the pool's next client has lost its connection", "server_process", b.PID, "session", b.Name)
 		}
-		if tag.RowsAffected() > 0 {
-			left = append(left, b)
-		}
+		left = append(left, b)
 	}
 	return left, nil
 }
@@ -153,7 +158,7 @@ func (s *session) fence(ctx context.Context) error {
 	defer report.Succeeded()
 	pause := backoff.New(minRetryPause/4, probeInterval/4)
 	for first := true; ; first = false {
-		if stale, err = terminate(ctx, s.conn, stale); err != nil || len(stale) == 0 {
+		if stale, err = s.terminate(ctx, s.conn, stale); err != nil || len(stale) == 0 {
 			return err
 		}
 		if first {

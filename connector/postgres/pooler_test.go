@@ -63,7 +63,9 @@ func TestRealPooler(t *testing.T) {
 		_, err = s.exec(t.Context(), "INSERT INTO items VALUES (3)")
 		must(t, err)
 
+		wantWarnings := j.recordWarnings()
 		a := mustStartIn[item](m, j, "items", URL(db.url))
+		wantWarnings("ended a server process of the pool")
 		if s.conn.Ping(t.Context()) == nil {
 			t.Error("a transaction of the earlier attempt has survived")
 		}

@@ -201,7 +201,7 @@ func (s *session) probe(ctx context.Context) (_ finding, cause error) {
 	// A process of an earlier attempt may have connected after this session did.
 	backends, _, err := otherBackends(ctx, w.conn)
 	if err == nil {
-		_, err = terminate(ctx, w.conn, slices.DeleteFunc(backends, func(b backend) bool { return !s.isStale(b) }))
+		_, err = s.terminate(ctx, w.conn, slices.DeleteFunc(backends, func(b backend) bool { return !s.isStale(b) }))
 	}
 	if err != nil {
 		return failed(err)
