@@ -50,6 +50,10 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 	if warn && !fsync {
 		s.owner.Logger().Warn("fsync is off on the PostgreSQL server, so a crash of its machine can lose committed rows", "server", s.address)
 	}
+	if warn && len(s.conn.ignored) > 0 {
+		s.owner.Logger().Warn("the PostgreSQL sink ignores parameters of the connection string, because it tries the hosts in order and detects a lost connection by itself; remove them",
+			"parameters", s.conn.ignored)
+	}
 	if warn {
 		if err := s.warnOfUnproven(ctx); err != nil {
 			return nil, err

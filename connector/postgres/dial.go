@@ -38,6 +38,8 @@ type connection struct {
 	pooled bool
 	// asynchronous is true if synchronous_commit is off outside the transactions of the sink.
 	asynchronous bool
+	// ignored holds the parameters of the connection string that have no effect.
+	ignored []string
 }
 
 // settings reads the connection string and the files that it names. rotates is true if a later call
@@ -91,6 +93,7 @@ func (d *dialer) connect(ctx context.Context, config *pgx.ConnConfig) (_ *connec
 		}
 		return &socket{Conn: conn, dialed: address}, nil
 	}
+	ignored := takeIgnoredParameters(config)
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if code := sqlState(err); code == undefinedObject || code == invalidParameterValue {
 		// The server quotes the setting, which may be the end of an unquoted password.
@@ -99,7 +102,7 @@ func (d *dialer) connect(ctx context.Context, config *pgx.ConnConfig) (_ *connec
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: conn, socket: socketOf(conn)}
+	c := &connection{Conn: conn, socket: socketOf(conn), ignored: ignored}
 	c.address = c.socket.dialed
 	if ip, port, err := net.SplitHostPort(c.address); err == nil {
 		c.address = net.JoinHostPort(hostOf[ip], port)

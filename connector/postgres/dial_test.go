@@ -16,7 +16,10 @@ func TestRealParametersOfLibpq(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, itemsTable)
 	url := db.url + "&connect_timeout=20&keepalives=1&keepalives_idle=30&gssencmode=disable&hostaddr=127.0.0.1&ssl_min_protocol_version=TLSv1.2&fallback_application_name=a"
-	must(t, mustStart(newJob(t), Sink[item]("items", URL(url))).write(items(1)...))
+	j := newJob(t)
+	wantWarnings := j.recordWarnings()
+	must(t, mustStart(j, Sink[item]("items", URL(url+"&tcp_user_timeout=5000&load_balance_hosts=random"))).write(items(1)...))
+	wantWarnings("tcp_user_timeout", "load_balance_hosts")
 	db.expect(itemIDs, "1")
 }
 

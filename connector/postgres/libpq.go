@@ -20,7 +20,7 @@ func applyClientParameters(c *pgx.ConnConfig) error {
 		defer delete(c.RuntimeParams, name)
 		return c.RuntimeParams[name]
 	}
-	for _, name := range []string{"fallback_application_name", "gssdelegation", "gsslib", "load_balance_hosts", "sslcompression", "tcp_user_timeout"} {
+	for _, name := range []string{"fallback_application_name", "gssdelegation", "gsslib", "sslcompression"} {
 		take(name)
 	}
 	// Ignoring one of these parameters would make the connection less secure than the user has asked.
@@ -56,6 +56,18 @@ func applyClientParameters(c *pgx.ConnConfig) error {
 		}
 	}
 	return applyHostAddresses(c, take("hostaddr"))
+}
+
+// takeIgnoredParameters removes the parameters whose effect the sink lacks, and returns the names of
+// those that ask for an effect.
+func takeIgnoredParameters(c *pgx.ConnConfig) (names []string) {
+	for _, name := range []string{"load_balance_hosts", "tcp_user_timeout"} {
+		if value := c.RuntimeParams[name]; value != "" && value != "0" && value != "disable" {
+			names = append(names, name)
+		}
+		delete(c.RuntimeParams, name)
+	}
+	return names
 }
 
 // applyHostAddresses replaces each host with its address. TLS still verifies the name of the host.
