@@ -28,6 +28,11 @@ func TestStoredRows(t *testing.T) {
 	if got := l.badRow(texts, nil, nil).record; got != `{"at":"2000-01-01 00:00:01.5Z","id":"7","name":"seven","note":null}` {
 		t.Errorf("the row is %s", got)
 	}
+	texts, err = l.texts(stored(t, "row-widened-v1.bin"))
+	must(t, err)
+	if *texts[0] != "9223372036854775808" {
+		t.Errorf("the widened value is %s", *texts[0])
+	}
 	e := sampleEncoder(t)
 	row, err := e.appendRow(nil, unsafe.Pointer(&sample{7, "seven", time.Unix(epochSeconds+1, 5e8), nil}))
 	if err != nil || !bytes.Equal(row, stored(t, "row-v1.bin")) || e.layout.format() != format {
