@@ -35,6 +35,10 @@ type hangingCheck struct {
 // its leader again.
 const maxRepairs = 10
 
+// maxServerErrors is the number of UNKNOWN_SERVER_ERROR responses to one request that count as a
+// refusal of the check. A failing broker can send that error for any request.
+const maxServerErrors = 8
+
 const checkingPartitions = "checking that a Kafka transaction has ended in all partitions"
 
 // partitions returns the partitions of transactions that are about to be committed. If the brokers
@@ -76,7 +80,12 @@ func transactionalIDs(txns []Transaction) []string {
 // that needed a repair. outcome is how the transactions have ended. No producer may write with their
 // epochs during the call. It waits for partitions that have no leader.
 func (h *hangingCheck) confirm(ctx context.Context, in kadm.TopicsSet, outcome kgo.TransactionEndTry, txns ...Transaction) (repaired bool, err error) {
+	delay := backoff.New(minPause, h.txnClient.config.maxPause)
 	for repairs := 0; len(txns) > 0; repairs++ {
+		// A former leader reports an ended transaction as open until the client finds the new leader.
+		if repairs > 0 && !delay.Wait(ctx) {
+			return repaired, fmt.Errorf("kafka sink: %s: %w", checkingPartitions, ctx.Err())
+		}
 		described, err := h.awaitCoordinators(ctx, transactionalIDs(txns)...)
 		if err != nil {
 			return repaired, err
@@ -176,7 +185,8 @@ func (o openPartitions) of(t Transaction) (partitions kadm.TopicsSet) {
 	return partitions
 }
 
-// openTransactions asks the leaders of partitions for their open transactions. It ignores deleted topics.
+// openTransactions asks the leaders of partitions for their open transactions. It ignores a topic
+// only if the metadata shows that the topic was deleted.
 func (h *hangingCheck) openTransactions(ctx context.Context, in kadm.TopicsSet) (open openPartitions, err error) {
 	err = h.request(ctx, func(ctx context.Context, cl *kgo.Client) error {
 		req, err := describeProducersRequest(ctx, cl, in)
@@ -221,7 +231,7 @@ func describeProducersRequest(ctx context.Context, cl *kgo.Client, in kadm.Topic
 func (o openPartitions) add(resp *kmsg.DescribeProducersResponse) error {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 				return fmt.Errorf("describe the producers of %s[%d]: %w", t.Topic, p.Partition, err)
 			}
 			for _, active := range p.ActiveProducers {
@@ -245,9 +255,14 @@ func (h *hangingCheck) request(ctx context.Context, send func(context.Context, *
 	if err != nil || h.disabled {
 		return err
 	}
-	err = h.txnClient.retryRequest(ctx, checkingPartitions, func(ctx context.Context) error {
-		return h.txnClient.query(ctx, func(cl *kgo.Client) error { return send(ctx, cl) })
-	})
+	for tries, delay := 1, backoff.New(minPause, h.txnClient.config.maxPause); ; tries++ {
+		err = h.txnClient.retryRequest(ctx, checkingPartitions, func(ctx context.Context) error {
+			return h.txnClient.query(ctx, func(cl *kgo.Client) error { return send(ctx, cl) })
+		})
+		if !errors.Is(err, kerr.UnknownServerError) || tries == maxServerErrors || !delay.Wait(ctx) {
+			break
+		}
+	}
 	switch {
 	case err == nil:
 	case ctx.Err() != nil || handshakeRemedy(err) != "":

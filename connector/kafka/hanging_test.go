@@ -10,7 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -117,6 +119,53 @@ func TestHangingCommitIsNotRepairedForever(t *testing.T) {
 	expect.Error(t, j.committer.Commit(j.deadline(), j.pending), "has failed 10 times")
 }
 
+// A broker that is shutting down still answers for its former partitions, but receives no control records.
+func TestFormerLeaderDoesNotFailACommit(t *testing.T) {
+	parallel(t)
+	j := newJob(newCluster(t, v1(), kfake.NumBrokers(2)), ClientOption{func(c *client) { c.maxPause = time.Second }})
+	j.mustWrite(j.fake.MoveTopicPartition(j.topic, 0, 0))
+	j.start(1, nil)
+	j.write(1)
+	j.checkpoint()
+	stale := describeProducers(0, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{ProducerID: j.pending[0].Txn.ProducerID})
+	j.fake.ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		if j.fake.KeepControl(); j.fake.CurrentNode() != 0 {
+			return nil, nil, false
+		}
+		return stale(req), j.fake.MoveTopicPartition(j.topic, 0, 1), true
+	})
+	j.mustWrite(j.committer.Commit(j.deadline(), j.pending))
+	wantValues(t, j.committed(j.topic), "0:0")
+}
+
+func TestHangingCheckOutlastsABrokersError(t *testing.T) {
+	parallel(t)
+	for _, answer := range []*kerr.Error{kerr.UnknownTopicOrPartition, kerr.UnknownServerError} {
+		t.Run(answer.Message, func(t *testing.T) {
+			j := newJob(newV1(t))
+			j.start(1, nil)
+			j.write(1)
+			fault(j.fake, kmsg.DescribeProducers, 1, describeProducers(answer.Code))
+			j.skipControlRecords()
+			if j.full(); j.blocked(j.topic) {
+				t.Error("the commit has succeeded, but the transaction hangs")
+			}
+		})
+	}
+}
+
+func TestHangingCheckIgnoresADeletedTopic(t *testing.T) {
+	parallel(t)
+	c := newCluster(t)
+	j := newLogJob(c)
+	p := j.publisher(j.sink())
+	j.wantMarker(p, 0)
+	_, err := c.adm.DeleteTopic(j.deadline(), j.topic)
+	j.mustWrite(err)
+	_, err = p.hanging.openTransactions(j.deadline(), kadm.TopicsSet{j.topic: {0: {}}})
+	j.mustWrite(err)
+}
+
 func TestHangingAbortIsCompleted(t *testing.T) {
 	parallel(t)
 	j := newLogJob(newCluster(t))
@@ -151,9 +200,10 @@ func TestHangingCheckWarnsOnceIfItIsRefused(t *testing.T) {
 	parallel(t)
 	versions := kversion.V3_8_0()
 	versions.SetMaxKeyVersion(int16(kmsg.DescribeProducers), -1)
-	denying := newCluster(t)
+	denying, failing := newCluster(t), newCluster(t)
+	fault(failing.fake, kmsg.DescribeProducers, -1, describeProducers(kerr.UnknownServerError.Code))
 	fault(denying.fake, kmsg.DescribeProducers, -1, describeProducers(kerr.TopicAuthorizationFailed.Code))
-	for _, c := range []*cluster{denying, newCluster(t, kfake.MaxVersions(versions))} {
+	for _, c := range []*cluster{denying, failing, newCluster(t, kfake.MaxVersions(versions))} {
 		j := newLogJob(c)
 		stored := append(j.store(j.sink(), 1, "a"), j.store(j.sink(), 1, "b")...)
 		logging, log := loggingContext()
