@@ -41,7 +41,7 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 			return &payload.Schema{Text: text}, nil
 		},
 		Encoder: func(schema string, _ []string) (func([]byte, T) ([]byte, error), error) {
-			return plain.Append, checkEach(schema, t, checkWrittenNames)
+			return plain.Append, checkEach(schema, t, checkWritten)
 		},
 		Decoder: func(writer string, _ []string, _ func(string)) (func([]byte) (T, error), error) {
 			return plain.Decode, checkProperties(writer, t)

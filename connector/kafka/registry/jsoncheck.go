@@ -131,6 +131,36 @@ func checkNames(node jsonSchema, t reflect.Type) error {
 	return columns.RequireAny(found, missing, unread, "json")
 }
 
+// checkWritten returns an error if the names or the types of a struct's fields contradict a schema.
+func checkWritten(node jsonSchema, t reflect.Type) error {
+	own, _ := jsonSchemaOf(t, nil) // The encoder reports a type without a JSON encoding.
+	written, _ := own["properties"].(jsonSchema)
+	listed, _ := node["properties"].(jsonSchema)
+	for _, name := range slices.Sorted(maps.Keys(written)) {
+		have, want := jsonTypes(written[name]), jsonTypes(listed[name])
+		if len(have) > 0 && len(want) > 0 && !slices.Contains(want, have[0]) && (have[0] != "integer" || !slices.Contains(want, "number")) {
+			return fmt.Errorf("%s writes property %s as %s, but the schema requires %s", t, printable.Excerpt(name), have[0], printable.Excerpt(strings.Join(want, " or ")))
+		}
+	}
+	return checkWrittenNames(node, t)
+}
+
+// jsonTypes returns the values of the keyword "type" in a parsed or inferred schema.
+func jsonTypes(schema any) (names []string) {
+	node, _ := schema.(jsonSchema)
+	switch value := node["type"].(type) {
+	case string:
+		return []string{value}
+	case []string:
+		return value
+	case []any:
+		for _, name := range value {
+			names = append(names, fmt.Sprint(name))
+		}
+	}
+	return names
+}
+
 // checkWrittenNames returns an error if t is a struct that lacks a required property, or that has a
 // field which the schema forbids or spells differently.
 func checkWrittenNames(node jsonSchema, t reflect.Type) error {

@@ -38,7 +38,8 @@ func LookUp() Option { return func(c *config) { c.lookup = true } }
 // like use.latest.version in Confluent's serializers. The codec fetches the schema at its first
 // write and keeps it. That write fails with connector.ErrFatal if the schema is missing, cannot hold
 // a field of the type, or requires a field that the type lacks. An Avro schema requires all its
-// fields of a struct. The option cannot be combined with [Schema] or [UseID].
+// fields of a struct, and its types are checked for each value, as with [Schema]. The option cannot
+// be combined with [Schema] or [UseID].
 func UseLatest() Option { return func(c *config) { c.latest = true } }
 
 // UseID is like [UseLatest], but selects the schema by its id, like use.schema.id in Confluent's

@@ -66,6 +66,8 @@ func TestJSONWithASelectedSchema(t *testing.T) {
 		`{"properties":{"ID":{},"note":{}},"required":["ID"]}`:  "",
 		`{"properties":{"ID":{}},"additionalProperties":false}`: "no property for field Amount",
 		`{"properties":{"id":{}}}`:                              `needs the tag json:"id"`,
+		`{"properties":{"ID":{"type":"integer"}}}`:              `property "ID" as string, but the schema requires "integer"`,
+		`{"properties":{"Amount":{"type":["null","number"]}}}`:  "",
 		`{"required":["note"]}`:                                 `required property "note"`,
 	} {
 		s := newServer(t)
