@@ -157,15 +157,58 @@ func TestRealWidenedColumnKeepsValuesThatFitTheOldType(t *testing.T) {
 		ID    int
 		Rate  float64
 		Rates []float64
-		At    time.Time
+	}
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, rates real[])")
+		a := mustStartIn[row](m, newJob(t), "t", URL(db.url))
+		db.exec("ALTER TABLE t ALTER rate TYPE float8, ALTER rates TYPE float8[]")
+		must(t, a.write(row{1, 1234567.125, nil}, row{2, 1 << 30, []float64{1 << 30}}))
+		db.expect("SELECT concat_ws(' ', rate, rates) FROM t ORDER BY id", "1234567.125", "1073741824 {1073741824}")
+	})
+}
+
+func TestRealChangedDateRestartsTheJob(t *testing.T) {
+	type row struct {
+		ID   int
+		Day  time.Time
+		Days []time.Time
+		At   time.Time
 	}
 	midnight := time.Date(2026, 1, 2, 0, 0, 0, 0, time.FixedZone("", -3600))
 	eachMode(t, func(t *testing.T, m mode) {
-		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, rates real[], at date)")
-		a := mustStartIn[row](m, newJob(t), "t", URL(db.url))
-		db.exec("ALTER TABLE t ALTER rate TYPE float8, ALTER rates TYPE float8[], ALTER at TYPE timestamptz")
-		must(t, a.write(row{1, 1234567.125, nil, midnight.Add(time.Hour)}, row{2, 1 << 30, []float64{1 << 30}, midnight}))
-		db.expect("SELECT concat_ws(' ', rate, rates, at AT TIME ZONE 'UTC') FROM t ORDER BY id",
-			"1234567.125 2026-01-02 02:00:00", "1073741824 {1073741824} 2026-01-02 01:00:00")
+		db, j := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, day date, days date[], at timestamptz); SET TimeZone = 'UTC'"), newJob(t)
+		r := row{0, midnight, []time.Time{midnight}, midnight}
+		for _, change := range []string{"day TYPE timestamptz", "days TYPE timestamptz[]", "at TYPE date"} {
+			wantWarnings := j.recordWarnings()
+			a := mustStartIn[row](m, j, "t", URL(db.url))
+			db.exec("ALTER TABLE t ALTER " + change)
+			if m == writeAheadMode {
+				must(t, a.write(r))
+				wantWarnings("from or to a date")
+				db.exec("DELETE FROM t")
+			}
+			if err := a.write(r); !errors.Is(err, errDateChanged) || errors.Is(err, connector.ErrFatal) {
+				t.Fatalf("%s: got %v, want a restart", change, err)
+			}
+		}
+		must(t, mustStartIn[row](m, j, "t", URL(db.url)).write(r))
+		db.expect("SELECT concat_ws('|', day, days[1], at) FROM t", "2026-01-02 01:00:00+00|2026-01-02 01:00:00+00|2026-01-02")
 	})
+}
+
+func TestRealChangedDateKeyLosesNoDeletion(t *testing.T) {
+	t.Parallel()
+	type row struct {
+		Day  time.Time
+		Gone bool
+	}
+	db, j, day := newDB(t, "CREATE TABLE t (day date PRIMARY KEY, gone bool)"), newJob(t), time.Unix(0, 0).UTC()
+	sink := UpsertSink[row]("t", URL(db.url), DeleteWhen(func(r row) bool { return r.Gone }))
+	a := mustStart(j, sink)
+	db.exec("ALTER TABLE t ALTER day TYPE timestamp")
+	rows := []row{{day, false}, {day.Add(time.Hour), false}, {day, true}}
+	if a.write(rows...) != nil {
+		must(t, mustStart(j, sink).write(rows...))
+	}
+	db.expect("SELECT day::text FROM t", "1970-01-01 01:00:00")
 }

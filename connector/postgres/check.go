@@ -25,6 +25,8 @@ type destination struct {
 	maxPrepared int
 	// warnedOfCascade is true once the publisher has reported an omitted deletion.
 	warnedOfCascade bool
+	// changedDates holds the columns that reportChangedDates has reported.
+	changedDates []string
 }
 
 // checkDestinations checks the server and the sink's tables, and creates the sink's own tables. It

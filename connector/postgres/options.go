@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -53,6 +54,8 @@ type config struct {
 	batchDelay      time.Duration
 	logOptions      []writeahead.Option
 	err             error
+	// dateChanges counts the warnings of reportChangedDates.
+	dateChanges atomic.Int64
 }
 
 func newConfig(m mode, record reflect.Type, table string, opts []Option) *config {

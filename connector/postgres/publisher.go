@@ -93,6 +93,7 @@ func writeTables(ctx context.Context, t *transaction, b *writeahead.Batch[[]byte
 		if err := t.use(ctx, d, l); err != nil {
 			return err
 		}
+		t.reportChangedDates(d)
 		rows := tables[0].rows(ctx, b, d)
 		if d.config.upserts() && slices.ContainsFunc(all[1:], func(later *destination) bool { return later.table.refersTo(d.table) }) {
 			rows = deletions.takeFrom(rows, t.keyAppender())

@@ -146,7 +146,7 @@ func (s *session) retry(ctx context.Context, operation string, fn func() error) 
 	loop := retry.Loop{Operation: operation, Address: s.address, First: minRetryPause, Limit: maxRetryPause}
 	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		err := s.try(ctx, fn)
-		return errors.Is(err, connector.ErrFatal) || errors.Is(err, errFenced), err
+		return errors.Is(err, connector.ErrFatal) || errors.Is(err, errFenced) || errors.Is(err, errDateChanged), err
 	})
 }
 

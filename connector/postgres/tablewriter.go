@@ -1,6 +1,10 @@
 package postgres
 
-import "github.com/weirstream/weir/connector"
+import (
+	"context"
+
+	"github.com/weirstream/weir/connector"
+)
 
 // tableWriter is the common part of the writers that have their own connection.
 type tableWriter struct {
@@ -29,6 +33,18 @@ func (c *config) openTableWriter(ctx connector.SinkContext) (*tableWriter, error
 	}
 	encoder.describe = s.describe
 	return &tableWriter{ctx: ctx, session: s, destination: d, encoder: encoder}, nil
+}
+
+// begin begins a transaction for the rows of the encoder.
+func (w *tableWriter) begin(ctx context.Context) (*transaction, error) {
+	t, err := begin(ctx, w.session, w.destination, &w.encoder.layout)
+	if err == nil {
+		err = w.encoder.checkDates(t.table)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
 }
 
 func (w *tableWriter) Close() error {

@@ -139,7 +139,7 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	}
 	if p.open == nil {
 		err := p.session.retry(ctx, "writing to PostgreSQL", func() (err error) {
-			p.open, err = begin(ctx, p.session, p.destination, &p.encoder.layout)
+			p.open, err = p.begin(ctx)
 			return err
 		})
 		if err != nil {

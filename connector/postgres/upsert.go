@@ -76,7 +76,7 @@ func (u *upserter) Flush(ctx context.Context) error {
 	}
 	var t *transaction
 	err := u.session.retry(ctx, "writing to PostgreSQL", func() (err error) {
-		t, err = begin(ctx, u.session, u.destination, &u.encoder.layout)
+		t, err = u.begin(ctx)
 		if err != nil {
 			return err
 		}

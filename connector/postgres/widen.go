@@ -3,6 +3,8 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
+	"reflect"
 	"slices"
 	"unsafe"
 
@@ -32,6 +34,9 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := e.checkDates(t); err != nil {
+		return err
+	}
 	e.described = true
 	for _, current := range t.columns {
 		i := slices.Index(e.layout.names, current.name)
@@ -43,24 +48,57 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 		if err != nil {
 			return fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.name, t.name, current.declared, c.goName, c.typ, err)
 		}
-		switch {
-		case w == wireDate && value.wire == wireDate:
-			c.value, c.base = value, current.base
-		case w == wireText || wireTypes[w].size > 0:
+		if w == wireText || wireTypes[w].size > 0 {
 			c.value, c.base = widened(c.value, value), current.base
 		}
 	}
 	return nil
 }
 
+var errDateChanged = errors.New("the job must restart to encode its records for the new type")
+
+func isDate(base string) bool { return base == "date" || base == "date[]" }
+
+// checkDates returns errDateChanged if a column has changed from or to a date. The encoder cannot follow
+// that change: a date lacks the time zone of its midnight, and a key must not have two encodings.
+func (e *rowEncoder) checkDates(t *table) error {
+	for _, current := range t.columns {
+		i := slices.Index(e.layout.names, current.name)
+		if i >= 0 && isDate(e.columns[i].base) != isDate(current.base) && e.columns[i].typ != reflect.TypeFor[string]() {
+			return fmt.Errorf("column %q of table %s has changed from %s to %s; %w", current.name, t.name, e.columns[i].base, current.declared, errDateChanged)
+		}
+	}
+	return nil
+}
+
+// reportChangedDates warns of logged rows whose column has changed from or to a date, and makes the
+// writers describe the table again. The logged rows cannot be encoded again.
+func (t *transaction) reportChangedDates(d *destination) {
+	for i, current := range t.targets {
+		wasDate := t.layout.types[i] == wireDate
+		if t.layout.types[i] == wireText {
+			at := slices.IndexFunc(d.table.columns, func(c column) bool { return c.name == current.name })
+			if at < 0 {
+				continue
+			}
+			wasDate = isDate(d.table.columns[at].base)
+		}
+		if wasDate != isDate(current.base) && !slices.Contains(d.changedDates, current.name) {
+			d.changedDates = append(d.changedDates, current.name)
+			t.session.config.dateChanges.Add(1)
+			t.session.owner.Logger().Warn("a column has changed from or to a date, and the server converts the rows in the write-ahead log: a date becomes midnight in the server's time zone, "+
+				"and a timestamp loses its time of day; check the rows since the change, and suspend the job before such a change", "table", t.table.name.String(), "column", current.name)
+		}
+	}
+}
+
 // widened returns an encoder that uses wide for the values that narrow rejects; see wireType.isWidened.
-// Equal values other than dates keep equal encodings.
+// Equal values keep equal encodings.
 func widened(narrow, wide valueEncoder) valueEncoder {
 	var buffer []byte
 	return valueEncoder{narrow.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 		out, null, err := narrow.append(dst, p)
-		// A date has no time zone, so it cannot stand for a timestamp at midnight.
-		if err == nil && narrow.wire != wireDate {
+		if err == nil {
 			return out, null, nil
 		}
 		if buffer, null, err = wide.append(buffer[:0], p); err != nil || null {

@@ -91,11 +91,11 @@ func (l *rowLog) describe(ctx connector.SinkContext) ([]*destination, error) {
 
 func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
 	jobcontext.BadRecordsFrom(ctx.Context()).Table.Use() // The shared description includes the key.
+	w := &logWriter{ctx: ctx.Context(), dateChanges: l.config.dateChanges.Load()}
 	all, err := l.describe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	w := &logWriter{ctx: ctx.Context()}
 	if w.session, err = l.config.newSession(w.ctx, ctx); err != nil {
 		return nil, err
 	}
@@ -121,8 +121,10 @@ func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
 type logWriter struct {
 	*writeahead.Writer[[]byte]
 	ctx context.Context
-	// session connects only if a value does not fit its column.
+	// session connects only if a value does not fit its column, or a column has changed.
 	session *session
+	// dateChanges is the last value of config.dateChanges that the writer has seen.
+	dateChanges int64
 	// encoders has one element for each table.
 	encoders []*rowEncoder
 	buffer   rowBuffer
@@ -131,9 +133,16 @@ type logWriter struct {
 
 // writeEach writes a batch of n records. add adds the rows of one record to the buffer.
 func (w *logWriter) writeEach(n int, add func(i int) error) error {
+	dateChanges := w.session.config.dateChanges.Load()
 	for _, e := range w.encoders {
 		e.described = false
+		if dateChanges != w.dateChanges {
+			if err := e.followTable(w.ctx); err != nil {
+				return err
+			}
+		}
 	}
+	w.dateChanges = dateChanges
 	for i := range n {
 		err := add(i)
 		if err == nil && w.buffer.full() {
