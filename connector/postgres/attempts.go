@@ -14,27 +14,55 @@ import (
 
 func attemptKey(lineage string) string { return "weir:attempt:" + shortID(lineage) }
 
-// recordAttempt records the owner's attempt in the marker table, unless a newer attempt is recorded.
-func (s *session) recordAttempt(ctx context.Context) error {
-	c, o := s.config, s.owner
-	t, err := describeTable(ctx, s.conn, c.table)
-	if err != nil {
-		return err
-	}
-	markers := c.markerTable.orSchema(t.name.schema)
-	err = markerTable(c.mode).ensure(ctx, s, markers)
-	if c.mode == upsertMode && errors.Is(markFatal(err), connector.ErrFatal) {
-		o.Logger().Warn("the sink connects through a pooler and cannot use its marker table, so a paused process of an earlier attempt could overwrite newer rows", "error", err)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	keys, attempts := []string{attemptKey(o.Lineage())}, []int64{o.Attempt()}
+// attemptRows returns the rows that stop the attempts before the owner's attempt.
+func attemptRows(o owner) (keys []string, attempts []int64) {
+	keys, attempts = []string{attemptKey(o.Lineage())}, []int64{o.Attempt()}
 	if committer, ok := o.(connector.CommitterContext); ok {
 		for _, f := range committer.FormerLineages() {
 			keys, attempts = append(keys, attemptKey(f.Lineage)), append(attempts, f.LastAttempt+1)
 		}
+	}
+	return keys, attempts
+}
+
+// findAttempts returns the marker table, and whether the session must record its attempt there. A direct
+// connection must do so only if another attempt has used a pooler, so it needs no usable marker table.
+func (s *session) findAttempts(ctx context.Context, keys []string) (markers tableName, needed bool, _ error) {
+	t, err := describeTable(ctx, s.conn, s.config.table)
+	if err == nil {
+		markers = s.config.markerTable.orSchema(t.name.schema)
+	}
+	if s.conn.pooled {
+		return markers, true, err
+	}
+	var readable bool
+	if err == nil {
+		err = s.conn.QueryRow(ctx, `SELECT coalesce(has_table_privilege(to_regclass($1), 'SELECT'), false)`, markers.String()).Scan(&readable)
+	}
+	if readable {
+		err = s.conn.QueryRow(ctx, fmt.Sprintf(`SELECT EXISTS (SELECT FROM %s WHERE key = ANY ($1::text[]))`, markers), keys).Scan(&needed)
+	}
+	if errors.Is(err, errNoTable) || hasClass(err, "42") {
+		err = nil // checkDestinations reports the tables that the sink needs.
+	}
+	return markers, needed, err
+}
+
+// recordAttempt records the owner's attempt in the marker table, unless a newer attempt is recorded.
+func (s *session) recordAttempt(ctx context.Context) error {
+	c, o := s.config, s.owner
+	keys, attempts := attemptRows(o)
+	markers, needed, err := s.findAttempts(ctx, keys)
+	if err != nil || !needed {
+		return err
+	}
+	err = markerTable(c.mode).ensure(ctx, s, markers)
+	if c.mode == upsertMode && errors.Is(markFatal(err), connector.ErrFatal) {
+		o.Logger().Warn("the sink has connected through a pooler and cannot use its marker table, so a paused process of an earlier attempt could overwrite newer rows", "error", err)
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	s.attempts = &markers
 	return s.transact(ctx, func() error {

@@ -124,3 +124,20 @@ func TestRealPoolerKeepsPreparedTransactions(t *testing.T) {
 	db.expect("SELECT key FROM dead", "3")
 	db.expect("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()")
 }
+
+func TestRealMoveToAndFromAPoolerFences(t *testing.T) {
+	t.Parallel()
+	db := newPooledDB(t)
+	direct := db.conn.Config().ConnString()
+	for _, m := range []mode{upsertMode, twoPhaseMode} {
+		for i, urls := range [][2]string{{direct, db.url}, {db.url, direct}} {
+			j := newJob(t)
+			paused := mustStartIn[item](m, j, "items", URL(urls[0]))
+			must(t, mustStartIn[item](m, j, "items", URL(urls[1])).write(items(1)...))
+			if err := paused.write(item{1, "old"}); !errors.Is(err, errFenced) {
+				t.Errorf("%s, move %d: the earlier attempt gets %v", m, i, err)
+			}
+			db.expect("DELETE FROM items RETURNING name", "item 1")
+		}
+	}
+}

@@ -87,7 +87,8 @@ func (s *session) connect(ctx context.Context) (err error) {
 	return s.watch(ctx, func() (err error) {
 		if !s.conn.pooled {
 			_, err = s.exec(ctx, "SET application_name = '"+s.name()+"'")
-		} else if (s.config.mode == upsertMode || s.config.mode == twoPhaseMode) && s.owner.Lineage() != "" {
+		}
+		if err == nil && (s.config.mode == upsertMode || s.config.mode == twoPhaseMode) && s.owner.Lineage() != "" {
 			// A lost connection of this session may have locked the row of the attempt.
 			if err = s.fence(ctx); err == nil {
 				err = s.recordAttempt(ctx)
