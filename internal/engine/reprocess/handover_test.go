@@ -76,3 +76,18 @@ func TestStartAtWarnsAboutStateWithoutKeys(t *testing.T) {
 		t.Errorf("got %v and the log %s", err, log)
 	}
 }
+
+func TestOnlyADefaultPublishFromFollowsAnotherStartAt(t *testing.T) {
+	for want, given := range map[int64]*int64{500: nil, 1000: new(int64(1000))} {
+		g, log := chain(nil), slog.New(slog.DiscardHandler)
+		g.Reprocess = snapshot.Reprocess{StartAt: new(int64(1000)), PublishFrom: given}
+		r, err := Resolve(g, snapshot.Reprocess{}, false, log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g.Reprocess = snapshot.Reprocess{StartAt: new(int64(500))}
+		if r, err = Resolve(g, r, false, log); err != nil || *r.PublishFrom != want {
+			t.Errorf("got %d, %v; want %d", *r.PublishFrom, err, want)
+		}
+	}
+}

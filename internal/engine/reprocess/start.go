@@ -66,8 +66,8 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			latest, limiting = from, fmt.Sprintf(", because a window of operator %q begins before the start", n.ID)
 		}
 	}
-	if r.PublishFrom == nil {
-		r.PublishFrom = &latest
+	if r.PublishFrom == nil || r.Derived {
+		r.PublishFrom, r.Derived = &latest, true
 	}
 	if *r.PublishFrom < latest {
 		return fmt.Errorf("with --start-at %s, results are complete only from %s%s, but --publish-from is %s: start earlier, or publish later",

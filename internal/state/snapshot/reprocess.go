@@ -9,6 +9,8 @@ type Reprocess struct {
 	// Sources are the ids of the sources to which StartAt applies.
 	Sources     []string `json:"sources,omitempty"`
 	PublishFrom *int64   `json:"publish_from,omitempty"`
+	// Derived is true if PublishFrom is the default for StartAt.
+	Derived bool `json:"derived,omitempty"`
 }
 
 // Or returns r with the times of other in place of the times that are not set.
@@ -17,7 +19,7 @@ func (r Reprocess) Or(other Reprocess) Reprocess {
 		r.StartAt, r.Sources = other.StartAt, other.Sources
 	}
 	if r.PublishFrom == nil {
-		r.PublishFrom = other.PublishFrom
+		r.PublishFrom, r.Derived = other.PublishFrom, other.Derived
 	}
 	return r
 }
