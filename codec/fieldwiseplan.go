@@ -18,6 +18,8 @@ type fieldPlan struct {
 	fields []nodeField
 	// name is the name of a record in the schema.
 	name string
+	// toJSON is set at the root if the decoded values go on to be stored as JSON.
+	toJSON bool
 }
 
 type nodeField struct {

@@ -13,7 +13,7 @@ import (
 
 // decode decodes exactly src into v, which must be addressable and zero.
 func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
-	r := fieldReader{rest: src}
+	r := fieldReader{rest: src, toJSON: n.toJSON}
 	r.read(n, v, 0)
 	if len(r.rest) > 0 {
 		r.fail(fmt.Errorf("%d trailing bytes", len(r.rest)))
@@ -27,8 +27,9 @@ func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
 // fieldReader reads the encoding of fieldPlan.write. After the first error it consumes no more
 // input.
 type fieldReader struct {
-	rest []byte
-	err  error
+	rest   []byte
+	err    error
+	toJSON bool
 }
 
 func (r *fieldReader) fail(err error) {
@@ -76,6 +77,9 @@ func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
 		v.SetString(string(r.take(r.long())))
 	case bytesNode:
 		v.SetBytes(bytes.Clone(r.take(r.long())))
+		if r.toJSON && v.Len() == 0 && v.Type() == reflect.TypeFor[json.RawMessage]() {
+			v.SetBytes([]byte("null")) // JSON stores a nil message as null.
+		}
 	case fixedNode:
 		copy(v.Bytes(), r.take(int64(v.Len())))
 	case pointerNode:

@@ -48,6 +48,7 @@ func fieldwiseConversion(stored Format, t reflect.Type) (fieldwise, *schema.Conv
 	if err != nil {
 		return fieldwise{}, nil, err
 	}
+	root.toJSON = true
 	conv, err := schema.Convert(from, to.AnnotateJSON(t), nil)
 	return fieldwise{root: root}, conv, err
 }
