@@ -129,6 +129,8 @@ func (k *Keyed[K]) storedMaxEventTime() *int64 {
 		return new(max(*r.MaxEventTime, k.maxEventTime))
 	case r != nil && k.maxEventTime == math.MinInt64:
 		return nil
+	case r != nil && r.Watermark != nil && k.Watermark <= *r.Watermark: // The new records may all precede a restored one.
+		return nil
 	}
 	return new(k.maxEventTime)
 }
