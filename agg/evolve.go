@@ -34,7 +34,7 @@ func recordSchema(f codec.Format, t reflect.Type) accschema.Schema {
 // resolveRecords returns the codec that reads the stored records.
 func resolveRecords[T any](c codec.Codec[T], stored accschema.Schema) (codec.Codec[T], []change.Note, error) {
 	old, err := codec.Resolve(c, stored.Records)
-	return old, schema.AppendJSONNotes(change.NotesOf(old), stored.Records.ID, c.Format().ID, stored.Members, reflect.TypeFor[T]()), err
+	return old, schema.AppendJSONNotes(change.NotesOf(old), stored.Records.ID, c.Format().ID, stored.Records == c.Format(), stored.Members, reflect.TypeFor[T]()), err
 }
 
 // from returns the conversion of the stored records, or nil if they need no conversion. id names their

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Resolver is a codec with its own rules for reading values that older versions of the codec have
@@ -29,7 +30,8 @@ type Resolver[T any] interface {
 //     struct that keeps none of its fields is rejected.
 //   - A value may become a pointer to that value.
 //   - string and []byte are interchangeable.
-//   - Values that were stored as JSON are read as JSON.
+//   - Values that were stored as JSON are read as JSON. Decode fails if it would round a number, change
+//     the length of a list, or read null as zero.
 //   - A JSON codec reads values that were stored as Avro. The tag json:"old" then gives the old name
 //     of a field. Decode fails for a value of which JSON would lose a part.
 //   - The codec of For reads values that Lossy has written, with the lost fields zero.
@@ -51,7 +53,7 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 		return withDecoder[T]{c, old.Decode, change.NotesOf(old)}, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
-		return withDecoder[T]{c, JSON[T]().Decode, nil}, nil
+		return withDecoder[T]{c, jsonfields.Exact(JSON[T]().Decode), nil}, nil
 	}
 	if wanted.ID == "json" && wanted.Version == 1 && hasFields(stored) {
 		return resolveToJSON(c, stored)

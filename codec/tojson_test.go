@@ -1,6 +1,7 @@
 package codec_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
@@ -21,6 +22,7 @@ func TestAvroIsResolvedToJSON(t *testing.T) {
 			At     time.Time
 			Price  float64
 			Secret uint64
+			Raw    json.RawMessage
 			Old    int
 		}
 		wanted struct {
@@ -29,6 +31,7 @@ func TestAvroIsResolvedToJSON(t *testing.T) {
 			At     time.Time
 			Price  float64
 			Secret uint64 `json:"-"`
+			Raw    json.RawMessage
 			ByHour map[int]int64
 		}
 	)
@@ -58,6 +61,33 @@ func TestAvroIsResolvedToJSON(t *testing.T) {
 	for _, lossy := range []stored{{Origin: &Origin{"\xff"}}, {Price: math.NaN()}, {Secret: 1}} {
 		if got, err := convert(lossy); err == nil {
 			t.Errorf("%+v becomes %+v without an error", lossy, got)
+		}
+	}
+}
+
+func TestJSONIsResolvedToAvroWithoutChangingValues(t *testing.T) {
+	type wanted struct {
+		Prices map[string][]float32
+		Total  *float64
+		Pair   [2]int
+	}
+	c, err := codec.Avro[wanted]()
+	if err == nil {
+		c, err = codec.Resolve(c, codec.JSON[wanted]().Format())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stored, kept := range map[string]bool{
+		`{"Prices":{"a":[0.1,1073741824],"b":null},"Total":null,"Pair":[1,2],"Old":null}`: true,
+
+		`{"Prices":{"a":[123456789]}}`: false,
+		`{"total":9007199254740993}`:   false,
+		`{"Pair":[1,2,3]}`:             false,
+		`{"Pair":[1,null]}`:            false,
+	} {
+		if got, err := c.Decode([]byte(stored)); (err == nil) != kept {
+			t.Errorf("%s becomes %+v, %v", stored, got, err)
 		}
 	}
 }

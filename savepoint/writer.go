@@ -280,6 +280,9 @@ func deletePartial(ctx context.Context, blobs storage.Blobs, dir string, m *snap
 
 // operator writes the state of an operator, one subtask at a time.
 func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, p *plannedOperator, m *snapshot.Metadata) error {
+	if err := change.Refusal(p.notes); err != nil {
+		return err
+	}
 	for _, n := range p.notes {
 		if n.Kind == change.Warning {
 			slog.WarnContext(ctx, change.WarningMessage, "note", n.Text)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -82,7 +83,7 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 		return c, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 {
-		return f.through(0, codec.JSON[T]().Decode), nil
+		return f.through(0, jsonfields.Exact(codec.JSON[T]().Decode)), nil
 	}
 	from, to, err := parseSchemas(stored, f.place.format)
 	if err != nil {

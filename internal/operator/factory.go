@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -86,7 +87,10 @@ func (f *Factory) NewOperator() stage.Operator { return f.newOperator(f.sides) }
 
 // CheckRestore implements stage.RestoreChecker.
 func (f *Factory) CheckRestore(op *snapshot.Operator) error {
-	return errors.Join(f.checkLists(op), f.checkStates(op))
+	if err := errors.Join(f.checkLists(op), f.checkStates(op)); err != nil {
+		return err
+	}
+	return change.Refusal(f.RestoreNotes(op))
 }
 
 // checkLists checks the operator state. It returns only the first error, because all

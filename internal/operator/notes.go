@@ -63,7 +63,8 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 		if err != nil {
 			continue // CheckRestore reports the error.
 		}
-		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, op.JSONMembers[field.Name], field.Type) {
+		same := entry.SameFormat(stored.Format, field.Format)
+		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, same, op.JSONMembers[field.Name], field.Type) {
 			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
 				n = change.Incomplete.Notef("%s; %s", n.Text, f.Completeness(op.Subtasks))
 			}

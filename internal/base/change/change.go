@@ -2,6 +2,7 @@
 package change
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 )
@@ -24,6 +25,8 @@ const (
 	Incomplete
 	// Warning reports that stored values are dropped or may be misread.
 	Warning
+	// Refused reports that stored values would change. The restore must fail.
+	Refused
 )
 
 // The labels with which Note.String begins the notes that have a cost.
@@ -58,6 +61,17 @@ func Prefixed(prefix string, notes []Note) (out []Note) {
 		out = append(out, Note{n.Kind, prefix + n.Text})
 	}
 	return out
+}
+
+// Refusal returns the notes of the kind Refused as an error, or nil.
+func Refusal(notes []Note) error {
+	var errs []error
+	for _, n := range notes {
+		if n.Kind == Refused {
+			errs = append(errs, errors.New(n.Text))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // NotesOf returns the notes of a codec that codec.Resolve has returned.

@@ -20,8 +20,9 @@ func JSONMembers(id string, t reflect.Type) []string {
 
 // AppendJSONNotes completes the notes of a conversion between the formats with the ids from and to. If
 // stored JSON is decoded as a t, it adds the members that are dropped, new or narrower. stored is the
-// result of JSONMembers for the old type, or nil if the snapshot lacks it.
-func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t reflect.Type) []change.Note {
+// result of JSONMembers for the old type, or nil if the snapshot lacks it. same is true if the formats are
+// equal, so that no conversion checks the values.
+func AppendJSONNotes(notes []change.Note, from, to string, same bool, stored []string, t reflect.Type) []change.Note {
 	migrated := slices.ContainsFunc(notes, func(n change.Note) bool { return n.Kind == change.Migrated })
 	if from != "json" || t == nil || migrated || stored == nil && to == from {
 		return notes
@@ -30,7 +31,14 @@ func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t re
 		return append(notes, change.Warning.Notef("the snapshot does not list the members of the stored JSON; any member that %v lacks is dropped", t))
 	}
 	wanted := jsonfields.Paths(t)
+	var tags []string
+	if to != from {
+		tags = jsonfields.Tags(t, "avro")
+	}
 	for _, path := range missingMembers(wanted, stored) {
+		if tag, _ := shapeAt(tags, path); strings.Contains(tag, ",default=") {
+			notes = append(notes, change.Refused.Notef("the default of the new field %s does not apply to stored JSON; add the field after the next snapshot", path))
+		}
 		notes = append(notes, change.NewField.Notef("field %s is new", path))
 	}
 	for _, path := range missingMembers(stored, wanted) {
@@ -38,8 +46,17 @@ func AppendJSONNotes(notes []change.Note, from, to string, stored []string, t re
 	}
 	for _, member := range stored {
 		path, was, _ := strings.Cut(member, ",")
+		if tag, _ := shapeAt(tags, path); tag == "-" && to == "avro" {
+			notes = append(notes, change.Warning.Notef(`field %s is dropped, because it has the tag avro:"-"`, path))
+		}
 		if now, ok := shapeAt(wanted, path); ok && was != "" && !jsonfields.Holds(now, was) {
-			notes = append(notes, change.Warning.Notef("%s changes from %s to %s, so the stored JSON may be misread or fail to decode; "+
+			kind := change.Warning
+			// jsonfields.Exact cannot distinguish a string from bytes in base64.
+			unchecked := same || to != from && strings.HasSuffix(now, "bytes") != strings.HasSuffix(was, "bytes")
+			if unchecked && jsonfields.Alters(now, was) {
+				kind = change.Refused
+			}
+			notes = append(notes, kind.Notef("%s changes from %s to %s, so the stored JSON may be misread or fail to decode; "+
 				"keep the old type, and add a field of the new type", describePath(path), was, now))
 		}
 	}

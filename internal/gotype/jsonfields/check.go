@@ -26,6 +26,7 @@ type Checker struct {
 type field struct {
 	name, goName string
 	typ          reflect.Type
+	tag          reflect.StructTag
 	value        *Checker
 }
 
@@ -51,7 +52,7 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 			if _, ok := c.exact[m.Name]; !ok {
 				c.exact[m.Name], c.folded[string(appendFolded(nil, []byte(m.Name)))] = len(c.fields), len(c.fields)
 				typ := TypeOf(members, m.Name)
-				c.fields = append(c.fields, field{m.Name, m.Field.Name, typ, compile(typ, seen)})
+				c.fields = append(c.fields, field{m.Name, m.Field.Name, typ, m.Field.Tag, compile(typ, seen)})
 			}
 		}
 	default:

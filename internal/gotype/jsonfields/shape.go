@@ -48,6 +48,22 @@ func Holds(wanted, stored string) bool {
 	return w == "pointer" && Holds(wantedRest, stored)
 }
 
+// Alters reports whether the shape wanted can decode JSON of the shape stored to another value without
+// an error. It trusts the unmarshalers of the user.
+func Alters(wanted, stored string) bool {
+	w, wantedRest, _ := strings.Cut(wanted, " ")
+	s, storedRest, _ := strings.Cut(stored, " ")
+	switch {
+	case Holds(wanted, stored), wanted == "custom", wanted == "text", stored == "custom":
+		return false
+	case w == s, Holds(w, s):
+		return Alters(wantedRest, storedRest)
+	case w == "pointer":
+		return Alters(wantedRest, stored)
+	}
+	return s == "pointer" || s == "bytes" || w == "bytes" || strings.HasPrefix(w, "float") || strings.HasPrefix(w, "array")
+}
+
 // wider lists the shapes that hold all values of a shape.
 var wider = map[string]string{
 	"int8":    "int16 int32 int64 int float32 float64",

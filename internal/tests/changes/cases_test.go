@@ -87,7 +87,17 @@ func typeChanges() map[string][]change {
 			Sum    int32
 			ByHour map[int]float32
 		}
-		onlySum struct{ Sum int32 }
+		omitted struct {
+			Shop   string
+			Sum    int32
+			ByHour map[int]int64 `avro:"-"`
+		}
+		withDefault struct {
+			Shop string
+			Unit string `avro:"Unit,default=EUR"`
+		}
+		floatSum struct{ Sum float32 }
+		onlySum  struct{ Sum int32 }
 	)
 	const two, alias, jsonTag = "a1 | a2", `avro:\"Total,alias=Sum\"`, `json:\"Sum\"`
 	return map[string][]change{
@@ -103,6 +113,7 @@ func typeChanges() map[string][]change {
 			{value[sale](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
 			{value[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
 			{unionList[withHours](), unionList[sale](), two, "{a 1}@2", "field ByHour is dropped"},
+			{value[withHours](), value[omitted](), two, "{a 1 map[]}@2", "field ByHour is dropped"},
 			{ranked[withTip], ranked[sale], "a1 | w99", "[{a 1}]@99", "field Tip is dropped"},
 			{ranked[withHours], ranked[sale], "a1 | w99", "[{a 1}]@99", "field ByHour is dropped"},
 		},
@@ -116,9 +127,13 @@ func typeChanges() map[string][]change {
 			{value[sale](), value[wider](), two, "{[97] 1}@2", ""},
 			{value[withHours](), value[pointerJSON](), two, "{a 1 <nil>}@2", ""},
 		},
+		"A field that is stored as JSON gets a type that changes values": {
+			refused(value[sale](state.Codec(codec.JSON[sale]())), value[wider](), "Shop changes from string to bytes"),
+			refused(ranked[withHours], ranked[narrowJSON], "from map int int64 to map int float32"),
+			{value[withHours](), value[floatSum](), "a123456789 |", "", "would change the stored number 123456789"},
+		},
 		"A field that is stored as JSON gets another type": {
-			{value[sale](state.Codec(codec.JSON[sale]())), value[wider](), "w1 |", "", "Shop changes from string to bytes"},
-			{ranked[withHours], ranked[narrowJSON], "a1 | w99", "[{a 1 map[]}]@99", "from map int int64 to map int float32"},
+			{value[withHours](), value[floatSum](), two, "{1}@2", "from int32 to float32"},
 			{value[map[int]int](), value[map[int]string](), "w1 |", "", "from map int int to map int string"},
 		},
 		"A field gets any other type, or no field remains": {
@@ -130,6 +145,9 @@ func typeChanges() map[string][]change {
 			{value[sale](), value[withHours](), two, "{a 1 map[]}@2", ""},
 			{value[onlySum](), value[withHours](), two, "{ 1 map[]}@2", ""},
 			{unionList[sale](), unionList[withHours](), two, "{a 1 map[]}@2", ""},
+		},
+		"The codec changes from JSON to Avro, and a new field has a default": {
+			refused(value[withHours](), value[withDefault](), "the default of the new field Unit"),
 		},
 		"The codec changes from JSON to Avro": {{value[sale](state.Codec(codec.JSON[sale]())), value[sale](), two, "{a 1}@2", ""}},
 	}
