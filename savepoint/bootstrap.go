@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -44,6 +45,7 @@ func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state
 		return fmt.Errorf("operator %q: %w", operator, err)
 	}
 	p := w.add(operator)
+	p.listMembers(slices.Concat(d.reg.Fields(), entry.ListsOf(d.reg)))
 	p.op.KeyFormat, p.op.MaxParallelism = &key, w.max
 	all := keygroup.Range{First: 0, Last: w.max - 1}
 	p.write = func(_ context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
@@ -111,7 +113,9 @@ func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Regist
 	if err != nil {
 		return err
 	}
-	w.add(operator).unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) {
+	p := w.add(operator)
+	p.listMembers(entry.ListsOf(d.reg))
+	p.unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) {
 		return d.unkeyed(sub, func(_ int, handles S) error { return fill(handles) })
 	}
 	return nil
@@ -158,6 +162,7 @@ func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Regi
 	e := &editor[K, S]{w: w, d: d, fn: fn, only: byGroup}
 	p.write = e.write
 	p.noteConversions(d.reg)
+	p.listMembers(d.reg.Fields())
 	return nil
 }
 
@@ -177,6 +182,7 @@ func EditUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S
 	}
 	p.unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) { return d.unkeyed(sub, fn) }
 	p.noteConversions(d.reg)
+	p.listMembers(entry.ListsOf(d.reg))
 	return nil
 }
 

@@ -37,3 +37,33 @@ func TestEditWarnsAboutADroppedField(t *testing.T) {
 		t.Errorf("got %v and the log %q", err, &logged)
 	}
 }
+
+// editAs writes w, and returns a writer that edits the result with the type T.
+func editAs[T any](t *testing.T, w *savepoint.Writer) *savepoint.Writer {
+	t.Helper()
+	dir := t.TempDir()
+	written := w.Write(t.Context(), dir)
+	s, err := savepoint.Open(t.Context(), dir)
+	if err := errors.Join(written, err); err != nil {
+		t.Fatal(err)
+	}
+	w = savepoint.From(s)
+	if err := savepoint.Edit(w, "op", declareValue[T], func(string, state.Value[T]) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func TestWriterStoresTheMembersOfJSON(t *testing.T) {
+	for _, stored := range []string{"int32", "int64"} {
+		w := savepoint.New("job", 1)
+		err := savepoint.Bootstrap(w, "op", declareValue[map[int]int32], func(*savepoint.Keys[string], state.Value[map[int]int32]) error { return nil })
+		if stored == "int64" {
+			w = editAs[map[int]int64](t, w)
+		}
+		err = errors.Join(err, editAs[map[int]float32](t, w).Write(t.Context(), t.TempDir()))
+		if err == nil || !strings.Contains(err.Error(), stored+" to map int float32") {
+			t.Errorf("%s as float32: got %v, want a refusal", stored, err)
+		}
+	}
+}

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -280,4 +282,16 @@ func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]sn
 // noteConversions records the effects of reading the stored states with the declarations of an edit.
 func (p *plannedOperator) noteConversions(r *state.Registry) {
 	p.notes = append(p.notes, operator.NewUnkeyedFactory(operator.RegistryStates(r), nil).RestoreNotes(&p.op)...)
+}
+
+// listMembers stores the members of the JSON states among fields, so that a restore notices changed types.
+func (p *plannedOperator) listMembers(fields []*entry.Field) {
+	members := map[string][]string{}
+	maps.Copy(members, p.op.JSONMembers) // The source snapshot shares that map.
+	for _, f := range fields {
+		if paths := schema.JSONMembers(f.Format.ID, f.Type); paths != nil {
+			members[f.Name] = paths
+		}
+	}
+	p.op.JSONMembers = members
 }
