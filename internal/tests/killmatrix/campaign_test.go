@@ -93,7 +93,7 @@ func (c *campaign) start(point string) *process {
 		args = append(args, "-shared")
 	}
 	if c.onDisk {
-		args = append(args, "-local", c.local())
+		args = append(args, "-local", c.local(), "-spills")
 	}
 	if c.atLeastOnce {
 		args = append(args, "-at-least-once")

@@ -47,7 +47,7 @@ func (c *campaign) runFlags(parallelism int) []string {
 		"-Drestart-strategy.type=fixed-delay", "-Drestart-strategy.fixed-delay.attempts=infinite", "-Drestart-strategy.fixed-delay.delay=100ms")
 	if c.onDisk {
 		// As in victim.make.
-		flags = append(flags, "--state-backend", "lsm", "-Dstate.backend.lsm.dir="+c.local(), "-Dstate.backend.lsm.memory=1000", "-Dpipeline.max-parallelism=4")
+		flags = append(flags, "-spills", "--state-backend", "lsm", "-Dstate.backend.lsm.dir="+c.local(), "-Dstate.backend.lsm.memory=1000", "-Dpipeline.max-parallelism=4")
 	}
 	return flags
 }

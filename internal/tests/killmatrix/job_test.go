@@ -126,6 +126,7 @@ func (j *job) define(f *flag.FlagSet) {
 	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
 	f.BoolVar(&j.disconnected, "disconnected", false, "read the input once for each output")
 	f.BoolVar(&j.allState, "all-state", false, "use timers and list, union and broadcast state")
+	f.BoolVar(&j.spills, "spills", false, "add a map and a list that are large enough to spill")
 	f.DurationVar(&j.delay, "delay", 0, "time to number every tenth reading")
 }
 

@@ -112,7 +112,6 @@ var errCanceled = errors.New("cancelled by a signal")
 
 func (v *victim) make() (*embedded.Job, error) {
 	s := stream.NewJob("killmatrix")
-	v.spills = v.local != ""
 	v.build(s)
 	g, err := s.Build()
 	if err != nil {
