@@ -66,7 +66,7 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 		same := entry.SameFormat(stored.Format, field.Format)
 		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, same, op.JSONMembers[field.Name], field.Type) {
 			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
-				n = change.Incomplete.Notef("%s; %s", n.Text, f.Completeness(op.Subtasks))
+				n = change.Incomplete.Notef("%s; %s", n.Text, f.completeness(op.Subtasks, n.Delay))
 			}
 			all = append(all, n.Kind.Notef("operator %q: state %q: %s", op.ID, field.Name, n.Text))
 		}
@@ -90,7 +90,9 @@ func storedState(op *snapshot.Operator, name string) (snapshot.State, bool) {
 }
 
 // Completeness implements stage.RestoreNoter.
-func (f *Factory) Completeness(stored []snapshot.Subtask) string {
+func (f *Factory) Completeness(stored []snapshot.Subtask) string { return f.completeness(stored, 0) }
+
+func (f *Factory) completeness(stored []snapshot.Subtask, delay int64) string {
 	e := cmp.Or(f.evolution, &Evolution{})
 	if e.CompleteFrom == nil {
 		return cmp.Or(e.Complete, "there is no event time from which all results are complete, because the state of a key has no end in event time")
@@ -102,7 +104,7 @@ func (f *Factory) Completeness(stored []snapshot.Subtask) string {
 	case latest == math.MinInt64:
 		return "the event time from which results are complete is unknown, because the snapshot holds no event time"
 	}
-	text := fmt.Sprintf(cmp.Or(e.Complete, "results are complete from the event time %s"), humanize.EventTime(e.CompleteFrom(latest)))
+	text := fmt.Sprintf(cmp.Or(e.Complete, "results are complete from the event time %s"), humanize.EventTime(e.CompleteFrom(latest+delay)))
 	if !exact {
 		text += " (or later, if records were ahead of the watermark: the snapshot lacks the highest event time of this operator)"
 	}

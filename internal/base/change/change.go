@@ -39,10 +39,14 @@ const (
 type Note struct {
 	Kind Kind
 	Text string
+	// Delay postpones the time from which an Incomplete note promises complete results, in milliseconds.
+	Delay int64
 }
 
 // Notef returns a note of the kind k.
-func (k Kind) Notef(format string, args ...any) Note { return Note{k, fmt.Sprintf(format, args...)} }
+func (k Kind) Notef(format string, args ...any) Note {
+	return Note{Kind: k, Text: fmt.Sprintf(format, args...)}
+}
 
 // String returns the text after the label of the kind, if the kind has a label.
 func (n Note) String() string {
@@ -58,7 +62,7 @@ func (n Note) String() string {
 // Prefixed returns copies of the notes whose texts begin with prefix.
 func Prefixed(prefix string, notes []Note) (out []Note) {
 	for _, n := range notes {
-		out = append(out, Note{n.Kind, prefix + n.Text})
+		out = append(out, Note{n.Kind, prefix + n.Text, n.Delay})
 	}
 	return out
 }

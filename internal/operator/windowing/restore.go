@@ -58,9 +58,12 @@ func (c *Config) storedKind(detail string) (kind string, notes []change.Note, ok
 	if at < 0 || c.Windows.Spec().Kind != windowkind.Session {
 		return "", nil, false
 	}
-	notes = append(notes, change.Incomplete.Notef("the windows change from %s to %v, and stored sessions keep their ends", rest[at+len(windowsPrefix):], c.Windows))
+	note := change.Incomplete.Notef("the windows change from %s to %v, and stored sessions keep their ends", rest[at+len(windowsPrefix):], c.Windows)
 	afterGap := func(text string) string { return text[max(strings.IndexAny(text, ",)"), 0):] }
-	return rest[:at], notes, afterGap(rest[at:]) == afterGap(c.Windows.String())
+	if gap, err := time.ParseDuration(strings.TrimSuffix(rest[at+len(windowsPrefix+"session("):], afterGap(rest[at:]))); err == nil {
+		note.Delay = max(gap.Milliseconds()-c.Windows.Spec().Gap, 0)
+	}
+	return rest[:at], append(notes, note), afterGap(rest[at:]) == afterGap(c.Windows.String())
 }
 
 // cutParameter splits the Kind of a trigger, such as "purging(count(5))", before its innermost parameter.

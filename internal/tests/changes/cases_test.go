@@ -204,7 +204,10 @@ func windowChanges() map[string][]change {
 			refused(counts(tumbling), counts(window.Session(time.Hour)), "cannot change; "+rebuild),
 			refused(counts(window.Days(time.UTC)), counts(window.Days(time.FixedZone("east", 3600))), "trigger; "+rebuild),
 		},
-		"The gap of sessions":  {{counts(window.Session(10 * ms)), counts(window.Session(20 * ms)), "a1 | a15 w99", "1@10 1@34", from(22)}},
+		"The gap of sessions": {
+			{counts(window.Session(10 * ms)), counts(window.Session(20 * ms)), "a1 | a15 w99", "1@10 1@34", from(22)},
+			{counts(window.Session(20 * ms)), counts(window.Session(10 * ms)), "a1 | a15 w99", "2@24", from(22)},
+		},
 		"The allowed lateness": {{counts(tumbling), counts(tumbling, stream.AllowedLateness(time.Hour)), "a1 | w99 a2", "1@99 2@99", ""}},
 		"The interval or the count of a built-in trigger": {
 			{wall, triggered(window.EarlyProcessingTime(10 * ms)), "a1 | c10 a2 w99", "1@99 2@99", ""},
