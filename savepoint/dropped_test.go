@@ -18,8 +18,8 @@ func TestEditWarnsAboutADroppedField(t *testing.T) {
 		part  struct{ Count int64 }
 	)
 	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
+	defer log.SetOutput(log.Writer()) //nolint:forbidigo // A Writer has no logger of its own.
+	log.SetOutput(&logged)            //nolint:forbidigo // A Writer has no logger of its own.
 
 	dir, w := t.TempDir(), savepoint.New("job", 1)
 	filled := savepoint.Bootstrap(w, "op", declareValue[whole], func(keys *savepoint.Keys[string], v state.Value[whole]) error {
