@@ -217,8 +217,11 @@ func TestHangingCheckWarnsOnceIfItIsRefused(t *testing.T) {
 	}
 }
 
-// Transactions end while the only replica of their partition is down.
-func TestRealLeaderlessPartition(t *testing.T) {
+// Transactions end while the only replica of their partition is down. The subtest keeps this test out
+// of the runs on a single broker, which select the subtests named "real".
+func TestRealLeaderlessPartition(t *testing.T) { t.Run("cluster", testLeaderlessPartition) }
+
+func testLeaderlessPartition(t *testing.T) {
 	dir := os.Getenv("WEIR_KAFKA_CLUSTER")
 	if dir == "" {
 		t.Skip("set WEIR_KAFKA_CLUSTER to the directory of three brokers of scripts/kafka/kafka.sh")
