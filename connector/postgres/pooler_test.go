@@ -19,9 +19,10 @@ import (
 func newPooledDB(t *testing.T) *testDB {
 	admin := newDB(t, "")
 	url, err := os.ReadFile(filepath.Join(serverDir(t), "pool-url"))
-	if err != nil {
+	if os.IsNotExist(err) {
 		t.Skip("the server has no pooler: run postgres.sh pool")
 	}
+	must(t, err)
 	admin.exec("CREATE DATABASE " + admin.schema + " TEMPLATE template0")
 	admin.exec(fmt.Sprintf("ALTER DATABASE %[1]s SET statement_timeout = '1h'; ALTER DATABASE %[1]s SET synchronous_commit = off", admin.schema))
 	t.Cleanup(func() { admin.exec("DROP DATABASE " + admin.schema + " WITH (FORCE)") })
