@@ -2,6 +2,7 @@
 # A real Apache Flink cluster for tests: a JobManager and two TaskManagers with four slots
 # each, on one machine.
 #
+#   flink.sh versions                 prints the versions that Weir is tested on, oldest first
 #   flink.sh install                  fetches Flink with pip, once
 #   flink.sh home                     installs it and prints FLINK_HOME
 #   flink.sh start DIR [PORT] [OPTION...]
@@ -29,12 +30,15 @@
 # Needs Java 17 or newer, curl, and python3 with pip. FLINK_DIST is where Flink is kept
 # (default: ${XDG_CACHE_HOME:-$HOME/.cache}/weir/flink). The JVMs are small and tuned to start
 # quickly. FLINK_BENCHMARK=1 gives them more memory and the JVM's default compilers instead.
+# FLINK_VERSION selects a release, such as 1.20.5 (default: the newest tested version).
 set -euo pipefail
-version=2.3.0
+versions=(1.20.5 2.0.2 2.1.3 2.2.1 2.3.0)
+version=${FLINK_VERSION:-${versions[${#versions[@]} - 1]}}
 dist=${FLINK_DIST:-${XDG_CACHE_HOME:-$HOME/.cache}/weir/flink}
 home=$dist/$version
 slots=4
 . "$(dirname "$0")/../server.sh"
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || usage "FLINK_VERSION=$version is not a release, such as ${versions[0]}"
 
 # Flink's distribution is not on Maven Central. The two Python packages together contain it.
 install() {
@@ -299,6 +303,10 @@ set_links() { # DIR on|off
 command=${1:-}
 [ $# -eq 0 ] || shift
 case $command in
+  versions)
+    [ $# -eq 0 ] || usage "$command takes no arguments"
+    printf '%s\n' "${versions[@]}"
+    ;;
   install | home)
     [ $# -eq 0 ] || usage "$command takes no arguments"
     install

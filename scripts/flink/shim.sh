@@ -3,14 +3,16 @@
 #
 #   shim.sh build   writes internal/host/flink/shim/shim.jar
 #   shim.sh check   lints and tests the source, and fails if the checked-in jar differs
+#   shim.sh oldest  checks that the source also compiles against the oldest supported Flink
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../internal/host/flink/shim"
 export LC_ALL=C
 
 case ${1:-} in
-  build | check) ;;
-  *) echo "usage: $0 build | check" >&2; exit 2 ;;
+  build | check) export FLINK_VERSION='' ;; # The jar is built against the newest version.
+  oldest) FLINK_VERSION=$("$here/flink.sh" versions | sed -n 1p) && export FLINK_VERSION ;;
+  *) echo "usage: $0 build | check | oldest" >&2; exit 2 ;;
 esac
 [[ $(javac -version 2>&1) == "javac 17."* ]] || { echo "the shim is built with JDK 17, because other compilers give other bytes" >&2; exit 1; }
 
@@ -19,12 +21,16 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # Flink's jar names annotations and other jars that it does not ship, hence -classfile and -path.
-compile() { # SOURCES OUTPUT
+compile() { # SOURCES OUTPUT [OPTION...]
   find "$1" -name '*.java' -print0 | sort -z | xargs -0 javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC \
     --release 17 -encoding UTF-8 -proc:none -implicit:none -Werror -Xlint:all,-classfile,-path -Xdoclint:all,-missing \
-    -cp "$flink:$work/main" -d "$2"
+    -cp "$flink:$work/main" -d "$2" "${@:3}"
 }
 
+if [ "$1" = oldest ]; then
+  compile java/main "$work/main" -Xlint:-deprecation
+  exit
+fi
 compile java/main "$work/main"
 mkdir "$work/main/META-INF"
 printf 'Manifest-Version: 1.0\r\nMain-Class: io.weirstream.flink.Main\r\n\r\n' > "$work/main/META-INF/MANIFEST.MF"

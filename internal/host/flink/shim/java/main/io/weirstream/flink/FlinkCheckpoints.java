@@ -4,8 +4,10 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.net.URI;
 import java.util.concurrent.CompletableFuture;
+import org.apache.flink.api.common.JobID;
 import org.apache.flink.core.execution.SavepointFormatType;
 import org.apache.flink.core.fs.Path;
+import org.apache.flink.runtime.checkpoint.CheckpointCoordinator;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.PendingCheckpoint;
 import org.apache.flink.runtime.checkpoint.SavepointType;
@@ -30,6 +32,21 @@ record FlinkCheckpoints(OperatorCoordinator.Context context) {
      * @param path where Weir's savepoint goes, or "" for a checkpoint
      */
     record Request(Purpose purpose, boolean nativeFormat, String path) {}
+
+    /** Returns the id of the job. The context of Flink 1.20 does not offer it. */
+    String jobId() {
+        try {
+            return ((JobID) jobField().get(context.getCheckpointCoordinator())).toHexString();
+        } catch (ReflectiveOperationException e) {
+            throw WeirFailure.fatal("the id of the job cannot be read on this version of Flink: " + e);
+        }
+    }
+
+    private static Field jobField() throws NoSuchFieldException {
+        Field job = CheckpointCoordinator.class.getDeclaredField("job");
+        job.setAccessible(true);
+        return job;
+    }
 
     /** Begins a checkpoint. The future fails if the checkpoint does. */
     CompletableFuture<?> trigger() {

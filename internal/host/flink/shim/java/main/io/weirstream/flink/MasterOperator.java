@@ -28,7 +28,9 @@ final class MasterOperator extends AbstractStreamOperator<byte[]>
     private final Gauges gauges;
 
     MasterOperator(StreamOperatorParameters<byte[]> parameters) {
-        super(parameters);
+        // Flink 1.20 has no constructor that takes the parameters.
+        setProcessingTimeService(parameters.getProcessingTimeService());
+        setup(parameters.getContainingTask(), parameters.getStreamConfig(), parameters.getOutput());
         gauges = new Gauges(getMetricGroup());
     }
 

@@ -83,7 +83,7 @@ final class Relay implements MasterProcess.Listener {
     }
 
     private String jobId() {
-        return vertices.get(MASTER).getJobID().toHexString();
+        return new FlinkCheckpoints(vertices.get(MASTER)).jobId();
     }
 
     /** Ends the master and forgets the subtasks. It may be called repeatedly. */

@@ -74,7 +74,9 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
             JobPlan plan,
             int stage,
             OperatorEventGateway coordinator) {
-        super(parameters);
+        // Flink 1.20 has no constructor that takes the parameters.
+        setProcessingTimeService(parameters.getProcessingTimeService());
+        setup(parameters.getContainingTask(), parameters.getStreamConfig(), parameters.getOutput());
         this.plan = plan;
         this.stage = stage;
         this.coordinator = coordinator;
