@@ -14,6 +14,8 @@ import (
 type Field[In, R any] struct {
 	part *fieldPart
 	add  func(acc unsafe.Pointer, in In) error
+	// retract is nil unless the aggregator is retractable.
+	retract func(acc unsafe.Pointer, in In) bool
 }
 
 // Into assigns the result of a to a field of R, for Fields. field must return the address of that
@@ -57,7 +59,13 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	if s, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
 		p.skipped = func(acc unsafe.Pointer) int64 { return s.Skipped((*Acc)(acc)) }
 	}
-	return Field[In, R]{p, func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
+	f := Field[In, R]{part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
+	if r, ok := a.(retractable[In, Acc]); ok {
+		if retract := r.Retraction(); retract != nil {
+			f.retract = func(acc unsafe.Pointer, in In) bool { return retract((*Acc)(acc), in) }
+		}
+	}
+	return f
 }
 
 // Fields computes several aggregates of one input, and returns them as the fields of a struct:
@@ -83,6 +91,9 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	a.set = newFieldSet(reflect.TypeFor[R](), parts)
 	for _, m := range a.set.members {
 		a.adds = append(a.adds, fields[m.argument].add)
+		if retract := fields[m.argument].retract; retract != nil {
+			a.retractions = append(a.retractions, retract)
+		}
 	}
 	return a
 }
@@ -91,6 +102,8 @@ type fieldsAggregator[In, R any] struct {
 	set *fieldSet
 	// adds is in the order of set.members.
 	adds []func(acc unsafe.Pointer, in In) error
+	// retractions is shorter than adds unless all members are retractable.
+	retractions []func(acc unsafe.Pointer, in In) bool
 }
 
 func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }

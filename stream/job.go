@@ -17,6 +17,7 @@ import (
 // Job collects a job's graph and the options that are set in code. It is not safe for concurrent
 // use.
 type Job struct {
+	extensible
 	name  string
 	nodes []*graph.Node
 	errs  []error
@@ -154,7 +155,7 @@ func (j *Job) add(n *graph.Node) *graph.Node {
 }
 
 // builders lists the packages that call stream on behalf of the user.
-var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest."}
+var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest.", "weirstream/weir/table."}
 
 // site returns the file and line of the first caller outside the builders.
 func site() string {

@@ -16,7 +16,8 @@ import (
 const KeepForever time.Duration = math.MaxInt64
 
 // DeleteWhen is an option of TemporalJoin and LatestJoin. A record of the second stream for which
-// isDeletion returns true is not a value: it ends the previous value of its key.
+// isDeletion returns true is not a value: it ends the previous value of its key. In table.Latest, such a
+// record deletes the row of its key.
 func DeleteWhen[B any](isDeletion func(B) bool) Option {
 	return specificOption{name: "DeleteWhen", owners: "temporal joins and latest joins", value: isDeletion}
 }

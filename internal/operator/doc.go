@@ -1,6 +1,6 @@
 // Package operator is the kit from which the operators of package stream are built. It
 // connects an operator to its stage, to a state backend and to snapshots, so that an
-// operator contains only its own logic.
+// operator contains only its own logic. Package table adds its operators to a job through Builder.
 //
 // An operator embeds one of these types:
 //
@@ -44,6 +44,7 @@
 //
 //   - async: the queue, retries and timeouts of asynchronous calls.
 //   - cep: pattern matching on the records of one key.
+//   - foldtree: partial aggregates over rows that change.
 //   - pane: tumbling and sliding windows as slices.
 //   - timeline: the records of a key in time order.
 //   - windowing: sessions, triggers and all other windows.

@@ -121,13 +121,21 @@ func (k *Keyed[K]) EachKey(fn func(K) error) error {
 	groups := groupsOf(k.Context)
 	for g := groups.First; g <= groups.Last; g++ {
 		keys, hashes := k.store.Keys(g)
-		for len(keys) > 0 {
-			n, err := k.visit(keys[:min(len(keys), eachKeyBatch)], hashes, fn)
-			if err != nil {
-				return err
-			}
-			keys, hashes = keys[n:], hashes[n:]
+		if err := k.VisitKeys(keys, hashes, fn); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// VisitKeys is EachKey for the given keys of the subtask, in order.
+func (k *Keyed[K]) VisitKeys(keys []K, hashes []uint32, fn func(K) error) error {
+	for len(keys) > 0 {
+		n, err := k.visit(keys[:min(len(keys), eachKeyBatch)], hashes, fn)
+		if err != nil {
+			return err
+		}
+		keys, hashes = keys[n:], hashes[n:]
 	}
 	return nil
 }

@@ -13,6 +13,7 @@
 //   - layout: the layers and the dependencies.
 //   - patterns: pattern matching.
 //   - replace: the handover to a rebuilt job, and dry runs.
+//   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - windows: windows.
 package tests

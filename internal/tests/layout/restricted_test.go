@@ -33,6 +33,7 @@ var unsafeUsers = map[string]string{
 	"internal/state/memory":       "maps state memory outside the Go heap",
 	"state":                       "reads and writes typed values in state memory",
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
+	"table":                       "encodes accumulators in their fixed layout",
 }
 
 // tagReaders has the reason of each package that may read struct tags.

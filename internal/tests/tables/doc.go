@@ -1,0 +1,2 @@
+// Package tables tests package table against a model and against PostgreSQL.
+package tables

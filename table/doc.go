@@ -1,0 +1,21 @@
+// Package table joins and aggregates data that changes. A [Table] has at most one row for each primary
+// key. When a row is updated or deleted, every table that is derived from it follows.
+//
+//   - [From] reads a table from a source, and [Latest] makes one from a stream.
+//   - [Map], [Filter] and [GroupBy] transform one table.
+//   - [Join] and [LeftJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
+//   - [Enrich] looks up a row for each record of a stream.
+//   - [To] writes a table to a sink, and [Changes] returns its changes as a stream.
+//
+// At every checkpoint, and when the input ends, each table equals its query over the input so far.
+// Between checkpoints a table can have intermediate values. Tables have no event time, hold back no
+// watermark, and never expire rows. They refuse checkpoints in at-least-once mode.
+//
+// Keys have the types that stream.KeyBy accepts, and rows those that state.ValueIn accepts. All
+// functions must depend only on their arguments, must not modify them, and must be safe for concurrent
+// use. A function that changes at a restore applies to the rows that change afterwards.
+//
+// An id identifies state in snapshots. The options are stream.Parallelism, stream.Named,
+// stream.MaxBadRecordsPerHour and, for the rows that an operator stores, stream.RecordCodec and
+// stream.MigrateRecords. docs/reference/tables.md lists the operators and their state.
+package table

@@ -1,0 +1,230 @@
+package table
+
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// JoinOn joins each row of a with the row of b to which it refers. ref returns the foreign key, and
+// false if the row refers to nothing. The result has the primary keys of a, and no row where the
+// referenced row is missing.
+//
+// The join stores the rows of both tables. A change in a costs one call of f, and a change in b one
+// call for each row that refers to it. The join adds the operators ID-references and ID-results.
+func JoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), f func(A, B) R, opts ...stream.Option) Table[K, R] {
+	return addJoinOn(a, b, id, ref, joiner[A, B, R]{inner: f}, opts)
+}
+
+// LeftJoinOn is JoinOn with a row for each row of a. f receives nil if the row refers to nothing or to
+// a missing row, and may keep the pointer.
+func LeftJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), f func(A, *B) R, opts ...stream.Option) Table[K, R] {
+	return addJoinOn(a, b, id, ref, joiner[A, B, R]{left: f}, opts)
+}
+
+// addJoinOn adds three operators. referencesOp subscribes each left row to its foreign key, matchOp
+// answers with results, and resultsOp drops the answers that a later answer from another subtask has
+// overtaken.
+func addJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), j joiner[A, B, R], opts []stream.Option) Table[K, R] {
+	d := declare(a.job, id, "table-join-on", opts)
+	d.require(ref != nil)
+	j.takeOptions(d)
+
+	references := d.helper("references", a.byKey())
+	f := addKeyed(d, references, func() keyedOperator[K] { return &referencesOp[K, F, A, B, R]{ref: ref, joiner: j} })
+	if err := f.DeclareSide(directTag, operator.NewSide[answer[K, R]]); err != nil {
+		d.Failf("%w", err)
+	}
+
+	d.node.Inputs = []graph.Edge{hashEdge(references, func(s subscription[K, F, A]) F { return s.Reference }), second(b.byKey())}
+	addKeyed(d, d.node, func() keyedOperator[F] { return &matchOp[K, F, A, B, R]{joiner: j} })
+
+	matched := hashEdge(d.node, func(a answer[K, R]) K { return a.Row.Key })
+	direct := matched
+	direct.From, direct.Tag = references, directTag
+	results := d.helper("results", matched, direct)
+	addKeyed(d, results, func() keyedOperator[K] { return &resultsOp[K, R]{} })
+	return Table[K, R]{a.job, results}
+}
+
+// directTag is the output of referencesOp for deletions and for rows that refer to nothing.
+const directTag = "(no reference)"
+
+// subscription sets a left row at its foreign key, which answers, or deletes it there without an answer.
+type subscription[K, F comparable, A any] struct {
+	Reference F
+	Row       row[K, A]
+	Stamp     int64
+}
+
+// answer is a candidate for the result of a key.
+type answer[K comparable, R any] struct {
+	Row row[K, R]
+	// Stamp orders the changes of a left row within one run. It is 0 if the right row has changed.
+	Stamp int64
+	// Sent, in a direct answer, is the number of the key's subscriptions since its last direct answer.
+	Sent int64
+	// Route is the hash of the foreign key. Answers with equal routes arrive in order, as do direct answers.
+	Route  uint32
+	Direct bool
+}
+
+type referencesOp[K, F comparable, A, B, R any] struct {
+	keyed[K, subscription[K, F, A]]
+	ref       func(A) (F, bool)
+	joiner    joiner[A, B, R]
+	direct    *stage.Emitter[answer[K, R]]
+	reference state.Value[F]
+	sent      state.Value[int64]
+	stamp     int64
+}
+
+func (o *referencesOp[K, F, A, B, R]) declare(r *state.Registry) {
+	o.reference, o.sent = state.ValueIn[F](r, "reference", keyOptions[F]()...), state.ValueIn[int64](r, "sent")
+}
+
+func (o *referencesOp[K, F, A, B, R]) Open(c *stage.Context) error {
+	o.direct = o.Sides[directTag].(*stage.Emitter[answer[K, R]])
+	return o.keyed.Open(c)
+}
+
+func (o *referencesOp[K, F, A, B, R]) Input() any { return inputOf(&o.keyed, o.apply) }
+
+func (o *referencesOp[K, F, A, B, R]) apply(key K, _ uint32, in *row[K, A]) error {
+	var (
+		a      *A // stays nil if the row is deleted or set aside
+		to     F
+		refers bool
+	)
+	err := o.Context.Try(func() error {
+		if !in.Deleted {
+			to, refers = o.ref(in.Value)
+			a = &in.Value
+		}
+		return nil
+	})
+	old, referred, errOld := o.reference.Lookup()
+	sent, errSent := o.sent.Get()
+	if err != nil || errOld != nil || errSent != nil {
+		return cmp.Or(err, errOld, errSent)
+	}
+	if referred && (!refers || old != to) {
+		o.emit(subscription[K, F, A]{Reference: old, Row: row[K, A]{Key: key, Deleted: true}})
+	}
+	if o.stamp++; refers {
+		o.emit(subscription[K, F, A]{to, *in, o.stamp})
+		return cmp.Or(o.reference.Set(to), o.sent.Set(sent+1))
+	}
+	result, deleted, err := o.joiner.join(o.Context, a, nil)
+	if err != nil {
+		return err
+	}
+	o.direct.Emit(answer[K, R]{Row: row[K, R]{key, result, deleted}, Stamp: o.stamp, Sent: sent, Direct: true}, connector.NoTimestamp)
+	return cmp.Or(o.reference.Clear(), o.sent.Clear())
+}
+
+// matchOp stores each right row with the left rows that refer to it.
+type matchOp[K, F comparable, A, B, R any] struct {
+	keyed[F, answer[K, R]]
+	joiner joiner[A, B, R]
+	left   state.Map[K, A]
+	right  storedRows[B]
+	// visited holds a left row that would otherwise be allocated.
+	visited A
+}
+
+func (o *matchOp[K, F, A, B, R]) declare(r *state.Registry) {
+	o.left, o.right = state.MapIn[K, A](r, "left", o.joiner.storedA...), newStoredRows[B](r, "right", o.joiner.storedB)
+}
+
+func (o *matchOp[K, F, A, B, R]) Input() any       { return inputOf(&o.keyed, o.subscribe) }
+func (o *matchOp[K, F, A, B, R]) SecondInput() any { return inputOf(&o.keyed, o.applyRight) }
+
+func (o *matchOp[K, F, A, B, R]) subscribe(_ F, route uint32, in *subscription[K, F, A]) error {
+	if in.Row.Deleted {
+		return o.left.Remove(in.Row.Key)
+	}
+	if err := o.left.Put(in.Row.Key, in.Row.Value); err != nil {
+		return err
+	}
+	b, err := o.right.get()
+	if err != nil {
+		return err
+	}
+	return o.answer(in.Row.Key, &in.Row.Value, b, in.Stamp, route)
+}
+
+// applyRight answers all subscribers. Emitting waits for the consumers, which bounds the memory.
+func (o *matchOp[K, F, A, B, R]) applyRight(_ F, route uint32, in *row[F, B]) error {
+	if _, changed, err := o.right.replace(in.value()); !changed {
+		return err
+	}
+	for key, a := range o.left.All() {
+		o.visited = a
+		if err := o.answer(key, &o.visited, in.value(), 0, route); err != nil {
+			return err
+		}
+	}
+	return o.left.Err()
+}
+
+func (o *matchOp[K, F, A, B, R]) answer(key K, a *A, b *B, stamp int64, route uint32) error {
+	result, deleted, err := o.joiner.join(o.Context, a, b)
+	if err == nil {
+		o.emit(answer[K, R]{Row: row[K, R]{key, result, deleted}, Stamp: stamp, Route: route})
+	}
+	return err
+}
+
+// newest describes the answer with the highest stamp that a key has received. It is stored while the
+// key is subscribed or answers to its subscriptions are in flight.
+type newest struct {
+	// Stamp counts as 0 in another run, because nothing is in flight at a checkpoint.
+	Run, Stamp int64
+	// Awaited is the sum of answer.Sent less the number of answered subscriptions.
+	Awaited    int64
+	Route      uint32
+	Subscribed bool
+}
+
+// admit records an answer, and reports whether it is the current result.
+func (n *newest) admit(run, stamp, sent int64, route uint32, direct bool) bool {
+	if stamp == 0 {
+		return n.Subscribed && n.Route == route
+	}
+	if n.Awaited += sent; !direct {
+		n.Awaited--
+	}
+	if n.Run == run && stamp < n.Stamp {
+		return false
+	}
+	n.Run, n.Stamp, n.Route, n.Subscribed = run, stamp, route, !direct
+	return true
+}
+
+type resultsOp[K comparable, R any] struct {
+	keyed[K, row[K, R]]
+	newest state.Value[newest]
+}
+
+func (o *resultsOp[K, R]) declare(r *state.Registry) { o.newest = state.ValueIn[newest](r, "newest") }
+func (o *resultsOp[K, R]) Input() any                { return inputOf(&o.keyed, o.apply) }
+
+func (o *resultsOp[K, R]) apply(_ K, _ uint32, in *answer[K, R]) error {
+	n, err := o.newest.Get()
+	if err != nil {
+		return err
+	}
+	if n.admit(o.run, in.Stamp, in.Sent, in.Route, in.Direct) {
+		o.emit(in.Row)
+	}
+	if !n.Subscribed && n.Awaited == 0 {
+		return o.newest.Clear()
+	}
+	return o.newest.Set(n)
+}
