@@ -32,6 +32,8 @@ const (
 	minBlockCache = 4 << 20 / pebbleCost
 	minMemTable   = 256 << 10
 	maxMemTable   = 64 << 20
+	// minTrim is the least growth of the process after which free memory is returned to the system.
+	minTrim = 8 << 20
 	// openFiles bounds the files that are open for reading, over all tiers.
 	openFiles = 1024
 	// One stream runs at a time for each streamMemory bytes of the memory.
@@ -73,6 +75,9 @@ type Disk struct {
 	streams chan struct{}
 	next    atomic.Int64
 	open    sync.WaitGroup
+	// trimmer runs trimUntil until closed is closed.
+	trimmer sync.WaitGroup
+	closed  chan struct{}
 	// fetches counts the fetches in progress that use several readers.
 	fetches atomic.Int32
 	// slowRead is the constant slowRead, unless a test overrides it.
@@ -109,6 +114,8 @@ func Open(o Options) (*Disk, error) {
 	})
 	d.files = pebble.NewFileCache(1, openFiles)
 	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
+	d.closed = make(chan struct{})
+	d.trimmer.Go(func() { trimUntil(d.closed, max(pebbles, minTrim)) })
 	return d, nil
 }
 
@@ -242,6 +249,8 @@ func sanitize(name string) string {
 // Close waits for the tiers to be closed and removes the directory.
 func (d *Disk) Close() error {
 	d.open.Wait()
+	close(d.closed)
+	d.trimmer.Wait()
 	d.cache.Unref()
 	d.files.Unref()
 	return errors.Join(d.remove(), d.unlock())
