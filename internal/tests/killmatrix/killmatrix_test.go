@@ -205,7 +205,7 @@ func (c *campaign) oneEnds(paused, heir *process, b killCase) {
 		case e = <-heir.events:
 			p, other = heir, paused
 		case <-deadline:
-			c.Fatalf("paused at %v: neither process ended\n%s", b, paused.tail())
+			c.Fatalf("paused at %v: neither process ended\n%s\n%s", b, paused.tail(), paused.stacks(c.T))
 		}
 		if e.kind != "exited" {
 			continue

@@ -201,3 +201,16 @@ func (p *process) tail() []byte {
 	lines := bytes.SplitAfter(data, []byte("\n"))
 	return bytes.Join(lines[max(0, len(lines)-40):], nil)
 }
+
+// stacks ends a process that hangs, and returns the stacks of its goroutines.
+func (p *process) stacks(t *testing.T) []byte {
+	t.Helper()
+	p.signal(syscall.SIGQUIT)
+	p.await(t, "exited")
+	data, err := os.ReadFile(p.log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, stacks, _ := bytes.Cut(data, []byte("SIGQUIT"))
+	return stacks
+}
