@@ -173,8 +173,8 @@ type Committer[C any] interface {
 	//
 	// The engine calls Sweep during recovery, after all restored committables have a definite
 	// outcome; an error then fails the attempt. It calls Sweep again after completed checkpoints,
-	// at most once per minute, because a fenced attempt may still open transactions; an error is
-	// then only logged.
+	// at most once per minute, and when a resumed job ends sooner, because a fenced attempt may still
+	// open transactions; an error is then only logged.
 	//
 	// stillNewest re-reads the ledger and fails if this attempt is fenced. Sweep must call it
 	// between listing and aborting transactions, and must stop if it returns an error.

@@ -73,6 +73,7 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 			After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
 		},
 		Observe: a.progress.observe, OpenDir: a.openDir, OnEvent: a.coordinatorEvent, Count: j.m.count, Logger: j.log,
+		OnFailure: func(err error) { a.cancel(err) },
 	})
 	return a
 }
@@ -207,9 +208,6 @@ func (a *attempt) work() error {
 		a.cancelGracefully()
 	})
 	err := a.coordinator.Run(a.ctx)
-	if err != nil {
-		a.cancel(err)
-	}
 	a.cancel(errDone)
 	if !stop() {
 		<-canceled

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -47,6 +48,8 @@ func (f *floatCounter) Process(c *stream.Ctx[float64, string], _ string) error {
 type failingCommits struct {
 	*collect.Sink[string]
 	fail atomic.Bool
+	// gate, if set, blocks commits until it opens.
+	gate *jobtest.Gate
 }
 
 func (s *failingCommits) NewCommitter(c connector.CommitterContext) (connector.Committer[collect.Committable], error) {
@@ -60,6 +63,9 @@ type failingCommitter struct {
 }
 
 func (c *failingCommitter) Commit(ctx context.Context, cs []collect.Committable) error {
+	if c.sink.gate != nil && len(cs) > 0 {
+		c.sink.gate.Wait()
+	}
 	if c.sink.fail.Load() && len(cs) > 0 {
 		return errors.New("no commits today")
 	}

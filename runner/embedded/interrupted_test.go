@@ -146,3 +146,25 @@ func TestRestoreOfWindowsLogsNothingAboutLateRecords(t *testing.T) {
 		t.Errorf("log:\n%s", text)
 	}
 }
+
+// A failure that the coordinator finds is logged even if a commit ignores its context.
+func TestBlockedCommitDoesNotHideAFailure(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log syncBuffer
+		blocked := &failingCommits{Sink: collect.NewExactlyOnce[string](), gate: jobtest.NewGate()}
+		failing := &failingCommits{Sink: collect.NewExactlyOnce[string]()}
+		failing.fail.Store(true)
+		r := launch(t, checkpoint.Memory, embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
+			in := jobtest.Script(j, "in", records("a")...)
+			stream.To(in, "blocked", blocked)
+			stream.To(in, "failing", failing)
+		})
+		elapse(10 * time.Second)
+		if text := log.String(); !strings.Contains(text, "cannot continue until its code returns") || !strings.Contains(text, "no commits today") {
+			t.Errorf("log:\n%s", text)
+		}
+		blocked.gate.Open()
+		expect.Error(t, r.result(), "no commits today")
+	})
+}

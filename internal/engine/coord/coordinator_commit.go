@@ -110,9 +110,6 @@ func (d *driver) committed() {
 // sweep. A paused attempt keeps writing until it learns that it is fenced, and its open
 // transactions would block readers.
 func (d *driver) sweepSinks() {
-	if time.Since(d.swept) < sweepPause {
-		return
-	}
 	d.swept = time.Now()
 	parent := d.ctx
 	for op, s := range d.sinks {
@@ -121,7 +118,7 @@ func (d *driver) sweepSinks() {
 			defer cancel()
 			err := s.committer.Sweep(ctx, func() error { return d.cfg.Attempt.StillNewest(ctx) })
 			if err != nil && parent.Err() == nil {
-				d.cfg.Logger.Warn("cannot abort the transactions that earlier attempts left open; will retry after a later checkpoint", "sink", op, "error", err)
+				d.cfg.Logger.Warn("cannot abort the transactions that earlier attempts left open; a later checkpoint or the next start tries again", "sink", op, "error", err)
 			}
 		})
 	}

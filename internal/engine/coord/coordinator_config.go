@@ -59,6 +59,9 @@ type Config struct {
 	// OnEvent is called for every snapshot that completes or fails. It runs on the coordinator's
 	// goroutine and must not block.
 	OnEvent func(Notice)
+	// OnFailure receives the error of Run before Run waits for the storage and the committers, so that the
+	// host can end the tasks and report a call that does not return. It may be nil.
+	OnFailure func(error)
 	// Annotate adds to the metadata of each snapshot before it is stored. stops is true if the barrier
 	// has stopped the sources. It runs on the coordinator's goroutine, and may be nil.
 	Annotate func(m *snapshot.Metadata, stops bool)

@@ -122,6 +122,9 @@ func (d *driver) run(parent context.Context) error {
 	}
 	cancel()
 	d.abortUnfinished(d.err)
+	if d.cfg.OnFailure != nil {
+		d.cfg.OnFailure(d.err)
+	}
 	return d.err
 }
 
@@ -178,7 +181,9 @@ func (d *driver) perform(action Action) {
 		d.commit(a.ID)
 	case NotifyComplete:
 		d.completed(a.ID)
-		d.sweepSinks()
+		if time.Since(d.swept) >= sweepPause {
+			d.sweepSinks()
+		}
 	case NotifyCommitted:
 		d.cfg.Host.Committed(a.ID)
 		killpoint.Reach("complete.reusable")
@@ -432,6 +437,10 @@ func (d *driver) pathOf(id int64, requested string) string {
 
 func (d *driver) finish(o Outcome) {
 	killpoint.Reach("job.ended")
+	// A request of a killed process can arrive after recovery's sweep, and no attempt may follow this one.
+	if d.swept.Equal(d.began) && d.cfg.Attempt.Number > 1 && o != Canceled {
+		d.sweepSinks()
+	}
 	d.ended = true
 	d.mu.Lock()
 	d.mu.status.Outcome = o

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Once a minute a running attempt aborts the transactions that an earlier attempt opened after
@@ -57,5 +58,21 @@ func TestRule07FencedSweepsNothing(t *testing.T) {
 		}
 		j.sink.mu.Unlock()
 		j.crash()
+	})
+}
+
+// A resumed job that ends before its first periodic sweep leaves no transaction of an earlier attempt open.
+func TestRule07SweptAtTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		blobs := newStore()
+		launch(t, blobs, checkpoint.Options{}).crash()
+		j := launch(t, blobs, checkpoint.Options{})
+		_, err := j.trigger(Request{Kind: snapshot.Final, Stop: true})
+		if err = errors.Join(err, <-j.result); err != nil {
+			t.Fatal(err)
+		}
+		if n := j.sink.sweeps(); n != 2 || j.sink.sweptWith != nil {
+			t.Errorf("%d sweeps, the ledger check returned %v", n, j.sink.sweptWith)
+		}
 	})
 }

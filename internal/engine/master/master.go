@@ -30,10 +30,11 @@ type Config struct {
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
 	Observe func(storage.Blobs) storage.Blobs
-	// OpenDir, ExactSavepointPaths and OnEvent are as in coord.Config.
+	// OpenDir, ExactSavepointPaths, OnEvent and OnFailure are as in coord.Config.
 	OpenDir             func(path string) (storage.Blobs, error)
 	ExactSavepointPaths bool
 	OnEvent             func(coord.Notice)
+	OnFailure           func(error)
 	// Dispatch lets the host choose when a barrier leaves. It must not block. The host may change b
 	// until it calls send, and must send barriers in the order of their IDs. A barrier that it will
 	// never send goes to coord.Coordinator.Withdraw. The master calls sent, from any goroutine, when
@@ -112,7 +113,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 	m.coordinator, err = coord.New(coord.Config{
 		Attempt: m.attempt, Options: m.cfg.Checkpoint, Job: m.cfg.Graph.Job, Blobs: m.cfg.Observe(m.cfg.Start.Blobs),
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
-		OnEvent: m.cfg.OnEvent, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
+		OnEvent: m.cfg.OnEvent, OnFailure: m.cfg.OnFailure, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
 		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths,
 	})
 	return err
