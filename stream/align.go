@@ -66,7 +66,7 @@ func (a *aligner) leave() {
 // ahead.
 func (o *sourceOp[T, S, E]) isHeld() (bool, error) {
 	a := &o.align
-	if a.member == nil {
+	if a.member == nil || o.load.awaited(o.Context) { // The other sources may be waiting for the load.
 		return false, nil
 	}
 	own := o.splits.Watermark()

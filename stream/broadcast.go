@@ -30,13 +30,14 @@ type BroadcastProcessor[K comparable, In, B, Out any] interface {
 // KeyedBroadcastProcess applies a function with state to a keyed stream and a broadcast
 // stream:
 //
-//	stream.KeyedBroadcastProcess(stream.Connect(keyed, stream.Broadcast(rules)), "id", newP)
+//	stream.KeyedBroadcastProcess(stream.Connect(keyed, stream.Broadcast(rules)), "id", newP, stream.LoadFirst())
 //
 // The function may have the hooks and the state of Process. It may also declare broadcast
-// state with state.BroadcastIn.
+// state with state.BroadcastIn. Without LoadFirst, records of the first stream can precede
+// the backlog of the broadcast stream, and the job then logs a warning.
 func KeyedBroadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]](c Connected[Keyed[K, In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
 	j := c.second.job
-	n := &graph.Node{ID: id, Kind: broadcastKind, Keyed: true, Inputs: twoInputs(keyedEdges(c.first), edges(c.second))}
+	n := &graph.Node{ID: id, Kind: broadcastKind, Load: graph.LoadWatched, Keyed: true, Inputs: twoInputs(keyedEdges(c.first), edges(c.second))}
 	spec := declareFunction[K, Out](j, n, newP, opts)
 	checkBroadcast(n, c.second)
 	n.Body = operator.NewKeyedFactory(spec.states(), func(sides operator.Sides) operator.KeyedOperator[K] {
@@ -51,7 +52,7 @@ func KeyedBroadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K,
 // declare operator state and broadcast state, but no keyed state and no timers.
 func BroadcastProcess[In, B, Out any, P BroadcastProcessor[NoKey, In, B, Out]](c Connected[Stream[In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
 	j := c.second.job
-	n := &graph.Node{ID: id, Kind: broadcastKind, Inputs: twoInputs(edges(c.first), edges(c.second))}
+	n := &graph.Node{ID: id, Kind: broadcastKind, Load: graph.LoadWatched, Inputs: twoInputs(edges(c.first), edges(c.second))}
 	spec := declareFunction[NoKey, Out](j, n, newP, opts)
 	checkBroadcast(n, c.second)
 	n.Body = operator.NewUnkeyedFactory(spec.states(), func(sides operator.Sides) stage.Operator {

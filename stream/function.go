@@ -31,6 +31,7 @@ type functionSpec[P any] struct {
 func declareFunction[K comparable, Out, P any](j *Job, n *graph.Node, construct func(*state.Registry) P, opts []Option) functionSpec[P] {
 	n.Role, n.Stateful = graph.Operator, true
 	set := applyWithoutWindows(j, n, opts)
+	set.takeLoadFirst()
 	spec := functionSpec[P]{construct: construct, registry: state.NewRegistry(n.ID)}
 	if set.timerLimit != nil {
 		spec.timerLimit = *set.timerLimit

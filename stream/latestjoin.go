@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -15,7 +16,7 @@ import (
 // LatestJoin joins each record of the first stream, as it arrives, with the value of its key that
 // has arrived last on the second stream:
 //
-//	stream.LatestJoin(stream.Connect(clicksByUser, profilesByUser), "profile", 24*time.Hour, enrich)
+//	stream.LatestJoin(stream.Connect(clicksByUser, profilesByUser), "profile", 24*time.Hour, enrich, stream.LoadFirst())
 //
 // It needs neither event times nor watermarks, and no record is late. Its results depend on the
 // order of arrival, so they can differ between runs; those of TemporalJoin do not. The id identifies
@@ -32,7 +33,8 @@ import (
 // join passes on the lower watermark of its streams, so give a second stream without watermarks
 // watermark.NoEventTime if windows or event timers follow.
 //
-// The options are WaitForValue, DeleteWhen, RecordCodec and MigrateRecords.
+// The options are LoadFirst, WaitForValue, DeleteWhen, RecordCodec and MigrateRecords. Without LoadFirst,
+// the job logs a warning if it joins while the second stream still has its initial backlog.
 func LatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, ttl time.Duration,
 	join func(a A, latest B) Out, opts ...Option) Stream[Out] {
 	return addLatestJoin(c, id, false, ttl, innerJoinFunction(join), opts)
@@ -103,6 +105,8 @@ func refuseLatestSide(tag string) error {
 // newLatestSpec checks the arguments of a latest join and describes them in its node.
 func newLatestSpec(j *Job, set *settings, left bool, ttl time.Duration, first, second reflect.Type) *latestSpec {
 	n := set.Node
+	n.Load = graph.LoadWatched
+	set.takeLoadFirst()
 	if set.lateTag != "" {
 		j.failf(n.Site, "operator %q: LateTo does not apply to a latest join, for which no record is late", n.ID)
 	}

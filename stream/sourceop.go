@@ -38,6 +38,7 @@ type sourceOp[T any, S connector.Split, E any] struct {
 	cost     stage.CallCost
 	shared   sharedTime
 	newSplit newSplits
+	load     sourceLoad
 }
 
 func (o *sourceOp[T, S, E]) Connect(_ string, to any) error {
@@ -54,6 +55,7 @@ func (o *sourceOp[T, S, E]) Join(c *stage.Context) {
 	if c.Batch {
 		o.factory.strategy = o.factory.strategy.TimestampsOnly()
 	}
+	o.load.begin(c)
 	o.align.join(c, o.factory.strategy.Alignment())
 	o.shared.join(c, o.factory.strategy.AwaitsDiscovery(), o.factory.strategy.WallClockLag())
 }
@@ -128,6 +130,7 @@ func (o *sourceOp[T, S, E]) Event(e stage.SourceEvent) error {
 	case e.Splits != nil:
 		if len(e.Splits) == 0 {
 			o.splits.Unassigned()
+			return o.assignNothing()
 		}
 		return o.addSplits(e.Splits)
 	case e.NoMoreSplits:
@@ -146,6 +149,7 @@ func (o *sourceOp[T, S, E]) Poll() (connector.Status, bool, error) {
 	if st == connector.End {
 		o.align.leave()
 		o.shared.leave()
+		o.load.finish(o.Context)
 	}
 	return st, forward, err
 }
@@ -262,6 +266,8 @@ func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	}
 	f := o.codec.Format()
 	p := stage.Part{SplitFormat: &f, Splits: make([][]byte, len(splits))}
+	// A bounded source ends again after a restore, and its load includes the results of that end.
+	p.Loaded = o.load.done && !o.factory.src.Bounded()
 	for i, s := range splits {
 		if p.Splits[i], err = o.codec.Append(nil, s); err != nil {
 			return stage.Part{}, o.Fail(fmt.Errorf("split %q: %w", s.SplitID(), err))

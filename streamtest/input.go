@@ -162,3 +162,6 @@ func (r *feedReader[T]) HandleEvent(any) error           { return nil }
 func (r *feedReader[T]) CheckpointComplete(int64) error  { return nil }
 func (r *feedReader[T]) PauseSplits(_, _ []string) error { return nil }
 func (r *feedReader[T]) Close() error                    { return nil }
+
+// InitialBacklog implements connector.LoadReporter. A harness processes records in the order of the test.
+func (r *feedReader[T]) InitialBacklog() (records int64, ok bool) { return 0, true }

@@ -17,6 +17,8 @@ import (
 // Like a log, a Source keeps everything that it was given. A job that restarts reads the records
 // and watermarks after its checkpoint again, in the same order. The job must therefore not modify
 // data to which a record refers.
+//
+// The records that are pushed before the job starts are the initial load; see stream.LoadFirst.
 type Source[T any] struct {
 	log sourceLog
 	// records has an element for each element of log.times, and is guarded by log.mu.

@@ -103,11 +103,13 @@ type logReader struct {
 	assigned, noMore bool
 	// position is written with log.mu held.
 	position logPosition
+	// initial is the number of records that the log held when the reader started.
+	initial int
 }
 
 func (r *logReader) Start() error {
 	r.log.mu.Lock()
-	r.log.readers[r] = true
+	r.log.readers[r], r.initial = true, len(r.log.times)
 	r.log.mu.Unlock()
 	if r.attempt = attemptOf(r.ctx.Context()); r.attempt != nil {
 		r.attempt.addReader(r)
@@ -167,6 +169,11 @@ func (r *logReader) emitWatermark(millis int64) error {
 	r.position.Watermarks++
 	r.ctx.Wake()
 	return nil
+}
+
+// InitialBacklog implements connector.LoadReporter.
+func (r *logReader) InitialBacklog() (records int64, ok bool) {
+	return int64(max(0, r.initial-r.position.Records)), true
 }
 
 // progress returns the position of the reader and the end of its log.

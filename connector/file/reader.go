@@ -17,6 +17,8 @@ type reader[T any] struct {
 	splits int
 	asked  bool
 	noMore bool
+	// loaded is true once the enumerator has had no file for the reader.
+	loaded bool
 }
 
 func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, f Format[T]) *reader[T] {
@@ -32,6 +34,8 @@ func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, f Format[T])
 func (r *reader[T]) AddSplits(splits []Split) error {
 	if len(splits) > 0 {
 		r.splits, r.asked = r.splits+len(splits), false
+	} else {
+		r.loaded = true
 	}
 	return r.Reader.AddSplits(splits)
 }
@@ -55,6 +59,14 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 // it is finished, however slow the storage or the format is, and a reader without
 // a split is idle only when the enumerator has none for it.
 func (r *reader[T]) CaughtUp(string) (time.Time, bool) { return time.Time{}, true }
+
+// InitialBacklog implements connector.LoadReporter.
+func (r *reader[T]) InitialBacklog() (records int64, ok bool) {
+	if r.loaded {
+		return 0, true
+	}
+	return -1, true
+}
 
 func (r *reader[T]) Close() error {
 	r.stop()

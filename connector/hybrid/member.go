@@ -55,6 +55,7 @@ type memberReader[T any] interface {
 	PauseSplits(pause, resume []string) error
 	Close() error
 	connector.CatchUpReporter
+	connector.LoadReporter
 
 	addSplits(splits []Split) error
 	snapshot(checkpoint int64) ([]Split, error)
@@ -208,6 +209,10 @@ type typedReader[T any, S connector.Split, E any] struct {
 	connector.Reader[T, S]
 	source typed[T, S, E]
 	begin  beginEvent
+}
+
+func (r typedReader[T, S, E]) InitialBacklog() (records int64, ok bool) {
+	return connector.InitialBacklog(r.Reader)
 }
 
 func (r typedReader[T, S, E]) CaughtUp(split string) (time.Time, bool) {

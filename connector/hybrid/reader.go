@@ -41,7 +41,8 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 			r.waiting[s.Member] = append(r.waiting[s.Member], s)
 		}
 	}
-	if len(own) == 0 {
+	endsLoad := len(splits) == 0 && r.readsLast() // See connector.LoadReporter.
+	if len(own) == 0 && !endsLoad {
 		return nil
 	}
 	return r.fail(r.inner.addSplits(own))
@@ -190,6 +191,16 @@ func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
 	}
 	return time.Time{}, true
 }
+
+// InitialBacklog implements connector.LoadReporter. The load ends with that of the last source.
+func (r *reader[T]) InitialBacklog() (records int64, ok bool) {
+	if !r.readsLast() {
+		return -1, true
+	}
+	return r.inner.InitialBacklog()
+}
+
+func (r *reader[T]) readsLast() bool { return r.inner != nil && r.member == r.source.last() }
 
 func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 	var splits []Split

@@ -41,6 +41,8 @@ type offsetChecker struct {
 	config  *sourceConfig
 	adm     *kadm.Client
 	counter connector.Counter
+	// noteEnds receives the high watermarks.
+	noteEnds func(map[partition]int64)
 }
 
 // check returns the splits with the offsets to read from. It retries up to the StartTimeout.
@@ -73,6 +75,7 @@ func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, 
 	if err != nil {
 		return nil, err
 	}
+	a.noteEnds(ends)
 	admitted := make([]Split, len(splits))
 	for i, s := range splits {
 		p := parts[i]

@@ -78,9 +78,10 @@ type meter interface {
 }
 
 func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
+	p := newProbe(c, cl.Client, m)
 	return &poller{
-		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: newProbe(c, cl.Client, m),
-		checker: offsetChecker{c, kadm.NewClient(cl.Client), m},
+		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: p,
+		checker: offsetChecker{c, kadm.NewClient(cl.Client), m, p.noteEnds},
 		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},

@@ -44,6 +44,8 @@ type probe struct {
 	partitions map[partition]*progress
 	// queued counts, by split id, the records that are decoded but not emitted.
 	queued map[string]queue
+	// initialEnds holds the offsets at which the initial load ends.
+	initialEnds map[partition]int64
 	// fetchErr is a retriable error that a fetch has returned since the last round.
 	fetchErr error
 }
@@ -76,7 +78,7 @@ type progress struct {
 const unknownOffset = -1
 
 func newProbe(c *sourceConfig, cl *kgo.Client, m meter) *probe {
-	return &probe{config: c, client: cl, meter: m, partitions: map[partition]*progress{}, queued: map[string]queue{}}
+	return &probe{config: c, client: cl, meter: m, partitions: map[partition]*progress{}, queued: map[string]queue{}, initialEnds: map[partition]int64{}}
 }
 
 // watch adds a partition, or resets it after its position has jumped.

@@ -23,6 +23,8 @@ type reader[T any] struct {
 	group   *groupCommitter // nil without a group
 	probe   *probe
 	deleted *sync.Map // shared with the fetcher; see poller.deleted
+	// assigned is true once the first assignment has arrived, which has all known partitions of the reader.
+	assigned bool
 
 	read    map[partition]Split    // ended splits included
 	pending map[int64]kadm.Offsets // by checkpoint
@@ -75,6 +77,7 @@ func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
 }
 
 func (r *reader[T]) AddSplits(splits []Split) error {
+	r.assigned = true
 	r.trackOffsets(splits)
 	return r.Reader.AddSplits(splits)
 }

@@ -150,3 +150,8 @@ func (r *reader[T, S]) Close() error {
 	r.share.Close()
 	return r.Reader.Close()
 }
+
+// InitialBacklog implements connector.LoadReporter for the source's reader.
+func (r *reader[T, S]) InitialBacklog() (records int64, ok bool) {
+	return connector.InitialBacklog(r.Reader)
+}

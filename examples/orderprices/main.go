@@ -124,7 +124,7 @@ func (o *options) build(job *stream.Job) stream.Stream[bill] {
 	ordered := stream.From(job, "orders", datagen.FromSlice(orders, limit...))
 	priced := stream.From(job, "prices", datagen.FromSlice(prices))
 	connected := stream.Connect(stream.KeyBy(ordered, order.customer), stream.Broadcast(priced))
-	return stream.KeyedBroadcastProcess(connected, "pricing", newPricing)
+	return stream.KeyedBroadcastProcess(connected, "pricing", newPricing, stream.LoadFirst())
 }
 
 func main() {

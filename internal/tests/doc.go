@@ -11,6 +11,7 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
+//   - load: inputs that are loaded first.
 //   - patterns: pattern matching.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - tables: tables.

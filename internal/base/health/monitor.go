@@ -19,6 +19,8 @@ type Monitor struct {
 	// failures counts the failed tries by operator.
 	failures map[string]int64
 	drops    []*Drops
+	// once holds the operator and the message of each call of WarnOnce.
+	once sync.Map
 }
 
 // NewMonitor returns a monitor that writes its warnings to log.
@@ -62,4 +64,15 @@ func NewContext(ctx context.Context, m *Monitor) context.Context {
 // WithOperator returns a context whose reports name the operator.
 func WithOperator(ctx context.Context, operator string) context.Context {
 	return context.WithValue(ctx, scopeKey{}, scope{scopeOf(ctx).monitor, operator})
+}
+
+// WarnOnce logs a warning unless any subtask or attempt of the operator has logged the same message.
+func WarnOnce(ctx context.Context, message string) {
+	s := scopeOf(ctx)
+	if s.monitor == nil {
+		return
+	}
+	if _, logged := s.monitor.once.LoadOrStore([2]string{s.operator, message}, true); !logged {
+		s.monitor.log.Warn(message, "operator", s.operator)
+	}
 }

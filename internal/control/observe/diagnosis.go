@@ -54,7 +54,7 @@ func (f *facts) diagnose() {
 	var all []rest.Finding
 	switch f.state.Phase {
 	case Running:
-		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.failingCheckpoints(), f.stalls(),
+		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(),
 			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})

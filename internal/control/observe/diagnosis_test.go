@@ -169,3 +169,14 @@ func TestCommitLag(t *testing.T) {
 	f.run(1, steady)
 	f.wantHealth("commit-lag", "Output is delayed: the commits of `rows` are 1 min 0 s behind")
 }
+
+func TestLoadShowsItsProgress(t *testing.T) {
+	f := newFixture(t)
+	source := f.state().Plan.Stages[0].ID
+	m := f.state().Metrics[source][0]
+	m.RecordsOut.Store(1200)
+	m.SetGauge(stage.GaugeID{Name: stage.LoadingGauge}, 1)
+	m.SetGauge(stage.GaugeID{Name: stage.LoadPendingGauge}, 800)
+	f.run(1, second{})
+	f.wantHealth("loading", "Loading: `"+source+"` has read 1,200 records, and about 800 remain")
+}

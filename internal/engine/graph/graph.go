@@ -54,6 +54,8 @@ type Node struct {
 	// Asynchronous is true if the operator is a stage.Asynchronous. It heads its stage, and its
 	// operator lists are the columns of one table, which a restore must not separate.
 	Asynchronous bool
+	// Load is how the operator depends on the initial load of its inputs.
+	Load Load
 	// Calls describes an Asynchronous operator.
 	Calls Calls
 	// ResultKeyHash is set for a keyed operator whose results, of a type T, contain their key. It is a

@@ -27,6 +27,9 @@ type Stage struct {
 	Inputs []CrossEdge
 	// Outputs are the edges out of the stage, by consumer and port.
 	Outputs []CrossEdge
+	// Load is LoadAwaited or LoadWatched if an operator in or after the stage depends in that way on the
+	// stage's initial load.
+	Load Load
 }
 
 // CrossEdge is an edge between two stages.
@@ -94,6 +97,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int) (*P
 		return nil, err
 	}
 	p.connect(home)
+	p.trackLoads()
 	return p, nil
 }
 

@@ -21,6 +21,7 @@ func (g *Graph) Validate() error {
 	v.roles(g.Nodes)
 	v.ids(g.Nodes)
 	v.edges(g.Nodes)
+	v.loads(g.Nodes)
 	for _, n := range g.Nodes {
 		v.eventTime(n)
 		if n.Parallelism < 0 {

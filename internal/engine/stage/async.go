@@ -33,8 +33,6 @@ type asyncHead struct {
 	Asynchronous
 	// idle and ended describe the inputs. They take effect when the operator is empty.
 	idle, ended bool
-	// holding is true while the task keeps TaskConfig.Upstream closed.
-	holding bool
 }
 
 // stepAsync emits results and reads input. It does both, so that a steady flow of results cannot
@@ -44,7 +42,8 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 	if err != nil {
 		return worked, err
 	}
-	ready := t.async.Ready()
+	// The end of the initial load passes once the operator is empty.
+	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded())
 	if ready {
 		t.holdSources(false)
 		o, err := t.pollInputs()
@@ -146,10 +145,10 @@ func (t *Task) anyBarrierIsLate(now time.Time) bool {
 // holdSources closes or opens the gates of the upstream sources. Without them, each barrier would
 // move the refilled queues into an operator that may never catch up.
 func (t *Task) holdSources(hold bool) {
-	if t.async.holding == hold {
+	if t.holding == hold {
 		return
 	}
-	t.async.holding = hold
+	t.holding = hold
 	for _, g := range t.Upstream {
 		if hold {
 			g.Close()

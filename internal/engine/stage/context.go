@@ -54,6 +54,8 @@ type Context struct {
 	Alignment alignment.Joiner
 	// Batch is true if event time does not advance until the input ends.
 	Batch bool
+	// Load is graph.Stage.Load.
+	Load graph.Load
 	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
 	Stepped bool
 	// PollLimit, if positive, limits the records of one poll of a source to fewer than a full
@@ -129,6 +131,8 @@ type Restore struct {
 	// Ended is true if the input had ended in all subtasks or, at an unchanged parallelism, in this
 	// subtask.
 	Ended bool
+	// Loaded is true if all subtasks of a source had emitted the initial load.
+	Loaded bool
 	// Published is nil unless the operator is a sink.
 	Published *snapshot.Published
 	// States are the stored keyed states, and KeyFormat is the format of their keys.

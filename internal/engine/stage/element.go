@@ -22,6 +22,10 @@ const (
 	// End announces that no data, watermark or idle status follows. Barriers still follow, because
 	// a subtask whose input has ended takes part in checkpoints until the job ends.
 	End
+	// Loaded follows the records of the initial load. End implies it, except after Drained.
+	Loaded
+	// Drained precedes the End of a channel whose initial load a drain has left incomplete.
+	Drained
 )
 
 // Element is what travels through a channel, in order.

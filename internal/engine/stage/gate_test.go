@@ -16,6 +16,7 @@ type endless struct {
 func (s *endless) Input() any                          { return nil }
 func (s *endless) OnActive(func())                     {}
 func (s *endless) NextProcessingTime() (int64, bool)   { return 0, false }
+func (s *endless) Loaded() bool                        { return true }
 func (s *endless) Pending() bool                       { return s.polls < s.rest }
 func (s *endless) Watermark(int64, bool) (int64, bool) { return math.MinInt64, false }
 
@@ -27,7 +28,7 @@ func (s *endless) Poll() (connector.Status, bool, error) {
 // A barrier waits for the rest of a batch, so a closed gate must let that rest through.
 func TestClosedGateStopsASourceAfterItsPendingRecords(t *testing.T) {
 	source, gate := &endless{rest: 2}, &Gate{}
-	task := NewTask(TaskConfig{Operators: []Operator{source}, Waker: NewWaker(), Gate: gate})
+	task := NewTask(TaskConfig{Contexts: []*Context{{}}, Operators: []Operator{source}, Waker: NewWaker(), Gate: gate})
 	gate.Close()
 	gate.Close()
 	task.Waker.PrepareWait()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 func (t *Task) pollSource(now time.Time) (outcome, error) {
@@ -20,7 +21,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		return worked, err
 	}
 	if st == connector.End {
-		t.closing = true
+		t.closing, t.initial.complete = true, true
 		return worked, t.beginAdvance(math.MaxInt64)
 	}
 	if !t.Batch && (forward || st == connector.Nothing || now.Sub(t.lastWatermark) >= t.WatermarkInterval) {
@@ -92,6 +93,9 @@ func (t *Task) pollInputs() (outcome, error) {
 func (t *Task) receive(ch int, e Element) error {
 	switch e.Kind {
 	case Data:
+		if t.initial.second != graph.LoadIgnored {
+			t.checkLoadOrder(ch)
+		}
 		if t.advancing || t.async != nil { // The pace of an Asynchronous operator is that of its results.
 			t.pacer.readAhead(e.Batch.Len())
 		} else {
@@ -113,7 +117,14 @@ func (t *Task) receive(ch int, e Element) error {
 	case Active:
 		t.combiner.SetActive(ch)
 		return t.inputTime()
+	case Loaded:
+		t.inputLoaded(ch)
+	case Drained:
+		t.initial.drained[ch] = true
 	case End:
+		if !t.initial.drained[ch] {
+			t.inputLoaded(ch)
+		}
 		t.ended[ch] = true
 		if t.allEnded() {
 			if t.async != nil {

@@ -97,6 +97,13 @@ func (m *Metrics) DropGauges(split string) {
 	maps.DeleteFunc(m.gauges, func(id GaugeID, _ int64) bool { return id.Split == split })
 }
 
+// Gauge returns a gauge of the whole operator, or 0 if it is not set.
+func (m *Metrics) Gauge(name string) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.gauges[GaugeID{Name: name}]
+}
+
 // Gauges returns a copy of the gauges.
 func (m *Metrics) Gauges() map[GaugeID]int64 {
 	m.mu.Lock()

@@ -91,6 +91,8 @@ type Source interface {
 	// Pending reports whether a watermark has cut off a part of the last batch, which the next poll
 	// emits. A barrier must wait for that part, because the reader's position is already after it.
 	Pending() bool
+	// Loaded reports whether the polls so far have emitted the initial load.
+	Loaded() bool
 	// Event delivers what the enumerator sent.
 	Event(e SourceEvent) error
 	// Watermark returns the source's event time and whether the source is idle. now is a monotonic

@@ -25,6 +25,8 @@ type Part struct {
 	Interrupted bool
 	// Ended is true if all input precedes the barrier and has been processed.
 	Ended bool
+	// Loaded is as in snapshot.Subtask.
+	Loaded bool
 	// Expiry is nil unless the operator has event-time windows.
 	Expiry *snapshot.Expiry
 	// Published is nil unless the operator is a sink.

@@ -47,6 +47,7 @@ type TaskConfig struct {
 	Intake *Intake
 	// Gate is the gate of the task's source. Upstream are the gates that the task closes while its
 	// Asynchronous operator works off the records that a barrier has forced in. Both may be nil.
+	// For graph.LoadSecondFirst, the host has closed Upstream on behalf of the task.
 	Gate     *Gate
 	Upstream []GateControl
 	// BufferTimeout bounds how long a record waits for its batch to fill.
@@ -84,6 +85,9 @@ type Task struct {
 	finalPending bool
 	// async is nil unless the first operator is Asynchronous.
 	async *asyncHead
+	// holding is true while the task keeps Upstream closed.
+	holding bool
+	initial initialLoad
 	// aborted is the first failure of the task. Once it is set, no batch and no barrier is passed on.
 	aborted error
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
@@ -121,6 +125,7 @@ func NewTask(c TaskConfig) *Task {
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
 	}
 	t.heads = receivers(&c)
+	t.prepareLoad()
 	t.interruptible, _ = c.Operators[0].(Interruptible)
 	t.endAware, _ = c.Operators[0].(EndAware)
 	if op, ok := c.Operators[0].(Asynchronous); ok {
@@ -206,13 +211,12 @@ func (t *Task) open() error {
 	t.resumeAdvance()
 	t.start = time.Now()
 	t.last, t.lastFlush, t.lastWatermark = t.start, t.start, t.start
-	return nil
+	_, err := t.passLoaded() // A restored load precedes the first barrier.
+	return err
 }
 
 func (t *Task) close(failed func(*Context, error)) {
-	if t.async != nil {
-		t.holdSources(false)
-	}
+	t.holdSources(false)
 	for i, op := range t.Operators {
 		if err := closeOperator(op); err != nil {
 			failed(t.Contexts[i], err)
@@ -394,6 +398,9 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 		}
 		return worked, t.advance()
 	}
+	if passed, err := t.passLoaded(); passed || err != nil {
+		return worked, err
+	}
 	if t.source != nil {
 		return t.pollSource(now)
 	}
@@ -446,6 +453,7 @@ func (t *Task) processingTime() (did bool, err error) {
 
 // finish ends the input of the chain.
 func (t *Task) finish() error {
+	t.initial.passed = t.initial.complete
 	err := t.each(func(op Operator) error {
 		if err := op.EndInput(); err != nil {
 			return err
@@ -456,6 +464,9 @@ func (t *Task) finish() error {
 		return err
 	}
 	for _, w := range t.Outputs {
+		if t.owesLoaded() {
+			w.Control(Element{Kind: Drained})
+		}
 		w.Control(Element{Kind: End})
 	}
 	t.done = true

@@ -59,7 +59,8 @@ type eventTimeProgress struct {
 func (d *Detector) Check(g *graph.Graph, metrics map[string][]*stage.Metrics, now time.Time) []Stall {
 	var stalls []Stall
 	for _, n := range g.Nodes {
-		if n.EventTime != graph.UsesEventTime {
+		waits := slices.ContainsFunc(metrics[n.ID], func(m *stage.Metrics) bool { return m.Gauge(stage.WaitingGauge) > 0 })
+		if n.EventTime != graph.UsesEventTime || waits {
 			continue
 		}
 		p, arrived := d.update(n.ID, metrics[n.ID], now)

@@ -1,14 +1,16 @@
 package worker
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
-// gates connects each asynchronous subtask with the source subtasks whose records can reach it.
+// gates connects each subtask that pauses sources with those source subtasks.
 // It does not change after newGates.
 type gates struct {
-	// own is indexed by source subtask, and upstream by asynchronous subtask.
+	// own is indexed by source subtask, and upstream by pausing subtask.
 	own      map[stage.TaskID]*stage.Gate
 	upstream map[stage.TaskID][]stage.GateControl
 }
@@ -16,7 +18,7 @@ type gates struct {
 func newGates(p *graph.Plan) gates {
 	g := gates{own: map[stage.TaskID]*stage.Gate{}, upstream: map[stage.TaskID][]stage.GateControl{}}
 	for _, s := range p.Stages {
-		if !s.Head().Asynchronous {
+		if !s.Head().Asynchronous && s.Head().Load != graph.LoadSecondFirst {
 			continue
 		}
 		for i := range s.Parallelism {
@@ -32,9 +34,28 @@ func newGates(p *graph.Plan) gates {
 	return g
 }
 
-// UpstreamSources returns the source subtasks whose records can reach t.
+// UpstreamSources returns the source subtasks whose records can reach the first input of t.
 func UpstreamSources(t graph.Task) []stage.TaskID {
-	return collectSources(nil, t, map[graph.Task]bool{})
+	first := *t.Stage
+	first.Inputs = slices.DeleteFunc(slices.Clone(first.Inputs), func(e graph.CrossEdge) bool { return e.Edge.Second })
+	return collectSources(nil, graph.Task{Stage: &first, Subtask: t.Subtask}, map[graph.Task]bool{})
+}
+
+// PausedAtStart returns the source subtasks that wait for an initial load, each with the number of
+// subtasks that hold its gate.
+func PausedAtStart(p *graph.Plan) map[stage.TaskID]int {
+	holders := map[stage.TaskID]int{}
+	for _, s := range p.Stages {
+		if s.Head().Load != graph.LoadSecondFirst {
+			continue
+		}
+		for i := range s.Parallelism {
+			for _, source := range UpstreamSources(graph.Task{Stage: s, Subtask: i}) {
+				holders[source]++
+			}
+		}
+	}
+	return holders
 }
 
 // collectSources appends the sources among t and the subtasks upstream of t that are not in seen.

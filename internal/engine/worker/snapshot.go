@@ -209,7 +209,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
-	op.Subtasks[0].MaxEventTime = p.MaxEventTime
+	op.Subtasks[0].MaxEventTime, op.Subtasks[0].Loaded = p.MaxEventTime, p.Loaded
 	if f, ok := node.Body.(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()
 	}

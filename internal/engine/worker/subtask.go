@@ -75,6 +75,11 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
 	if c.Peers == nil {
 		c.Peers = &Peers{Alignment: &w.alignment, Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID]}
+		if s.stage.Head().Load == graph.LoadSecondFirst { // No subtask of a region runs before all are built.
+			for _, g := range c.Peers.Upstream {
+				g.Close()
+			}
+		}
 	}
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
@@ -139,6 +144,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
 		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.Failures, Limit: w.limits[n.ID],
+		Load: s.stage.Load,
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {

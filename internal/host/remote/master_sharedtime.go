@@ -52,7 +52,7 @@ type sharedReader struct {
 	view   frontier.View
 	member alignment.Member
 	limit  int64
-	// holders is the number of asynchronous subtasks that keep the reader paused.
+	// holders is the number of subtasks that keep the reader paused.
 	holders int
 }
 
@@ -77,6 +77,9 @@ func (s *sharedTime) setPlan(plan *graph.Plan) {
 	defer s.mu.Unlock()
 	for _, st := range plan.Stages {
 		s.stages[st.ID] = st
+	}
+	for id, holders := range worker.PausedAtStart(plan) {
+		s.sources[id.Stage].readers[id.Subtask].holders = holders
 	}
 }
 
@@ -106,7 +109,7 @@ func (s *sharedTime) handle(from *link, r *report) {
 	}
 }
 
-// hold pauses or resumes the sources upstream of an asynchronous subtask.
+// hold pauses or resumes the sources upstream of a subtask.
 func (s *sharedTime) hold(holder stage.TaskID, hold bool) {
 	for _, id := range worker.UpstreamSources(graph.Task{Stage: s.stages[holder.Stage], Subtask: holder.Subtask}) {
 		reader := &s.sources[id.Stage].readers[id.Subtask]

@@ -80,7 +80,7 @@ func (in *inputs) receive(body []byte) error {
 			q.lastBarrier = b.ID
 			e.Barrier, err = in.arrived(&b)
 		}
-	case stage.Idle, stage.Active, stage.End:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained:
 	default:
 		err = frame.ErrMalformed
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // peers is a subtask's end of the master's sharedTime. It implements alignment.Joiner and
-// alignment.Member for a source, and stage.GateControl for an asynchronous operator.
+// alignment.Member for a source, and stage.GateControl for a subtask that pauses sources.
 type peers struct {
 	reports *controlWriter
 	waker   *stage.Waker

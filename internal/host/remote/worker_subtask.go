@@ -142,6 +142,9 @@ func (s *subtask) build(ctx context.Context, a *workerAttempt) (*builtSubtask, e
 		ID: s.id, From: a.restored, Reporter: reporter{s}, Waker: stage.NewWaker(), Intake: &stage.Intake{}, Load: &stage.Load{}, Metrics: b.metrics,
 	}
 	b.peers = newPeers(&s.reports, &c, of.Head())
+	if worker.PausedAtStart(a.plan)[s.id] > 0 {
+		b.peers.gate.Close()
+	}
 	b.inputs, b.outputs = newInputs(s, c.Waker), newOutputs(ctx, s, c.Waker)
 	for i, e := range Edges(a.plan) {
 		var err error

@@ -144,6 +144,9 @@ type Subtask struct {
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Ended is true if the subtask's input had ended and was fully processed.
 	Ended bool `json:"ended,omitempty"`
+	// Loaded is true if an operator depends on the initial load of an unbounded source, and the
+	// subtask had emitted it.
+	Loaded bool `json:"loaded,omitempty"`
 	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
 	Expiry *Expiry `json:"expiry,omitempty"`
 	// Published is nil unless the operator is a sink.

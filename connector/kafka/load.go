@@ -1,0 +1,48 @@
+package kafka
+
+// InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
+// watermarks that the reader has seen first. The last stable offsets would leave out the committed
+// records that follow an open transaction.
+func (r *reader[T]) InitialBacklog() (records int64, ok bool) {
+	splits, err := r.Reader.Snapshot(0)
+	if err != nil || !r.assigned {
+		return -1, true
+	}
+	records = r.probe.initialBacklog(splits)
+	if records == 0 && r.probe.config.stop != nil {
+		return -1, true // A bounded source is loaded at its end.
+	}
+	return records, true
+}
+
+// noteEnds keeps the first high watermark of each partition, unless the log has become shorter.
+func (p *probe) noteEnds(ends map[partition]int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for part, end := range ends {
+		if first, ok := p.initialEnds[part]; !ok || end < first {
+			p.initialEnds[part] = end
+		}
+	}
+}
+
+// initialBacklog returns the number of offsets between the emitted positions of splits and the end of
+// the load, or -1 if an end is not known yet. A position also passes markers and aborted records.
+func (p *probe) initialBacklog(splits []Split) (offsets int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range splits {
+		end, ok := p.initialEnds[s.partition()]
+		if !ok {
+			return -1
+		}
+		if s.Stop != NoStop {
+			end = s.Stop
+		}
+		if pr := p.partitions[s.partition()]; pr != nil && s.Next >= pr.Next {
+			s.Next = max(s.Next, pr.emptyTo)
+		}
+		offsets += max(0, end-s.Next)
+	}
+	return offsets
+}

@@ -1,0 +1,30 @@
+package connector
+
+// LoadReporter is a Reader that knows when it has emitted its share of the source's initial load: the
+// records that existed when the job first started. stream.LoadFirst and package table wait until all
+// readers of a source have reported that. Any other reader is loaded at its end if the source is
+// bounded, and otherwise at once, with a warning.
+//
+// A checkpoint stores that a source is loaded. After a restore from an earlier checkpoint all readers
+// are asked again, and may choose a later end of the load.
+//
+// A reader that wraps another reader should forward the method with [InitialBacklog].
+type LoadReporter interface {
+	// InitialBacklog returns 0 once the reader has emitted its share. Until then it returns an estimate
+	// of the records that remain, or -1 if it has no estimate. ok is false if the reader cannot answer.
+	//
+	// A reader that may still be assigned a part of the load must not return 0. While it reports a
+	// backlog, an EnumeratorContext.Assign without splits reaches it as an AddSplits without splits.
+	//
+	// InitialBacklog is called between polls until it returns 0, and must not block. Call
+	// ReaderContext.Wake if the answer changes without a poll.
+	InitialBacklog() (records int64, ok bool)
+}
+
+// InitialBacklog calls the method of a reader that is a [LoadReporter]. For any other reader ok is false.
+func InitialBacklog(reader any) (records int64, ok bool) {
+	if r, is := reader.(LoadReporter); is {
+		return r.InitialBacklog()
+	}
+	return 0, false
+}

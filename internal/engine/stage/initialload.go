@@ -1,0 +1,137 @@
+package stage
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/graph"
+)
+
+// The end of an initial load travels in order with the records, as the element Loaded or as an End
+// that no Drained precedes. A task passes it on once all inputs have delivered it. Only sources store
+// it in snapshots, and they send it again after a restore.
+//
+// A task that loads its second input first keeps the gates of the first input's sources closed from
+// the start. No record of those sources is in flight, so the task buffers nothing and barriers pass.
+
+// The gauges of an initial load. They exist only while the load is in progress.
+const (
+	// LoadingGauge is 1 for each subtask of a source whose load is awaited.
+	LoadingGauge = "loading"
+	// LoadPendingGauge is the number of records that remain, if the reader knows it.
+	LoadPendingGauge = "loadPendingRecords"
+	// WaitingGauge is 1 for each subtask that pauses its first input.
+	WaitingGauge = "waitingForLoad"
+)
+
+// LoadAware is an operator that keeps results for later steps.
+type LoadAware interface {
+	// FinishLoad emits the remaining results of the initial load. It is called in chain order, and
+	// not at all if the load ends with the input.
+	FinishLoad() error
+}
+
+// initialLoad is the progress of a task's initial load.
+type initialLoad struct {
+	// delivered is true for each input that is loaded, and drained for each that never will be.
+	delivered, drained []bool
+	// complete is true once the source or all inputs are loaded. passed is true once the chain is.
+	complete, passed bool
+	// second is the first operator's dependency on its second input, until that input is loaded.
+	second graph.Load
+	// overtaken is true if a record of the first input has arrived meanwhile.
+	overtaken bool
+}
+
+// Loaded reports whether the operator has received the initial load of all its inputs. Its node needs
+// graph.LoadAwaited. In EndInput it is false only if a drain has ended the load early.
+func (c *Context) Loaded() bool { return c.task.initial.passed }
+
+func (t *Task) prepareLoad() {
+	l := &t.initial
+	l.delivered, l.drained = make([]bool, len(t.Inputs)), make([]bool, len(t.Inputs))
+	if t.Head != nil && t.Head.Load != graph.LoadAwaited {
+		l.second = t.Head.Load
+	}
+	if l.second == graph.LoadSecondFirst {
+		t.holding = true
+		t.Contexts[0].Metrics.SetGauge(GaugeID{Name: WaitingGauge}, 1)
+	}
+}
+
+// owesLoaded reports whether the task has yet to pass on the end of the load.
+func (t *Task) owesLoaded() bool {
+	return !t.initial.passed && t.Contexts[0].Load != graph.LoadIgnored
+}
+
+// inputLoaded notes that an input has delivered its load.
+func (t *Task) inputLoaded(input int) {
+	l := &t.initial
+	l.delivered[input] = true
+	l.complete = !slices.Contains(l.delivered, false)
+	for i, second := range t.Second {
+		if second && !l.delivered[i] {
+			return
+		}
+	}
+	if l.second == graph.LoadSecondFirst {
+		t.Contexts[0].Metrics.SetGauge(GaugeID{Name: WaitingGauge}, connector.UnknownGauge)
+		t.holdSources(false)
+	}
+	l.second = graph.LoadIgnored
+}
+
+// checkLoadOrder warns if a batch of the second input's load follows a batch of the first input.
+func (t *Task) checkLoadOrder(input int) {
+	l := &t.initial
+	if !t.Second[input] {
+		l.overtaken = true
+		return
+	}
+	if !l.overtaken || l.delivered[input] {
+		return
+	}
+	l.overtaken = false
+	remedy := "pass stream.LoadFirst() to read that backlog first"
+	if l.second == graph.LoadSecondFirst {
+		remedy = "the sources of the first stream are paused, but an operator after them has emitted records from its state or timers"
+	}
+	health.WarnOnce(t.Contexts[0].Context, "records of the first stream were processed while the second stream still had a backlog, "+
+		"so results may use outdated or missing values; "+remedy)
+}
+
+// passLoaded passes on the end of the load, if the load is complete and its results can be emitted.
+func (t *Task) passLoaded() (passed bool, err error) {
+	l := &t.initial
+	if !t.owesLoaded() || t.advancing || t.outputClosed() {
+		return false, nil
+	}
+	if t.source != nil && !t.source.Pending() {
+		l.complete = t.source.Loaded()
+	}
+	if !l.complete {
+		return false, nil
+	}
+	if t.async != nil {
+		if _, empty := t.async.Released(); !empty || t.async.ended {
+			return false, nil
+		}
+	}
+	err = t.each(func(op Operator) error {
+		if aware, ok := op.(LoadAware); ok {
+			if err := aware.FinishLoad(); err != nil {
+				return err
+			}
+		}
+		return op.Flush()
+	})
+	if err != nil {
+		return false, err
+	}
+	l.passed = true
+	for _, w := range t.Outputs {
+		w.Control(Element{Kind: Loaded})
+	}
+	return true, nil
+}

@@ -1,0 +1,2 @@
+// Package load tests stream.LoadFirst in whole jobs, with each kind of source.
+package load

@@ -1,0 +1,243 @@
+//go:build long
+
+package load
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Orders and prices are numbers. The last digit is the key, and the other digits are a price's version.
+type numbers = stream.Stream[int]
+
+const keys = 10
+
+func byKey(s numbers) stream.Keyed[int, int] {
+	return stream.KeyBy(s, func(n int) int { return n % keys })
+}
+
+func below(n int) (all []int) {
+	for i := range n {
+		all = append(all, i)
+	}
+	return all
+}
+
+// join emits the number of versions that the price of each order has had.
+func join(orders, prices numbers, opts ...stream.Option) numbers {
+	return stream.LatestJoin(stream.Connect(byKey(orders), byKey(prices)), "join", stream.KeepForever,
+		func(_, price int) int { return price/keys + 1 }, opts...)
+}
+
+type keyedPrices struct{ versions state.Value[int] }
+
+func newKeyedPrices(r *state.Registry) keyedPrices {
+	return keyedPrices{state.ValueIn[int](r, "versions")}
+}
+
+func (p keyedPrices) ProcessFirst(ctx *stream.Ctx[int, int], _ int) error {
+	n, err := p.versions.Get()
+	ctx.Emit(n)
+	return err
+}
+
+func (p keyedPrices) ProcessSecond(_ *stream.Ctx[int, int], price int) error {
+	return p.versions.Set(price/keys + 1)
+}
+
+type allPrices[K comparable] struct{ versions state.Broadcast[int, int] }
+
+func newAllPrices[K comparable](r *state.Registry) allPrices[K] {
+	return allPrices[K]{state.BroadcastIn[int, int](r, "versions")}
+}
+
+func (p allPrices[K]) Process(ctx *stream.Ctx[K, int], order int) error {
+	n, _, err := p.versions.Get(order % keys)
+	ctx.Emit(n)
+	return err
+}
+
+func (p allPrices[K]) ProcessBroadcast(_ *stream.Ctx[K, int], price int) error {
+	return p.versions.Put(price%keys, price/keys+1)
+}
+
+func wantAll(t *testing.T, got []int, n, version int) {
+	t.Helper()
+	if !slices.Equal(got, slices.Repeat([]int{version}, n)) {
+		t.Errorf("got %v, want %d times %d", got, n, version)
+	}
+}
+
+func TestOperatorsLoadFirstAcrossCrashesAndRescaling(t *testing.T) {
+	for name, apply := range map[string]func(orders, prices numbers) numbers{
+		"join": func(o, p numbers) numbers { return join(o, p, stream.LoadFirst()) },
+		"co-process": func(o, p numbers) numbers {
+			return stream.CoProcess(stream.Connect(byKey(o), byKey(p)), "op", newKeyedPrices, stream.LoadFirst())
+		},
+		"keyed broadcast": func(o, p numbers) numbers {
+			return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int], stream.LoadFirst())
+		},
+		"broadcast": func(o, p numbers) numbers {
+			return stream.BroadcastProcess(stream.Connect(o, stream.Broadcast(p)), "op", newAllPrices[stream.NoKey], stream.LoadFirst())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := streamtest.Run(t, func(j *stream.Job) numbers {
+				return apply(stream.FromSlice(j, "orders", below(100)), stream.FromSlice(j, "prices", below(20*keys)))
+			}, streamtest.Parallelism(2), streamtest.CheckpointEvery(40), streamtest.AtRecord(90).Then(3), streamtest.AtRecord(170).Then(1))
+			wantAll(t, got, 100, 20)
+		})
+	}
+}
+
+func TestSourcesReportTheirLoad(t *testing.T) {
+	const versions = 300
+	prices, values := below(versions*keys), codec.JSON[int]()
+	lines := strings.Fields(strings.Trim(fmt.Sprint(prices), "[]"))
+	broker, dir := kafkatest.Start(t), t.TempDir()
+	broker.CreateTopic("prices", 1) // The other readers get no partition.
+	broker.CreateTopic("empty", 1)
+	broker.Produce("prices", lines...)
+	brokers := kafka.Brokers(broker.Addr())
+	topic := kafka.Source("prices", values, brokers, kafka.Topics("empty"))
+	if err := os.WriteFile(filepath.Join(dir, "prices"), []byte(strings.Join(lines, "\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	pushed := streamtest.NewSource[int](t)
+	pushed.Push(prices...)
+	aligned := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) }).Align("group", time.Millisecond)
+	for name, read := range map[string]func(*stream.Job) numbers{
+		"kafka":   func(j *stream.Job) numbers { return stream.From(j, "prices", topic) },
+		"aligned": func(j *stream.Job) numbers { return stream.FromSlice(j, "prices", prices, aligned) },
+		"bounded kafka": func(j *stream.Job) numbers {
+			return stream.From(j, "prices", kafka.Source("prices", values, brokers, kafka.Until(kafka.Latest())))
+		},
+		"rate limit": func(j *stream.Job) numbers {
+			return stream.From(j, "prices", ratelimit.Limit(topic, ratelimit.PerSecond(1e5)))
+		},
+		"hybrid": func(j *stream.Job) numbers {
+			return stream.From(j, "prices", hybrid.Then(hybrid.New(datagen.FromSlice([]int{})), topic))
+		},
+		"watched files": func(j *stream.Job) numbers {
+			return stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Hour)))
+		},
+		"asynchronous calls": func(j *stream.Job) numbers {
+			return stream.AsyncMap(pushed.Stream(j, "prices"), "call", func(_ context.Context, n int) (int, error) { return n, nil }, stream.Parallelism(1))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			job := streamtest.Start(t, func(j *stream.Job) numbers {
+				return join(stream.FromSlice(j, "orders", below(keys), aligned), read(j), stream.LoadFirst())
+			}, streamtest.Parallelism(3))
+			wantAll(t, job.Next(keys), keys, versions)
+		})
+	}
+}
+
+func TestFinishedLoadIsNotRepeated(t *testing.T) {
+	orders, prices, gate := streamtest.NewSource[int](t), streamtest.NewSource[int](t), jobtest.NewGate()
+	defer gate.Open()
+	prices.Push(0, 10)
+	orders.Push(0)
+	job := streamtest.Start(t, func(j *stream.Job) numbers {
+		held := stream.Map(prices.Stream(j, "prices"), func(n int) int {
+			if n == 20 {
+				gate.Wait()
+			}
+			return n
+		}, stream.Parallelism(1))
+		return join(orders.Stream(j, "orders"), held, stream.LoadFirst())
+	})
+	job.Expect(2)
+	job.Stop()
+	prices.Push(20)
+	orders.Push(0)
+	job.Restore(streamtest.Parallelism(3))
+	job.Expect(2)
+}
+
+func TestHarnessKeepsTheOrderOfTheTest(t *testing.T) {
+	h := streamtest.NewConnected(t, func(o, p numbers) numbers { return join(o, p, stream.LoadFirst()) })
+	h.PushSecond(0, 10)
+	h.Push(0)
+	h.Expect(2)
+}
+
+func heldPrices(j *stream.Job, gate *jobtest.Gate) numbers {
+	return jobtest.Splits(j, "prices", 0, []jobtest.Item[int]{jobtest.R(0, 0), jobtest.R(1, 0), jobtest.Hold[int](gate), jobtest.R(10, 0), jobtest.R(11, 0)})
+}
+
+func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
+	gate, out, done := jobtest.NewGate(), collect.New[int](), make(chan error)
+	job := jobtest.Job(t, embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
+		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate), stream.LoadFirst()), "out", out)
+	})
+	go func() { done <- job.Run(t.Context()) }()
+	<-gate.Reached()
+	if status := fmt.Sprint(job.Status().Operators); !strings.Contains(status, "{loading  1}") || !strings.Contains(status, "{waitingForLoad  1}") {
+		t.Errorf("the status does not show the load: %s", status)
+	}
+	if _, err := job.DrainWithSavepoint(t.Context(), t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-done; err != nil || len(out.Values()) > 0 {
+		t.Errorf("got %v and %v, want no result", out.Values(), err)
+	}
+}
+
+func TestJoinWithoutLoadFirstWarnsOnce(t *testing.T) {
+	for want, opts := range [][]stream.Option{{stream.LoadFirst()}, nil} {
+		var log bytes.Buffer
+		gate := jobtest.NewGate()
+		if opts != nil {
+			gate.Open()
+		}
+		jobtest.Run(t, embedded.Options{Parallelism: 3, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
+			joined := join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate), opts...)
+			stream.To(stream.Map(joined, func(n int) int { gate.Open(); return n }), "out", collect.New[int]())
+		})
+		if got := strings.Count(log.String(), "still had a backlog"); got != want {
+			t.Errorf("got %d warnings, want %d:\n%s", got, want, &log)
+		}
+	}
+}
+
+func TestMistakesAreBuildErrors(t *testing.T) {
+	for want, apply := range map[string]func(a, b numbers) numbers{
+		`source "a" must wait`: func(a, b numbers) numbers { return join(a, stream.Union(a, b), stream.LoadFirst()) },
+		`source "b" must wait`: func(a, b numbers) numbers {
+			return stream.Union(join(a, b, stream.LoadFirst()), stream.CoProcess(stream.Connect(byKey(b), byKey(a)), "op", newKeyedPrices, stream.LoadFirst()))
+		},
+		"LoadFirst is an option of": func(a, _ numbers) numbers { return stream.Map(a, func(n int) int { return n }, stream.LoadFirst()) },
+	} {
+		j := stream.NewJob("test")
+		stream.Print(apply(stream.FromSlice(j, "a", below(1)), stream.FromSlice(j, "b", below(1))), "")
+		_, err := j.Build()
+		expect.Error(t, err, want)
+	}
+}
