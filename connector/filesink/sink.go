@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/codec"
@@ -73,6 +74,18 @@ func (s *Sink[T]) WithKey(key func(T) string) *Sink[T] {
 	changed := *s
 	changed.key = key
 	return &changed
+}
+
+// StagingDirs returns the absolute paths of the staging folders of the sink's [Local] destinations,
+// including that of its dead letters. On Flink, a job fails at its start unless all its processes
+// share these folders. A sink that wraps this sink should forward the method.
+func (s *Sink[T]) StagingDirs() (dirs []string) {
+	for _, d := range []*Destination{&s.to, s.deadLetters} {
+		if s.err == nil && d != nil && d.scheme == nil {
+			dirs = append(dirs, filepath.Join(d.name, stagingRoot))
+		}
+	}
+	return dirs
 }
 
 // Delivery returns [connector.ExactlyOnce].

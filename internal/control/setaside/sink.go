@@ -68,6 +68,14 @@ func (s *sink) Delivery() connector.Delivery {
 	return connector.AtLeastOnce
 }
 
+// StagingDirs forwards the method of the file sink if the committer publishes the files.
+func (s *sink) StagingDirs() []string {
+	if s.to == nil || !s.ExactlyOnce {
+		return nil
+	}
+	return s.to.files.StagingDirs()
+}
+
 func (s *sink) CommittableCodec() codec.Codec[committable] { return committableCodec{} }
 
 func (s *sink) NewWriter(ctx connector.SinkContext) (connector.Writer[stage.BadRecord, committable], error) {

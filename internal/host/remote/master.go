@@ -188,11 +188,18 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 			s.From.Path = path.(string)
 		}
 	}
+	if err := m.writeSinkWitness(s); err != nil {
+		return err
+	}
 	if err := m.connect(); err != nil {
 		return err
 	}
 	m.broadcast(command{Start: s})
-	return m.await(m.ctx, m.ready)
+	if err := m.await(m.ctx, m.ready); err != nil {
+		return err
+	}
+	m.removeSinkWitnesses(s)
+	return nil
 }
 
 // coordinate runs the subtasks, the enumerators and the coordinator until the job ends or the attempt fails.

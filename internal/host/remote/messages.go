@@ -64,6 +64,8 @@ type start struct {
 	PublishFrom     *int64
 	// Record is a ledger record of the attempt.
 	Record witness
+	// Sinks is in each local directory of a sink.
+	Sinks witness
 	// From is nil for a start from scratch.
 	From *restorePoint
 }

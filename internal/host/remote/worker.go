@@ -127,6 +127,9 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 	if err := s.Record.confirm(ctx, a.blobs, "the checkpoint directory"); err != nil {
 		return err
 	}
+	if err := confirmSinkWitness(ctx, j.Graph, s); err != nil {
+		return err
+	}
 	from, blobs, dir, err := w.load(ctx, a.blobs, s.From)
 	if err != nil {
 		return err
