@@ -20,6 +20,15 @@ func nodeIDs(g *graph.Graph) []string {
 	return ids
 }
 
+func sinkIDs(g *graph.Graph) (ids []string) {
+	for _, n := range g.Nodes {
+		if n.Role == graph.Sink {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
 // configureBadRecords applies the keys bad-records.* to the graph. It must precede the plan.
 func (j *job) configureBadRecords(schemes []storage.Scheme) error {
 	c := j.checkpoints()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,6 +32,9 @@ const childGrace = 10 * time.Second
 // ends when its standard input closes, and then removes its directory. It does not read p.signals:
 // a signal to the JVM's process group must not end it before the JVM has ended its tasks.
 func (p *program) child(args []string) int {
+	if len(args) >= 2 && args[0] == "plan" {
+		return p.planWithArguments(args[1], args[2:])
+	}
 	if len(args) != 3 || args[0] != "master" && args[0] != "worker" {
 		return p.misuse("flink", "flink child is started by the cluster, as: flink child master|worker DIR MEMORY")
 	}
@@ -39,20 +43,16 @@ func (p *program) child(args []string) int {
 	if err != nil || memory < 0 {
 		return p.misuse("flink", "flink child: the memory %q is not a number of bytes", args[2])
 	}
-	var shipped shippedJob
-	data, err := os.ReadFile(filepath.Join(dir, "job.json"))
-	if err == nil {
-		err = json.Unmarshal(data, &shipped)
-	}
+	shipped, err := readShippedJob(dir)
 	if err != nil { // dir may not be a child's directory, so it stays.
-		return p.childFailed(role, fmt.Errorf("read job.json: %w", err))
+		return p.childFailed(role, err)
 	}
 	// Once the JVM has died, a write to its pipes must fail and not kill the process.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipe)
 
-	err = untilInputEnds(p.stdin, func(ctx context.Context) error { return p.serveChild(ctx, role, dir, memory, &shipped) })
+	err = untilInputEnds(p.stdin, func(ctx context.Context) error { return p.serveChild(ctx, role, dir, memory, shipped) })
 	if err = errors.Join(err, os.RemoveAll(dir)); err != nil {
 		return p.childFailed(role, err)
 	}
@@ -96,21 +96,47 @@ func untilInputEnds(input io.Reader, serve func(context.Context) error) error {
 	}
 }
 
-// prepareChild builds and configures the job as it was submitted.
-func (p *program) prepareChild(shipped *shippedJob) (*job, error) {
-	inv, err := newInvocation("run", p.opts.flags)
+func readShippedJob(dir string) (*shippedJob, error) {
+	var shipped shippedJob
+	data, err := os.ReadFile(filepath.Join(dir, "job.json"))
+	if err == nil {
+		err = json.Unmarshal(data, &shipped)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read job.json: %w", err)
+	}
+	return &shipped, nil
+}
+
+// invocation declares the flags of a command, and sets the job's own flags as at submit.
+func (s *shippedJob) invocation(command string, own []func(*flag.FlagSet)) (*invocation, error) {
+	inv, err := newInvocation(command, own)
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range shipped.Flags {
+	for _, f := range s.Flags {
 		if err := inv.flags.Set(f.Name, f.Value); err != nil {
 			return nil, fmt.Errorf("flag %s, which was valid at submit: %w", dashes(f.Name), err)
 		}
 	}
-	j, err := prepare(p.name, p.build, settings{
-		environ: p.environment(), calls: p.opts.entries, onFlink: true, schemes: p.opts.schemes,
+	return inv, nil
+}
+
+func (p *program) shippedSettings(shipped *shippedJob) settings {
+	return settings{
+		calls: p.opts.entries, onFlink: true, schemes: p.opts.schemes,
 		shippedFile: shipped.entries(config.File), shippedEnviron: shipped.entries(config.Environment), flags: shipped.entries(config.Flag),
-	})
+	}
+}
+
+// prepareChild builds and configures the job as it was submitted.
+func (p *program) prepareChild(shipped *shippedJob) (*job, error) {
+	if _, err := shipped.invocation("run", p.opts.flags); err != nil {
+		return nil, err
+	}
+	s := p.shippedSettings(shipped)
+	s.clusterEnviron = p.environment()
+	j, err := prepare(p.name, p.build, s)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +163,9 @@ func (p *program) serveChild(ctx context.Context, role, dir string, memory int64
 	}
 	ctx = jobcontext.WithPostgres(jobcontext.WithKafka(ctx, j.kafka), j.values.Postgres())
 	if role == "worker" {
+		for _, w := range j.values.Warnings() { // A TaskManager may have other variables than the JobManager.
+			job.Logger.Warn(w)
+		}
 		return remote.ServeWorkers(ctx, listener, job, memory)
 	}
 	j.logOptions(job.Logger)

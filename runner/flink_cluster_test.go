@@ -183,7 +183,9 @@ func TestFlinkSubmitOutcomes(t *testing.T) {
 		code   int
 		want   string
 	}{
-		{"GET /overview", response{body: `{"flink-version":"2.30.0","flink-commit":"a"}`}, nil, exitFailed, "runs Flink 2.30.0, but this version of Weir needs Flink 2.3"},
+		{"GET /overview", response{body: `{"flink-version":"2.30.0","flink-commit":"a"}`}, waiting[11:], exitDone, "warning: the cluster runs Flink 2.30.0, but Weir is tested only"},
+		{"GET /overview", response{body: `{"flink-version":"1.20.5","flink-commit":"a"}`}, waiting[11:], exitDone, "submitted"},
+		{"GET /overview", response{body: `{"flink-version":"1.9.3","flink-commit":"a"}`}, nil, exitFailed, "runs Flink 1.9.3, but this version of Weir needs Flink 1.20"},
 		{"GET /overview", response{body: `{"flink-version":"weir"}`}, nil, exitFailed, "is not a Flink cluster"},
 		{"GET /overview", response{code: http.StatusUnauthorized}, nil, exitFailed, "give valid credentials"},
 		{"GET /config", response{body: `{}`}, nil, exitFailed, "set web.submit.enable"},

@@ -19,6 +19,8 @@ import (
 // controlRequest is a parsed command flink savepoint, flink stop or flink cancel.
 type controlRequest struct {
 	command       string
+	address       string
+	access        rest.Credentials
 	client        flink.Client
 	dir           string
 	drain, native bool
@@ -41,6 +43,9 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 	flags := flag.NewFlagSet(r.command, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&r.output, "output", "text", "Output `FORMAT`: text or json. Default text.")
+	for _, a := range flink.AccessFlags(&r.access) {
+		flags.StringVar(a.File, a.Name, "", a.Help)
+	}
 	usage, what, most := "URL", "End the job without a snapshot. Its checkpoints are kept.", 1
 	if r.command != "cancel" {
 		usage, most = "URL [DIR]", 2
@@ -61,6 +66,9 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 		fmt.Fprintf(help, "Usage: %s flink %s %s [flags]\n\n%s\nFlags:\n", name, r.command, usage, wrap(what, ""))
 		flags.VisitAll(func(f *flag.Flag) {
 			arg, text := flag.UnquoteUsage(f)
+			if arg == "string" { // The help of the flags for access marks no placeholder.
+				arg = "FILE"
+			}
 			fmt.Fprintf(help, "      %s\n%s", strings.TrimSpace(dashes(f.Name)+" "+arg), wrap(text, "        "))
 		})
 		return err
@@ -73,7 +81,7 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 	case r.output != "text" && r.output != "json":
 		return fmt.Errorf("--output %q: must be one of text, json", r.output)
 	}
-	if r.client, err = flink.NewClient(operands[0]); err == nil && len(operands) > 1 {
+	if r.address = operands[0]; len(operands) > 1 {
 		r.dir, err = clusterPath(operands[1])
 	}
 	return err
@@ -82,7 +90,11 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 // controlOnFlink runs the command flink savepoint, flink stop or flink cancel.
 func (p *program) controlOnFlink(command string, args []string) int {
 	r := &controlRequest{command: command}
-	if err := r.parse(p.name, args, p.stdout); errors.Is(err, flag.ErrHelp) {
+	err := r.parse(p.name, args, p.stdout)
+	if err == nil {
+		r.client, err = flink.NewClient(r.address, r.access)
+	}
+	if errors.Is(err, flag.ErrHelp) {
 		return exitDone
 	} else if err != nil {
 		return p.misuse("flink "+command, "%v", err)

@@ -1,12 +1,18 @@
 package runner
 
-import "flag"
+import (
+	"flag"
+
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/flink"
+)
 
 // flinkFlags holds the flags that only flink submit and flink jar have.
 type flinkFlags struct {
 	detach                    bool
 	binaries                  []string
 	installedBinary, childDir string
+	access                    rest.Credentials
 	// typed lists the job's own flags in the order of the command line.
 	typed []ownFlag
 }
@@ -24,6 +30,11 @@ func (inv *invocation) flinkFlagSpecs() []flagSpec {
 	var rows []flagSpec
 	if inv.command == flinkSubmit {
 		rows = append(rows, flagSpec{"detach", "", "", "Exit once the cluster has accepted the job.", func(n string) { inv.flags.BoolVar(&f.detach, n, false, "") }})
+		for _, a := range flink.AccessFlags(&f.access) {
+			if inv.own.Lookup(a.Name) == nil { // A job's own flag keeps its name.
+				rows = append(rows, flagSpec{a.Name, "", "FILE", a.Help, func(n string) { inv.flags.StringVar(a.File, n, "", "") }})
+			}
+		}
 	}
 	return append(rows,
 		flagSpec{"binary", "", "FILE", "Ship this build of the job instead of the running program. It must be for Linux on amd64 or arm64. May be given once for each architecture.", func(n string) {

@@ -59,18 +59,34 @@ func (p *program) pack(inv *invocation) (*flink.Jar, int) {
 	if code != exitDone {
 		return nil, code
 	}
-	r := resetFlags{cmp.Or(int(inv.rewind), p.opts.rewind), cmp.Or(int(inv.fresh), p.opts.fresh)}
-	shipped := &shippedJob{Flags: inv.flink.typed, Rewind: r.rewind, Fresh: r.fresh, AcceptLoss: cmp.Or(inv.acceptLoss, p.opts.acceptLoss)}
+	binaries, err := p.binaries(inv.flink)
+	jar, code := p.planJar(inv, j, &shippedJob{Rewind: p.opts.rewind, Fresh: p.opts.fresh, AcceptLoss: p.opts.acceptLoss}, err)
+	if code != exitDone {
+		return nil, code
+	}
+	for _, b := range binaries {
+		if b.Dynamic {
+			p.warn(b.Path + " is linked dynamically, so it runs only if the cluster has compatible libraries; build it with CGO_ENABLED=0")
+		}
+	}
+	jar.Shim, jar.Binaries = shim.Jar(), binaries
+	return jar, exitDone
+}
+
+// planJar is like pack, but sets only the plan and the options of the jar. defaults applies where
+// inv lacks --rewind, --fresh or --accept-loss. flagsErr is reported with the configuration's errors.
+func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsErr error) (*flink.Jar, int) {
+	r := resetFlags{cmp.Or(int(inv.rewind), defaults.Rewind), cmp.Or(int(inv.fresh), defaults.Fresh)}
+	shipped := &shippedJob{Flags: inv.flink.typed, Rewind: r.rewind, Fresh: r.fresh, AcceptLoss: cmp.Or(inv.acceptLoss, defaults.AcceptLoss)}
 	var optionsErr error
 	shipped.Options, optionsErr = j.shippedOptions()
 	settings, settingsErr := j.flinkSettings()
-	binaries, binariesErr := p.binaries(inv.flink)
 	configErr := j.configErr
 	if configErr != nil && j.text(config.CheckpointDir) == "" {
 		// The general errors suggest remedies that a cluster refuses, such as checkpoints in memory.
 		configErr = errors.Join(remote.ErrNoSharedDir, configErr)
 	}
-	if err := errors.Join(configErr, r.check(j), p.checkForFlink(inv, j), optionsErr, shipped.checkText(), settingsErr, binariesErr); err != nil {
+	if err := errors.Join(configErr, r.check(j), p.checkForFlink(inv, j), optionsErr, shipped.checkText(), settingsErr, flagsErr); err != nil {
 		p.report("invalid configuration", err)
 		return nil, exitUsage
 	}
@@ -88,12 +104,7 @@ func (p *program) pack(inv *invocation) (*flink.Jar, int) {
 	for _, w := range slices.Concat(j.warnings(), j.flinkWarnings(), shipped.secretWarnings(j.values)) {
 		p.warn(w)
 	}
-	for _, b := range binaries {
-		if b.Dynamic {
-			p.warn(b.Path + " is linked dynamically, so it runs only if the cluster has compatible libraries; build it with CGO_ENABLED=0")
-		}
-	}
-	return &flink.Jar{Shim: shim.Jar(), Job: data, Binaries: binaries, Plan: flink.Plan{
+	return &flink.Jar{Job: data, Plan: flink.Plan{
 		Protocol: frame.Version, Fingerprint: job.Fingerprint(plan), Graph: plan,
 		Parallelism: job.Parallelism, MaxParallelism: job.MaxParallelism,
 		Args: p.leadingArgs, InstalledBinary: inv.flink.installedBinary, ChildDir: inv.flink.childDir, Settings: settings,

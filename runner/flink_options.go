@@ -126,10 +126,14 @@ var secretFlagName = regexp.MustCompile(`(?i)(password|secret|token)$`)
 // secretWarnings names the secrets that go into the jar.
 func (s *shippedJob) secretWarnings(values *config.Set) []string {
 	const exposed = "the jar contains %s, which anyone with access to the cluster or the jar can read; %s"
-	var keys, variables, flags, warnings []string
+	var flags, warnings []string
 	for _, o := range s.Options {
 		if values.Value(o.Key).Text == "***" || redact.Text(o.Value) != o.Value {
-			keys, variables = append(keys, o.Key), append(variables, config.Env(o.Key))
+			remedy := "instead, set " + config.Env(o.Key) + " in the environment of the JobManagers and TaskManagers"
+			if file := config.SecretFile(o.Key); file != "" {
+				remedy = "instead, set " + file + " to a file that the JobManagers and TaskManagers have"
+			}
+			warnings = append(warnings, fmt.Sprintf(exposed, o.Key, remedy))
 		}
 	}
 	for _, f := range s.Flags {
@@ -137,11 +141,8 @@ func (s *shippedJob) secretWarnings(values *config.Set) []string {
 			flags = append(flags, dashes(f.Name))
 		}
 	}
-	if len(keys) > 0 {
-		warnings = append(warnings, fmt.Sprintf(exposed, strings.Join(keys, ", "), "instead, set "+strings.Join(variables, ", ")+" in the environment of the JobManagers and TaskManagers"))
-	}
 	if len(flags) > 0 {
-		warnings = append(warnings, fmt.Sprintf(exposed, "the value of "+strings.Join(flags, ", "), "instead, let the job read secrets from its environment on the cluster"))
+		warnings = append(warnings, fmt.Sprintf(exposed, "the value of "+strings.Join(flags, ", "), "instead, let the job read secrets from files on the cluster"))
 	}
 	return warnings
 }
@@ -171,7 +172,7 @@ func (j *job) flinkWarnings() []string {
 		}
 	}
 	if passwordIsOnCluster(j.values) {
-		out = append(out, fmt.Sprintf("%s is not set, so the job fails unless %s is set in the environment of the JobManagers and TaskManagers", config.KafkaPassword, config.Env(config.KafkaPassword)))
+		out = append(out, fmt.Sprintf("%s is not set, so the job fails unless %s is set in the environment of the JobManagers and TaskManagers, which all jobs share; prefer to set %s to a file on these machines", config.KafkaPassword, config.Env(config.KafkaPassword), config.KafkaPasswordFile))
 	}
 	return out
 }

@@ -21,7 +21,7 @@ func (p *program) submit(inv *invocation) int {
 	if inv.operand == "" {
 		return p.misuse(flinkSubmit, "missing the address of the cluster: %s flink submit URL", p.name)
 	}
-	client, err := flink.NewClient(inv.operand)
+	client, err := flink.NewClient(inv.operand, inv.flink.access)
 	if err != nil {
 		return p.misuse(flinkSubmit, "%v", err)
 	}

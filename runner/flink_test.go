@@ -87,7 +87,7 @@ func TestFlinkRefusalsAndWarnings(t *testing.T) {
 		{"", noWireForm, exitFailed, "WireCodec"},
 		{"--binary dynamic", buildPipe, exitDone, "CGO_ENABLED=0"},
 		{"-Dexecution.stop.timeout=1s", buildPipe, exitDone, "execution.stop.timeout has no effect on Flink"},
-		{"-Dpostgres.url=hunter2", buildPipe, exitDone, "set WEIR_POSTGRES_URL in the environment"},
+		{"-Dpostgres.url=hunter2", buildPipe, exitDone, "set postgres.url-file to a file"},
 		{"-Dkafka.sasl.mechanism=PLAIN -Dkafka.sasl.username=me", buildPipe, exitDone, "unless WEIR_KAFKA_SASL_PASSWORD is set"},
 	} {
 		h := newHarness(tc.build, nil)

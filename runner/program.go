@@ -141,10 +141,15 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 	if file == "" {
 		file = p.opts.configFile
 	}
-	j, err := prepare(p.name, p.build, settings{
+	return p.prepareWith(settings{
 		configFile: file, environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
 		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(), schemes: p.opts.schemes,
 	})
+}
+
+// prepareWith is like prepare, with any sources of options.
+func (p *program) prepareWith(s settings) (*job, int) {
+	j, err := prepare(p.name, p.build, s)
 	var wrongJob buildError
 	switch {
 	case errors.As(err, &wrongJob):

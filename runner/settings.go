@@ -32,10 +32,12 @@ type settings struct {
 	calls, flags []config.Entry
 	// http is the default of http.address, "" for no server.
 	http string
-	// onFlink is true if the job is for a cluster, and atSubmit if this process is not a part of it.
+	// onFlink is true if the job is for a cluster, and atSubmit if this process only plans the job.
 	onFlink, atSubmit bool
 	// shippedFile and shippedEnviron are the options from the file and the environment at submit.
 	shippedFile, shippedEnviron []config.Entry
+	// clusterEnviron holds the variables that all jobs of a cluster share.
+	clusterEnviron []string
 }
 
 // job is a job that is built and configured, but does not run yet.
@@ -89,15 +91,16 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		return nil, buildError{err}
 	}
 	values := config.New(nodeIDs(g)...)
-	var errs []error
+	errs := []error{values.Apply(config.File, s.shippedFile)}
 	if s.configFile != "" {
 		errs = append(errs, values.ReadFile(s.configFile))
 	}
-	errs = append(errs, values.Apply(config.File, s.shippedFile), values.Environ(s.environ), values.Apply(config.Environment, s.shippedEnviron))
+	errs = append(errs, values.Environ(s.environ), values.Apply(config.Environment, s.shippedEnviron))
 	errs = append(errs,
 		values.Apply(config.Code, codeEntries(described.Options())),
 		values.Apply(config.Code, s.calls),
-		values.Apply(config.Flag, s.flags))
+		values.Apply(config.Flag, s.flags),
+		values.ClusterEnviron(s.clusterEnviron, sinkIDs(g)))
 	values.Resolve()
 	parallelism := runtime.GOMAXPROCS(0)
 	if s.onFlink {

@@ -26,6 +26,7 @@
 #                     DIR/PROCESS/namespace. The cluster listens on a private bridge, except
 #                     for the REST API. Needs root and iproute2. Partitions need this option
 #   application=JAR   an application cluster that runs JAR
+#   argument=WORD     a program argument of that JAR; may be given several times
 #
 # Needs Java 17 or newer, curl, and python3 with pip. FLINK_DIST is where Flink is kept
 # (default: ${XDG_CACHE_HOME:-$HOME/.cache}/weir/flink). The JVMs are small and tuned to start
@@ -167,7 +168,8 @@ CONF
     "-Dlog4j.configurationFile=file:$own/log4j-console.properties" -cp "$home/lib/*" "${main[@]}")
   if [[ $1 == jobmanager-* && -n $application ]]; then
     command=(env "FLINK_CONF_DIR=$own" "FLINK_LOG_DIR=$own" "FLINK_PID_DIR=$own" "JVM_ARGS=-Djava.io.tmpdir=$own/tmp"
-      "$home/bin/standalone-job.sh" start-foreground --jars "file://$application" -D "user.artifacts.base-dir=$own/tmp")
+      "$home/bin/standalone-job.sh" start-foreground --jars "file://$application" -D "user.artifacts.base-dir=$own/tmp"
+      -- ${arguments[@]+"${arguments[@]}"})
   fi
   if [[ $1 == taskmanager-* && -n $namespaces ]]; then
     isolate "$1"
@@ -220,7 +222,7 @@ await() { # DIR PORT
 
 start() { # DIR [PORT] [OPTION...]
   local port=${2:-18081} address=127.0.0.1 ha='' adaptive='' namespaces='' application='' option process
-  local processes=(jobmanager-1 taskmanager-1 taskmanager-2)
+  local processes=(jobmanager-1 taskmanager-1 taskmanager-2) arguments=()
   check_port "$port"
   [ "$port" -le 65532 ] || usage "four ports from $port on: the last port is 65535"
   for option in "${@:3}"; do
@@ -228,6 +230,7 @@ start() { # DIR [PORT] [OPTION...]
       ha) ha=1 processes+=(zookeeper jobmanager-2) ;;
       adaptive) adaptive=1 ;;
       namespaces) namespaces=1 ;;
+      argument=*) arguments+=("${option#*=}") ;;
       application=*)
         [ -f "${option#*=}" ] || fail "there is no file ${option#*=}"
         application=$(full "$(dirname "${option#*=}")")/$(basename "${option#*=}")

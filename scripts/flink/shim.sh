@@ -3,7 +3,8 @@
 #
 #   shim.sh build   writes internal/host/flink/shim/shim.jar
 #   shim.sh check   lints and tests the source, and fails if the checked-in jar differs
-#   shim.sh oldest  checks that the source also compiles against the oldest supported Flink
+#   shim.sh oldest  checks that the source also compiles against the oldest supported Flink, and
+#                   that this version has every member that the checked-in jar uses
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../internal/host/flink/shim"
@@ -29,11 +30,19 @@ compile() { # SOURCES OUTPUT [OPTION...]
 
 if [ "$1" = oldest ]; then
   compile java/main "$work/main" -Xlint:-deprecation
+  java -cp "$(dirname "$flink")/*:shim.jar" io.weirstream.flink.Compatibility
   exit
 fi
 compile java/main "$work/main"
-mkdir "$work/main/META-INF"
-printf 'Manifest-Version: 1.0\r\nMain-Class: io.weirstream.flink.Main\r\n\r\n' > "$work/main/META-INF/MANIFEST.MF"
+compile java/launcher "$work/main" --release 8
+mkdir "$work/main/META-INF" "$work/main/weir"
+# A class file names an inherited member by the subclass, so the shim's own classes are included.
+{
+  grep -v '^#' java/reflected.txt
+  javap -J-XX:TieredStopAtLevel=1 -v "$work"/main/io/weirstream/flink/*.class |
+    sed -nE 's#^ *\#[0-9]+ = (Field|Method|InterfaceMethod)ref .*// ((org/apache|io/weirstream)/flink/.*)#\2#p' | tr -d '"'
+} | sort -u > "$work/main/weir/members.txt"
+printf 'Manifest-Version: 1.0\r\nMain-Class: io.weirstream.flink.Launcher\r\n\r\n' > "$work/main/META-INF/MANIFEST.MF"
 # A fixed order and date, and no compression, make the jar reproducible.
 (cd "$work/main" && find . -type f | sort | xargs jar --create --no-manifest --no-compress --date 2020-01-01T00:00:00Z --file "$work/shim.jar")
 

@@ -27,6 +27,8 @@ type Client struct {
 	// token is nil if the client has no token. challenged is true once the server has asked for it.
 	token      func() (string, error)
 	challenged atomic.Bool
+	// proxyTokenFile is as in Credentials.
+	proxyTokenFile string
 }
 
 // NewClient returns a client for the server at base, which is a URL such as "http://127.0.0.1:8081"
@@ -94,7 +96,7 @@ func (c *Client) Send(ctx context.Context, method, path, contentType string, bod
 	}
 	resp, err := c.do(req)
 	if err != nil {
-		return err
+		return c.explainTLS(err)
 	}
 	defer resp.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
@@ -116,8 +118,13 @@ func (c *Client) refused(resp *http.Response, data []byte) error {
 	if err := json.Unmarshal(data, &told); err == nil && len(told.Errors) > 0 {
 		e.Text = strings.Join(told.Errors, "\n")
 	}
-	if asksForToken(resp) {
+	switch {
+	case asksForToken(resp):
 		e.Text = c.explainChallenge(resp)
+	case resp.StatusCode == http.StatusUnauthorized:
+		e.Text += "; give valid credentials in the URL, as https://USER:PASSWORD@HOST, or a valid token with --flink-token-file"
+	case resp.StatusCode/100 == 3 && c.proxyTokenFile != "":
+		e.Text += "; the token is not sent along a redirect: use the final address, and check that the token is valid"
 	}
 	if bytes.HasPrefix(data, []byte("Client sent an HTTP request to an HTTPS server")) { // from net/http
 		e.Text = "the server uses TLS: use the address https://" + resp.Request.URL.Host

@@ -29,9 +29,15 @@ type Credentials struct {
 	// present, whatever its names and its issuer. It is read for each connection, and takes
 	// precedence over CAFile.
 	ServerCertificate string
+	// CertificateFile and KeyFile are PEM files with a client certificate and its key. They are read
+	// for each connection. KeyFile defaults to CertificateFile.
+	CertificateFile, KeyFile string
+	// ProxyTokenFile holds a bearer token that every request carries, because a proxy need not ask for
+	// it. The file is read for each request, and redirects are not followed.
+	ProxyTokenFile string
 }
 
-// NewJobClient is like NewClient, with credentials. The client sends the token only after the
+// NewJobClient is like NewClient, with credentials. The client sends Token only after the
 // server at base itself has answered with Challenge, and never along a redirect. So a Flink cluster
 // or a job without a token does not receive it.
 func NewJobClient(base string, credentials Credentials) (*Client, error) {
@@ -41,6 +47,9 @@ func NewJobClient(base string, credentials Credentials) (*Client, error) {
 	}
 	c.token = credentials.Token
 	c.http.Transport.(*http.Transport).TLSClientConfig, err = credentials.tlsConfig()
+	if err == nil {
+		err = c.useClusterCredentials(credentials)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -149,13 +158,17 @@ func Denied(err error) bool {
 // do sends req, and repeats it with the token if the server asks for the token for the first time.
 // The server has not acted on a request that it answers with Challenge.
 func (c *Client) do(req *http.Request) (*http.Response, error) {
+	if c.proxyTokenFile != "" {
+		token, err := ReadToken(c.proxyTokenFile)
+		if err != nil {
+			return nil, &credentialsError{err}
+		}
+		return c.doAsBearer(req, token)
+	}
 	if c.challenged.Load() {
 		return c.doWithToken(req)
 	}
 	resp, err := c.http.Do(req)
-	if errors.As(err, new(*tls.CertificateVerificationError)) {
-		return nil, &credentialsError{fmt.Errorf("%w; use a host name of the certificate, and name a private CA with SSL_CERT_FILE or the flag --ca of weir", err)}
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -179,6 +192,10 @@ func (c *Client) doWithToken(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, &credentialsError{fmt.Errorf("the job requires a token: %w", err)}
 	}
+	return c.doAsBearer(req, token)
+}
+
+func (c *Client) doAsBearer(req *http.Request, token string) (*http.Response, error) {
 	req.Header.Set("Authorization", "Bearer "+token)
 	direct := *c.http
 	direct.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -12,9 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 )
 
-// Version is the minor release of Flink that the shim is built for.
-const Version = "2.3"
-
 // masterVertex is a part of the name that the shim gives to the first vertex of every job.
 const masterVertex = "Weir -> master"
 
@@ -24,12 +21,12 @@ type Client struct{ *rest.Client }
 
 // NewClient returns a client for the cluster at address, which is HOST:PORT or an http or https
 // URL. It does not connect.
-func NewClient(address string) (Client, error) {
-	c, err := rest.NewClient(address)
-	if err != nil {
+func NewClient(address string, credentials rest.Credentials) (Client, error) {
+	if _, err := rest.NewClient(address); err != nil {
 		return Client{}, errors.New("the cluster's address is invalid: it must be HOST:PORT or a URL such as http://HOST:8081; percent-encode special characters in a password")
 	}
-	return Client{c}, nil
+	c, err := rest.NewJobClient(address, credentials)
+	return Client{c}, err
 }
 
 // Dashboard returns the link to a job in Flink's dashboard.
@@ -47,9 +44,6 @@ func Explain(err error) error {
 	var refused *rest.RefusedError
 	if !errors.As(err, &refused) {
 		return err
-	}
-	if refused.Code == http.StatusUnauthorized {
-		return &rest.RefusedError{Code: refused.Code, Text: refused.Text + "; give valid credentials in the URL, as https://USER:PASSWORD@HOST"}
 	}
 	text := refused.Text
 	if _, trace, ok := strings.Cut(text, "<Exception on server side:\n"); ok {

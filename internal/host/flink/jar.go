@@ -39,7 +39,7 @@ func (j *Jar) Write(w io.Writer) error {
 			return err
 		}
 	}
-	if err := addEntry(z, "weir/plan.properties", bytes.NewReader(j.Plan.properties())); err != nil {
+	if err := addEntry(z, "weir/plan.properties", bytes.NewReader(j.Plan.Properties())); err != nil {
 		return err
 	}
 	if err := addEntry(z, "weir/job.json", bytes.NewReader(j.Job)); err != nil {

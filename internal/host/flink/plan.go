@@ -49,8 +49,8 @@ func (p *Plan) parallelism(s *graph.Stage) (parallelism, limit int) {
 	return p.Parallelism, p.MaxParallelism
 }
 
-// properties returns the plan in the format of java.util.Properties, in UTF-8.
-func (p *Plan) properties() []byte {
+// Properties returns the plan in the format of java.util.Properties, in UTF-8.
+func (p *Plan) Properties() []byte {
 	var b bytes.Buffer
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\f", `\f`)
 	set := func(value any, key string, args ...any) {

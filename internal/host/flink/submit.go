@@ -59,12 +59,15 @@ func (c Client) Submit(ctx context.Context, jar *Jar, warn func(string)) (id str
 func (c Client) admit(ctx context.Context, p *Plan, warn func(string)) error {
 	o, err := c.Overview(ctx)
 	switch {
+	case rest.Denied(err):
+		return fmt.Errorf("no access to the cluster: %w", err)
 	case err != nil:
 		return fmt.Errorf("no Flink cluster answers at %s; give the address of its dashboard: %w", c.Address(), err)
 	case !isCluster(o):
 		return fmt.Errorf("%s is not a Flink cluster: give the address of the cluster's dashboard", c.Address())
-	case !strings.HasPrefix(o.FlinkVersion, Version+".") && !strings.HasPrefix(o.FlinkVersion, Version+"-"):
-		return fmt.Errorf("the cluster at %s runs Flink %s, but this version of Weir needs Flink %s: submit to a cluster of that version", c.Address(), o.FlinkVersion, Version)
+	}
+	if err := c.checkVersion(o.FlinkVersion, warn); err != nil {
+		return err
 	}
 	var config rest.Config
 	if err := c.get(ctx, "/config", &config); err != nil {

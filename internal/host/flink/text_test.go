@@ -80,7 +80,7 @@ edge.0.to=1
 flink.a=1
 flink.b=2
 `
-	if got := string(p.properties()); got != want {
+	if got := string(p.Properties()); got != want {
 		t.Errorf("got:\n%s", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 const savepointUsage = `Usage: weir savepoint JOB [DIR] [flags]
        weir savepoint --dispose PATH [flags]
+       weir savepoint --orphans DIR [flags]
 
 Take a savepoint of a running job and print its path. The savepoint is written
 under DIR, or by default under execution.checkpointing.savepoint-dir. It is
@@ -236,6 +237,12 @@ func (p *Program) savepoint(ctx context.Context, args []string) error {
 	operands, proceed, err := r.parse(p.Stdout, args)
 	if err != nil || !proceed {
 		return err
+	}
+	if d.orphans != "" {
+		if len(operands) > 0 || d.path != "" || r.address != "" {
+			return misuse("--orphans only reads a directory, so it takes no job, --address or --dispose")
+		}
+		return p.orphans(ctx, r, d)
 	}
 	if d.path != "" {
 		if len(operands) > 0 {

@@ -11,16 +11,17 @@ import (
 	"github.com/weirstream/weir/internal/host/flink"
 )
 
-// disposeFlags are the flags of savepoint --dispose.
+// disposeFlags are the flags of savepoint --dispose and --orphans.
 type disposeFlags struct {
-	path string
+	path, orphans string
 	// checkpoints is a checkpoint directory whose jobs may need the savepoint.
 	checkpoints string
 }
 
 func (d *disposeFlags) declare(f *flags) {
 	f.text(&d.path, "dispose", "PATH", "Delete the savepoint at PATH: its directory or its _metadata file. PATH may be a URL.")
-	f.text(&d.checkpoints, "checkpoint-dir", "DIR", "With --dispose: refuse to delete the savepoint if a job with checkpoints in DIR would resume from it. Default: the checkpoint directory of the job that wrote the savepoint.")
+	f.text(&d.orphans, "orphans", "DIR", "List the savepoints X-weir below DIR whose part X Flink has disposed of. Nothing is deleted. DIR may be a URL.")
+	f.text(&d.checkpoints, "checkpoint-dir", "DIR", "With --dispose or --orphans: keep a savepoint if a job with checkpoints in DIR would resume from it. Default: the checkpoint directory of the job that wrote the savepoint.")
 }
 
 // dispose deletes a savepoint unless a known job would resume from it.
@@ -54,7 +55,10 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 
 // checkRunning returns an error if a running job needs the savepoint.
 func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) error {
-	credentials := p.credentials(w)
+	credentials, err := p.credentials(w)
+	if err != nil {
+		return err
+	}
 	if w.address != "" {
 		client, err := rest.NewJobClient(w.address, credentials)
 		if err != nil {

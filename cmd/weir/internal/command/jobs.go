@@ -31,24 +31,39 @@ type runningJob struct {
 // stateUnknown is shown for a job that refuses requests.
 const stateUnknown rest.JobState = "UNKNOWN"
 
-// addressFlag holds --address, which selects where to look for jobs, and --ca.
-type addressFlag struct{ address, ca string }
+// addressFlag holds --address, which selects where to look for jobs, and the flags for access.
+type addressFlag struct {
+	address string
+	access  rest.Credentials
+}
 
 func (w *addressFlag) declare(f *flags) {
 	f.text(&w.address, "address", "URL", "Address of the job's REST API or of its Flink cluster, HOST:PORT. Default: find the current user's jobs on this machine. A job's token is read from WEIR_HTTP_TOKEN or WEIR_HTTP_TOKEN_FILE.")
-	f.text(&w.ca, "ca", "FILE", "With --address https://HOST:PORT: PEM file with the CA certificates to trust. Default: those of the system.")
+	f.text(&w.access.CAFile, "ca", "FILE", "With --address https://HOST:PORT: PEM file with the CA certificates to trust. Default: those of the system.")
+	for _, a := range flink.AccessFlags(&w.access) {
+		f.text(a.File, a.Name, "FILE", a.Help)
+	}
 }
 
-func (p *Program) credentials(w addressFlag) rest.Credentials {
-	return rest.Credentials{Token: rest.TokenFromEnvironment(p.Environ), CAFile: w.ca}
+func (p *Program) credentials(w addressFlag) (rest.Credentials, error) {
+	c := w.access
+	if w.address == "" && c.CertificateFile+c.KeyFile+c.ProxyTokenFile != "" {
+		return c, misuse("--flink-cert, --flink-key and --flink-token-file need the cluster's --address")
+	}
+	c.Token = rest.TokenFromEnvironment(p.Environ)
+	return c, nil
 }
 
 // jobs returns the jobs that respond. A job that is registered but does not respond is usually
 // starting or exiting; it is reported on standard error and skipped. A registered job that refuses
 // the request is returned with its denial.
 func (p *Program) jobs(ctx context.Context, w addressFlag) ([]runningJob, error) {
+	credentials, err := p.credentials(w)
+	if err != nil {
+		return nil, err
+	}
 	if w.address != "" {
-		return jobsAt(ctx, discovery.Entry{URL: w.address}, p.credentials(w))
+		return jobsAt(ctx, discovery.Entry{URL: w.address}, credentials)
 	}
 	entries, err := discovery.List(p.RuntimeDirs)
 	if err != nil && len(entries) == 0 {
@@ -56,7 +71,7 @@ func (p *Program) jobs(ctx context.Context, w addressFlag) ([]runningJob, error)
 	}
 	var all []runningJob
 	for _, e := range entries {
-		found, err := jobsAt(ctx, e, p.credentials(w))
+		found, err := jobsAt(ctx, e, credentials)
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)

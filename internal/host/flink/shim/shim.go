@@ -1,4 +1,4 @@
-// Package shim embeds the Java code that runs a Weir job on Apache Flink 2.3.
+// Package shim embeds the Java code that runs a Weir job on Apache Flink 1.20 or newer.
 //
 // The shim is the host that package remote expects: it starts the master in a child process of the
 // JobManager and one worker per slot in a child process of a TaskManager, moves elements through
@@ -15,6 +15,9 @@
 //
 // A child is started as BINARY ARGS... flink child master|worker DIR MEMORY. It listens on DIR/socket,
 // and ends when its standard input closes. MEMORY is its budget in bytes, or 0.
+//
+// If Flink passes program arguments, the shim first runs BINARY ARGS... flink child plan DIR ARGUMENTS...,
+// and uses the plan.properties and job.json that this command writes to DIR instead of the jar's.
 package shim
 
 import _ "embed" // for the jar

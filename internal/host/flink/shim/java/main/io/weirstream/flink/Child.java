@@ -2,7 +2,6 @@ package io.weirstream.flink;
 
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -45,7 +44,7 @@ final class Child implements AutoCloseable {
      */
     Child(JobPlan plan, String role, long memory) throws IOException {
         this.role = role;
-        directory = Files.createTempDirectory(Files.createDirectories(Path.of(plan.directory())), "weir-");
+        directory = createDirectory(plan);
         try {
             process = start(plan, memory);
         } catch (IOException | RuntimeException e) {
@@ -63,14 +62,29 @@ final class Child implements AutoCloseable {
             throw WeirFailure.fatal(
                     "the path " + socket() + " is too long for a socket: choose a shorter --child-dir");
         }
-        try (InputStream in = JobPlan.resource("job.json")) {
-            Files.copy(in, directory.resolve("job.json"));
-        }
+        ProcessBuilder command = command(plan, role, directory, List.of(Long.toString(memory)));
+        return launch(command.redirectOutput(ProcessBuilder.Redirect.INHERIT));
+    }
+
+    /** Creates the private directory of a process. */
+    static Path createDirectory(JobPlan plan) throws IOException {
+        return Files.createTempDirectory(Files.createDirectories(Path.of(plan.directory())), "weir-");
+    }
+
+    /** Fills the private directory of a process, and returns the command that starts the process. */
+    static ProcessBuilder command(JobPlan plan, String role, Path directory, List<String> arguments) throws IOException {
+        Files.write(directory.resolve("job.json"), plan.job());
         List<String> command = new ArrayList<>(List.of(Binary.provide(plan, directory).toString()));
         command.addAll(plan.arguments());
-        command.addAll(List.of("flink", "child", role, directory.toString(), Long.toString(memory)));
+        command.addAll(List.of("flink", "child", role, directory.toString()));
+        command.addAll(arguments);
+        return new ProcessBuilder(command);
+    }
+
+    /** Starts a command. The failure is fatal if the binary can never run. */
+    static Process launch(ProcessBuilder command) throws IOException {
         try {
-            return new ProcessBuilder(command).redirectOutput(ProcessBuilder.Redirect.INHERIT).start();
+            return command.start();
         } catch (IOException e) {
             String reason = String.valueOf(e.getMessage());
             // ENOENT, ENOEXEC and EACCES are permanent. A lack of memory, for example, is not.

@@ -53,6 +53,26 @@ record JobPlan(Properties properties) implements Serializable {
         return in;
     }
 
+    /** Returns a newer plan with its own job.json. The binary and its directory stay those of the jar. */
+    JobPlan replacedBy(JobPlan newer, String job) {
+        Properties merged = (Properties) newer.properties.clone();
+        merged.setProperty("job", job);
+        for (String key : List.of("binary", "directory")) {
+            merged.setProperty(key, properties.getProperty(key, ""));
+        }
+        return new JobPlan(merged);
+    }
+
+    /** Returns the content of job.json. */
+    byte[] job() throws IOException {
+        if (properties.containsKey("job")) {
+            return text("job").getBytes(StandardCharsets.UTF_8);
+        }
+        try (InputStream in = resource("job.json")) {
+            return in.readAllBytes();
+        }
+    }
+
     String name() {
         return text("name");
     }

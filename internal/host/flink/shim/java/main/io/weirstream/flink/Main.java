@@ -8,7 +8,6 @@ import org.apache.flink.api.common.typeinfo.PrimitiveArrayTypeInfo;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.java.functions.KeySelector;
 import org.apache.flink.configuration.Configuration;
-import org.apache.flink.runtime.util.EnvironmentInformation;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.datastream.SingleOutputStreamOperator;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
@@ -21,17 +20,10 @@ public final class Main {
 
     private Main() {}
 
-    /** Submits the job. Its options are in the jar, so it takes no arguments. */
+    /** Submits the job. The arguments are flags of the job, and override the flags in the jar. */
     public static void main(String[] args) throws Exception {
-        String version = EnvironmentInformation.getVersion();
-        if (!version.startsWith("2.3.") && !version.startsWith("2.3-")) {
-            throw new WeirFailure("Weir runs on Flink 2.3, but this is Flink " + version);
-        }
-        if (args.length > 0) {
-            throw new WeirFailure(
-                    "a Weir job takes no program arguments: pass its flags to JOB flink jar");
-        }
-        JobPlan plan = JobPlan.load();
+        Compatibility.check();
+        JobPlan plan = Planner.plan(JobPlan.load(), List.of(args));
         StreamExecutionEnvironment env =
                 StreamExecutionEnvironment.getExecutionEnvironment(settings(plan));
         addStages(plan, addMaster(plan, env));

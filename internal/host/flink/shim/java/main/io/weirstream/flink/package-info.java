@@ -1,5 +1,5 @@
 /**
- * Runs a Weir job on Apache Flink 2.3. The Go package internal/host/remote describes the design, and
+ * Runs a Weir job on Apache Flink. The Go package internal/host/remote describes the design, and
  * internal/host/remote/frame the protocol.
  *
  * <p>The job graph has one vertex per Weir stage, and the vertex "Weir master". That vertex feeds

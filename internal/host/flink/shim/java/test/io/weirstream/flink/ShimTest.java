@@ -169,6 +169,36 @@ final class ShimTest {
     }
 
     /** Returns a plan whose binary is a shell script. */
+    void testCompatibility() throws Exception {
+        Compatibility.check();
+        for (String version : List.of("1.20.0", "2.0.2", "2.3-SNAPSHOT")) {
+            equal(true, Compatibility.check(version, List.of()));
+        }
+        for (String version : List.of("2.4.0", "2.30.0", "3.0.0", "<unknown>")) {
+            equal(false, Compatibility.check(version, List.of()));
+        }
+        fails(WeirFailure.class, "needs Flink 1.20", () -> Compatibility.check("1.9.3", List.of()));
+        for (String member : List.of("Gone.a:I", "JobID.gone:I", "JobID.toHexString:()I", "JobID.generate:()I", "JobID.<init>:(Z)V", "JobID.a:LGone;")) {
+            fails(WeirFailure.class, member, () -> Compatibility.check("2.4.0", List.of("org/apache/flink/api/common/" + member)));
+        }
+    }
+
+    void testPlanner() throws Exception {
+        Path directory = Files.createTempDirectory("shim");
+        try {
+            JobPlan packed =
+                    script(directory, "rwx------", "[ $5 = -p ] || { echo unknown flag $5 >&2; exit 2; }; cd $4; printf $6 > job.json; "
+                            + "printf 'name=new\\nprotocol=" + Frame.VERSION + "' > plan.properties");
+            equal(packed, Planner.plan(packed, List.of()));
+            JobPlan plan = Planner.plan(packed, List.of("-p", "7"));
+            equal(List.of("new", packed.installedBinary(), packed.directory()), List.of(plan.name(), plan.installedBinary(), plan.directory()));
+            equal(new byte[] {'7'}, plan.job());
+            fails(WeirFailure.class, "unknown flag -x", () -> Planner.plan(packed, List.of("-x")));
+        } finally {
+            FileUtils.deleteDirectory(directory.toFile());
+        }
+    }
+
     private static JobPlan script(Path directory, String permissions, String text) throws IOException {
         Path binary = Files.writeString(directory.resolve("job"), "#!/bin/sh\n" + text);
         Files.setPosixFilePermissions(binary, PosixFilePermissions.fromString(permissions));
