@@ -250,12 +250,9 @@ step_spark() {
 }
 
 step_flink() {
-  local address
   prepare_flink
   scripts/flink/shim.sh check
-  address=$(scripts/flink/flink.sh start "$work/flink" 19900)
-  go run ./examples/quickstart --flink "$address" --records 100000 --json
-  scripts/flink/flink.sh stop "$work/flink"
+  flink_quickstart
   scripts/flink/client.sh "$work/client"
 }
 
@@ -282,11 +279,31 @@ step_flink_all() {
   prepare_sinks
   go test -count=1 ./internal/host/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 256 -patience 9m
   (cd internal/tests/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
-    -s3 "$work/s3" -postgres "$work/postgres")
+    -test.skip FlinkUpgrade -s3 "$work/s3" -postgres "$work/postgres")
   grep -e '^--- PASS' -e 'kill matrix on' "$log"
   stop_servers
   prepare_kafka
   with_broker v2 19192 flink_kafka_suite
+}
+
+# The step "flink" covers the newest version.
+step_flink_versions() {
+  local version
+  prepare_flink
+  scripts/flink/shim.sh oldest
+  for version in $(scripts/flink/flink.sh versions | sed '$d'); do
+    echo "Flink $version"
+    FLINK_VERSION=$version flink_quickstart
+  done
+}
+
+step_flink_oldest() {
+  local oldest
+  oldest=$(scripts/flink/flink.sh versions | sed -n 1p)
+  prepare_flink
+  FLINK_VERSION=$oldest scripts/flink/flink.sh install
+  build_kill_matrix
+  FLINK_VERSION=$oldest WEIR_FLINK=1 kill_matrix 'Flink(Kills|JobManagerKills|ApplicationMode|Upgrade)$' -flink-kills 10 -jobmanager-kills 2
 }
 
 step_flink_parity() {
@@ -320,6 +337,13 @@ sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$wor
 
 write_ahead_kafka_suite() {
   kill_matrix 'Random|EveryPoint|Stops|Paused|Outages' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
+}
+
+flink_quickstart() {
+  local address
+  address=$(scripts/flink/flink.sh start "$work/flink" 19900)
+  go run ./examples/quickstart --flink "$address" --records 100000 --json
+  scripts/flink/flink.sh stop "$work/flink"
 }
 
 flink_kafka_suite() { WEIR_FLINK=1 kill_matrix FlinkKills -flink-kills 10 -servers "$WEIR_KAFKA"; }

@@ -121,8 +121,9 @@ func (c *campaign) jar(parallelism int) string {
 	return jar
 }
 
-// runJar runs the campaign's job from one of Flink's savepoints, with Flink's REST API alone.
-func (c *campaign) runJar(f *flinkCluster, parallelism int, savepoint string) *flinkJob {
+// runJar runs the campaign's job from one of Flink's savepoints, with Flink's REST API alone. The
+// savepoint may be "".
+func (c *campaign) runJar(f *flinkCluster, file, savepoint string, arguments ...string) *flinkJob {
 	c.Helper()
 	must := func(err error) {
 		c.Helper()
@@ -130,7 +131,7 @@ func (c *campaign) runJar(f *flinkCluster, parallelism int, savepoint string) *f
 			c.Fatal(err)
 		}
 	}
-	jar, err := os.ReadFile(c.jar(parallelism))
+	jar, err := os.ReadFile(file)
 	must(err)
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
@@ -141,7 +142,7 @@ func (c *campaign) runJar(f *flinkCluster, parallelism int, savepoint string) *f
 	must(form.Close())
 	var uploaded struct{ Filename string }
 	must(send(http.MethodPost, f.urls[0]+"/jars/upload", form.FormDataContentType(), &body, eventTimeout, &uploaded))
-	request, err := json.Marshal(map[string]any{"savepointPath": savepoint})
+	request, err := json.Marshal(map[string]any{"savepointPath": savepoint, "programArgsList": arguments})
 	must(err)
 	var started struct{ JobID string }
 	must(send(http.MethodPost, f.urls[0]+"/jars/"+path.Base(uploaded.Filename)+"/run", "application/json", bytes.NewReader(request), eventTimeout, &started))

@@ -143,7 +143,7 @@ func TestFlinkMoves(t *testing.T) {
 			location := j.stop(false)
 
 			c.checkpointDir = t.TempDir()
-			j = c.runJar(f, 1, location)
+			j = c.runJar(f, c.jar(1), location)
 			j.wantParallelism(1)
 			// A restart resumes from the newest checkpoint, and no longer from the savepoint.
 			c.killOnFlink(j)
@@ -198,11 +198,11 @@ func TestFlinkRescale(t *testing.T) {
 	c.concludeOn(j)
 }
 
-// The jar of the command "flink jar" runs in application mode.
+// The jar of the command "flink jar" runs in application mode, with program arguments.
 func TestFlinkApplicationMode(t *testing.T) {
 	needFlink(t)
 	c := newFlinkCampaign(t, 60)
-	f := startFlink(t, "application="+c.jar(2))
+	f := startFlink(t, "application="+c.jar(1), "argument=--parallelism=2")
 	var list struct{ Jobs []struct{ ID string } }
 	if !eventually(func() bool { return f.call(http.MethodGet, "/jobs", nil, &list) == nil && len(list.Jobs) == 1 }) {
 		t.Fatalf("jobs %v, want one", list.Jobs)
