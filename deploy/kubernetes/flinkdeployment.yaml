@@ -1,0 +1,55 @@
+# The job "visits" on Flink's Kubernetes operator. docs/operate/flink-clusters.md describes it.
+#
+# NOT RUN: neither this file nor its image has been tried with the operator or on Kubernetes. The
+# tests cover application mode with program arguments on a standalone cluster, and high availability
+# with ZooKeeper.
+#
+# Write the jar:
+#   CGO_ENABLED=0 go build -o visits ./deploy/example
+#   ./visits flink jar visits.jar --checkpoint-dir /shared/weir --checkpoint-interval 10s
+# Build the image from:
+#   FROM flink:1.20-java17
+#   COPY --chown=flink:flink visits.jar /opt/flink/jobs/visits.jar
+apiVersion: flink.apache.org/v1beta1
+kind: FlinkDeployment
+metadata:
+  name: visits
+spec:
+  image: registry.example.com/visits-flink:1
+  flinkVersion: v1_20
+  serviceAccount: flink
+  flinkConfiguration:
+    taskmanager.numberOfTaskSlots: "2"
+    # The workers use the managed memory, and the master uses the JobManager's overhead.
+    taskmanager.memory.managed.fraction: "0.6"
+    jobmanager.memory.jvm-overhead.min: 512m
+    high-availability.type: kubernetes
+    high-availability.storageDir: file:///shared/flink/ha
+    # Flink's checkpoints hold only a pointer. The state is in the job's --checkpoint-dir.
+    state.checkpoints.dir: file:///shared/flink/checkpoints
+    state.savepoints.dir: file:///shared/savepoints
+  jobManager:
+    resource: {cpu: 1, memory: 2048m}
+  taskManager:
+    resource: {cpu: 2, memory: 4096m}
+  podTemplate:
+    spec:
+      securityContext:
+        fsGroup: 9999 # the group flink
+      containers:
+        - name: flink-main-container
+          volumeMounts:
+            - {name: shared, mountPath: /shared}
+            - {name: secrets, mountPath: /etc/visits, readOnly: true}
+      volumes:
+        - name: shared
+          persistentVolumeClaim: {claimName: visits} # with the access mode ReadWriteMany
+        - name: secrets
+          secret: {secretName: visits, optional: true}
+  job:
+    jarURI: local:///opt/flink/jobs/visits.jar
+    parallelism: 2 # It applies because the jar has no -p.
+    upgradeMode: savepoint
+    args:
+      - --checkpoint-interval=30s
+      # - -Dpostgres.url-file=/etc/visits/postgres-url
