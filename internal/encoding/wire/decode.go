@@ -110,6 +110,12 @@ func (d *decoder) claim(n uint64, size int) int {
 }
 
 func (d *decoder) plain(t *plan, p unsafe.Pointer, n int, stride uintptr) {
+	if n >= minWords && t.inWords() {
+		for offset := uintptr(0); offset < t.size; offset += wordSize {
+			d.words(unsafe.Add(p, offset), n, stride)
+		}
+		return
+	}
 	data := d.take(uint64(t.size) * uint64(n))
 	if t.bools {
 		checkBools(t, data)

@@ -2,8 +2,9 @@
 // field, needs no schema and is never stored, so it may change with any build.
 //
 // [Compile] builds a plan once per type. A plan works on a column of values: it writes one field of
-// all values, then the next field. Parts without pointers are copied in their memory layout. That is
-// valid between amd64 and arm64, which have the same byte order, sizes and alignments.
+// all values, then the next field. Parts without pointers are copied in their memory layout, except
+// for the high bytes that all 64-bit words of a column share. That is valid between amd64 and arm64,
+// which have the same byte order, sizes and alignments.
 // [Codec.Signature] includes all three, so processes that differ in one of them notice it.
 //
 // A type travels in the first of these ways that applies:

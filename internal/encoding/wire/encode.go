@@ -35,7 +35,7 @@ type reference struct {
 func (e *encoder) column(t *plan, p unsafe.Pointer, n int, stride uintptr) {
 	switch t.form {
 	case formPlain:
-		e.plain(t.size, p, n, stride)
+		e.plain(t, p, n, stride)
 	case formString:
 		e.strings(p, n, stride)
 	case formStruct:
@@ -75,8 +75,14 @@ func (e *encoder) value(t *plan, p unsafe.Pointer) {
 	}
 }
 
-func (e *encoder) plain(size uintptr, p unsafe.Pointer, n int, stride uintptr) {
-	total := size * uintptr(n)
+func (e *encoder) plain(t *plan, p unsafe.Pointer, n int, stride uintptr) {
+	if n >= minWords && t.inWords() {
+		for offset := uintptr(0); offset < t.size; offset += wordSize {
+			e.words(unsafe.Add(p, offset), n, stride)
+		}
+		return
+	}
+	size, total := t.size, t.size*uintptr(n)
 	if size == stride || n == 1 || total == 0 {
 		e.buf = append(e.buf, bytesAt(p, total)...)
 		return
@@ -121,7 +127,7 @@ func (e *encoder) elements(t *plan, first unsafe.Pointer, n int) {
 	}
 	e.buf = binary.AppendUvarint(e.buf, uint64(n)+1)
 	if t.elem.form == formPlain {
-		e.plain(t.elem.size, first, n, t.elem.size)
+		e.plain(t.elem, first, n, t.elem.size)
 		return
 	}
 	r := reference{t, first, n}

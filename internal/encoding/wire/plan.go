@@ -64,6 +64,9 @@ func (p *plan) minSize() int {
 func (p *plan) measure() (n int) {
 	switch p.form {
 	case formPlain:
+		if p.inWords() {
+			return int(p.size / wordSize)
+		}
 		return int(p.size)
 	case formArray:
 		return p.typ.Len() * p.elem.minSize()
