@@ -89,7 +89,6 @@ metrics.fetcher.update-interval: 1 s
 web.refresh-interval: 200 ms
 web.checkpoints.history: 100
 taskmanager.load-balance.mode: SLOTS
-taskmanager.network.memory.buffer-debloat.enabled: true
 CONF
   if [[ $1 == taskmanager-* ]]; then
     local host=127.0.0.1

@@ -20,8 +20,23 @@
 // That checkpoint is the barrier's carrier. It holds no state, and completes after Weir's snapshot.
 // No record follows the last barrier of a job, so that barrier has no carrier.
 //
+// # Grants
+//
+// The host's buffers can hold minutes of work for a slow function, and a barrier waits behind that
+// work. Each consumer therefore grants its channels about one second of work, in records, and the
+// master forwards the grants to the producers. A fast consumer grants unlimited windows once. The host
+// holds back the commands for a subtask until the carrier has passed that subtask, so a producer that
+// expects a barrier continues without grants, at the last rate.
+//
+// # Watermarks
+//
+// A channel keeps its newest watermark and sends it within the next batch. A quiet channel sends it
+// once per watermark interval. The final watermark does not wait.
+//
 // # Invariants
 //
+//   - Grants affect only timing. A channel whose records are all consumed gets room again.
+//   - A watermark keeps its position in its channel, unless the next element is a watermark and replaces it.
 //   - Only the order of the elements in each channel decides what a snapshot contains. A carrier that
 //     is late, lost or aborted can fail a snapshot, but cannot make it wrong.
 //   - A worker queues no element behind an incomplete barrier that has a carrier. If one arrives, the

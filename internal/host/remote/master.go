@@ -64,6 +64,7 @@ type masterAttempt struct {
 	// links has the subtasks by stage index and subtask.
 	links    [][]*link
 	carriers *carriers
+	grants   *grantRouter
 	shared   *sharedTime
 	metrics  *masterMetrics
 
@@ -114,6 +115,7 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
 	m.ready, m.closed = make(chan struct{}, subtasks), make(chan struct{}, subtasks)
+	m.grants = newGrantRouter()
 	m.carriers = &carriers{host: m, out: s.out, log: m.log}
 	m.shared, m.metrics = newSharedTime(m.links), newMasterMetrics(job.Graph, id.stages, m.begin.parallelism, m.log)
 	return m, nil
@@ -209,6 +211,7 @@ func (m *masterAttempt) coordinate() error {
 	m.broadcast(command{Run: true})
 	m.master.StartEnumerators(m.spawn)
 	m.running.Go(func() { m.shared.run(m.ctx) })
+	m.running.Go(func() { m.grants.run(m.ctx, m.master.Plan(), m.links) })
 	m.carriers.start()
 	err := c.Run(m.ctx)
 	if err == nil {

@@ -109,6 +109,8 @@ func (l *link) handle(r *report) error {
 	m := l.attempt
 	c := m.master.Coordinator()
 	switch {
+	case r.Grants != nil:
+		m.grants.add(r.Grants)
 	case r.Ready:
 		notify(m.ready)
 	case r.Closed:

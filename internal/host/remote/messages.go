@@ -29,6 +29,8 @@ type command struct {
 	View  *frontier.View `json:",omitzero"`
 	Limit *int64         `json:",omitzero"`
 	Pause *bool          `json:",omitzero"`
+	// Grants are those of the subtask's consumers.
+	Grants []grant `json:",omitzero"`
 	// Close ends the subtask after the last snapshot. It answers with Closed.
 	Close bool `json:",omitzero"`
 }
@@ -49,6 +51,8 @@ type report struct {
 	Opened    *failure         `json:",omitzero"`
 	Frontier  *frontier.Change `json:",omitzero"`
 	Alignment *alignmentChange `json:",omitzero"`
+	// Grants are for the subtask's producers.
+	Grants []grant `json:",omitzero"`
 	// Hold is true while an asynchronous operator needs its sources to pause.
 	Hold *bool `json:",omitzero"`
 	// Progress has an entry for each operator that takes part in event time.

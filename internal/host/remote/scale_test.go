@@ -18,6 +18,8 @@ import (
 
 var scale = flag.Int("scale", 0, "parallelism of TestScale, which logs what a job of that size costs; 0 skips the test")
 
+var scaleInterval = flag.Duration("watermark-interval", 200*time.Millisecond, "watermark interval of TestScale")
+
 // TestScale runs a source and a keyed count with a chained sink. It asserts only the output.
 func TestScale(t *testing.T) {
 	if *scale == 0 {
@@ -25,7 +27,7 @@ func TestScale(t *testing.T) {
 	}
 	// The keys are distinct, so that every subtask has state.
 	step := 200 * int64(*scale)
-	f, in := newFixture(t), newFeed(5*step)
+	f, in := newFixture(t), newFeed(6*step)
 	in.splits = *scale
 	var counted atomic.Int64
 	f.build(func(j *stream.Job) stream.Stream[record] {
@@ -38,7 +40,7 @@ func TestScale(t *testing.T) {
 			return r
 		})
 	})
-	f.job.Parallelism, f.job.Checkpoint.Interval, f.job.BufferTimeout, f.job.WatermarkInterval = *scale, 0, 0, 0
+	f.job.Parallelism, f.job.Checkpoint.Interval, f.job.BufferTimeout, f.job.WatermarkInterval = *scale, 0, 0, *scaleInterval
 	var cut atomic.Bool
 	f.host.Restarts = 1
 	f.host.Inject = func(testhost.Event) testhost.Fault {
@@ -60,6 +62,13 @@ func TestScale(t *testing.T) {
 			e.awaitRows(counts, int(n*step))
 		})
 	}
+	m.measure("live input", func() {
+		// Each source subtask gets one record every 50 ms.
+		for n := 4 * step; n <= 5*step && backoff.Sleep(f.ctx, 50*time.Millisecond); n += int64(*scale) {
+			in.release(n)
+		}
+		e.await("the records were counted", func() bool { return counted.Load() == 5*step })
+	})
 	m.measure("no records", func() { backoff.Sleep(f.ctx, 10*time.Second) })
 	m.logSizes()
 	m.measure("restart and first checkpoint", func() {

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
-// inputs decodes the elements for a subtask and sorts them into one queue per channel. Except for
-// window, it belongs to the goroutine that reads the socket.
+// inputs decodes the elements for a subtask and sorts them into one queue per channel. The codecs
+// and the barriers belong to the goroutine that reads the socket.
 type inputs struct {
 	subtask *subtask
 	task    *worker.Subtask
@@ -23,8 +23,19 @@ type inputs struct {
 	// channels is the number of queues. It is 0 for a source.
 	channels int
 	barriers barrierArrivals
-	// window belongs to the task's goroutine.
+
+	load   *stage.Load
+	intake *stage.Intake
+	// accounts has an entry for each queue. consumed is signaled when a count has risen.
+	accounts []*account
+	consumed chan struct{}
+
+	// The remaining fields belong to the task's goroutine.
 	window frame.Window
+	// current is the account of the batch that the task has taken last, or nil. Its records count as
+	// consumed at the next poll, so that their cost is known by then.
+	current *account
+	records int
 }
 
 type inputEdge struct {
@@ -33,8 +44,11 @@ type inputEdge struct {
 	queues []*queue
 }
 
-func newInputs(s *subtask, waker *stage.Waker) *inputs {
-	return &inputs{subtask: s, waker: waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals()}
+func newInputs(s *subtask, c *worker.SubtaskConfig) *inputs {
+	return &inputs{
+		subtask: s, waker: c.Waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
+		load: c.Load, intake: c.Intake, consumed: make(chan struct{}, 1),
+	}
 }
 
 // add creates the queues of an edge and adds them to c.
@@ -46,7 +60,9 @@ func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 	queues := make([]*queue, e.From.Parallelism)
 	for from := range queues {
 		if e.Partition != graph.Forward || from == c.ID.Subtask {
-			queues[from] = &queue{inputs: in}
+			queues[from] = &queue{inputs: in, account: account{granted: firstGrant(index, e, from, c.ID.Subtask)}}
+			in.accounts = append(in.accounts, &queues[from].account)
+			in.intake.AddQueue()
 			c.Inputs, c.Second = append(c.Inputs, queues[from]), append(c.Second, e.Edge.Second)
 			in.channels++
 		}
@@ -70,7 +86,7 @@ func (in *inputs) receive(body []byte) error {
 	e := stage.Element{Kind: stage.Kind(h.Kind)}
 	switch e.Kind {
 	case stage.Data:
-		e.Batch, err = edge.codec.Decode(payload)
+		return q.pushBatches(edge.codec, payload, len(body))
 	case stage.Watermark:
 		f := frame.Parse(payload)
 		e.Time, err = f.Int(), f.Err()
@@ -100,7 +116,8 @@ type queued struct {
 
 // queue holds the elements of one channel. It implements stage.Input. Credit bounds all queues together.
 type queue struct {
-	inputs *inputs
+	inputs  *inputs
+	account account
 	// lastBarrier is the ID of the channel's newest barrier. It belongs to the reader of the socket.
 	lastBarrier int64
 	// taken holds the elements from next on, which the task has moved out of pushed.
@@ -119,7 +136,30 @@ func (q *queue) push(e queued) {
 	q.filled.Store(true)
 }
 
+// pushBatches queues the watermarks and batches of a Data element that has used size bytes of credit.
+func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) error {
+	for f := frame.Parse(payload); size > 0; size = len(f.Rest()) {
+		watermark := f.Int()
+		batch, err := codec.Decode(f.Bytes())
+		if err != nil {
+			return fmt.Errorf("input of stage %q: %w", q.inputs.subtask.id.Stage, err)
+		}
+		if watermark != noWatermark {
+			q.push(queued{Element: stage.Element{Kind: stage.Watermark, Time: watermark}})
+		}
+		q.push(queued{stage.Element{Kind: stage.Data, Batch: batch}, size - len(f.Rest())})
+	}
+	q.inputs.waker.Wake()
+	return nil
+}
+
 func (q *queue) Poll() (stage.Element, bool) {
+	in := q.inputs
+	if in.current != nil {
+		in.current.consumed.total.Add(int64(in.records))
+		in.current = nil
+		notify(in.consumed)
+	}
 	if q.next == len(q.taken) {
 		if !q.filled.Load() {
 			return stage.Element{}, false
@@ -132,8 +172,11 @@ func (q *queue) Poll() (stage.Element, bool) {
 	e := q.taken[q.next]
 	q.taken[q.next] = queued{}
 	q.next++
-	if grant := q.inputs.window.Consumed(e.size, time.Now()); grant > 0 {
-		q.inputs.subtask.out.Send(frame.Credit, frame.Body{}.Int(grant))
+	if e.Kind == stage.Data {
+		in.current, in.records = &q.account, e.Batch.Len()
+	}
+	if credit := in.window.Consumed(e.size, time.Now()); credit > 0 {
+		in.subtask.out.Send(frame.Credit, frame.Body{}.Int(credit))
 	}
 	return e.Element, true
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
+	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
@@ -23,10 +25,12 @@ const (
 	// batchBytes is the encoded size at which batches get fewer records. A batch is one record to the
 	// host, which copies it whole.
 	batchBytes = 1 << 20
+	// maxBatchBytes leaves room in a frame for the batches that precede a batch.
+	maxBatchBytes = frame.MaxBody - 2*joinedBytes
 )
 
-// outputs encodes the elements of a subtask and sends them to the host. Except for credit, its methods
-// belong to the task's goroutine.
+// outputs encodes the elements of a subtask and sends them to the host. Except for credit, apply and
+// sendWatermarks, its methods belong to the task's goroutine.
 type outputs struct {
 	ctx     context.Context
 	subtask *subtask
@@ -35,7 +39,14 @@ type outputs struct {
 	balance atomic.Int64
 	granted chan struct{}
 
-	channels int
+	// channels is keyed by edge and consumer.
+	channels map[[2]int]*channel
+	lender   lender
+	// marked counts the channels that have taken the current watermark. newWatermark is signaled when all have.
+	marked       int
+	newWatermark chan struct{}
+	// buffers holds empty values for unsent.batches.
+	buffers sync.Pool
 	// forwarded counts the channels that have taken the current barrier, whose payload is barrier.
 	forwarded int
 	barrier   []byte
@@ -43,7 +54,10 @@ type outputs struct {
 }
 
 func newOutputs(ctx context.Context, s *subtask, waker *stage.Waker) *outputs {
-	o := &outputs{ctx: ctx, subtask: s, waker: waker, granted: make(chan struct{}, 1)}
+	o := &outputs{
+		ctx: ctx, subtask: s, waker: waker, granted: make(chan struct{}, 1), channels: map[[2]int]*channel{},
+		lender: lender{waker: waker, began: make(chan struct{}, 1)}, newWatermark: make(chan struct{}, 1),
+	}
 	o.balance.Store(frame.InitialCredit)
 	return o
 }
@@ -63,15 +77,17 @@ func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 	for to := range e.To.Parallelism {
 		if e.Partition != graph.Forward || to == from {
 			header := frame.Header{Edge: uint32(index), From: uint32(from), To: uint32(to)}
-			targets = append(targets, &channel{outputs: o, codec: codec, header: header, width: width, edge: &e, limit: limit})
+			ch := &channel{outputs: o, codec: codec, header: header, width: width, edge: &e, limit: limit, unsent: unsent{watermark: noWatermark}}
+			ch.allowance.apply(firstGrant(index, e, from, to))
+			o.channels[[2]int{index, to}] = ch
+			targets, o.lender.channels = append(targets, ch), append(o.lender.channels, &ch.allowance)
 		}
 	}
-	o.channels += len(targets)
 	writer, err := e.Edge.Body.(stage.EdgeFactory).NewWriter(e.Partition, targets, from, e.To.MaxParallelism)
 	if err != nil {
 		return fmt.Errorf("edge %s -> %s: %w", e.Producer.ID, e.Consumer.ID, err)
 	}
-	c.Outputs = append(c.Outputs, worker.Output{Edge: e, Writer: writer})
+	c.Outputs = append(c.Outputs, worker.Output{Edge: e, Writer: flushingWriter{writer, targets}})
 	return nil
 }
 
@@ -80,6 +96,20 @@ func (o *outputs) credit(n int64) {
 	o.balance.Add(n)
 	notify(o.granted)
 	o.waker.Wake()
+}
+
+// apply takes the grants of consumers.
+func (o *outputs) apply(grants []grant) {
+	for _, g := range grants {
+		o.channels[[2]int{g.Edge, g.To}].allowance.apply(g)
+	}
+	o.waker.Wake()
+}
+
+// send queues an element and deducts its credit.
+func (o *outputs) send(body []byte) {
+	o.balance.Add(-int64(len(body)))
+	o.subtask.out.Send(frame.Element, body)
 }
 
 // awaitCredit blocks while the overdraft is exhausted. It returns false if the subtask has ended.
@@ -101,12 +131,28 @@ type channel struct {
 	width  int
 	edge   *graph.CrossEdge
 	// limit is the number of records that fit into batchBytes, going by the edge's last batch.
-	limit *int
+	limit     *int
+	allowance allowance
+	// throttled is the next result of Throttled.
+	throttled bool
+	unsent    unsent
 }
 
-func (c *channel) HasRoom() bool   { return c.balance.Load() > 0 }
-func (c *channel) BatchLimit() int { return *c.limit }
-func (c *channel) Throttled() bool { return false }
+func (c *channel) HasRoom() bool {
+	if c.allowance.left() <= 0 {
+		c.flush() // The consumer cannot grant more before it has these records.
+		c.throttled = true
+		return false
+	}
+	return c.balance.Load() > 0
+}
+
+func (c *channel) BatchLimit() int { return int(min(int64(*c.limit), c.allowance.batchLimit())) }
+
+func (c *channel) Throttled() (throttled bool) {
+	throttled, c.throttled = c.throttled, false
+	return throttled
+}
 
 func (c *channel) BatchCapacity(full int) int {
 	return min(max(full*openBatches/c.width, minCapacity), full)
@@ -118,10 +164,18 @@ func (c *channel) Push(e stage.Element) {
 	if !c.awaitCredit() {
 		return
 	}
+	if e.Kind == stage.Watermark && e.Time != math.MaxInt64 {
+		c.keepWatermark(e.Time)
+		return
+	}
+	records := 0
+	if e.Kind == stage.Data {
+		records = e.Batch.Len()
+	}
 	body, err := c.encode(e)
-	if err == nil && len(body) > frame.MaxBody {
+	if err == nil && len(body) > maxBatchBytes {
 		err = fmt.Errorf("edge %s -> %s: a batch has %d bytes, and the limit is %d: make the records smaller",
-			c.edge.Producer.ID, c.edge.Consumer.ID, len(body), frame.MaxBody)
+			c.edge.Producer.ID, c.edge.Consumer.ID, len(body), maxBatchBytes)
 	}
 	if err != nil {
 		// A restart would read the same records. The errors of the codec name the edge.
@@ -131,30 +185,35 @@ func (c *channel) Push(e stage.Element) {
 	if cap(body) <= overdraft {
 		c.body = body
 	}
-	c.balance.Add(-int64(len(body)))
-	c.subtask.out.Send(frame.Element, body)
+	if e.Kind == stage.Data {
+		c.allowance.sent.total.Add(int64(records))
+		c.keepBatch(body, records)
+		return
+	}
+	c.flushAll()
+	c.send(body)
 	if e.Kind != stage.CheckpointBarrier {
 		return
 	}
 	// A task pushes a barrier into all its channels, one after the other.
-	if c.forwarded++; c.forwarded == c.channels {
+	if c.forwarded++; c.forwarded == len(c.channels) {
 		c.forwarded = 0
+		c.lender.resolve(e.Barrier.ID)
 		if e.Barrier.Carrier != 0 {
 			c.subtask.out.Send(frame.Passed, frame.Body{}.Int(e.Barrier.Carrier))
 		}
 	}
 }
 
-// encode returns the body of an element's frame, and recycles the element's batch.
+// encode returns the bytes of a batch, which it recycles, or the frame body of another element.
 func (c *channel) encode(e stage.Element) (body []byte, err error) {
 	h := c.header
 	h.Kind = uint8(e.Kind)
 	switch e.Kind {
 	case stage.Data:
 		defer e.Batch.Recycle()
-		h.Records = uint32(e.Batch.Len())
-		if body, err = c.codec.Append(h.Append(c.body[:0]), e.Batch); err == nil {
-			*c.limit = int(max(1, min(batchBytes*int64(h.Records)/int64(len(body)), batchBytes)))
+		if body, err = c.codec.Append(c.body[:0], e.Batch); err == nil {
+			*c.limit = int(max(1, min(batchBytes*int64(e.Batch.Len())/int64(len(body)), batchBytes)))
 		}
 		return body, err
 	case stage.Watermark:

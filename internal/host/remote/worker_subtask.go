@@ -127,6 +127,12 @@ func (s *subtask) work(ctx context.Context) error {
 	defer b.WaitForSnapshots()
 	reporting.Go(func() { s.sendMetrics(ctx, b) })
 	reporting.Go(func() { b.peers.run(ctx) })
+	horizon := grantHorizon(attempt.plan, s.workers.job.BufferTimeout)
+	reporting.Go(func() { b.inputs.grant(ctx, grantInterval(attempt.plan), horizon, b.outputs.lender.channels) })
+	reporting.Go(func() { b.outputs.lender.run(ctx, horizon) })
+	reporting.Go(func() {
+		onSignal(ctx, b.outputs.newWatermark, s.workers.job.WatermarkInterval, b.outputs.sendWatermarks)
+	})
 	// The failure must end ctx before the deferred calls wait.
 	supervise(ctx, b.Run, s.fail)
 	return nil
@@ -145,7 +151,7 @@ func (s *subtask) build(ctx context.Context, a *workerAttempt) (*builtSubtask, e
 	if worker.PausedAtStart(a.plan)[s.id] > 0 {
 		b.peers.gate.Close()
 	}
-	b.inputs, b.outputs = newInputs(s, c.Waker), newOutputs(ctx, s, c.Waker)
+	b.inputs, b.outputs = newInputs(s, &c), newOutputs(ctx, s, c.Waker)
 	for i, e := range Edges(a.plan) {
 		var err error
 		if e.To == of {
@@ -206,15 +212,20 @@ func (s *subtask) obey(c *command, b *builtSubtask) error {
 		return fmt.Errorf("%w: a command has arrived before the subtask was ready", frame.ErrMalformed)
 	case c.Run:
 		notify(s.run)
+	case c.Grants != nil:
+		b.outputs.apply(c.Grants)
 	case c.Trigger != nil:
+		b.outputs.lender.expect(c.Trigger.ID)
 		return b.inputs.trigger(c.Trigger)
 	case c.Expect != 0:
+		b.outputs.lender.expect(c.Expect)
 		b.PostExpect(c.Expect)
 	case c.Drain:
 		b.PostDrain()
 	case c.Complete != 0:
 		b.inputs.complete(c.Complete)
 	case c.Aborted != 0:
+		b.outputs.lender.resolve(c.Aborted)
 		b.inputs.abort(c.Aborted)
 	case c.Committed != 0:
 		b.PostCommitted(c.Committed)

@@ -25,6 +25,8 @@ type Config struct {
 	// MaxDelay bounds the random delay of each control message, and Seed selects the delays.
 	MaxDelay time.Duration
 	Seed     uint64
+	// ChannelCapacity is the number of items at which a channel blocks the sender of an element. The default is 8.
+	ChannelCapacity int
 	// Inject selects the fault for each event. Its calls do not overlap, and it must not block.
 	Inject func(Event) Fault
 }

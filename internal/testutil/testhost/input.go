@@ -2,9 +2,6 @@ package testhost
 
 import "sync"
 
-// channelCapacity is the number of items at which a channel blocks the sender of an element.
-const channelCapacity = 8
-
 // item is an element, a carrier, or the cancellation of a carrier.
 type item struct {
 	element  []byte
@@ -37,10 +34,10 @@ func (in *input) add(room signal) *channel {
 	return &channel{to: in, room: room}
 }
 
-func (c *channel) full() bool {
+func (c *channel) full(capacity int) bool {
 	c.to.mu.Lock()
 	defer c.to.mu.Unlock()
-	return len(c.items) >= channelCapacity
+	return len(c.items) >= capacity
 }
 
 func (c *channel) push(it item) {

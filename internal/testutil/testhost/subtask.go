@@ -1,6 +1,7 @@
 package testhost
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -164,7 +165,7 @@ func (s *subtask) emit(element []byte) {
 		return
 	}
 	c := s.outputs[h.Edge][h.To]
-	for c.full() && s.room.wait(a.ctx) {
+	for c.full(cmp.Or(a.host.cfg.ChannelCapacity, 8)) && s.room.wait(a.ctx) {
 	}
 	c.push(item{element: element})
 	a.host.traffic.elements[h.Kind].add(element)

@@ -46,7 +46,10 @@ func (f *Fields) Int() int64 {
 func (f *Fields) Bool() bool { return f.Int() != 0 }
 
 // Text reads a string.
-func (f *Fields) Text() string { return string(f.take(f.Int())) }
+func (f *Fields) Text() string { return string(f.Bytes()) }
+
+// Bytes reads a string as a part of the body.
+func (f *Fields) Bytes() []byte { return f.take(f.Int()) }
 
 // Rest returns the bytes that have not been read. They are a part of the body.
 func (f *Fields) Rest() []byte { return f.rest }

@@ -1,0 +1,108 @@
+package remote
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+// consumer drives a granter with a virtual clock.
+type consumer struct {
+	granter
+	messages int
+}
+
+func newConsumer(channels int) *consumer {
+	c := &consumer{granter: granter{horizon: time.Second}}
+	for range channels {
+		c.inputs = append(c.inputs, &account{granted: grant{Window: minWindow}})
+	}
+	return c
+}
+
+// consume takes the given records from the first channels every 100 ms, at a cost per record.
+func (c *consumer) consume(rounds int, cost time.Duration, records ...int64) {
+	for range rounds {
+		worked := c.worked
+		for i, n := range records {
+			c.inputs[i].consumed.total.Add(n)
+			worked += time.Duration(n) * cost
+			for _, out := range c.outputs {
+				out.sent.total.Add(n)
+			}
+		}
+		if c.update(c.measured.Add(100*time.Millisecond), worked, 1) != nil {
+			c.messages++
+		}
+	}
+}
+
+func (c *consumer) wantWindow(t *testing.T, channel int, low, high int64) {
+	t.Helper()
+	if w := c.inputs[channel].granted.Window; w < low || w > high {
+		t.Errorf("channel %d has a window of %d records, want %d to %d", channel, w, low, high)
+	}
+}
+
+func TestWindowsFollowTheTraffic(t *testing.T) {
+	c := newConsumer(64)
+	c.consume(50, 2*time.Millisecond, 50)
+	c.wantWindow(t, 0, 350, 500)
+	c.wantWindow(t, 1, minWindow, 10)
+	c.consume(50, 2*time.Millisecond, 0, 50)
+	c.wantWindow(t, 0, minWindow, 15)
+	c.wantWindow(t, 1, 350, 500)
+}
+
+func TestAFastConsumerIsSilentUntilItSlowsDown(t *testing.T) {
+	c := newConsumer(2)
+	if c.consume(50, time.Microsecond, 50_000, 50_000); c.messages != 1 {
+		t.Errorf("got %d messages, want 1", c.messages)
+	}
+	c.wantWindow(t, 1, unlimited, unlimited)
+	c.consume(100, 2*time.Millisecond, 50)
+	c.wantWindow(t, 1, minWindow, 250)
+}
+
+func TestAFastStageAdmitsWhatItsConsumerAdmits(t *testing.T) {
+	c := newConsumer(1)
+	c.outputs = []*allowance{{}}
+	c.outputs[0].apply(grant{Window: 500})
+	c.consume(50, time.Microsecond, 40)
+	c.wantWindow(t, 0, 500, 800)
+}
+
+func TestAProducerHasRoomOnceItsRecordsAreConsumed(t *testing.T) {
+	c, random := newConsumer(3), rand.New(rand.NewPCG(1, 2))
+	count := func() int64 { return random.Int64N(1 << random.IntN(16)) }
+	for range 10_000 {
+		c.consume(1, time.Duration(count()*count()), count(), count(), count())
+		for _, in := range c.inputs {
+			if g := in.granted; g.Consumed+g.Window <= in.consumed.seen {
+				t.Fatalf("%d records are consumed, and the last grant is %+v", in.consumed.seen, g)
+			}
+		}
+	}
+}
+
+func TestLoansLastUntilTheBarrierHasPassed(t *testing.T) {
+	var a allowance
+	a.apply(grant{Window: 100})
+	a.sent.total.Store(5000)
+	l := lender{channels: []*allowance{&a}}
+	borrow := func(loans int) (last int64) {
+		for range loans {
+			l.lend(0.1)
+			last = max(0, a.left())
+			a.sent.total.Add(last)
+		}
+		return last
+	}
+	before := borrow(1)
+	l.expect(7)
+	steady, late := borrow(steadyLoans), borrow(40)
+	l.resolve(7)
+	if after := borrow(1); before != 0 || steady != 11 || late < 1000 || after != 0 {
+		t.Errorf("the loans were %d before the barrier, %d and %d while it was expected, and %d after it", before, steady, late, after)
+	}
+}
