@@ -35,15 +35,14 @@ func openCluster(url, dir string) (cluster, error) {
 	return c, nil
 }
 
-// call sends a GET request, or a POST request if request is not nil.
-func (c cluster) call(ctx context.Context, path string, request, response any) error {
-	method, body := http.MethodGet, []byte(nil)
+// call sends a request, which has no body if request is nil.
+func (c cluster) call(ctx context.Context, method, path string, request, response any) error {
+	var body []byte
 	if request != nil {
 		var err error
 		if body, err = json.Marshal(request); err != nil {
 			return err
 		}
-		method = http.MethodPost
 	}
 	req, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
 	if err != nil {
@@ -57,7 +56,7 @@ func (c cluster) call(ctx context.Context, path string, request, response any) e
 	if body, err = io.ReadAll(res.Body); err != nil {
 		return err
 	}
-	if res.StatusCode != http.StatusOK {
+	if res.StatusCode != http.StatusOK && res.StatusCode != http.StatusAccepted {
 		return fmt.Errorf("%s %s: %s: %s", method, path, res.Status, body)
 	}
 	return json.Unmarshal(body, response)
@@ -66,21 +65,21 @@ func (c cluster) call(ctx context.Context, path string, request, response any) e
 // runJar starts the only jar that was uploaded to the cluster, and returns the job's id.
 func (c cluster) runJar(ctx context.Context, args []string) (string, error) {
 	var jars struct{ Files []struct{ ID string } }
-	if err := c.call(ctx, "/jars", nil, &jars); err != nil {
+	if err := c.call(ctx, http.MethodGet, "/jars", nil, &jars); err != nil {
 		return "", err
 	}
 	if len(jars.Files) != 1 {
 		return "", fmt.Errorf("the cluster has %d jars, and must have only the jar of Count.java", len(jars.Files))
 	}
 	var started struct{ JobID string }
-	err := c.call(ctx, "/jars/"+jars.Files[0].ID+"/run", map[string]any{"programArgsList": args}, &started)
+	err := c.call(ctx, http.MethodPost, "/jars/"+jars.Files[0].ID+"/run", map[string]any{"programArgsList": args}, &started)
 	return started.JobID, err
 }
 
 // finished reports whether a job has finished. It returns an error if the job has failed.
 func (c cluster) finished(ctx context.Context, id string) (bool, error) {
 	var job struct{ Status string }
-	if err := c.call(ctx, "/jobs/"+id+"/status", nil, &job); err != nil {
+	if err := c.call(ctx, http.MethodGet, "/jobs/"+id+"/status", nil, &job); err != nil {
 		return false, err
 	}
 	if job.Status == "FAILED" || job.Status == "CANCELED" || job.Status == "RESTARTING" {
@@ -97,12 +96,12 @@ func (c cluster) checkPlacement(ctx context.Context, id string) error {
 			Parallelism int
 		}
 	}
-	if err := c.call(ctx, "/jobs/"+id, nil, &job); err != nil {
+	if err := c.call(ctx, http.MethodGet, "/jobs/"+id, nil, &job); err != nil {
 		return err
 	}
 	for _, v := range job.Vertices {
 		var used struct{ TaskManagers []struct{} }
-		if err := c.call(ctx, "/jobs/"+id+"/vertices/"+v.ID+"/taskmanagers", nil, &used); err != nil {
+		if err := c.call(ctx, http.MethodGet, "/jobs/"+id+"/vertices/"+v.ID+"/taskmanagers", nil, &used); err != nil {
 			return err
 		}
 		if len(used.TaskManagers) != v.Parallelism {
@@ -119,7 +118,7 @@ func (c cluster) awaitFreeSlots(ctx context.Context) error {
 			Total int `json:"slots-total"`
 			Free  int `json:"slots-available"`
 		}
-		err := c.call(ctx, "/overview", nil, &slots)
+		err := c.call(ctx, http.MethodGet, "/overview", nil, &slots)
 		return slots.Free == slots.Total, err
 	})
 }

@@ -32,13 +32,16 @@ func runJob() {
 	var (
 		records    int64
 		stringKeys bool
-		dir        string
+		dir, shape string
+		delay      time.Duration
 	)
 	runner.Main("count", func(j *stream.Job) {
 		s := stream.From(j, "source", datagen.Source(records, func(i int64) Event {
 			return Event{Key: keyOf(i), TS: i / 1000, Val: i & 1023}
 		}))
-		if stringKeys {
+		if shape != "" {
+			buildSlowJob(s, shape, delay, dir)
+		} else if stringKeys {
 			ids := dist.NewIDs()
 			count(stream.KeyBy(s, func(e Event) string { return ids.Of(e.Key) }), dir, records/marksPerJob)
 		} else {
@@ -47,6 +50,8 @@ func runJob() {
 	}, runner.Flags(func(f *flag.FlagSet) {
 		f.Int64Var(&records, "records", 0, "Number of records.")
 		f.BoolVar(&stringKeys, "string-keys", false, "Key by a 36-character id.")
+		f.StringVar(&shape, "shape", "", "Run a slow function instead of the count: direct, middle or skewed.")
+		f.DurationVar(&delay, "delay", 0, "Time that the slow function takes per record.")
 		f.StringVar(&dir, "progress-dir", "", "Directory in which each subtask creates its progress file.")
 	}))
 }

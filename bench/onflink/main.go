@@ -77,6 +77,7 @@ func run() (err error) {
 	only := flag.String("jobs", "", "comma-separated jobs, such as weir-integer,java-string (default all)")
 	flag.DurationVar(&b.interval, "checkpoint-interval", 5*time.Second, "checkpoint interval of all jobs")
 	flag.StringVar(&b.pythonMode, "python-mode", "thread", "PyFlink's execution mode: thread or process")
+	backPressure := flag.Bool("back-pressure", false, "measure the checkpoints of Weir on Flink behind slow functions instead")
 	url := flag.String("url", "", "address of the cluster; set by run.sh")
 	flag.StringVar(&b.dir, "dir", "", "directory of the cluster; set by run.sh")
 	flag.StringVar(&b.flink, "flink", "", "path of Flink's client; set by run.sh")
@@ -101,6 +102,9 @@ func run() (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if *backPressure {
+		return b.reportBackPressure(ctx)
+	}
 	runs := map[string][]figures{}
 	for _, s := range schedule(jobs, *rounds) {
 		limited, cancel := context.WithTimeout(ctx, runTimeout)
