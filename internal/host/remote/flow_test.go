@@ -106,3 +106,14 @@ func TestQuietChannelsGetTheLastWatermark(t *testing.T) {
 		e.await("the window has fired", func() bool { return fired.Load() == n*keys })
 	}
 }
+
+func TestJoinedBatchesArriveWithoutFurtherInput(t *testing.T) {
+	const released = 200_000
+	f, in := newFixture(t), newFeed(released+windowSize)
+	f.job.WatermarkInterval, f.job.BufferTimeout, f.job.Checkpoint.Interval = time.Hour, time.Hour, 0
+	var arrived atomic.Int64
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return stream.Filter(tap(count(read(j, "in", in.release(released))), &arrived), func(record) bool { return false })
+	})
+	f.start().await("all records have arrived", func() bool { return arrived.Load() == released })
+}
